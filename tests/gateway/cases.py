@@ -100,10 +100,11 @@ class Case(Scene):
 class BookCase(Case):
     """One host with a gateway, and `redis`, a connection to that."""
     is_served = has_accounts = False
+    host_class = Host
 
     def setUp(self) -> None:
         super().setUp()
-        self.host = Host(self)
+        self.host = self.host_class(self)
         if self.is_served:
             self.host.start()
         else:

@@ -69,6 +69,7 @@ class Levels(BookCase):
 
     def test_without_a_daemon_nothing_is_done_at_a_lower_level(self) -> None:
         self.host.daemon.end(signal.SIGKILL)
+        self.redis("CASBOOK.LEVEL best TIMEOUT 100")
         until(lambda: isinstance(self.redis("GET k"), Refusal))
         for request in (payment("p"), "SET k v"):
             self.assert_refused(self.redis(request), "^CASBOOK level_unavailable retry=now")

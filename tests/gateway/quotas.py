@@ -42,7 +42,7 @@ class Quotas(BookCase):
         self.limit("till nopass pay rate=1")
         till, free = self.log_in("till"), self.log_in("free")
         self.assertEqual(len(till(batch(*(f"b{n}" for n in range(250))))), 250)
-        till.send(payment("late"))
+        till.send(payment("late") + " TIMEOUT 600000")
         until(lambda: free.info("casbook_delayed_requests") == 1)
         self.assertNotIsInstance(free(payment("other")), Refusal)
         reload(self.limited)
@@ -53,6 +53,27 @@ class Quotas(BookCase):
         self.users.write_text("till nopass pay rate=1000")
         reload(self.limited)
         self.assertEqual((fields(till.read())["replayed"], second.read()), (0, "PONG"))
+
+    def test_a_request_that_cannot_start_in_time_is_refused_at_no_charge(self) -> None:
+        self.limit("till nopass pay lease rate=1")
+        till, free = self.log_in("till"), self.log_in("free")
+        till(batch(*(f"b{n}" for n in range(250))))
+        for request in [payment("refused") + " TIMEOUT 100000", "SET k v"] * 200:
+            self.assert_refused(till(request), "^CASBOOK backpressure retry=now - the user's rate")
+        till.send(batch(*(f"c{n}" for n in range(250))) + " TIMEOUT 300000")
+        until(lambda: free.info("casbook_delayed_requests") == 1)
+        self.assert_refused(self.log_in("till")(payment("behind") + " TIMEOUT 300000"), "backpressure")
+        self.assertEqual((free.info("casbook_shed_requests"), self.available("alice")), (401, "250.00"))
+
+    def test_a_client_that_leaves_gives_up_its_turn_and_pays_nothing(self) -> None:
+        self.limit("till nopass pay rate=1")
+        till, gone, free = self.log_in("till"), self.log_in("till"), self.log_in("free")
+        till(batch(*(f"b{n}" for n in range(6))))
+        gone.send(batch(*(f"c{n}" for n in range(250))))
+        until(lambda: free.info("casbook_delayed_requests") == 1)
+        till.send(payment("next") + " TIMEOUT 600000")
+        gone.close()
+        self.assertEqual((fields(till.read())["replayed"], self.available("alice")), (0, "7.00"))
 
     def test_each_linked_payment_needs_the_prefix_and_counts(self) -> None:
         def linked(*ids: str) -> str:

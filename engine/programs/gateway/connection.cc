@@ -1,5 +1,7 @@
 #include "gateway/connection.h"
 
+#include <sys/socket.h>
+
 #include "base/clock.h"
 #include "gateway/commands/dispatch.h"
 #include "gateway/commands/fetched_payments.h"
@@ -19,7 +21,11 @@ constexpr size_t kUnreadMessageBytesMax = 1 << 20;
 constexpr size_t kSubscriptionBytes = 1024;  // an upper estimate
 constexpr size_t kUnreadBytesBeforeLoginMax = 64 << 10;
 constexpr uint64_t kHandshakeEventPauseMs = 1000;
-constexpr uint64_t kRatePauseMsMax = 1000;  // so that a change of the user's rate is noticed
+
+bool has_unread_input(const Channel& channel) {
+  char byte = 0;
+  return recv(channel.fd(), &byte, 1, MSG_PEEK | MSG_DONTWAIT) > 0;
+}
 
 }  // namespace
 
@@ -31,6 +37,7 @@ Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel
       client_(std::move(client)) {
   service_.clients.emplace(id(), &client_);
   client_.deliver = [this](std::string_view message) { deliver(message); };
+  client_.wake = [this] { wake(); };
   client_.list_sought_ids = [this] { return look_far_ahead(); };
   update_poll();
 }
@@ -53,13 +60,17 @@ void Connection::send(const Watermarks& watermarks) {
   const auto record_wait = [this](Level level, int64_t began_ns) {
     if (service_.file()) service_.file()->record_wait(level, began_ns);
   };
+  if (client_.is_dismissed || client_.has_left || !client_.can_restart_request())
+    answers_.forbid_repeats();
   if (!answers_.settle(watermarks, service_.loop.now_ms(), record_wait))
     client_.is_dismissed = true;
+  repeat_void_requests();
   if (!try_write_answers()) return close();
   if (client_.is_dismissed) {
     input_.clear();
     resume_ms_.reset();
     client_.wait.reset();
+    client_.turn.reset();
   }
   if (client_.is_dismissed && answers_.is_empty()) {
     if (has_hung_up_) return close();
@@ -72,8 +83,31 @@ void Connection::send(const Watermarks& watermarks) {
 }
 
 bool Connection::try_leave_agenda() {
-  is_pending_ = resume_ms_ || awaited();
-  return !is_pending_;
+  const uint64_t now_ms = service_.loop.now_ms();
+  const bool is_asleep = client_.is_asleep && resume_ms_ > now_ms;
+  is_pending_ = (resume_ms_ && !is_asleep) || awaited();
+  if (is_pending_ || !is_asleep) return !is_pending_;
+  if (!sleep_timer_) sleep_timer_.emplace(service_.loop, this, uv_timer_init);
+  const auto end_sleep = [](uv_timer_t* timer) { owner_of<Connection>(timer).join_agenda(); };
+  uv_timer_start(sleep_timer_->get(), end_sleep, resume_ms_.value_or(now_ms) - now_ms, 0);
+  return true;
+}
+
+void Connection::wake() {
+  if (!resume_ms_) return;
+  resume_ms_ = 0;
+  join_agenda();
+}
+
+// Puts them back before the request that may be postponed, which then starts anew.
+void Connection::repeat_void_requests() {
+  const auto [requests, began_ms] = answers_.take_void_requests();
+  if (requests.empty()) return;
+  if (client_.postponed_ms) repeats_began_ms_.push_back(*client_.postponed_ms);
+  repeats_began_ms_.insert(repeats_began_ms_.end(), began_ms.rbegin(), began_ms.rend());
+  client_.forget_request();
+  input_.insert(0, requests);
+  pause_request(began_ms.front());
 }
 
 void Connection::check_standing() {
@@ -84,7 +118,8 @@ void Connection::check_standing() {
   const uint64_t idle_max_ms =
       state_ == State::draining ? kDrainMs : service_.config.idle_max.count();
   const bool is_listening = !client_.channels.empty() && !client_.is_dismissed;
-  if (!is_pending_ && !is_listening && now_ms > active_ms_ + idle_max_ms) return close();
+  if (!is_pending_ && !resume_ms_ && !is_listening && now_ms > active_ms_ + idle_max_ms)
+    return close();
   if (client_.is_dismissed) join_agenda();
 }
 
@@ -124,9 +159,17 @@ bool Connection::try_write_answers() {
 void Connection::handle_readiness(int status, int events) {
   if (status != 0) return close();
   join_agenda();
-  // A client that has left must not be granted the lock that it waited for.
-  if ((events & UV_DISCONNECT) != 0 && client_.wait) has_hung_up_ = client_.is_dismissed = true;
+  if ((events & UV_DISCONNECT) != 0) note_hang_up();
   if (((events & UV_READABLE) != 0 || channel_.must_write_to_read()) && !resume_ms_) receive();
+}
+
+// The client may have closed only its sending side, so its requests still get replies.
+void Connection::note_hang_up() {
+  client_.has_left = true;
+  // A client that has left must not be granted the lock that it waited for.
+  if (client_.wait) has_hung_up_ = client_.is_dismissed = true;
+  if (client_.job) client_.job->stale_ms = 0;
+  wake();
 }
 
 void Connection::receive() {
@@ -181,6 +224,12 @@ size_t Connection::run_requests(std::string_view input) {
   size_t consumed = 0, answer_bytes = 0;
   client_.waits_began_ns = 0;
   resume_ms_.reset();
+  if (answers_.has_void_answer()) {
+    client_.awaited.reset();
+    pause_request(now_ms);
+    return 0;
+  }
+  measure_turn();
   while (consumed < input.size() && !client_.is_dismissed) {
     if (answer_bytes > kSliceAnswerBytes ||
         (consumed != 0 && static_cast<uint64_t>(base::wall_clock_ms() - began_ms) > kSliceMs)) {
@@ -196,18 +245,8 @@ size_t Connection::run_requests(std::string_view input) {
     const RequestReader& reader = ahead.front();
     ahead = ahead.subspan(1);
     if (!reader.words().empty()) {
-      const bool has_rate = client_.user && client_.user->quotas.requests_per_second != 0;
-      if (has_rate && !try_start_within_rate(reader.words())) break;
-      reservation_.reset();
       running_input_ = input.substr(consumed);
-      const auto condition = dispatch(service_, client_, reader.words(), buffers_.reply);
-      if (!condition) {
-        const uint64_t pause_ms =
-            std::min(1 + (now_ms - *client_.postponed_ms) / 4, kRetryPauseMsMax);
-        resume_ms_ = client_.retry_ms.value_or(now_ms + pause_ms);
-        break;
-      }
-      answers_.push(buffers_.reply.bytes(), *condition);
+      if (!try_run_request(reader.words(), running_input_.substr(0, reader.bytes()))) break;
       answer_bytes += buffers_.reply.bytes().size();
       active_ms_ = now_ms;
     }
@@ -216,27 +255,40 @@ size_t Connection::run_requests(std::string_view input) {
   return consumed;
 }
 
-// Returns false if the request has to wait for its user's rate, and then arranges to resume.
-bool Connection::try_start_within_rate(Words request) {
-  if (client_.postponed_ms) return true;  // its first try was counted
-  const User& user = *client_.user;
-  const uint32_t rate = user.quotas.requests_per_second;
-  const uint64_t now_ms = service_.loop.now_ms();
-  if (!reservation_ || reservation_->rate != rate) {
-    reservation_ = Reservation{rate, service_.rates.reserve_start_ms(user, request, now_ms)};
-    service_.counters.requests_delayed += reservation_->start_ms > now_ms;
+void Connection::measure_turn() {
+  const int64_t now_ns = base::monotonic_ns();
+  if (buffers_.turn_began_ns == 0) buffers_.turn_began_ns = now_ns;
+  service_.turn_ms = static_cast<uint64_t>((now_ns - buffers_.turn_began_ns) / base::kNsPerMs);
+}
+
+// Returns false if the request is postponed, and then arranges to resume.
+bool Connection::try_run_request(Words words, std::string_view bytes) {
+  if (!repeats_began_ms_.empty() && !client_.is_admitted) {
+    client_.is_admitted = true;
+    client_.postponed_ms = repeats_began_ms_.back();
+    repeats_began_ms_.pop_back();
   }
-  if (reservation_->start_ms <= now_ms) return true;
-  client_.awaited.reset();  // news for an earlier request must not end the pause
-  resume_ms_ = std::min(reservation_->start_ms, now_ms + kRatePauseMsMax);
-  return false;
+  const auto condition = dispatch(service_, client_, words, buffers_.reply);
+  if (condition)
+    answers_.push(buffers_.reply.bytes(), *condition, bytes);
+  else if (client_.retry_ms)
+    resume_ms_ = client_.retry_ms;
+  else
+    pause_request(client_.postponed_ms.value_or(0));
+  return condition.has_value();
+}
+
+void Connection::pause_request(uint64_t began_ms) {
+  const uint64_t now_ms = service_.loop.now_ms();
+  resume_ms_ = now_ms + std::min(1 + (now_ms - began_ms) / 4, kRetryPauseMsMax);
 }
 
 // Returns the next complete requests, and prefetches for them. A malformed request is refused only
 // when it is the first, so that those before it are run.
 std::span<const RequestReader> Connection::read_ahead(std::string_view input) {
   // A postponed request is likely to be postponed again.
-  const size_t count_max = client_.user && !client_.postponed_ms ? buffers_.readers.size() : 1;
+  const bool is_postponed = client_.postponed_ms || client_.is_asleep;
+  const size_t count_max = client_.user && !is_postponed ? buffers_.readers.size() : 1;
   size_t count = 0;
   for (; count < count_max && !input.empty(); ++count) {
     RequestReader& reader = buffers_.readers[count];
@@ -277,6 +329,8 @@ void Connection::end_slice() {
     if (!resume_ms_) resume_ms_ = service_.loop.now_ms();
   }
   if (!resume_ms_) client_.fetched.reset();
+  if (client_.held_up_since_ms && input_.empty() && !has_unread_input(channel_))
+    client_.held_up_since_ms.reset();
   update_memory();
   buffers_.shed_memory();
 }
@@ -301,8 +355,9 @@ void Connection::refuse(std::string_view error) {
 void Connection::update_poll() {
   const bool reads = !resume_ms_ && !has_hung_up_;
   const bool writes = !answers_.sendable().empty() || (reads && channel_.must_write_to_read());
+  const bool awaits_hang_up = client_.wait || (resume_ms_ && !client_.has_left);
   const int events =
-      (reads ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0) | (client_.wait ? UV_DISCONNECT : 0);
+      (reads ? UV_READABLE : 0) | (writes ? UV_WRITABLE : 0) | (awaits_hang_up ? UV_DISCONNECT : 0);
   if (std::exchange(polled_events_, events) == events) return;
   uv_poll_start(poll_.get(), events, [](uv_poll_t* poll, int status, int ready) {
     owner_of<Connection>(poll).handle_readiness(status, ready);
@@ -337,6 +392,7 @@ void Connection::close() {
   answers_ = {};
   client_.transaction = {};
   client_.wait.reset();
+  client_.turn.reset();
   service_.channels.unsubscribe_all(client_);
   update_memory();
   join_agenda();

@@ -21,6 +21,7 @@ struct SharedBuffers {
   Reply reply{};
   std::vector<char> received = std::vector<char>(32 << 10);
   std::vector<Connection*> pending{};  // those that the end of this turn has to look at
+  int64_t turn_began_ns = 0;           // when this turn ran its first request, or 0
 };
 
 class Connection {
@@ -39,7 +40,8 @@ class Connection {
 
   void resume();
   void send(const Watermarks& watermarks);
-  // Returns whether it is no longer pending, because only its socket can give it work again.
+  // Returns whether it is no longer pending, because only its socket, its timer or Client::wake()
+  // can give it work again.
   bool try_leave_agenda();
   // Ends it if it was dismissed, or idle for too long. Called a few times a second.
   void check_standing();
@@ -51,12 +53,6 @@ class Connection {
  private:
   enum class State { serving, draining, closed };
 
-  // When the next request may start, under the rate that its user had when it was reserved.
-  struct Reservation {
-    uint32_t rate;
-    uint64_t start_ms;
-  };
-
   bool try_write_answers();
   void handle_readiness(int status, int events);
   void receive();
@@ -64,7 +60,12 @@ class Connection {
   void log_in_implicitly();
   std::shared_ptr<const User> find_implicit_user() const;
   size_t run_requests(std::string_view input);
-  bool try_start_within_rate(Words request);
+  void measure_turn();
+  bool try_run_request(Words words, std::string_view bytes);
+  void pause_request(uint64_t began_ms);
+  void repeat_void_requests();
+  void note_hang_up();
+  void wake();
   std::span<const RequestReader> read_ahead(std::string_view input);
   std::vector<PaymentId> look_far_ahead();
   void end_slice();
@@ -88,7 +89,9 @@ class Connection {
   std::string early_input_;
   AnswerQueue answers_;
   std::optional<uint64_t> resume_ms_;
-  std::optional<Reservation> reservation_;
+  std::optional<Handle<uv_timer_t>> sleep_timer_;
+  // When the requests that are to be run again were first tried. The next one is the last element.
+  std::vector<uint64_t> repeats_began_ms_;
   const uint64_t opened_ms_ = service_.loop.now_ms();
   uint64_t active_ms_ = opened_ms_;
   size_t memory_bytes_ = 0;

@@ -10,7 +10,9 @@
 #include "daemon/metrics/gateway_status.h"
 #include "gateway/access.h"
 #include "gateway/commands/commands.h"
+#include "gateway/commands/outage.h"
 #include "gateway/commands/prefetch.h"
+#include "gateway/commands/wait_watch.h"
 #include "gateway/connection.h"
 #include "gateway/listener.h"
 #include "gateway/peers/peer_threads.h"
@@ -73,6 +75,7 @@ class GatewayServer {
   Service service_;
   SharedBuffers buffers_{std::vector(kPrefetchedRequestsMax, RequestReader(config().request)),
                          [this] { shed_memory(); }};
+  WaitWatch wait_watch_{service_};
   TlsContext tls_;
   TlsDates tls_dates_;
   BookUsers book_users_;
@@ -204,7 +207,7 @@ void GatewayServer::attach() {
   ++service_.file_number;
   service_.peer_state.with([&](auto& state) { state.core = service_.file()->share_core(); });
   service_.peer_state.wake_all();
-  service_.shut_since_ms.reset();
+  service_.down_since_ms.reset();
   service_.observe_topology();
   if (config().has_users_in_book()) book_users_.follow(service_);
   log_event(Severity::info, "book_attached", {{"book", config().book}});
@@ -225,7 +228,8 @@ void GatewayServer::follow_book() {
 void GatewayServer::end_turn() {
   follow_book();
   service_.forwarder.advance(service_.file());
-  // By index: an eviction adds a pending connection.
+  wait_watch_.advance();
+  // By index: an eviction or a wake-up adds a pending connection.
   for (size_t i = 0; i < buffers_.pending.size(); ++i) buffers_.pending[i]->resume();
   service_.forwarder.advance(service_.file());
   const Watermarks seen = send_answers(false);
@@ -234,6 +238,7 @@ void GatewayServer::end_turn() {
                                    : connection->try_leave_agenda();
   });
   arrange_wake(seen);
+  buffers_.turn_began_ns = 0;
   if (has_finished()) uv_stop(loop_.get());
 }
 
@@ -251,7 +256,7 @@ Watermarks GatewayServer::send_answers(bool is_leaving_file) {
 // Waits only for what `seen` lacks: a demand that is already met would wake the loop at once.
 void GatewayServer::arrange_wake(const Watermarks& seen) {
   constexpr uint64_t kNone = UINT64_MAX;
-  uint64_t quorum_lsn = kNone, durable_lsn = kNone, round = kNone, resume_ms = kNone;
+  uint64_t quorum_lsn = kNone, durable_lsn = kNone, round = kNone, resume_ms = wait_watch_.due_ms();
   for (const Connection* connection : buffers_.pending) {
     resume_ms = std::min(resume_ms, connection->resume_ms().value_or(kNone));
     const Condition* const awaited = connection->awaited();
@@ -287,6 +292,7 @@ void GatewayServer::shed_memory() {
 }
 
 void GatewayServer::tick() {
+  observe_outage(service_);
   service_.observe_topology();
   if (config().has_users_in_book()) book_users_.follow(service_);
   if (service_.file()) peer_threads_.start_missing(service_.file()->core());

@@ -137,6 +137,40 @@ TEST(HeldAnswers, WaitForTheirRoundAtAnyLevel) {
   EXPECT_THAT(std::string(answers.sendable()), testing::StartsWith("ab-CLUSTERDOWN"));
 }
 
+Condition forward_for(const std::optional<LateAnswer>& answer) {
+  return {.deadline_ms = UINT64_MAX,
+          .promise = std::make_shared<Promise>([&answer] { return answer; }),
+          .is_forwarded = true,
+          .repeat = {.began_ms = 1, .until_ms = 1000}};
+}
+
+TEST(HeldAnswers, AVoidRequestIsRepeatedOnlyInTimeAndIfNoLaterOneHasOvertakenIt) {
+  for (const auto& [is_void, now_ms, sent, repeated] :
+       {std::tuple{true, 2u, "", "AB"}, {false, 2u, "ab", ""}, {true, 1000u, "ab", ""}}) {
+    const std::optional<LateAnswer> first{{.bytes = "a", .is_void = true}};
+    std::optional<LateAnswer> second;
+    AnswerQueue answers;
+    answers.push("", forward_for(first), "A");
+    answers.push("", forward_for(second), "B");
+    EXPECT_TRUE(answers.has_void_answer());
+    EXPECT_TRUE(answers.settle({}, 2));
+    EXPECT_EQ(answers.take_void_requests().input, "");
+    second = {.bytes = "b", .is_void = is_void};
+    EXPECT_TRUE(answers.settle({}, now_ms));
+    EXPECT_EQ(answers.take_void_requests().input, repeated);
+    EXPECT_EQ(answers.sendable(), sent);
+  }
+}
+
+TEST(HeldAnswers, ALastingAnswerOfADeposedLeaderHasToBeDurable) {
+  AnswerQueue answers;
+  answers.push("a", {.lsn = 5, .deadline_ms = 100, .round = 1, .is_lasting = true});
+  for (const auto& [lsn, sendable] : {std::pair{4u, ""}, {5u, "a"}}) {
+    EXPECT_TRUE(answers.settle({.quorum_lsn = 5, .durable_lsn = lsn, .has_lost_lead = true}, 0));
+    EXPECT_EQ(answers.sendable(), sendable);
+  }
+}
+
 TEST(GatewayUsers, AreRefusedUnlessEachWordIsClear) {
   for (const char* line :
        {"ann read", "ann nopass certificate", "ann password=secret", "ann secret",

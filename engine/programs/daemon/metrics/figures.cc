@@ -306,6 +306,8 @@ constexpr GatewayMetric kGatewayMetrics[] = {
      "TLS handshakes that have failed at a gateway"},
     {"casbook_delayed_requests", "gateway_delayed_requests_total",
      "Requests that a gateway has delayed because of their user's rate"},
+    {"casbook_shed_requests", "gateway_shed_requests_total",
+     "Requests that a gateway has refused because they could not start in time"},
     {"casbook_confirmation_rounds", "gateway_confirmation_rounds_total",
      "Times that a gateway had a majority confirm the leader"},
     {"casbook_crossings_open", "gateway_crossings_open",

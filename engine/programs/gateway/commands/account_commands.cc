@@ -108,6 +108,7 @@ Result<void> commit_or_forward(const AccountRequest& request, const Remote& remo
   const auto write = [](Reply& reply, const auto& outcome) {
     return outcome ? answered(reply.ok()) : Result<void>(outcome.error());
   };
+  call.lsn_before = call.file->last_lsn();
   if (!call.is_forwarded) return write(call.reply, work(call.file->session()));
   const api::CallPtr sent = forward_payments(call, remote, 1, request.how.unchanged_since);
   answer_when_forwarded(call, [write, sent](Reply& reply) {

@@ -255,7 +255,7 @@ std::optional<Result<void>> try_refund_across(Instruction& sent) {
   return answered;
 }
 
-Error await_crossing_capture(const Instruction& sent, const Error& refusal) {
+Error explain_crossing_capture(const Instruction& sent, const Error& refusal) {
   Call& call = sent.call;
   if (refusal.code != Code::backpressure || !call.file || !book::is_step_of_hold(sent.kind))
     return refusal;
@@ -263,7 +263,7 @@ Error await_crossing_capture(const Instruction& sent, const Error& refusal) {
       find_hold(call.file->core(), book::is_given(sent.related) ? sent.related : sent.payment.id());
   const bool is_hopeless =
       hold.is_being_captured() && call.service.peer_state.is_down(hold.payee_group());
-  return is_hopeless ? group_unavailable(hold.payee_group()) : call.postpone(refusal);
+  return is_hopeless ? group_unavailable(hold.payee_group()) : refusal;
 }
 
 }  // namespace casbook::gateway

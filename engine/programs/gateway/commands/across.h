@@ -22,8 +22,8 @@ bool is_refund_within_group(const Instruction& sent);
 // nothing, if no group has a payment that it can refund.
 std::optional<Result<void>> try_refund_across(Instruction& sent);
 
-// Postpones a step of a hold that was refused because a capture of that hold is crossing. Returns
-// any other refusal as it is.
-Error await_crossing_capture(const Instruction& sent, const Error& refusal);
+// Returns group_unavailable if a step of a hold was refused because a capture of that hold is
+// crossing to a group that is down. Returns any other refusal as it is.
+Error explain_crossing_capture(const Instruction& sent, const Error& refusal);
 
 }  // namespace casbook::gateway

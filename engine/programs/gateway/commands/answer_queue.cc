@@ -13,9 +13,24 @@ namespace {
 
 constexpr size_t kSpareBytesMax = 4096;  // that an empty buffer keeps
 
+// With less time left, a repeat would only turn a plain refusal into outcome_unknown.
+constexpr uint64_t kRepeatTimeMsMin = 150;
+
+bool has_lost_round(const Condition& condition, const Watermarks& watermarks) {
+  return watermarks.has_lost_lead && !watermarks.confirm(condition.round);
+}
+
+bool is_met(const Condition& condition, const Watermarks& watermarks) {
+  if (condition.promise) return false;
+  if (watermarks.confirm(condition.round)) return watermarks.cover(condition.level, condition.lsn);
+  return condition.is_lasting && watermarks.has_lost_lead &&
+         watermarks.cover(Level::durable, condition.lsn);
+}
+
 // Returns whether the answer can be given up before its deadline.
 bool is_hopeless(const Condition& condition, const Watermarks& watermarks) {
   if (condition.is_forwarded) return false;
+  if (has_lost_round(condition, watermarks) && !condition.is_lasting) return true;
   const bool needs_daemon = condition.level != Level::memory || condition.round != 0;
   return needs_daemon ? watermarks.are_final : watermarks.is_file_left;
 }
@@ -23,7 +38,7 @@ bool is_hopeless(const Condition& condition, const Watermarks& watermarks) {
 // Returns whether the request changed nothing, and has to be sent to another leader. A request
 // that pays is excluded, because a message of another group may have committed.
 bool needs_other_leader(const Condition& condition, const Watermarks& watermarks) {
-  return watermarks.has_lost_lead && !watermarks.confirm(condition.round) &&
+  return has_lost_round(condition, watermarks) && !condition.is_lasting &&
          condition.effect != Effect::pays;
 }
 
@@ -43,23 +58,87 @@ Error explain_loss(const Condition& condition, const Watermarks& watermarks) {
 
 }  // namespace
 
-void AnswerQueue::push(std::string_view answer, const Condition& condition) {
+void AnswerQueue::push(std::string_view answer, const Condition& condition,
+                       std::string_view request) {
   if (held_.empty() && condition.is_immediate()) return sendable_.append(answer);
   held_.push_back({condition, answer.size()});
   held_bytes_.append(answer);
+  if (condition.repeat.until_ms == 0) return;
+  CASBOOK_ASSERT(!request.empty());
+  held_.back().request_bytes = request.size();
+  requests_.append(request);
+}
+
+bool AnswerQueue::Held::try_collect() {
+  if (!condition.promise) return true;
+  auto kept = (*condition.promise)();
+  if (!kept) return false;
+  late = std::move(kept->bytes);
+  is_void = kept->is_void;
+  condition.lsn = kept->lsn;
+  condition.promise.reset();
+  return true;
+}
+
+bool AnswerQueue::has_void_answer() {
+  if (requests_.view().empty()) return false;
+  for (Held& held : held_) {
+    if (held.condition.is_immediate() && !held.is_void) continue;
+    if (!held.condition.is_forwarded || !held.try_collect()) return false;
+    if (held.is_void) return true;
+  }
+  return false;
+}
+
+// Decides A4 for the first answer, which is void.
+AnswerQueue::Repeat AnswerQueue::judge_repeat(const Watermarks& watermarks, uint64_t now_ms) {
+  for (auto held = held_.begin(); held != held_.end(); ++held) {
+    const bool has_time = now_ms + kRepeatTimeMsMin < held->condition.repeat.until_ms;
+    if (has_time && !held->try_collect()) return Repeat::undecided;
+    if (has_time && (held->is_void || has_lost_round(held->condition, watermarks))) continue;
+    // The same applies to all before it, which then need no scan of their own.
+    std::for_each(held_.begin(), held, [](Held& earlier) { earlier.condition.repeat = {}; });
+    return Repeat::no;
+  }
+  return Repeat::yes;
+}
+
+AnswerQueue::VoidRequests AnswerQueue::take_void_requests() {
+  VoidRequests taken;
+  if (!std::exchange(must_repeat_, false)) return taken;
+  for (const Held& held : held_) {
+    taken.input += requests_.view().substr(0, held.request_bytes);
+    taken.began_ms.push_back(held.condition.repeat.began_ms);
+    requests_.drop(held.request_bytes);
+  }
+  held_.clear();
+  held_bytes_ = {};
+  return taken;
+}
+
+void AnswerQueue::forbid_repeats() {
+  if (requests_.view().empty()) return;
+  for (Held& held : held_) {
+    held.condition.repeat = {};
+    held.request_bytes = 0;
+  }
+  requests_ = {};
 }
 
 bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
                          const WaitObserver& observer) {
   std::pair<Level, int64_t> observed{};
   for (; !held_.empty(); held_.pop_front()) {
-    auto& [condition, bytes, late] = held_.front();
-    if (auto kept = condition.promise ? (*condition.promise)() : std::nullopt) {
-      late = std::move(kept->bytes), condition.lsn = kept->lsn;
-      condition.promise.reset();
+    auto& [condition, bytes, request_bytes, late, is_void] = held_.front();
+    held_.front().try_collect();
+    if (request_bytes != 0 && (is_void || has_lost_round(condition, watermarks))) {
+      const Repeat repeat = judge_repeat(watermarks, now_ms);
+      must_repeat_ = repeat == Repeat::yes;
+      // An answer that needs this file's watermarks must not outlast them (A3).
+      if (must_repeat_ || (repeat == Repeat::undecided && is_void && !watermarks.is_file_left))
+        break;
     }
-    if (!condition.promise && watermarks.cover(condition.level, condition.lsn) &&
-        watermarks.confirm(condition.round)) {
+    if (is_met(condition, watermarks)) {
       sendable_.append(late.empty() ? held_bytes_.view().substr(0, bytes) : late);
       const std::pair wait{condition.level, condition.began_ns};
       if (observer && condition.began_ns != 0 && std::exchange(observed, wait) != wait)
@@ -71,18 +150,21 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
     } else if (watermarks.are_of_group && condition.effect == Effect::changes_leases) {
       held_.clear();
       held_bytes_ = {};
+      requests_ = {};
       return false;
     } else {
       const Error loss = explain_loss(condition, watermarks);
       sendable_.append(Reply().error(error_line(loss)).bytes());
     }
     held_bytes_.drop(bytes);
+    if (request_bytes != 0) requests_.drop(request_bytes);
   }
   return true;
 }
 
 size_t AnswerQueue::memory_bytes() const {
-  return held_.size() * sizeof(Held) + held_bytes_.memory_bytes() + sendable_.memory_bytes();
+  return held_.size() * sizeof(Held) + held_bytes_.memory_bytes() + sendable_.memory_bytes() +
+         requests_.memory_bytes();
 }
 
 void AnswerQueue::Bytes::append_slow(std::string_view bytes) {

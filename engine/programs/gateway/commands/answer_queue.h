@@ -5,6 +5,8 @@
 //  A2  One that does not get there is never sent: an error takes its place, or the queue ends.
 //  A3  All conditions and watermarks are of one file of the book, in which an LSN never names
 //      two records. Before the gateway leaves a file it empties each queue by final watermarks.
+//  A4  An answer is void if its request changed nothing and met an outage only after it had run.
+//      The request is run again if all later answers are void too, so a pipeline keeps its order.
 #pragma once
 
 #include <deque>
@@ -14,6 +16,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include <casbook/types.h>
 
@@ -31,8 +34,15 @@ enum class Effect : uint8_t {
 struct LateAnswer {
   std::string bytes;
   uint64_t lsn = 0;
+  bool is_void = false;
 };
 using Promise = std::function<std::optional<LateAnswer>()>;
+
+// The time in which a request may be run again (A4). It is zero for one that must not be.
+struct RepeatSpan {
+  uint64_t began_ms = 0;
+  uint64_t until_ms = 0;
+};
 
 struct Condition {
   Level level = Level::memory;
@@ -43,6 +53,8 @@ struct Condition {
   uint64_t round = 0;                  // that has to confirm this host as the leader; 0: none
   bool is_forwarded = false;           // the promise is kept in time, whatever becomes of the file
   int64_t began_ns = 0;                // when the request was run, if its wait is to be measured
+  bool is_lasting = false;  // once it is durable, it is true even if its round gets no answer
+  RepeatSpan repeat{};
 
   bool is_immediate() const { return level == Level::memory && !promise && round == 0; }
 };
@@ -66,7 +78,20 @@ class AnswerQueue {
  public:
   using WaitObserver = std::function<void(Level level, int64_t began_ns)>;
 
-  void push(std::string_view answer, const Condition& condition = {});
+  struct VoidRequests {
+    std::string input;
+    std::vector<uint64_t> began_ms;  // of each request
+  };
+
+  // It keeps `request` if the condition allows a repeat.
+  void push(std::string_view answer, const Condition& condition = {},
+            std::string_view request = {});
+  // Returns whether a void answer is known. The connection must run no further request meanwhile.
+  bool has_void_answer();
+  // Removes and returns the requests that settle() has left to be run again.
+  VoidRequests take_void_requests();
+  // Has all void answers that are held now sent as errors.
+  void forbid_repeats();
   // Makes sendable what the watermarks allow, and gives up what is overdue. False: the rest was
   // dropped, and the connection has to end after what is sendable.
   //
@@ -114,11 +139,21 @@ class AnswerQueue {
   struct Held {
     Condition condition;
     size_t bytes;
+    size_t request_bytes = 0;
     std::string late{};
+    bool is_void = false;
+
+    // Returns whether the answer is known.
+    bool try_collect();
   };
+  enum class Repeat { no, undecided, yes };
+
+  Repeat judge_repeat(const Watermarks& watermarks, uint64_t now_ms);
 
   std::deque<Held> held_;
   Bytes held_bytes_, sendable_;
+  Bytes requests_;
+  bool must_repeat_ = false;
 };
 
 }  // namespace casbook::gateway

@@ -3,11 +3,15 @@
 // The whole request is checked before the first payment is sent, so an error in place of the array
 // of results means that this request paid nothing. The exception is outcome_unknown, which replaces
 // the array if the end of the log does not reach the level (answer_queue.h).
+//
+// A batch that an outage interrupts is run again from its start, because a failover may have undone
+// its first part. It remembers its commits, so that it does not report them as replays.
 #include "api/refusal.h"
 #include "gateway/commands/disclosure.h"
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/lookups.h"
 #include "gateway/commands/options.h"
+#include "gateway/commands/outage.h"
 #include "gateway/commands/routing.h"
 
 namespace casbook::gateway {
@@ -27,6 +31,7 @@ struct Transfer {
   PaymentId id{};
   Account debit{}, credit{};
   Amount amount = 0;
+  Position commit{};          // if this attempt has paid it or recorded its refusal
   bool is_elsewhere = false;  // another group owns one of its accounts
 
   void add_to(std::vector<Payment>& payments, const User& user) const {
@@ -62,6 +67,8 @@ class Batch {
   Result<void> resolve_account(std::string_view word, Side side, std::optional<Account> found,
                                Transfer& transfer);
   Result<void> pay_all();
+  void pay_together(std::span<const Payment> payments, std::span<Result<Receipt>> results);
+  void remember_commits();
   Result<void> forward_all();
 
   size_t count_ = 0;
@@ -79,8 +86,7 @@ Error name_payment(size_t index, Error error) {
 Error explain_in_batch(Error refusal, std::string_view debit, std::string_view credit) {
   // A retry is redirected or waits, as the first attempt would have done.
   if (api::is_shut(refusal))
-    return redis_error(std::string("CASBOOK ") + code_name(refusal.code) +
-                       " retry=now - the book stopped accepting payments during the batch");
+    return error_to_retry(refusal.code, "the book stopped accepting payments during the batch");
   if (refusal.code == Code::slot_moved) {
     refusal.detail = "a batch pays only within one group. Send this payment with CASBOOK.PAY";
   } else if (refusal.posting) {
@@ -99,23 +105,52 @@ void write_batch_result(Reply& reply, const User& user, const Result<Receipt>& r
     reply.error(error_line(explain_in_batch(redact(result.error(), user), debit, credit)));
 }
 
+bool is_held_up(const Result<Receipt>& result) {
+  return !result && (api::is_shut(result.error()) || result.error().code == Code::backpressure);
+}
+
+bool is_recorded(const Result<Receipt>& result) { return result || result.error().recorded; }
+
+// Returns the position of the record that this attempt has written, or zero.
+Position find_new_commit(const Result<Receipt>& result) {
+  if (result) return result->replayed ? Position{} : result->position;
+  return {result.error().recorded && !result.error().replayed ? result.error().position : 0};
+}
+
+void claim_own_commit(Result<Receipt>& result, std::span<const Position> own) {
+  if (own.empty() || !is_recorded(result)) return;
+  if (result) {
+    result->replayed &= !std::ranges::binary_search(own, result->position);
+    return;
+  }
+  Error refusal = result.error();
+  refusal.replayed &= !std::ranges::binary_search(own, Position{refusal.position});
+  result = refusal;
+}
+
 // `names` has the debited and the credited account of each payment.
 Result<void> write_forwarded_batch(Reply& reply, const User& user,
                                    std::span<const api::CallPtr> parts,
-                                   std::span<const std::string> names) {
+                                   std::span<const std::string> names,
+                                   std::span<const Position> own) {
   // Without any answer, one error replaces the array, as it does on the leader.
   const auto has_failed = [](const api::CallPtr& part) { return !part->outcome(); };
-  if (std::ranges::all_of(parts, has_failed)) return parts.front()->outcome().error();
+  if (std::ranges::all_of(parts, has_failed))
+    return own.empty() ? parts.front()->outcome().error() : interrupted_batch();
+  bool is_all_held_up = own.empty();
   reply.array(names.size() / 2);
   std::vector<Result<Receipt>> results;
   for (const api::CallPtr& part : parts) {
     results.assign(std::min(api::kPayCallPaymentsMax, names.size() / 2), Receipt{});
     api::read_payment_answers(*part, results);
-    for (const Result<Receipt>& result : results) {
+    for (Result<Receipt>& result : results) {
+      claim_own_commit(result, own);
+      is_all_held_up &= is_held_up(result);
       write_batch_result(reply, user, result, names[0], names[1]);
       names = names.subspan(2);
     }
   }
+  if (is_all_held_up) return results.front().error();
   return {};
 }
 
@@ -206,33 +241,61 @@ Result<void> Batch::pay_all() {
   std::vector<Payment> payments;
   payments.reserve(std::min(count_, kSentTogether));
   std::vector<Result<Receipt>> results(std::min(count_, kSentTogether), Receipt{});
+  Result<Receipt> elsewhere = Code::slot_moved;
   bool is_all_new = true;
-  std::optional<Error> shut;
-  size_t shut_count = 0;
+  bool is_all_recorded = true;
+  std::optional<Error> outage;
+  size_t held_up_count = 0;
+  bool is_overtaken = false;  // Another attempt would then pay out of order.
   call.reply.array(count_);
   for (size_t first = 0; first < count_; first += kSentTogether) {
     const size_t end = std::min(first + kSentTogether, count_);
     payments.clear();
     for (size_t i = first; i < end; ++i)
       if (!transfers_[i].is_elsewhere) transfers_[i].add_to(payments, call.user());
-    call.file->session().pay_batch(payments, results);
-    auto next_result = results.cbegin();
+    pay_together(payments, results);
+    auto next_result = results.begin();
     for (size_t i = first; i < end; ++i) {
-      static const Result<Receipt> elsewhere = Code::slot_moved;
-      const Result<Receipt>& result = transfers_[i].is_elsewhere ? elsewhere : *next_result++;
-      is_all_new &=
-          result ? !result->replayed : result.error().recorded && !result.error().replayed;
-      if (!result && api::is_shut(result.error())) {
-        shut = result.error();
-        ++shut_count;
+      Result<Receipt>& result = transfers_[i].is_elsewhere ? elsewhere : *next_result++;
+      transfers_[i].commit = find_new_commit(result);
+      const bool is_new = transfers_[i].commit != Position{};
+      is_all_new &= is_new;
+      is_overtaken |= is_new && outage;
+      is_all_recorded &= is_recorded(result);
+      if (is_held_up(result)) {
+        outage = result.error();
+        ++held_up_count;
       }
+      claim_own_commit(result, call.client.batch_commits);
       write_batch_result(call.reply, call.user(), result, words_of(i).debit, words_of(i).credit);
     }
+    if (outage && (held_up_count == count_ || (!is_overtaken && can_wait_out(call, *outage)))) {
+      remember_commits();
+      return *outage;
+    }
   }
-  // Nothing was done, so the request can be redirected or postponed like any other.
-  if (shut_count == count_) return *shut;
   if (is_all_new) call.needs_confirmation = false;
+  call.condition.is_lasting = is_all_recorded;
   return {};
+}
+
+// pay_batch() is faster, but continues after a payment that is held up.
+void Batch::pay_together(std::span<const Payment> payments, std::span<Result<Receipt>> results) {
+  CASBOOK_ASSERT(payments.size() <= results.size());
+  Session& session = call.file->session();
+  if (!call.client.held_up_since_ms) return session.pay_batch(payments, results);
+  for (size_t i = 0; i < payments.size(); ++i) {
+    const bool must_wait =
+        i > 0 && is_held_up(results[i - 1]) && can_wait_out(call, results[i - 1].error());
+    results[i] = must_wait ? results[i - 1] : session.pay(payments[i]);
+  }
+}
+
+void Batch::remember_commits() {
+  std::vector<Position>& commits = call.client.batch_commits;
+  for (const Transfer& transfer : transfers_)
+    if (transfer.commit != Position{}) commits.push_back(transfer.commit);
+  std::ranges::sort(commits);
 }
 
 Result<void> Batch::forward_all() {
@@ -248,8 +311,10 @@ Result<void> Batch::forward_all() {
     payments.clear();
   }
   answer_when_forwarded(
-      call, [parts = std::move(parts), names = std::move(names), user = call.client.user](
-                Reply& reply) { return write_forwarded_batch(reply, *user, parts, names); });
+      call, [parts = std::move(parts), names = std::move(names), user = call.client.user,
+             own = call.client.batch_commits](Reply& reply) {
+        return write_forwarded_batch(reply, *user, parts, names, own);
+      });
   return {};
 }
 

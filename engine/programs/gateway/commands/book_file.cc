@@ -44,8 +44,7 @@ Watermarks BookFile::read_watermarks() const {
   if (best_level() == Level::memory) return {.are_final = true};
   // A lone host's next daemon goes on in this file; a group's builds another. Judged before the
   // positions are read, so that what was published before the end counts.
-  const bool are_final =
-      api::is_over(*core_) || (is_of_group() ? !has_daemon() : !api::check_journal(*core_));
+  const bool are_final = api::is_over(*core_) || (is_of_group() && !has_daemon());
   const bool has_lost_lead = !leads();
   return {.quorum_lsn = log::quorum_position(core_->store).lsn(),
           .durable_lsn = log::durable_position(core_->store).lsn(),

@@ -2,6 +2,7 @@
 
 #include "api/live_resize.h"
 #include "api/refusal.h"
+#include "gateway/commands/admission.h"
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/routing.h"
 #include "log/log_reader.h"
@@ -35,15 +36,25 @@ Error Call::postpone(Error if_overdue) {
   return if_overdue;
 }
 
+Error Call::sleep_until(uint64_t time_ms) {
+  client.postponed_ms.reset();
+  client.job.reset();
+  client.retry_ms = time_ms;
+  client.is_asleep = true;
+  file = nullptr;
+  is_postponed = true;
+  return {.code = Code::wait_timeout};
+}
+
 Result<void> Call::enter(Effect effect, bool needs_leader) {
+  if (!client.is_admitted)
+    if (auto admitted = admit(*this); !admitted) return admitted;
   BookFile* const current = service.file();
   if (!current || current->core().has_moved()) {
     if (needs_leader && service.topology.is_group()) return Code::not_leader;
     return base::error_of(Code::book_moved, current ? "" : service.attached.error().message());
   }
-  // It is postponed here, because the resize may have ended by the time the refusal is looked at.
-  if (effect != Effect::reads && api::is_being_resized(current->core()))
-    return postpone(Error{.code = Code::book_closed});
+  if (effect != Effect::reads && api::is_being_resized(current->core())) return Code::book_closed;
   if (!is_between_groups)
     if (auto member = check_membership(*this, effect == Effect::reads); !member) return member;
   if (auto own = check_route(*this); !own) return own;

@@ -36,9 +36,12 @@ struct Call {
   // Set on entering a follower that serves the request in the leader's place (forwarding.h).
   bool is_forwarded = false;
   size_t forwarded_before = 0;  // the calls in Client::forwarded that are of earlier requests
+  // Set by a command that cannot tell whether it commits: the end of the log before it tries.
+  std::optional<uint64_t> lsn_before{};
 
   const User& user() const { return *client.user; }
   uint64_t deadline_ms() const;
+  uint64_t half_time_ms() const { return deadline_ms() - wait_policy.timeout.count() / 2; }
   // Returns the error `line`, or dismisses a client that lacks a user only because of a quota.
   Error refuse_without_login(std::string_view line);
 
@@ -49,6 +52,9 @@ struct Call {
   // Has the request, which must have changed nothing, tried again soon; the later requests of its
   // connection wait. Returns `if_overdue`, which is the answer when the time-out has passed.
   Error postpone(Error if_overdue);
+  // Postpones the request until that time or Client::wake(). It costs the loop nothing meanwhile,
+  // and has its whole timeout afterwards.
+  Error sleep_until(uint64_t time_ms);
 
   // Returns the Result of `work`, which runs in another thread while the request is postponed. It
   // runs anew if a later try has another `key`.
@@ -56,6 +62,7 @@ struct Call {
   auto offload(JobQueue& queue, std::string key, Work work) -> decltype(work()) {
     if (!client.job || client.job->key != key) {
       client.job = std::make_shared<Job>(Job{std::move(key), std::move(work)});
+      client.job->stale_ms = half_time_ms();
       queue.add(client.job);
     }
     if (client.job->is_done) return std::any_cast<decltype(work())>(client.job->result);

@@ -41,6 +41,7 @@ struct Transaction {
 
 class FetchedPayments;
 struct ForwardedStep;
+struct RateTurn;
 class SplitScript;
 struct SoughtOriginal;
 
@@ -63,10 +64,15 @@ struct Client {
   bool is_over_quota = false;         // its implicit user had no connection left
   bool has_forgotten_grants = false;  // set by GrantMemory
   bool has_read_slot_map = false;     // so it follows MOVED
+  bool has_left = false;              // it has closed its side of the connection
   Transaction transaction{};
   uint32_t database = 0;
   std::set<std::string, std::less<>> channels{};  // set by Channels
   std::function<void(std::string_view message)> deliver{};
+  std::function<void()>
+      wake{};  // has its postponed request run in this turn of the loop or the next
+  // When an outage began to hold up the requests that it has sent. They share one timeout.
+  std::optional<uint64_t> held_up_since_ms{};
 
   // Returns the IDs that the current request and those after it refund or look up.
   std::function<std::vector<PaymentId>()> list_sought_ids{};
@@ -80,6 +86,10 @@ struct Client {
 
   // Of a request that was postponed: when it was first tried, and what is being done for it.
   std::optional<uint64_t> postponed_ms{};
+  bool is_admitted = false;  // see admission.h
+  bool is_asleep = false;    // see Call::sleep_until()
+  std::shared_ptr<RateTurn> turn{};
+  std::vector<Position> batch_commits{};  // of earlier attempts at a batch, in ascending order
   std::shared_ptr<Job> job{};
   api::CallPtr awaited{};
   std::shared_ptr<ForwardedStep> step{};
@@ -98,8 +108,31 @@ struct Client {
   // slice share it, so that a pipeline reads the clock only once.
   int64_t waits_began_ns = 0;
 
-  bool has_news() const {
-    return (job && job->is_done) || (awaited && awaited->is_done()) || (wait && wait->is_called);
+  bool has_news() const { return (job && job->is_done) || (awaited && awaited->is_done()); }
+  bool has_rate() const { return user && user->quotas.requests_per_second != 0; }
+  // Returns whether forget_request() would lose nothing but time.
+  bool can_restart_request() const {
+    return !step && !share_call && !split_script && !wait && batch_commits.empty();
+  }
+  void forget_request() {
+    postponed_ms.reset();
+    is_admitted = false;
+    is_asleep = false;
+    turn.reset();
+    batch_commits.clear();
+    job.reset();
+    awaited.reset();
+    found_payments.clear();
+    has_fetched = false;
+    sought_original.reset();
+    step.reset();
+    finished_steps = 0;
+    split_script.reset();
+    skips_signals = false;
+    claimed_room = 0;
+    share_call.reset();
+    wait.reset();
+    followed_to.reset();
   }
   bool is_only_subscriber() const { return protocol == Protocol::resp2 && !channels.empty(); }
   std::string lease_of(std::string_view key) const { return lease_name_of({database, key}); }

@@ -1,27 +1,14 @@
 #include "gateway/commands/dispatch.h"
 
-#include "api/live_resize.h"
 #include "base/clock.h"
-#include "gateway/commands/forwarding.h"
+#include "gateway/commands/admission.h"
+#include "gateway/commands/outage.h"
 #include "gateway/commands/routing.h"
 #include "gateway/commands/steps.h"
 
 namespace casbook::gateway {
 
 namespace {
-
-// A resize quarantines or seals the book and then moves it: requests wait that out. Once it has
-// lasted for a time-out they are refused at once, unless the daemon still announces it.
-Error handle_shut_book(Call& call, const Error& refusal) {
-  call.file = nullptr;  // nothing was done, and nothing of the book is shown
-  const BookFile* const file = call.service.file();
-  if (file && api::is_being_resized(file->core())) return call.postpone(refusal);
-  if (refusal.code != Code::book_moved && refusal.code != Code::quarantined) return refusal;
-  const uint64_t now_ms = call.service.loop.now_ms();
-  std::optional<uint64_t>& since_ms = call.service.shut_since_ms;
-  if (!since_ms) since_ms = now_ms;
-  return now_ms < *since_ms + call.wait_policy.timeout.count() ? call.postpone(refusal) : refusal;
-}
 
 bool only_reads_leases(const Command& command) {
   return command.is(kInStep) && !command.is(kWrites);
@@ -34,14 +21,42 @@ Result<void> run_command(Call& call, const Command& command) {
   if (call.client.is_only_subscriber() && !command.is(kWhileSubscribed))
     return redis_error("ERR Can't execute '" + std::string(command.name) +
                        "': only SUBSCRIBE / UNSUBSCRIBE / PING / QUIT are allowed in this context");
+  // The other commands are admitted when they enter the book, and have parsed their TIMEOUT by
+  // then.
+  if (call.client.has_rate() && !call.client.is_admitted && !command.name.starts_with("casbook.")) {
+    auto admitted = command.is(kInStep) ? admit(call) : admit_without_refusal(call);
+    if (!admitted) return admitted;
+  }
   call.routing_key = command.first_key(call.words);
   if (transaction.is_open && !command.is(kImmediate)) return queue_command(call, command);
   auto outcome = command.is(kInStep) ? run_step(call, command.run) : command.run(call);
   if (only_reads_leases(command) && call.client.accepts_stale_reads)
     call.needs_confirmation = false;
-  if (!outcome && api::is_shut(outcome.error())) return handle_shut_book(call, outcome.error());
-  if (outcome && command.is(kWrites)) call.service.shut_since_ms.reset();
+  // A read may succeed during an outage, unless it has had to wait itself.
+  if (outcome && (command.is(kWrites) || call.client.postponed_ms))
+    call.client.held_up_since_ms.reset();
   return outcome;
+}
+
+// Postpones or redirects a request that has failed, or returns the error for its client.
+Error handle_failure(Call& call, const Error& failure) {
+  if (call.client.has_rate() && !call.client.is_admitted)
+    if (auto admitted = admit(call); !admitted) return admitted.error();
+  Error error = wait_out(call, failure);
+  if (call.is_postponed) return error;
+  if (error.code == Code::not_leader || book::is_slot_refusal(error)) error = reroute(call, error);
+  return call.client.batch_commits.empty() ? error : interrupted_batch();
+}
+
+// Returns whether the request can be run again if its answer turns out to be void. One that still
+// needs a confirmation has committed nothing if it is a read, a step or a refusal.
+bool is_repeatable(const Call& call, const Command& command, const Result<void>& outcome) {
+  if (call.condition.promise)
+    return call.condition.is_forwarded && call.client.batch_commits.empty();
+  if (!call.file || !call.needs_confirmation || !call.client.can_restart_request()) return false;
+  if (call.condition.effect == Effect::pays)
+    return !outcome && !call.slot && !outcome.error().recorded;
+  return call.condition.effect == Effect::reads || command.is(kInStep);
 }
 
 // Returns what the answer has to wait for. All that a command can have seen or done stands at or
@@ -56,6 +71,9 @@ Condition condition_of(const Call& call) {
   if (call.needs_confirmation) condition.round = call.file->reserve_round();
   if (condition.is_immediate()) return {};
   if (condition.lsn == 0) condition.lsn = call.file->last_lsn();
+  // A record that this leader wrote during the request proves its leadership once it is durable.
+  if (call.lsn_before)
+    condition.is_lasting = condition.lsn > *call.lsn_before && call.file->leads();
   // The answer may be of the next file, of which the watermarks here say nothing: it is lost.
   if (call.file->is_of_group() && call.file->core().has_moved()) {
     condition.lsn = UINT64_MAX;
@@ -84,32 +102,19 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   reply.set_protocol(client.protocol);
   client.awaited.reset();
   client.retry_ms.reset();
+  client.is_asleep = false;
   Call call{service, client, words, reply};
   const auto command = resolve_command(words);
   auto outcome = command ? run_command(call, **command) : command.error();
-  // This host is between two roles or two files, and forwards the request afterwards.
-  if (!outcome && outcome.error().code == Code::not_leader && may_forward(call))
-    outcome = call.postpone(without_redirect(outcome.error()));
-  if (!outcome &&
-      (outcome.error().code == Code::not_leader || book::is_slot_refusal(outcome.error())))
-    outcome = reroute(call, outcome.error());
+  if (!outcome && !call.is_postponed) outcome = handle_failure(call, outcome.error());
   if (call.is_postponed) {
-    if (!client.postponed_ms) client.postponed_ms = service.loop.now_ms();
+    if (!client.postponed_ms && !client.is_asleep) client.postponed_ms = service.loop.now_ms();
     return std::nullopt;
   }
-  client.postponed_ms.reset();
-  client.job.reset();
-  client.found_payments.clear();
-  client.has_fetched = false;
-  client.sought_original.reset();
-  client.step.reset();
-  client.finished_steps = 0;
-  client.split_script.reset();
-  client.skips_signals = false;
-  client.claimed_room = 0;
-  client.share_call.reset();
-  client.wait.reset();
-  client.followed_to.reset();
+  if (command && is_repeatable(call, **command, outcome))
+    call.condition.repeat = {client.postponed_ms.value_or(service.loop.now_ms()),
+                             call.deadline_ms()};
+  client.forget_request();
   client.is_asking = command && (*command)->is(kAsks);
   ++service.counters.requests;
   if (!outcome) write_refusal(call, outcome.error());

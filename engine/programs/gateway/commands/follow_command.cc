@@ -7,7 +7,6 @@
 #include "gateway/commands/payment_reply.h"
 #include "gateway/commands/payment_scan.h"
 #include "gateway/commands/waiting.h"
-#include "log/durable.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -26,6 +25,9 @@ struct Following {
   std::vector<AccountId> accounts{};
   size_t count = kFollowedPaymentsDefault;
   std::chrono::milliseconds wait{};
+  bool is_cursor_checked = false;  // by this attempt, against the present file
+
+  PaymentFilter make_filter() const { return {call.client.user, accounts}; }
 };
 
 Result<void> parse_cursor(std::string_view word, Following& into) {
@@ -49,14 +51,6 @@ Result<void> take_followed_count(Following& into, Words values) {
 
 Result<void> take_following_wait(Following& into, Words values) {
   return parse_wait(values[0], into.wait);
-}
-
-// Returns the last record that this host has and that no crash undoes.
-Position find_settled_end(const commit::Store& store) {
-  const Position last = log::last_position(store);
-  if (!log::is_journaled(store)) return last;
-  const Position durable = log::durable_position(store);
-  return durable.lsn() < last.lsn() ? durable : last;
 }
 
 // A host of a cluster may be behind the cursor, or have a tail that the cluster will discard.
@@ -83,8 +77,16 @@ Result<void> write_followed_page(Call& call, std::span<const PaymentInfo> paymen
   return {};
 }
 
+// Leaves it to the watch to read on from `followed_to`. Precondition: the request is asleep.
+void subscribe(const Following& following) {
+  Client& client = following.call.client;
+  CASBOOK_ASSERT(client.is_asleep && client.wait && client.followed_to);
+  client.wait->alarm = {.time_ms = UINT64_MAX,
+                        .subscription = std::make_shared<PaymentFilter>(following.make_filter())};
+}
+
 // Answers nil if there is nothing to show and nothing more to read.
-Result<void> look_for_payments(const Following& following) {
+Result<void> look_for_payments(Following& following) {
   Call& call = following.call;
   if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
   const commit::Store& store = call.file->core().store;
@@ -94,13 +96,10 @@ Result<void> look_for_payments(const Following& following) {
     return base::error_of(Code::undone, "the cursor is not in this book's history");
   if (after.lsn() > end.lsn()) return answered(call.reply.nil());
   call.client.followed_to = after;
+  following.is_cursor_checked = true;
   if (after.lsn() == end.lsn()) return answered(call.reply.nil());
   const bool is_in_ring = after.lsn() + 1 >= log::log_floor(store);
-  const PaymentScan scan{call.file->share_core(),
-                         call.client.user,
-                         following.accounts,
-                         following.count,
-                         after,
+  const PaymentScan scan{call.file->share_core(), following.make_filter(), following.count, after,
                          end.lsn()};
   Service& service = call.service;
   const auto found = call.offload(is_in_ring ? service.ring_jobs : service.subscription_jobs,
@@ -128,8 +127,11 @@ Result<void> run_follow(Call& call) {
   // It shows only what is settled, so its reply has nothing to wait for.
   call.wait_policy.level = Level::memory;
   // No lease has a control character in its name, so the request is alone in this line.
-  const WaitRequest request{.lease = "\n" + std::to_string(call.client.id), .time = following.wait};
+  const WaitRequest request{.lease = "\n" + std::to_string(call.client.id),
+                            .time = following.wait,
+                            .awaited = Awaited::payment};
   auto done = wait_in_line(call, request, [&](bool) { return look_for_payments(following); });
+  if (call.client.is_asleep && following.is_cursor_checked) subscribe(following);
   if (!done || !call.reply.is_nil()) return done;
   call.reply.clear();
   if (call.client.followed_to) return write_followed_page(call, {}, *call.client.followed_to);

@@ -15,12 +15,20 @@ Error await_call(Call& call, const api::CallPtr& awaited, const char* if_overdue
   return call.postpone(base::error_of(Code::wait_timeout, if_overdue));
 }
 
+bool is_forwarding_host(const Service& service) {
+  return service.does_host_forward && service.config.etcd.empty() && !slots_of(service);
+}
+
 }  // namespace
 
 bool serves_as_any_host(const Service& service) {
   const BookFile* const file = service.file();
-  return service.does_host_forward && service.config.etcd.empty() && !slots_of(service) &&
-         (!file || file->has_daemon());
+  return is_forwarding_host(service) && (!file || file->has_daemon());
+}
+
+bool will_forward(Call& call) {
+  if (call.client.has_read_slot_map || call.is_between_groups) return may_forward(call);
+  return is_forwarding_host(call.service);
 }
 
 bool may_forward(Call& call) {
@@ -97,12 +105,13 @@ void answer_when_forwarded(Call& call, std::function<Result<void>(Reply&)> write
     if (!std::ranges::all_of(calls, &api::ForwardedCall::is_done)) return std::nullopt;
     Reply reply;
     reply.set_protocol(protocol);
-    if (const auto written = write(reply); !written) {
-      reply.clear();
-      reply.error(error_line(without_redirect(written.error())));
-      ++counters.errors;
-    }
-    return LateAnswer{std::string(reply.bytes())};
+    const auto written = write(reply);
+    if (written) return LateAnswer{std::string(reply.bytes())};
+    reply.clear();
+    reply.error(error_line(without_redirect(written.error())));
+    const bool is_void = written.error().code == Code::backpressure;
+    counters.errors += !is_void;
+    return LateAnswer{.bytes = std::string(reply.bytes()), .is_void = is_void};
   };
   call.condition = {.effect = Effect::pays,
                     .deadline_ms = UINT64_MAX,
@@ -112,8 +121,9 @@ void answer_when_forwarded(Call& call, std::function<Result<void>(Reply&)> write
 
 Error without_redirect(Error refusal) {
   if (refusal.code != Code::not_leader) return refusal;
-  return redis_error("CLUSTERDOWN not_leader retry=now - " +
-                     (refusal.detail.empty() ? "no leader is known" : refusal.detail));
+  return redis_error(
+      "CLUSTERDOWN not_leader retry=now - " +
+      (refusal.detail.empty() ? "the request did not reach the leader" : refusal.detail));
 }
 
 }  // namespace casbook::gateway

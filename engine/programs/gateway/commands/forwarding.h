@@ -24,6 +24,8 @@ struct ForwardedStep {
 bool serves_as_any_host(const Service& service);
 // Returns whether it does so for this request. A cluster client is better off with the leader.
 bool may_forward(Call& call);
+// Returns whether it does so now, or will once its daemon is back.
+bool will_forward(Call& call);
 
 // Postpones the request while its connection has too many forwarded payments, or, unless it is a
 // forwarded payment itself, any.

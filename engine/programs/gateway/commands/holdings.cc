@@ -79,6 +79,7 @@ Error confirm_over_quota(Call& call, Holding kind, const Error& refusal) {
   };
   if (!call.client.job || call.client.job->key != kHoldingJobKey) {
     call.client.job = std::make_shared<Job>(Job{std::string(kHoldingJobKey), count});
+    call.client.job->stale_ms = call.half_time_ms();
     call.service.holding_jobs.add(call.client.job);
   }
   return call.postpone(base::error_of(Code::wait_timeout, "the user's quota is being checked"));

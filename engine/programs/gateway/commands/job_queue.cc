@@ -1,5 +1,7 @@
 #include "gateway/commands/job_queue.h"
 
+#include <algorithm>
+
 namespace casbook::gateway {
 
 void JobQueue::add(const std::shared_ptr<Job>& job) {
@@ -11,7 +13,15 @@ void JobQueue::add(const std::shared_ptr<Job>& job) {
 
 void JobQueue::start_next() {
   running_.reset();
-  for (; !running_ && !waiting_.empty(); waiting_.pop_front()) running_ = waiting_.front().lock();
+  const auto fresh = std::ranges::find_if(waiting_, [this](const std::weak_ptr<Job>& waiting) {
+    const auto job = waiting.lock();
+    return job && loop_.now_ms() < job->stale_ms;
+  });
+  if (fresh != waiting_.end()) {
+    running_ = fresh->lock();
+    waiting_.erase(fresh);
+  }
+  for (; !running_ && !waiting_.empty(); waiting_.pop_back()) running_ = waiting_.back().lock();
   if (!running_) return;
   request_.data = this;
   const auto in_pool = [](uv_work_t* request) {

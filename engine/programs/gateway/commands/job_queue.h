@@ -17,6 +17,9 @@ struct Job {
   std::function<std::any()> work;  // owns all that it uses
   std::any result{};               // the pool's until is_done
   bool is_done = false;
+  // From then on it yields to later jobs. In a strict line, an overload would make every job start
+  // just before its request times out.
+  uint64_t stale_ms = UINT64_MAX;
 };
 
 class JobQueue {

@@ -215,6 +215,7 @@ Result<void> run_pay_linked(Call& call) {
         check_route(call))
       return *first.objection;
     if (receipts && !receipts->front().replayed) call.needs_confirmation = false;
+    call.condition.is_lasting = receipts || receipts.error().recorded;
     return answer.write(call.reply, receipts);
   }
   const api::CallPtr sent = forward_payments(call, api::call_of(request), payments.size());

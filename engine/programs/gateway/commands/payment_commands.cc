@@ -188,7 +188,7 @@ Result<void> run_instruction(Call& call, PaymentKind kind, std::span<const PayOp
   Result<void> outcome;
   if (call.slot) {
     const Result<void> sent_in_cluster = send_in_cluster(sent);
-    if (!sent_in_cluster) outcome = await_crossing_capture(sent, sent_in_cluster.error());
+    if (!sent_in_cluster) outcome = explain_crossing_capture(sent, sent_in_cluster.error());
   } else {
     const Result<Receipt> receipt = send(sent);
     outcome = answer_payment(call, receipt, sent.details);

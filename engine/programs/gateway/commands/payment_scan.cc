@@ -2,21 +2,28 @@
 
 #include <algorithm>
 #include <unordered_map>
+#include <unordered_set>
 
 #include "base/assert.h"
 #include "base/error.h"
 #include "book/accounts/payment_record.h"
 #include "book/postings.h"
 #include "history/timeline.h"
+#include "log/durable.h"
 #include "log/log_reader.h"
 
 namespace casbook::gateway {
 
 namespace {
 
+past::Range range_of(Position after, uint64_t last_lsn) {
+  CASBOOK_ASSERT(after.lsn() < last_lsn);
+  return {after.lsn() + 1, std::min(last_lsn, after.lsn() + kRecordsInScanMax)};
+}
+
 past::Range range_of(const PaymentScan& scan) {
-  CASBOOK_ASSERT(scan.after.lsn() < scan.last_lsn && scan.count_max != 0);
-  return {scan.after.lsn() + 1, std::min(scan.last_lsn, scan.after.lsn() + kRecordsInScanMax)};
+  CASBOOK_ASSERT(scan.count_max != 0);
+  return range_of(scan.after, scan.last_lsn);
 }
 
 class PaymentSieve {
@@ -41,9 +48,7 @@ class PaymentSieve {
     if (!is_new) return known->second;
     const auto info = scan_.core->accounts.info(account);
     // An account that cannot be read must not hide a payment. Writing the reply fails then.
-    known->second =
-        !info || (scan_.user->has_over_account(Right::read, info->ledger, info->id) &&
-                  (scan_.accounts.empty() || std::ranges::count(scan_.accounts, info->id) != 0));
+    known->second = !info || scan_.filter.accepts(*info);
     return known->second;
   }
 
@@ -52,7 +57,54 @@ class PaymentSieve {
   std::unordered_map<uint32_t, bool> verdicts_;
 };
 
+// The accounts of the executed payments in some records.
+class PaidAccounts {
+ public:
+  // Returns false if an account cannot be read.
+  bool try_add(const api::Core& core, const log::Record& record) {
+    for (const PaymentInfo& payment : book::read_payments(core.tables, record)) {
+      for (const Posting& posting : book::postings_of(payment)) {
+        if (!payment.executed || !indexes_.insert(posting.account.index).second) continue;
+        const auto info = core.accounts.info(posting.account);
+        if (!info) return false;
+        by_id_.emplace(info->id.value.text(), *info);
+      }
+    }
+    return true;
+  }
+
+  bool has_match(const PaymentFilter& filter) {
+    const auto is_accepted = [&](const auto& entry) { return filter.accepts(entry.second); };
+    if (filter.accounts.empty()) {
+      const auto [verdict, is_new] = verdicts_.try_emplace(filter.user.get());
+      if (is_new) verdict->second = std::ranges::any_of(by_id_, is_accepted);
+      return verdict->second;
+    }
+    return std::ranges::any_of(filter.accounts, [&](const AccountId& id) {
+      const auto [first, end] = by_id_.equal_range(id.value.text());
+      return std::any_of(first, end, is_accepted);
+    });
+  }
+
+ private:
+  std::unordered_set<uint32_t> indexes_;
+  std::unordered_multimap<std::string, AccountInfo> by_id_;
+  std::unordered_map<const User*, bool> verdicts_;  // of filters that name no account
+};
+
 }  // namespace
+
+bool PaymentFilter::accepts(const AccountInfo& account) const {
+  return user->has_over_account(Right::read, account.ledger, account.id) &&
+         (accounts.empty() || std::ranges::count(accounts, account.id) != 0);
+}
+
+Position find_settled_end(const commit::Store& store) {
+  const Position last = log::last_position(store);
+  if (!log::is_journaled(store)) return last;
+  const Position durable = log::durable_position(store);
+  return durable.lsn() < last.lsn() ? durable : last;
+}
 
 Result<ScannedPayments> scan_ring(const PaymentScan& scan) {
   const past::Range range = range_of(scan);
@@ -79,6 +131,19 @@ Result<ScannedPayments> scan_history(const PaymentScan& scan) {
   const auto read = timeline.read(range, [&](const log::Record& one) { return sieve.take(one); });
   if (!read) return read.error();
   return sieve.finish();
+}
+
+FilterMatches match_in_ring(const api::Core& core, const PaymentFilters& filters, Position after,
+                            uint64_t last_lsn) {
+  const past::Range range = range_of(after, last_lsn);
+  const auto record = std::make_unique<log::Record>();
+  PaidAccounts paid;
+  for (uint64_t lsn = range.first; lsn <= range.last; ++lsn)
+    if (log::fetch(core.store, lsn, *record) != log::Fetch::got || !paid.try_add(core, *record))
+      return {std::vector(filters.size(), true), after};
+  FilterMatches matches{{}, record->position};
+  for (const auto& filter : filters) matches.may_match.push_back(paid.has_match(*filter));
+  return matches;
 }
 
 }  // namespace casbook::gateway

@@ -14,10 +14,16 @@ namespace casbook::gateway {
 // The scans of other subscribers wait meanwhile.
 constexpr uint64_t kRecordsInScanMax = 16384;
 
-struct PaymentScan {
-  std::shared_ptr<api::Core> core;
+struct PaymentFilter {
   std::shared_ptr<const User> user;
   std::vector<AccountId> accounts;  // empty: all that the user may read
+
+  bool accepts(const AccountInfo& account) const;
+};
+
+struct PaymentScan {
+  std::shared_ptr<api::Core> core;
+  PaymentFilter filter;
   size_t count_max = 0;
   Position after{};
   uint64_t last_lsn = 0;  // a durable one
@@ -28,10 +34,25 @@ struct ScannedPayments {
   Position last;  // of the last record that was read
 };
 
+// Returns the last record that this host has and that no crash undoes. It does not block.
+Position find_settled_end(const commit::Store& store);
+
 // Both stop after a bounded number of records, and never within a linked list. The first also stops
 // where the ring lacks a record.
 Result<ScannedPayments> scan_ring(const PaymentScan& scan);
 // Errors: past_missing, and disk errors.
 Result<ScannedPayments> scan_history(const PaymentScan& scan);
+
+using PaymentFilters = std::vector<std::shared_ptr<const PaymentFilter>>;
+
+struct FilterMatches {
+  std::vector<bool> may_match;  // for each filter
+  Position last;                // of the last record that was read
+};
+
+// Reads a bounded number of records once for all filters. If it cannot read a record or an account,
+// every filter may match.
+FilterMatches match_in_ring(const api::Core& core, const PaymentFilters& filters, Position after,
+                            uint64_t last_lsn);
 
 }  // namespace casbook::gateway

@@ -26,16 +26,45 @@ uint64_t weigh_request(Words request) {
 
 }  // namespace
 
-uint64_t RateLimiter::reserve_start_ms(const User& user, Words request, uint64_t now_ms) {
-  const uint32_t rate = user.quotas.requests_per_second;
-  CASBOOK_ASSERT(rate != 0 && !request.empty());
-  Schedule& schedule = schedules_[user.name];
-  if (schedule.rate != rate) schedule = {.rate = rate};
+RateLimiter::Schedule& RateLimiter::update_schedule(const Client& client, uint64_t now_ms) {
+  CASBOOK_ASSERT(client.has_rate());
+  const uint32_t rate = client.user->quotas.requests_per_second;
+  Schedule& schedule = schedules_[client.user->name];
+  if (std::exchange(schedule.rate, rate) != rate) schedule.free_ns = 0;
   // An idle user saves up the requests of one second.
   const uint64_t now_ns = now_ms * kQuotaMillisecondNs;
-  const uint64_t start_ns = std::max(schedule.free_ns, now_ns - std::min(now_ns, kQuotaSecondNs));
-  schedule.free_ns = start_ns + (weigh_request(request) * kQuotaSecondNs + rate - 1) / rate;
-  return start_ns / kQuotaMillisecondNs;
+  schedule.free_ns = std::max(schedule.free_ns, now_ns - std::min(now_ns, kQuotaSecondNs));
+  return schedule;
+}
+
+bool RateLimiter::try_start(const Client& client, Words request, uint64_t now_ms) {
+  Schedule& schedule = update_schedule(client, now_ms);
+  if (!schedule.line.empty() && &schedule.line.front() != client.turn.get()) return false;
+  if (schedule.free_ns / kQuotaMillisecondNs > now_ms) return false;
+  schedule.free_ns += (weigh_request(request) * kQuotaSecondNs + schedule.rate - 1) / schedule.rate;
+  return true;
+}
+
+uint64_t RateLimiter::estimate_start_ms(const Client& client, uint64_t now_ms) {
+  const Schedule& schedule = update_schedule(client, now_ms);
+  if (client.turn && &schedule.line.front() != client.turn.get()) return now_ms;
+  const uint64_t line_ms = client.turn ? 0 : schedule.line_weight * 1000 / schedule.rate;
+  return std::max(now_ms, schedule.free_ns / kQuotaMillisecondNs + line_ms);
+}
+
+std::shared_ptr<RateTurn> RateLimiter::join(Client& client, Words request, uint64_t now_ms) {
+  CASBOOK_ASSERT(!client.turn);
+  Schedule& schedule = update_schedule(client, now_ms);
+  const auto place =
+      schedule.line.insert(schedule.line.end(), {client, weigh_request(request), now_ms});
+  schedule.line_weight += place->weight;
+  const auto leave = [&schedule, place](RateTurn*) {
+    const bool was_first = place == schedule.line.begin();
+    schedule.line_weight -= place->weight;
+    schedule.line.erase(place);
+    if (was_first && !schedule.line.empty()) schedule.line.front().client.wake();
+  };
+  return {&*place, leave};
 }
 
 bool lacks_connection(const std::map<uint64_t, Client*>& clients, const User& user,

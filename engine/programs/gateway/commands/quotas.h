@@ -1,6 +1,7 @@
 // The quotas on requests and connections, which each gateway enforces by itself.
 #pragma once
 
+#include <list>
 #include <map>
 #include <string>
 
@@ -9,18 +10,36 @@
 
 namespace casbook::gateway {
 
-// Spaces out each user's requests. A request reserves its start time, and a connection has at most
-// one reservation, so the connections of a user take turns and none of them starves.
+// A request's place in the line of its user.
+struct RateTurn {
+  Client& client;
+  uint64_t weight = 0;
+  uint64_t since_ms = 0;
+};
+
+// Spaces out each user's requests. A connection has at most one place in its user's line, so none
+// of them starves. A request is charged when it starts, so one that leaves the line costs nothing.
+// Precondition of all functions: the client has a rate.
 class RateLimiter {
  public:
-  // Returns when the request may start, which may have passed. Precondition: the user has a rate.
-  uint64_t reserve_start_ms(const User& user, Words request, uint64_t now_ms);
+  // Charges the request if its time has come and no other request is ahead of it.
+  bool try_start(const Client& client, Words request, uint64_t now_ms);
+  // Returns when the client's request would start. It returns `now_ms` for a request that is in the
+  // line behind another, because that one wakes it.
+  uint64_t estimate_start_ms(const Client& client, uint64_t now_ms);
+  // The turn leaves the line and wakes the next client when it is destroyed, which must happen
+  // before this object is.
+  std::shared_ptr<RateTurn> join(Client& client, Words request, uint64_t now_ms);
 
  private:
   struct Schedule {
     uint32_t rate = 0;
     uint64_t free_ns = 0;  // when the requests so far are paid off
+    std::list<RateTurn> line{};
+    uint64_t line_weight = 0;
   };
+
+  Schedule& update_schedule(const Client& client, uint64_t now_ms);
 
   std::map<std::string, Schedule> schedules_;  // by name, so that a reload grants no new burst
 };

@@ -66,6 +66,7 @@ Result<void> answer_payment(Call& call, const Result<Receipt>& receipt,
   const bool is_new =
       receipt ? !receipt->replayed : receipt.error().recorded && !receipt.error().replayed;
   if (is_new) call.needs_confirmation = false;
+  call.condition.is_lasting = receipt || receipt.error().recorded;
   if (!receipt) return receipt.error();
   const uint32_t group = call.slot ? book::SlotTable(call.file->core().store).head().group : 0;
   write_receipt(call.reply, *receipt, call.condition.level, group, details);

@@ -107,7 +107,8 @@ Error reroute(Call& call, const Error& refusal) {
   if (refusal.code == Code::not_leader) {
     const bool is_lasting =
         !table || table->state(slot_of(call.routing_key)).group == table->head().group;
-    return send_to(call, call.service.observe_topology().find_leader(call.client.here), is_lasting);
+    const auto leader = call.service.observe_topology().find_leader(call.client.here);
+    return leader ? send_to(call, leader, is_lasting) : explain_missing_leader(call.service);
   }
   call.file = nullptr;  // nothing was done, and a redirect promises nothing
   if (refusal.code == Code::slot_moving) return call.postpone(refusal);
@@ -127,6 +128,21 @@ Error reroute(Call& call, const Error& refusal) {
   if (!is_handed_over && now_ms < call.client.postponed_ms.value_or(now_ms) + kHandOverPatienceMs)
     return call.postpone({.code = Code::slot_moving});
   return send_to_group(call, *table, state.group, is_handed_over);
+}
+
+Error explain_missing_leader(Service& service) {
+  const auto down = [](const std::string& reason) {
+    return redis_error("CLUSTERDOWN not_leader retry=now - " + reason);
+  };
+  const Topology& topology = service.observe_topology();
+  if (!service.file()) return down("this host is rebuilding its copy of the book");
+  if (!service.file()->has_daemon()) return down("this host's daemon is not running");
+  if (!topology.has_leader()) return down("no leader is known");
+  const std::string leads = "node " + std::to_string(topology.leader()) + " leads";
+  if (topology.leads() || service.does_host_forward)
+    return down(leads + ", but the request did not reach it");
+  return down(leads +
+              ", but the address of its gateway is unknown. Set cluster.forward or gateway.peers");
 }
 
 std::vector<Shard> list_shards(Service& service, const Endpoint& here) {

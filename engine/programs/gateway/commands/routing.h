@@ -27,6 +27,9 @@ Result<void> check_route(const Call& call);
 // postpones it while its slot is between two groups.
 Error reroute(Call& call, const Error& refusal);
 
+// Returns the error of a request that this host can neither run, forward nor redirect.
+Error explain_missing_leader(Service& service);
+
 // A group as CLUSTER shows it. The first peer is the one to ask.
 struct Shard {
   std::vector<Peer> peers;

@@ -21,6 +21,8 @@ struct Counters {
   uint64_t connections = 0, connections_refused = 0, connections_evicted = 0;
   uint64_t requests = 0, errors = 0, logins_refused = 0;
   uint64_t handshakes_refused = 0, requests_delayed = 0;
+  uint64_t requests_shed = 0;
+  uint64_t wait_attempts = 0;
   uint64_t confirmation_rounds = 0;
 };
 
@@ -30,7 +32,8 @@ struct Service {
 
   Result<std::unique_ptr<BookFile>> attached = Code::book_missing;
   uint64_t file_number = 0;                 // counts the files that were attached
-  std::optional<uint64_t> shut_since_ms{};  // since when requests have found the book moving
+  std::optional<uint64_t> down_since_ms{};  // since when the book is closed or lacks its daemon
+  uint64_t turn_ms = 0;                     // how long this turn of the loop has run requests
   uint64_t crossing_begun_ms = 0;           // the last one
   Topology topology{config};
   SharedPeerState peer_state{};

@@ -88,6 +88,7 @@ Result<void> write_renewal(Reply& reply, const Result<Grant>& grant,
 Result<OwnShares> enter_for_share(const LockClaim& claim) {
   if (auto entered = claim.call.enter_to_change(Effect::changes_leases); !entered)
     return entered.error();
+  claim.call.lsn_before = claim.call.file->last_lsn();
   return find_shares(claim);
 }
 

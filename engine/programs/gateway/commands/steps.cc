@@ -280,7 +280,9 @@ Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work
   if (done.error().code == Code::quota_exceeded)
     done = confirm_over_quota(call, Holding::locks, done.error());
   const Code code = done.error().code;
-  const bool is_full = code == Code::book_full || code == Code::quota_exceeded;
+  const bool is_growth_late =
+      code == Code::backpressure && call.service.loop.now_ms() >= call.half_time_ms();
+  const bool is_full = code == Code::book_full || code == Code::quota_exceeded || is_growth_late;
   if (is_full && !std::exchange(call.client.skips_signals, true)) return run_step(call, work);
   return done;
 }

@@ -28,6 +28,7 @@ class Topology {
   bool has_leader() const { return !is_group() || leader_ != 0; }
   bool leads() const { return !is_group() || leader_ == own_node(); }
   bool knows_peers() const { return !peers_.empty() || daemons_.size() > 1; }
+  uint64_t leader() const { return leader_; }
   uint64_t own_node() const { return status_.node; }
   uint64_t term() const { return status_.leader_term; }
 

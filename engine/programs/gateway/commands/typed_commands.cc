@@ -114,7 +114,8 @@ Result<void> run_blpop(Call& call) {
   if (!time) return time.error();
   const WaitRequest request{.lease = call.client.lease_of(call.words[1]),
                             .time = *time,
-                            .write_nothing = &Reply::nil_array};
+                            .write_nothing = &Reply::nil_array,
+                            .awaited = Awaited::element};
   return wait_in_line(call, request, [&](bool is_first) {
     return run_step(call, [is_first](Call& inner) { return pop_element(inner, is_first); });
   });

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "gateway/commands/client.h"
+
 namespace casbook::gateway {
 
 std::shared_ptr<Wait> WaitLines::join(Wait wait) {
@@ -13,7 +15,7 @@ std::shared_ptr<Wait> WaitLines::join(Wait wait) {
     if (line->second.empty())
       lines_.erase(line);
     else if (was_first)
-      line->second.front().is_called = true;
+      line->second.front().client.wake();
   };
   return {&*place, leave};
 }
@@ -30,7 +32,7 @@ bool WaitLines::has_earlier(const std::string& lease, const Wait* wait) const {
 
 void WaitLines::call_first(const std::string& lease) {
   if (const auto line = lines_.find(lease); line != lines_.end())
-    line->second.front().is_called = true;
+    line->second.front().client.wake();
 }
 
 size_t WaitLines::cancel(const std::string& lease, std::string_view owner, std::string_view entry) {
@@ -40,7 +42,7 @@ size_t WaitLines::cancel(const std::string& lease, std::string_view owner, std::
   for (Wait& wait : line->second) {
     if (!entry.empty() && wait.entry != entry) continue;
     if (wait.owner != owner || std::exchange(wait.is_cancelled, true)) continue;
-    wait.is_called = true;
+    wait.client.wake();
     ++count;
   }
   return count;

@@ -7,17 +7,28 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 namespace casbook::gateway {
 
+struct Client;
+struct PaymentFilter;
+
 struct Wait {
+  Client& client;
   std::string lease;
   std::string owner;
   std::string entry;
   uint64_t until_ms = 0;
-  bool is_called = false;  // it should look now
   bool is_cancelled = false;
+
+  // What ends the sleep of the first in a line (wait_watch.h).
+  struct Alarm {
+    uint64_t time_ms = 0;
+    std::optional<uint64_t> lease_stamp{};
+    std::shared_ptr<const PaymentFilter> subscription{};
+  } alarm{};
 };
 
 class WaitLines {
@@ -29,6 +40,11 @@ class WaitLines {
   size_t count(const std::string& lease) const;
   // `wait` is null for a request that has not joined.
   bool has_earlier(const std::string& lease, const Wait* wait) const;
+
+  template <class Visit>
+  void for_each_first(Visit visit) {
+    for (auto& [lease, line] : lines_) visit(line.front());
+  }
 
   void call_first(const std::string& lease);
   // Returns how many waits of that owner it has cancelled. An empty `entry` stands for all.

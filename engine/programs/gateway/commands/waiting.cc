@@ -4,21 +4,6 @@
 
 namespace casbook::gateway {
 
-namespace {
-
-constexpr uint64_t kFirstWaiterLookMs = 20;
-
-// Each attempt has the connection's whole timeout, however long the request has waited.
-Error sleep_until(Call& call, uint64_t time_ms) {
-  call.client.postponed_ms.reset();
-  call.client.retry_ms = time_ms;
-  call.file = nullptr;
-  call.is_postponed = true;
-  return {.code = Code::wait_timeout};
-}
-
-}  // namespace
-
 Result<void> parse_wait(std::string_view word, std::chrono::milliseconds& into) {
   into = kNoEnd;
   if (is_keyword(word, "forever")) return {};
@@ -30,24 +15,29 @@ Result<void> wait_in_line(Call& call, const WaitRequest& request,
   std::shared_ptr<Wait>& wait = call.client.wait;
   const uint64_t now_ms = call.service.loop.now_ms();
   const bool is_first = !call.service.lines.has_earlier(request.lease, wait.get());
-  if (wait) wait->is_called = false;
   // An attempt that is with the leader may succeed, so it has to end first.
   if (wait && !call.client.step && !call.client.share_call) {
     if (wait->is_cancelled) return Code::wait_cancelled;
-    if (!is_first && now_ms < wait->until_ms) return sleep_until(call, wait->until_ms);
+    if (!is_first && now_ms < wait->until_ms) return call.sleep_until(wait->until_ms);
     if (!is_first) {
       (call.reply.*request.write_nothing)();
       return {};
     }
+    ++call.service.counters.wait_attempts;
+    // This precedes the attempt, so that the watch misses no change after it.
+    wait->alarm = plan_alarm(call.service, request.lease, request.awaited);
   }
   if (auto done = attempt(is_first); !done || !call.reply.is_nil()) return done;
   if (request.time.count() == 0) return {};
   if (!wait) {
     const auto time_ms = static_cast<uint64_t>(std::min(request.time, kLeaseTtlMax).count());
-    wait = call.service.lines.join({request.lease, request.owner, request.entry, now_ms + time_ms});
+    wait = call.service.lines.join(
+        {call.client, request.lease, request.owner, request.entry, now_ms + time_ms});
   }
   if (now_ms >= wait->until_ms) return {};
-  return sleep_until(call, std::min(wait->until_ms, now_ms + kFirstWaiterLookMs));
+  if (wait->is_cancelled) return Code::wait_cancelled;
+  call.client.held_up_since_ms.reset();
+  return call.sleep_until(wait->until_ms);
 }
 
 }  // namespace casbook::gateway

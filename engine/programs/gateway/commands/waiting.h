@@ -1,9 +1,9 @@
 // A request that waits in line (wait_lines.h). It stays postponed, and is run again when it is
-// called. The first of a line also looks by itself, because an expiry, a process on the host and
-// another gateway do not call it.
+// called by another request or by the watch (wait_watch.h).
 #pragma once
 
 #include "gateway/commands/call.h"
+#include "gateway/commands/wait_watch.h"
 
 namespace casbook::gateway {
 
@@ -13,6 +13,7 @@ struct WaitRequest {
   std::chrono::milliseconds time{};
   Reply& (Reply::*write_nothing)() = &Reply::nil;
   std::string entry{};  // of CASBOOK.LOCK
+  Awaited awaited = Awaited::release;
 };
 
 // Parses "ms" or "forever".

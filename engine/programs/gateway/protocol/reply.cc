@@ -80,6 +80,10 @@ Error redis_error(std::string_view line) {
   return base::bad_argument(std::string(1, kVerbatimMark).append(line));
 }
 
+Error error_to_retry(Code code, std::string_view message) {
+  return redis_error((std::string("CASBOOK ") + code_name(code) + " retry=now - ").append(message));
+}
+
 std::string error_line(const Error& error) {
   if (error.detail.starts_with(kVerbatimMark)) return error.detail.substr(1);
   std::string line = error.code == Code::no_permission ? "NOPERM " : "CASBOOK ";

@@ -70,6 +70,8 @@ class Reply {
 
 // Returns an error that is sent word for word, because clients look for it: "NOSCRIPT ...".
 Error redis_error(std::string_view line);
+// Returns such an error with that code and `retry=now`, whatever the code's own class is.
+Error error_to_retry(Code code, std::string_view message);
 // Returns those words, "NOPERM ...", or "CASBOOK CODE retry=WHEN [KEY=VALUE]... - SENTENCE".
 std::string error_line(const Error& error);
 

@@ -12,6 +12,8 @@ from harness.polling import Failure, until
 from harness.workspace import Workspace
 
 BOOK = "speed"
+ELECTION_TIMEOUT_MS = 1000
+OPENED_TOGETHER = 10_000  # They have to fit on a command line.
 EMPTY_ACCOUNT = 2  # as in load/request.h
 BACKGROUND_FAILURE = r"event=(?:checkpoint_failed|archive_failed|index_failed|ids_not_spilled|ids_not_merged)"
 
@@ -24,7 +26,7 @@ def adapt_config(host: Host, files: Path, row: Row, scale: Scale) -> None:
              r"^listen = .*": f'listen = ["{host.gateway_endpoint}"]'}
     if host.node:
         # The hosts share the cores and the disk. With the default timeout, a stall would start an election.
-        edits |= {r"^\[cluster\]": '[cluster]\nelection_timeout = "1s"',
+        edits |= {r"^\[cluster\]": f'[cluster]\nelection_timeout = "{ELECTION_TIMEOUT_MS}ms"',
                   r"^(owner|group) = .*": "",
                   "/etc/casbook": str(files)}
     if row.is_bare:
@@ -36,6 +38,8 @@ def adapt_config(host: Host, files: Path, row: Row, scale: Scale) -> None:
         text, count = re.subn(pattern, replacement, text, flags=re.MULTILINE)
         if count == 0:
             raise Failure(f"casbook init wrote nothing that matches {pattern}:\n{text}")
+    for key, value in row.arena.items():
+        text = re.sub(rf"(?m)^{key} = .*\n", "", text).replace("[arena]\n", f"[arena]\n{key} = {value}\n")
     host.config.write_text(text)
 
 
@@ -66,10 +70,14 @@ class InitBook(Ledger):
                                       "password_file": files / f"{BOOK}.password"}
 
     def _open_accounts(self, count: int) -> None:
-        unlimited = " ".join(str(number) for number in range(1, count + 1) if number != EMPTY_ACCOUNT)
         self._run_on_leader(f"ledger open {BOOK} EUR --scale 2")
         self._run_on_leader(f"account open {BOOK} {EMPTY_ACCOUNT} --ledger EUR --min-available 0")
-        self._run_on_leader(f"account open {BOOK} {unlimited} --ledger EUR")
+        self.open_unlimited(range(1, count + 1))
+
+    def open_unlimited(self, numbers: range) -> None:
+        for first in range(0, len(numbers), OPENED_TOGETHER):
+            names = " ".join(str(each) for each in numbers[first:first + OPENED_TOGETHER] if each != EMPTY_ACCOUNT)
+            self._run_on_leader(f"account open {BOOK} {names} --ledger EUR")
 
     def _run_on_leader(self, line: str) -> None:
         """Repeats the command until it succeeds, because a growing table can interrupt it."""

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <numbers>
 #include <sstream>
 #include <stdexcept>
 #include <thread>
@@ -53,12 +54,13 @@ bool is_right_answer(const Request& request, const Answer& answer) {
 }
 
 Caller::Caller(const WorkloadOptions& options, uint32_t number, std::unique_ptr<Target> target)
-    : workload_(options, number), target_(std::move(target)) {
+    : number_(number), workload_(options, number), target_(std::move(target)) {
   CASBOOK_ASSERT(target_ != nullptr);
 }
 
 Tally Caller::run(const Pace& pace) {
   CASBOOK_ASSERT(pace.seconds > 0 && pace.batch_max > 0 && pace.rate >= 0);
+  if (pace.patience_ms != 0) return run_impatiently(pace);
   const bool is_paced = pace.rate > 0;
   const double interval_ns = is_paced ? 1e9 / pace.rate : 0;
   const uint64_t count =
@@ -73,12 +75,35 @@ Tally Caller::run(const Pace& pace) {
       std::this_thread::sleep_for(std::chrono::nanoseconds(due_ns - base::monotonic_ns()));
       size = std::min<uint64_t>(size, 1 + (base::monotonic_ns() - due_ns) / interval_ns);
     }
+    if (pace.end_ns && due_ns > *pace.end_ns) break;
     workload_.fill(batch_, size);
-    for (uint32_t i = 0; i < size; ++i)
+    for (uint32_t i = 0; i < size; ++i) {
       batch_[i].due_ns = due_ns + static_cast<int64_t>(i * interval_ns);
+      batch_[i].has_failed = pace.expects_failovers;
+    }
     complete_batch(tally);
     sent += size;
     if (!is_paced && base::monotonic_ns() - start_ns >= pace.seconds * 1e9) break;
+  }
+  tally.errors = target_->take_errors();
+  return tally;
+}
+
+Tally Caller::run_impatiently(const Pace& pace) {
+  const int64_t period_ns = pace.patience_ms * base::kNsPerMs;
+  // Multiples of the golden ratio spread any number of callers evenly over the period.
+  const double phase = std::fmod(number_ * std::numbers::phi, 1);
+  int64_t due_ns = base::monotonic_ns() + static_cast<int64_t>(phase * period_ns);
+  const int64_t end_ns = due_ns + static_cast<int64_t>(pace.seconds * 1e9);
+  Tally tally;
+  std::vector<Request> fresh;
+  for (; std::max(due_ns, base::monotonic_ns()) < end_ns; due_ns += period_ns) {
+    std::this_thread::sleep_for(std::chrono::nanoseconds(due_ns - base::monotonic_ns()));
+    if (batch_.size() < pace.batch_max) {
+      workload_.fill(fresh, pace.batch_max - batch_.size());
+      for (const Request& request : fresh) batch_.emplace_back(request).due_ns = due_ns;
+    }
+    try_batch(tally);
   }
   tally.errors = target_->take_errors();
   return tally;

@@ -1,6 +1,8 @@
 // Sends a workload to a target with one batch in flight, retries failures, and checks every answer.
 #pragma once
 
+#include <atomic>
+
 #include "speed/load/target.h"
 #include "speed/load/workload.h"
 #include "workload/histogram.h"
@@ -15,6 +17,11 @@ struct Pace {
   // Requests a second, or 0 for full load. With a rate, a batch has all requests that are due, and
   // the run lasts until every request that was due within `seconds` has its answer.
   double rate = 0;
+  // If this is not 0, one attempt at a batch of plain payments is due in each such period. It has
+  // the failed requests of the last one, and new ones. Some requests never get an answer.
+  uint32_t patience_ms = 0;
+  bool expects_failovers = false;  // A host then resends requests, and may report them as replayed.
+  const std::atomic<int64_t>* end_ns = nullptr;  // No request is due after it. It can be lowered.
 };
 
 struct Tally {
@@ -37,9 +44,11 @@ class Caller {
   int64_t read_merchant_cents();
 
  private:
+  Tally run_impatiently(const Pace& pace);
   void complete_batch(Tally& tally);
   bool try_batch(Tally& tally);
 
+  const uint32_t number_;
   Workload workload_;
   std::unique_ptr<Target> target_;
   std::vector<Request> batch_;

@@ -1,7 +1,9 @@
 // Executes requests through casbook's gateway, as a user who has logged in. A batch is a pipeline.
 #include <fstream>
+#include <sstream>
 #include <stdexcept>
 
+#include "base/clock.h"
 #include "speed/load/resp_connection.h"
 #include "speed/load/resp_writer.h"
 #include "speed/load/target.h"
@@ -62,46 +64,71 @@ void write_request(RespWriter& out, const Request& request) {
 
 class GatewayTarget final : public Target {
  public:
-  GatewayTarget(const std::string& endpoint, const std::string& password, bool uses_paybatch)
-      : connection_(endpoint), uses_paybatch_(uses_paybatch) {
-    writer_.add_command("AUTH", password);
-    writer_.add_command("CASBOOK.LEVEL", "durable");
-    connection_.send(writer_.take());
-    expect_ok();
-    expect_ok();
+  GatewayTarget(std::string endpoint, std::string password, const GatewayOptions& options)
+      : endpoint_(std::move(endpoint)),
+        password_(std::move(password)),
+        uses_paybatch_(options.uses_paybatch),
+        patience_ms_(options.patience_ms) {
+    log_in(0);
   }
 
   void execute(std::span<const Request> requests, std::span<Answer> answers) override {
     CASBOOK_ASSERT(!requests.empty() && requests.size() == answers.size());
+    if (patience_ms_ == 0) return exchange(requests, answers);
+    const int64_t deadline_ns = base::monotonic_ns() + patience_ms_ * base::kNsPerMs;
+    try {
+      if (!connection_) log_in(deadline_ns);
+      connection_->set_deadline(deadline_ns);
+      exchange(requests, answers);
+    } catch (const DeadlinePassed&) {
+      connection_.reset();
+      fail("client_timeout");
+    }
+  }
+
+ private:
+  void log_in(int64_t deadline_ns) {
+    connection_ = std::make_unique<RespConnection>(endpoint_);
+    connection_->set_deadline(deadline_ns);
+    writer_.add_command("AUTH", password_);
+    if (patience_ms_ == 0)
+      writer_.add_command("CASBOOK.LEVEL", "durable");
+    else
+      writer_.add_command("CASBOOK.LEVEL", "durable", "TIMEOUT", patience_ms_ / 2);
+    connection_->send(writer_.take());
+    expect_ok();
+    expect_ok();
+  }
+
+  void exchange(std::span<const Request> requests, std::span<Answer> answers) {
     if (uses_paybatch_ && requests[0].kind == Kind::pay) return pay_in_batches(requests, answers);
     for (size_t first = 0; first < requests.size(); first += kPieceRequests) {
       for (const Request& request : cut_piece(requests, first)) write_request(writer_, request);
-      connection_.send(writer_.take());
+      connection_->send(writer_.take());
     }
     for (size_t i = 0; i < requests.size(); ++i) answers[i] = read_answer(requests[i].kind);
   }
 
- private:
   void expect_ok() {
-    const RespItem reply = connection_.read();
+    const RespItem reply = connection_->read();
     if (reply.text != "OK") reject_reply(reply);
   }
 
   void pay_in_batches(std::span<const Request> requests, std::span<Answer> answers) {
     for (size_t first = 0; first < requests.size(); first += kPieceRequests) {
       write_paybatch(writer_, cut_piece(requests, first));
-      connection_.send(writer_.take());
+      connection_->send(writer_.take());
     }
     for (size_t first = 0; first < answers.size(); first += kPieceRequests) {
       const std::span<Answer> piece = cut_piece(answers, first);
-      const RespItem head = connection_.read();
+      const RespItem head = connection_->read();
       const bool has_results = head.type == '*' && head.number == std::ssize(piece);
       for (Answer& answer : piece) answer = has_results ? read_batch_result() : judge_error(head);
     }
   }
 
   Answer read_batch_result() {
-    const RespItem result = connection_.read();
+    const RespItem result = connection_->read();
     if (result.text.starts_with("paid ")) return {Status::done};
     if (result.text.starts_with("replayed ")) return {Status::replayed};
     return judge_error(result);
@@ -109,6 +136,7 @@ class GatewayTarget final : public Target {
 
   Answer judge_error(const RespItem& error) {
     constexpr std::string_view kPrefix = "CASBOOK ";
+    if (error.type == '-' && error.text.starts_with("CLUSTERDOWN ")) return fail("CLUSTERDOWN");
     if (error.type != '-' || !error.text.starts_with(kPrefix)) reject_reply(error);
     const std::string_view text = error.text.substr(kPrefix.size());
     const std::string_view code = text.substr(0, text.find(' '));
@@ -120,51 +148,59 @@ class GatewayTarget final : public Target {
   // Reads a map up to the value of `key`. Returns the number of names and values after that value.
   int64_t seek_field(const RespItem& map, std::string_view key) {
     for (int64_t left = map.number - 2; left >= 0; left -= 2) {
-      if (connection_.read().text == key) return left;
-      connection_.skip(1);
+      if (connection_->read().text == key) return left;
+      connection_->skip(1);
     }
     throw std::runtime_error("a reply from the gateway lacks the field " + std::string(key));
   }
 
   Answer read_answer(Kind kind) {
-    const RespItem map = connection_.read();
+    const RespItem map = connection_->read();
     if (map.type != '*') return judge_error(map);
     Answer answer{Status::done};
     int64_t unread_count = 0;
     if (kind == Kind::lookup) {
       unread_count = seek_field(map, "postings");
-      unread_count += connection_.read().number - 1;
-      unread_count += connection_.read().number - 3;
-      connection_.skip(2);  // The side and the account precede the first posting's amount.
-      answer.value = parse_cents(connection_.read().text);
+      unread_count += connection_->read().number - 1;
+      unread_count += connection_->read().number - 3;
+      connection_->skip(2);  // The side and the account precede the first posting's amount.
+      answer.value = parse_cents(connection_->read().text);
     } else if (kind == Kind::statement) {
       unread_count = seek_field(map, "payments");
-      answer.value = connection_.read().number;
+      answer.value = connection_->read().number;
       unread_count += answer.value;
     } else if (kind == Kind::balance) {
       unread_count = seek_field(map, "available");
-      answer.value = parse_cents(connection_.read().text);
+      answer.value = parse_cents(connection_->read().text);
     } else {
       unread_count = seek_field(map, "replayed");
-      if (connection_.read().number != 0) answer.status = Status::replayed;
+      if (connection_->read().number != 0) answer.status = Status::replayed;
     }
-    connection_.skip(unread_count);
+    connection_->skip(unread_count);
     return answer;
   }
 
-  RespConnection connection_;
+  const std::string endpoint_;
+  const std::string password_;
+  std::unique_ptr<RespConnection> connection_;
   RespWriter writer_;
   const bool uses_paybatch_;
+  const uint32_t patience_ms_;
 };
 
 }  // namespace
 
-Connector make_gateway_connector(const std::string& endpoint, const std::string& password_file,
-                                 bool uses_paybatch) {
+Connector make_gateway_connector(const GatewayOptions& options) {
   std::string password;
-  if (!(std::ifstream(password_file) >> password))
-    throw std::runtime_error("cannot read " + password_file);
-  return [=] { return std::make_unique<GatewayTarget>(endpoint, password, uses_paybatch); };
+  if (!(std::ifstream(options.password_file) >> password))
+    throw std::runtime_error("cannot read " + options.password_file);
+  std::vector<std::string> endpoints;
+  std::istringstream list(options.endpoints);
+  for (std::string endpoint; std::getline(list, endpoint, ',');) endpoints.push_back(endpoint);
+  if (endpoints.empty()) throw std::runtime_error("the argument endpoint is empty");
+  return [=, turn = size_t{0}]() mutable {
+    return std::make_unique<GatewayTarget>(endpoints[turn++ % endpoints.size()], password, options);
+  };
 }
 
 }  // namespace casbook::load

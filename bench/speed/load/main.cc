@@ -1,12 +1,13 @@
 // Puts a ledger under load for bench/speed/ledger.py.
 //
 //   bench_load target=library book=NAME directory=DIR flow=FLOW [KEY=NUMBER]...
-//   bench_load target=gateway endpoint=IP:PORT password_file=FILE flow=FLOW [KEY=NUMBER]...
+//   bench_load target=gateway endpoint=LIST password_file=FILE flow=FLOW [KEY=NUMBER]...
 //   bench_load target=tigerbeetle addresses=LIST flow=FLOW [KEY=NUMBER]...
 //
 // It warms up, prints "ready", and waits for the end of its standard input. It then runs, and
 // prints one line of JSON. Counts and rates apply to each caller. A wrong answer makes the exit
-// status 1.
+// status 1. SIGUSR1 ends the run once the requests that are due have their answers.
+#include <csignal>
 #include <future>
 #include <iostream>
 
@@ -18,6 +19,8 @@
 
 namespace casbook::load {
 namespace {
+
+std::atomic<int64_t> run_end_ns = INT64_MAX;
 
 Flow parse_flow(const std::string& name) {
   if (name == "plain") return Flow::plain;
@@ -43,7 +46,10 @@ Pace take_pace(Arguments& arguments) {
   return {.seconds = arguments.take_number("seconds", usual.seconds),
           .count = arguments.take_number("count", usual.count),
           .batch_max = arguments.take_number("batch", usual.batch_max),
-          .rate = arguments.take_number("rate", usual.rate)};
+          .rate = arguments.take_number("rate", usual.rate),
+          .patience_ms = arguments.take_number("patience_ms", usual.patience_ms),
+          .expects_failovers = arguments.take_number("failovers", usual.expects_failovers),
+          .end_ns = &run_end_ns};
 }
 
 Connector take_connector(Arguments& arguments, uint32_t account_count, const Pace& pace) {
@@ -57,8 +63,9 @@ Connector take_connector(Arguments& arguments, uint32_t account_count, const Pac
     throw std::runtime_error("the target must be library, gateway or tigerbeetle");
   // An open loop stands for independent clients, which cannot share a command.
   const bool uses_paybatch = pace.batch_max > 1 && pace.rate == 0;
-  return make_gateway_connector(arguments.take_text("endpoint"),
-                                arguments.take_text("password_file"), uses_paybatch);
+  return make_gateway_connector({arguments.take_text("endpoint"),
+                                 arguments.take_text("password_file"), uses_paybatch,
+                                 pace.patience_ms});
 }
 
 Tally run_callers(std::deque<Caller>& callers, const Pace& pace) {
@@ -92,14 +99,20 @@ void drive(Arguments arguments) {
   const auto warm_up_count = arguments.take_number<uint64_t>("warm_up", 0);
   const Connector connect = take_connector(arguments, options.account_count, pace);
   arguments.reject_rest();
+  if (pace.patience_ms != 0 && options.flow != Flow::plain)
+    throw std::runtime_error("patience_ms needs the flow plain");
+  std::signal(SIGUSR1, [](int) { run_end_ns = base::monotonic_ns(); });
   std::deque<Caller> callers;
   for (uint32_t i = 0; i < caller_count; ++i) callers.emplace_back(options, i, connect());
-  run_callers(callers, {.count = warm_up_count, .batch_max = pace.batch_max});
+  run_callers(callers, {.count = warm_up_count,
+                        .batch_max = pace.batch_max,
+                        .expects_failovers = pace.expects_failovers});
   std::cout << "ready" << std::endl;
   std::cin.get();
 
-  // A reader runs beside a payer, so it cannot predict the balance.
-  const bool has_paid = options.flow == Flow::plain || options.flow == Flow::card;
+  // A reader runs beside a payer, so it cannot predict the balance. Nor can a caller that gives up.
+  const bool has_paid =
+      (options.flow == Flow::plain || options.flow == Flow::card) && pace.patience_ms == 0;
   const int64_t cents_before = has_paid ? callers.at(0).read_merchant_cents() : 0;
   const int64_t start_ns = base::monotonic_ns();
   const std::clock_t start_cpu = std::clock();

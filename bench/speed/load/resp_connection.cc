@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/clock.h"
 
 namespace casbook::load {
 namespace {
@@ -47,6 +48,7 @@ RespConnection::~RespConnection() { close(socket_); }
 // Receives replies while the socket is full, because the gateway may be waiting to send them.
 void RespConnection::send(std::string_view bytes) {
   while (!bytes.empty()) {
+    await_before_deadline(POLLOUT);
     const ssize_t sent = ::send(socket_, bytes.data(), bytes.size(), MSG_DONTWAIT | MSG_NOSIGNAL);
     if (sent > 0) {
       bytes.remove_prefix(sent);
@@ -88,7 +90,15 @@ std::string_view RespConnection::read_line() {
   return line;
 }
 
+void RespConnection::await_before_deadline(short events) const {
+  if (deadline_ns_ == 0) return;
+  const int64_t left_ms = (deadline_ns_ - base::monotonic_ns()) / base::kNsPerMs;
+  pollfd watched{.fd = socket_, .events = events};
+  if (left_ms < 0 || poll(&watched, 1, static_cast<int>(left_ms)) == 0) throw DeadlinePassed();
+}
+
 void RespConnection::receive() {
+  await_before_deadline(POLLIN);
   const size_t kept = unread_.size();
   if (kept > 0) std::memmove(input_.data(), unread_.data(), kept);
   if (kept == input_.size()) input_.resize(2 * kept);  // It holds at most the replies to one batch.

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <stdexcept>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -16,6 +17,10 @@ struct RespItem {
   std::string_view text{};  // It is valid until the connection is used again.
 };
 
+struct DeadlinePassed : std::runtime_error {
+  DeadlinePassed() : std::runtime_error("the gateway did not answer in time") {}
+};
+
 class RespConnection {
  public:
   explicit RespConnection(const std::string& endpoint);
@@ -23,6 +28,8 @@ class RespConnection {
   RespConnection(const RespConnection&) = delete;
   RespConnection& operator=(const RespConnection&) = delete;
 
+  // Makes later calls throw DeadlinePassed instead of waiting beyond that monotonic time.
+  void set_deadline(int64_t deadline_ns) { deadline_ns_ = deadline_ns; }
   void send(std::string_view bytes);
   RespItem read();
   // Discards so many values, including the elements of any arrays among them.
@@ -31,8 +38,10 @@ class RespConnection {
  private:
   std::string_view read_line();
   void receive();
+  void await_before_deadline(short events) const;
 
   const int socket_;
+  int64_t deadline_ns_ = 0;  // none
   std::vector<char> input_;
   std::string_view unread_;  // a part of input_
 };

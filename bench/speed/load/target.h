@@ -42,9 +42,17 @@ using Connector = std::function<std::unique_ptr<Target>()>;
 // The book must have the accounts already, in the ledger EUR.
 Connector make_library_connector(const std::string& book, const std::string& directory,
                                  uint32_t account_count);
-// The same applies here. `endpoint` is IP:PORT.
-Connector make_gateway_connector(const std::string& endpoint, const std::string& password_file,
-                                 bool uses_paybatch);
+
+struct GatewayOptions {
+  std::string endpoints;  // IP:PORT, or several with commas, which the callers take in turn
+  std::string password_file;
+  bool uses_paybatch = false;
+  // If this is not 0, a caller closes its connection when a batch has taken that long, and counts
+  // the rest as failed. It gives the gateway half of the time as its TIMEOUT.
+  uint32_t patience_ms = 0;
+};
+// The book must have the accounts already.
+Connector make_gateway_connector(const GatewayOptions& options);
 // Creates any missing accounts. Throws if the program was built without TigerBeetle's client.
 Connector make_tigerbeetle_connector(const std::string& addresses, uint32_t account_count);
 

@@ -1,11 +1,12 @@
 """Waiters and subscribers sleep until there is something for them, and miss nothing."""
 import time
+from concurrent.futures import ThreadPoolExecutor
 
 from access import reload
 from cases import BookCase, payment
 from harness.wire import fields
 from scene import until
-from subscriptions import pay_many, read_page
+from subscriptions import follow, pay_many, read_page
 
 
 class Sleepers(BookCase):
@@ -46,6 +47,19 @@ class Sleepers(BookCase):
         while not (page := read_page(wire.read()))[1]:
             wire.send(f"CASBOOK.FOLLOW {page[0]} ACCOUNT carol WAIT forever")
         self.assertEqual(page[1], ["wanted"])
+
+    def test_subscribers_that_come_and_go_get_each_of_their_payments_once(self):
+        accounts = [f"abcdef0{n}-2345-4678-9abc-def012345678" for n in range(8)]
+        self.host.casbook(f"account open b {' '.join(accounts)} --ledger EUR")
+        count = 30
+        with ThreadPoolExecutor(len(accounts)) as pool:
+            results = [pool.submit(follow, self.gateway.connect(), 0, count, f"ACCOUNT {account.upper()}")
+                       for account in accounts]
+            for n in range(count * len(accounts)):
+                fields(self.redis(payment(n, payee=accounts[n % len(accounts)])))
+                time.sleep(n % 13 / 1000)
+        for first, result in enumerate(results):
+            self.assertEqual(result.result()[1], [str(first + n * len(accounts)) for n in range(count)])
 
     def test_a_subscriber_gets_what_a_new_permission_shows(self):
         users = self.folder / "users"

@@ -55,6 +55,7 @@ Result<void> check_exposure(const GatewayConfig& config, const Users& users) {
 
 void install_users(Service& service, Users users) {
   service.users = std::move(users);
+  service.subscriptions.wake_all();
   for (const auto& [id, client] : service.clients) {
     if (!client->user) continue;
     auto user = service.find_user(client->user->name);

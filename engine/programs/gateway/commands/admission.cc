@@ -6,9 +6,8 @@ namespace {
 
 constexpr uint64_t kRatePauseMsMax = 1000;  // so that a change of the user's rate is noticed
 // A request waits for one turn of the loop to be read, runs in the second, and is durable by the
-// end of the third. The fourth is left for the disk and the refusals.
-constexpr uint64_t kTurnsInTimeout = 4;
-constexpr uint64_t kOverloadedTurnMsMin = 50;  // A shorter one may be due to the scheduler.
+// end of the third. Connecting, logging in and reading a long pipeline take further turns.
+constexpr uint64_t kTurnsInTimeout = 8;
 
 Error shed_request(Call& call, std::string_view reason) {
   ++call.service.counters.requests_shed;

@@ -8,6 +8,16 @@
 
 namespace casbook::gateway {
 
+constexpr uint64_t kOverloadedTurnMsMin = 50;  // A shorter turn may be due to the scheduler.
+
+// Does the work of admit() in the usual case, in which nothing limits the request.
+inline bool try_admit_at_once(Call& call) {
+  Client& client = call.client;
+  client.is_admitted =
+      !client.has_rate() && !client.turn && call.service.turn_ms <= kOverloadedTurnMsMin;
+  return client.is_admitted;
+}
+
 // Admits, postpones or refuses a request. Precondition: it has not been admitted, and has changed
 // nothing.
 Result<void> admit(Call& call);

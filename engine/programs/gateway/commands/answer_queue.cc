@@ -65,7 +65,7 @@ void AnswerQueue::push(std::string_view answer, const Condition& condition,
   held_bytes_.append(answer);
   if (condition.repeat.until_ms == 0) return;
   CASBOOK_ASSERT(!request.empty());
-  held_.back().request_bytes = request.size();
+  held_.back().request_bytes = static_cast<uint32_t>(request.size());
   requests_.append(request);
 }
 
@@ -129,8 +129,8 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
                          const WaitObserver& observer) {
   std::pair<Level, int64_t> observed{};
   for (; !held_.empty(); held_.pop_front()) {
-    auto& [condition, bytes, request_bytes, late, is_void] = held_.front();
-    held_.front().try_collect();
+    auto& [condition, bytes, late, request_bytes, is_void] = held_.front();
+    if (condition.promise) held_.front().try_collect();
     if (request_bytes != 0 && (is_void || has_lost_round(condition, watermarks))) {
       const Repeat repeat = judge_repeat(watermarks, now_ms);
       must_repeat_ = repeat == Repeat::yes;

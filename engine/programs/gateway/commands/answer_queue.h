@@ -52,8 +52,8 @@ struct Condition {
   std::shared_ptr<Promise> promise{};  // gives the answer and its LSN
   uint64_t round = 0;                  // that has to confirm this host as the leader; 0: none
   bool is_forwarded = false;           // the promise is kept in time, whatever becomes of the file
-  int64_t began_ns = 0;                // when the request was run, if its wait is to be measured
   bool is_lasting = false;  // once it is durable, it is true even if its round gets no answer
+  int64_t began_ns = 0;                // when the request was run, if its wait is to be measured
   RepeatSpan repeat{};
 
   bool is_immediate() const { return level == Level::memory && !promise && round == 0; }
@@ -139,8 +139,8 @@ class AnswerQueue {
   struct Held {
     Condition condition;
     size_t bytes;
-    size_t request_bytes = 0;
     std::string late{};
+    uint32_t request_bytes = 0;
     bool is_void = false;
 
     // Returns whether the answer is known.

@@ -47,7 +47,7 @@ Error Call::sleep_until(uint64_t time_ms) {
 }
 
 Result<void> Call::enter(Effect effect, bool needs_leader) {
-  if (!client.is_admitted)
+  if (!client.is_admitted && !try_admit_at_once(*this))
     if (auto admitted = admit(*this); !admitted) return admitted;
   BookFile* const current = service.file();
   if (!current || current->core().has_moved()) {

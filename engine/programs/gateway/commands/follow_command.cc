@@ -77,12 +77,16 @@ Result<void> write_followed_page(Call& call, std::span<const PaymentInfo> paymen
   return {};
 }
 
-// Leaves it to the watch to read on from `followed_to`. Precondition: the request is asleep.
+// A request whose cursor this host has not reached yet has to look for itself.
 void subscribe(const Following& following) {
+  constexpr uint64_t kLaggingLookMs = 20;
+  Service& service = following.call.service;
   Client& client = following.call.client;
-  CASBOOK_ASSERT(client.is_asleep && client.wait && client.followed_to);
-  client.wait->alarm = {.time_ms = UINT64_MAX,
-                        .subscription = std::make_shared<PaymentFilter>(following.make_filter())};
+  CASBOOK_ASSERT(client.is_asleep && client.wait);
+  if (following.is_cursor_checked)
+    client.wait->subscription = service.subscriptions.add(client, following.make_filter());
+  else
+    client.retry_ms = std::min(client.wait->until_ms, service.loop.now_ms() + kLaggingLookMs);
 }
 
 // Answers nil if there is nothing to show and nothing more to read.
@@ -126,12 +130,11 @@ Result<void> run_follow(Call& call) {
   if (!call.user().has(Right::read)) return call.user().lacks(Right::read);
   // It shows only what is settled, so its reply has nothing to wait for.
   call.wait_policy.level = Level::memory;
-  // No lease has a control character in its name, so the request is alone in this line.
-  const WaitRequest request{.lease = "\n" + std::to_string(call.client.id),
-                            .time = following.wait,
-                            .awaited = Awaited::payment};
+  if (call.client.wait && call.client.wait->subscription)
+    call.service.subscriptions.advance_cursor(*std::exchange(call.client.wait->subscription, {}));
+  const WaitRequest request{.time = following.wait, .awaited = Awaited::payment};
   auto done = wait_in_line(call, request, [&](bool) { return look_for_payments(following); });
-  if (call.client.is_asleep && following.is_cursor_checked) subscribe(following);
+  if (call.client.is_asleep && call.client.wait) subscribe(following);
   if (!done || !call.reply.is_nil()) return done;
   call.reply.clear();
   if (call.client.followed_to) return write_followed_page(call, {}, *call.client.followed_to);

@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <unordered_map>
-#include <unordered_set>
 
 #include "base/assert.h"
 #include "base/error.h"
@@ -57,40 +56,12 @@ class PaymentSieve {
   std::unordered_map<uint32_t, bool> verdicts_;
 };
 
-// The accounts of the executed payments in some records.
-class PaidAccounts {
- public:
-  // Returns false if an account cannot be read.
-  bool try_add(const api::Core& core, const log::Record& record) {
-    for (const PaymentInfo& payment : book::read_payments(core.tables, record)) {
-      for (const Posting& posting : book::postings_of(payment)) {
-        if (!payment.executed || !indexes_.insert(posting.account.index).second) continue;
-        const auto info = core.accounts.info(posting.account);
-        if (!info) return false;
-        by_id_.emplace(info->id.value.text(), *info);
-      }
-    }
-    return true;
-  }
-
-  bool has_match(const PaymentFilter& filter) {
-    const auto is_accepted = [&](const auto& entry) { return filter.accepts(entry.second); };
-    if (filter.accounts.empty()) {
-      const auto [verdict, is_new] = verdicts_.try_emplace(filter.user.get());
-      if (is_new) verdict->second = std::ranges::any_of(by_id_, is_accepted);
-      return verdict->second;
-    }
-    return std::ranges::any_of(filter.accounts, [&](const AccountId& id) {
-      const auto [first, end] = by_id_.equal_range(id.value.text());
-      return std::any_of(first, end, is_accepted);
-    });
-  }
-
- private:
-  std::unordered_set<uint32_t> indexes_;
-  std::unordered_multimap<std::string, AccountInfo> by_id_;
-  std::unordered_map<const User*, bool> verdicts_;  // of filters that name no account
-};
+void collect_paid_accounts(const api::Core& core, const log::Record& record,
+                           std::unordered_map<uint32_t, Account>& accounts) {
+  for (const PaymentInfo& payment : book::read_payments(core.tables, record))
+    for (const Posting& posting : book::postings_of(payment))
+      if (payment.executed) accounts.try_emplace(posting.account.index, posting.account);
+}
 
 }  // namespace
 
@@ -133,17 +104,29 @@ Result<ScannedPayments> scan_history(const PaymentScan& scan) {
   return sieve.finish();
 }
 
-FilterMatches match_in_ring(const api::Core& core, const PaymentFilters& filters, Position after,
-                            uint64_t last_lsn) {
+std::optional<PaidAccounts> find_paid_accounts(const api::Core& core, const UserList& users,
+                                               Position after, uint64_t last_lsn) {
   const past::Range range = range_of(after, last_lsn);
   const auto record = std::make_unique<log::Record>();
-  PaidAccounts paid;
-  for (uint64_t lsn = range.first; lsn <= range.last; ++lsn)
-    if (log::fetch(core.store, lsn, *record) != log::Fetch::got || !paid.try_add(core, *record))
-      return {std::vector(filters.size(), true), after};
-  FilterMatches matches{{}, record->position};
-  for (const auto& filter : filters) matches.may_match.push_back(paid.has_match(*filter));
-  return matches;
+  std::unordered_map<uint32_t, Account> accounts;
+  for (uint64_t lsn = range.first; lsn <= range.last; ++lsn) {
+    if (log::fetch(core.store, lsn, *record) != log::Fetch::got) return std::nullopt;
+    collect_paid_accounts(core, *record, accounts);
+  }
+  PaidAccounts paid{{}, {}, record->position, range.last < last_lsn};
+  std::vector<AccountInfo> infos;
+  for (const auto& [index, account] : accounts) {
+    const auto info = core.accounts.info(account);
+    if (!info) return std::nullopt;
+    paid.keys.push_back(key_of_account(info->id));
+    if (!users.empty()) infos.push_back(*info);
+  }
+  for (const auto& user : users) {
+    const PaymentFilter filter{user, {}};
+    if (std::ranges::any_of(infos, [&](const AccountInfo& info) { return filter.accepts(info); }))
+      paid.readers.push_back(user);
+  }
+  return paid;
 }
 
 }  // namespace casbook::gateway

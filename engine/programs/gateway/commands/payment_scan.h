@@ -2,6 +2,8 @@
 #pragma once
 
 #include <memory>
+#include <optional>
+#include <string>
 #include <vector>
 
 #include <casbook/payment.h>
@@ -43,16 +45,22 @@ Result<ScannedPayments> scan_ring(const PaymentScan& scan);
 // Errors: past_missing, and disk errors.
 Result<ScannedPayments> scan_history(const PaymentScan& scan);
 
-using PaymentFilters = std::vector<std::shared_ptr<const PaymentFilter>>;
+using UserList = std::vector<std::shared_ptr<const User>>;
 
-struct FilterMatches {
-  std::vector<bool> may_match;  // for each filter
-  Position last;                // of the last record that was read
+// Returns a text that all spellings of the ID share.
+inline std::string key_of_account(const AccountId& id) { return id.value.canonical().text(); }
+
+// The accounts of the executed payments in some records.
+struct PaidAccounts {
+  std::vector<std::string> keys;
+  UserList readers;  // the given users that may read one of them
+  Position last;     // of the last record that was read
+  bool has_more = false;
 };
 
-// Reads a bounded number of records once for all filters. If it cannot read a record or an account,
-// every filter may match.
-FilterMatches match_in_ring(const api::Core& core, const PaymentFilters& filters, Position after,
-                            uint64_t last_lsn);
+// Reads a bounded number of records from the ring. Returns nothing if it cannot read a record or
+// an account.
+std::optional<PaidAccounts> find_paid_accounts(const api::Core& core, const UserList& users,
+                                               Position after, uint64_t last_lsn);
 
 }  // namespace casbook::gateway

@@ -9,6 +9,7 @@
 #include "gateway/commands/forwarder.h"
 #include "gateway/commands/grants.h"
 #include "gateway/commands/quotas.h"
+#include "gateway/commands/subscriptions.h"
 #include "gateway/commands/topology.h"
 #include "gateway/lua/scripts.h"
 #include "gateway/peers/shared_peer_state.h"
@@ -57,6 +58,7 @@ struct Service {
   std::map<uint64_t, Client*> clients{};
   GrantMemory grants{clients};
   WaitLines lines{};
+  Subscriptions subscriptions{ring_jobs};
   Channels channels{};
   size_t client_bytes = 0;
   Counters counters{};

@@ -13,7 +13,7 @@
 namespace casbook::gateway {
 
 struct Client;
-struct PaymentFilter;
+struct Subscription;
 
 struct Wait {
   Client& client;
@@ -27,8 +27,8 @@ struct Wait {
   struct Alarm {
     uint64_t time_ms = 0;
     std::optional<uint64_t> lease_stamp{};
-    std::shared_ptr<const PaymentFilter> subscription{};
   } alarm{};
+  std::shared_ptr<Subscription> subscription{};  // A subscriber is in no line.
 };
 
 class WaitLines {
@@ -37,6 +37,7 @@ class WaitLines {
   std::shared_ptr<Wait> join(Wait wait);
 
   bool is_empty() const { return lines_.empty(); }
+  size_t count_lines() const { return lines_.size(); }
   size_t count(const std::string& lease) const;
   // `wait` is null for a request that has not joined.
   bool has_earlier(const std::string& lease, const Wait* wait) const;

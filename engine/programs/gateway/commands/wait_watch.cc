@@ -7,6 +7,8 @@ namespace casbook::gateway {
 namespace {
 
 constexpr uint64_t kWatchPeriodMs = 20;
+// With many awaited leases, it looks less often, so that its work in a second stays the same.
+constexpr uint64_t kLeaseLooksPerMs = 10;
 // No commit announces that a holder has died, or that a process has left the engine's own line.
 constexpr uint64_t kProcessLookMs = 100;
 // A follower does not see the processes that wait on the leader.
@@ -48,17 +50,30 @@ Wait::Alarm plan_alarm(const Service& service, const std::string& lease, Awaited
 }
 
 void WaitWatch::advance() {
-  if (scan_ && scan_->is_done) finish_scan();
-  if (service_.loop.now_ms() < due_ms()) return;
-  look_ms_ = service_.loop.now_ms() + kWatchPeriodMs;
+  if (service_.subscriptions.finish_scan()) look_ms_ = 0;
+  const uint64_t now_ms = service_.loop.now_ms();
+  if (now_ms < due_ms()) return;
+  look_ms_ = now_ms + kWatchPeriodMs;
   const Circumstances present = read_circumstances();
   const bool has_changed = std::exchange(circumstances_, present) != present || !service_.file();
+  if (has_changed || now_ms >= lease_look_ms_) look_at_leases(has_changed);
+  if (has_changed)
+    service_.subscriptions.wake_all();
+  else
+    service_.subscriptions.start_scan(service_.file()->share_core());
+}
+
+uint64_t WaitWatch::due_ms() const {
+  return service_.lines.is_empty() && service_.subscriptions.is_empty() ? UINT64_MAX : look_ms_;
+}
+
+void WaitWatch::look_at_leases(bool wakes_all) {
+  lease_look_ms_ = service_.loop.now_ms() + service_.lines.count_lines() / kLeaseLooksPerMs;
   service_.lines.for_each_first([&](Wait& wait) {
-    if (!has_changed && !is_due(wait)) return;
+    if (!wakes_all && !is_due(wait)) return;
     wait.alarm = {};
     if (wait.client.is_asleep) wait.client.wake();
   });
-  if (!scan_ && service_.file()) start_scan();
 }
 
 WaitWatch::Circumstances WaitWatch::read_circumstances() const {
@@ -71,47 +86,7 @@ WaitWatch::Circumstances WaitWatch::read_circumstances() const {
 bool WaitWatch::is_due(const Wait& wait) const {
   const Wait::Alarm& alarm = wait.alarm;
   if (service_.loop.now_ms() >= alarm.time_ms) return true;
-  if (alarm.subscription) return alarm.subscription->user != wait.client.user;
   return alarm.lease_stamp != stamp_lease(*service_.file(), wait.lease);
-}
-
-void WaitWatch::start_scan() {
-  CASBOOK_ASSERT(!scan_ && subscribers_.empty() && filters_.empty());
-  const Position end = find_settled_end(service_.file()->core().store);
-  Position after = end;
-  service_.lines.for_each_first([&](const Wait& wait) {
-    const Position followed = wait.client.followed_to.value_or(end);
-    if (!wait.alarm.subscription || followed.lsn() >= end.lsn()) return;
-    if (followed.lsn() < after.lsn()) after = followed;
-    subscribers_.emplace_back(wait.client.wait);
-    filters_.push_back(wait.alarm.subscription);
-  });
-  if (filters_.empty()) return;
-  scan_end_lsn_ = end.lsn();
-  const auto match = [core = service_.file()->share_core(), filters = filters_, after, end] {
-    return match_in_ring(*core, filters, after, end.lsn());
-  };
-  scan_ = std::make_shared<Job>(Job{{}, match});
-  service_.ring_jobs.add(scan_);
-}
-
-void WaitWatch::finish_scan() {
-  const auto matches = std::any_cast<FilterMatches>(std::exchange(scan_, {})->result);
-  for (size_t i = 0; i < subscribers_.size(); ++i) {
-    // Each attempt replaces the filter, so the same filter means that the request has slept since.
-    const auto wait = subscribers_[i].lock();
-    if (!wait || wait->alarm.subscription != filters_[i]) continue;
-    Client& client = wait->client;
-    if (matches.may_match[i] || client.user != filters_[i]->user) {
-      wait->alarm = {};
-      client.wake();
-    } else if (client.followed_to < matches.last) {
-      client.followed_to = matches.last;
-    }
-  }
-  subscribers_.clear();
-  filters_.clear();
-  if (matches.last.lsn() < scan_end_lsn_) look_ms_ = 0;
 }
 
 }  // namespace casbook::gateway

@@ -1,11 +1,10 @@
 // Wakes the sleeping requests that have something to find. An expiry, a payment, a process on the
 // host and another gateway do not call them.
 //
-// For a waiter it compares the versions of a lease. For all subscribers together it reads each new
-// record once. A request that is woken in vain only goes back to sleep.
+// It compares the versions of each awaited lease, and starts the scans for the subscribers. A
+// request that is woken in vain only goes back to sleep.
 #pragma once
 
-#include "gateway/commands/payment_scan.h"
 #include "gateway/commands/service.h"
 
 namespace casbook::gateway {
@@ -22,7 +21,7 @@ class WaitWatch {
   // Does the work that is due. Call it in each turn of the loop.
   void advance();
   // Returns when advance() has work, or UINT64_MAX.
-  uint64_t due_ms() const { return service_.lines.is_empty() ? UINT64_MAX : look_ms_; }
+  uint64_t due_ms() const;
 
  private:
   // Every request has to look for itself if one of these changes.
@@ -36,17 +35,12 @@ class WaitWatch {
 
   Circumstances read_circumstances() const;
   bool is_due(const Wait& wait) const;
-  void start_scan();
-  void finish_scan();
+  void look_at_leases(bool wakes_all);
 
   Service& service_;
   Circumstances circumstances_;
   uint64_t look_ms_ = 0;
-  std::shared_ptr<Job> scan_;
-  uint64_t scan_end_lsn_ = 0;
-  // The subscribers of the running scan, and their filters at its start.
-  std::vector<std::weak_ptr<Wait>> subscribers_;
-  PaymentFilters filters_;
+  uint64_t lease_look_ms_ = 0;
 };
 
 }  // namespace casbook::gateway

@@ -14,7 +14,8 @@ Result<void> wait_in_line(Call& call, const WaitRequest& request,
                           const std::function<Result<void>(bool is_first)>& attempt) {
   std::shared_ptr<Wait>& wait = call.client.wait;
   const uint64_t now_ms = call.service.loop.now_ms();
-  const bool is_first = !call.service.lines.has_earlier(request.lease, wait.get());
+  const bool is_subscriber = request.awaited == Awaited::payment;
+  const bool is_first = is_subscriber || !call.service.lines.has_earlier(request.lease, wait.get());
   // An attempt that is with the leader may succeed, so it has to end first.
   if (wait && !call.client.step && !call.client.share_call) {
     if (wait->is_cancelled) return Code::wait_cancelled;
@@ -31,8 +32,8 @@ Result<void> wait_in_line(Call& call, const WaitRequest& request,
   if (request.time.count() == 0) return {};
   if (!wait) {
     const auto time_ms = static_cast<uint64_t>(std::min(request.time, kLeaseTtlMax).count());
-    wait = call.service.lines.join(
-        {call.client, request.lease, request.owner, request.entry, now_ms + time_ms});
+    const Wait begun{call.client, request.lease, request.owner, request.entry, now_ms + time_ms};
+    wait = is_subscriber ? std::make_shared<Wait>(begun) : call.service.lines.join(begun);
   }
   if (now_ms >= wait->until_ms) return {};
   if (wait->is_cancelled) return Code::wait_cancelled;

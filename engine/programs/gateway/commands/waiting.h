@@ -8,7 +8,7 @@
 namespace casbook::gateway {
 
 struct WaitRequest {
-  std::string lease;
+  std::string lease{};
   std::string owner{};  // by which it can be cancelled
   std::chrono::milliseconds time{};
   Reply& (Reply::*write_nothing)() = &Reply::nil;

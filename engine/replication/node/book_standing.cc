@@ -42,8 +42,28 @@ void BookStanding::follow_from(uint64_t applied) {
 void BookStanding::step_down() {
   book_.tell_leading_until(0);
   if (is_open() && !base::mutated(base::Mutant::seal_skipped)) book_.seal(led_term_);
-  if (standing_ == Standing::leading)
-    standing_ = quarantine_ ? Standing::quarantined : Standing::sealed;
+  if (standing_ != Standing::leading) return;
+  standing_ = quarantine_ ? Standing::quarantined : Standing::sealed;
+  if (!quarantine_ && !base::mutated(base::Mutant::seal_skipped))
+    seal_index_ = find_committed_seal();
+  resume_if_synced();
+}
+
+// Returns the entry that has the sealed arena's last record, if that entry is committed.
+std::optional<uint64_t> BookStanding::find_committed_seal() const {
+  const uint64_t index = log_.index_of(book_.end_lsn() - 1);
+  const bool is_committed =
+      index <= consensus_.rules().commit_index() && log_.term_at(index) == led_term_;
+  return is_committed ? std::optional(index) : std::nullopt;
+}
+
+// B4: a follower's arena holds only records that this node has synced.
+void BookStanding::resume_if_synced() {
+  if (!seal_index_ || *seal_index_ > consensus_.synced_index()) return;
+  CASBOOK_ASSERT(standing_ == Standing::sealed);
+  seal_index_.reset();
+  book_.resume_following();
+  follow_from(log_.applied_index(book_.end_lsn()));
 }
 
 void BookStanding::enter_quarantine(Quarantine quarantine) {
@@ -63,6 +83,7 @@ void BookStanding::leave_quarantine(uint64_t applied) {
 }
 
 void BookStanding::publish_reached(uint64_t quorum_index) {
+  resume_if_synced();
   if (standing_ == Standing::sealed) return;
   if (standing_ == Standing::quarantined) return log_.used(consensus_.settled_index());
   // Deposed while it is promoted, it has nothing of the next leader's entries. Its gate may have

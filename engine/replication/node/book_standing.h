@@ -4,7 +4,7 @@
 //   following --elected, all up to the barrier applied--> promoting --OPEN(term)--> leading
 //       ^                                                                             |
 //       |                                              deposed: SEAL(term), at once   |
-//       +------- a new arena, up to what is committed ------------ sealed <-----------+
+//       +-- the same arena if its SEAL is committed, else another -- sealed <---------+
 //
 //   following, leading --found to be another book, or by hand--> quarantined: the node votes and
 //   keeps the log; one that leads hands over first. It follows again only with a new arena.
@@ -57,6 +57,7 @@ class BookStanding {
   bool has_entry() const {
     return standing_ == Standing::following && applied_ < consensus_.settled_index();
   }
+  bool needs_rebuild() const { return standing_ == Standing::sealed && !seal_index_; }
   // Returns the term that the book was opened for last. Consensus may be ahead of it.
   uint64_t led_term() const { return led_term_; }
   uint64_t applied_index() const { return applied_; }
@@ -79,11 +80,16 @@ class BookStanding {
   void publish_leader(const std::optional<Server>& leader);
 
  private:
+  std::optional<uint64_t> find_committed_seal() const;
+  void resume_if_synced();
+
   HostedBook& book_;
   raft::Log& log_;
   const raft::Consensus& consensus_;
   Standing standing_ = Standing::sealed;
   uint64_t led_term_ = 0, applied_ = 0;
+  std::optional<uint64_t>
+      seal_index_;  // of a sealed arena that is kept, until that entry is synced
   std::optional<Quarantine> quarantine_;
   struct Published {
     Position quorum, durable;

@@ -13,6 +13,9 @@ class HostedBook {
   virtual ~HostedBook() = default;
   // No commit of that term is claimed any more once this returns.
   virtual void seal(uint64_t term) = 0;
+  // Lets the arena follow again. Precondition: its term is sealed, and all its records are
+  // committed.
+  virtual void resume_following() = 0;
   // Whole records from `from_lsn` on, of one term, into `entry`: first_lsn, count, term, body.
   // False: there is none.
   virtual Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,

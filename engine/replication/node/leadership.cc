@@ -83,10 +83,11 @@ bool Leadership::may_take_entry() const {
          (end - next >= kRecordsWorthAnEntry || last - quorum_index() < kEntriesUnderWay);
 }
 
-// A forwarded call waits for the disk, because its host applies only what is committed.
+// A forwarded call waits for the disk, because its host applies only what is committed. So does a
+// hand-over.
 Waits Leadership::find_waits() const {
   const Waits waits = node_.book.waits();
-  if (!calls_.awaits_commit()) return waits;
+  if (!calls_.awaits_commit() && !node_.membership.holds_payments()) return waits;
   return waits == Waits::for_nothing || waits == Waits::for_disk ? Waits::for_disk
                                                                  : Waits::for_both;
 }
@@ -171,6 +172,13 @@ void Leadership::stop_payments() {
   node_.book.tell_leading_until(0);
 }
 
+void Leadership::seal() {
+  CASBOOK_ASSERT(node_.standing.get() == Standing::leading && node_.standing.led_term() == term_);
+  stop_payments();
+  node_.book.seal(term_);
+  is_sealed_ = true;
+}
+
 // --- members ---
 
 void Leadership::hand_over() {
@@ -191,6 +199,7 @@ void Leadership::hand_over() {
 void Leadership::carry_out(const MembershipStep& step) {
   Membership& membership = node_.membership;
   if (step.kind == MembershipStep::Kind::drain) return node_.book.tell_leading_until(0);
+  if (step.kind == MembershipStep::Kind::seal) return seal();
   if (step.kind == MembershipStep::Kind::transfer) {
     const auto done = node_.consensus.transfer(step.to, node_.now_ns);
     return done ? membership.transferring() : membership.refused(done.error());

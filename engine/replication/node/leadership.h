@@ -40,6 +40,9 @@ class Leadership {
   void publish_lead();
   // Lets no session pay any more in this term.
   void stop_payments();
+  // Claims the term's SEAL while this node still leads, so that the SEAL is replicated.
+  void seal();
+  bool is_sealed() const { return is_sealed_; }
   // Hands the lead to the voter that has most; to another one each time, until one takes it.
   void hand_over();
   // Does what Membership asks for, and tells it what became of that.
@@ -82,6 +85,7 @@ class Leadership {
   int64_t rest_until_ns_ = 0;  // for the background work of this host
   uint64_t last_heir_ = 0;
   bool are_payments_stopped_ = false;
+  bool is_sealed_ = false;
 };
 
 }  // namespace casbook::replicate

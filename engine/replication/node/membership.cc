@@ -203,7 +203,7 @@ bool Membership::is_over(Asked& asked, const MembershipView& view) {
         (asked.request.kind == Kind::add ? ". It becomes a voter when it has caught up" : "");
   if (asked.stage == Stage::promoting && !has_responded(asked.request.id, view, *asked.turn_ns))
     error.detail += ". It is not responding";
-  if (asked.stage >= Stage::transferring) error.detail = "no other node became the leader";
+  if (asked.stage == Stage::draining || asked.stage == Stage::transferring) error.detail = "no other node became the leader";
   return answer(error), true;
 }
 
@@ -294,7 +294,10 @@ MembershipStep Membership::advance(Asked& asked, const MembershipView& view) {
 MembershipStep Membership::drain(Asked& asked, const MembershipView& view) {
   const bool is_time_over = view.now_ns >= asked.drained_by_ns;
   if (!view.is_drained && !is_time_over) return {};
-  if (asked.request.kind == Kind::remove) return change_or_done(asked, view);
+  if (asked.request.kind == Kind::remove) {
+    const auto step = end_term(view);
+    return step ? *step : change_or_done(asked, view);
+  }
   const uint64_t to = asked.request.id ? asked.request.id : fittest(view, *asked.turn_ns);
   if (to == 0 || !has_responded(to, view, *asked.turn_ns)) {
     answer(Error{.code = Code::wait_timeout,
@@ -303,7 +306,15 @@ MembershipStep Membership::drain(Asked& asked, const MembershipView& view) {
     return {};
   }
   if (view.match(to) < view.last_index && !is_time_over) return {};
-  return {.kind = Step::Kind::transfer, .configuration = {}, .to = to};
+  return end_term(view).value_or(Step{.kind = Step::Kind::transfer, .configuration = {}, .to = to});
+}
+
+// Returns a step, which may be to wait, until the term's SEAL is committed. The leader then keeps
+// its arena. It seals as late as it can, because only another election reopens the book.
+std::optional<MembershipStep> Membership::end_term(const MembershipView& view) {
+  if (view.may_seal) return Step{.kind = Step::Kind::seal, .configuration = {}};
+  if (view.is_sealed && (!view.is_drained || view.commit < view.last_index)) return Step{};
+  return std::nullopt;
 }
 
 MembershipStep Membership::promote(Asked& asked, const MembershipView& view) {

@@ -5,7 +5,7 @@
 //   remove    out of the configuration; of the leader itself: no more payments, then out, and with
 //             that committed it steps down in favour of whoever has most. Unless it is forced, it
 //             needs a majority of the remaining voters to respond.
-//   transfer  no more payments, all of them into the log, then the lead
+//   transfer  no more payments, all of them into the log, a committed SEAL, then the lead
 //   move      unasked: a member that is heard at another address has that one from now on
 //
 // A node that has just died was still heard within an election timeout. So a request counts only on
@@ -42,6 +42,8 @@ struct MembershipView {
   uint64_t self = 0, term = 0, commit = 0, last_index = 0;
   bool leads = false, may_change = false, is_transferring = false;
   bool is_drained = false;  // all of the book's records are in the log
+  bool may_seal = false;    // the term is open, and this node could be elected for another
+  bool is_sealed = false;
   const Configuration& configuration;
   std::optional<Server> leader;
   std::function<uint64_t(uint64_t node)> match;
@@ -53,7 +55,7 @@ struct MembershipView {
 };
 
 struct MembershipStep {
-  enum class Kind { none, drain, change, transfer };
+  enum class Kind { none, drain, seal, change, transfer };
   Kind kind = Kind::none;
   Configuration configuration;  // of change
   uint64_t to = 0;              // of transfer
@@ -97,6 +99,7 @@ class Membership {
   static bool awaits_heir(Asked& asked, const MembershipView& view);
   MembershipStep advance(Asked& asked, const MembershipView& view);
   MembershipStep drain(Asked& asked, const MembershipView& view);
+  static std::optional<MembershipStep> end_term(const MembershipView& view);
   MembershipStep promote(Asked& asked, const MembershipView& view);
   MembershipStep change_or_done(Asked& asked, const MembershipView& view);
   static MembershipStep change_unasked(const MembershipView& view);

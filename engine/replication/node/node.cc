@@ -75,6 +75,7 @@ Result<void> Node::tick(int64_t now_ns) {
   note_progress_of_disk();
   forgive_removed();
   if (auto done = tend_members(); !done) return done;
+  replace_sealed_term();
   return end_event();
 }
 
@@ -249,6 +250,24 @@ bool Node::wants_to_lead() const {
          (!book().quarantine() || base::mutated(base::Mutant::quarantined_stands));
 }
 
+bool Node::may_stand_again() const {
+  const Configuration& members = rules().configuration();
+  return standing() == Standing::leading && wants_to_lead() && !is_pacing_elections() &&
+         rules().term() < kTermMax && members.voters() > 1 &&
+         members.has_voter(parts_.options.self.id);
+}
+
+// A sealed term never reopens, so a leader whose hand-over has failed needs the next one.
+void Node::replace_sealed_term() {
+  if (!leadership_ || !leadership_->is_sealed() || !may_stand_again()) return;
+  if (parts_.membership.holds_payments() || rules().is_transferring()) return;
+  if (parts_.book.end_lsn() > parts_.log.next_lsn() ||
+      consensus().settled_index() < parts_.log.last_index())
+    return;
+  parts_.consensus.set_may_lead(true);
+  (void)parts_.consensus.stand_again(parts_.now_ns);  // settle() reports a failure.
+}
+
 void Node::tend_preferred_leader() {
   const bool is_current = parts_.now_ns - current_ns_ < 2 * parts_.election_timeout_ns();
   preferred_.tick_as_follower(following_ ? following_->leader() : 0,
@@ -290,11 +309,11 @@ void Node::note_progress_of_disk() {
 bool Node::has_task() const {
   if (standing() == Standing::following)
     return leadership_ || (following_ && following_->is_comparison_due());
-  return standing() == Standing::sealed || (leadership_ && leadership_->is_digest_due());
+  return book().needs_rebuild() || (leadership_ && leadership_->is_digest_due());
 }
 
 Task Node::next_task() {
-  if (standing() == Standing::sealed) {
+  if (book().needs_rebuild()) {
     const uint64_t index = std::max(consensus().settled_index(), parts_.runs.committed_index());
     return {.kind = Task::Kind::rebuild, .committed = parts_.log.position_at(index)};
   }
@@ -404,6 +423,8 @@ MembershipView Node::membership_view() const {
           .may_change = standing() == Standing::leading && rules().may_change(),
           .is_transferring = rules().is_transferring(),
           .is_drained = parts_.book.end_lsn() <= parts_.log.next_lsn(),
+          .may_seal = leadership_ && !leadership_->is_sealed() && may_stand_again(),
+          .is_sealed = leadership_ && leadership_->is_sealed(),
           .configuration = rules().configuration(),
           .leader = leader(),
           .match = [this](uint64_t node) { return rules().match_index(node); },

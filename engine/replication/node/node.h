@@ -133,6 +133,8 @@ class Node {
   Result<void> end_event();
   void change_role();
   bool wants_to_lead() const;
+  bool may_stand_again() const;
+  void replace_sealed_term();
   Result<void> check_own_disk();
   void note_progress_of_disk();
   Result<void> name_peers();

@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "journal/restore_terms.h"
 #include "journal/ring_records.h"
@@ -228,6 +229,11 @@ Result<Position> Replica::promote(uint64_t term) {
     return error_of(Code::bad_argument, "term " + std::to_string(term) + " has already ended");
   next_lsn_ = log::log_end(store_);
   return opened();
+}
+
+void Replica::resume() {
+  CASBOOK_ASSERT((gate_of(store_) & 1) == 0);
+  next_lsn_ = log::log_end(store_);
 }
 
 Result<Position> Replica::seal(uint64_t term) {

@@ -56,6 +56,9 @@ class Replica {
   Result<Position> promote(uint64_t term);
   // No commit of `term` is claimed any more once this returns. {}: it was over already.
   Result<Position> seal(uint64_t term);
+  // Continues after the records that this host's sessions have committed. Precondition: the gate is
+  // shut.
+  void resume();
 
  private:
   Replica(const commit::Store& store, arena::Attachment& attachment, uint32_t session);

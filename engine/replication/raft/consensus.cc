@@ -38,6 +38,9 @@ Result<void> Consensus::submit(EntryPtr entry, int64_t now_ns) {
 Result<void> Consensus::transfer(uint64_t to, int64_t now_ns) {
   return carry_out(rules_->transfer(to, now_ns / kNsPerMs), now_ns);
 }
+Result<void> Consensus::stand_again(int64_t now_ns) {
+  return carry_out(rules_->stand_again(now_ns / kNsPerMs), now_ns);
+}
 Result<void> Consensus::compact(uint64_t index, int64_t now_ns) {
   return carry_out(rules_->compacted(index, now_ns / kNsPerMs), now_ns);
 }

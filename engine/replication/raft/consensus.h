@@ -32,6 +32,7 @@ class Consensus {
   Result<void> timeout(int64_t now_ns);
   Result<void> submit(EntryPtr entry, int64_t now_ns);
   Result<void> transfer(uint64_t to, int64_t now_ns);
+  Result<void> stand_again(int64_t now_ns);
   Result<void> compact(uint64_t index, int64_t now_ns);
   Result<void> forget_matches(int64_t now_ns);
   // Tells the Rules what the log has synced since the last call.

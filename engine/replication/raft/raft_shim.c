@@ -322,20 +322,34 @@ int raft_shim_compacted(struct RaftShim* shim, uint64_t index, uint64_t term, ui
   return status_of(step(shim, &event, update));
 }
 
+static int turn_leader_into_candidate(struct raft* raft) {
+  if (raft->state != RAFT_LEADER) return kRaftShimNotLeader;
+  void* votes = raft_calloc(raft->configuration.n, sizeof *raft->candidate_state.votes);
+  if (!votes) return kRaftShimNoMemory;
+  raft_free(raft->leader_state.progress);
+  raft->state = RAFT_CANDIDATE;
+  memset(&raft->candidate_state, 0, sizeof raft->candidate_state);
+  raft->candidate_state.votes = votes;
+  return kRaftShimOk;
+}
+
+// The candidate's timer is zero, so the timeout begins its election.
+int raft_shim_stand_again(struct RaftShim* shim, uint64_t now_ms, struct RaftShimUpdate* update) {
+  const int status = turn_leader_into_candidate(&shim->raft);
+  if (status != kRaftShimOk) return status;
+  shim->raft.candidate_state.disrupt_leader = true;
+  return raft_shim_timeout(shim, now_ms, update);
+}
+
 // libraft makes its table of followers when a candidate wins, and at no other time. So the leader
 // is that candidate once more, in the same term, and is handed its last vote.
 int raft_shim_forget_matches(struct RaftShim* shim, uint64_t now_ms,
                              struct RaftShimUpdate* update) {
   struct raft* raft = &shim->raft;
   if (raft->state != RAFT_LEADER) return kRaftShimNotLeader;
-  void* votes = raft_calloc(raft->configuration.n, sizeof *raft->candidate_state.votes);
-  if (!votes) return kRaftShimNoMemory;
   const raft_id transferee = raft->leader_state.transferee;
   const raft_time transfer_start = raft->leader_state.transfer_start;
-  raft_free(raft->leader_state.progress);
-  raft->state = RAFT_CANDIDATE;
-  memset(&raft->candidate_state, 0, sizeof raft->candidate_state);
-  raft->candidate_state.votes = votes;
+  if (turn_leader_into_candidate(raft) != kRaftShimOk) return kRaftShimNoMemory;
   struct RaftShimMessage vote = {
       .type = kRaftShimVoteResult, .term = raft->current_term, .is_granted = true};
   for (unsigned i = 0; i < raft->configuration.n; ++i) {

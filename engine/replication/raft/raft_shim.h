@@ -114,6 +114,8 @@ int raft_shim_compacted(struct RaftShim* shim, uint64_t index, uint64_t term, ui
                         struct RaftShimUpdate* update);
 // Lets a leader begin its term's bookkeeping again: it knows of no follower what it has (D28).
 int raft_shim_forget_matches(struct RaftShim* shim, uint64_t now_ms, struct RaftShimUpdate* update);
+// Makes the leader a candidate of the next term, as if it had handed over to itself.
+int raft_shim_stand_again(struct RaftShim* shim, uint64_t now_ms, struct RaftShimUpdate* update);
 // Gives a single voter that has just elected itself the next term, and its own vote (D17).
 void raft_shim_raise_term(struct RaftShim* shim);
 

@@ -194,6 +194,16 @@ Result<Update> Rules::transfer(uint64_t to, int64_t now_ms) {
   return out;
 }
 
+Result<Update> Rules::stand_again(int64_t now_ms) {
+  CASBOOK_ASSERT(configuration().has_voter(impl_->node) && configuration().voters() > 1);
+  CASBOOK_ASSERT(impl_->may_lead && stored_index() == last_index() && term() < kTermMax);
+  RaftShimUpdate update{};
+  const int status = raft_shim_stand_again(impl_->shim, static_cast<uint64_t>(now_ms), &update);
+  Update out;
+  if (const auto taken = impl_->take(status, update, {}, now_ms, out); !taken) return taken.error();
+  return out;
+}
+
 Result<Update> Rules::compacted(uint64_t index, int64_t now_ms) {
   Impl& impl = *impl_;
   if (index <= impl.terms.base_index()) return Update{};

@@ -72,6 +72,9 @@ class Rules {
   Result<Update> submit(EntryPtr entry, int64_t now_ms);
   // 0: to the one that has most. not_leader, bad_argument.
   Result<Update> transfer(uint64_t to, int64_t now_ms);
+  // Makes the leader a candidate of the next term. Preconditions: it is one of several voters, it
+  // may lead, its whole log is on disk, and a term is left.
+  Result<Update> stand_again(int64_t now_ms);
   // The log was cut at its old end: entries up to `index` are gone from it. No messages come of it.
   // bad_argument: it is not committed, or not on disk. Followers that lack an entry behind it do
   // not get on from this leader.

@@ -5,6 +5,7 @@
 
 #include "api/plan.h"
 #include "base/clock.h"
+#include "book/ids/age.h"
 #include "commit/executor.h"
 #include "daemon/serving/build_arena.h"
 #include "journal/checkpoint.h"
@@ -191,6 +192,9 @@ Result<void> SimBook::promote(uint64_t term) {
     if (next.error().code != Code::not_leader) done = next.error();
     break;
   }
+  // As in the daemon, a term begins with a tick, so that no host counts the age from an earlier one.
+  // Age::resume() would take the simulated hosts for one boot of one machine.
+  book::Age(store(), arena_.core->tables).tick_now(writer, {base::wall_clock_ms()});
   arena_.core->attachment->close_session(*session);
   if (done) replicate::announce_role(store(), ReplicaRole::leading);
   return done;
@@ -223,6 +227,11 @@ void SimBook::seal(uint64_t term) {
   if (!is_open() || store().control().gate.load_acquire() >> 1 < term) return;
   commit::Executor(store()).seal(term);
   replicate::announce_role(store(), ReplicaRole::sealed);
+}
+
+void SimBook::resume_following() {
+  arena_.replica->resume();
+  replicate::announce_role(store(), ReplicaRole::following);
 }
 
 Result<bool> SimBook::take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,

@@ -68,6 +68,7 @@ class SimBook final : public replicate::HostedBook {
   const std::string& directory() const { return options_.directory; }
 
   void seal(uint64_t term) override;
+  void resume_following() override;
   Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
                     raft::LogEntry& entry) override;
   uint64_t end_lsn() const override;

@@ -77,6 +77,7 @@ class PlainBook final : public HostedBook {
   uint64_t end = 1, term = 0, bytes = 60'000;
   uint64_t asked = 0, confirmed = 0;
   void seal(uint64_t) override {}
+  void resume_following() override {}
   Result<bool> take(uint64_t from_lsn, uint64_t, journal::BodyForm, LogEntry& entry) override {
     if (from_lsn >= end) return false;
     entry.first_lsn = from_lsn, entry.count = 1, entry.term = term;

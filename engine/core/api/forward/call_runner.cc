@@ -31,7 +31,7 @@ CallBatch CallRunner::run(CallBatch calls) {
   });
   if (!session_) session_ = book_.open_session();
   CallBatch answers{.term = term_, .link = calls.link};
-  // [gate] A file leads in one term only, so a call of an earlier term never runs in a later one.
+  // [gate] The daemon ends this runner before it opens the next term, so no call runs in that one.
   answers.has_lost_lead = core_->store.control().gate.load_acquire() >> 1 != term_;
   const bool is_sound = base::take_call_frames(calls.frames, [&](const CallHead& head, auto body) {
     if (head.kind == base::CallKind::cancel)

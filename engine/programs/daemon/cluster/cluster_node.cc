@@ -350,18 +350,32 @@ Result<void> ClusterNode::hand_over() {
                (arena_->end_lsn() == log_->next_lsn() &&
                 node_->rules().commit_index() == log_->last_index());
   }
+  bool is_handing_over = false;
   {
     const Turn turn(*this);
     if (node_->standing() == Standing::leading && is_clean && !node_->book().quarantine())
       arena_->mark_clean();
     settle(node_->set_able(false, base::monotonic_ns()));
+    is_handing_over = node_->rules().is_transferring();
   }
-  std::this_thread::sleep_for(config_.cluster.heartbeat / 2);  // for the word to get out
+  if (is_handing_over) await_successor();
   stop_threads();
   if (const auto failed = failure()) return give_up(*failed);
   arena_->tell_journal(JournalState::stopped);
   log_event(Severity::info, "stopped", {{"clean", is_clean ? "yes" : "no"}});
   return {};
+}
+
+// The heir may need this node's entries and its vote. The book is also left with the next leader's
+// name, which the refusals on this host pass on.
+void ClusterNode::await_successor() const {
+  const auto until = std::chrono::steady_clock::now() + std::min<std::chrono::milliseconds>(kCloseAtMost, 2 * config_.cluster.election_timeout);
+  std::unique_lock lock(mutex_);
+  while ((node_->rules().is_transferring() || !node_->leader()) && !failure_ && std::chrono::steady_clock::now() < until) {
+    lock.unlock();
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    lock.lock();
+  }
 }
 
 // A sync that a thread began fails when that thread ends (io_uring): so the disk is waited for,

@@ -75,6 +75,7 @@ class ClusterNode {
   Error give_up(const Error& error);
   Result<void> close();
   Result<void> hand_over();
+  void await_successor() const;
   void settle_disk();
   void stop_threads();
 
@@ -140,6 +141,7 @@ class ClusterNode {
   void note_space(const Result<void>& prepared);
   void read_back();
   void work();
+  bool may_begin_task() const;  // under the mutex
   Result<void> carry_out(replicate::Task& task);
 
   const Config& config_;
@@ -167,6 +169,7 @@ class ClusterNode {
   bool is_quiet_ = false;  // nothing is begun any more: neither entries nor answers
   std::optional<Error> failure_;
   bool has_work_ = false;         // for the worker, at the end of the turn
+  bool has_runner_ = false;  // calls of the last term that this node led may still be running
   bool is_worker_asleep_ = true;  // else it looks for entries by itself
   base::AtomicU64 is_over_{};     // is_stopping_ or failure_: to be read without the mutex
   base::AtomicU64 must_restart_{};  // read without the mutex too; nothing is read by it

@@ -84,10 +84,14 @@ void ClusterNode::run_calls() {
       waiters_answers.swap(waiters_answers_);
       if (node_->standing() == replicate::Standing::leading) led_term = node_->book().led_term();
       served = arena_->served();
+      has_runner_ = runner || led_term != 0;
     }
     for (base::CallBatch& answers : waiters_answers) finish_calls(std::move(answers));
     // It holds the file, whose memory the next one may need.
-    if (runner && runner->term() != led_term) runner.reset();
+    if (runner && runner->term() != led_term) {
+      runner.reset();
+      runner_bell_.ring();  // The next round tells the worker.
+    }
     if (calls && calls->term == led_term && !runner)
       runner.emplace(served->core(), led_term, start_waiter,
                      std::bind_front(&ClusterNode::hand_to_runner, this));

@@ -164,6 +164,13 @@ void ClusterNode::read_back() {
 
 // --- worker ---
 
+// An arena can lead again. A call of its former term must not run in the next one, where it could
+// follow its own repetition.
+bool ClusterNode::may_begin_task() const {
+  const bool is_elected = node_->rules().role() == raft::Role::leader && node_->standing() == replicate::Standing::following;
+  return !is_closing_ && !is_quiet_ && !(is_elected && has_runner_);
+}
+
 // Entries to apply are gathered, for a thread that wakes for each is in the way of the answers; it
 // is rung for when it has found none for a while.
 void ClusterNode::work() {
@@ -173,7 +180,7 @@ void ClusterNode::work() {
     bool must_rebuild = false;
     {
       const std::lock_guard lock(mutex_);
-      if (!is_closing_ && !is_quiet_) task = node_->next_task();
+      if (may_begin_task()) task = node_->next_task();
       is_worker_asleep_ = task.kind == Task::Kind::none && looks_in_vain >= kLooksInVain;
       must_rebuild = is_rebuild_due();
     }

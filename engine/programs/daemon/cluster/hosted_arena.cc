@@ -440,6 +440,14 @@ void HostedArena::seal(uint64_t term) {
   if (!is_clean_) replicate::announce_role(arena->store(), ReplicaRole::sealed);
 }
 
+void HostedArena::resume_following() {
+  const auto arena = current();
+  CASBOOK_ASSERT(arena && arena->replica);
+  arena->resize_order.reset();  // It is applied from the log, as on every follower.
+  arena->replica->resume();
+  replicate::announce_role(arena->store(), ReplicaRole::following);
+}
+
 Result<bool> HostedArena::take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
                                raft::LogEntry& entry) {
   const auto arena = current();

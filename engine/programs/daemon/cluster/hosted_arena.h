@@ -1,7 +1,7 @@
 // The arena that a node serves, and its exchange for another when the node has led and was deposed.
 //
 //   none --rebuild()--> following --promote()--> leading --seal()--> sealed
-//                           ^-------------------- rebuild() ------------|
+//                           ^----- resume_following() or rebuild() -----|
 //
 // HostedBook's functions are called by any thread, under the node's mutex; apply(), promote() and
 // rebuild() by the one that does the book's work, without it. Whoever uses an arena while it is
@@ -70,6 +70,7 @@ class HostedArena : public replicate::HostedBook {
   Lines lines() const;
 
   void seal(uint64_t term) override;
+  void resume_following() override;
   Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
                     raft::LogEntry& entry) override;
   int64_t find_pause_ns(uint64_t records) const override;

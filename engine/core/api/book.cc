@@ -169,6 +169,7 @@ Result<Route> Book::route(const AccountId& id) const {
 }
 
 Result<Balance> Book::balance(Account account) const {
+  if (auto shown = impl_->await_own_writes(); !shown) return shown.error();
   const auto view = impl_->view();
   const api::Core& core = *view;
   if (core.is_forked()) return Code::forked;
@@ -179,6 +180,7 @@ Result<Balance> Book::balance(Account account) const {
 }
 
 Result<std::vector<Balance>> Book::balances(std::span<const Account> accounts, Position at) const {
+  if (auto shown = impl_->await_own_writes(); !shown) return shown.error();
   const auto view = impl_->view();
   const api::Core& core = *view;
   if (core.is_forked()) return Code::forked;
@@ -188,6 +190,7 @@ Result<std::vector<Balance>> Book::balances(std::span<const Account> accounts, P
 }
 
 Result<BookSnapshot> Book::snapshot(Position at) const {
+  if (auto shown = impl_->await_own_writes(); !shown) return shown.error();
   const auto view = impl_->view();
   const api::Core& core = *view;
   if (core.is_forked()) return Code::forked;
@@ -195,6 +198,7 @@ Result<BookSnapshot> Book::snapshot(Position at) const {
 }
 
 Result<PaymentInfo> Book::lookup(const PaymentId& id) const {
+  if (auto shown = impl_->await_own_writes(); !shown) return shown.error();
   const auto view = impl_->view();
   const api::Core& core = *view;
   if (core.is_forked()) return Code::forked;
@@ -243,6 +247,7 @@ Result<LogFollower> Book::follow(std::string_view name, FullPolicy policy, bool 
 }
 
 Result<LeaseInfo> Book::lease(std::string_view name) const {
+  if (auto shown = impl_->await_own_writes(); !shown) return shown.error();
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
   auto holders = lease::Listing(core->store, core->lives).holders(name);
@@ -251,12 +256,14 @@ Result<LeaseInfo> Book::lease(std::string_view name) const {
 }
 
 std::vector<LeaseInfo> Book::leases() const {
+  (void)impl_->await_own_writes();
   const auto core = impl_->view();
   if (core->is_forked() || core->is_lost()) return {};
   return lease::Listing(core->store, core->lives).all();
 }
 
 std::vector<LeaseInfo> Book::lease_holders(std::string_view name) const {
+  (void)impl_->await_own_writes();
   const auto core = impl_->view();
   if (core->is_forked() || core->is_lost()) return {};
   return lease::Listing(core->store, core->lives).holders(name);

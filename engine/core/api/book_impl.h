@@ -78,6 +78,15 @@ struct Book::Impl {
   // Book::wait(), in whatever file the book is by now.
   Result<void> wait(Position position, Level level, std::chrono::milliseconds timeout);
 
+  // A forwarded call can return before a host that rebuilds its book has the result. Reads of
+  // payments, balances and leases wait for it, and so does the destructor, after which a script may
+  // read with another process. Errors: wait_timeout.
+  void note_own_write(Position position);
+  Result<void> await_own_writes() {
+    // Relaxed: a read that follows a call is ordered after it by the caller.
+    return own_write_.load_relaxed() == 0 ? Result<void>() : await_own_writes_slow();
+  }
+
   // Returns the name under which this Book holds leases on a host that forwards, if it can have
   // one.
   std::optional<arena::HolderName> host_holder();
@@ -87,12 +96,14 @@ struct Book::Impl {
 
  private:
   View view_slow();
+  Result<void> await_own_writes_slow();
   // Under the mutex.
   Result<void> follow_the_name();
 
   const Use use_;
   // A pointer to the first file, unless a cluster keeps that or the book has left it; else 0.
   base::AtomicU64 fast_{};
+  base::PrivateAtomic<uint64_t> own_write_{};  // a position, or 0; written under the mutex
   std::mutex mutex_;  // of what is below; held while another file is attached
   std::shared_ptr<api::Core> current_;
   std::shared_ptr<api::Core> first_;  // that was handed out as a pointer

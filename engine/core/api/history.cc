@@ -178,6 +178,7 @@ Result<PaymentInfo> find_payment(const Core& core, const PaymentId& id, Position
 
 Result<std::vector<HistoryLine>> Book::history(Account account, Position from,
                                                uint32_t count_max) const {
+  if (auto shown = impl_->await_own_writes(); !shown) return shown.error();
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
   if (core->handles.is_stale(account)) return api::refuse_stale(*core, account);
@@ -185,6 +186,7 @@ Result<std::vector<HistoryLine>> Book::history(Account account, Position from,
 }
 
 Result<StatementPage> Book::statement(Account account, const StatementOptions& options) const {
+  if (auto shown = impl_->await_own_writes(); !shown) return shown.error();
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
   if (auto sound = api::check_statement(options); !sound) return sound.error();
@@ -199,6 +201,7 @@ Result<StatementPage> Book::statement(Account account, const StatementOptions& o
 
 Result<PaymentInfo> Book::find_payment(const PaymentId& id, Position at,
                                        std::chrono::milliseconds timeout) const {
+  if (auto shown = impl_->await_own_writes(); !shown) return shown.error();
   const auto search = [&]() -> Result<PaymentInfo> {
     const auto core = impl_->view();
     if (core->is_forked()) return Code::forked;

@@ -170,8 +170,11 @@ bool LeaseHandle::Impl::is_renewal_due(int64_t now_ns) const {
 void LeaseHandle::Impl::advance_forwarded_renewal() {
   caller_.advance(BookAccess::core_of(book_).get());
   if (!forwarded_->is_done()) return;
-  if (const auto grant = forwarded_->answer<Grant>())
+  if (const auto grant = forwarded_->answer<Grant>()) {
     confirmed_ = {grant->position, forwarded_at_ns_, after(forwarded_at_ns_, grant->remaining)};
+    // A book that is being rebuilt does not show the renewal.
+    if (state_ != LeaseState::revoking) seen_until_ns_ = confirmed_.until_ns;
+  }
   forwarded_.reset();
 }
 
@@ -184,7 +187,7 @@ void LeaseHandle::Impl::renew(int64_t now_ns) {
     is_grace_unknown_ = false;
     if (session.forwards() && !session.leads()) {
       const int64_t deadline_ns = api::deadline_after(std::min(ttl_, api::kForwardTimeout));
-      forwarded_ = caller_.submit(api::RenewCall{lease_, ttl_}, {deadline_ns});
+      forwarded_ = caller_.submit(api::RenewCall{lease_, ttl_}, api::preceding_book({deadline_ns}));
       forwarded_at_ns_ = now_ns;
     } else if (const auto grant = session.renew_here(lease_, ttl_)) {
       pending_ = Renewed{grant->position, now_ns, after(now_ns, grant->remaining)};

@@ -25,6 +25,11 @@ Result<PaymentInfo> fetch_original(const api::Core& core, const PaymentId& id, E
   return refusal;
 }
 
+// Returns whether submit() may have to complete the answer from this host's history.
+bool may_search_history(const PaymentTerms& terms) {
+  return terms.kind == PaymentKind::refund || terms.balanced != BalancedSide::none;
+}
+
 Result<void> check_handles(const api::Core& core, const book::Compound& request) {
   for (uint32_t i = 0; i < request.payments.size(); ++i) {
     const auto valid = core.handles.check(request.payments[i]);
@@ -71,7 +76,8 @@ Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until
     const auto core = api::settle_handles(*book, request.payments, options);
     if (!core) return core.error();
     if (auto valid = check_handles(**core, request); !valid) return valid.error();
-    auto paid = forward(api::call_of(request), options);
+    const bool needs_book = std::ranges::any_of(request.terms, may_search_history);
+    auto paid = forward(api::call_of(request), needs_book ? options : api::preceding_book(options));
     if (paid) std::copy_n(paid->begin(), std::min(paid->size(), receipts.size()), receipts.begin());
     return api::first_answer(std::move(paid));
   });
@@ -188,12 +194,14 @@ Result<void> Session::forget_refunds(Position before) {
 }
 
 Result<HoldInfo> Book::hold(const PaymentId& id) const {
+  if (auto shown = impl_->await_own_writes(); !shown) return shown.error();
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
   return api::read_in(*core, book::read_hold(core->store, core->tables, id));
 }
 
 Result<std::vector<HoldInfo>> Book::holds(std::optional<Account> account) const {
+  if (auto shown = impl_->await_own_writes(); !shown) return shown.error();
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
   if (account && core->handles.is_stale(*account)) return api::refuse_stale(*core, *account);
@@ -201,6 +209,7 @@ Result<std::vector<HoldInfo>> Book::holds(std::optional<Account> account) const 
 }
 
 Result<book::Refunded> Book::refunded(const PaymentInfo& payment) const {
+  if (auto shown = impl_->await_own_writes(); !shown) return shown.error();
   const auto core = impl_->view();
   if (core->is_forked()) return Code::forked;
   const book::HoldTable table(core->store, core->tables);

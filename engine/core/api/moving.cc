@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "api/book_impl.h"
+#include "api/forward/caller.h"
 #include "api/live_resize.h"
 #include "base/clock.h"
 #include "base/sleep.h"
@@ -37,6 +38,7 @@ Book::Impl::Impl(std::shared_ptr<api::Core> shared, Use use)
 }
 
 Book::Impl::~Impl() {
+  (void)await_own_writes();
   if (host_holder_ && current_->is_forked()) host_holder_->forget();
 }
 
@@ -94,6 +96,8 @@ Result<void> Book::Impl::wait(Position position, Level level, std::chrono::milli
   for (;;) {
     const auto core = share();
     if (core->is_forked()) return Code::forked;
+    // Reads wait for such a position by themselves.
+    if (position.value <= own_write_.load_relaxed() && api::is_committed_ahead(*core, position)) return {};
     auto reached = api::wait(*core, position, level, left());
     if (reached || reached.error().code != Code::book_moved || core->is_lost()) return reached;
     if (left().count() <= 0) return Code::outcome_unknown;

@@ -218,7 +218,7 @@ Result<Released> Session::release(const Lease& lease, uint64_t operation_id) {
   };
   return impl_->anywhere(api::kForwardTimeout, release_here, [&](const api::CallOptions& options) {
     const uint64_t id = operation_id != 0 ? operation_id : base::random_word();
-    auto released = impl_->forward(api::ReleaseCall{lease, id}, options);
+    auto released = impl_->forward(api::ReleaseCall{lease, id}, api::preceding_book(options));
     if (released) released->replayed &= operation_id != 0;
     return released;
   });

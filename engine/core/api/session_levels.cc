@@ -41,7 +41,8 @@ void forward_batch(SessionAccess::Impl& impl, std::span<const Payment> payments,
   const auto submit_up_to = [&](size_t end) {
     if (end == first) return;
     const api::PayCall call{{payments.subspan(first, end - first)}};
-    calls.emplace_back(impl.caller().submit(call, options), answers.subspan(first, end - first));
+    calls.emplace_back(impl.caller().submit(call, api::preceding_book(options)),
+                       answers.subspan(first, end - first));
     first = end;
   };
   for (size_t i = 0; i < payments.size(); ++i) {

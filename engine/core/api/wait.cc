@@ -143,6 +143,7 @@ Result<void> wait(const Core& core, Position position, Level level,
         arena::add_duration(wait_line_of(store, level), std::chrono::nanoseconds(now - began));
       return {};
     }
+    if (log::is_in_dropped_tail(store, position)) return Code::undone;
     // From here on another file knows, but for what was published before.
     if (is_over(core)) {
       if (has_reached(store, position, level)) continue;

@@ -1,10 +1,17 @@
 #include "log/terms.h"
 
+#include "arena/rebuild_lines.h"
 #include "log/durable.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 
 namespace casbook::log {
+
+bool is_in_dropped_tail(const commit::Store& store, Position position) {
+  // Relaxed: a stale 0 only delays the answer, and the gate of such a file never moves again.
+  const uint64_t undone_lsn = arena::rebuild_lines_of(store.mapping()).undone_lsn.load_relaxed();
+  return undone_lsn != 0 && position.lsn() >= undone_lsn && position.term() <= store.control().gate.load_relaxed() >> 1;
+}
 
 Standing standing_of(const commit::Store& store, Position position) {
   // [gate] Acquire: the starts of all terms up to it.
@@ -12,7 +19,7 @@ Standing standing_of(const commit::Store& store, Position position) {
   const auto start_of = [&](uint64_t t) {
     return Position{store.control().term_starts[t % kTermStarts].load_relaxed()};
   };
-  if (position.term() == 0) return Standing::undone;
+  if (position.term() == 0 || is_in_dropped_tail(store, position)) return Standing::undone;
   const Position start = start_of(position.term());
   const bool has_begun = start.term() == position.term();
   if (has_begun && position.term() == term)

@@ -12,6 +12,8 @@ enum class Standing {
   unknown,  // of a term that ended more than 64 terms ago
 };
 
+// Returns whether this is the file of a deposed leader, and the cluster has dropped the position.
+bool is_in_dropped_tail(const commit::Store& store, Position position);
 Standing standing_of(const commit::Store& store, Position position);
 // Judges a position that was durable in `incarnation` when it was stored. The result is never
 // `unknown`, unless the incarnation is 0, which means that it was not stored.

@@ -49,6 +49,17 @@ void announce_leader(const commit::Store& store, const KnownLeader& leader) {
   lines.leader.store_release(leader.node);  // [leader]
 }
 
+void inherit_leader(const commit::Store& store, const commit::Store& replaced) {
+  const arena::ReplicationLines& from = lines_of(replaced);
+  arena::ReplicationLines& lines = lines_of(store);
+  const uint64_t leader = from.leader.load_acquire();  // [leader]
+  for (size_t i = 0; i < std::size(lines.leader_address); ++i)
+    lines.leader_address[i].initialise(from.leader_address[i].load_relaxed());
+  lines.leader_term.initialise(from.leader_term.load_relaxed());
+  base::acquire_fence();  // [leader]
+  lines.leader.initialise(from.leader.load_relaxed() == leader ? leader : 0);
+}
+
 void announce_leading_until(const commit::Store& store, uint64_t ns) {
   lines_of(store).leading_until_ns.store_relaxed(ns);  // a courtesy: nothing is ordered by it
 }

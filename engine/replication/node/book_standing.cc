@@ -82,8 +82,16 @@ void BookStanding::leave_quarantine(uint64_t applied) {
   follow_from(applied);
 }
 
+void BookStanding::publish_committed() {
+  const uint64_t index = consensus_.settled_index();
+  is_behind_ = needs_rebuild() || (is_behind_ && has_entry());
+  if (is_behind_ && std::exchange(published_.committed_index, index) != index)
+    book_.tell_committed(log_, index);
+}
+
 void BookStanding::publish_reached(uint64_t quorum_index) {
   resume_if_synced();
+  publish_committed();
   if (standing_ == Standing::sealed) return;
   if (standing_ == Standing::quarantined) return log_.used(consensus_.settled_index());
   // Deposed while it is promoted, it has nothing of the next leader's entries. Its gate may have

@@ -82,6 +82,7 @@ class BookStanding {
  private:
   std::optional<uint64_t> find_committed_seal() const;
   void resume_if_synced();
+  void publish_committed();
 
   HostedBook& book_;
   raft::Log& log_;
@@ -91,7 +92,9 @@ class BookStanding {
   std::optional<uint64_t>
       seal_index_;  // of a sealed arena that is kept, until that entry is synced
   std::optional<Quarantine> quarantine_;
+  bool is_behind_ = false;  // from the start of a rebuild until the next arena has caught up
   struct Published {
+    uint64_t committed_index = 0;
     Position quorum, durable;
     std::optional<Server> leader;
     uint64_t term = 0;

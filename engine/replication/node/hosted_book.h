@@ -5,6 +5,7 @@
 #include "journal/record_body.h"
 #include "node/announce.h"
 #include "node/digest.h"
+#include "node/rebuild_notice.h"
 
 namespace casbook::replicate {
 
@@ -28,6 +29,8 @@ class HostedBook {
   virtual bool is_undone(Position position) const = 0;
   virtual void tell_quorum(Position position) = 0;
   virtual void tell_durable(Position position) = 0;
+  // As announce_committed() in rebuild_notice.h.
+  virtual void tell_committed(const raft::Log& log, uint64_t index) = 0;
   virtual void tell_leader(const std::optional<Server>& leader, uint64_t term) = 0;
   virtual void tell_leading_until(int64_t ns) = 0;  // 0: not leading
   // Requests for proof that this node leads, counted; and those that were proven.

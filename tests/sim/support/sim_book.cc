@@ -77,6 +77,7 @@ Result<bool> SimBook::attach() {
   }
   replicate::announce_leading_until(store, 1);
   commit::Executor(store).seal(gate >> 1);
+  replicate::announce_role(store, ReplicaRole::sealed);
   return false;
 }
 
@@ -258,6 +259,9 @@ void SimBook::tell_quorum(Position position) {
 }
 void SimBook::tell_durable(Position position) {
   if (is_open()) log::publish_durable(store(), position);
+}
+void SimBook::tell_committed(const raft::Log& log, uint64_t index) {
+  if (is_open()) replicate::announce_committed(store(), log, index);
 }
 void SimBook::tell_leader(const std::optional<raft::Server>& leader, uint64_t term) {
   if (!is_open()) return;

@@ -76,6 +76,7 @@ class SimBook final : public replicate::HostedBook {
   bool is_undone(Position position) const override;
   void tell_quorum(Position position) override;
   void tell_durable(Position position) override;
+  void tell_committed(const raft::Log& log, uint64_t index) override;
   void tell_leader(const std::optional<raft::Server>& leader, uint64_t term) override;
   void tell_leading_until(int64_t ns) override;
   uint64_t confirm_asked() const override;

@@ -89,7 +89,9 @@ const api::Core* SimCaller::attach() {
 }
 
 void SimCaller::submit(const api::AnyCall& call, int64_t patience_ns, OnDone on_done) {
-  open_.push_back({caller_->submit(call, {events_.now() + patience_ns}), std::move(on_done)});
+  const api::CallOptions options{.deadline_ns = events_.now() + patience_ns,
+                                 .may_precede_book = ++submitted_ % 4 != 0};
+  open_.push_back({caller_->submit(call, options), std::move(on_done), options.may_precede_book});
   wake_after(0);
 }
 
@@ -129,15 +131,17 @@ void SimCaller::advance() {
     const auto position = done.call->outcome();
     events_.note({'f', host_.id()}, position ? "has an answer" : code_name(position.error().code),
                  position ? position->term() : 0, position ? position->lsn() : 0);
-    if (position) check_position(*position);
+    if (position) check_position(*position, done.may_precede_book);
     done.on_done(*done.call);
   }
   if (!open_.empty()) wake_after(kCallerPollNs);
 }
 
-void SimCaller::check_position(Position position) {
+void SimCaller::check_position(Position position, bool may_precede_book) {
   const commit::Store& store = core_->store;
-  if (log::log_end(store) <= position.lsn() || log::durable_position(store).lsn() < position.lsn())
+  const bool is_here =
+      position.lsn() < log::log_end(store) && position.lsn() <= log::durable_position(store).lsn();
+  if (!is_here && !may_precede_book)
     return fail("a call is done before this host has " + describe_call_position(position));
   if (can_check() && !truth_.has(position))
     fail("a call is done at " + describe_call_position(position) + ", which was undone");

@@ -46,11 +46,12 @@ class SimCaller {
   struct OpenCall {
     api::CallPtr call;
     OnDone on_done;
+    bool may_precede_book = false;
   };
 
   void wake_after(int64_t ns);
   void advance();
-  void check_position(Position position);
+  void check_position(Position position, bool may_precede_book);
 
   SimEvents& events_;
   SimTruth& truth_;
@@ -59,6 +60,7 @@ class SimCaller {
   std::shared_ptr<api::Core> core_;
   std::optional<api::Caller> caller_;
   std::deque<OpenCall> open_;
+  uint64_t submitted_ = 0;
   int64_t wake_ns_ = INT64_MAX;
 };
 

@@ -160,7 +160,8 @@ void Cluster::begin() {
                        .bug = options_.bug,
                        .directory = directory_.path() + "/" + std::to_string(id),
                        .key_file = keys_ ? keys_->file(id) : std::string(),
-                       .preferred_leader = preferred_leader()}));
+                       .preferred_leader = preferred_leader(),
+.has_long_rebuilds = true}));
   truth_.set_holds([this](uint64_t node, uint64_t index,
                           uint64_t term) { return nodes_[node - 1]->term_at(index) == term; },
                    [this](uint64_t node, uint64_t index, uint64_t term) {

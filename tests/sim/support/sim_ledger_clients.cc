@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "api/book_impl.h"
+#include "arena/rebuild_lines.h"
 #include "base/clock.h"
 #include "support/ledger/ledger_calls.h"
 
@@ -93,8 +95,12 @@ void SimLedgerClients::call(Client& client, const Book& book, Session& session) 
   bool is_durable = client.level.value_or(Level::durable) == Level::durable;
   if (is_durable && request->concerns_lease() && answer.position != Position{})
     is_durable = static_cast<bool>(book.wait(answer.position, Level::durable, timeout));
-  ledger_.end_call(number, answer,
-                   is_durable ? std::optional(book.durable_position()) : std::nullopt);
+  // During a rebuild, an answer can be ahead of the book.
+  const Position committed{
+      arena::rebuild_lines_of(*BookAccess::core_of(book)->mapping).committed.load_relaxed()};
+  ledger_.end_call(
+      number, answer,
+      is_durable ? std::optional(std::max(book.durable_position(), committed)) : std::nullopt);
   if (is_durable) count(*request, answer, is_forwarded);
 }
 

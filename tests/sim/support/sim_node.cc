@@ -377,11 +377,12 @@ void SimNode::on_task() {
   // The book's work is done somewhere within the task's time, and other events are before and
   // behind it.
   const bool is_short = task_.kind == Task::Kind::apply || task_.kind == Task::Kind::compare;
+  const bool is_long = task_.kind == Task::Kind::rebuild && options_.has_long_rebuilds && book_.is_open() && random_.one_in(2);
   if (is_short || random_.one_in(2)) {
     if (auto done = carry_out_task(); !done) return finish_task(done);
     if (is_short) return on_task_done();
   }
-  after(some(3 * kSimMs), &SimNode::on_task_done);
+  after(some(is_long ? kSimSecond : 3 * kSimMs), &SimNode::on_task_done);
   schedule();
 }
 

@@ -31,6 +31,7 @@ struct SimNodeOptions {
   std::string directory;
   std::string key_file{};  // read at each start, and again when it is told to; none: one key for good
   uint64_t preferred_leader = 0;
+  bool has_long_rebuilds = false;
 };
 
 // What stands for the socket between a caller and its host's daemon.

@@ -32,8 +32,13 @@ void SimProcess::kill() {
   if (coroutine_) resume();
   CASBOOK_ASSERT(!is_busy());
   is_killed_ = false;
+  // A killed process does not wait for its host's rebuild, so that wait times out at once.
+  const auto outer_hook = std::exchange(
+      base::sleep_hook, +[](int64_t) { base::injected_clock.virtual_ns += 60 * kSimSecond; });
   session_.reset();
   book_.reset();
+  base::sleep_hook = outer_hook;
+  base::injected_clock.virtual_ns = events_.now();
 }
 
 bool SimProcess::attach() {

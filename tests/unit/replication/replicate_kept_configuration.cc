@@ -89,6 +89,7 @@ class PlainBook final : public HostedBook {
   void tell_quorum(Position) override {}
   void tell_durable(Position) override {}
   bool is_undone(Position /*position*/) const override { return false; }
+  void tell_committed(const raft::Log&, uint64_t) override {}
   void tell_leader(const std::optional<Server>&, uint64_t) override {}
   void tell_leading_until(int64_t) override {}
   uint64_t confirm_asked() const override { return asked; }

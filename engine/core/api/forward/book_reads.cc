@@ -2,6 +2,7 @@
 #include "api/forward/book_reads.h"
 
 #include "api/forward/caller.h"
+#include "base/sleep.h"
 #include "book/ids/age.h"
 
 namespace casbook {
@@ -33,7 +34,7 @@ Result<LeaseStatus> ask_lease_status(BookAccess::Impl& book, std::string_view na
                                      Position token) {
   const CallPtr call = ask_leader(book, [&](Caller& caller) {
     return caller.submit(LeaseStatusCall{std::string(name), token},
-                         {deadline_after(kForwardTimeout)});
+                         preceding_book({deadline_after(kForwardTimeout)}));
   });
   auto status = call->answer<LeaseStatus>();
   if (!status && status.error().code == Code::outcome_unknown)
@@ -74,6 +75,31 @@ Result<Position> Book::confirm_read(std::chrono::milliseconds timeout) const {
 std::optional<std::chrono::milliseconds> Book::staleness() const {
   const auto core = impl_->view();
   return core->is_forked() ? std::nullopt : api::read_staleness(*core);
+}
+
+void Book::Impl::note_own_write(Position position) {
+  const std::lock_guard lock(mutex_);
+  if (position > log::durable_position(current_->store) &&
+      position.value > own_write_.load_relaxed())
+    own_write_.store_relaxed(position.value);
+}
+
+Result<void> Book::Impl::await_own_writes_slow() {
+  const Position written{own_write_.load_relaxed()};
+  const int64_t deadline_ns = api::deadline_after(api::kForwardTimeout);
+  for (auto core = share();; core = share()) {
+    // The read itself reports these.
+    if (core->is_forked() || core->is_lost() || core->has_diverged()) return {};
+    if (log::durable_position(core->store) >= written) break;
+    if (base::monotonic_ns() >= deadline_ns)
+      return base::error_of(
+          Code::wait_timeout,
+          "this host is rebuilding its book, which lacks the caller's last change");
+    base::sleep_ns(base::kNsPerMs);
+  }
+  const std::lock_guard lock(mutex_);
+  if (own_write_.load_relaxed() == written.value) own_write_.store_relaxed(0);
+  return {};
 }
 
 std::shared_ptr<api::Caller> Book::Impl::borrow_caller() {

@@ -5,6 +5,7 @@
 #include <poll.h>
 
 #include "api/refusal.h"
+#include "arena/rebuild_lines.h"
 #include "base/probe.h"
 #include "base/sleep.h"
 #include "log/incarnations.h"
@@ -33,6 +34,13 @@ bool has_lost_durable(const Core& core, Position durable) {
   return durable != Position{} && log::Ancestry(core.store).has_dropped(durable);
 }
 
+// Returns what the cluster has committed, if a rebuild keeps this host's book behind that.
+std::optional<Position> find_commit_ahead(const Core& core) {
+  // Relaxed: an older value is true too.
+  const Position committed{arena::rebuild_lines_of(*core.mapping).committed.load_relaxed()};
+  return committed > log::durable_position(core.store) ? std::optional(committed) : std::nullopt;
+}
+
 Result<void> expect_known_leader(const Core& core) {
   if (auto served = check_level(core, Level::durable); !served) return served;
   const arena::ReplicationLines& lines = core.store.replication();
@@ -46,6 +54,12 @@ Result<void> expect_known_leader(const Core& core) {
 }
 
 }  // namespace
+
+// A committed position vouches for the earlier ones of its own term only.
+bool is_committed_ahead(const Core& core, Position position) {
+  const auto ahead = find_commit_ahead(core);
+  return ahead && position.term() == ahead->term() && position <= *ahead;
+}
 
 int64_t deadline_after(std::chrono::milliseconds wait) {
   const auto bounded = std::clamp(wait, std::chrono::milliseconds(0), kLeaseTtlMax);
@@ -170,7 +184,13 @@ void Caller::judge(const Core& core, ForwardedCall& call) {
   const log::Standing standing = base::mutated(base::Mutant::forward_undone_kept)
                                      ? log::Standing::held
                                      : log::standing_of(core.store, call.position_);
-  if (standing == log::Standing::held) {
+  const auto ahead =
+      call.options_.may_precede_book && !is_reached ? find_commit_ahead(core) : std::nullopt;
+  if (ahead && call.position_.term() >= ahead->term()) {
+    if (is_committed_ahead(core, call.position_)) call.state_ = State::done;
+    return;
+  }
+  if (!ahead && standing == log::Standing::held) {
     if (is_reached) call.state_ = State::done;
     return;
   }
@@ -258,7 +278,8 @@ int64_t Caller::pause_ns() const {
 }
 
 void Caller::sleep(const Core& core) const {
-  const auto pause = std::chrono::milliseconds(pause_ns() / kNsPerMs);
+  // The wait below does not end for a commit that this book lacks.
+  const auto pause = std::chrono::milliseconds(find_commit_ahead(core) ? 1 : pause_ns() / kNsPerMs);
   const std::optional<Position> position = sent_.empty() ? awaited_position() : std::nullopt;
   // That wait ends at once in a file to which nothing more is applied.
   if (position && !is_over(core) && check_journal(core))
@@ -282,6 +303,7 @@ void Caller::await(BookAccess::Impl& book, ForwardedCall& call, const std::stop_
     advance(core.get());
     if (!call.is_done()) sleep(*core);
   }
+  if (call.options_.may_precede_book && !call.failure_) book.note_own_write(call.position_);
 }
 
 }  // namespace casbook::api

@@ -22,6 +22,10 @@ constexpr std::chrono::milliseconds kForwardTimeout{5000};
 // Returns the time on the monotonic clock. A wait of more than 100 years counts as that.
 int64_t deadline_after(std::chrono::milliseconds wait);
 
+// Returns whether this host, whose book lags because of a rebuild, knows the position to be
+// durable.
+bool is_committed_ahead(const Core& core, Position position);
+
 struct CallOptions {
   int64_t deadline_ns = 0;
   bool needs_confirmation = false;  // it reads, so the answer of a deposed leader would be stale
@@ -29,6 +33,9 @@ struct CallOptions {
   // A position that was durable before the first attempt. By default, Caller takes the latest.
   Position begun_after{};
   std::optional<Position> unchanged_since{};  // as in ChangeOptions
+  // While this host rebuilds its book, the call is done as soon as its answer is durable. The
+  // caller must then not expect this host's book to show the result.
+  bool may_precede_book = false;
 };
 
 class ForwardedCall {
@@ -63,6 +70,11 @@ class ForwardedCall {
   std::optional<Error> failure_;
 };
 using CallPtr = std::shared_ptr<ForwardedCall>;
+
+inline CallOptions preceding_book(CallOptions options) {
+  options.may_precede_book = true;
+  return options;
+}
 
 // Fills in one answer for each payment of a PayCall that is done.
 void read_payment_answers(const ForwardedCall& call, std::span<Result<Receipt>> answers);

@@ -19,7 +19,7 @@ Result<std::vector<Grant>> forward_acquire(SessionAccess::Impl& session, Acquire
     const std::chrono::milliseconds passed((base::monotonic_ns() - begun_ns) / base::kNsPerMs);
     wait = std::max(wait - passed, std::chrono::milliseconds(1));
   }
-  const CallPtr sent = session.caller().submit(call, options);
+  const CallPtr sent = session.caller().submit(call, preceding_book(options));
   session.await(*sent, call.options.wait.count() > 0 ? call.options.stop : std::stop_token());
   auto grants = sent->answer<AcquireCall::Answer>();
   if (!grants) return grants;
@@ -34,7 +34,7 @@ Result<std::vector<Grant>> forward_acquire(SessionAccess::Impl& session, Acquire
 
 Result<Grant> forward_for_grant(SessionAccess::Impl& session, const AnyCall& call,
                                 const CallOptions& options) {
-  const CallPtr sent = session.caller().submit(call, options);
+  const CallPtr sent = session.caller().submit(call, preceding_book(options));
   session.await(*sent);
   return as_of_now(sent->answer<Grant>(), *sent);
 }

@@ -9,6 +9,7 @@
 #include "daemon/cluster/group_resize.h"
 #include "daemon/serving/arena_room.h"
 #include "daemon/serving/book_rights.h"
+#include "daemon/serving/introduction.h"
 #include "daemon/serving/memory_check.h"
 #include "daemon/serving/new_incarnation.h"
 #include "daemon/serving/stale_arena.h"
@@ -143,6 +144,20 @@ Result<bool> HostedArena::attach() {
   }
   install(std::move(*arena));
   return !has_led;
+}
+
+Result<void> HostedArena::serve_until_rebuilt(const raft::Log& log) {
+  const auto arena = current();
+  if (!arena || arena->replica || !arena->store().is_replicated() || !config_.cluster.forwards) return {};
+  if (!replicate::continues_arena(log, arena->store())) return {};
+  replicate::announce_role(arena->store(), ReplicaRole::sealed);
+  replicate::announce_leader(arena->store(), {});
+  arena->core()->attachment->take_over_the_dead();
+  // Callers take the journal's subscription as the proof that a daemon lives.
+  if (auto held = arena->hold_ring(log::Follower::Start::end); !held) return held;
+  introduce_daemon(arena->mapping().journal(), storage_.describe());
+  arena->publish_state(arena::JournalState::serving);
+  return {};
 }
 
 // Checkpoints are of committed records, also where it is not known yet what is committed.
@@ -495,6 +510,10 @@ void HostedArena::tell_durable(Position position) {
   position = arena->without_resize_order(position);
   log::publish_durable(arena->store(), position);
   arena->release_up_to(position.lsn() + 1);
+}
+
+void HostedArena::tell_committed(const raft::Log& log, uint64_t index) {
+  if (const auto arena = current()) replicate::announce_committed(arena->store(), log, index);
 }
 
 void HostedArena::tell_leader(const std::optional<raft::Server>& leader, uint64_t term) {

@@ -27,6 +27,8 @@ class HostedArena : public replicate::HostedBook {
   // What memory has, if it is this journal's and never led since it was built; false: there is no
   // such arena. Errors: already_served, foreign_journal, no_permission and the like.
   Result<bool> attach();
+  // Lets the callers in an arena that attach() could not reuse forward their calls.
+  Result<void> serve_until_rebuilt(const raft::Log& log);
   // A new one from checkpoint and journal, up to `committed` if the journal's checkpoints do not
   // have more; it takes the place of the one that is there. Where memory has no room for both, a
   // small, empty stand-in has the name until all processes have left the old file.
@@ -79,6 +81,7 @@ class HostedArena : public replicate::HostedBook {
   bool is_undone(Position position) const override;
   void tell_quorum(Position position) override;
   void tell_durable(Position position) override;
+  void tell_committed(const raft::Log& log, uint64_t index) override;
   void tell_leader(const std::optional<raft::Server>& leader, uint64_t term) override;
   void tell_leading_until(int64_t ns) override;
   uint64_t confirm_asked() const override;

@@ -117,6 +117,7 @@ Result<Ground> find_ground(const Config& config, journal::Storage& storage) {
   ground.needs_rebuild =
       !has_book || (!ground.is_quarantined && !fits_log(*arena, *ground.log, *shape));
   ground.applied = ground.needs_rebuild ? 0 : ground.log->applied_index(ground.arena->end_lsn());
+  if (auto served = ground.arena->serve_until_rebuilt(*ground.log); !served) return served.error();
   return ground;
 }
 

@@ -207,8 +207,9 @@ Result<void> Node::settle() {
   parts_.standing.publish_reached(leadership_ ? leadership_->quorum_index() : 0);
   term_pace_.note(rules().term(), parts_.now_ns);
   // The election that took the last token may be finished.
-  const bool is_standing = rules().role() == Role::candidate &&
-                           parts_.now_ns - term_pace_.changed_ns() < parts_.election_timeout_ns();
+  const bool is_standing =
+      rules().role() == Role::candidate &&
+      parts_.now_ns - term_pace_.changed_ns() < rules().election_timeout_ms() * kNsPerMs;
   parts_.consensus.set_may_lead(wants_to_lead() && standing() != Standing::sealed &&
                                 (is_standing || !is_pacing_elections()));
   return {};

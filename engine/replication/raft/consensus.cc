@@ -11,6 +11,7 @@ using base::kNsPerMs;
 Result<void> Consensus::recover(const ConsensusOptions& options, const Configuration& members,
                                 uint64_t applied, int64_t now_ns) {
   synced_ = log_.persisted_index();
+  election_timeout_ = ElectionTimeout(options.election_timeout_ms);
   Recovered recovered{.node = state_.node,
                       .term = std::max<uint64_t>(state_.reserved_term, 1),
                       .voted_for = state_.voted_for,
@@ -94,6 +95,7 @@ Result<void> Consensus::carry_out(Result<Update>&& update, int64_t now_ns) {
     return update.error();
   }
   if (auto written = write(*update, now_ns); !written) return failure_.emplace(written.error());
+  adapt_election_timeout();
   if (messages_.empty())
     messages_ = std::move(update->messages);
   else
@@ -101,10 +103,18 @@ Result<void> Consensus::carry_out(Result<Update>&& update, int64_t now_ns) {
   return {};
 }
 
+void Consensus::adapt_election_timeout() {
+  if (election_timeout_.is_electing() && log_.term_at(rules_->commit_index()) == rules_->term())
+    election_timeout_.note_commit_in_term();
+  rules_->set_election_timeout(election_timeout_.choose_ms(rules_->is_transferring()));
+}
+
 Result<void> Consensus::write(const Update& update, int64_t now_ns) {
   if (update.has_term_or_vote) {
     state_.reserved_term = update.term, state_.voted_for = update.voted_for;
+    const int64_t begun_ns = base::monotonic_ns();
     if (auto written = journal::write_state(storage_, state_); !written) return written;
+    election_timeout_.note_vote_synced(update.term, (base::monotonic_ns() - begun_ns) / kNsPerMs);
   }
   if (!update.entries.empty()) {
     synced_ = std::min(synced_, update.entries.front()->index - 1);

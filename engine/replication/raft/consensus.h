@@ -12,6 +12,7 @@
 
 #include "journal/configuration_file.h"
 #include "journal/state_file.h"
+#include "raft/election_timeout.h"
 #include "raft/log.h"
 #include "raft/rules.h"
 #include "raft/write_delay.h"
@@ -68,6 +69,7 @@ class Consensus {
  private:
   Result<void> carry_out(Result<Update>&& update, int64_t now_ns);
   Result<void> write(const Update& update, int64_t now_ns);
+  void adapt_election_timeout();
   Result<void> recover_configuration(Recovered& recovered, uint64_t applied);
   Result<void> keep_configuration(uint64_t index, const Configuration& configuration);
 
@@ -76,6 +78,7 @@ class Consensus {
   Log& log_;
   std::unique_ptr<Rules> rules_;
   WriteDelay write_delay_;
+  ElectionTimeout election_timeout_;
   uint64_t synced_ = 0;
   uint64_t announced_commit_ = 0;
   journal::KeptConfiguration kept_;

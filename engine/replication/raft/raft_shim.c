@@ -364,6 +364,10 @@ int raft_shim_forget_matches(struct RaftShim* shim, uint64_t now_ms,
   return status;
 }
 
+void raft_shim_set_election_timeout(struct RaftShim* shim, unsigned timeout_ms) {
+  raft_set_election_timeout(&shim->raft, timeout_ms);
+}
+
 void raft_shim_raise_term(struct RaftShim* shim) {
   ++shim->raft.current_term;
   shim->raft.voted_for = shim->raft.id;

@@ -116,6 +116,8 @@ int raft_shim_compacted(struct RaftShim* shim, uint64_t index, uint64_t term, ui
 int raft_shim_forget_matches(struct RaftShim* shim, uint64_t now_ms, struct RaftShimUpdate* update);
 // Makes the leader a candidate of the next term, as if it had handed over to itself.
 int raft_shim_stand_again(struct RaftShim* shim, uint64_t now_ms, struct RaftShimUpdate* update);
+// Draws the random part of the running timer again.
+void raft_shim_set_election_timeout(struct RaftShim* shim, unsigned timeout_ms);
 // Gives a single voter that has just elected itself the next term, and its own vote (D17).
 void raft_shim_raise_term(struct RaftShim* shim);
 

@@ -229,6 +229,15 @@ Result<Update> Rules::forget_matches(int64_t now_ms) {
 
 void Rules::set_may_lead(bool may_lead) { impl_->may_lead = may_lead; }
 
+void Rules::set_election_timeout(uint32_t timeout_ms) {
+  CASBOOK_ASSERT(timeout_ms > impl_->options.heartbeat_ms);
+  if (timeout_ms == election_timeout_ms()) return;
+  impl_->options.election_timeout_ms = timeout_ms;
+  raft_shim_set_election_timeout(impl_->shim, timeout_ms);
+}
+
+uint32_t Rules::election_timeout_ms() const { return impl_->options.election_timeout_ms; }
+
 // --- what is known -------------------------------------------------------------------------------
 
 Role Rules::role() const {

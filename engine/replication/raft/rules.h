@@ -87,6 +87,9 @@ class Rules {
   // nobody for a vote, and takes no leadership that is handed to it. One that leads goes on, and
   // a single voter leads in any case.
   void set_may_lead(bool may_lead);
+  // Applies to the running timer too. Precondition: it is longer than a heartbeat.
+  void set_election_timeout(uint32_t timeout_ms);
+  uint32_t election_timeout_ms() const;
 
   Role role() const;
   uint64_t term() const;

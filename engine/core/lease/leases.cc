@@ -283,7 +283,18 @@ Result<Position> Leases::vacate(const Moment& at, Slot& slot, Kind kind) {
   return *position;
 }
 
-Result<uint64_t> Leases::restart_ttls(log::LogWriter& writer, uint64_t first, int64_t date_ms) {
+namespace {
+
+// A deadline from before this host's boot becomes 1, which has passed too.
+uint64_t shift_deadline(int64_t deadline_ns, int64_t shift_ns) {
+  int64_t shifted_ns = 0;
+  if (__builtin_add_overflow(deadline_ns, shift_ns, &shifted_ns)) shifted_ns = kNever;
+  return static_cast<uint64_t>(std::clamp<int64_t>(shifted_ns, 1, kNever - 1));
+}
+
+}  // namespace
+
+Result<uint64_t> Leases::restart_ttls(log::LogWriter& writer, uint64_t first, int64_t date_ms, std::optional<int64_t> shift_ns) {
   const Moment at{writer, date_ms};
   WriteSet set;
   uint64_t index = first;
@@ -291,9 +302,10 @@ Result<uint64_t> Leases::restart_ttls(log::LogWriter& writer, uint64_t first, in
     Slot slot;
     slot.read(store_, at.executor(), table_.at(index));
     if (!slot.has_holder() || slot.deadline() == kNever) continue;
-    const uint64_t deadline = static_cast<uint64_t>(base::boot_clock_ns()) + slot[kTtl];
-    slot.rewrite(kDeadline, deadline);
-    if (slot.is_revoking()) slot.put(kGraceEnd, deadline);
+    const uint64_t restarted = static_cast<uint64_t>(base::boot_clock_ns()) + slot[kTtl];
+    const auto convert = [&](int64_t ns) { return shift_ns ? shift_deadline(ns, *shift_ns) : restarted; };
+    slot.rewrite(kDeadline, convert(slot.deadline()));
+    if (slot.is_revoking()) slot.put(kGraceEnd, convert(slot.latest_deadline()));
     slot.add_to(set);
   }
   if (!set.entries().empty())

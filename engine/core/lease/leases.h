@@ -82,7 +82,8 @@ class Leases {
   // again, since the clock of its deadline was another machine's, or another boot's. Some are
   // renewed by one commit. `first`: where to go on, 0 to begin; returns the next such place, 0 when
   // all are done. Errors: backpressure, book_closed; call again with the same `first`.
-  Result<uint64_t> restart_ttls(log::LogWriter& writer, uint64_t first, int64_t date_ms);
+  // If this clock is known to be `shift_ns` ahead of that one, each lease keeps its remaining time.
+  Result<uint64_t> restart_ttls(log::LogWriter& writer, uint64_t first, int64_t date_ms, std::optional<int64_t> shift_ns);
 
   // shares.cc
   Result<Grant> downgrade(log::LogWriter& writer, const Lease& lease, uint32_t permits);

@@ -1,6 +1,7 @@
 #include "node/book_standing.h"
 
 #include "base/assert.h"
+#include "base/clock.h"
 #include "base/probe.h"
 
 namespace casbook::replicate {
@@ -17,7 +18,14 @@ Task BookStanding::next_task() {
   if (rules.role() != Role::leader || log_.term_at(consensus_.settled_index()) != rules.term())
     return {};
   standing_ = Standing::promoting, led_term_ = rules.term();
-  return {.kind = Task::Kind::promote, .term = led_term_};
+  if (shifted_position_ != log_.position_at(applied_)) clock_shift_ns_.reset();
+  return {.kind = Task::Kind::promote, .term = led_term_, .clock_shift_ns = clock_shift_ns_};
+}
+
+void BookStanding::note_lease_clock(const LeaseClock& clock) {
+  CASBOOK_ASSERT(clock.clock_ns >= 0);
+  shifted_position_ = clock.last;
+  clock_shift_ns_ = base::boot_clock_ns() - clock.clock_ns;
 }
 
 void BookStanding::note_applied(uint64_t index) {

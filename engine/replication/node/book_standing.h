@@ -37,6 +37,7 @@ struct Task {
   Kind kind = Kind::none;
   EntryPtr entry{};
   uint64_t term = 0;
+  std::optional<int64_t> clock_shift_ns{};  // from the last leader's lease clock to this host's
   Position committed{};
   DigestPlan plan{};
   std::shared_ptr<const Digest> digest{};
@@ -67,6 +68,8 @@ class BookStanding {
   Task next_task();
   void note_applied(uint64_t index);
   void note_promoted();
+  // Compares the leader's lease clock with this host's. A delay only makes leases longer.
+  void note_lease_clock(const LeaseClock& clock);
   // Follows with an arena that has the entries up to `applied`, and that was told nothing yet.
   void follow_from(uint64_t applied);
   // Seals the term: no session claims a commit that a majority will never have.
@@ -92,7 +95,9 @@ class BookStanding {
   std::optional<uint64_t>
       seal_index_;  // of a sealed arena that is kept, until that entry is synced
   std::optional<Quarantine> quarantine_;
-  bool is_behind_ = false;  // from the start of a rebuild until the next arena has caught up
+  bool is_behind_ = false;     // from the start of a rebuild until the next arena has caught up
+  Position shifted_position_;  // the shift is valid for a book that ends here
+  std::optional<int64_t> clock_shift_ns_;
   struct Published {
     uint64_t committed_index = 0;
     Position quorum, durable;

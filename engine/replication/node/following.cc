@@ -23,6 +23,8 @@ void Following::receive(Message&& message) {
   } else if (const auto* const wanted = std::get_if<DiskWanted>(&message)) {
     node_.consensus.write_delay().ask_up_to(wanted->index);
     if (wanted->is_alone) node_.consensus.write_delay().disk_alone_up_to(wanted->index);
+  } else if (const auto* const clock = std::get_if<LeaseClock>(&message)) {
+    node_.standing.note_lease_clock(*clock);
   } else if (const auto* const offer = std::get_if<Offer>(&message)) {
     offer_ = *offer;
   } else if (auto* const digest = std::get_if<Digest>(&message)) {

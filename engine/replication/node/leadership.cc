@@ -177,6 +177,16 @@ void Leadership::seal() {
   stop_payments();
   node_.book.seal(term_);
   is_sealed_ = true;
+  send_lease_clock();
+}
+
+// An open term could still acknowledge a renewal that the next leader lacks.
+void Leadership::send_lease_clock() {
+  if (!is_sealed_) return;
+  const LeaseClock clock{term_, Position::of(term_, node_.book.end_lsn() - 1),
+                         base::boot_clock_ns()};
+  node_.standing.note_lease_clock(clock);
+  for (const uint64_t voter : followers_.voters()) node_.send({voter, clock});
 }
 
 // --- members ---
@@ -192,6 +202,7 @@ void Leadership::hand_over() {
   last_heir_ = heir;
   if (heir == 0) return;
   node_.book.tell_leading_until(0);  // what sessions paid meanwhile might be undone
+  send_lease_clock();
   // Refused while another transfer is under way: that one will do.
   (void)node_.consensus.transfer(heir, node_.now_ns);
 }
@@ -201,6 +212,7 @@ void Leadership::carry_out(const MembershipStep& step) {
   if (step.kind == MembershipStep::Kind::drain) return node_.book.tell_leading_until(0);
   if (step.kind == MembershipStep::Kind::seal) return seal();
   if (step.kind == MembershipStep::Kind::transfer) {
+    send_lease_clock();
     const auto done = node_.consensus.transfer(step.to, node_.now_ns);
     return done ? membership.transferring() : membership.refused(done.error());
   }

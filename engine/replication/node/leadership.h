@@ -71,6 +71,7 @@ class Leadership {
   bool is_round_wanted() const { return count_questions() > sent_.asked || calls_.wants_round(); }
   void begin_round();
   void note_rounds();
+  void send_lease_clock();
   void judge(uint64_t from, const DigestAnswer& answer);
 
   NodeParts& node_;

@@ -116,6 +116,10 @@ Result<void> Node::set_able(bool is_able, int64_t now_ns) {
   return end_event();
 }
 
+void Node::seal_term() {
+  if (leadership_ && standing() == Standing::leading) leadership_->seal();
+}
+
 Result<bool> Node::compacted(uint64_t index, int64_t now_ns) {
   parts_.now_ns = now_ns;
   const bool is_compacted = static_cast<bool>(parts_.consensus.compact(index, now_ns));

@@ -50,6 +50,9 @@ class Node {
   void set_keys(const transport::ClusterKeys& keys) const { parts_.transport->set_keys(keys); }
   // False: it has no room on its disk, or stops. It hands the lead over and does not stand.
   Result<void> set_able(bool is_able, int64_t now_ns);
+  // Seals the term of a leading book. Unless the node hands over or is no longer able to lead, it
+  // stands for the next term once the SEAL is committed, and keeps its arena.
+  void seal_term();
   // Queues a request about the members (membership.h); a later event brings the answer.
   Result<uint64_t> ask(const MemberRequest& request, int64_t now_ns);
   std::optional<Result<void>> take_answer(uint64_t ticket) {

@@ -128,10 +128,17 @@ struct LeadWanted {
   uint64_t term = 0;
 };
 
+// From a leader that hands over: the clock of the lease deadlines in its book, which ends at `last`.
+struct LeaseClock {
+  uint64_t term = 0;
+  Position last;
+  int64_t clock_ns = 0;
+};
+
 using Message =
     std::variant<AppendEntries, AppendResult, VoteRequest, VoteResult, TimeoutNow, Received, Offer,
                  Digest, DigestAnswer, DigestVerdict, DiskWanted, HistoryQuestion, HistoryAnswer,
-                 DiskNotice, Applied, CallData, LeadWanted>;
+                 DiskNotice, Applied, CallData, LeadWanted, LeaseClock>;
 
 // Returns 0 for a message that is of no term.
 inline uint64_t term_of(const Message& message) {

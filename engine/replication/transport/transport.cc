@@ -156,7 +156,7 @@ void Transport::Impl::take_frames(uint32_t peer, const DatagramHeader& header, i
             if (!is_for_us(header, f) || !is_in_order()) return;
             session.references.refer(f, now_ns);
             for (PeerSession& other : sessions) other.references.forget_before(f.term);
-          } else if constexpr (kIsForAll<T> || std::is_same_v<T, CallData>) {
+          } else if constexpr (kIsForAll<T> || std::is_same_v<T, CallData> || std::is_same_v<T, LeaseClock>) {
             inbox.emplace_back(session.node(), std::move(f));
           } else if constexpr (std::is_constructible_v<Message, T>) {
             if (header.destination == kToAll)

@@ -94,6 +94,7 @@ void fields(auto& io, Is<CallData> auto& f) {
      f.bytes);
 }
 void fields(auto& io, Is<LeadWanted> auto& f) { io(f.term); }
+void fields(auto& io, Is<LeaseClock> auto& f) { io(f.term, f.last, f.clock_ns); }
 void fields(auto& io, Is<DatagramHeader> auto& f) {
   io(f.version, f.cipher, f.key, f.cluster, f.sender, f.destination, f.boot, f.seq);
 }
@@ -257,6 +258,7 @@ bool is_sound(const IntroductionFrame& frame) {
   return !frame.address.empty() && frame.address.size() <= kIntroducedBytesMax;
 }
 bool is_sound(const CallData& frame) { return frame.link != 0 && frame.offset <= kIndexMax; }
+bool is_sound(const LeaseClock& frame) { return frame.clock_ns >= 0; }
 bool is_sound(const auto& /*any other frame*/) { return true; }
 
 template <size_t kIndex>

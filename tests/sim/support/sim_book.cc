@@ -173,7 +173,7 @@ Result<void> SimBook::apply(const LogEntry& entry) {
   return applied;
 }
 
-Result<void> SimBook::promote(uint64_t term) {
+Result<void> SimBook::promote(uint64_t term, std::optional<int64_t> clock_shift_ns) {
   log::set_journal(store(), {options_.journal_id, term});
   if (auto opened = arena_.replica->promote(term); !opened) return opened.error();
   const auto session = arena_.core->attachment->open_session();
@@ -184,7 +184,7 @@ Result<void> SimBook::promote(uint64_t term) {
   Result<void> done;
   // Progress: each round renews some. The ring has room for all leases of a small book.
   for (uint64_t at = 0;;) {
-    auto next = leases.restart_ttls(writer, at, base::wall_clock_ms());
+    auto next = leases.restart_ttls(writer, at, base::wall_clock_ms(), clock_shift_ns);
     if (next && *next == 0) break;
     if (next) {
       at = *next;

@@ -42,7 +42,7 @@ class SimBook final : public replicate::HostedBook {
   // An empty one, where nothing is.
   Result<void> make_empty();
   Result<void> apply(const raft::LogEntry& entry);
-  Result<void> promote(uint64_t term);
+  Result<void> promote(uint64_t term, std::optional<int64_t> clock_shift_ns);
   transport::Digest make_digest(const replicate::DigestPlan& plan, raft::Log& log) {
     return digests_.make(store(), log, plan);
   }

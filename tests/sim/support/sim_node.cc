@@ -394,7 +394,7 @@ Result<void> SimNode::carry_out_task() {
     case Task::Kind::promote:
       events_.note(who(), "opens its book", task_.term);
       truth_.on_opened(options_.id, task_.term);
-      return book_.promote(task_.term);
+      return book_.promote(task_.term, task_.clock_shift_ns);
     case Task::Kind::rebuild: {
       auto rebuilt = options_.is_compacting
                          ? book_.rebuild_from(storage_, state_.reserved_term, task_.committed)

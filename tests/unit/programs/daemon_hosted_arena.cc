@@ -69,7 +69,7 @@ TEST_F(Hosted, MetricsAreOfTheArenaThatIsThereNow) {
     std::string text = get_page(reporter->port(), "/metrics");
     std::erase(text, '\r');
     EXPECT_THAT(text, HasSubstr(committed()));
-    must(arena.promote(term));
+    must(arena.promote(term, std::nullopt));
     arena.seal(term);
     text = get_page(reporter->port(), "/metrics");
     std::erase(text, '\r');
@@ -83,7 +83,7 @@ TEST_F(Hosted, AFileIsLostWhenItIsRemovedAndNotWhenItIsExchanged) {
   EXPECT_FALSE(arena.has_lost_file()) << "there is none yet";
   must(arena.rebuild(last()));
   EXPECT_FALSE(arena.has_lost_file());
-  must(arena.promote(7));
+  must(arena.promote(7, std::nullopt));
   arena.seal(7);
   must(arena.rebuild(last()));
   EXPECT_FALSE(arena.has_lost_file());
@@ -194,7 +194,7 @@ TEST_F(Hosted, ASealOfATermThatWasNeverOpenedChangesNothing) {
   arena.seal(7);
   EXPECT_EQ(role(arena), kFollowing);
   EXPECT_EQ(arena.served()->position(), last());
-  must(arena.promote(7));
+  must(arena.promote(7, std::nullopt));
   EXPECT_EQ(arena.served()->position().term(), 7u);
   EXPECT_EQ(role(arena), static_cast<uint64_t>(arena::ReplicaRole::leading));
   arena.seal(7);
@@ -391,26 +391,26 @@ TEST_F(LeftArena, OfAFollowerIsGoneOnWith) {
 }
 
 TEST_F(LeftArena, OfAKilledLeaderIsNot) {
-  must(host_->promote(7));
+  must(host_->promote(7, std::nullopt));
   EXPECT_FALSE(is_gone_on_with());
 }
 
 TEST_F(LeftArena, OfASealedLeaderIsNot) {
-  must(host_->promote(7));
+  must(host_->promote(7, std::nullopt));
   host_->seal(7);
   EXPECT_FALSE(is_gone_on_with());
 }
 
 // A majority has all of it. That its node is deposed in the next moment changes nothing about that.
 TEST_F(LeftArena, OfALeaderThatWasStoppedCleanlyIsGoneOnWith) {
-  must(host_->promote(7));
+  must(host_->promote(7, std::nullopt));
   const Position opened = host_->served()->position();
   host_->seal(7);
   host_->mark_clean();
   host_->seal(7);
   EXPECT_TRUE(is_gone_on_with());
   EXPECT_GE(host_->served()->position(), opened);
-  must(host_->promote(8));
+  must(host_->promote(8, std::nullopt));
   EXPECT_EQ(host_->served()->position().term(), 8u);
 }
 

@@ -119,7 +119,8 @@ std::vector<Frame> one_of_each() {
           DiskNotice{true, 2, {3}, {4}},
           Applied{1, 2},
           call_data_frame(),
-          LeadWanted{1}};
+          LeadWanted{1},
+LeaseClock{1, {2}, 3}};
 }
 
 TEST(Wire, CarriesEveryFieldOfEveryFrame) {

@@ -355,6 +355,7 @@ Result<void> ClusterNode::hand_over() {
     const Turn turn(*this);
     if (node_->standing() == Standing::leading && is_clean && !node_->book().quarantine())
       arena_->mark_clean();
+    node_->seal_term();
     settle(node_->set_able(false, base::monotonic_ns()));
     is_handing_over = node_->rules().is_transferring();
   }

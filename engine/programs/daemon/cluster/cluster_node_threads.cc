@@ -210,7 +210,7 @@ Result<void> ClusterNode::carry_out(Task& task) {
     case Task::Kind::apply:
       return arena_->apply(*task.entry);
     case Task::Kind::promote:
-      return arena_->promote(task.term);
+      return arena_->promote(task.term, task.clock_shift_ns);
     case Task::Kind::rebuild:
       return arena_->rebuild(task.committed);
     case Task::Kind::digest:

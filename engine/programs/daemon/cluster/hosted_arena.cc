@@ -362,7 +362,7 @@ Position HostedArena::append_resize_order(const journal::ResizeOrder& order) {
   return position;
 }
 
-Result<void> HostedArena::promote(uint64_t term) {
+Result<void> HostedArena::promote(uint64_t term, std::optional<int64_t> clock_shift_ns) {
   const auto arena = current();
   // No term is opened that is not on disk: consensus saw to that.
   log::set_journal(arena->store(), {state_.journal_id, term});
@@ -377,7 +377,7 @@ Result<void> HostedArena::promote(uint64_t term) {
     return must_stop() ? Result<void>(Code::wait_cancelled) : Result<void>();
   };
   auto done = begin_incarnation_if_due(writer, founded_shape_, make_room);
-  if (done) done = restart_clocks(arena->store(), writer, make_room);
+  if (done) done = restart_clocks(arena->store(), writer, make_room, clock_shift_ns);
   if (!done && done.error().code == Code::not_leader) done = {};  // deposed: the node sees to it
   arena->core()->attachment->close_session(*session);
   if (done) replicate::announce_role(arena->store(), ReplicaRole::leading);

@@ -40,8 +40,8 @@ class HostedArena : public replicate::HostedBook {
   // Has take() give the order as the record behind the SEAL, and returns its position. The arena
   // does not get it. Under the node's mutex; the term is sealed.
   Position append_resize_order(const journal::ResizeOrder& order);
-  // Opens the term, gives all leases their whole TTL.
-  Result<void> promote(uint64_t term);
+  // Opens the term, and converts the leases' deadlines to this host's clock.
+  Result<void> promote(uint64_t term, std::optional<int64_t> clock_shift_ns);
   transport::Digest make_digest(const replicate::DigestPlan& plan, raft::Log& log);
   replicate::Comparison compare(const transport::Digest& digest, raft::Log& log);
   // Of the cell or entry, in the words of this book's tables.

@@ -165,11 +165,12 @@ Result<Replayed> load_arena(const Storage& storage, const ArenaSource& source,
 }
 
 Result<void> restart_clocks(const commit::Store& store, log::LogWriter& writer,
-                            const std::function<Result<void>()>& make_room) {
+                            const std::function<Result<void>()>& make_room,
+                            std::optional<int64_t> shift_ns) {
   lease::Leases leases(store, {});
   // Bounded by the leases: each round renews some, or makes room in the ring.
   for (uint64_t at = 0;;) {
-    const auto next = leases.restart_ttls(writer, at, base::wall_clock_ms());
+    const auto next = leases.restart_ttls(writer, at, base::wall_clock_ms(), shift_ns);
     if (next && *next == 0) break;
     if (next)
       at = *next;

@@ -48,8 +48,10 @@ Result<journal::Replayed> load_arena(const journal::Storage& storage, const Aren
 
 // Gives all leases their whole TTL and resumes the book's age, behind an OPEN: deadlines were those
 // of another clock. Calls `make_room` whenever the ring is full, and ends with its error.
+// With `shift_ns`, leases keep their remaining time, as in Leases::restart_ttls().
 Result<void> restart_clocks(const commit::Store& store, log::LogWriter& writer,
-                            const std::function<Result<void>()>& make_room);
+                            const std::function<Result<void>()>& make_room,
+                            std::optional<int64_t> shift_ns = std::nullopt);
 
 struct FollowerArenaOptions {
   uint64_t promised_term = 0, cluster = 0, node = 0;

@@ -159,9 +159,8 @@ Result<void> Node::deliver(uint64_t from, Message&& message) {
   if (leadership_ && leadership_->term() == term) {
     if (const auto* const question = std::get_if<HistoryQuestion>(&message))
       history_.answer(from, *question);
-    if (std::holds_alternative<LeadWanted>(message))
-      if (const auto transfer = preferred_.judge_request(from))
-        (void)parts_.membership.ask(*transfer, membership_view());
+    if (const auto transfer = preferred_.judge_request(from, message))
+      (void)parts_.membership.ask(*transfer, membership_view());
     leadership_->receive(from, message);
   } else if (following_ && following_->is_of(from, term)) {
     following_->receive(std::move(message));

@@ -31,6 +31,7 @@ using transport::HistoryQuestion;
 using transport::kDigestBlocksMax;
 using transport::kDigestBlockUnits;
 using transport::LeadWanted;
+using transport::LeadWantedWithout;
 using transport::LeaseClock;
 using transport::Message;
 using transport::Outgoing;

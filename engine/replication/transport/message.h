@@ -135,10 +135,17 @@ struct LeaseClock {
   int64_t clock_ns = 0;
 };
 
+// In place of LeadWanted, if the sender cannot reach some members. It has a bit for each of them, in
+// the order of the committed configuration.
+struct LeadWantedWithout {
+  uint64_t term = 0;
+  uint64_t unreached = 0;
+};
+
 using Message =
     std::variant<AppendEntries, AppendResult, VoteRequest, VoteResult, TimeoutNow, Received, Offer,
                  Digest, DigestAnswer, DigestVerdict, DiskWanted, HistoryQuestion, HistoryAnswer,
-                 DiskNotice, Applied, CallData, LeadWanted, LeaseClock>;
+                 DiskNotice, Applied, CallData, LeadWanted, LeaseClock, LeadWantedWithout>;
 
 // Returns 0 for a message that is of no term.
 inline uint64_t term_of(const Message& message) {

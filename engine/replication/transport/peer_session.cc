@@ -99,6 +99,7 @@ void PeerSession::pulse_came(const PulseFrame& pulse, int64_t now_ns) {
   const auto now = static_cast<uint64_t>(now_ns);
   // Numbers of the other's making: taken when they can be true.
   if (pulse.echo != 0 && pulse.echo <= now && pulse.held_ns <= now - pulse.echo) {
+    reached_ns_ = std::max(reached_ns_, static_cast<int64_t>(pulse.echo));
     const auto sample = static_cast<int64_t>(now - pulse.echo - pulse.held_ns);
     round_trip_ns_ = round_trip_ns_ == 0 ? sample : round_trip_ns_ + (sample - round_trip_ns_) / 8;
   }

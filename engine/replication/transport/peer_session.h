@@ -68,6 +68,7 @@ class PeerSession {
   bool begins_in_order(const DatagramHeader& header);
   int64_t heard_ns() const { return heard_ns_; }
 
+  int64_t reached_ns() const { return reached_ns_; }
   void pulse_came(const PulseFrame& pulse, int64_t now_ns);
   PulseFrame next_pulse(int64_t now_ns);
   int64_t pulse_ns() const { return pulse_ns_; }
@@ -95,6 +96,7 @@ class PeerSession {
   ReplayWindow window_;
   uint64_t control_seq_ = 0;
   int64_t heard_ns_ = 0;
+  int64_t reached_ns_ = 0;
 
   uint64_t challenge_ = 0;
   int64_t challenge_since_ns_ = 0;

@@ -283,6 +283,7 @@ std::string Transport::introduced_at(uint64_t node) const {
   return session.is_accepted() && session.address_boot == session.boot() ? session.address : "";
 }
 int64_t Transport::heard_ns(uint64_t node) const { return impl_->session_of(node).heard_ns(); }
+int64_t Transport::reached_ns(uint64_t node) const { return impl_->session_of(node).reached_ns(); }
 uint64_t Transport::boot_of(uint64_t node) const { return impl_->session_of(node).boot(); }
 bool Transport::reads_packed_entries(uint64_t node) const {
   return impl_->session_of(node).ciphers() & kReadsPackedEntries;

@@ -109,6 +109,8 @@ class Transport {
   std::vector<uint64_t> deaf_peers() const;
   // CLOCK of tick(); when anything sealed came from that node last. 0: never.
   int64_t heard_ns(uint64_t node) const;
+  // Returns when the last pulse was sent that this peer has echoed, which proves both directions.
+  int64_t reached_ns(uint64_t node) const;
   // Returns where datagrams for that node go; and the same only if its present run has said so.
   std::string address_of(uint64_t node) const;
   std::string introduced_at(uint64_t node) const;

@@ -95,6 +95,7 @@ void fields(auto& io, Is<CallData> auto& f) {
 }
 void fields(auto& io, Is<LeadWanted> auto& f) { io(f.term); }
 void fields(auto& io, Is<LeaseClock> auto& f) { io(f.term, f.last, f.clock_ns); }
+void fields(auto& io, Is<LeadWantedWithout> auto& f) { io(f.term, f.unreached); }
 void fields(auto& io, Is<DatagramHeader> auto& f) {
   io(f.version, f.cipher, f.key, f.cluster, f.sender, f.destination, f.boot, f.seq);
 }

@@ -157,7 +157,7 @@ using Frame =
     std::variant<DataFrame, ReferenceFrame, AppendResult, VoteRequest, VoteResult, TimeoutNow,
                  Received, NakFrame, HelloFrame, WelcomeFrame, PulseFrame, Offer, ProbeFrame,
                  ProbeSeenFrame, Digest, DigestAnswer, DigestVerdict, IntroductionFrame, DiskWanted,
-                 HistoryQuestion, HistoryAnswer, DiskNotice, Applied, CallData, LeadWanted, LeaseClock>;
+                 HistoryQuestion, HistoryAnswer, DiskNotice, Applied, CallData, LeadWanted, LeaseClock, LeadWantedWithout>;
 
 // Before the fields of a frame: its kind, and how many bytes follow.
 constexpr uint32_t kFrameHeadBytes = 3;

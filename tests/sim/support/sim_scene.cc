@@ -20,7 +20,8 @@ SimScene::SimScene(const SimSceneOptions& options)
                        .entry_bytes_max = options.entry_bytes_max,
                        .is_compacting = options.is_compacting,
                        .bug = options.bug,
-                       .directory = directory_.path() + "/" + std::to_string(id)}));
+                       .directory = directory_.path() + "/" + std::to_string(id),
+.preferred_leader = options.preferred_leader}));
   truth_.set_holds([this](uint64_t node, uint64_t index,
                           uint64_t term) { return nodes_[node - 1]->term_at(index) == term; },
                    [this](uint64_t node, uint64_t index, uint64_t term) {

@@ -17,6 +17,7 @@ struct SimSceneOptions {
   uint64_t entry_bytes_max = 1;  // an entry for each record
   bool is_compacting = false;
   SimBug bug = SimBug::none;
+  uint64_t preferred_leader = 0;
 };
 
 class SimScene {

@@ -120,7 +120,8 @@ std::vector<Frame> one_of_each() {
           Applied{1, 2},
           call_data_frame(),
           LeadWanted{1},
-LeaseClock{1, {2}, 3}};
+LeaseClock{1, {2}, 3},
+LeadWantedWithout{1, 2}};
 }
 
 TEST(Wire, CarriesEveryFieldOfEveryFrame) {

@@ -122,6 +122,21 @@ TEST_F(NamedPeer, KeepsItsAddressWhenAnswersRotateOrFail) {
   EXPECT_EQ(trouble(), "none");
 }
 
+TEST_F(NamedPeer, IsTriedAtEveryAddressUntilItAnswers) {
+  const auto is_contacted_at = [this](const std::string& ip) {
+    step(PeerNames::kRefreshNs);
+    answer({});
+    return trouble().find("contacted at " + ip) != std::string::npos;
+  };
+  answer({"127.0.0.2", "127.0.0.3", "127.0.0.4"});
+  for (const char* ip : {"127.0.0.4", "127.0.0.3", "127.0.0.2"}) {
+    is_heard_ = false;
+    for (int trials = 0; !is_contacted_at(ip); ++trials) ASSERT_LT(trials, 200) << ip;
+    is_heard_ = true;
+    for (int i = 0; i < 10; ++i) EXPECT_TRUE(is_contacted_at(ip));
+  }
+}
+
 TEST_F(NamedPeer, OfAnotherIpVersionIsATroubleUntilItGetsAnIpAddress) {
   answer({"::1"});
   EXPECT_THAT(trouble(), HasSubstr("another IP version"));

@@ -1,8 +1,10 @@
 #include "daemon/cluster/peer_names.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
+#include "base/random_word.h"
 #include "daemon/runtime/bind_address.h"
 #include "daemon/runtime/troubles.h"
 
@@ -13,7 +15,7 @@ PeerNames::~PeerNames() { clear_troubles("name_unresolved"); }
 void PeerNames::look(transport::UdpNetwork& network, const transport::Transport& transport) {
   look(network, [&](uint64_t node) -> std::optional<int64_t> {
     if (transport.address_of(node).empty()) return std::nullopt;
-    return transport.heard_ns(node);
+    return transport.reached_ns(node);
   });
 }
 
@@ -48,6 +50,7 @@ void PeerNames::resolve(int64_t now_ns) {
     if (name.lookup.valid() &&
         name.lookup.wait_for(std::chrono::seconds(0)) == std::future_status::ready)
       take_result(node, name);
+    try_addresses(node, name, now_ns);
   }
 }
 
@@ -78,21 +81,37 @@ void PeerNames::take_result(uint64_t node, Name& name) {
                 {{"node", node}, {"name", name.address.canonical_text()}});
 }
 
-// Takes the first address that this node can reach, unless the one in use is as good: a name
+// Takes the first address that this node can reach, unless the one in use is among them: a name
 // service may rotate its answers. Returns why there is none, or an empty text.
 std::string PeerNames::choose(uint64_t node, Name& name,
                               const std::vector<transport::SocketAddress>& found) {
   CASBOOK_ASSERT(!found.empty());
-  const auto best = std::ranges::find_if(
-      found, [&](const auto& each) { return explain_unreachable(cluster_, each).empty(); });
-  if (best == found.end()) return explain_unreachable(cluster_, found.front());
-  if (name.in_use && name.in_use->is_v6() == best->is_v6() &&
-      std::ranges::find(found, *name.in_use) != found.end())
-    return {};
-  name.in_use = *best;
-  log_event(Severity::info, "name_resolved",
-            {{"node", node}, {"name", name.address.canonical_text()}, {"address", best->text()}});
+  auto usable = found;
+  std::erase_if(usable,
+                [&](const auto& each) { return !explain_unreachable(cluster_, each).empty(); });
+  if (usable.empty()) return explain_unreachable(cluster_, found.front());
+  name.usable = std::move(usable);
+  if (name.in_use && std::ranges::find(name.usable, *name.in_use) != name.usable.end()) return {};
+  name.in_use = name.usable.front();
+  name.next_trial_ns = 0;
+  log_address(node, name);
   return {};
+}
+
+void PeerNames::try_addresses(uint64_t node, Name& name, int64_t now_ns) {
+  if (!name.in_use) return;
+  if (now_ns - name.heard_ns < kSilentNs) return log_address(node, name);
+  if (now_ns < name.next_trial_ns) return;
+  if (name.next_trial_ns != 0) name.in_use = name.usable[base::random_word() % name.usable.size()];
+  name.next_trial_ns = now_ns + kTrialNs;
+}
+
+void PeerNames::log_address(uint64_t node, Name& name) {
+  CASBOOK_ASSERT(name.in_use);
+  if (std::exchange(name.logged, name.in_use) == name.in_use) return;
+  log_event(
+      Severity::info, "name_resolved",
+      {{"node", node}, {"name", name.address.canonical_text()}, {"address", name.in_use->text()}});
 }
 
 }  // namespace casbook::daemon

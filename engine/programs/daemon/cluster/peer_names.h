@@ -2,6 +2,9 @@
 // first seen, every second while its peer is silent or the lookup fails, and otherwise every five
 // seconds: a peer whose address has changed may still be heard from its new one.
 //
+// While a peer does not answer, the other addresses of its name are tried. Their order is random,
+// because two hosts must use working addresses for each other at the same time.
+//
 // A failed lookup leaves the last address in use. A wrong address cannot do more than cut a peer
 // off, because all traffic is authenticated. Used by the main thread only; no call waits.
 #pragma once
@@ -19,11 +22,12 @@ namespace casbook::daemon {
 class PeerNames {
  public:
   static constexpr int64_t kSilentNs = 500'000'000;
+  static constexpr int64_t kTrialNs = 300'000'000;  // for a greeting and the first pulses
   static constexpr int64_t kRetryNs = 1'000'000'000;
   static constexpr int64_t kRefreshNs = 5'000'000'000;
 
   using BeginLookup = std::function<std::future<FoundAddresses>(const transport::MemberAddress&)>;
-  // Returns when that node was last heard, or nothing if it is no longer a peer.
+  // Returns when that node last answered, or nothing if it is no longer a peer.
   using LastHeard = std::function<std::optional<int64_t>(uint64_t node)>;
 
   explicit PeerNames(const ClusterConfig& cluster, BeginLookup begin = begin_lookup)
@@ -48,9 +52,14 @@ class PeerNames {
     std::future<FoundAddresses> lookup{};  // valid while it runs
     std::optional<int64_t> begun_ns{};     // of the last lookup
     bool has_failed = false;
+    std::vector<transport::SocketAddress> usable{};
+    std::optional<transport::SocketAddress> logged{};
+    int64_t next_trial_ns = 0;
   };
 
   static bool is_due(const Name& name, int64_t now_ns);
+  static void log_address(uint64_t node, Name& name);
+  static void try_addresses(uint64_t node, Name& name, int64_t now_ns);
   void take_result(uint64_t node, Name& name);
   std::string choose(uint64_t node, Name& name, const std::vector<transport::SocketAddress>& found);
 

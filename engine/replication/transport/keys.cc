@@ -49,26 +49,40 @@ void keyed_hash(const ClusterKey& key, std::string_view purpose,
 }  // namespace
 
 struct DatagramKey::Schedule {
-  crypto_aead_aes256gcm_state aes;
-  std::array<unsigned char, 32> chacha;
-  bool has_aes;
+  struct AesKey {
+    crypto_aead_aes256gcm_state state;
+    uint64_t variant = 0;  // 0: not derived yet
+  };
+
+  void derive(uint64_t variant, std::array<unsigned char, 32>& out) const {
+    keyed_hash(key, "casbook datagram key", std::array{cluster, sender, boot, variant}, out);
+  }
+
+  const crypto_aead_aes256gcm_state* find_aes(Cipher cipher, uint64_t nonce) {
+    CASBOOK_ASSERT(has_aes && cipher != Cipher::chacha20_poly1305);
+    const uint64_t generation = cipher == Cipher::aes_256_gcm ? 0 : nonce / kDatagramsPerAesKey;
+    const uint64_t variant = generation << 8 | static_cast<uint64_t>(cipher);
+    AesKey& found = aes[generation % aes.size()];
+    if (found.variant == variant) return &found.state;
+    std::array<unsigned char, 32> bytes;
+    derive(variant, bytes);
+    crypto_aead_aes256gcm_beforenm(&found.state, bytes.data());
+    sodium_memzero(bytes.data(), bytes.size());
+    found.variant = variant;
+    return &found.state;
+  }
+
+  ClusterKey key;
+  uint64_t cluster, sender, boot;
+  bool has_aes = can_use(Cipher::aes_256_gcm);
+  std::array<unsigned char, 32> chacha{};
+  std::array<AesKey, 2> aes{};  // Datagrams of two generations can overtake each other.
 };
 
 DatagramKey::DatagramKey(const ClusterKey& key, uint64_t cluster, uint64_t sender, uint64_t boot)
-    : schedule_(std::make_unique<Schedule>()) {
+    : schedule_(new Schedule{key, cluster, sender, boot}) {
   CASBOOK_ASSERT(sodium_init() >= 0);
-  constexpr std::string_view kPurpose = "casbook datagram key";
-  const auto derive = [&](Cipher cipher, std::array<unsigned char, 32>& out) {
-    keyed_hash(key, kPurpose,
-               std::array<uint64_t, 4>{cluster, sender, boot, static_cast<uint64_t>(cipher)}, out);
-  };
-  derive(Cipher::chacha20_poly1305, schedule_->chacha);
-  schedule_->has_aes = can_use(Cipher::aes_256_gcm);
-  if (!schedule_->has_aes) return;
-  std::array<unsigned char, 32> aes;
-  derive(Cipher::aes_256_gcm, aes);
-  crypto_aead_aes256gcm_beforenm(&schedule_->aes, aes.data());
-  sodium_memzero(aes.data(), aes.size());
+  schedule_->derive(static_cast<uint64_t>(Cipher::chacha20_poly1305), schedule_->chacha);
 }
 
 DatagramKey::~DatagramKey() { sodium_memzero(schedule_.get(), sizeof *schedule_); }
@@ -77,11 +91,10 @@ void DatagramKey::seal(Cipher cipher, uint64_t nonce, std::span<const std::byte>
                        std::span<const std::byte> plain, std::byte* sealed) const {
   const Nonce public_nonce = nonce_of(nonce);
   unsigned long long bytes = 0;
-  if (cipher == Cipher::aes_256_gcm) {
-    CASBOOK_ASSERT(schedule_->has_aes);
+  if (cipher != Cipher::chacha20_poly1305) {
     crypto_aead_aes256gcm_encrypt_afternm(raw(sealed), &bytes, raw(plain.data()), plain.size(),
                                           raw(header.data()), header.size(), nullptr,
-                                          public_nonce.data(), &schedule_->aes);
+                                          public_nonce.data(), schedule_->find_aes(cipher, nonce));
   } else {
     crypto_aead_chacha20poly1305_ietf_encrypt(raw(sealed), &bytes, raw(plain.data()), plain.size(),
                                               raw(header.data()), header.size(), nullptr,
@@ -94,11 +107,11 @@ bool DatagramKey::open(Cipher cipher, uint64_t nonce, std::span<const std::byte>
   if (sealed.size() < kSealBytes) return false;
   const Nonce public_nonce = nonce_of(nonce);
   unsigned long long bytes = 0;
-  if (cipher == Cipher::aes_256_gcm)
+  if (cipher != Cipher::chacha20_poly1305)
     return schedule_->has_aes &&
            crypto_aead_aes256gcm_decrypt_afternm(raw(plain), &bytes, nullptr, raw(sealed.data()),
                                                  sealed.size(), raw(header.data()), header.size(),
-                                                 public_nonce.data(), &schedule_->aes) == 0;
+                                                 public_nonce.data(), schedule_->find_aes(cipher, nonce)) == 0;
   return crypto_aead_chacha20poly1305_ietf_decrypt(
              raw(plain), &bytes, nullptr, raw(sealed.data()), sealed.size(), raw(header.data()),
              header.size(), public_nonce.data(), schedule_->chacha.data()) == 0;

@@ -56,7 +56,10 @@ class ClusterKeys {
 };
 
 // Numbers are on the wire.
-enum class Cipher : uint8_t { aes_256_gcm = 1, chacha20_poly1305 = 2 };
+enum class Cipher : uint8_t { aes_256_gcm = 1, chacha20_poly1305 = 2, renewed_aes_256_gcm = 3 };
+// The third cipher has another key after so many datagrams. That is at most 275 GB, and libsodium
+// advises 350 GB for one AES-GCM key. ChaCha20-Poly1305 has no such limit.
+constexpr uint64_t kDatagramsPerAesKey = 1 << 22;
 bool can_use(Cipher cipher);
 constexpr uint8_t bit_of(Cipher cipher) {
   return static_cast<uint8_t>(1u << static_cast<uint8_t>(cipher));
@@ -64,7 +67,7 @@ constexpr uint8_t bit_of(Cipher cipher) {
 
 constexpr uint32_t kSealBytes = 16;
 
-// Of one sender's run. Both ciphers' keys, each its own.
+// Of one sender's run. Each cipher has its own keys. One thread at a time.
 class DatagramKey {
  public:
   DatagramKey(const ClusterKey& key, uint64_t cluster, uint64_t sender, uint64_t boot);

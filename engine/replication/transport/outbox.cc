@@ -9,7 +9,7 @@ namespace casbook::transport {
 
 Outbox::Outbox(const TransportOptions& options, const ClusterKeys& keys, Network& network,
                TransportCounts& counts)
-    : options_(options), network_(network), counts_(counts) {
+    : options_(options), network_(network), counts_(counts), seq_(options.skipped_datagrams) {
   set_keys(keys);
   const uint32_t bytes = network.datagram_bytes();
   CASBOOK_ASSERT(bytes >= kDatagramBytesMin && bytes <= kDatagramBytesMax);
@@ -64,7 +64,7 @@ void Outbox::send_probe(uint32_t peer, uint32_t bytes) {
   constexpr uint32_t kOverhead = kHeaderBytes + kSealBytes + kFrameHeadBytes;
   probe_.resize(bytes - kHeaderBytes - kSealBytes);
   encode(ProbeFrame{.padding = bytes - kOverhead}, probe_.data());
-  seal_and_transmit(lane_of(peer), probe_, cipher_);
+  seal_and_transmit(lane_of(peer), probe_, choose_next_cipher());
 }
 
 void Outbox::set_datagram_bytes(uint32_t bytes) {
@@ -74,10 +74,16 @@ void Outbox::set_datagram_bytes(uint32_t bytes) {
   frame_bytes_max_ = bytes - kHeaderBytes - kSealBytes;
 }
 
+// Release 0.3 knows only the first AES key, so it gets the slower cipher when that key is used up.
+Cipher Outbox::choose_next_cipher() const {
+  const Cipher aes = seq_ + 1 < kDatagramsPerAesKey ? Cipher::aes_256_gcm : Cipher::renewed_aes_256_gcm;
+  return common_ciphers_ & bit_of(aes) ? aes : Cipher::chacha20_poly1305;
+}
+
 void Outbox::send(uint32_t lane) {
   Lane& full = lanes_[lane];
   seal_and_transmit(lane, std::span(full.frames).first(full.used),
-                    full.has_handshake ? Cipher::chacha20_poly1305 : cipher_);
+                    full.has_handshake ? Cipher::chacha20_poly1305 : choose_next_cipher());
   full.used = 0, full.has_handshake = false;
 }
 

@@ -27,8 +27,8 @@ class Outbox {
   // they were used, and it may come back.
   void set_keys(const ClusterKeys& keys);
 
-  // Of handshakes it stays ChaCha20-Poly1305, which every node can read.
-  void set_cipher(Cipher cipher) { cipher_ = cipher; }
+  // Takes a bit for each cipher that all peers read. Handshakes always use ChaCha20-Poly1305.
+  void set_common_ciphers(uint8_t ciphers) { common_ciphers_ = ciphers; }
   void put(uint32_t lane, const Frame& frame);
   // A datagram to all, with what there is for them: nothing, to see whether it arrives.
   void send_group();
@@ -59,6 +59,7 @@ class Outbox {
     bool has_handshake = false;
   };
 
+  Cipher choose_next_cipher() const;
   void send(uint32_t lane);
   void seal_and_transmit(uint32_t lane, std::span<const std::byte> frames, Cipher cipher);
   void transmit(uint32_t lane, std::span<const std::byte> datagram);
@@ -68,7 +69,7 @@ class Outbox {
   KeyId key_id_ = 0;
   Network& network_;
   TransportCounts& counts_;
-  Cipher cipher_ = Cipher::chacha20_poly1305;
+  uint8_t common_ciphers_ = 0;
   uint32_t frame_bytes_max_;
   std::vector<Lane> lanes_;
   std::vector<std::byte> datagram_, probe_;

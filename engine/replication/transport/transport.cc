@@ -36,6 +36,7 @@ Transport::Impl::Impl(const TransportOptions& given, const ClusterKeys& keys, Ne
       plain(kDatagramBytesMax) {
   own_ciphers = bit_of(Cipher::chacha20_poly1305);
   if (can_use(Cipher::aes_256_gcm)) own_ciphers |= bit_of(Cipher::aes_256_gcm);
+  if (can_use(Cipher::aes_256_gcm) && options.reads_packed_records) own_ciphers |= bit_of(Cipher::renewed_aes_256_gcm);
   if (options.reads_packed_entries) own_ciphers |= kReadsPackedEntries;
   if (options.reads_packed_records) own_ciphers |= kReadsPackedRecords;
   CASBOOK_ASSERT(options.node != 0 && options.boot != 0 && given.peers.size() <= kPeersMax);
@@ -132,8 +133,7 @@ void Transport::Impl::choose_cipher() {
   for_each(all_peers(), [&](uint32_t peer) {
     if (sessions[peer].is_accepted()) common &= sessions[peer].ciphers();
   });
-  outbox.set_cipher(common & bit_of(Cipher::aes_256_gcm) ? Cipher::aes_256_gcm
-                                                         : Cipher::chacha20_poly1305);
+  outbox.set_common_ciphers(common);
 }
 
 void Transport::Impl::take_frames(uint32_t peer, const DatagramHeader& header, int64_t now_ns) {

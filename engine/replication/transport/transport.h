@@ -42,6 +42,7 @@ struct TransportOptions {
   std::string settings{};  // told to the peers: HelloFrame
   bool reads_packed_entries = true;  // false: it greets as release 0.2 does
   bool reads_packed_records = true;  // false: it greets as release 0.3 does
+  uint64_t skipped_datagrams = 0;    // lets a test begin near the renewal of a key
 };
 
 struct TransportCounts {

@@ -300,7 +300,7 @@ std::optional<DatagramHeader> decode_header(std::span<const std::byte> datagram)
   DatagramHeader header;
   Reader{datagram}(magic, header);
   const bool is_readable =
-      (header.cipher == Cipher::aes_256_gcm || header.cipher == Cipher::chacha20_poly1305) &&
+      header.cipher >= Cipher::aes_256_gcm && header.cipher <= Cipher::renewed_aes_256_gcm &&
       header.sender != 0 && header.boot != 0 && header.seq != 0;
   const bool is_ours = magic == kDatagramMagic && (is_readable || header.version != kWireVersion);
   return is_ours ? std::optional(header) : std::nullopt;

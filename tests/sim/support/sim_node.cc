@@ -194,6 +194,7 @@ Result<replicate::NodeOptions> SimNode::node_options() {
   // So that logs have entries of both forms, as during an upgrade.
   options.transport.reads_packed_entries = boot % 5 != 0;
   options.transport.reads_packed_records = boot % 7 != 0;
+  options.transport.skipped_datagrams = boot % 3 * (transport::kDatagramsPerAesKey - 200);
   options.entry_bytes_max = options_.entry_bytes_max;
   options.window_entries = options_.window_entries;
   options.preferred_leader = options_.preferred_leader;

@@ -307,7 +307,7 @@ TEST(Wire, RefusesHeadersThatAreNotOurs) {
     EXPECT_FALSE(decode_header(wrong)) << at;
   }
   Bytes cipher = datagram;
-  cipher[5] = std::byte{3};
+  cipher[5] = std::byte{4};
   EXPECT_FALSE(decode_header(cipher));
   cipher[4] = std::byte{99};
   EXPECT_EQ(decode_header(cipher)->version, 99);

@@ -7,6 +7,7 @@
 
 #include <fcntl.h>
 #include <sodium.h>
+#include <sys/file.h>
 
 #include "arena/os_file.h"
 
@@ -146,9 +147,16 @@ Result<void> check_rights(const struct stat& status, const std::string& path, Us
   return {};
 }
 
-Result<ClusterKeys> read_keys(const std::string& path, struct stat& status, Use use) {
-  const OsFile file(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
+// A daemon must not wait for a stopped command. A file system without locks is used without them.
+Result<OsFile> open_locked(const std::string& path, int lock) {
+  OsFile file(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
   if (!file.is_open()) return file_error(errno, "open key file", path);
+  if (flock(file.fd(), lock | LOCK_NB) != 0 && errno == EWOULDBLOCK)
+    return error_in(path, Code::io_error, " is in use by another process. Try again");
+  return file;
+}
+
+Result<ClusterKeys> read_keys(const OsFile& file, const std::string& path, struct stat& status, Use use) {
   if (fstat(file.fd(), &status) != 0) return file_error(errno, "stat", path);
   if (auto checked = check_rights(status, path, use); !checked) return checked.error();
   char text[kFileBytesMax + 1];
@@ -178,26 +186,28 @@ Result<ClusterKeys> changed(const ClusterKeys& keys, KeyChange change, const std
   }
 }
 
-// Written beside it and renamed: there is never a moment with half of it.
-Result<void> replace(const std::string& path, const struct stat& status, std::string text) {
-  const std::string beside = path + ".casbook-new";
-  (void)unlink(beside.c_str());  // of one who died here
-  Result<void> done;
-  {
-    const OsFile file = create(beside);
-    if (!file.is_open())
-      done = file_error(errno, "create key file", beside);
-    else if (fchown(file.fd(), status.st_uid, status.st_gid) != 0 ||
-             fchmod(file.fd(), status.st_mode & 07777) != 0)
-      done = file_error(errno, "set the owner and mode of", beside);
-    else
-      done = write_and_sync(file, text, beside);
-  }
+// The owner of a file with the mode 0400 may change its keys too.
+Result<OsFile> open_to_overwrite(const std::string& path, const OsFile& locked, const struct stat& status) {
+  const bool is_read_only = (status.st_mode & S_IWUSR) == 0;
+  if (is_read_only) (void)fchmod(locked.fd(), status.st_mode | S_IWUSR);
+  OsFile file(open(path.c_str(), O_WRONLY | O_CLOEXEC | O_NOCTTY | O_NONBLOCK));
+  const int error_number = errno;
+  if (is_read_only) (void)fchmod(locked.fd(), status.st_mode);
+  if (!file.is_open()) return file_error(error_number, "open key file", path);
+  struct stat opened {};
+  if (fstat(file.fd(), &opened) != 0) return file_error(errno, "stat", path);
+  if (arena::identity_of(opened) == arena::identity_of(status)) return file;
+  return error_in(path, Code::io_error, " was replaced during the change. Try again");
+}
+
+// Each change takes effect by one write within the first sector, or by one truncation.
+Result<void> overwrite(const OsFile& file, const ClusterKeys& keys, const std::string& path) {
+  static_assert(kFileBytesMax <= 512);
+  if (keys.all().size() == 1 && ftruncate(file.fd(), kLineBytes) != 0) return file_error(errno, "truncate", path);
+  std::string text = text_of(keys);
+  auto written = write_and_sync(file, text, path);
   sodium_memzero(text.data(), text.size());
-  if (done && rename(beside.c_str(), path.c_str()) != 0)
-    done = file_error(errno, "rename key file to", path);
-  if (!done) (void)unlink(beside.c_str());
-  return done ? sync_directory_of(path) : done;
+  return written;
 }
 
 }  // namespace
@@ -221,20 +231,23 @@ Result<ClusterKeys> write_new_key(const std::string& path, std::optional<journal
 }
 
 Result<ClusterKeys> read_keys(const std::string& path) {
+  const auto file = open_locked(path, LOCK_SH);
+  if (!file) return file.error();
   struct stat status;
-  return read_keys(path, status, Use::seal);
+  return read_keys(*file, path, status, Use::seal);
 }
 
 Result<ClusterKeys> change_keys(const std::string& path, KeyChange change) {
-  std::error_code failure;
-  const std::string file = std::filesystem::canonical(path, failure).string();  // not the link
-  if (failure) return file_error(failure.value(), "open key file", path);
+  const auto locked = open_locked(path, LOCK_EX);
+  if (!locked) return locked.error();
   struct stat status;
-  auto keys = read_keys(file, status, Use::change);
+  auto keys = read_keys(*locked, path, status, Use::change);
   if (!keys) return keys;
-  auto next = changed(*keys, change, file);
+  auto next = changed(*keys, change, path);
   if (!next) return next;
-  if (auto replaced = replace(file, status, text_of(*next)); !replaced) return replaced.error();
+  const auto file = open_to_overwrite(path, *locked, status);
+  if (!file) return file.error();
+  if (auto written = overwrite(*file, *next, path); !written) return written.error();
   return next;
 }
 

@@ -3,7 +3,8 @@
 //   casbook-cluster-key-1 64 hexadecimal digits
 //
 // One key, or two while the hosts change from one to the other (../node/PROTOCOL.md, 11). A change
-// replaces the file whole: whoever reads it finds the keys before or after, never fewer.
+// is made in place, under a lock. Renaming another file over this one would remove the mount by
+// which systemd hides it from a running gateway or feed.
 #pragma once
 
 #include <string>

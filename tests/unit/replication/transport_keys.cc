@@ -171,6 +171,17 @@ TEST_F(KeyFile, IsLeftAloneWhenAStepIsNotTheNext) {
   EXPECT_EQ(content(), word + "nonsense\n");
 }
 
+// A mount that hides the file from the gateway lasts only as long as the file itself.
+TEST_F(KeyFile, StaysTheSameFileThroughARotation) {
+  ASSERT_TRUE(write_new_key(path()));
+  const std::string first = path() + "-first";
+  std::filesystem::create_hard_link(path(), first);
+  for (const KeyChange change : {KeyChange::append, KeyChange::swap, KeyChange::drop}) {
+    ASSERT_TRUE(change_keys(path(), change));
+    EXPECT_TRUE(std::filesystem::equivalent(path(), first));
+  }
+}
+
 TEST_F(KeyFile, BehindALinkIsChangedWhereItIs) {
   ASSERT_TRUE(write_new_key(path()));
   const std::string link = path() + "-link";

@@ -477,6 +477,8 @@ void SimNode::observe() {
     standing_seen_ = node_->standing();
     events_.note(who(), "book stands", static_cast<uint64_t>(standing_seen_));
   }
+  if (standing_seen_ == Standing::sealed && book_.is_open() && (book_.store().control().gate.load_acquire() & 1) != 0)
+    truth_.fail("node " + std::to_string(options_.id) + " is deposed, and its gate is open");
   const uint64_t commit = node_->rules().commit_index();
   if (commit < commit_reached_)
     truth_.fail("the commit index of node " + std::to_string(options_.id) + " falls from " +

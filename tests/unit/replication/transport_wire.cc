@@ -274,6 +274,11 @@ TEST(Wire, RefusesFramesThatAreCutOrHaveBytesLeft) {
   }
 }
 
+TEST(Wire, HasTheBytesOfAHandOver) {
+  EXPECT_EQ(hex(encoded(LeaseClock{1, {2}, 3})), "1a1800010000000000000002000000000000000300000000000000");
+  EXPECT_EQ(hex(encoded(LeadWantedWithout{1, 2})), "1b100001000000000000000200000000000000");
+}
+
 // What lets an upgrade roll: no frame of this version ever changes, and new kinds are skipped.
 TEST(Wire, KeepsEveryFrameOfThisVersion) {
   std::string all;

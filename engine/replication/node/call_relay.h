@@ -34,6 +34,7 @@ class CallRelay {
   void receive(uint64_t from, const CallData& frame);
   void collect(std::vector<Outgoing>& frames);
   int64_t deadline_ns() const;
+  bool awaits_answers() const { return cost_ != 0; }
   // Returns whether a caller may be waiting for this host's book to apply more.
   bool awaits_entries() const { return cost_ != 0 || node_.book.end_lsn() <= answered_lsn_; }
 

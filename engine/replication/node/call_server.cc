@@ -107,6 +107,8 @@ void CallServer::note_round_proven(uint64_t round) {
 
 void CallServer::close(Link& link) {
   if (!link.stream) return;
+  // A caller that misses its answer repeats the call, and a repeated release can fail.
+  link.stream->collect(last_frames_, false);
   link.stream.reset();
   link.must_report_closing = true;
   std::erase_if(queue_, [&](const CallBatch& calls) { return calls.link == link.id; });
@@ -131,6 +133,7 @@ bool CallServer::awaits_commit() const {
 }
 
 void CallServer::collect(std::vector<Outgoing>& frames) {
+  std::ranges::move(std::exchange(last_frames_, {}), std::back_inserter(frames));
   for (auto& [node, link] : links_) {
     if (std::exchange(link.must_report_closing, false)) {
       CallData closing = link.label;

@@ -60,6 +60,7 @@ class CallServer {
   std::map<uint64_t, Link> links_;  // by node
   uint64_t last_link_id_ = 0;
   std::deque<base::CallBatch> queue_;
+  std::vector<Outgoing> last_frames_;  // of links that were closed since collect()
   std::deque<Unconfirmed> unconfirmed_;
   uint64_t begun_round_ = 0;
   uint64_t answered_lsn_ = 0;

@@ -76,6 +76,7 @@ class Node {
   Result<void> submit_calls(uint32_t caller, base::Bytes& frames, int64_t now_ns);
   Result<void> forget_caller(uint32_t caller, int64_t now_ns);
   CallerMails take_mail() { return relay_.take_mail(); }
+  bool awaits_answers() const { return relay_.awaits_answers(); }
   // Returns whether a caller waits for the entry that next_task() would apply.
   bool is_entry_awaited() const { return book().has_entry() && relay_.awaits_entries(); }
   // The calls that the leader has to run, and their answers.

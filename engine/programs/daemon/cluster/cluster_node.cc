@@ -359,7 +359,12 @@ Result<void> ClusterNode::hand_over() {
     settle(node_->set_able(false, base::monotonic_ns()));
     is_handing_over = node_->rules().is_transferring();
   }
-  if (is_handing_over) await_successor();
+  // The heir may need this node's entries and vote, and this host's refusals should name it.
+  if (is_handing_over)
+    await(2 * config_.cluster.election_timeout, [this] { return !node_->rules().is_transferring() && node_->leader(); });
+  // Callers now keep further calls for the next daemon, and get the answers to those under way.
+  arena_->tell_journal(JournalState::stopped);
+  await(config_.cluster.election_timeout / 2, [this] { return !node_->awaits_answers(); });
   stop_threads();
   if (const auto failed = failure()) return give_up(*failed);
   arena_->tell_journal(JournalState::stopped);
@@ -367,15 +372,12 @@ Result<void> ClusterNode::hand_over() {
   return {};
 }
 
-// The heir may need this node's entries and its vote. The book is also left with the next leader's
-// name, which the refusals on this host pass on.
-void ClusterNode::await_successor() const {
-  const auto until = std::chrono::steady_clock::now() + std::min<std::chrono::milliseconds>(kCloseAtMost, 2 * config_.cluster.election_timeout);
-  std::unique_lock lock(mutex_);
-  while ((node_->rules().is_transferring() || !node_->leader()) && !failure_ && std::chrono::steady_clock::now() < until) {
-    lock.unlock();
+void ClusterNode::await(std::chrono::milliseconds time_max, const std::function<bool()>& is_done) const {
+  const auto until = std::chrono::steady_clock::now() + std::min<std::chrono::milliseconds>(kCloseAtMost, time_max);
+  while (std::chrono::steady_clock::now() < until) {
     std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    lock.lock();
+    const std::lock_guard lock(mutex_);
+    if (failure_ || is_done()) return;
   }
 }
 

@@ -75,7 +75,8 @@ class ClusterNode {
   Error give_up(const Error& error);
   Result<void> close();
   Result<void> hand_over();
-  void await_successor() const;
+  // Evaluates `is_done` under the mutex.
+  void await(std::chrono::milliseconds time_max, const std::function<bool()>& is_done) const;
   void settle_disk();
   void stop_threads();
 

@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
+#include "base/sleep.h"
 #include "daemon/cluster/run_transfer.h"
 #include "daemon/runtime/throttle.h"
 #include "shared/event_log.h"
@@ -97,7 +98,14 @@ void CatchUpServer::serve(OsFile socket, const MustStop& must_stop) {
   Result<void> given;
   CatchUpAnswer answer = judge(*request, channel->peer());
   if (answer == CatchUpAnswer::yes) {
-    const std::lock_guard lock(mutex_);
+    // This client's own looks at the offer keep their places until their next send fails.
+    constexpr int kPlaceWaitMsMax = 100;
+    std::unique_lock lock(mutex_);
+    for (int ms = 0; ms < kPlaceWaitMsMax && giving_ >= options_.clients_max; ++ms) {
+      lock.unlock();
+      base::sleep_ns(base::kNsPerMs);
+      lock.lock();
+    }
     if (giving_ >= options_.clients_max)
       answer = CatchUpAnswer::busy;
     else

@@ -157,3 +157,18 @@ class Sharded(Deployment):
     def set_up(self) -> None:
         super().set_up()
         self.join_groups()
+
+
+class GrowingHost(Deployment):
+    """Starts with the smallest tables, so that every kind of state spreads over the parts of a table that has doubled."""
+
+    def make_hosts(self) -> list[Server]:
+        hosts = super().make_hosts()
+        for host in hosts:
+            limits = 'arena.accounts = 2\narena.leases = 1\narena.memory_max = "1GiB"\n'
+            host.config.write_text(host.config.read_text().replace("arena.accounts = 2000\n", limits))
+        return hosts
+
+
+class GrowingCluster(GrowingHost, Cluster):
+    pass

@@ -1,6 +1,7 @@
 """Tables that grow by themselves, within arena.memory_max."""
 import contextlib
-import re
+import os
+import signal
 import time
 from typing import Any
 
@@ -19,12 +20,51 @@ def status(host: Host) -> Any:
     return host.ask("status till")[0]
 
 
+def open_many(host, count):
+    with Book.attach("till", host.shm) as book:
+        for number in range(count):
+            book.open_account(f"a{number}", "EUR")
+
+
+def take_memory(host):
+    """Leaves too little for any growth of the table of holds, as another program would."""
+    room = os.statvfs(host.shm)
+    run("fallocate", "-l", room.f_bavail * room.f_frsize - (128 << 10), host.shm / "other")
+
+
+def hold_many(host, count):
+    with Book.attach("till", host.shm) as book:
+        for number in range(count):
+            book.hold(Payment(f"h{number}").debit("bank", 1), 600, level=Level.MEMORY if number % 50 else Level.DURABLE)
+
+
 class TableGrowth(Scene):
     def growing_host(self, memory_max: str | int = "1GiB") -> Host:
         host = SmallHost(self)
         host.configure_table("arena", memory_max=memory_max)
         open_accounts(host.start())
         return host
+
+    def host_of_format_9(self):
+        host = self.growing_host(0)
+        self.set_memory_max(host, "memory_max = 0", 'memory_max = "1GiB"')
+        return host
+
+    def growing_cluster(self, memory_max="1GiB", has_own_memory=False):
+        group = Group(SmallHost(self, node) for node in (1, 2, 3))
+        for host in group:
+            host.configure_table("arena", memory_max=memory_max)
+            if has_own_memory:
+                run("mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", host.shm)
+                self.addCleanup(run, "umount", "--lazy", host.shm)
+        group.configure()
+        for host in group:
+            host.configure("forward = true")
+            host.start()
+        open_accounts(group)
+        for host in group:
+            until(lambda: host.run("balance till bob", None).returncode == 0)
+        return group
 
     def set_memory_max(self, host: Host, before: str, after: str | int) -> None:
         host.daemon.stop()
@@ -43,6 +83,7 @@ class TableGrowth(Scene):
         payer.await_payments()
         paid = payer.stop()
         self.assertEqual((payer.errors, payer.book.balance("alice").available), ({}, paid))
+        self.assertEqual((status(host)["term"], host.daemon.count("book_resized")), ("1", 0))
         host.daemon.end()
         host.clear_shm()
         host.start()
@@ -86,15 +127,14 @@ class TableGrowth(Scene):
 
     def test_growth_ends_at_the_limit_with_one_trouble(self) -> None:
         host = self.growing_host()
-        limit = 2 * status(host)["bytes"] + (2 << 20)
+        limit = status(host)["bytes"] + (1 << 20)
         self.set_memory_max(host, '"1GiB"', limit)
         with Book.attach("till", host.shm) as book, self.assertRaises(Error) as refused:
             for number in range(100_000):
                 book.open_account(f"a{number}", "EUR")
         self.assertEqual(refused.exception.code, "book_full")
-        last_two = [int(size) for size in re.findall(r"event=book_resized .*bytes=(\d+)", host.daemon.said())[-2:]]
-        self.assertTrue(limit - (1 << 20) < sum(last_two) <= limit, last_two)
         full = status(host)
+        self.assertTrue(limit - 400 * full["accounts_max"] < full["bytes"] <= limit, full)
         host.daemon.expect("event=table_not_growing.*subject=accounts")
         time.sleep(2.5)  # The daemon plans again every second.
         host.run(payment("p"))
@@ -105,7 +145,7 @@ class TableGrowth(Scene):
         until(lambda: status(host)["accounts_max"] == 2 * full["accounts_max"])
 
     def test_a_failed_resize_is_not_repeated_at_once(self) -> None:
-        host = self.growing_host()
+        host = self.host_of_format_9()
         (host.journal / "archive").write_text("not a directory")
         host.run("ledger open till CZK --scale 2")
         host.daemon.expect("event=table_not_growing.*subject=ledgers.*not a directory")
@@ -116,15 +156,124 @@ class TableGrowth(Scene):
         host.run("resize till --ledgers 9")
         host.daemon.expect("event=trouble_over trouble=table_not_growing")
 
-    def test_growth_waits_for_a_subscriber_that_would_miss_records(self) -> None:
-        host = self.growing_host()
+    def test_a_conversion_waits_for_a_subscriber_that_would_miss_records(self) -> None:
+        host = self.host_of_format_9()
+        term = status(host)["term"]
         run(BUILD / "tests/python/stuck_subscriber", host.shm)
         host.run("ledger open till CZK --scale 2")
         host.daemon.expect("event=table_not_growing.*subscriber")
         self.assertIn("auditor", host.run("resize till --ledgers 9", None).stderr)
-        self.assertEqual(status(host)["term"], "1")
+        self.assertEqual(status(host)["term"], term)
         host.run("unfollow till auditor")
         until(lambda: status(host)["ledgers_max"] == 4)
+
+    def test_a_subscriber_and_the_owner_of_a_lease_notice_no_growth(self):
+        host = self.growing_host()
+        run(BUILD / "tests/python/stuck_subscriber", host.shm)
+        before = status(host)
+        with Book.attach("till", host.shm) as book, book.lease("first", ttl=600):
+            owned, = host.ask("lease list till")
+            for number in range(50):
+                host.run(f"lease acquire till l{number} --ttl 10m")
+            leases = {lease["name"]: lease for lease in host.ask("lease list till")}
+        self.assertEqual((len(leases), leases["first"]["pid"], leases["first"]["token"]), (51, os.getpid(), owned["token"]))
+        self.assertLess(leases["first"]["remaining_seconds"], owned["remaining_seconds"])
+        after = status(host)
+        self.assertEqual(after["term"], before["term"])
+        self.assertGreater(int(next(each for each in after["followers"] if each["name"] == "auditor")["lag"]), 50)
+
+    def test_a_book_of_format_9_is_copied_once(self):
+        host = self.host_of_format_9()
+        self.assertEqual(status(host)["format"], 9)
+        open_many(host, 300)
+        self.assertEqual((status(host)["format"], host.daemon.count("book_resized")), (10, 1))
+
+    def test_a_table_grows_beyond_its_addresses_by_a_resize(self):
+        host = self.growing_host()
+        with Book.attach("till", host.shm) as book:
+            book.open_accounts([f"a{number}" for number in range(40_000)], "EUR")
+        self.assertEqual((status(host)["accounts"], host.daemon.count("book_resized")), (40_003, 1))
+        host.run("fsck till")
+
+    def test_the_daemon_dies_in_each_window(self):
+        for fault in "growth_after_allocation", "growth_before_approval", "growth_after_approval":
+            with self.subTest(fault):
+                host = self.growing_host()
+                host.daemon.stop()
+                host.start_with_fault(fault)
+                host.run("ledger open till CZK --scale 2", None)
+                self.assertEqual(host.daemon.wait(60), -signal.SIGKILL)
+                self.assertEqual(status(host)["ledgers_max"], 2)
+                host.start()
+                until(lambda: status(host)["ledgers_max"] == 4)
+                host.run("ledger open till USD --scale 2")
+                host.run("fsck till")
+
+    def test_bursts_on_a_follower_get_no_error_and_cause_no_election(self):
+        group = self.growing_cluster()
+        follower = group.follower()
+        term = status(follower)["term"]
+        open_many(follower, 100)
+        hold_many(group.leader(), 6000)
+        for number in range(50):
+            follower.run(f"lease acquire till l{number} --ttl 10m")
+        for host in group:
+            until(lambda: status(host)["holds_open"] == 6000)
+            host.run("fsck till")
+            now = status(host)
+            self.assertEqual((now["term"], host.daemon.count("table_not_growing|book_diverged")), (term, 0))
+            # No scan has touched a hole.
+            until(lambda: (host.shm / "casbook.till").stat().st_blocks * 512 == status(host)["bytes"])
+
+    def test_a_cluster_of_format_9_is_copied_once(self):
+        group = self.growing_cluster(0)
+        group.run(payment("before"))
+        for host in group:
+            self.set_memory_max(host, "memory_max = 0", 'memory_max = "1GiB"')
+        until(lambda: all(host.run("health till", None).returncode == 0 for host in group))
+        open_many(group.follower(), 200)
+        for host in group:
+            until(lambda: status(host)["accounts_max"] == 512)
+            self.assertEqual((status(host)["format"], host.daemon.count("book_resized")), (10, 1))
+            self.assertIn("before", host.run("history till alice").stdout)
+
+    def test_the_book_keeps_its_size_while_a_follower_lacks_memory(self):
+        if self.ran_in_namespaces():
+            return
+        group = self.growing_cluster(has_own_memory=True)
+        leader, follower = group.leader(), group.follower()
+        take_memory(follower)
+        with self.assertRaises(Error) as refused:
+            hold_many(leader, 2000)
+        self.assertEqual(refused.exception.code, "book_full")
+        lack = f"node {follower.node} lacks memory"
+        until(lambda: lack in leader.run("health till", None).stdout)
+        self.assertIn(lack, leader.run("resize till --accounts 99", None).stderr)
+        follower.run(payment("p"))
+        self.assertEqual([status(host)["holds_max"] for host in group], [1000] * 3)
+        (follower.shm / "other").unlink()
+        until(lambda: status(follower)["holds_max"] == 2000)
+
+    def test_a_host_that_has_missed_a_growth_or_a_resize_waits_for_memory(self):
+        if self.ran_in_namespaces():
+            return
+        group = self.growing_cluster(has_own_memory=True)
+        steps = {2000: lambda: hold_many(group.leader(), 900), 5000: lambda: group.run("resize till --holds 5000")}
+        for holds_max, enlarge in steps.items():
+            absent = group.follower()
+            absent.daemon.stop()
+            take_memory(absent)
+            enlarge()
+            until(lambda: status(group.leader())["holds_max"] == holds_max)
+            absent.start().daemon.await_words("event=no_room_for_book")
+            # It still votes and keeps the log, and it leaves the leadership to the other host.
+            former = group.leader()
+            former.daemon.end()
+            group.run(payment(holds_max))
+            (absent.shm / "other").unlink()
+            until(lambda: status(absent)["holds_max"] == holds_max)
+            absent.run(payment(f"again-{holds_max}"))
+            former.start().daemon.await_words("event=serving")
 
     def test_bad_values_name_the_key(self) -> None:
         for value, expected in ("much", "a size like"), (-1, "a size like"), (4, "1MiB to"), ("100000GiB", "1MiB to"):

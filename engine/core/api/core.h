@@ -16,8 +16,6 @@
 
 namespace casbook::api {
 
-constexpr uint64_t kGrowthOffered = 1;  // see live_resize.h
-
 struct Core {
   explicit Core(std::unique_ptr<arena::Mapping> mapped);
 
@@ -31,7 +29,7 @@ struct Core {
   bool has_moved_by_now() const { return has_retired() || !mapping->name().holds(); }
   // A single host's daemon has begun to resize the book out of this file or into it.
   bool has_resize_announced() const {
-    return store.replication().resize_until_ns.load_relaxed() > kGrowthOffered;
+    return store.replication().resize_until_ns.load_relaxed() > 1;  // see live_resize.h
   }
   // A daemon gives the name to the same book, with the same accounts under their handles.
   bool has_successor() const {
@@ -52,7 +50,7 @@ struct Core {
   arena::LifeWatch lives{*mapping};
   book::Tables tables;
   book::Accounts accounts;
-  HandleStamps handles{accounts, tables.account_count()};
+  HandleStamps handles{accounts, tables.reserved_accounts()};
   book::PaymentIds ids;                           // for look-ups; sessions have their own
   mutable base::AtomicU64 daemon_seen_ns{};       // monotonic; when its daemon was seen alive
   // Not 0: the file that has the name now is another book, or is not attached by this one.

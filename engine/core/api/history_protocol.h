@@ -24,7 +24,7 @@ struct BookMark {
 
   static BookMark of(const Core& core) {
     return {core.mapping->geometry().hash_seed, core.tables.account(0),
-            core.tables.account_count()};
+            core.tables.reserved_accounts()};
   }
   bool operator==(const BookMark&) const = default;
 };

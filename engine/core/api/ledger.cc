@@ -69,6 +69,7 @@ Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until
   if (auto sound = book::check_compound(request); !sound)
     return api::count_refusal(*place->core, sound.error());
   const auto pay_here = [&] {
+    const ResizeWait patience(*this, until.timeout);
     if (until.level == Level::memory) return commit(work);
     return at_level(until, &Receipt::position, [&] { return commit(work); });
   };

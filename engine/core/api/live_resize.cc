@@ -4,6 +4,7 @@
 
 #include "base/assert.h"
 #include "base/sleep.h"
+#include "log/growth.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -22,10 +23,9 @@ void announce_resize(const commit::Store& store) {
   store.replication().resize_until_ns.store_relaxed(now_ns + kResizeWaitNsMax);
 }
 
-void announce_service(const commit::Store& store, bool offers_growth) {
+void announce_service(const commit::Store& store) {
   base::AtomicU64& word = store.replication().resize_until_ns;
-  const uint64_t wanted = offers_growth ? kGrowthOffered : 0;
-  if (word.load_relaxed() != wanted) word.store_relaxed(wanted);
+  if (word.load_relaxed() != 0) word.store_relaxed(0);
 }
 
 bool is_being_resized(const Core& core) {
@@ -35,9 +35,9 @@ bool is_being_resized(const Core& core) {
   return until_ns - static_cast<uint64_t>(base::monotonic_ns()) <= kResizeWaitNsMax;
 }
 
-bool is_growth_offered(const Core& core) {
-  return core.store.replication().resize_until_ns.load_relaxed() == kGrowthOffered &&
-         !core.store.is_replicated() && !core.has_moved() && check_level(core, Level::durable);
+bool can_accounts_grow(const Core& core) {
+  return log::is_growth_offered(core.store, arena::GrowingTable::accounts) &&
+         check_level(core, Level::durable);
 }
 
 void nap_for_resize() { base::sleep_ns(base::kNsPerMs); }

@@ -1,9 +1,8 @@
 // How the daemon of a single host tells the processes of a book that it resizes the book.
 //
 // ReplicationLines::resize_until_ns of a file is one of:
-//   0               no resize is announced
-//   kGrowthOffered  the daemon enlarges a table that fills up
-//   a time          a resize is announced. Until then (CLOCK_MONOTONIC), callers wait for it
+//   0, 1    no resize is announced. Release 0.3 writes 1 if it enlarges a table that fills up
+//   a time  a resize is announced. Until then (CLOCK_MONOTONIC), callers wait for it
 //
 // The daemon announces a resize in the old file before it seals the term, and in the new file
 // before that gets the name. It ends the announcement in the file that it serves afterwards. A
@@ -24,13 +23,13 @@ namespace casbook::api {
 constexpr std::chrono::milliseconds kResizeWaitMax{10'000};
 
 void announce_resize(const commit::Store& store);
-// Ends the announcement of a resize, and offers growth or withdraws the offer.
-void announce_service(const commit::Store& store, bool offers_growth);
+// Ends the announcement of a resize.
+void announce_service(const commit::Store& store);
 
 // Returns whether a resize is announced and callers should still wait for it.
 bool is_being_resized(const Core& core);
-// Returns whether a living daemon will enlarge a full table. Costs system calls.
-bool is_growth_offered(const Core& core);
+// Returns whether a living daemon will enlarge a full table of accounts. Costs system calls.
+bool can_accounts_grow(const Core& core);
 // Sleeps between two looks at a book that is being resized.
 void nap_for_resize();
 

@@ -6,6 +6,7 @@
 #include <random>
 
 #include "arena/attachment.h"
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/window.h"
 #include "book/ids/window_fill.h"
@@ -104,8 +105,8 @@ void plan_cells(arena::CreateRequest& request) {
   for (uint32_t t = 0; t < arena::kListedTableCount; ++t) {
     const uint64_t step = commit::units_of(commit::table_words(g, t));
     unit = (unit + step - 1) / step * step;  // a cell never straddles a line it need not
-    request.cell_tables[t] = {unit, counts[t]};
-    unit += counts[t] * step;
+    request.cell_tables[t] = {unit, arena::count_reserved_cells(g, static_cast<CellTable>(t), counts[t])};
+    unit += request.cell_tables[t].count * step;
   }
   request.region_bytes[static_cast<uint32_t>(Region::cells)] = unit * commit::kUnitBytes;
 }
@@ -155,6 +156,12 @@ Result<arena::CreateRequest> plan_arena(std::string_view name, const CreateOptio
   request.geometry = plan_geometry(options, hash_seed);
   plan_regions(request);
   return request;
+}
+
+void reserve_for_growth(arena::CreateRequest& request) {
+  CASBOOK_ASSERT(request.geometry.id_buckets != 0);
+  request.geometry.grows_in_place = 1;
+  plan_regions(request);
 }
 
 }  // namespace casbook::api

@@ -53,7 +53,8 @@ auto change_here(SessionImpl& impl, const ChangeOptions& how, Work work)
     -> decltype(work(*impl.place)) {
   const Until until = until_of_change(impl, how);
   if (auto given = expect_change_possible(impl, until.level); !given) return given.error();
-  auto answer = impl.commit_with_room(work);
+  const SessionImpl::ResizeWait patience(impl, until.timeout);
+  auto answer = impl.commit(work);
   if (until.level == Level::memory) return answer;
   api::LevelWaiter waiter(*impl.book, until);
   await_change(waiter, position_behind(impl, answer), answer);
@@ -139,8 +140,9 @@ class OpeningList {
   // A long list fills the ring faster than the daemon empties it.
   Result<Account> open_patiently(const AccountId& id) {
     const int64_t deadline_ns = api::deadline_after(until_.timeout);
+    const SessionImpl::ResizeWait patience(impl_, until_.timeout);
     for (;; base::sleep_ns(base::kNsPerMs)) {
-      auto answer = impl_.commit_with_room(make_opening(id, options_));
+      auto answer = impl_.commit(make_opening(id, options_));
       if (answer || answer.error().code != Code::backpressure ||
           base::monotonic_ns() >= deadline_ns)
         return answer;

@@ -14,20 +14,22 @@ auto Session::Impl::commit(Work work) -> decltype(work(std::declval<Place&>())) 
     return api::count_refusal(*place->core, leading.error());
   if (holder) place->leases.act_as(*holder);
   auto answer = work(*place);
-  for (uint32_t i = 0; !answer && i < kResizesOutlastedMax && outlast_resize(answer.error().code);
-       ++i)
+  int64_t growth_until_ns = 0;
+  uint32_t resizes = 0;
+  while (!answer) {
+    // A table that cannot grow in place grows by a resize, which moves the book.
+    if (await_growth(answer.error(), growth_until_ns)) {
+      if (auto arrived = arrive(); !arrived) return arrived.error();
+      if (auto leading = api::check_leading(*place->core); !leading) return leading.error();
+    } else if (resizes++ == kResizesOutlastedMax || !outlast_resize(answer.error().code)) {
+      break;
+    }
+    if (holder) place->leases.act_as(*holder);
     answer = work(*place);
+  }
   if (!answer && api::is_shut(answer.error())) answer = api::why_shut(*place->core, answer.error());
   if (!answer) api::count_refusal(*place->core, answer.error());
   return api::judged(*place->core, std::move(answer));
-}
-
-template <class Work>
-auto Session::Impl::commit_with_room(Work work) -> decltype(work(std::declval<Place&>())) {
-  auto answer = commit(work);
-  // Progress: each round is in a later file.
-  while (!answer && answer.error().code == Code::book_full && await_growth()) answer = commit(work);
-  return answer;
 }
 
 // Nothing is done at a level that the book cannot give.

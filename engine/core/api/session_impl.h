@@ -83,17 +83,14 @@ struct Session::Impl {
   // Returns whether a call that was refused with this code can be repeated now, because a single
   // host's resize has ended. Waits for that.
   bool outlast_resize(Code refusal);
-  // Waits until the daemon has enlarged a full table, if it offers that. Returns whether the
-  // session is in another file now.
-  bool await_growth();
+  // Returns whether a call should be repeated because the daemon is enlarging a table, and sleeps
+  // briefly if so. `until_ns` is the end of the call's wait. If it is 0, this function sets it.
+  bool await_growth(const Error& refusal, int64_t& until_ns) const;
   template <class Work>
   auto commit_dated(Work work);  // session_leases.cc
   // Runs what commits, or may, in the place where this session is by now.
   template <class Work>
   auto commit(Work work) -> decltype(work(std::declval<Place&>()));
-  // Does the same for an opening, which waits for a full table to grow.
-  template <class Work>
-  auto commit_with_room(Work work) -> decltype(work(std::declval<Place&>()));
   // Runs `work`, and waits for the position that its answer or its refusal shows.
   template <class Answer, class Work>
   Result<Answer> at_level(Until until, Position Answer::*shown, Work work);

@@ -3,6 +3,7 @@
 #include "base/random_word.h"
 #include "lease/arguments.h"
 #include "lease/step.h"
+#include "log/growth.h"
 #include "log/log_reader.h"
 
 namespace casbook {
@@ -97,7 +98,7 @@ auto Session::Impl::commit_dated(Work work) {
   };
   auto answer = is_direct ? work(*place, date_ms) : commit_later();
   if (is_direct && !answer) [[unlikely]] {
-    if (outlast_resize(answer.error().code)) {
+    if (log::is_awaiting_growth(answer.error()) || outlast_resize(answer.error().code)) {
       answer = commit_later();
     } else {
       const api::Core& here = *place->core;
@@ -113,13 +114,14 @@ namespace {
 // Runs an acquisition of a host that forwards. `local` makes it on this host.
 template <class Local>
 [[gnu::noinline]] Result<std::vector<Grant>> acquire_anywhere(SessionAccess::Impl& session,
-                                                              api::AcquireCall call, Local local) {
+                                                              const api::AcquireCall& call,
+                                                              Local local) {
   const int64_t begun_ns = base::monotonic_ns();
   session.name_holder();
-  return session.anywhere(
-      api::timeout_with_wait(call.options.wait), local, [&](const api::CallOptions& options) {
-        return api::forward_acquire(session, std::move(call), begun_ns, options);
-      });
+  return session.anywhere(api::timeout_with_wait(call.options.wait), local,
+                          [&](const api::CallOptions& options) {
+                            return api::forward_acquire(session, call, begun_ns, options);
+                          });
 }
 
 template <class Local>
@@ -129,7 +131,7 @@ template <class Local>
                                                      std::chrono::milliseconds wait, Local local) {
   api::AcquireCall call{.names = {std::string(name)}, .options = options};
   call.options.wait = wait;
-  return api::first_answer(acquire_anywhere(session, std::move(call), [&] {
+  return api::first_answer(acquire_anywhere(session, call, [&] {
     const Result<Grant> grant = local();
     return grant ? Result(std::vector{*grant}) : grant.error();
   }));

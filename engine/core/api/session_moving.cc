@@ -1,6 +1,7 @@
 // How a session gets to the next file of its book, and outlasts a resize (live_resize.h).
 #include "api/live_resize.h"
 #include "api/session_impl.h"
+#include "log/growth.h"
 
 namespace casbook {
 
@@ -42,12 +43,12 @@ bool Session::Impl::outlast_resize(Code refusal) {
   return (core.store.control().gate.load_acquire() & 1) && !core.has_moved_by_now();  // [gate]
 }
 
-bool Session::Impl::await_growth() {
-  if (!book->follows_resizes()) return false;
-  const auto full = place->core;
-  const int64_t until_ns = end_of_wait_ns(resize_wait);
-  while (api::is_growth_offered(*full) && base::monotonic_ns() < until_ns) api::nap_for_resize();
-  return arrive() && place->core != full;
+bool Session::Impl::await_growth(const Error& refusal, int64_t& until_ns) const {
+  if (!book->follows_resizes() || !log::is_awaiting_growth(refusal)) return false;
+  if (until_ns == 0) until_ns = end_of_wait_ns(resize_wait);
+  if (base::monotonic_ns() >= until_ns) return false;
+  api::nap_for_resize();
+  return true;
 }
 
 // A token and a rank name one grant. A resize keeps both, and puts the lease into another cell.

@@ -8,6 +8,7 @@
 #include "api/core.h"
 #include "arena/counters.h"
 #include "arena/duration_line.h"
+#include "arena/sparse_file.h"
 #include "book/accounts/slot_table.h"
 #include "book/ids/window_fill.h"
 #include "book/pay/hold_reading.h"
@@ -49,11 +50,11 @@ double payments_per_second_sustained(const Core& core) {
 
 void add_limits(const Core& core, BookStatus& status) {
   const arena::Geometry& geometry = core.mapping->geometry();
-  status.accounts_max = geometry.accounts;
-  status.ledgers_max = geometry.ledgers;
+  status.accounts_max = core.mapping->capacity(arena::GrowingTable::accounts);
+  status.ledgers_max = core.mapping->capacity(arena::GrowingTable::ledgers);
   status.payments_max = geometry.payments;
   status.payments_max_long_ids = geometry.payments / book::kLongIdWeight;
-  status.leases_max = geometry.leases;
+  status.leases_max = core.mapping->capacity(arena::GrowingTable::leases);
   status.sessions_max = static_cast<uint32_t>(geometry.sessions);
   status.records_max = geometry.records;
   status.window = std::chrono::milliseconds(geometry.window_ms);
@@ -116,13 +117,13 @@ BookStatus read_status(const Core& core) {
   const auto* name = reinterpret_cast<const char*>(header.book_name);
   status.name = std::string(name, strnlen(name, sizeof(header.book_name)));
   status.path = core.mapping->path();
-  status.bytes = header.file_bytes;
+  status.bytes = arena::count_used_bytes(*core.mapping);
   add_limits(core, status);
   status.accounts = core.accounts.accounts_opened();
   status.ledgers = core.accounts.ledgers_opened();
   const book::HoldCounts holds = book::count_holds(core.store, core.tables);
   status.holds_open = holds.open, status.holds_used = holds.used;
-  status.holds_max = core.store.has_later_room() ? arena::holds_of(header.geometry) : 0;
+  status.holds_max = core.store.has_later_room() ? core.mapping->capacity(arena::GrowingTable::holds) : 0;
   const auto fill = core.ids.fill();
   status.payment_entries = fill.entries_used;
   status.payment_entries_max = fill.entries_total;

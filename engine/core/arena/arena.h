@@ -21,6 +21,7 @@
 #include "arena/layout.h"
 #include "arena/name_watch.h"
 #include "arena/os_file.h"
+#include "arena/tables.h"
 
 namespace casbook::arena {
 
@@ -65,14 +66,33 @@ class Mapping {
   T* region(Region region) const {
     return reinterpret_cast<T*>(base_ + header_.regions[static_cast<uint32_t>(region)].offset);
   }
-  // A table that this file does not have is empty.
+  GrowthLine& growth() const { return *reinterpret_cast<GrowthLine*>(base_ + kGrowthOffset); }
+  // Returns how often a table has doubled. The result never decreases. It may lag behind the commit
+  // that doubles the table, but not behind any commit that uses the new cells.
+  uint32_t count_doublings(GrowingTable table) const {
+    if (!committed_doublings_) return 0;
+    // [word] Acquire: the new cells were formatted before this word was committed.
+    const Doublings committed{committed_doublings_->load_acquire()};
+    // Relaxed: it was raised before that commit. The bounds only matter in a damaged book.
+    const Doublings allocated{growth().allocated.load_relaxed()};
+    return std::min({committed.of(table), allocated.of(table), reserved_doublings_.of(table)});
+  }
+  Doublings doublings() const;
+  Doublings reserved_doublings() const { return reserved_doublings_; }
+  uint64_t capacity(GrowingTable table) const {
+    return first_capacity(geometry(), table) << count_doublings(table);
+  }
+  // Returns a table as it was before it first doubled. One that this file does not have is empty.
+  CellTableExtent first_cells(CellTable table) const {
+    return first_cells_[static_cast<uint32_t>(table)];
+  }
+  // Returns the cells that a table has now.
   CellTableExtent cells(CellTable table) const {
-    const CellTableExtent extent = extent_of(header_, table);
-    const bool is_missing =
-        table >= CellTable::holds && (geometry().payment_blocks == 0 ||
-                                      header_.regions[static_cast<uint32_t>(Region::cells)].bytes <
-                                          bytes_through(header_, table));
-    return {extent.first_unit, is_missing ? 0 : extent.count};
+    CellTableExtent extent = first_cells(table);
+    if (const auto growing = growth_of(table))
+      extent.count = growing->fixed_cells +
+                     ((extent.count - growing->fixed_cells) << count_doublings(growing->limit));
+    return extent;
   }
   Access access() const { return access_; }
   const std::string& path() const { return path_; }
@@ -86,9 +106,13 @@ class Mapping {
  private:
   friend struct MappingAccess;  // create and attach, see mapping_access.h
   Mapping();
+  void locate_tables();
   struct Os;  // the Boost.Interprocess object
   FixedHeader header_{};
   std::byte* base_ = nullptr;
+  const base::AtomicU64* committed_doublings_ = nullptr;  // null unless the tables grow in place
+  Doublings reserved_doublings_;
+  CellTableExtent first_cells_[kCellTableCount]{};
   Access access_ = Access::read_write;
   std::string path_;  // absolute, so that a chdir() of the host program changes nothing
   FileIdentity identity_;

@@ -25,6 +25,7 @@
 #include "arena/huge_pages.h"
 #include "arena/life_lock.h"
 #include "arena/mapping_access.h"
+#include "arena/sparse_file.h"
 #include "base/random_word.h"
 
 namespace casbook::arena {
@@ -147,27 +148,38 @@ Result<void> compare_with_memory(const struct statfs& file_system, uint64_t byte
   return too_little(bytes, *available, "on this host (MemAvailable). Free some memory");
 }
 
-Result<void> allocate(const OsFile& file, const std::string& path, uint64_t bytes) {
+Error explain_full_directory(const OsFile& file, const std::string& path, uint64_t bytes) {
   struct statfs file_system;
-  if (fstatfs(file.fd(), &file_system) != 0)
-    return os_error(errno, "cannot examine the file system of", path);
-  if (Result<void> compared = compare_with_memory(file_system, bytes); !compared) return compared;
-  // Beyond that limit the kernel kills the caller by SIGXFSZ.
-  if (rlimit limit{}; getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < bytes)
-    return too_little(bytes, limit.rlim_cur,
-                      "under the limit on file size. Raise ulimit -f (LimitFSIZE=)");
-  allocate_huge_pages(file, bytes);
-  const int failure = allocate_range(file.fd(), 0, bytes);
-  if (failure == 0) return {};
-  if (failure != ENOSPC && failure != ENOMEM) return os_error(failure, "cannot allocate", path);
   if (ftruncate(file.fd(), 0) != 0 || fstatfs(file.fd(), &file_system) != 0)
-    return os_error(failure, "cannot allocate", path);
+    return os_error(ENOMEM, "cannot allocate", path);
   const auto block_bytes = static_cast<uint64_t>(file_system.f_bsize);
   return too_little(
       bytes, file_system.f_bavail * block_bytes,
       "in the directory " + fs::path(path).parent_path().string() + ", out of " +
           std::to_string(file_system.f_blocks * block_bytes) +
           ". Free space there or enlarge it (docker --shm-size, mount -o remount,size=)");
+}
+
+// A sparse file only gets its size here, and its memory when it is mapped.
+Result<void> allocate(const OsFile& file, const std::string& path, const FixedHeader& header) {
+  const uint64_t bytes = header.file_bytes;
+  struct statfs file_system;
+  if (fstatfs(file.fd(), &file_system) != 0)
+    return os_error(errno, "cannot examine the file system of", path);
+  if (auto compared = compare_with_memory(file_system, count_used_bytes(header)); !compared) return compared;
+  // Beyond that limit the kernel kills the caller by SIGXFSZ.
+  if (rlimit limit{}; getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < bytes)
+    return too_little(bytes, limit.rlim_cur,
+                      "under the limit on file size. Raise ulimit -f (LimitFSIZE=)");
+  if (header.geometry.grows_in_place) {
+    if (ftruncate(file.fd(), static_cast<off_t>(bytes)) == 0) return {};
+    return os_error(errno, "cannot set the size of", path);
+  }
+  allocate_huge_pages(file, bytes);
+  const int failure = allocate_range(file.fd(), 0, bytes);
+  if (failure == 0) return {};
+  if (failure != ENOSPC && failure != ENOMEM) return os_error(failure, "cannot allocate", path);
+  return explain_full_directory(file, path, bytes);
 }
 
 // The owner last: another's file is not ours to change. What the file has already is not set again.
@@ -201,10 +213,12 @@ Result<void> fill(const TemporaryFile& temporary, const std::string& path,
   Result<FixedHeader> header =
       lay_out(request, block_bytes % kHugePageBytes == 0 ? block_bytes : kPageBytes);
   if (!header) return header.error();
-  if (Result<void> done = allocate(temporary.file(), path, header->file_bytes); !done) return done;
+  if (Result<void> done = allocate(temporary.file(), path, *header); !done) return done;
   Result<std::unique_ptr<Mapping>> mapping =
       MappingAccess::map(temporary.file(), path, Access::read_write, *header);
   if (!mapping) return mapping.error();
+  if (header->geometry.grows_in_place && !try_allocate_ranges(**mapping, std::nullopt, {}))
+    return explain_full_directory(temporary.file(), path, count_used_bytes(*header));
   MappingAccess::write_header(**mapping);
   stamp_with_this_boot(**mapping);
   if (Result<void> formatted = format(**mapping); !formatted) return formatted;

@@ -10,8 +10,6 @@ namespace casbook::arena {
 namespace {
 
 constexpr int kAdviceCollapse = 25;  // MADV_COLLAPSE, which glibc names from 2.37 on
-// The TLB covers most of a smaller file anyway.
-constexpr uint64_t kHugeFileBytesMin = 8 * kHugePageBytes;
 // Each refusal may have cost the kernel a compaction of memory.
 constexpr uint32_t kHugeRefusalsMax = 8;
 
@@ -37,17 +35,20 @@ void allocate_huge_pages(const OsFile& file, uint64_t bytes) {
   if (!base) return;
   if (ftruncate(file.fd(), static_cast<off_t>(bytes)) == 0 &&
       mmap(base, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_FIXED, file.fd(), 0) == base &&
-      madvise(base, bytes, MADV_DONTFORK) == 0) {
-    uint32_t refusals = 0;  // in a row
-    for (uint64_t at = 0; at + kHugePageBytes <= bytes && refusals < kHugeRefusalsMax;
-         at += kHugePageBytes) {
-      // The kernel collapses only where there is a page. A store would be SIGBUS on a full tmpfs.
-      const bool is_given = madvise(base + at, kPageBytes, MADV_POPULATE_WRITE) == 0 &&
-                            madvise(base + at, kHugePageBytes, kAdviceCollapse) == 0;
-      refusals = is_given ? 0 : refusals + 1;
-    }
-  }
+      madvise(base, bytes, MADV_DONTFORK) == 0)
+    request_huge_pages(base, bytes);
   munmap(base, bytes);
+}
+
+void request_huge_pages(std::byte* base, uint64_t bytes) {
+  uint32_t refusals = 0;  // in a row
+  for (uint64_t at = -reinterpret_cast<uintptr_t>(base) % kHugePageBytes;
+       at + kHugePageBytes <= bytes && refusals < kHugeRefusalsMax; at += kHugePageBytes) {
+    // The kernel collapses only where there is a page. A store would be SIGBUS on a full tmpfs.
+    const bool is_given = madvise(base + at, kPageBytes, MADV_POPULATE_WRITE) == 0 &&
+                          madvise(base + at, kHugePageBytes, kAdviceCollapse) == 0;
+    refusals = is_given ? 0 : refusals + 1;
+  }
 }
 
 }  // namespace casbook::arena

@@ -18,6 +18,8 @@ namespace casbook::arena {
 constexpr uint64_t kMagic = 0x6b6f6f6273616300;  // "\0casbook", little-endian
 // Bump when the meaning or place of any shared byte changes.
 constexpr uint32_t kFormatVersion = 9;
+// Format 10 is format 9 with tables that grow in place (tables.h). Both are current.
+constexpr uint32_t kFormatVersionGrowing = 10;
 // Format 8 has no extensions of payment records (commit/payment_extension.h) and no payment IDs of
 // more than 40 bytes. Its cells are the same, and such a book is used as it is.
 constexpr uint32_t kFormatVersionPrevious = 8;
@@ -79,7 +81,8 @@ struct Geometry {
   uint64_t hash_seed;  // of every bucket choice, so that chosen keys cannot share a chain
   uint64_t block_bytes;
   uint32_t payment_blocks;  // of payment records, behind the other blocks; 0 in format 7
-  uint16_t id_buckets;      // how payment ids stand: commit/id_bucket.h; 0 in format 7
+  uint8_t id_buckets;       // how payment ids stand: commit/id_bucket.h; 0 in format 7
+  uint8_t grows_in_place;   // 1 in format 10, where the limits above are the first ones
   uint16_t hold_thousands;  // 0: as many holds as go with the payments, see holds_of()
 };
 
@@ -108,39 +111,6 @@ static_assert(offsetof(FixedHeader, book_name) == 40 && offsetof(FixedHeader, ge
 static_assert(offsetof(FixedHeader, regions) == 200 && sizeof(FixedHeader) == 480);
 static_assert(offsetof(FixedHeader, format_version) == 8 && offsetof(FixedHeader, file_bytes) == 16);
 static_assert(offsetof(FixedHeader, cell_tables) == 360 && offsetof(FixedHeader, checksum) == 472);
-
-constexpr uint64_t holds_of(const Geometry& geometry) {
-  return geometry.hold_thousands != 0 ? uint64_t{1000} * geometry.hold_thousands
-                                      : geometry.payments / 40 + 64;
-}
-// Returns where a table lies by a header or a request for one. That of holds begins with a cell of
-// its own, and is four fifths full with all of them. That of settings does too, and grows with the
-// ledgers, as rates do.
-template <class Header>
-constexpr CellTableExtent extent_of(const Header& header, CellTable table) {
-  if (table < CellTable::holds) return header.cell_tables[static_cast<uint32_t>(table)];
-  const CellTableExtent& leases = header.cell_tables[static_cast<uint32_t>(CellTable::leases)];
-  const CellTableExtent holds{leases.first_unit + 8 * leases.count,
-                              1 + holds_of(header.geometry) * 5 / 4};
-  if (table == CellTable::holds) return holds;
-  const CellTableExtent settings{holds.first_unit + 4 * holds.count,
-                                 1 + 8 + 4 * header.geometry.ledgers};
-  if (table == CellTable::settings) return settings;
-  const CellTableExtent slots{settings.first_unit + 8 * settings.count, kSlotCells};
-  if (table == CellTable::slots) return slots;
-  return {slots.first_unit + 8 * slots.count, kIncarnationCells};
-}
-// Returns where one of those four ends.
-template <class Header>
-constexpr uint64_t bytes_through(const Header& header, CellTable table) {
-  const CellTableExtent last = extent_of(header, table);
-  if (table == CellTable::incarnations) return (last.first_unit + last.count) * 64;
-  return (last.first_unit + (table == CellTable::holds ? 4 : 8) * last.count) * 64;
-}
-template <class Header>
-constexpr uint64_t bytes_of_all_cells(const Header& header) {
-  return bytes_through(header, CellTable::incarnations);
-}
 
 // What changes while the book lives, a cache line each. Writer: any session, by CAS.
 struct ControlLines {
@@ -186,6 +156,16 @@ struct ForwardingLines {
 };
 constexpr uint64_t kForwardingOffset = 768;  // between the two arrays of refusal_counts.h
 static_assert(sizeof(ForwardingLines) == 128);
+
+// What this host knows about the growth of tables (log/GROWTH.md). The first three are Doublings.
+struct GrowthLine {
+  alignas(64) base::AtomicU64 allocated;  // This file has the memory. Writer: the daemon.
+  base::AtomicU64 approved;               // Any session may commit these sizes. Writer: the daemon.
+  base::AtomicU64 urged;                  // A call has needed these sizes. Writer: sessions.
+  base::AtomicU64 offered;  // A bit for each GrowingTable that can grow. Writer: the daemon.
+};
+constexpr uint64_t kGrowthOffset = 960;
+static_assert(sizeof(GrowthLine) == 64);
 
 constexpr uint64_t kControlOffset = 1024;
 static_assert(kControlOffset + sizeof(ControlLines) <= kPageBytes);

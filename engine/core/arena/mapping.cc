@@ -54,11 +54,85 @@ uint64_t* new_fork_mark() {
 
 }  // namespace
 
+// Maps a file without touching its holes. After mlockall(MCL_FUTURE), the kernel would allocate
+// every page of a mapping that is accessible from the start, and Boost offers no other.
+class SparseRegion {
+ public:
+  SparseRegion() = default;
+  SparseRegion(const SparseRegion&) = delete;
+  SparseRegion& operator=(const SparseRegion&) = delete;
+  ~SparseRegion() {
+    if (base_ != MAP_FAILED) munmap(base_, bytes_);
+  }
+
+  // Takes over the addresses at `reserved`, unless that is null. Sets errno if it returns null.
+  std::byte* map(const OsFile& file, Access access, std::byte* reserved, uint64_t bytes) {
+    bytes_ = bytes;
+    if (reserved) base_ = reserved;
+    const int flags = MAP_SHARED | MAP_NORESERVE | (reserved ? MAP_FIXED : 0);
+    void* const mapped = mmap(reserved, bytes, PROT_NONE, flags, file.fd(), 0);
+    if (mapped == MAP_FAILED) return nullptr;
+    base_ = mapped;
+    munlock(base_, bytes);
+    const int protection = access == Access::read_only ? PROT_READ : PROT_READ | PROT_WRITE;
+    return mprotect(base_, bytes, protection) == 0 ? static_cast<std::byte*>(base_) : nullptr;
+  }
+
+ private:
+  void* base_ = MAP_FAILED;
+  uint64_t bytes_ = 0;
+};
+
 struct Mapping::Os {
+  // Returns the file's first byte.
+  Result<std::byte*> map(const OsFile& file, const std::string& path, Access access,
+                         const FixedHeader& header) {
+    std::byte* const aligned = reserve_aligned_addresses(file, header.file_bytes);
+    if (header.geometry.grows_in_place) {
+      if (std::byte* const base = sparse.map(file, access, aligned, header.file_bytes)) return base;
+      return os_error(errno, "cannot map", path);
+    }
+    const MappableFile source(file, access);
+    try {
+      ipc::mapped_region(source, source.get_mode(), 0, header.file_bytes, aligned,
+                         aligned ? MAP_FIXED : ipc::default_map_options)
+          .swap(region);
+    } catch (const ipc::interprocess_exception& failure) {
+      if (aligned) munmap(aligned, header.file_bytes);
+      return os_error(failure.get_native_error(), "cannot map", path);
+    }
+    return static_cast<std::byte*>(region.get_address());
+  }
+
   ipc::mapped_region region;
+  SparseRegion sparse;
 };
 
 Mapping::Mapping() = default;
+
+void Mapping::locate_tables() {
+  const uint64_t cell_bytes = header_.regions[static_cast<uint32_t>(Region::cells)].bytes;
+  for (uint32_t index = 0; index < kCellTableCount; ++index) {
+    const auto table = static_cast<CellTable>(index);
+    first_cells_[index] = extent_after(header_, table, {});
+    if (table >= CellTable::holds &&
+        (geometry().payment_blocks == 0 || cell_bytes < bytes_through(header_, table)))
+      first_cells_[index].count = 0;
+  }
+  if (!geometry().grows_in_place || first_cells(CellTable::incarnations).count == 0) return;
+  for (const GrowingTable table : kGrowingTables)
+    reserved_doublings_ =
+        reserved_doublings_.with(table, count_reserved_doublings(geometry(), table));
+  // A cell begins with two numbers, and each of its words has two (commit/cell.h).
+  committed_doublings_ = region<base::AtomicU64>(Region::cells) +
+                         8 * first_cells(CellTable::holds).first_unit + size_t{2} * (1 + kDoublingsWord);
+}
+
+Doublings Mapping::doublings() const {
+  Doublings all;
+  for (const GrowingTable table : kGrowingTables) all = all.with(table, count_doublings(table));
+  return all;
+}
 
 Mapping::~Mapping() {
   // In a forked child the addresses of the arena are free, or in use by somebody else.
@@ -81,17 +155,10 @@ Result<std::unique_ptr<Mapping>> MappingAccess::map(const OsFile& file, const st
   if (!mapping->fork_mark_) return os_error(errno, "madvise", "MADV_WIPEONFORK");
 
   mapping->os_ = std::make_unique<Mapping::Os>();
-  const MappableFile source(file, access);
-  std::byte* const aligned = reserve_aligned_addresses(file, header.file_bytes);
-  try {
-    ipc::mapped_region(source, source.get_mode(), 0, header.file_bytes, aligned,
-                       aligned ? MAP_FIXED : ipc::default_map_options)
-        .swap(mapping->os_->region);
-  } catch (const ipc::interprocess_exception& failure) {
-    if (aligned) munmap(aligned, header.file_bytes);
-    return os_error(failure.get_native_error(), "cannot map", path);
-  }
-  mapping->base_ = static_cast<std::byte*>(mapping->os_->region.get_address());
+  const auto base = mapping->os_->map(file, path, access, header);
+  if (!base) return base.error();
+  mapping->base_ = *base;
+  mapping->locate_tables();
 
   // A forked child must not pay, and need not: it would share the parent's sessions.
   if (madvise(mapping->base_, header.file_bytes, MADV_DONTFORK) != 0)
@@ -99,7 +166,7 @@ Result<std::unique_ptr<Mapping>> MappingAccess::map(const OsFile& file, const st
   // Both are wishes: a core file without gigabytes of book, huge pages where the directory has any.
   madvise(mapping->base_, header.file_bytes, MADV_DONTDUMP);
   madvise(mapping->base_, header.file_bytes, MADV_HUGEPAGE);
-  if (is_populated) populate(mapping->base_, header.file_bytes, access);
+  if (is_populated && !header.geometry.grows_in_place) populate(mapping->base_, header.file_bytes, access);
   return mapping;
 }
 

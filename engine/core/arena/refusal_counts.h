@@ -27,7 +27,7 @@ constexpr uint64_t kRefusalsOffset = 512, kDenialsOffset = 896;
 static_assert(sizeof(FixedHeader) <= kRefusalsOffset &&
               kRefusalsOffset + 8 * std::size(kCountedRefusals) <= kForwardingOffset &&
               kForwardingOffset + sizeof(ForwardingLines) <= kDenialsOffset &&
-              kDenialsOffset + 8 * std::size(kCountedDenials) <= kControlOffset);
+              kDenialsOffset + 8 * std::size(kCountedDenials) <= kGrowthOffset);
 
 inline base::AtomicU64* find_count(std::byte* first, std::span<const Code> codes, Code code) {
   auto* count = reinterpret_cast<base::AtomicU64*>(first);

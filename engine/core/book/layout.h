@@ -92,24 +92,28 @@ class Tables {
   Unit account(uint64_t index) const { return accounts_ + index; }
   Unit profile(uint64_t index) const { return profiles_ + index * 4; }
   Unit payments(uint64_t bucket) const { return payments_ + bucket * bucket_units_; }
-  Unit hold(uint64_t index) const { return holds_.first_unit + index * 4; }
+  Unit hold(uint64_t index) const { return holds_ + index * 4; }
 
-  uint64_t hold_cells() const { return holds_.count; }
-  uint64_t ledger_count() const { return ledger_count_; }
-  uint64_t directory_buckets() const { return directory_buckets_; }
-  uint64_t account_count() const { return account_count_; }
+  // These four can rise between two calls.
+  uint64_t hold_cells() const { return mapping_->cells(arena::CellTable::holds).count; }
+  uint64_t ledger_count() const { return mapping_->cells(arena::CellTable::ledgers).count; }
+  uint64_t directory_buckets() const { return mapping_->cells(arena::CellTable::directory).count; }
+  uint64_t account_count() const { return mapping_->cells(arena::CellTable::accounts).count; }
+  uint64_t reserved_accounts() const {
+    return arena::extent_of(mapping_->header(), arena::CellTable::accounts).count;
+  }
   uint64_t payment_buckets() const { return payment_buckets_; }
   const commit::IdBucket& id_bucket() const { return id_bucket_; }
   // The account whose hot cell is `unit`, or UINT64_MAX.
   uint64_t account_of(Unit unit) const {
-    return unit - accounts_ < account_count_ ? unit - accounts_ : UINT64_MAX;
+    return unit - accounts_ < account_count() ? unit - accounts_ : UINT64_MAX;
   }
 
  private:
-  Unit book_, ledgers_, directory_, accounts_, profiles_, payments_;
-  uint64_t ledger_count_, directory_buckets_, account_count_, payment_buckets_, bucket_units_;
+  const arena::Mapping* mapping_;
+  Unit book_, ledgers_, directory_, accounts_, profiles_, payments_, holds_;
+  uint64_t payment_buckets_, bucket_units_;
   commit::IdBucket id_bucket_;
-  arena::CellTableExtent holds_;
 };
 
 }  // namespace casbook::book

@@ -101,16 +101,17 @@ const char* Store::fault_of(const arena::Mapping& mapping) {
       mapping.header().regions[static_cast<uint32_t>(Region::cells)].bytes / kUnitBytes;
   uint64_t end = 0;
   for (uint32_t t = 0; t < arena::kCellTableCount; ++t) {
-    const auto& table = mapping.cells(static_cast<CellTable>(t));
+    const auto table = arena::extent_of(mapping.header(), static_cast<CellTable>(t));
+    const uint64_t first_count = mapping.first_cells(static_cast<CellTable>(t)).count;
     const uint64_t step = units_of(table_words(geometry, t));
-    if (table.count < kCellsMin[t]) return "a table of cells is too small";
-    if (t >= arena::kListedTableCount && table.count == 0) break;  // the file ends before it
+    if (first_count < kCellsMin[t]) return "a table of cells is too small";
+    if (t >= arena::kListedTableCount && first_count == 0) break;  // the file ends before it
     if (table.first_unit < end) return "tables of cells overlap";
     if (table.count > (units - table.first_unit) / step)
       return "a table of cells is larger than its region";
     if (table.count != 0) end = table.first_unit + table.count * step;
   }
-  if (mapping.cells(CellTable::accounts).count != mapping.cells(CellTable::profiles).count)
+  if (mapping.first_cells(CellTable::accounts).count != mapping.first_cells(CellTable::profiles).count)
     return "the tables of accounts and of profiles differ in size";
   // A file of format 8 may end after the holds or any later table, but not within a table.
   if (geometry.payment_blocks != 0 && mapping.cells(CellTable::incarnations).count == 0 &&

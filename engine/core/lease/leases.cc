@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "base/inlining.h"
 #include "lease/arguments.h"
+#include "log/growth.h"
 
 namespace casbook::lease {
 
@@ -158,27 +159,35 @@ Result<Grant> Leases::commit_grant(const Moment& at, WriteSet& set, const Reques
 }
 
 Result<Slot*> Leases::insert(const Moment& at, Draft& draft, const Key& key, const Slot& home) {
-  draft.add(home).rewrite(kInsertions, home[kInsertions] + 1);
+  Slot& planned_home = draft.add(home);
+  const uint32_t doublings = table_.doublings();
   Slot slot;
-  for (const bool takes_lapsed : {false, true})
-    for (uint32_t k = 0; k < table_.probe_count(); ++k) {
-      const Unit unit = table_.probe(home.unit(), k);
-      if (draft.is_claimed(unit)) continue;
+  commit::Probe place;
+  const auto find_room = [&](bool takes_lapsed) {
+    return commit::Reach{}.search(doublings, [&](commit::Probe probe) {
+      place = probe;
+      const Unit unit = table_.probe(key, probe);
+      if (unit == kNoUnit || draft.is_claimed(unit)) return false;
       slot.read(store_, at.executor(), unit);
-      const bool has_lapsed =
-          takes_lapsed && slot.has_holder() && owners_.has_lapsed(slot, at.now_ns);
-      if (has_lapsed && slot.seat() != 0) {
-        const auto evicted = vacate(at, slot, Kind::lease_evict);
-        return evicted ? kConflict : evicted.error().code;
-      }
-      if (!has_lapsed && !slot.is_free()) continue;
-      Slot& taken = draft.claim(slot);
-      taken.put(kKey, key.word());
-      taken.put_text(key.name, {});
-      return &taken;
-    }
-  return base::error_of(Code::book_full,
-                        "the table of leases is full: enlarge it with casbook resize --leases");
+      return slot.is_free() ||
+             (takes_lapsed && slot.has_holder() && owners_.has_lapsed(slot, at.now_ns));
+    });
+  };
+  if (!find_room(false) && !find_room(true))
+    return log::refuse_for_room(at.writer, arena::GrowingTable::leases, doublings,
+                                "the table of leases is full: enlarge it with casbook resize --leases");
+  if (slot.has_holder() && slot.seat() != 0) {
+    const auto evicted = vacate(at, slot, Kind::lease_evict);
+    return evicted ? kConflict : evicted.error().code;
+  }
+  const commit::Reach reach{planned_home.planned(kInsertions)};
+  planned_home.rewrite(kInsertions, store_.mapping().geometry().grows_in_place
+                                        ? reach.including(place).word
+                                        : home[kInsertions] + 1);
+  Slot& taken = draft.claim(slot);
+  taken.put(kKey, key.word());
+  taken.put_text(key.name, {});
+  return &taken;
 }
 
 // The slot is read unless the handle names none.

@@ -45,6 +45,9 @@ class Slot {
   size_t value_bytes() const { return words_[kTraits] >> kValueBytesShift & 0xff; }
   std::string value() const;
 
+  uint64_t planned(uint32_t word) const {
+    return changed_ >> word & 1 ? next_[word] : words_[word];
+  }
   // Plans a write, unless the word has that value.
   void put(uint32_t word, uint64_t value) {
     if (words_[word] != value || changed_ >> word & 1) rewrite(word, value);

@@ -10,6 +10,11 @@ namespace casbook::lease {
 
 namespace {
 
+uint64_t hash_with_seat(const Key& key) {
+  constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;  // spreads the seats of a name evenly
+  return key.hash + key.seat * kGoldenRatio;
+}
+
 bool has_key(const Slot& slot, const Key& key) {
   return slot[kKey] == key.word() && slot.name() == key.name;
 }
@@ -33,21 +38,24 @@ bool has_other_key(commit::Cell& cell, uint64_t key_word, std::span<const uint64
 
 Table::Table(const commit::Store& store)
     : store_(store),
-      first_(store.mapping().cells(arena::CellTable::leases).first_unit),
-      count_(store.mapping().cells(arena::CellTable::leases).count) {}
+      first_(store.mapping().first_cells(arena::CellTable::leases).first_unit),
+      count_(store.mapping().first_cells(arena::CellTable::leases).count) {}
 
 Key Table::key_of(std::string_view name) const {
   return {name, base::hash_bytes(name.data(), name.size(), store_.mapping().geometry().hash_seed)};
 }
 
-Unit Table::home_of(const Key& key) const {
-  constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;  // spreads the seats of a name evenly
-  return at(base::reduce(key.hash + key.seat * kGoldenRatio, count_));
+Unit Table::home_of(const Key& key) const { return at(base::reduce(hash_with_seat(key), count_)); }
+
+Unit Table::probe(const Key& key, commit::Probe place) const {
+  if (place.part != 0) return at(commit::draw_cell(hash_with_seat(key), place, count_));
+  return place.step < probe_count() ? probe(home_of(key), place.step) : kNoUnit;
 }
 
 bool Table::find(const Key& key, commit::Executor* executor, Slot& slot) const {
   slot.read(store_, executor, home_of(key));
-  return slot[kKey] != 0 && (has_key(slot, key) || find_behind_home(key, executor, slot));
+  if (slot[kKey] != 0 && has_key(slot, key)) return true;
+  return slot.version() != 0 && find_behind_home(key, executor, slot);
 }
 
 [[gnu::noinline]] bool Table::find_behind_home(const Key& key, commit::Executor* executor,
@@ -58,16 +66,22 @@ bool Table::find(const Key& key, commit::Executor* executor, Slot& slot) const {
   std::memcpy(name, key.name.data(), bytes);
   const uint64_t last_mask = UINT64_MAX >> (8 - bytes % 8) % 8 * 8;
   Slot other;
-  for (uint32_t k = 1; k < probe_count(); ++k) {
-    const Unit unit = probe(slot.unit(), k);
-    if (has_other_key(store_.cell(unit), key.word(), {name, (bytes + 7) / 8}, last_mask)) continue;
+  const auto read_unless_taken = [&](Unit unit) {
+    if (has_other_key(store_.cell(unit), key.word(), {name, (bytes + 7) / 8}, last_mask)) return false;
     other.read(store_, executor, unit);
-    if (other[kKey] == 0) break;  // never used: no key went past it
-    if (!has_key(other, key)) continue;
-    slot = other;
     return true;
+  };
+  // The parts are counted after the home was read, so they include each one that it knows.
+  bool is_found = commit::Reach{slot[kInsertions] >> 8 << 8}.search(doublings(), [&](commit::Probe place) {
+    return read_unless_taken(probe(key, place)) && has_key(other, key);
+  });
+  for (uint32_t k = 1; !is_found && slot[kKey] != 0 && k < probe_count(); ++k) {
+    if (!read_unless_taken(probe(slot.unit(), k))) continue;
+    if (other[kKey] == 0) break;  // never used: no key went past it
+    is_found = has_key(other, key);
   }
-  return false;
+  if (is_found) slot = other;
+  return is_found;
 }
 
 // A rank stays as long as its token, so no commit has to check it again.
@@ -90,6 +104,7 @@ Result<void> carry_over(const commit::Store& from, const commit::Store& to) {
       if (to.cell(unit).word(kKey).lo.load_relaxed() != 0) continue;
       commit::CellImage image;
       commit::read_cell(from, executor, slot.unit(), kCellWordsMax, image);
+      if (to.mapping().geometry().grows_in_place) image.value[kInsertions] = 0;
       commit::put_cell(to, unit, image);
       return true;
     }

@@ -4,17 +4,18 @@
 // another key, and when none is, one whose holder let it expire or died; a token never fits another
 // grant, so a stale handle finds `superseded`. Every insertion writes its home slot, so two
 // insertions of one key cannot both commit, and an unchanged home proves that a key is still
-// absent.
+// absent. In a table that has doubled, a key may also be in a later part (commit/table_parts.h).
 #pragma once
 
 #include <string_view>
 
 #include "base/findings.h"
+#include "commit/table_parts.h"
 #include "lease/slot.h"
 
 namespace casbook::lease {
 
-constexpr uint32_t kProbeMax = 128;
+constexpr uint32_t kProbeMax = commit::Reach::kFirstStepsMax;
 constexpr Unit kNoUnit = UINT64_MAX;
 
 struct Key {
@@ -57,11 +58,14 @@ class Table {
     const Unit unit = home + 8 * k;
     return unit < at(count_) ? unit : unit - 8 * count_;
   }
+  // Returns a slot of the key in any part, or kNoUnit if that part has fewer steps.
+  Unit probe(const Key& key, commit::Probe place) const;
   bool is_lease(Unit unit) const {
-    return (unit - first_) % 8 == 0 && (unit - first_) / 8 < count_;
+    return (unit - first_) % 8 == 0 && ((unit - first_) / 8 < count_ || (unit - first_) / 8 < count());
   }
   Unit at(uint64_t index) const { return first_ + index * 8; }
-  uint64_t count() const { return count_; }
+  uint64_t count() const { return count_ << doublings(); }
+  uint32_t doublings() const { return store_.mapping().count_doublings(arena::GrowingTable::leases); }
   static uint32_t event_of(Unit unit) { return static_cast<uint32_t>(unit / 8 % kEventLines); }
 
  private:
@@ -70,7 +74,7 @@ class Table {
 
   const commit::Store& store_;
   Unit first_;
-  uint64_t count_;
+  uint64_t count_;  // of part 0
 };
 
 // The leases of a book that nothing changes, into one that nobody else sees, with their tokens.

@@ -1,7 +1,11 @@
 #include "cli/recommended_config.h"
 
+#include <algorithm>
+#include <bit>
+#include <filesystem>
 #include <sstream>
 
+#include "arena/available_memory.h"
 #include "base/assert.h"
 #include "shared/output.h"
 
@@ -13,16 +17,26 @@ namespace {
 std::string toml_string(const std::string& text) { return Json(text).dump(); }
 
 void format_arena(const HostPlan& plan, std::ostream& out) {
+  // Each step adds about 15 MB for 400 MiB of memory. Larger tables would slow down every start.
+  constexpr uint64_t kMibPerStep = 400;
+  constexpr uint64_t kStepsMax = 16;
+  constexpr uint64_t kMemoryMibMin = 2048;
+  const uint64_t memory_mib = plan.book_memory_bytes >> 20;
+  const uint64_t steps =
+      std::bit_floor(std::clamp<uint64_t>(memory_mib / kMibPerStep, 1, kStepsMax));
   out << R"(
 # The book in shared memory. These limits apply when the book is created.
 # To change them later, use casbook resize.
 [arena]
 directory = )"
-      << toml_string(plan.arena_directory) << R"(
-accounts = 10000
+      << toml_string(plan.arena_directory) << "\naccounts = " << 16'000 * steps
+      << "\nholds = " << 16'000 * steps << "\nleases = " << 1'000 * steps
+      << "\nsessions = " << std::max<uint64_t>(32 * steps, 64) << R"(
 payments = 500000          # payment IDs in memory, at 191 bytes each; older ones move to disk
 window = "forever"         # how long a payment ID, the idempotency key, is remembered
-memory_max = "2GiB"        # accounts, ledgers, leases and holds grow while two copies fit in this
+memory_max = ")"
+      << std::max(memory_mib / 2, kMemoryMibMin) / 1024
+      << R"(GiB"        # accounts, ledgers, leases and holds grow while the book fits in this
 )";
   if (!plan.is_for_service) return;
   out << R"(owner = "casbook"
@@ -49,6 +63,12 @@ mode = "unicast"           # works on every network, while "multicast" sends eac
 }
 
 }  // namespace
+
+uint64_t find_book_memory(const std::string& arena_directory) {
+  std::error_code ignored;  // After an error, the capacity is the largest number.
+  const uint64_t capacity = std::filesystem::space(arena_directory, ignored).capacity;
+  return std::min(arena::total_memory_bytes() / 2, capacity == 0 ? UINT64_MAX : capacity);
+}
 
 std::string format_config(const HostPlan& plan) {
   std::ostringstream out;

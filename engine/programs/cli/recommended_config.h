@@ -16,8 +16,12 @@ struct HostPlan {
   uint16_t metrics_port = 9464, gateway_port = 7379;
   std::vector<std::string> nodes{};  // "10.0.0.1:7400"; empty for a single host
   size_t node = 0;                   // this host among them, from 1
+  uint64_t book_memory_bytes = 0;    // from which the limits follow
 };
 
+// Returns the memory that a book in this directory may count on: half of this host's, or the size
+// of the file system if that is less.
+uint64_t find_book_memory(const std::string& arena_directory);
 // Returns the TOML text, with comments.
 std::string format_config(const HostPlan& plan);
 // Returns the gateway's file of users.

@@ -9,6 +9,7 @@
 #include <sys/resource.h>
 
 #include "arena/header.h"
+#include "arena/sparse_file.h"
 #include "backup/book_restore.h"
 #include "base/error.h"
 #include "daemon/cluster/founding.h"
@@ -72,12 +73,12 @@ Result<void> check_memory(const Config& config) {
   if (!book) return book.error();
   const auto header = arena::lay_out(*book, arena::kPageBytes);
   if (!header) return header.error();
-  if (has_room(book->directory, header->file_bytes) || Book::observe(config.book, book->directory))
-    return {};
+  const uint64_t bytes = arena::count_used_bytes(*header);
+  if (has_room(book->directory, bytes) || Book::observe(config.book, book->directory)) return {};
   return base::error_of(Code::no_memory,
                         "arena.directory: " + book->directory +
                             " does not have enough free space for a book of " +
-                            std::to_string((header->file_bytes >> 20) + 1) +
+                            std::to_string((bytes >> 20) + 1) +
                             " MiB. Free some memory, or lower arena.accounts and arena.payments");
 }
 

@@ -3,9 +3,11 @@
 #include <future>
 
 #include "api/live_resize.h"
+#include "arena/sparse_file.h"
 #include "base/error.h"
 #include "commit/executor.h"
 #include "daemon/cluster/growth.h"
+#include "daemon/runtime/background_job.h"
 #include "daemon/serving/arena_room.h"
 #include "daemon/serving/build_arena.h"
 #include "daemon/serving/introduction.h"
@@ -31,7 +33,7 @@ class LoneHost {
     open_control();
     keeper_.emplace(arena_, *opened_.appender, config_.journal);
     if (auto started = keeper_->start(); !started) return give_up(started.error());
-    announce_service();
+    api::announce_service(store_);
     if (opened_.is_adopted)
       ask_for_checkpoint();
     else
@@ -62,10 +64,6 @@ class LoneHost {
     arena_.begin_service(storage_, opened_.state.journal_id, [this](Checkpoints& checkpoints) {
       checkpoints.begin_journal_at(opened_.adopted_lsn);
     });
-  }
-
-  void announce_service() const {
-    api::announce_service(store_, legacy_.table_growth.is_able(*arena_.core()));
   }
 
   // A failure is logged and no more: payments do not depend on it.
@@ -137,19 +135,28 @@ class LoneHost {
   // Carries out a resize that was requested, or that a table needs. Returns whether the file has
   // retired, which ends this life. Errors: the book cannot be served any more.
   Result<bool> resize_if_due() {
-    if (opened_.is_adopted) return false;
-    if (const auto request = resizes_.take()) {
+    if (opened_.is_adopted || growing_.is_running()) return false;
+    if (auto request = resizes_.take()) {
+      request->limits.grows_in_place = config_.memory_bytes_max != 0;
       resizes_.answer(resize(*request));
-    } else if (const auto limits = legacy_.table_growth.look(*arena_.core())) {
-      legacy_.table_growth.note_outcome(resize({*limits}));
+    } else if (const auto plan = legacy_.table_growth.look(*arena_.core())) {
+      grow_table(*plan);
     }
     if (arena_.core()->has_retired()) return true;
     if (!arena_.checkpoints()) {
       begin_service();
       if (auto reopened = reopen_gate(); !reopened) return reopened.error();
     }
-    announce_service();
+    api::announce_service(store_);
     return false;
+  }
+
+  void grow_table(const GrowthPlan& plan) {
+    if (plan.resize) return legacy_.table_growth.note_outcome(plan, resize({*plan.resize}));
+    const auto grow = [this, plan] {
+      legacy_.table_growth.note_outcome(plan, grow_in_place(*arena_.core(), plan.doublings));
+    };
+    if (!growing_.begin(grow)) grow();
   }
 
   // A failure may leave the book shut and without checkpoints.
@@ -216,7 +223,7 @@ class LoneHost {
     if (shut_ns != 0)
       log_event(Severity::info, "book_resized",
                 {{"book", config_.book},
-                 {"bytes", store_.mapping().header().file_bytes},
+                 {"bytes", arena::count_used_bytes(store_.mapping())},
                  {"ms", (base::monotonic_ns() - shut_ns) / base::kNsPerMs}});
     legacy_.resized = {};
   }
@@ -324,6 +331,7 @@ class LoneHost {
   std::optional<ClusterConfig> growth_;
   std::promise<Result<void>> founded_;
   ResizeMailbox resizes_;
+  BackgroundJob growing_{"table-growth", Haste::work};
   std::unique_ptr<ControlSocket> control_;  // ends before what its threads use
 };
 

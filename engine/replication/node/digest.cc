@@ -37,11 +37,24 @@ bool has_changed_since(const commit::Store& store, uint64_t version, Position po
 }
 
 // An unused cell of the table of incarnations sums to zero, because the files of release 0.2 lack
-// that table and are compared with ours during an upgrade.
+// that table and are compared with ours during an upgrade. So does any unused cell of a book that
+// grows in place, because the other host's table may have doubled after the digest's position.
 uint64_t summed_word_count(const commit::Store& store, uint64_t unit, uint32_t table) {
-  constexpr auto kOptional = arena::CellTable::incarnations;
+  const auto of = static_cast<arena::CellTable>(table);
+  const bool is_optional = of == arena::CellTable::incarnations || store.mapping().geometry().grows_in_place;
   const uint64_t count = store.cell(unit).word_count.load_relaxed();
-  return table == static_cast<uint32_t>(kOptional) ? count ^ store.words_in(kOptional) : count;
+  return is_optional ? count ^ store.words_in(of) : count;
+}
+
+// Returns the first block from `unit` on that has cells. After the last one it starts over.
+uint64_t find_used_block(const commit::Store& store, uint64_t unit) {
+  for (uint32_t index = 0; index < arena::kCellTableCount; ++index) {
+    const auto table = static_cast<arena::CellTable>(index);
+    const auto [first, count] = store.mapping().cells(table);
+    if (count != 0 && unit < first + count * commit::units_of(store.words_in(table)))
+      return std::max(unit, first / kDigestBlockUnits * kDigestBlockUnits);
+  }
+  return 0;
 }
 
 struct BlockScan {
@@ -87,7 +100,7 @@ Digest Digests::make(const commit::Store& store, EntrySource& entries, const Dig
                 .number = plan.number,
                 .index = plan.index,
                 .position = plan.position,
-                .first_unit = plan.first_unit < store.units() ? plan.first_unit : 0,
+                .first_unit = find_used_block(store, plan.first_unit),
                 .blocks = {}};
   entries_.take(entries, plan.index);
   digest.entries_before = entries_.run_before(plan.index);

@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "journal/restore_terms.h"
 #include "journal/ring_records.h"
+#include "log/growth.h"
 #include "log/log_reader.h"
 #include "log/payment_commit.h"
 #include "log/terms.h"
@@ -166,6 +167,7 @@ Result<void> Replica::admit_next(Position position) {
 Result<void> Replica::commit_next(std::span<const uint64_t> words, Position position) {
   if (std::string different = plan_record(store_, words, set_); !different.empty())
     return diverged(position, different);
+  if (auto allocated = log::allocate_for_record(store_, words.data()); !allocated) return allocated;
   const commit::CommitResult result = writer_.commit(set_);
   switch (result.outcome) {
     case Outcome::committed:

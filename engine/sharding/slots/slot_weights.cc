@@ -50,7 +50,7 @@ void weigh_holds(const api::Core& core, SlotWeights& weights) {
       ++weights.holds[slot_in_traits(read_traits(core, cell.account()))];
     return true;
   });
-  const uint64_t capacity = arena::holds_of(core.mapping->geometry());
+  const uint64_t capacity = core.mapping->capacity(arena::GrowingTable::holds);
   weights.room.free_holds = capacity - std::min(used, capacity);
 }
 

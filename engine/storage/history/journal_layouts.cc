@@ -47,9 +47,8 @@ std::optional<arena::FixedHeader> plan_layout(const journal::ResizeOrder& order,
   auto request = api::plan_arena(before->name, options);
   if (!request) return {};
   request->geometry.hash_seed = before->geometry.hash_seed;
-  const auto shape = journal::shape_of(*request);
-  if (!shape || journal::digest_cell_layout(shape->header) != order.layout_digest) return {};
-  return shape->header;
+  if (!try_match_layout(order, *request)) return {};
+  return journal::shape_of(*request)->header;
 }
 
 std::optional<arena::FixedHeader> find_layout(const Era& era, std::span<const Landmark> landmarks,
@@ -89,6 +88,16 @@ journal::EntryReader read_entries_from(const journal::Storage& storage,
     needed.back().needed_lsn = lsn;
   }
   return {storage, std::move(needed)};
+}
+
+bool try_match_layout(const journal::ResizeOrder& order, arena::CreateRequest& request) {
+  const auto matches = [&] {
+    const auto shape = journal::shape_of(request);
+    return shape && journal::digest_cell_layout(shape->header) == order.layout_digest;
+  };
+  if (matches()) return true;
+  api::reserve_for_growth(request);
+  return matches();
 }
 
 }  // namespace casbook::past

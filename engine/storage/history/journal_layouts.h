@@ -4,6 +4,7 @@
 
 #include "history/selection.h"
 #include "journal/entry_reader.h"
+#include "journal/resize_order.h"
 
 namespace casbook::past {
 
@@ -32,5 +33,9 @@ JournalLayouts find_journal_layouts(const journal::Storage& storage,
 // Returns a reader that passes over damage before that record.
 journal::EntryReader read_entries_from(const journal::Storage& storage,
                                        std::span<const journal::Segment> segments, uint64_t lsn);
+
+// Gives a plan with the order's limits the order's layout, in which the tables may grow in place.
+// Returns false if the release that gave the order lays books out differently.
+bool try_match_layout(const journal::ResizeOrder& order, arena::CreateRequest& request);
 
 }  // namespace casbook::past

@@ -34,7 +34,8 @@ struct CheckpointHeader {
   uint64_t index;      // of the journal's entry that holds that position; 0: before the first
   uint64_t created_ms;
   uint64_t reserved_time;  // as created_ms
-  uint64_t reserved[8];
+  uint64_t doublings;      // arena::Doublings that are enough for all cells and records
+  uint64_t reserved[7];
   uint64_t term_starts[kTermStarts];  // as in the arena, log/terms.h
   BookShape shape;
   uint64_t checksum;  // of all bytes above, seeded with journal_id

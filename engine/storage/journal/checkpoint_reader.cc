@@ -12,6 +12,7 @@
 #include "journal/record_replay.h"
 #include "journal/resize_note.h"
 #include "journal/value_sum.h"
+#include "log/growth.h"
 
 namespace casbook::journal {
 
@@ -350,6 +351,8 @@ Result<CheckpointInfo> load_checkpoint(const Storage& storage, const std::string
   if (std::memcmp(tables, store.mapping().header().cell_tables, sizeof tables) != 0)
     return error_in(storage, name, Code::damaged,
                     "the checkpoint's tables do not match the book's tables");
+  if (auto allocated = log::allocate_tables(store, {opened->header.doublings}); !allocated)
+    return allocated.error();
   const RebuiltCells cells(store);
   return CheckpointReader(storage, name, opened->header, std::move(opened->file), &cells).read();
 }

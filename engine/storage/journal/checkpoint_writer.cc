@@ -12,6 +12,7 @@
 #include "journal/chunk_writer.h"
 #include "journal/resize_note.h"
 #include "journal/value_sum.h"
+#include "log/growth.h"
 #include "log/log_reader.h"
 #include "log/record.h"
 
@@ -206,6 +207,7 @@ Result<void> CheckpointWriter::write_header() {
   header.index = position_.value == 0 ? 0 : request_.index_of(position_.lsn());
   header.created_ms = static_cast<uint64_t>(base::wall_clock_ms());
   header.reserved_time = header.created_ms;
+  header.doublings = log::read_doublings(store_).word;
   for (uint32_t i = 0; i < kTermStarts; ++i) {
     const Position start{store_.control().term_starts[i].load_relaxed()};
     if (start <= position_) header.term_starts[i] = start.value;  // a later one is not part of it

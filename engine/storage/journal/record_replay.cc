@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "journal/record_comparison.h"
 #include "log/divergence_advice.h"
+#include "log/growth.h"
 
 namespace casbook::journal {
 
@@ -141,6 +142,7 @@ Result<void> apply_run(const RecordRun& run, const RebuiltCells& cells, std::str
                              std::to_string(position.lsn()) +
                              " does not continue from the records before it (" + difference +
                              "); " + log::kDivergenceAdvice};
+    if (auto allocated = log::allocate_for_record(cells.store(), words); !allocated) return allocated;
     for (uint32_t i = 0; i < change_count(words); ++i)
       if (const log::Change change = change_at(words, i); change.writes())
         cells.advance_word(change.unit(), change.word(), change.new_value, position.value);

@@ -8,6 +8,7 @@
 #include "journal/record_body.h"
 #include "journal/record_replay.h"
 #include "journal/resize_order.h"
+#include "log/growth.h"
 
 namespace casbook::journal {
 
@@ -199,6 +200,7 @@ Result<void> apply_record(const commit::Store& store, std::span<const uint64_t> 
   const Position position{words.size() < log::kRecordHeadWords ? 0 : words[2]};
   const char* fault = "the record is invalid or its checksum does not match";
   if (log::is_record(words)) {
+    if (auto allocated = log::allocate_for_record(store, words.data()); !allocated) return allocated;
     const RebuiltCells cells(store);
     fault = replay_record(words.data(), cells);
   }

@@ -16,7 +16,7 @@ namespace {
 // How its payments are held in memory is no part of a book: a journal says the same in whichever
 // format the arena is, and older releases read it.
 arena::FixedHeader as_journaled(arena::FixedHeader header) {
-  header.format_version = arena::kFormatVersionPrevious;
+  if (!header.geometry.grows_in_place) header.format_version = arena::kFormatVersionPrevious;
   if (header.geometry.id_buckets == 0 && header.geometry.hold_thousands == 0)
     header.format_version = arena::kFormatVersionOldest;
   header.geometry.payment_blocks = 0;

@@ -75,26 +75,22 @@ Result<void> move_refunded_sums(const commit::Store& store) {
   });
   for (const HoldCell& cell : moving) {
     const book::HoldKey key = book::HoldKey::of(cell);
-    const auto is_taken = [&](uint64_t k) {
-      const HoldCell other = table.read(table.probe(key, k));
-      return other.state() != 0 && !table.is_free(other, horizon);
-    };
-    uint64_t k = 0;
-    while (k < book::kHoldProbesMax && is_taken(k)) ++k;
-    if (k == book::kHoldProbesMax)
+    HoldCell room;
+    const auto at = table.find_room(key, room, [&](const HoldCell& other) {
+      return other.state() == 0 || table.is_free(other, horizon);
+    });
+    if (!at)
       return base::error_of(Code::book_full,
                             "the table of holds is too full to be rearranged. Enlarge it with "
                             "`casbook resize --holds`");
-    commit::Cell& place = store.cell(tables.hold(table.probe(key, k)));
+    commit::Cell& place = store.cell(tables.hold(room.index));
     for (uint32_t word = 0; word < book::kReach; ++word) {
       place.word(word).lo.initialise(cell.image.value[word]);
       place.word(word).hi.initialise(cell.image.word_version[word]);
     }
     const uint64_t reach_version = place.word(book::kReach).hi.load_relaxed();
     place.state.initialise(std::max(cell.last_change(), reach_version));
-    const HoldCell home = table.read(table.probe(key, 0));
-    commit::put_word(store, tables.hold(home.index), book::kReach,
-                     std::max(home.image.value[book::kReach], k + 1), cell.last_change());
+    table.put_reach(key, *at, cell.last_change());
   }
   return {};
 }

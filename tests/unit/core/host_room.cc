@@ -76,6 +76,9 @@ TEST(HostRoom, TheTightestCgroupCounts) {
   write("/sys/fs/cgroup/slice/memory.max", "4000");
   write("/sys/fs/cgroup/slice/memory.stat", "anon_thp 7\nanon 100\nfile 3000\nshmem 200");
   EXPECT_EQ(arena::cgroup_memory_bytes(root.path()), 4000u - 1000 - 300);
+  write("/sys/fs/cgroup/slice/memory.high", "2000");
+  EXPECT_EQ(arena::cgroup_memory_bytes(root.path()), 4000u - 1000 - 300);
+  EXPECT_EQ(arena::cgroup_memory_bytes(root.path(), arena::MemoryLimit::high), 2000u - 500 - 300);
   write("/proc/self/cgroup", "5:pids:/\n4:memory:/docker/unseen");
   write("/sys/fs/cgroup/memory/memory.limit_in_bytes", "400");
   write("/sys/fs/cgroup/memory/memory.stat", "total_rss 250\ntotal_shmem 250");

@@ -34,7 +34,9 @@ auto Session::Impl::anywhere(std::chrono::milliseconds timeout, Local local, Rem
       return answer;
     options.may_have_run = answer.error().code == Code::outcome_unknown;
   }
-  return remote(options);
+  auto answer = remote(options);
+  while (!answer && await_growth(answer.error(), options.deadline_ns)) answer = remote(options);
+  return answer;
 }
 
 template <class Answer>

@@ -7,9 +7,12 @@
 #include "base/older_ids.h"
 #include "base/quote.h"
 #include "book/accounts/slot_check.h"
+#include "commit/table_parts.h"
+#include "log/growth.h"
 
 namespace casbook::book {
 
+using arena::GrowingTable;
 using commit::CellImage;
 using commit::Kind;
 using commit::Outcome;
@@ -120,13 +123,13 @@ void Accounts::read(Unit unit, uint32_t words, commit::Executor* executor,
 }
 
 uint64_t Accounts::ledgers_opened() const {
-  return std::min(commit::peek_word(store_, tables_.book(), kLedgersOpened).value,
-                  tables_.ledger_count());
+  const uint64_t opened = commit::peek_word(store_, tables_.book(), kLedgersOpened).value;
+  return std::min(opened, tables_.ledger_count());
 }
 
 uint64_t Accounts::accounts_opened() const {
-  return std::min(commit::peek_word(store_, tables_.book(), kAccountsOpened).value,
-                  tables_.account_count());
+  const uint64_t opened = commit::peek_word(store_, tables_.book(), kAccountsOpened).value;
+  return std::min(opened, tables_.account_count());
 }
 
 Result<LedgerInfo> Accounts::ledger_at(uint32_t index) const {
@@ -176,9 +179,10 @@ Result<LedgerInfo> Accounts::open_ledger(log::LogWriter& writer, std::string_vie
                    "ledger " + std::string(name) + " has scale " + std::to_string(found->scale)};
     }
     const uint64_t index = book.value[kLedgersOpened];
+    const uint32_t doublings = store_.mapping().count_doublings(GrowingTable::ledgers);
     if (index >= tables_.ledger_count())
-      return Error{Code::book_full, false, 0, 0,
-                   "the table of ledgers is full: enlarge it with casbook resize --ledgers"};
+      return log::refuse_for_room(writer, GrowingTable::ledgers, doublings,
+                   "the table of ledgers is full: enlarge it with casbook resize --ledgers");
     CellImage cell;
     commit::read_cell(store_, writer.executor(), tables_.ledger(index), 3, cell);
     uint64_t words[2] = {};
@@ -244,13 +248,26 @@ uint64_t Accounts::index_of(const AccountId& id, commit::Executor* executor) con
   return UINT64_MAX;
 }
 
+// New entries go to the newest part of the directory. All openings write the book's cell, so two of
+// them conflict even if they choose different parts.
 Accounts::Place Accounts::locate(const ExternalId& text, commit::Executor* executor) const {
+  const uint32_t newest = store_.mapping().count_doublings(GrowingTable::accounts);
+  Place place = locate_in_part(text, newest, executor);
+  for (uint32_t part = newest; part-- > 0 && place.index == UINT64_MAX;)
+    place.index = locate_in_part(text, part, executor).index;
+  return place;
+}
+
+Accounts::Place Accounts::locate_in_part(const ExternalId& text, uint32_t part,
+                                         commit::Executor* executor) const {
   Place place;
   const uint64_t hash = hash_of(text);
-  const uint64_t home = base::reduce(hash, tables_.directory_buckets());
-  const uint64_t chain = std::min<uint64_t>(kDirectoryChainMax, tables_.directory_buckets());
+  const auto [first, buckets] =
+      commit::find_part(store_.mapping().first_cells(arena::CellTable::directory).count, part);
+  const uint64_t home = base::reduce(hash, buckets);
+  const uint64_t chain = std::min<uint64_t>(kDirectoryChainMax, buckets);
   for (uint64_t k = 0; k < chain; ++k) {
-    place.bucket = tables_.directory((home + k) % tables_.directory_buckets());
+    place.bucket = tables_.directory(first + (home + k) % buckets);
     read(place.bucket, 2 * kDirectoryEntries, executor, place.image);
     for (uint32_t i = 0; i < kDirectoryEntries; ++i) {
       const uint64_t account_1 = place.image.value[2 * i + 1];
@@ -345,11 +362,14 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
     if (!named) return named.error();
     const uint64_t found = index_of(id, &writer.executor());
     if (found != UINT64_MAX) return confirm_same(found, options, ledger->index);
+    const uint32_t doublings = store_.mapping().count_doublings(GrowingTable::accounts);
     const Place place = locate(text, &writer.executor());
     const uint64_t index = book.value[kAccountsOpened];
+    // Another session may have just opened it.
+    if (place.index != UINT64_MAX) return confirm_same(place.index, options, ledger->index);
     if (index >= tables_.account_count() || !place.has_room)
-      return Error{Code::book_full, false, 0, 0,
-                   "the table of accounts is full: enlarge it with casbook resize --accounts"};
+      return log::refuse_for_room(writer, GrowingTable::accounts, doublings,
+                   "the table of accounts is full: enlarge it with casbook resize --accounts");
     CellImage hot, profile;
     commit::read_cell(store_, writer.executor(), tables_.account(index), 3, hot);
     commit::read_cell(store_, writer.executor(), tables_.profile(index), kOpenedMs + 1, profile);

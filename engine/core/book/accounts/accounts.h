@@ -55,6 +55,7 @@ class Accounts {
   uint64_t index_of(const AccountId& id, commit::Executor* executor) const;
   // Finds `text` as it is in the directory, or where it goes.
   Place locate(const ExternalId& text, commit::Executor* executor) const;
+  Place locate_in_part(const ExternalId& text, uint32_t part, commit::Executor* executor) const;
   uint64_t hash_of(const ExternalId& text) const;
   void read(Unit unit, uint32_t words, commit::Executor* executor, commit::CellImage& image) const;
   Result<Account> confirm_same(uint64_t index, const AccountOptions& options,

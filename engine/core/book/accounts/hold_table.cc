@@ -71,20 +71,36 @@ HoldCell HoldTable::read(uint32_t index) const {
   return cell;
 }
 
-uint32_t HoldTable::probe(const HoldKey& key, uint64_t k) const {
-  const uint64_t seed = store_.mapping().geometry().hash_seed;
-  const uint64_t drawn[] = {base::hash_bytes(&key, sizeof key, seed), k};
-  return 1 +
-         static_cast<uint32_t>(base::reduce(base::hash_bytes(drawn, sizeof drawn), count() - 1));
+uint32_t HoldTable::probe(const HoldKey& key, commit::Probe at) const {
+  const arena::Mapping& mapping = store_.mapping();
+  const uint64_t hash = base::hash_bytes(&key, sizeof key, mapping.geometry().hash_seed);
+  const uint64_t first_count = mapping.first_cells(arena::CellTable::holds).count - 1;
+  return 1 + static_cast<uint32_t>(commit::draw_cell(hash, at, first_count));
+}
+
+void HoldTable::put_reach(const HoldKey& key, commit::Probe at, uint64_t version) const {
+  const HoldCell home = read(probe(key));
+  commit::put_word(store_, tables_.hold(home.index), kReach,
+                   commit::Reach{home.image.value[kReach]}.including(at).word, version);
 }
 
 HoldCell HoldTable::find(const HoldKey& key, HoldCell& home) const {
-  home = read(probe(key, 0));
-  for (uint64_t k = 0; k < std::min(home.image.value[kReach], kHoldProbesMax); ++k) {
-    const HoldCell cell = k == 0 ? home : read(probe(key, k));
-    if (cell.state() != 0 && HoldKey::of(cell) == key) return cell;
-  }
-  return {};
+  // The home is read first. Every key that it knows is then in a part that this thread sees.
+  const uint32_t too_early =
+      base::mutated(base::Mutant::parts_counted_early) ? doublings() : UINT32_MAX;
+  home = read(probe(key));
+  HoldCell cell;
+  const auto has_key = [&](commit::Probe at) {
+    cell.index = probe(key, at);
+    if (at.part == 0 && at.step == 0)
+      cell.image = home.image;
+    else
+      read_unit(tables_.hold(cell.index), cell.image);
+    return cell.state() != 0 && HoldKey::of(cell) == key;
+  };
+  if (!commit::Reach{home.image.value[kReach]}.search(std::min(doublings(), too_early), has_key))
+    cell = {};
+  return cell;
 }
 
 HoldCell HoldTable::find(const HoldKey& key) const {
@@ -220,22 +236,24 @@ Result<void> carry_holds(const commit::Store& from, const commit::Store& to, uin
   commit::Executor executor(from);
   const HoldTable old(from, old_tables, &executor), table(to, tables);
   if (old.count() == 0) return {};
-  commit::put_cell(to, tables.hold(0), old.read(0).image);
-  std::vector<uint32_t> moved(old.count());
+  HoldCell head = old.read(0);
+  head.image.value[kDoublings] = 0;
+  commit::put_cell(to, tables.hold(0), head.image);
+  std::vector<uint32_t> moved;
   bool fits = true;
   old.visit_all([&](HoldCell cell) {
     if (old.is_free(cell, horizon)) return true;
     const HoldKey key = HoldKey::of(cell);
-    uint64_t k = 0;
-    while (k < kHoldProbesMax && table.read(table.probe(key, k)).state() != 0) ++k;
-    fits = k < kHoldProbesMax;
+    HoldCell place;
+    const auto at =
+        table.find_room(key, place, [](const HoldCell& other) { return other.state() == 0; });
+    fits = at.has_value();
     if (!fits) return false;
-    moved[cell.index] = table.probe(key, k);
+    moved.resize(old.count());  // The table may grow during a trial copy.
+    moved[cell.index] = place.index;
     cell.image.count = kReach;  // which is of the place, not of the hold
-    commit::put_cell(to, tables.hold(moved[cell.index]), cell.image);
-    const HoldCell home = table.read(table.probe(key, 0));
-    commit::put_word(to, tables.hold(home.index), kReach, std::max(home.image.value[kReach], k + 1),
-                     cell.image.word_version[kHoldInfo]);
+    commit::put_cell(to, tables.hold(place.index), cell.image);
+    table.put_reach(key, *at, cell.image.word_version[kHoldInfo]);
     return true;
   });
   if (!fits)

@@ -14,6 +14,7 @@
 
 #include "book/layout.h"
 #include "commit/read.h"
+#include "commit/table_parts.h"
 
 namespace casbook::book {
 
@@ -29,7 +30,7 @@ enum HoldWord : uint32_t {
   kHoldPlacedMs = 7,
   kHoldEndedMs = 8,  // in an open hold: since when it is being captured across groups, or 0
   kHoldKey = 9,      // 5 words: the id as it was sent, or its digest
-  kReach = 14,       // of the keys at home here: how many cells of their sequences they have used
+  kReach = 14,       // a commit::Reach of the keys at home here
   kHoldWords = 15,
   // In state kRefundsState. Its key is HoldKey::of_refunds() or of_moved_refunds().
   kRefunded = 1,  // 8 words, one for each posting
@@ -46,6 +47,7 @@ enum HoldWord : uint32_t {
   kFirstSpill = 8,
   kTickWindow = 9,  // this one and the next: see age.h
   kLengthened = 10,
+  kDoublings = arena::kDoublingsWord,
 };
 // These extend HoldState. The keys of the first three have two words. sharding/crossing/
 // describes orders and decisions.
@@ -66,8 +68,6 @@ constexpr uint64_t kNeverDue = INT64_MAX;
 constexpr uint32_t kFurtherLeg = 0xff;
 // The key of refunded sums that move with a slot begins with this plus the slot. No position does.
 constexpr uint64_t kMovedRefundsKey = UINT64_MAX - (kSlotCount - 1);
-// In a table that is four fifths full, fewer than one key in 10^12 finds no room.
-constexpr uint64_t kHoldProbesMax = 128;
 
 inline uint64_t hold_info(HoldState state, const ExternalId& id, uint32_t account,
                           uint32_t payee_group = 0) {
@@ -153,8 +153,25 @@ class HoldTable {
 
   uint32_t count() const { return static_cast<uint32_t>(tables_.hold_cells()); }
   HoldCell read(uint32_t index) const;
-  // Returns the k-th cell of a key's sequence.
-  uint32_t probe(const HoldKey& key, uint64_t k) const;
+  uint32_t doublings() const {
+    return store_.mapping().count_doublings(arena::GrowingTable::holds);
+  }
+  // Returns the index of a cell in a key's sequences, which by default is its home.
+  uint32_t probe(const HoldKey& key, commit::Probe at = {}) const;
+  // Reads the cells that a key may take into `cell`, until `accept` returns true for one.
+  template <class Accept>
+  std::optional<commit::Probe> find_room(const HoldKey& key, HoldCell& cell, Accept accept) const {
+    std::optional<commit::Probe> found;
+    commit::Reach{}.search(doublings(), [&](commit::Probe at) {
+      cell.index = probe(key, at);
+      read_unit(tables_.hold(cell.index), cell.image);
+      if (accept(cell)) found = at;
+      return found.has_value();
+    });
+    return found;
+  }
+  // Lets lookups reach a cell that was filled without a commit. No other thread may use the store.
+  void put_reach(const HoldKey& key, commit::Probe at, uint64_t version) const;
   // Returns the cell that has the key, or none; and its home, as read before.
   HoldCell find(const HoldKey& key, HoldCell& home) const;
   HoldCell find(const HoldKey& key) const;

@@ -7,6 +7,7 @@
 #include "base/error.h"
 #include "book/accounts/accounts.h"
 #include "commit/fresh_cells.h"
+#include "log/growth.h"
 
 namespace casbook::book {
 
@@ -154,10 +155,11 @@ Result<Position> change_settings(log::LogWriter& writer, std::span<const Setting
     const std::vector<SettingChange> effective = supersede(*table, changes);
     if (effective.empty()) return seen;
     commit::WriteSet set;
+    const uint32_t doublings = store.mapping().count_doublings(arena::GrowingTable::ledgers);
     if (!plan_settings(set, store, *table, effective, uid))
-      return base::error_of(Code::book_full,
-                            "the table of settings is full: enlarge it with casbook resize "
-                            "--ledgers, which adds 4 settings for each ledger");
+      return log::refuse_for_room(writer, arena::GrowingTable::ledgers, doublings,
+                                  "the table of settings is full: enlarge it with casbook resize "
+                                  "--ledgers, which adds 4 settings for each ledger");
     const auto result = writer.commit(set);  // LINEARIZATION POINT
     if (result.outcome == commit::Outcome::committed) return Position{result.position};
     if (result.outcome != commit::Outcome::conflict) return failure_of(store, result.outcome);

@@ -276,7 +276,7 @@ Result<void> copy_table_unless(Result<void> entered, const commit::Store& from,
   const arena::CellTableExtent target = to.mapping().cells(table);
   const uint32_t words = from.words_in(table);
   if (entered || entered.error().code != Code::bad_argument || source.count != target.count ||
-      words != to.words_in(table))
+      source.count != from.mapping().first_cells(table).count || words != to.words_in(table))
     return entered;
   commit::Executor executor(from);
   for (uint64_t index = 0; index < source.count; ++index) {
@@ -289,6 +289,7 @@ Result<void> copy_table_unless(Result<void> entered, const commit::Store& from,
     }
     CellImage image;
     commit::read_cell(from, executor, source.first_unit + offset, words, image);
+    if (table == CellTable::holds && index == 0) image.value[kDoublings] = 0;
     put_cell(to, target.first_unit + offset, image);
   }
   return {};

@@ -93,15 +93,21 @@ bool begins_on_general_path(const Payment& payment) {
   prefetch_home(key.home, bucket_bytes(is_dense_));
 }
 
+[[gnu::noinline, gnu::cold]] uint64_t CommonPayer::recount_accounts() const {
+  if (store_.has_payment_records()) account_count_ = tables_.account_count();
+  return account_count_;
+}
+
 [[gnu::always_inline]] inline bool CommonPayer::is_common(const Payment& payment,
                                                           const Key& key) const {
   const Posting& one = payment.postings()[0];
   const Posting& other = payment.postings()[1];
+  const uint32_t last_index = std::max(one.account.index, other.account.index);
   return payment.posting_count() == 2 && payment.reference().empty() && one.amount > 0 &&
          one.amount == other.amount &&
          static_cast<int>(one.side) + static_cast<int>(other.side) == 1 &&
          one.account.index != other.account.index && one.account.ledger == other.account.ledger &&
-         one.account.index < account_count_ && other.account.index < account_count_ &&
+         (last_index < account_count_ || last_index < recount_accounts()) &&
          // The id as it is shown is the id as it is compared.
          key.form.kind == static_cast<uint8_t>(payment.id().value.kind()) && key.form.kind != 0 &&
          !key.form.is_long() && !key.is_apart_in_older && !begins_on_general_path(payment);
@@ -254,7 +260,7 @@ template <bool kIsLong>
     const Payment& payment, const Guard* guard, const Key& key, Receipt& receipt) {
   if (!has_extensions_ || (payment.id().value.has_digest() && !takes_long_ids_) ||
       (!payment.user().empty() && !takes_users_) ||
-      !describe_extension(payment, key, account_count_, extension_) ||
+      !describe_extension(payment, key, tables_.account_count(), extension_) ||
       begins_on_general_path(payment))
     return leave_to_general_path();
   const int64_t now_ms = base::wall_clock_ms();
@@ -350,7 +356,6 @@ CommonPayer::CommonPayer(log::LogWriter& writer, const Tables& tables, PaymentId
       ids_(ids),
       accounts_(reinterpret_cast<std::byte*>(&store_.cell(tables.account(0)))),
       buckets_(reinterpret_cast<std::byte*>(&store_.cell(tables.payments(0)))),
-      account_count_(store_.has_payment_records() ? tables.account_count() : 0),
       bucket_count_(tables.payment_buckets()),
       seed_(store_.mapping().geometry().hash_seed),
       is_dense_(store_.mapping().geometry().id_buckets == kDenseShape),

@@ -62,6 +62,7 @@ class CommonPayer {
   void prefetch_slow(const Payment& payment, Key& key);
   void prefetch_home(uint64_t index, uint64_t bytes);
   bool is_common(const Payment& payment, const Key& key) const;
+  uint64_t recount_accounts() const;
   bool plan_head(const Payment& payment, const Key& key, int64_t now_ms);
   bool plan_lease(const Payment& payment, const Guard& guard);
   struct PlannedAccount {
@@ -86,7 +87,7 @@ class CommonPayer {
   PaymentIds& ids_;
   // Copies: behind each atomic access the compiler follows every pointer anew.
   std::byte *const accounts_, *const buckets_;
-  const uint64_t account_count_;  // 0 where the book has no payment records
+  mutable uint64_t account_count_ = 0;  // as last seen; 0 where the book has no payment records
   const uint64_t bucket_count_, seed_;
   const bool is_dense_;
   const bool has_extensions_;

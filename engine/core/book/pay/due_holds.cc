@@ -31,7 +31,7 @@ bool DueHolds::read_log() {
     for (const log::Change& change : std::span(record.changes, record.change_count)) {
       // A unit before the table gives a very large number.
       const uint64_t cell = (change.unit() - tables_.hold(0)) / cell_units;
-      if (change.writes() && change.word() == kHoldDue && cell < tables_.hold_cells())
+      if (change.writes() && change.word() == kHoldDue && cell < cell_count_)
         note(cell, static_cast<int64_t>(change.new_value));
     }
   }
@@ -42,9 +42,9 @@ void DueHolds::follow(uint32_t cells_max) {
   const uint64_t count = tables_.hold_cells();
   // [gate] A host that has followed meanwhile may have undone records that were read.
   const uint64_t term = store_.control().gate.load_acquire() >> 1;
-  const bool is_first = due_ms_.empty();
+  const bool has_new_cells = std::exchange(cell_count_, count) != count;
   due_ms_.resize(count / kBlockCells + 1, kNeverDue);
-  if (std::exchange(term_, term) != term || is_first || !read_log()) {
+  if (std::exchange(term_, term) != term || has_new_cells || !read_log()) {
     next_lsn_ = log::log_end(store_);
     cells_left_ = count;
   }

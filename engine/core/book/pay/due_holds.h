@@ -19,8 +19,9 @@ class DueHolds {
   // The arguments must outlive this.
   DueHolds(const commit::Store& store, const Tables& tables) : store_(store), tables_(tables) {}
 
-  // Reads what was committed since the last call. If the ring has lost some of that, or a term has
-  // begun, it starts another pass over the table. It continues a pass by up to `cells_max` cells.
+  // Reads what was committed since the last call. If the ring has lost some of that, a term has
+  // begun or the table has grown, it starts another pass over the table. It continues a pass by up
+  // to `cells_max` cells.
   void follow(uint32_t cells_max);
   bool may_have_due(int64_t age_ms) const { return earliest_ms_ <= age_ms; }
   // Calls `take` for the holds that are due at this age, until it returns false. A hold that is
@@ -38,7 +39,7 @@ class DueHolds {
   const Tables& tables_;
   std::vector<int64_t> due_ms_;      // by block
   int64_t earliest_ms_ = kNeverDue;  // of all blocks
-  uint64_t term_ = 0, next_lsn_ = 0;
+  uint64_t term_ = 0, next_lsn_ = 0, cell_count_ = 0;
   uint64_t next_cell_ = 0, cells_left_ = 0;  // of the pass
   size_t next_block_ = 0;
 };

@@ -106,16 +106,17 @@ HoldFill estimate_hold_fill(const commit::Store& store, const Tables& tables, ui
   const HoldTable table(store, tables);
   if (table.count() <= 1) return {};
   const uint64_t horizon = Age(store, tables).peek_horizon();
-  const uint32_t sampled = std::min(table.count() - 1, cells_max);
+  const uint64_t cells = table.count() - 1;
+  const uint64_t sampled = std::min<uint64_t>(cells, cells_max);
   HoldFill found;
-  for (uint32_t i = 1; i <= sampled; ++i) {
-    const HoldCell cell = table.read(i);
+  // The sample is spread out, because the older parts of a table that has doubled are fuller.
+  for (uint64_t i = 0; i < sampled; ++i) {
+    const HoldCell cell = table.read(static_cast<uint32_t>(1 + i * cells / sampled));
     if (table.is_free(cell, horizon)) continue;
     ++found.used;
     found.spillable += cell.is_spillable();
   }
-  return {found.used * (table.count() - 1) / sampled,
-          found.spillable * (table.count() - 1) / sampled};
+  return {found.used * cells / sampled, found.spillable * cells / sampled};
 }
 
 Result<void> audit_holds(const commit::Store& store, const Tables& tables, const Accounts& accounts,

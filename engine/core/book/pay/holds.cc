@@ -5,6 +5,7 @@
 #include "book/accounts/payment_record.h"
 #include "book/accounts/slot_check.h"
 #include "book/spill/spill_state.h"
+#include "log/growth.h"
 #include "log/log_reader.h"
 
 namespace casbook::book {
@@ -27,25 +28,27 @@ bool Holds::is_taken_in(const WriteSet& set, const HoldCell& cell) const {
 
 Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldCell& home,
                                   Room room) {
+  CASBOOK_ASSERT(table_.count() != 0);
   bool has_met_spillable = false;
-  for (uint64_t k = 0; k < kHoldProbesMax; ++k) {
-    const HoldCell cell = table_.read(table_.probe(key, k));
-    if (room == Room::of_crossings && cell.index % 8 == 0) continue;
+  const uint32_t doublings = table_.doublings();
+  const auto is_usable = [&](const HoldCell& cell) {
+    if (room == Room::of_crossings && cell.index % 8 == 0) return false;
     has_met_spillable |= cell.is_spillable();
     // Else a hold whose money nobody needs would keep its cell for ever.
     if (cell.is_open() && is_due(cell)) (void)try_end(cell, HoldState::expired);
-    if (!table_.is_free(cell, age_.horizon())) continue;
-    if (is_taken_in(set, cell)) continue;
+    return table_.is_free(cell, age_.horizon()) && !is_taken_in(set, cell);
+  };
+  if (HoldCell cell; const auto at = table_.find_room(key, cell, is_usable)) {
     commit::CellImage reached = home.image;
     commit::overlay(set, tables_.hold(home.index), reached);
-    put(set, home, kReach, std::max(reached.value[kReach], k + 1));
+    put(set, home, kReach, commit::Reach{reached.value[kReach]}.including(*at).word);
     for (uint32_t word = 0; word < kReach; ++word)
       if (cell.image.value[word] != 0) put(set, cell, word, 0);
     return cell;
   }
   if (has_met_spillable && urge_spill(writer_, tables_)) return awaiting_spill();
-  return base::error_of(
-      Code::book_full,
+  return log::refuse_for_room(
+      writer_, arena::GrowingTable::holds, doublings,
       "the table of holds and refunds is full: enlarge it with casbook resize --holds");
 }
 

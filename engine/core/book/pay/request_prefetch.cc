@@ -23,8 +23,10 @@ void prefetch_request(const commit::Store& store, const Tables& tables, const Pa
     // In a table that is half full, most searches end at one of these.
     constexpr uint64_t kProbes = 2;
     const HoldKey key = HoldKey::of_hold(is_hold ? payment.id() : terms.related);
-    for (uint64_t k = 0; k < kProbes; ++k)
-      prefetch_cell(store, tables.hold(HoldTable(store, tables).probe(key, k)), kHoldWords);
+    const HoldTable table(store, tables);
+    for (uint32_t part = 0; part <= table.doublings(); ++part)
+      for (uint32_t step = 0; step < (part == 0 ? kProbes : 1); ++step)
+        prefetch_cell(store, tables.hold(table.probe(key, {part, step})), kHoldWords);
     if (is_hold)
       ids.spill_view().prefetch(hash_spilled_cell(key, store.mapping().geometry().hash_seed));
   }

@@ -171,7 +171,7 @@ Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarge
     if (!leads_in_time(*local, arguments) && local->ledgers().empty())
       return other_host_leads(arguments, common);
     const auto core = BookAccess::core_of(*local);
-    options.may_book_grow = api::is_growth_offered(*core) || api::is_being_resized(*core);
+    options.may_book_grow = api::can_accounts_grow(*core) || api::is_being_resized(*core);
   }
   auto plan = make_plan(arguments.file, options, **book);
   if (!plan) return plan;

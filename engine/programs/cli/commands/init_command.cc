@@ -117,6 +117,7 @@ Result<void> check_path_text(const std::string& option, const std::string& path)
 
 HostPlan plan_single_host(const InitArguments& arguments, const Common& common) {
   HostPlan plan{.book = arguments.book, .arena_directory = absolute_path(common.directory)};
+  plan.book_memory_bytes = find_book_memory(plan.arena_directory);
   if (geteuid() == 0 && arguments.directory.empty()) {
     plan.files = kServiceFiles + plan.book;
     plan.journal_directory = kServiceJournals + plan.book;
@@ -253,7 +254,8 @@ Result<Json> init_cluster(const InitArguments& arguments) {
                       .journal_directory = kServiceJournals + book,
                       .files = kServiceFiles + book,
                       .is_for_service = true,
-                      .nodes = *nodes};
+                      .nodes = *nodes,
+                      .book_memory_bytes = find_book_memory(Common{}.directory)};
   const auto folder = absolute_path(arguments.directory) / (book + "-hosts");
   if (auto written = write_cluster(plan, folder); !written) return written.error();
   Json said = Json::object();

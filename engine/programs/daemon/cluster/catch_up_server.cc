@@ -93,6 +93,8 @@ void CatchUpServer::serve(OsFile socket, const MustStop& must_stop) {
   if (received && is_runs_request(plain)) return serve_runs(*channel, must_stop);
   if (const auto repair = received ? decode_repair_request(plain) : std::nullopt)
     return serve_repair(*channel, *repair, must_stop);
+  if (const auto memory = decode_memory_request(plain); received && memory && supply_.reserve_memory)
+    return answer_memory_request(*channel, supply_.reserve_memory(*memory));
   const auto request = received ? decode_request(plain) : std::nullopt;
   if (!request) return count([](Counts& counts) { ++counts.dropped; });
   Result<void> given;

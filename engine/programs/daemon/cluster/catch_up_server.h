@@ -8,6 +8,7 @@
 #include <map>
 #include <mutex>
 
+#include "daemon/cluster/memory_reservation.h"
 #include "daemon/cluster/repair_transfer.h"
 #include "daemon/runtime/acceptor.h"
 #include "journal/copy_source.h"
@@ -26,6 +27,7 @@ struct CatchUpSupply {
   std::function<void()> suspect_damage = {};  // a copy from this journal was of no use
   std::function<uint64_t()> last_index = {};  // of the log in memory
   std::function<OwnHistory()> history = {};
+  std::function<Result<void>(const MemoryRequest&)> reserve_memory = {};
 };
 
 struct CatchUpServerOptions {

@@ -136,6 +136,10 @@ CatchUpSupply ClusterNode::supply() const {
     const uint64_t known = node_->disks().known(node);
     return known == 0 || known == storage_id;
   };
+  supply.reserve_memory = [this](const MemoryRequest& request) {
+    const auto served = arena_->served();
+    return served ? reserve_memory(served->store(), request) : Code::backpressure;
+  };
   supply.suspect_damage = [this] {
     if (const auto served = arena_->served()) served->hurry_scrub();
   };
@@ -232,6 +236,8 @@ void ClusterNode::look_after() {
   network_watch_.look(node_->transport(), base::monotonic_ns());
   events_.look_for_service(*node_);
   diagnosis_.look(*node_, keys_.keys(), base::monotonic_ns());
+  if (const bool lacks = arena_->lacks_room(); std::exchange(lacks_room_, lacks) != lacks)
+    settle(node_->set_able(!is_full_ && !lacks_room_, base::monotonic_ns()));
   health_.look(*node_, base::monotonic_ns());
   if (served) tie_check_.look(*node_, served->mapping().journal(), base::monotonic_ns());
   // The worker may have replaced a quarantined book before this turn began.
@@ -395,7 +401,7 @@ void ClusterNode::settle_disk() {
 
 void ClusterNode::stop_threads() {
   control_.reset();
-  growing_.join();
+  growing_.stop();
   history_.stop();
   catch_up_->stop();
   if (threads_.empty()) return;

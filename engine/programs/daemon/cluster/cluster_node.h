@@ -108,10 +108,13 @@ class ClusterNode {
   // In a turn, after any event. An error ends the node.
   void settle(const Result<void>& done);
 
-  // --- cluster_node_resize.cc; the last two under the mutex
+  // --- cluster_node_resize.cc; the last three under the mutex
   Result<Json> handle_resize_request(const Json& request);
   void grow_tables_if_due(TableGrowth& table_growth);
-  Result<Position> order_resize(const NewLimits& limits);
+  Result<void> grow_table(const api::Core& core, const GrowthPlan& plan);
+  Result<void> reserve_on_peers(const MemoryRequest& request);
+  Result<Position> order_resize(NewLimits limits);
+  bool may_grow_in_place() const;
   bool is_leading() const;
   Result<void> expect_able_to_resize() const;
 
@@ -167,6 +170,7 @@ class ClusterNode {
   std::unique_ptr<replicate::Node> node_;
   std::condition_variable_any preparer_;
   bool is_stopping_ = false, is_closing_ = false, is_full_ = false;
+  bool lacks_room_ = false;  // for a growth that is committed
   bool is_quiet_ = false;  // nothing is begun any more: neither entries nor answers
   std::optional<Error> failure_;
   bool has_work_ = false;         // for the worker, at the end of the turn

@@ -1,10 +1,12 @@
-// The leader's part in a resize (group_resize.h), in a thread of the control socket or of its own.
+// The leader's part in a growth (log/GROWTH.md) or a resize (group_resize.h). It runs in a thread
+// of the control socket, or in one of its own.
 #include <algorithm>
 
 #include "base/clock.h"
 #include "base/error.h"
 #include "daemon/cluster/cluster_node.h"
 #include "daemon/cluster/group_resize.h"
+#include "daemon/serving/arena_room.h"
 #include "daemon/serving/resize_request.h"
 #include "shared/event_log.h"
 
@@ -21,30 +23,72 @@ Result<Json> ClusterNode::handle_resize_request(const Json& request) {
 void ClusterNode::grow_tables_if_due(TableGrowth& table_growth) {
   if (config_.memory_bytes_max == 0 || growing_.is_running()) return;
   const auto served = arena_->served();
+  bool may_convert = false;
   {
     const std::lock_guard lock(mutex_);
     if (node_->standing() != replicate::Standing::leading) return table_growth.stand_down();
     if (!served || !expect_able_to_resize()) return;
+    may_convert = may_grow_in_place();
   }
-  const auto limits = table_growth.look(*served->core());
-  if (!limits) return;
-  const bool has_begun = growing_.begin([this, &table_growth, limits] {
-    const auto ordered = order_resize(*limits);
-    if (ordered || ordered.error().code != Code::not_leader)
-      table_growth.note_outcome(ordered ? Result<void>() : ordered.error());
+  const auto plan = table_growth.look(*served->core(), may_convert);
+  if (!plan) return;
+  const bool has_begun = growing_.begin([this, &table_growth, core = served->core(), plan] {
+    table_growth.note_outcome(*plan, grow_table(*core, *plan));
   });
-  if (!has_begun) table_growth.note_outcome(base::error_of(Code::no_memory, "no thread"));
+  if (!has_begun) table_growth.note_outcome(*plan, base::error_of(Code::no_memory, "no thread"));
 }
 
-Result<Position> ClusterNode::order_resize(const NewLimits& limits) {
+Result<void> ClusterNode::grow_table(const api::Core& core, const GrowthPlan& plan) {
+  if (plan.resize) {
+    const auto ordered = order_resize(*plan.resize);
+    return ordered ? Result<void>() : ordered.error();
+  }
+  return grow_in_place(core, plan.doublings, [&] {
+    return reserve_on_peers({.layout_digest = journal::digest_cell_layout(core.mapping->header()),
+                             .doublings = plan.doublings});
+  });
+}
+
+// A host that is down must not stop the growth. It waits for the memory when it returns.
+// A host of release 0.3 cannot be asked.
+Result<void> ClusterNode::reserve_on_peers(const MemoryRequest& request) {
+  const auto is_running = [this](uint64_t id) {
+    const std::lock_guard lock(mutex_);
+    const std::chrono::nanoseconds silence(base::monotonic_ns() - node_->transport().heard_ns(id));
+    return !growing_.must_stop() && node_->transport().reads_packed_records(id) &&
+           silence < 2 * config_.cluster.election_timeout;
+  };
+  std::unique_lock lock(mutex_);
+  const std::vector<raft::Server> members = node_->rules().configuration().servers;
+  lock.unlock();
+  Result<void> outcome;
+  for (const raft::Server& member : members) {
+    if (member.id == config_.cluster.node || !is_running(member.id)) continue;
+    const auto question = catch_up_->address_peer(member, [&] { return !is_running(member.id); });
+    auto reserved = ask_for_memory(catch_up_->keys(), question, request);
+    if (!reserved && reserved.error().code == Code::no_memory) return reserved;
+    if (!reserved) outcome = reserved;
+  }
+  lock.lock();
+  return is_leading() && !growing_.must_stop() ? outcome : replicate::not_leader(node_->leader());
+}
+
+Result<Position> ClusterNode::order_resize(NewLimits limits) {
   const std::unique_lock resizing(resizing_, std::try_to_lock);
   if (!resizing) return base::error_of(Code::backpressure, "another resize is in progress");
   std::unique_lock lock(mutex_);
   if (auto able = expect_able_to_resize(); !able) return able.error();
+  limits.grows_in_place = may_grow_in_place();
+  const auto core = arena_->served()->core();
   lock.unlock();
+  const auto next = plan_next_file(*core->mapping, config_.create.directory, config_.book, limits);
+  if (!next) return next.error();
+  // A host that does not answer is treated as one that is down.
+  if (auto room = reserve_on_peers({.copy_bytes = count_book_bytes(*next)});
+      !room && room.error().code == Code::no_memory)
+    return room.error();
   // While payments go on: a refusal behind the SEAL costs an election.
-  if (auto tried = try_resize(config_, arena_->served()->core()->store, limits); !tried)
-    return tried.error();
+  if (auto tried = try_resize(config_, core->store, limits); !tried) return tried.error();
   lock.lock();
   if (auto able = expect_able_to_resize(); !able) return able.error();
   const auto sealed = arena_->served()->core();
@@ -62,6 +106,15 @@ Result<Position> ClusterNode::order_resize(const NewLimits& limits) {
   log_event(Severity::info, "resize_ordered",
             {{"book", config_.book}, {"position", position.value}});
   return position;
+}
+
+// The release that reads packed records is also the first to know format 10.
+bool ClusterNode::may_grow_in_place() const {
+  return config_.memory_bytes_max != 0 &&
+         std::ranges::all_of(node_->rules().configuration().servers, [this](const auto& member) {
+           return member.id == config_.cluster.node ||
+                  node_->transport().reads_packed_records(member.id);
+         });
 }
 
 bool ClusterNode::is_leading() const {

@@ -148,7 +148,7 @@ void ClusterNode::note_space(const Result<void>& prepared) {
   if (prepared.operator bool() != is_full_) return;
   is_full_ = !prepared;
   report_journal_space(prepared, arena_->served().get());
-  settle(node_->set_able(!is_full_, base::monotonic_ns()));
+  settle(node_->set_able(!is_full_ && !lacks_room_, base::monotonic_ns()));
 }
 
 // --- reader ---

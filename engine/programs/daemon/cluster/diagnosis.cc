@@ -125,7 +125,8 @@ void Diagnosis::explain(const Peer& peer, const Refusal& refusal,
                            settings_beyond(settings_, refusal.text) +
                            ". On the misconfigured host, correct the configuration, " +
                            kHowToEmpty +
-                           ", and restart its daemon. If the format differs, also set join = true");
+                           ", and restart its daemon. If the format differs, also set join = true. "
+                           "A new book has format 10 if arena.memory_max is set");
     }
     case Refusal::Reason::disk: {
       const std::string advice =

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 
 #include "arena/os_file.h"
+#include "arena/sparse_file.h"
 #include "base/assert.h"
 #include "base/clock.h"
 #include "base/error.h"
@@ -77,27 +78,31 @@ Result<void> append_evidence(const arena::OsFile& file, std::span<const char> by
 Result<void> copy_diverged_book(const arena::Mapping& book, const std::string& path,
                                 const EvidenceRequest& request) {
   const arena::OsFile source(open(book.path().c_str(), O_RDONLY | O_CLOEXEC));
-  struct stat status {};
-  if (!source.is_open() || fstat(source.fd(), &status) != 0)
-    return journal::disk_error(errno, "open", book.path());
+  if (!source.is_open()) return journal::disk_error(errno, "open", book.path());
   const auto target = create_evidence_file(path);
   if (!target) return target.error();
   // One size is for the copy, and one for the next checkpoint.
-  const uint64_t needed_bytes = 2 * static_cast<uint64_t>(status.st_size) + request.spare_bytes;
+  const uint64_t needed_bytes = 2 * arena::count_used_bytes(book) + request.spare_bytes;
   std::error_code failure;
   const auto space = std::filesystem::space(path, failure);
   if (failure || space.available < needed_bytes)
     return base::error_of(Code::no_space, "the journal needs the free space of its disk");
   std::vector<char> portion(kEvidencePortionBytes);
-  // Bounded by the size of the file.
-  while (!request.must_stop()) {
-    const ssize_t count = read(source.fd(), portion.data(), portion.size());
-    if (count < 0) return journal::disk_error(errno, "read", book.path());
-    if (count == 0) return {};
-    auto written = append_evidence(*target, {portion.data(), static_cast<size_t>(count)}, path);
-    if (!written) return written;
+  for (const auto [offset, bytes] : arena::list_used_ranges(book.header(), book.doublings())) {
+    if (lseek(target->fd(), static_cast<off_t>(offset), SEEK_SET) < 0)
+      return journal::disk_error(errno, "seek", path);
+    for (uint64_t done = 0; done < bytes;) {
+      if (request.must_stop()) return Code::wait_cancelled;
+      const ssize_t count =
+          pread(source.fd(), portion.data(), std::min(portion.size(), bytes - done),
+                static_cast<off_t>(offset + done));
+      if (count <= 0) return journal::disk_error(count < 0 ? errno : EIO, "read", book.path());
+      auto written = append_evidence(*target, {portion.data(), static_cast<size_t>(count)}, path);
+      if (!written) return written;
+      done += static_cast<uint64_t>(count);
+    }
   }
-  return Code::wait_cancelled;
+  return {};
 }
 
 Result<void> link_checkpoints(const journal::Storage& journal, const std::string& directory) {

@@ -5,6 +5,7 @@
 
 #include "base/error.h"
 #include "base/window.h"
+#include "history/journal_layouts.h"
 #include "journal/checkpoint.h"
 #include "journal/entry_mending.h"
 #include "log/durable.h"
@@ -88,14 +89,14 @@ Result<void> checkpoint_resized_book(const Config& config, const commit::Store& 
                                      const raft::LogEntry& entry, journal::Storage& storage,
                                      journal::CheckpointRequest request) {
   const journal::ResizeOrder order = *journal::decode_resize_order(entry.body);
-  const auto planned =
+  auto planned =
       plan_next_file(old.mapping(), config.create.directory, config.book, limits_in(order));
   if (!planned) return planned.error();
+  if (!past::try_match_layout(order, *planned))
+    return error_of(Code::format_newer,
+                    "the leader's release uses a different layout for the book. Install the same "
+                    "release on this host");
   return arena::create_unnamed(*planned, [&](arena::Mapping& next) -> Result<void> {
-    if (journal::digest_cell_layout(next.header()) != order.layout_digest)
-      return error_of(Code::format_newer,
-                      "the leader's release uses a different layout for the book. Install the same "
-                      "release on this host");
     const auto filled =
         fill_next_file(old, next, entry.last(), book::CarryTime{order.date_ms, order.horizon});
     if (!filled) return filled.error();

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "commit/executor.h"
 #include "daemon/cluster/group_resize.h"
+#include "daemon/runtime/troubles.h"
 #include "daemon/serving/arena_room.h"
 #include "daemon/serving/book_rights.h"
 #include "daemon/serving/introduction.h"
@@ -26,6 +27,7 @@ using arena::ReplicaRole;
 namespace {
 
 constexpr std::chrono::microseconds kRingWait{200};
+constexpr std::chrono::milliseconds kGrowthRoomWait{500};
 
 // Steps are retried one by one, never a whole rebuild: sessions move into a file as soon as it has
 // the name, and leave it only when it is retired.
@@ -271,11 +273,15 @@ Result<void> HostedArena::put_stand_in(const arena::CreateRequest& book) {
 Result<journal::Replayed> HostedArena::replace_without_room(const ArenaSource& source) {
   if (auto put = put_stand_in(source.request); !put) return put.error();
   // Progress: that of the processes which have the old file open.
-  while (await_room(source.request, [this] { return must_stop(); })) {
-    auto rebuilt = replace(source, ReplicaRole::following);
-    if (rebuilt || rebuilt.error().code != Code::no_memory) return rebuilt;
-  }
-  return Code::wait_cancelled;
+  if (!await_room(source.request, {source.header.doublings}, [this] { return must_stop(); }))
+    return Code::wait_cancelled;
+  // The journal may double further tables.
+  Result<journal::Replayed> rebuilt = Code::wait_cancelled;
+  const auto done = retry_for_room([&] {
+    rebuilt = replace(source, ReplicaRole::following);
+    return rebuilt ? Result<void>() : rebuilt.error();
+  });
+  return done ? rebuilt : done.error();
 }
 
 void HostedArena::install(std::shared_ptr<Arena> arena) {
@@ -306,12 +312,30 @@ void HostedArena::tie_to_peers(FetchRuns fetch_runs, PeerRepairs repairs) {
 
 // --- the book's work ---
 
+// The other hosts have grown, so this one can only wait. It votes and keeps the log meanwhile.
+Result<void> HostedArena::retry_for_room(const std::function<Result<void>()>& step) {
+  Result<void> done = step();
+  // Progress: the operator's, who frees memory or stops the daemon.
+  while (!done && (done.error().code == Code::no_memory || done.error().code == Code::no_space)) {
+    lacks_room_.store_relaxed(1);
+    raise_trouble({.name = "no_room_for_book",
+                   .text = "the cluster's book has grown, and this host can neither follow nor lead "
+                           "until it has room: " + done.error().detail});
+    std::this_thread::sleep_for(kGrowthRoomWait);
+    done = must_stop() ? Result<void>(Code::wait_cancelled) : step();
+  }
+  if (!lacks_room()) return done;
+  clear_troubles("no_room_for_book");
+  lacks_room_.store_relaxed(0);
+  return done;
+}
+
 Result<void> HostedArena::apply(const raft::LogEntry& entry) {
   const auto arena = current();
   if (!arena->spilling()->may_apply(entry.body)) return Code::backpressure;
   if (!journal::decode_resize_order(entry.body) ||
       entry.first_lsn != log::log_end(arena->store())) {
-    auto applied = arena->replica->apply(entry);
+    auto applied = retry_for_room([&] { return arena->replica->apply(entry); });
     // The journal has the entry. One that a host alone wrote may be larger than this ring.
     if (!applied) arena->release_up_to(arena->replica->next_lsn());
     return applied;
@@ -344,7 +368,8 @@ Result<void> HostedArena::apply_resize_order(Arena& arena, const raft::LogEntry&
         config_, arena.store(), entry, storage_,
         {.journal_id = state_.journal_id, .shape = {.founding_digest = founding_digest_}});
   };
-  if (auto written = run_patiently([this] { return must_stop(); }, write); !written) return written;
+  const auto write_patiently = [&] { return run_patiently([this] { return must_stop(); }, write); };
+  if (auto written = retry_for_room(write_patiently); !written) return written;
   base::fault_point(base::FaultPoint::resize_after_checkpoint);
   was_resized_ = true;
   if (auto rebuilt = rebuild(entry.last()); !rebuilt) return rebuilt;

@@ -48,6 +48,8 @@ class HostedArena : public replicate::HostedBook {
   std::string where(const replicate::Divergence& divergence) const;
   // The file that is served has no name any more, or another file has it.
   bool has_lost_file() const;
+  // Returns whether the book waits for memory to follow a growth. Relaxed: the caller asks again.
+  bool lacks_room() const { return lacks_room_.load_relaxed() != 0; }
   // All that was committed is in the journal: the next daemon may go on with this arena.
   void mark_clean();
   // Ends a promotion or rebuild that waits for room, and the checkpoint that is being taken: the
@@ -93,6 +95,7 @@ class HostedArena : public replicate::HostedBook {
   std::shared_ptr<Arena> current() const;
   Result<std::shared_ptr<Arena>> open_arena();
   Result<void> begin_following(Arena& arena);
+  Result<void> retry_for_room(const std::function<Result<void>()>& step);
   Result<void> apply_resize_order(Arena& arena, const raft::LogEntry& entry);
   Result<journal::Replayed> replace(const ArenaSource& source, arena::ReplicaRole role);
   Result<void> put_stand_in(const arena::CreateRequest& book);
@@ -104,6 +107,7 @@ class HostedArena : public replicate::HostedBook {
   void equip(Checkpoints& checkpoints) const;
   Result<uint64_t> lsn_to_build(Position committed) const;
 
+  base::AtomicU64 lacks_room_{};
   const Config& config_;
   journal::Storage& storage_;
   const journal::JournalState state_;

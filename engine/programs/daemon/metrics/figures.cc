@@ -162,12 +162,12 @@ void add_limits(Figures& figures, const api::Core& core, const BookActivity& act
                 static_cast<double>(count) / static_cast<double>(std::max<uint64_t>(count_max, 1)));
   };
   const arena::Geometry& geometry = core.mapping->geometry();
-  add_fill("accounts", core.accounts.accounts_opened(), geometry.accounts);
-  add_fill("ledgers", core.accounts.ledgers_opened(), geometry.ledgers);
-  add_fill("leases", activity.leases_held, geometry.leases);
+  add_fill("accounts", core.accounts.accounts_opened(), core.mapping->capacity(arena::GrowingTable::accounts));
+  add_fill("ledgers", core.accounts.ledgers_opened(), core.mapping->capacity(arena::GrowingTable::ledgers));
+  add_fill("leases", activity.leases_held, core.mapping->capacity(arena::GrowingTable::leases));
   add_fill("sessions", activity.sessions, geometry.sessions);
   add_fill("holds", book::estimate_hold_fill(core.store, core.tables).used,
-           arena::holds_of(geometry));
+           core.mapping->capacity(arena::GrowingTable::holds));
   for (const Code code : arena::kCountedDenials)
     figures.count(arena::find_denial_count(*core.mapping, code)->load_relaxed(),
                   "recorded_refusals_total",

@@ -80,10 +80,13 @@ Look look_at_tables(const api::Core& core, const BookActivity& activity,
       history.find_earlier_use(base::monotonic_ns() / base::kNsPerMs).value_or(use);
   const double ids = activity.payments_fill * static_cast<double>(geometry.payments);
   add("payment IDs", {static_cast<uint64_t>(ids), geometry.payments, activity.payments_full_in});
-  add("accounts", forecast_table(earlier.accounts, use.accounts, geometry.accounts));
-  add("ledgers", {core.accounts.ledgers_opened(), geometry.ledgers});
-  add("holds", forecast_table(earlier.holds, use.holds, arena::holds_of(geometry)));
-  add("leases", {activity.leases_held, geometry.leases});
+  add("accounts", forecast_table(earlier.accounts, use.accounts,
+                                 core.mapping->capacity(arena::GrowingTable::accounts)));
+  add("ledgers",
+      {core.accounts.ledgers_opened(), core.mapping->capacity(arena::GrowingTable::ledgers)});
+  add("holds",
+      forecast_table(earlier.holds, use.holds, core.mapping->capacity(arena::GrowingTable::holds)));
+  add("leases", {activity.leases_held, core.mapping->capacity(arena::GrowingTable::leases)});
   add("sessions", {activity.sessions, geometry.sessions});
   uint64_t unread = 0;
   for (const FollowerStatus& subscriber : activity.followers)

@@ -3,13 +3,11 @@
 #include <cerrno>
 #include <thread>
 
-#include <linux/magic.h>
-#include <sys/statfs.h>
-
 #include "api/plan.h"
 #include "arena/available_memory.h"
 #include "arena/header.h"
 #include "arena/os_file.h"
+#include "arena/sparse_file.h"
 #include "daemon/runtime/stop_signal.h"
 #include "daemon/runtime/troubles.h"
 
@@ -28,17 +26,17 @@ std::string text_of_lack(const std::string& directory, uint64_t bytes) {
 
 }  // namespace
 
+uint64_t count_book_bytes(const arena::CreateRequest& book, arena::Doublings doublings) {
+  const auto header = arena::lay_out(book, arena::kPageBytes);
+  return header ? arena::count_used_bytes(*header, doublings) : 0;
+}
+
 bool has_room(const std::string& directory, uint64_t bytes) {
-  struct statfs found {};
-  if (statfs(directory.c_str(), &found) != 0) return true;
-  if (found.f_blocks != 0 && found.f_bavail * static_cast<uint64_t>(found.f_bsize) < bytes)
-    return false;
-  return found.f_type == HUGETLBFS_MAGIC ||
-         arena::available_memory_bytes().value_or(bytes) >= bytes;
+  return static_cast<bool>(arena::expect_memory(directory, bytes, arena::MemoryLimit::max));
 }
 
 void report_room_for_second(const arena::Mapping& mapping, const std::string& directory) {
-  const uint64_t bytes = mapping.header().file_bytes;
+  const uint64_t bytes = arena::count_used_bytes(mapping);
   if (has_room(directory, bytes)) return clear_troubles("room_for_one_book");
   raise_trouble(
       {.name = "room_for_one_book",
@@ -59,9 +57,9 @@ Result<arena::CreateRequest> plan_stand_in(const arena::CreateRequest& book) {
   return request;
 }
 
-bool await_room(const arena::CreateRequest& book, const std::function<bool()>& must_stop) {
-  const auto header = arena::lay_out(book, arena::kPageBytes);
-  const uint64_t bytes = header ? header->file_bytes : 0;
+bool await_room(const arena::CreateRequest& book, arena::Doublings doublings,
+                const std::function<bool()>& must_stop) {
+  const uint64_t bytes = count_book_bytes(book, doublings);
   for (uint32_t looks = 0; !must_stop(); ++looks) {
     std::this_thread::sleep_for(kRoomLook);
     if (has_room(book.directory, bytes)) break;

@@ -7,6 +7,8 @@
 
 namespace casbook::daemon {
 
+// Returns the memory that a book of this plan takes, or 0 if the plan is invalid.
+uint64_t count_book_bytes(const arena::CreateRequest& book, arena::Doublings doublings = {});
 // Errs towards room: the allocation has the last word.
 bool has_room(const std::string& directory, uint64_t bytes);
 // Raises the trouble `room_for_one_book` where a second file like this would not fit, or clears it.
@@ -15,7 +17,8 @@ void report_room_for_second(const arena::Mapping& mapping, const std::string& di
 Result<arena::CreateRequest> plan_stand_in(const arena::CreateRequest& book);
 // Waits until the book would fit, with the trouble `no_room_for_book` where that takes long. False:
 // `must_stop` said so.
-bool await_room(const arena::CreateRequest& book, const std::function<bool()>& must_stop);
+bool await_room(const arena::CreateRequest& book, arena::Doublings doublings,
+                const std::function<bool()>& must_stop);
 
 // Returns whether a call failed because the process or the system had no free descriptor.
 bool lacks_descriptor(const Error& error);

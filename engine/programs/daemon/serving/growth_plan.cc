@@ -2,75 +2,85 @@
 
 #include <algorithm>
 
-#include "arena/header.h"
+#include "arena/available_memory.h"
+#include "arena/sparse_file.h"
 #include "base/assert.h"
+#include "base/byte_size.h"
+#include "base/error.h"
 #include "book/pay/hold_reading.h"
 #include "book/spill/spill_state.h"
+#include "daemon/serving/arena_room.h"
 #include "daemon/serving/next_file.h"
 #include "lease/listing.h"
 
 namespace casbook::daemon {
 
+using arena::GrowingTable;
+
 namespace {
 
-// Returns the size of the file with these limits, if the two files fit into the memory limit.
-std::optional<uint64_t> find_size_within_limit(const Config& config, const arena::Mapping& file,
-                                               const NewLimits& limits) {
-  const auto request = plan_next_file(file, config.create.directory, config.book, limits);
-  const auto header = request ? arena::lay_out(*request, arena::kPageBytes) : request.error();
-  if (!header || file.header().file_bytes + header->file_bytes > config.memory_bytes_max)
-    return std::nullopt;
-  return header->file_bytes;
+Error exceeds_memory_max(const Config& config) {
+  return base::error_of(Code::no_memory,
+                        "the book would exceed arena.memory_max (" +
+                            base::format_bytes(config.memory_bytes_max) +
+                            "). Raise that limit and restart the daemon, or run `casbook resize`");
 }
 
-// Adds the table's largest step that fits to the plan, and returns whether one does.
-bool try_add_step(const Config& config, const arena::Mapping& file, const TableFill& table,
-                  GrowthPlan& plan) {
-  // The hashed tables hold more than their nominal capacity.
-  const uint64_t base = std::max(table.capacity, table.used);
-  for (const uint64_t divisor : {1u, 2u, 4u}) {
-    const uint64_t capacity = std::min(base + (base + divisor - 1) / divisor, table.capacity_max);
-    if (capacity <= table.capacity) return false;
-    NewLimits limits = plan.limits;
-    limits.*table.limit = capacity;
-    if (const auto bytes = find_size_within_limit(config, file, limits)) {
-      plan.limits = limits;
-      plan.file_bytes = *bytes;
-      return true;
-    }
-  }
-  return false;
+Result<GrowthPlan> plan_growth_by_resize(const Config& config, const api::Core& core,
+                                         GrowingTable table, bool may_convert) {
+  const arena::Mapping& file = *core.mapping;
+  if (file.header().format_version < arena::kFormatVersion)
+    return base::error_of(Code::format_older,
+                          "the book has the format of an earlier release. Run `casbook upgrade`");
+  if (!expect_subscribers_caught_up(core.store, Subscribers::absent))
+    return base::error_of(Code::backpressure,
+                          "a subscriber that is not running has unread records. Start it, or "
+                          "remove it with `casbook unfollow`");
+  constexpr std::optional<uint64_t> NewLimits::*kLimits[] = {
+      &NewLimits::accounts, &NewLimits::ledgers, &NewLimits::holds, &NewLimits::leases};
+  NewLimits limits{.grows_in_place = may_convert};
+  // The hashed tables hold more than their capacity.
+  for (const GrowingTable each : arena::kGrowingTables)
+    if (each == table || file.count_doublings(each) != 0)
+      limits.*kLimits[static_cast<uint32_t>(each)] =
+          std::max(file.capacity(each) * (each == table ? 2 : 1), measure_use(core, each));
+  const auto next = plan_next_file(file, config.create.directory, config.book, limits);
+  if (!next) return next.error();
+  const uint64_t bytes = count_book_bytes(*next);
+  if (bytes > config.memory_bytes_max) return exceeds_memory_max(config);
+  if (auto room = arena::expect_memory(next->directory, bytes, arena::MemoryLimit::high); !room)
+    return room.error();
+  return GrowthPlan{.table = table, .resize = limits};
 }
 
 }  // namespace
 
-std::array<TableFill, 2> measure_counted_tables(const api::Core& core) {
-  const arena::Geometry& geometry = core.mapping->geometry();
-  return {{{"accounts", &NewLimits::accounts, core.accounts.accounts_opened(), geometry.accounts,
-            kAccountsMax},
-           {"ledgers", &NewLimits::ledgers, core.accounts.ledgers_opened(), geometry.ledgers,
-            kLedgersMax}}};
-}
-
-std::array<TableFill, 2> measure_hashed_tables(const api::Core& core) {
-  const arena::Geometry& geometry = core.mapping->geometry();
+uint64_t measure_use(const api::Core& core, GrowingTable table) {
+  if (table == GrowingTable::accounts) return core.accounts.accounts_opened();
+  if (table == GrowingTable::ledgers) return core.accounts.ledgers_opened();
   // A lease that has lapsed gives up its cell to the next one.
-  const uint64_t leases = lease::Listing(core.store, core.lives).count().held;
+  if (table == GrowingTable::leases) return lease::Listing(core.store, core.lives).count().held;
   const book::HoldFill holds = book::estimate_hold_fill(core.store, core.tables);
-  const uint64_t lasting_holds =
-      holds.used - (book::can_spill(core.store, core.tables) ? holds.spillable : 0);
-  return {{{"holds", &NewLimits::holds, lasting_holds, arena::holds_of(geometry), kHoldsMax},
-           {"leases", &NewLimits::leases, leases, geometry.leases, kLeasesMax}}};
+  return holds.used - (book::can_spill(core.store, core.tables) ? holds.spillable : 0);
 }
 
-GrowthPlan plan_growth(const Config& config, const arena::Mapping& file,
-                       const std::vector<TableFill>& due) {
-  GrowthPlan plan;
-  for (const TableFill& table : due) {
-    CASBOOK_ASSERT(table.is_due());
-    if (!try_add_step(config, file, table, plan)) plan.refused.push_back(table);
-  }
-  return plan;
+Result<GrowthPlan> plan_growth(const Config& config, const api::Core& core, GrowingTable table,
+                               bool may_convert) {
+  CASBOOK_ASSERT(config.memory_bytes_max != 0);
+  const arena::Mapping& file = *core.mapping;
+  const bool is_open = core.store.control().gate.load_acquire() & 1;  // [gate] Only looked at.
+  if (!is_open && core.store.closed_code() == Code::quarantined)
+    return base::error_of(Code::quarantined, "the book is quarantined");
+  if (const uint64_t most = arena::traits_of(table).capacity_max; 2 * file.capacity(table) > most)
+    return base::error_of(Code::book_full, "twice its size would exceed the limit of " +
+                                               std::to_string(most) + " for any book");
+  const arena::Doublings now = file.doublings();
+  const arena::Doublings next = now.with(table, now.of(table) + 1);
+  if (!file.reserved_doublings().covers(next))
+    return plan_growth_by_resize(config, core, table, may_convert);
+  if (arena::count_used_bytes(file.header(), next) > config.memory_bytes_max)
+    return exceeds_memory_max(config);
+  return GrowthPlan{.table = table, .doublings = next};
 }
 
 }  // namespace casbook::daemon

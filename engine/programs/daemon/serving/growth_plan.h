@@ -1,11 +1,8 @@
-// Which tables of a book have to grow, and by how much they may.
+// Decides which tables of a book have to grow, and how.
 //
-// A table is due when it is three quarters full. It doubles, or grows by a half or a quarter if the
-// old and the new file would otherwise exceed arena.memory_max. Payment IDs are no such table.
+// A table is due when it is three quarters full, or when a call has found no room in it. It then
+// doubles in place. If the file has no addresses for that, a resize into another file comes first.
 #pragma once
-
-#include <array>
-#include <vector>
 
 #include "api/core.h"
 #include "daemon/runtime/config.h"
@@ -13,27 +10,16 @@
 
 namespace casbook::daemon {
 
-struct TableFill {
-  const char* name;  // as in the configuration
-  std::optional<uint64_t> NewLimits::*limit;
-  uint64_t used, capacity;
-  uint64_t capacity_max;  // of any book
-
-  bool is_due() const { return 4 * used >= 3 * capacity; }
-};
-
-// Measures accounts and ledgers, at the cost of two loads.
-std::array<TableFill, 2> measure_counted_tables(const api::Core& core);
-// Measures leases and holds, by reading their cells.
-std::array<TableFill, 2> measure_hashed_tables(const api::Core& core);
+// Returns how much of a table's capacity is taken. For holds and leases, this reads cells.
+uint64_t measure_use(const api::Core& core, arena::GrowingTable table);
 
 struct GrowthPlan {
-  NewLimits limits{};                // empty: no table can grow
-  uint64_t file_bytes = 0;           // of the new file
-  std::vector<TableFill> refused{};  // the tables that may not grow
+  arena::GrowingTable table{};
+  arena::Doublings doublings{};       // of all tables afterwards
+  std::optional<NewLimits> resize{};  // if it is set, the book is copied instead
 };
-// Plans the growth of the tables in `due`. The earlier ones get the memory first.
-GrowthPlan plan_growth(const Config& config, const arena::Mapping& file,
-                       const std::vector<TableFill>& due);
+// `may_convert` says whether all hosts can open format 10. An error's detail names the obstacle.
+Result<GrowthPlan> plan_growth(const Config& config, const api::Core& core,
+                               arena::GrowingTable table, bool may_convert);
 
 }  // namespace casbook::daemon

@@ -6,7 +6,12 @@
 
 namespace casbook::daemon {
 
-void tell_kept_limits(const Config& config, const arena::Geometry& kept) {
+void tell_kept_limits(const Config& config, const arena::Mapping& book) {
+  arena::Geometry kept = book.geometry();
+  kept.accounts = book.capacity(arena::GrowingTable::accounts);
+  kept.ledgers = book.capacity(arena::GrowingTable::ledgers);
+  kept.leases = book.capacity(arena::GrowingTable::leases);
+  const uint64_t kept_holds = book.capacity(arena::GrowingTable::holds);
   // As a book created now would have them.
   const auto wanted = api::plan_arena(config.book, config.create, kept.hash_seed);
   const auto usual = api::plan_arena(config.book, {}, kept.hash_seed);
@@ -32,12 +37,10 @@ void tell_kept_limits(const Config& config, const arena::Geometry& kept) {
                {"kept", base::format_window(window)}});
   else
     compare("arena.window", &arena::Geometry::window_ms);
-  if (may_grow && config.create.holds <= arena::holds_of(kept)) return;
+  if (may_grow && config.create.holds <= kept_holds) return;
   if (config.create.holds != 0 && wanted->geometry.hold_thousands != kept.hold_thousands)
     log_event(Severity::warn, "limit_kept",
-              {{"key", "arena.holds"},
-               {"configured", config.create.holds},
-               {"kept", arena::holds_of(kept)}});
+              {{"key", "arena.holds"}, {"configured", config.create.holds}, {"kept", kept_holds}});
 }
 
 }  // namespace casbook::daemon

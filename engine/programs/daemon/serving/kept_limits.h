@@ -2,13 +2,13 @@
 // nothing, which has to be said: it was changed for a reason.
 #pragma once
 
-#include "arena/layout.h"
+#include "arena/arena.h"
 #include "daemon/runtime/config.h"
 
 namespace casbook::daemon {
 
 // An event for each limit below `arena` that was configured, is not the default, and is not the
 // book's.
-void tell_kept_limits(const Config& config, const arena::Geometry& kept);
+void tell_kept_limits(const Config& config, const arena::Mapping& book);
 
 }  // namespace casbook::daemon

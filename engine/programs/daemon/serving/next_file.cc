@@ -32,12 +32,15 @@ Result<arena::CreateRequest> plan_next_file(const arena::Mapping& old, const std
   if (!shape) return shape.error();
   CreateOptions options;
   options.directory = directory;
-  options.accounts = limits.accounts.value_or(now.accounts);
+  options.accounts = limits.accounts.value_or(old.capacity(arena::GrowingTable::accounts));
   options.payments = limits.payments.value_or(now.payments);
   options.payments_per_day = limits.payments_per_day;
-  options.leases = limits.leases.value_or(now.leases);
-  options.holds = limits.holds.value_or(uint64_t{1000} * now.hold_thousands);
-  options.ledgers = limits.ledgers.value_or(now.ledgers);
+  options.leases = limits.leases.value_or(old.capacity(arena::GrowingTable::leases));
+  const bool has_own_holds =
+      now.hold_thousands != 0 || old.count_doublings(arena::GrowingTable::holds) != 0;
+  options.holds =
+      limits.holds.value_or(has_own_holds ? old.capacity(arena::GrowingTable::holds) : 0);
+  options.ledgers = limits.ledgers.value_or(old.capacity(arena::GrowingTable::ledgers));
   options.sessions =
       static_cast<uint32_t>(std::min<uint64_t>(limits.sessions.value_or(now.sessions), UINT32_MAX));
   options.records = limits.records.value_or(records_of(now));
@@ -46,6 +49,7 @@ Result<arena::CreateRequest> plan_next_file(const arena::Mapping& old, const std
   auto request = api::plan_arena(book, options);
   // Accounts are found by it.
   if (request) request->geometry.hash_seed = now.hash_seed;
+  if (request && (now.grows_in_place || limits.grows_in_place)) api::reserve_for_growth(*request);
   return request;
 }
 

@@ -276,7 +276,7 @@ Result<void> lock_and_resize(const std::shared_ptr<api::Core>& core,
 Resized describe_format(const arena::Mapping& mapping) {
   return {.old_format = has_former_cells(mapping) ? arena::kFormatVersionOldest
                                                   : mapping.header().format_version,
-          .format = arena::kFormatVersion};
+          .format = std::max(mapping.header().format_version, arena::kFormatVersion)};
 }
 
 // A cluster's daemon of this release rebuilds a file of an earlier format when it starts.

@@ -47,6 +47,7 @@ struct NewLimits {
   std::optional<uint64_t> sessions{}, records{};
   std::optional<std::chrono::milliseconds> window{};
   std::optional<uint64_t> holds{};
+  bool grows_in_place = false;  // converts the book to format 10
   bool operator==(const NewLimits&) const = default;
 };
 

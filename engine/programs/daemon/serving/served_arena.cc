@@ -8,6 +8,7 @@
 #include "daemon/serving/book_rights.h"
 #include "daemon/serving/introduction.h"
 #include "daemon/serving/kept_limits.h"
+#include "daemon/serving/table_growth.h"
 #include "log/durable.h"
 
 namespace casbook::daemon {
@@ -51,7 +52,8 @@ Result<void> ServedArena::hold_ring(log::Follower::Start start, uint64_t foundin
 
 void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
                                 const std::function<void(Checkpoints&)>& equip) {
-  tell_kept_limits(config_, mapping().geometry());
+  tell_kept_limits(config_, mapping());
+  offer_configured_growth(config_, store());
   introduce_daemon(mapping().journal(), storage.describe());
   store().control().spin_ns.store_relaxed(1000 * config_.journal.spin_us);
   checkpoints_ = std::make_unique<Checkpoints>(store(), storage, journal_id, shape_, config_);

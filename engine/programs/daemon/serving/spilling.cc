@@ -45,7 +45,7 @@ spill::Expiry read_expiry(const api::Core& core) {
 double estimate_hold_share(const api::Core& core) {
   constexpr uint32_t kSampledCells = 256;
   const book::HoldFill fill = book::estimate_hold_fill(core.store, core.tables, kSampledCells);
-  const auto capacity = static_cast<double>(arena::holds_of(core.mapping->geometry()));
+  const auto capacity = static_cast<double>(core.mapping->capacity(arena::GrowingTable::holds));
   const auto spillable = static_cast<double>(fill.spillable);
   const double lasting = static_cast<double>(fill.used) - spillable;
   return spillable / std::max(capacity - lasting, capacity / 8);

@@ -1,48 +1,58 @@
-// Decides when the daemon of a single host, or the leader of a cluster, resizes the book because a
-// table fills up (growth_plan.h), and raises the trouble `table_not_growing` where it cannot.
+// Watches the tables for the daemon of a single host or the leader of a cluster, and asks for one
+// growth at a time (growth_plan.h). If a table cannot grow, it raises the trouble
+// `table_not_growing` and withdraws the offer to callers, who then get book_full.
 //
-// An obstacle that is seen in advance costs nothing, and is looked at again every second. A resize
-// that fails may have paused payments and used a term, so the wait before the next attempt doubles.
+// An obstacle is looked at again every second. A resize that fails may have paused payments and
+// used a term, so the wait before the next attempt doubles.
 //
 // One object outlasts all lives of a daemon. One thread at a time may call it.
 #pragma once
 
-#include <map>
+#include <array>
 
 #include "daemon/serving/growth_plan.h"
 
 namespace casbook::daemon {
+
+// Offers the growth of all tables, or of none if the configuration does not allow it.
+void offer_configured_growth(const Config& config, const commit::Store& store);
+
+// Doubles a table in place. `reserve_on_peers` is called once this host has the memory. If the
+// commit fails, a later look() or a caller repeats it.
+Result<void> grow_in_place(const api::Core& core, arena::Doublings doublings,
+                           const std::function<Result<void>()>& reserve_on_peers = {});
 
 class TableGrowth {
  public:
   // `config` must outlive this.
   explicit TableGrowth(const Config& config) : config_(config) {}
 
-  // Returns the limits to which the book should be resized now, if any. To be called often.
-  std::optional<NewLimits> look(const api::Core& core);
-  // Takes the outcome of the resize that look() has asked for.
-  void note_outcome(const Result<void>& resized);
+  // Returns the growth that should be carried out now, if any. It must be called often.
+  std::optional<GrowthPlan> look(const api::Core& core, bool may_convert = true);
+  // Takes the outcome of that growth. wait_timeout means that a host has not answered.
+  void note_outcome(const GrowthPlan& plan, const Result<void>& grown);
   // Ends the troubles of a host that does not lead any more.
-  void stand_down() { report({}); }
-
-  // Returns whether a table of accounts or ledgers that fills up now is expected to grow.
-  bool is_able(const api::Core& core) const;
+  void stand_down();
 
  private:
-  using Obstacles = std::map<std::string, std::string>;  // by table: the text of its trouble
+  struct Watch {
+    uint64_t capacity = 0, file_bytes = 0;  // The watch starts over when one of these changes.
+    uint64_t used = 0, measured_lsn = 0;
+    int64_t measure_ns = 0, plan_ns = 0;  // the earliest time for each
+    uint32_t attempts = 0, failed_resizes = 0;
+    std::string obstacle{};  // as reported
+    std::string failure{};   // of the last attempt
+  };
 
-  std::vector<TableFill> find_due(const api::Core& core, int64_t now_ns);
-  std::string find_obstacle(const api::Core& core, const GrowthPlan& plan, int64_t now_ns) const;
-  void report(Obstacles obstacles);
+  Watch& watch_of(arena::GrowingTable table) { return watches_[static_cast<uint32_t>(table)]; }
+  bool is_due(const api::Core& core, arena::GrowingTable table);
+  std::optional<GrowthPlan> plan_if_due(const api::Core& core, arena::GrowingTable table,
+                                        bool may_convert);
+  // An empty text ends the trouble.
+  void report(arena::GrowingTable table, const std::string& obstacle);
 
   const Config& config_;
-  uint64_t file_ = 0;  // the incarnation that the next two are of
-  std::vector<TableFill> hashed_due_;
-  uint64_t measured_lsn_ = 0;
-  int64_t measure_ns_ = 0, plan_ns_ = 0, retry_ns_ = 0;  // the earliest time for each
-  uint32_t failures_ = 0;                                // in a row
-  std::string failure_;                                  // the last one
-  Obstacles obstacles_;
+  std::array<Watch, std::size(arena::kGrowingTables)> watches_;
 };
 
 }  // namespace casbook::daemon

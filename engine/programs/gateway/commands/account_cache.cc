@@ -6,6 +6,7 @@
 
 #include "base/assert.h"
 #include "base/hash.h"
+#include "commit/table_parts.h"
 
 namespace casbook::gateway {
 
@@ -22,20 +23,36 @@ class DirectoryHint {
     const uint64_t seed = core.store.mapping().geometry().hash_seed;
     hash_ = base::hash_bytes(id.words().data(), sizeof(id.words()),
                              seed + static_cast<uint64_t>(id.kind()));
-    bucket_ = base::reduce(hash_, core.tables.directory_buckets());
   }
 
   void prefetch_bucket() const {
-    prefetch_units(core_.tables.directory(bucket_), core_.tables.directory(bucket_ + 1));
+    for (uint32_t part = 0; part <= count_doublings(); ++part)
+      prefetch_units(core_.tables.directory(bucket_in(part)),
+                     core_.tables.directory(bucket_in(part) + 1));
   }
 
-  // Reads the bucket, so it should be called some time after prefetch_bucket().
+  // Reads the buckets, so it should be called some time after prefetch_bucket().
   void prefetch_account() const {
+    for (uint32_t part = 0; part <= count_doublings(); ++part) prefetch_account_of(bucket_in(part));
+  }
+
+ private:
+  uint32_t count_doublings() const {
+    return core_.mapping->count_doublings(arena::GrowingTable::accounts);
+  }
+
+  uint64_t bucket_in(uint32_t part) const {
+    const auto [first, count] =
+        commit::find_part(core_.mapping->first_cells(arena::CellTable::directory).count, part);
+    return first + base::reduce(hash_, count);
+  }
+
+  void prefetch_account_of(uint64_t bucket) const {
     const book::Tables& tables = core_.tables;
     for (uint32_t i = 0; i < book::kDirectoryEntries; ++i) {
-      if (commit::peek_word(core_.store, tables.directory(bucket_), 2 * i).value != hash_) continue;
+      if (commit::peek_word(core_.store, tables.directory(bucket), 2 * i).value != hash_) continue;
       const uint64_t index =
-          commit::peek_word(core_.store, tables.directory(bucket_), 2 * i + 1).value - 1;
+          commit::peek_word(core_.store, tables.directory(bucket), 2 * i + 1).value - 1;
       if (index >= tables.account_count()) return;
       prefetch_units(tables.profile(index), tables.profile(index + 1));
       prefetch_units(tables.account(index), tables.account(index + 1));
@@ -43,21 +60,19 @@ class DirectoryHint {
     }
   }
 
- private:
   void prefetch_units(commit::Unit first, commit::Unit end) const {
     for (commit::Unit unit = first; unit < end; ++unit) base::prefetch(&core_.store.cell(unit));
   }
 
   const api::Core& core_;
   uint64_t hash_ = 0;
-  uint64_t bucket_ = 0;
 };
 
 }  // namespace
 
 AccountCache::AccountCache(const api::Core& core)
     : core_(core),
-      slots_(std::min(std::bit_ceil(kCacheSlotsPerAccount * (core.tables.account_count() + 1)),
+      slots_(std::min(std::bit_ceil(kCacheSlotsPerAccount * (core.tables.reserved_accounts() + 1)),
                       kCacheSlotsMax)) {}
 
 std::optional<Account> AccountCache::find(std::string_view word) {

@@ -91,7 +91,8 @@ Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& orde
   const auto session = call.file->pinned_session();
   if (!session) return session.error();
   auto outcome = (*session)->pay(order, [&](uint32_t group) {
-    return service.peer_state.admit_crossing(group, arena::holds_of(core.mapping->geometry()));
+    return service.peer_state.admit_crossing(group,
+                                             core.mapping->capacity(arena::GrowingTable::holds));
   });
   if (outcome && outcome->group != 0) {
     service.peer_state.note_crossing(outcome->group, outcome->cells);

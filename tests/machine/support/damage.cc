@@ -138,6 +138,10 @@ void damage_filter(Site& site) {
   const std::string content = read_whole_file(path);
   const auto bit = choose_set_bit(content, scheduler().random().one_in(4) ? 0 : kFilterHeadBytes);
   if (!bit) return;
+  // A block's parity reveals one flipped bit. A second one before the repair would cancel it.
+  uint8_t folded = 0;
+  for (const char byte : content.substr(*bit / 512 * 64, 64)) folded ^= static_cast<uint8_t>(byte);
+  if (*bit / 8 >= kFilterHeadBytes && std::popcount(folded) % 2 != 0) return;
   std::fstream(path)
       .seekp(static_cast<std::streamoff>(*bit / 8))
       .put(static_cast<char>(content[*bit / 8] ^ 1 << *bit % 8));

@@ -1,5 +1,7 @@
 #include "sim/support/sim_truth.h"
 
+#include <filesystem>
+
 #include "base/hash.h"
 #include "book/accounts/payment_record.h"
 #include "journal/record_body.h"
@@ -31,7 +33,11 @@ void SimTruth::fail(const std::string& what) {
 
 void SimTruth::know_tables(const commit::Store& store) {
   if (tables_) return;
-  tables_.emplace(store);
+  const std::filesystem::path path = store.mapping().path();
+  auto mapping = arena::attach(path.parent_path(), path.extension().string().substr(1), arena::Access::read_only);
+  if (!mapping) return fail(mapping.error().message());
+  mapping_ = std::move(*mapping);
+  tables_.emplace(commit::Store(*mapping_));
   lease_cells_ = store.mapping().cells(arena::CellTable::leases);
 }
 

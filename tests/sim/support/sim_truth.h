@@ -111,6 +111,7 @@ class SimTruth {
   SimEvents& events_;
   Holds holds_, lost_;
   std::string violation_;
+  std::unique_ptr<arena::Mapping> mapping_;  // for `tables_`, which outlive any host's book
   std::optional<book::Tables> tables_;
   arena::CellTableExtent lease_cells_{};
   std::map<uint64_t, uint64_t> leaders_, openers_;  // by term

@@ -45,9 +45,10 @@ TEST(DaemonStopped, HoldsUpNoPaymentOfLevelMemory) {
         (point >= FaultPoint::recover_after_load && point <= FaultPoint::recover_before_rename))
       continue;
     if (point == FaultPoint::cluster_committed) continue;  // a gateway's
-    // This book neither spills nor forwards.
+    // This book does not spill, forward or grow.
     if ((point >= FaultPoint::spill_before_rename && point <= FaultPoint::spill_after_publish) ||
-        (point >= FaultPoint::forward_before_relay && point <= FaultPoint::forward_before_reply))
+        (point >= FaultPoint::forward_before_relay && point <= FaultPoint::forward_before_reply) ||
+        (point >= FaultPoint::growth_after_allocation && point <= FaultPoint::growth_after_approval))
       continue;
     SCOPED_TRACE(base::fault_point_name(point));
     ServedBook served;

@@ -88,7 +88,7 @@ TEST(CommitPointsOfPayments, AreThoseOfTheirPath) {
 bool is_of_the_daemon(std::string_view name) {
   for (const std::string_view prefix :
        {"segment_", "entry_", "serve_", "recover_", "checkpoint_", "apply_", "replace_",
-        "follower_arena_", "copy_", "destroy_", "lost_", "resize_", "spill_", "forward_"})
+        "follower_arena_", "copy_", "destroy_", "lost_", "resize_", "growth_", "spill_", "forward_"})
     if (name.starts_with(prefix)) return true;
   return false;
 }

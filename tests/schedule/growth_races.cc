@@ -127,7 +127,7 @@ TEST(GrowthRaces, InsertAKeyOnceAndBlockNobody) {
 }
 
 TEST(GrowthRaces, CatchALookupThatCountsThePartsTooEarly) {
-  EXPECT_EQ(pause_everywhere(GrowingTable::holds, 1, Mutant::parts_counted_early),
+  EXPECT_EQ(pause_everywhere(GrowingTable::leases, 1, Mutant::parts_counted_early),
             "2 insertions of one key");
 }
 

@@ -53,7 +53,9 @@ Unit Table::probe(const Key& key, commit::Probe place) const {
 }
 
 bool Table::find(const Key& key, commit::Executor* executor, Slot& slot) const {
+  const bool saw_one_part = base::mutated(base::Mutant::parts_counted_early) && doublings() == 0;
   slot.read(store_, executor, home_of(key));
+  if (saw_one_part && slot[kKey] == 0) return false;
   if (slot[kKey] != 0 && has_key(slot, key)) return true;
   return slot.version() != 0 && find_behind_home(key, executor, slot);
 }

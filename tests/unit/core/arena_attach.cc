@@ -139,7 +139,7 @@ TEST_F(Attach, OlderAndNewerFormats) {
   other.format_version = kFormatVersionOldest - 1;
   write_header(other);
   EXPECT_EQ(code(), Code::format_older);
-  other.format_version = kFormatVersion + 1;
+  other.format_version = kFormatVersionGrowing + 1;
   other.header_bytes = 512;  // a newer one may differ in everything that follows
   write_header(other);
   EXPECT_EQ(code(), Code::format_newer);

@@ -86,8 +86,6 @@ void HoldTable::put_reach(const HoldKey& key, commit::Probe at, uint64_t version
 
 HoldCell HoldTable::find(const HoldKey& key, HoldCell& home) const {
   // The home is read first. Every key that it knows is then in a part that this thread sees.
-  const uint32_t too_early =
-      base::mutated(base::Mutant::parts_counted_early) ? doublings() : UINT32_MAX;
   home = read(probe(key));
   HoldCell cell;
   const auto has_key = [&](commit::Probe at) {
@@ -98,8 +96,7 @@ HoldCell HoldTable::find(const HoldKey& key, HoldCell& home) const {
       read_unit(tables_.hold(cell.index), cell.image);
     return cell.state() != 0 && HoldKey::of(cell) == key;
   };
-  if (!commit::Reach{home.image.value[kReach]}.search(std::min(doublings(), too_early), has_key))
-    cell = {};
+  if (!commit::Reach{home.image.value[kReach]}.search(doublings(), has_key)) cell = {};
   return cell;
 }
 

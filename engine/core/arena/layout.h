@@ -150,6 +150,9 @@ static_assert(offsetof(ControlLines, quarantine) == 384);
 struct ForwardingLines {
   alignas(64) base::AtomicU64 is_on;  // 1: it forwards calls, see api/forward/README.md
   base::AtomicU64 is_leader_older;    // 1: the leader's release does not take them
+  // These two serve callers while the book is being rebuilt. A value stays true for ever.
+  base::AtomicU64 committed;   // a position that is durable in the cluster, and may not be here yet
+  base::AtomicU64 undone_lsn;  // this file's records from this LSN on are undone
   // The wall clock at which this book last had all that the cluster had committed; 0: not known.
   alignas(64) base::AtomicU64 current_ms;
   base::AtomicU64 tolerated_lag_ms;  // reads are reported as stale after this time

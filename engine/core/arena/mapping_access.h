@@ -10,7 +10,8 @@ namespace casbook::arena {
 
 struct MappingAccess {
   // Maps the whole file as `header` describes it and enters every page into the page table, unless
-  // it is told not to or the file is sparse. The descriptor may be closed afterwards. no_memory, io_error.
+  // it is told not to or the file is sparse. The descriptor may be closed afterwards. no_memory,
+  // io_error.
   static Result<std::unique_ptr<Mapping>> map(const OsFile& file, const std::string& path,
                                               Access access, const FixedHeader& header,
                                               bool is_populated = true);

@@ -82,6 +82,7 @@ static_assert(kAvailable == commit::kPaidAvailable && kGone == commit::kPaidGone
               kSummary == commit::kPaidPrints && kEntries == commit::kPaidEntry &&
               kIdEntryWords == commit::kPaidEntryWords);
 
+// It must not outlive the store's Mapping, from which it reads the present sizes.
 class Tables {
  public:
   explicit Tables(const commit::Store& store);

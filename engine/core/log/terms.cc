@@ -1,6 +1,5 @@
 #include "log/terms.h"
 
-#include "arena/rebuild_lines.h"
 #include "log/durable.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
@@ -9,7 +8,7 @@ namespace casbook::log {
 
 bool is_in_dropped_tail(const commit::Store& store, Position position) {
   // Relaxed: a stale 0 only delays the answer, and the gate of such a file never moves again.
-  const uint64_t undone_lsn = arena::rebuild_lines_of(store.mapping()).undone_lsn.load_relaxed();
+  const uint64_t undone_lsn = store.mapping().forwarding().undone_lsn.load_relaxed();
   return undone_lsn != 0 && position.lsn() >= undone_lsn && position.term() <= store.control().gate.load_relaxed() >> 1;
 }
 

@@ -1,6 +1,5 @@
 #include "node/rebuild_notice.h"
 
-#include "arena/rebuild_lines.h"
 #include "base/assert.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
@@ -16,7 +15,7 @@ void announce_end_of_term(const commit::Store& store, const raft::Log& log, uint
   const Position kept = log.position_at(log.last_index_upto(term));
   if (kept == Position{} || kept.term() > term || kept.lsn() >= log::log_end(store)) return;
   // Relaxed: the word is true by itself.
-  arena::rebuild_lines_of(store.mapping()).undone_lsn.store_relaxed(kept.lsn() + 1);
+  store.mapping().forwarding().undone_lsn.store_relaxed(kept.lsn() + 1);
   log::publish_durable(store, kept);
 }
 
@@ -33,7 +32,7 @@ void announce_committed(const commit::Store& store, const raft::Log& log, uint64
   if (!continues_arena(log, store)) return;
   if (store.replication().role.load_relaxed() == static_cast<uint64_t>(arena::ReplicaRole::sealed))
     announce_end_of_term(store, log, index);
-  arena::rebuild_lines_of(store.mapping()).committed.store_relaxed(log.position_at(index).value);
+  store.mapping().forwarding().committed.store_relaxed(log.position_at(index).value);
   arena::notify(store.own_event(arena::kDurableEvent));
 }
 

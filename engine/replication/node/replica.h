@@ -57,7 +57,7 @@ class Replica {
   // No commit of `term` is claimed any more once this returns. {}: it was over already.
   Result<Position> seal(uint64_t term);
   // Continues after the records that this host's sessions have committed. Precondition: the gate is
-  // shut.
+  // closed.
   void resume();
 
  private:

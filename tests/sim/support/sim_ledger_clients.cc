@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "api/book_impl.h"
-#include "arena/rebuild_lines.h"
 #include "base/clock.h"
 #include "support/ledger/ledger_calls.h"
 
@@ -97,7 +96,7 @@ void SimLedgerClients::call(Client& client, const Book& book, Session& session) 
     is_durable = static_cast<bool>(book.wait(answer.position, Level::durable, timeout));
   // During a rebuild, an answer can be ahead of the book.
   const Position committed{
-      arena::rebuild_lines_of(*BookAccess::core_of(book)->mapping).committed.load_relaxed()};
+      BookAccess::core_of(book)->mapping->forwarding().committed.load_relaxed()};
   ledger_.end_call(
       number, answer,
       is_durable ? std::optional(std::max(book.durable_position(), committed)) : std::nullopt);

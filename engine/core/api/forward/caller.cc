@@ -5,7 +5,6 @@
 #include <poll.h>
 
 #include "api/refusal.h"
-#include "arena/rebuild_lines.h"
 #include "base/probe.h"
 #include "base/sleep.h"
 #include "log/incarnations.h"
@@ -34,10 +33,10 @@ bool has_lost_durable(const Core& core, Position durable) {
   return durable != Position{} && log::Ancestry(core.store).has_dropped(durable);
 }
 
-// Returns what the cluster has committed, if a rebuild keeps this host's book behind that.
+// Returns what the cluster has committed, if this host's book lacks it because of a rebuild.
 std::optional<Position> find_commit_ahead(const Core& core) {
   // Relaxed: an older value is true too.
-  const Position committed{arena::rebuild_lines_of(*core.mapping).committed.load_relaxed()};
+  const Position committed{core.mapping->forwarding().committed.load_relaxed()};
   return committed > log::durable_position(core.store) ? std::optional(committed) : std::nullopt;
 }
 
@@ -187,7 +186,8 @@ void Caller::judge(const Core& core, ForwardedCall& call) {
   const auto ahead =
       call.options_.may_precede_book && !is_reached ? find_commit_ahead(core) : std::nullopt;
   if (ahead && call.position_.term() >= ahead->term()) {
-    if (is_committed_ahead(core, call.position_)) call.state_ = State::done;
+    call.precedes_book_ = is_committed_ahead(core, call.position_);
+    if (call.precedes_book_) call.state_ = State::done;
     return;
   }
   if (!ahead && standing == log::Standing::held) {
@@ -303,7 +303,7 @@ void Caller::await(BookAccess::Impl& book, ForwardedCall& call, const std::stop_
     advance(core.get());
     if (!call.is_done()) sleep(*core);
   }
-  if (call.options_.may_precede_book && !call.failure_) book.note_own_write(call.position_);
+  if (call.precedes_book_) book.note_own_write(call.position_);
 }
 
 }  // namespace casbook::api

@@ -52,6 +52,8 @@ class ForwardedCall {
     const auto reached = outcome();
     return reached ? decode_answer<Answer>(answer_) : Result<Answer>(reached.error());
   }
+  // Returns whether it was done before this host's book had its position.
+  bool precedes_book() const { return precedes_book_; }
   // Returns an upper bound on the time since the leader made the answer.
   std::chrono::nanoseconds age_of_answer() const;
 
@@ -66,6 +68,7 @@ class ForwardedCall {
   uint64_t number_ = 0;  // of the last attempt
   int64_t sent_ns_ = 0;  // plus the time that the leader waited for a lease
   Position position_;
+  bool precedes_book_ = false;
   Bytes answer_;
   std::optional<Error> failure_;
 };

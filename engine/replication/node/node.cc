@@ -300,7 +300,10 @@ void Node::note_progress_of_disk() {
   const bool is_degraded = std::ranges::any_of(members.servers, [this](const Server& server) {
     return server.is_voter() && server.id != parts_.options.self.id && !parts_.is_there(server.id);
   });
-  parts_.runs.note_committed(consensus().settled_index(),
+  // The next start may skip these entries (raft/log_start.h), so none may have unsaved members.
+  const uint64_t saved_index =
+      members == rules().committed_configuration() ? UINT64_MAX : rules().commit_index();
+  parts_.runs.note_committed(std::min(consensus().settled_index(), saved_index),
                              parts_.now_ns + (is_degraded ? kProofLagDegradedNs : kProofLagNs));
   // A single voter has no leader to catch up with.
   if (parts_.runs.is_older() &&

@@ -78,6 +78,8 @@ Result<std::unique_ptr<Log>> Log::open(journal::Storage& storage, uint64_t journ
 Result<void> Log::read_all() {
   auto segments = journal::list_segments(storage_, journal_id_);
   if (!segments) return segments.error();
+  const auto skipped = static_cast<ptrdiff_t>(count_skipped_segments(*segments, options_.start));
+  segments->erase(segments->begin(), segments->begin() + skipped);
   base_.next_lsn = 1;
   if (!segments->empty()) {
     const journal::SegmentHeader& first = segments->front().header;

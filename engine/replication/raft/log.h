@@ -24,6 +24,7 @@
 #include "journal/entry_reader.h"
 #include "raft/configuration.h"
 #include "raft/entry.h"
+#include "raft/log_start.h"
 
 namespace casbook::raft {
 
@@ -33,6 +34,7 @@ struct LogOptions {
   // Makes open() fail with `damaged` instead of cutting a torn tail. A node that will vote needs
   // this, because the tail may be a damaged entry that it has acknowledged.
   bool refuses_torn_tail = false;
+  LogStart start{};
 };
 
 class Log : public EntrySource {

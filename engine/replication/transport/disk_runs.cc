@@ -29,6 +29,14 @@ Result<void> DiskRuns::open(uint64_t cluster, uint64_t storage_id, uint64_t boot
   return save();
 }
 
+uint64_t DiskRuns::read_committed_index(const journal::Storage& storage,
+                                        const journal::JournalState& state) {
+  const auto read = journal::read_block_of<Block>(storage, kRunsFile);
+  const bool is_own =
+      read && read->cluster == state.cluster && read->storage_id == state.storage_id;
+  return is_own ? read->committed_index : 0;
+}
+
 uint64_t DiskRuns::starts() const {
   const std::lock_guard lock(mutex_);
   return block_.starts;

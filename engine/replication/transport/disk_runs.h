@@ -10,6 +10,7 @@
 
 #include <mutex>
 
+#include "journal/state_file.h"
 #include "raft/log.h"
 #include "transport/wire.h"
 
@@ -21,6 +22,10 @@ class DiskRuns {
   // Reads the file and counts this start, before any other call. A file of another disk or group
   // says nothing. Errors: damaged, format_newer, those of the storage.
   Result<void> open(uint64_t cluster, uint64_t storage_id, uint64_t boot);
+
+  // Returns the committed index in the file, or 0 if the file says nothing about this disk.
+  static uint64_t read_committed_index(const journal::Storage& storage,
+                                       const journal::JournalState& state);
 
   uint64_t starts() const;
   // Compares this disk with what a peer knows of it. False: the verdict cannot be synced yet, and

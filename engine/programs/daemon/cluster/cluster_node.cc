@@ -164,7 +164,7 @@ Result<void> ClusterNode::open_control() {
                                      },
                                  .describe = [this] { return describe(); },
                                  .cluster = config_.cluster,
-.history = history_});
+                                 .history = history_});
   commands.add("resize", [this](const Json& request, const ControlCommands::MustStop&) {
     return handle_resize_request(request);
   });
@@ -368,6 +368,7 @@ Result<void> ClusterNode::hand_over() {
   // The heir may need this node's entries and vote, and this host's refusals should name it.
   if (is_handing_over)
     await(2 * config_.cluster.election_timeout, [this] { return !node_->rules().is_transferring() && node_->leader(); });
+  arena_->stop_jobs();  // That takes a while, in which this host still serves its callers.
   // Callers now keep further calls for the next daemon, and get the answers to those under way.
   arena_->tell_journal(JournalState::stopped);
   await(config_.cluster.election_timeout / 2, [this] { return !node_->awaits_answers(); });

@@ -146,6 +146,7 @@ class ClusterNode {
   void read_back();
   void work();
   bool may_begin_task() const;  // under the mutex
+  Result<void> restart_unless_log_continues();
   Result<void> carry_out(replicate::Task& task);
 
   const Config& config_;

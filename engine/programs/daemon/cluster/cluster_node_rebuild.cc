@@ -80,6 +80,7 @@ void ClusterNode::rebuild_diverged_book() {
   }();
   if (const auto rebuilt = arena_->rebuild_quarantined(committed); !rebuilt)
     return log_failed_rebuild(rebuilt.error());
+  if (!restart_unless_log_continues()) return;
   has_tried_rebuild_ = false;
   ground_.is_quarantined = false;
   ground_.has_sound_copy = false;

@@ -205,6 +205,14 @@ void ClusterNode::work() {
   }
 }
 
+// A rebuild ends early at a resize whose checkpoint is damaged. The log may have skipped that entry
+// (raft/log_start.h), and reads it when it is opened again.
+Result<void> ClusterNode::restart_unless_log_continues() {
+  if (!log_->begins_behind(arena_->end_lsn())) return {};
+  must_restart_.store_relaxed(1);
+  return Code::wait_cancelled;
+}
+
 Result<void> ClusterNode::carry_out(Task& task) {
   switch (task.kind) {
     case Task::Kind::apply:
@@ -212,7 +220,8 @@ Result<void> ClusterNode::carry_out(Task& task) {
     case Task::Kind::promote:
       return arena_->promote(task.term, task.clock_shift_ns);
     case Task::Kind::rebuild:
-      return arena_->rebuild(task.committed);
+      if (auto rebuilt = arena_->rebuild(task.committed); !rebuilt) return rebuilt;
+      return restart_unless_log_continues();
     case Task::Kind::digest:
       task.made = arena_->make_digest(task.plan, *log_);
       break;

@@ -137,6 +137,8 @@ Result<bool> HostedArena::attach() {
   const auto role = static_cast<ReplicaRole>((*arena)->store().replication().role.load_relaxed());
   const bool is_kept = (*arena)->is_quarantined();  // until somebody destroys it
   const bool has_led = !is_kept && (role != ReplicaRole::following || (*arena)->is_open());
+  // With the last daemon's leader, `health` would pass before this one takes part.
+  replicate::announce_leader((*arena)->store(), {});
   if (!has_led) {
     if (auto done = begin_following(**arena); !done) return done.error();
   } else {
@@ -153,7 +155,6 @@ Result<void> HostedArena::serve_until_rebuilt(const raft::Log& log) {
   if (!arena || arena->replica || !arena->store().is_replicated() || !config_.cluster.forwards) return {};
   if (!replicate::continues_arena(log, arena->store())) return {};
   replicate::announce_role(arena->store(), ReplicaRole::sealed);
-  replicate::announce_leader(arena->store(), {});
   arena->core()->attachment->take_over_the_dead();
   // Callers take the journal's subscription as the proof that a daemon lives.
   if (auto held = arena->hold_ring(log::Follower::Start::end); !held) return held;
@@ -429,8 +430,12 @@ std::string HostedArena::where(const replicate::Divergence& divergence) const {
   return arena ? divergence.where(arena->store()) : std::string();
 }
 
-void HostedArena::stop() {
+void HostedArena::stop_jobs() {
   if (const auto arena = current()) arena->end_checkpoints();
+}
+
+void HostedArena::stop() {
+  stop_jobs();
   const std::lock_guard lock(mutex_);
   is_stopping_ = true;
 }

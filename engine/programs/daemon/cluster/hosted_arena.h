@@ -55,6 +55,8 @@ class HostedArena : public replicate::HostedBook {
   // Ends a promotion or rebuild that waits for room, and the checkpoint that is being taken: the
   // node ends.
   void stop();
+  // Ends only the background work, such as checkpoints, and waits for it.
+  void stop_jobs();
   bool must_stop() const;
   // Tells checkpoints up to where this node's own journal is synced, and which segments are being
   // read. Before the node's threads begin.

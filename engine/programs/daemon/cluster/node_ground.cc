@@ -9,7 +9,9 @@
 #include "daemon/serving/opening.h"
 #include "journal/entry_reader.h"
 #include "journal/restore_terms.h"
+#include "log/durable.h"
 #include "shared/service_manager.h"
+#include "transport/disk_runs.h"
 
 namespace casbook::daemon {
 
@@ -105,14 +107,19 @@ Result<Ground> find_ground(const Config& config, journal::Storage& storage) {
   if (!shape) return shape.error();
   const auto first =
       config.cluster.is_joining ? raft::Configuration{} : configuration_of(config.cluster);
-  auto log = Log::open(
-      storage, ground.state.journal_id, *shape, first,
-      {.appender = {.segment_bytes = config.journal.segment_bytes}, .refuses_torn_tail = true});
+  const auto arena = ground.arena->served();
+  const raft::LogStart start{
+      .committed_index = transport::DiskRuns::read_committed_index(storage, ground.state),
+      .applied_lsn = arena ? log::durable_position(arena->store()).lsn() : 0,
+      .kept_bytes = config.cluster.lag_soft_bytes};
+  auto log = Log::open(storage, ground.state.journal_id, *shape, first,
+                       {.appender = {.segment_bytes = config.journal.segment_bytes},
+                        .refuses_torn_tail = true,
+                        .start = start});
   if (!log) return log.error();
   ground.log = std::move(*log);
   ground.shape = *shape;
   note_skipped_terms(storage, *shape);
-  const auto arena = ground.arena->served();
   ground.is_quarantined = has_book && arena->is_quarantined();
   ground.needs_rebuild =
       !has_book || (!ground.is_quarantined && !fits_log(*arena, *ground.log, *shape));

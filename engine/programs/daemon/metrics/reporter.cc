@@ -161,8 +161,10 @@ void Reporter::watch_book() {
 void Reporter::watch_journal(const api::Core& core) {
   const commit::Store& store = core.store;
   const Position before = std::exchange(durable_seen_, log::durable_position(store));
-  const bool is_stalled =
-      is_served_here(core) && durable_seen_ == before && before.lsn() + 1 < log::log_end(store);
+  // The last commits of a book that is being rebuilt never become durable in it.
+  const bool is_stalled = is_served_here(core) &&
+                          api::role_of(core) != arena::ReplicaRole::sealed &&
+                          durable_seen_ == before && before.lsn() + 1 < log::log_end(store);
   stalled_looks_ = is_stalled ? stalled_looks_ + 1 : 0;
   if (stalled_looks_ < kStalledLooks) return clear_troubles("journal_stalled");
   raise_trouble({.name = "journal_stalled",

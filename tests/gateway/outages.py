@@ -5,8 +5,9 @@ import socket
 import time
 
 from cases import BookCase, GroupCase, Host, payment
-from forwarding import RELEASE, ForwardingCase
+from forwarding import RELEASE, ForwardingCase, ForwardingHost
 from harness.wire import Refusal, encode, fields
+from held_files import holding
 from quotas import batch
 from scene import BUILD, Process, run, until
 
@@ -196,6 +197,56 @@ class AnyHost(ForwardingCase):
         leader.casbook("unfollow b auditor")
         expect_success(self, wires)
         self.assertEqual((redis.read(), fields(redis.read())["available"]), ("OK", "0.00"))
+        self.assertEqual(fields(redis("CASBOOK.BALANCE alice"))["available"], "4.00")
+
+
+class GrowingHost(ForwardingHost):
+    arena_limits = {**Host.arena_limits, "window": "forever", "memory_max": "1GiB", "accounts": 16, "holds": 1000,
+                    "leases": 8}
+
+
+class GrowingCluster(ForwardingCase):
+    election_timeout = "1s"
+    host_class = GrowingHost
+
+    def test_bursts_on_any_host_outlast_full_tables(self):
+        for host, count in (self.leader(), 3000), (self.followers()[0], 9000):
+            redis = start_managing_gateway(host).connect()
+            requests = [f"CASBOOK.HOLD {count}-{n} EUR DEBIT bank 1 TTL forever" for n in range(count)]
+            for n in range(count // 30):
+                requests += [f"CASBOOK.OPENACCOUNT a{count}-{n} EUR MIN 0", f"SET k{count}-{n} v NX"]
+            redis.send_bytes(b"".join(map(encode, requests)))
+            for request, answer in [(request, redis.read()) for request in requests]:
+                # Only in a forwarded pipeline can a later request overtake one that waits.
+                if isinstance(answer, Refusal) and not host.leads():
+                    self.assert_refused(answer, "^CASBOOK backpressure retry=now")
+                    answer = redis(request)
+                self.assertNotIsInstance(answer, Refusal)
+        self.assertEqual(fields(redis("CASBOOK.BALANCE bank"))["held"], "12000.00")
+
+    def test_payments_are_answered_while_their_host_rebuilds_and_reads_wait_for_them(self):
+        host = self.leader()
+        redis = host.gateway.connect()
+        fields(redis(payment("old")))
+        host.casbook("checkpoint b")
+        with holding(max(host.journal.glob("checkpoint-*"))):
+            host.daemon.pause()
+            until(lambda: any(other.leads() for other in self.hosts if other is not host))
+            host.daemon.send_signal(signal.SIGCONT)
+            host.daemon.expect("book=sealed")
+            for request in (payment("p"), batch("b1", "b2"), "CASBOOK.HOLD h EUR DEBIT bank 1 TTL forever",
+                            "CASBOOK.CAPTURE c EUR OF h DEBIT bank 1 CREDIT alice 1", "CASBOOK.REFUND r EUR OF old",
+                            "CASBOOK.PAYLINKED EUR PAYMENT l DEBIT bank 1 CREDIT alice 1"):
+                expect_success(self, {request: redis.send(request)})
+            self.assert_refused(redis("CASBOOK.REFUND again EUR OF old"), "refund_exceeded")
+            self.assertEqual(redis("READONLY"), "OK")
+            self.assert_refused(redis("CASBOOK.BALANCE alice TIMEOUT 6500"), "wait_timeout.*rebuilding")
+            self.assertEqual(host.daemon.count("journal_stalled"), 0)
+            # The old book can answer neither of these.
+            refund, shown = send_all(self, host.gateway, [
+                ("CASBOOK.REFUND late EUR OF p",), (payment("shown", payee="shop") + " BALANCES",)]).values()
+        self.assertEqual(fields(refund.read())["replayed"], 0)
+        self.assertEqual(fields(fields(shown.read())["balances"])["shop"], "1.00")
         self.assertEqual(fields(redis("CASBOOK.BALANCE alice"))["available"], "4.00")
 
 

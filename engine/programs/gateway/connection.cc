@@ -99,7 +99,7 @@ void Connection::wake() {
   join_agenda();
 }
 
-// Puts them back before the request that may be postponed, which then starts anew.
+// Puts them back before the request that may be postponed, which then starts again.
 void Connection::repeat_void_requests() {
   const auto [requests, began_ms] = answers_.take_void_requests();
   if (requests.empty()) return;

@@ -299,6 +299,7 @@ void Batch::remember_commits() {
 }
 
 Result<void> Batch::forward_all() {
+  call.may_precede_book = true;
   std::vector<api::CallPtr> parts;
   std::vector<Payment> payments;
   std::vector<std::string> names;

@@ -83,6 +83,7 @@ struct Client {
   std::deque<ForwardedPayments> forwarded{};  // some may be done
   size_t forwarded_payments = 0;
   api::CallPtr read_since_input{};
+  Position unseen_write{};  // of a payment that was answered before this host's book had it
 
   // Of a request that was postponed: when it was first tried, and what is being done for it.
   std::optional<uint64_t> postponed_ms{};

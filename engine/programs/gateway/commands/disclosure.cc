@@ -37,7 +37,7 @@ Error redact(Error refusal, const User& user) {
 bool describes_foreign_hold(const Error& refusal, const Book& book, const PaymentId& hold,
                             const User& user) {
   if (refusal.code != Code::hold_ended && refusal.code != Code::bad_argument) return false;
-  if (user.has_everywhere(Right::read) || user.has_everywhere(Right::pay)) return false;
+  if (may_know_all_holds(user)) return false;
   const auto found = book.hold(hold);
   if (!found) return refusal.code == Code::hold_ended;
   const auto account = book.account_info(found->account);

@@ -18,6 +18,10 @@ bool may_read_payment(const api::Core& core, const User& user, const PaymentInfo
 // read everything.
 Error redact(Error refusal, const User& user);
 
+inline bool may_know_all_holds(const User& user) {
+  return user.has_everywhere(Right::read) || user.has_everywhere(Right::pay);
+}
+
 // Returns whether the refusal of a capture may describe a hold on an account that the user can
 // neither read nor debit.
 bool describes_foreign_hold(const Error& refusal, const Book& book, const PaymentId& hold,

@@ -1,6 +1,7 @@
 #include "gateway/commands/forwarding.h"
 
 #include "gateway/commands/routing.h"
+#include "log/durable.h"
 
 namespace casbook::gateway {
 
@@ -17,6 +18,28 @@ Error await_call(Call& call, const api::CallPtr& awaited, const char* if_overdue
 
 bool is_forwarding_host(const Service& service) {
   return service.does_host_forward && service.config.etcd.empty() && !slots_of(service);
+}
+
+void forget_done_payments(Client& client) {
+  while (!client.forwarded.empty() && client.forwarded.front().call->is_done()) {
+    const ForwardedPayments& done = client.forwarded.front();
+    client.forwarded_payments -= done.payments;
+    if (done.call->precedes_book())
+      client.unseen_write = std::max(client.unseen_write, *done.call->outcome());
+    client.forwarded.pop_front();
+  }
+}
+
+Result<void> await_unseen_write(Call& call) {
+  Position& unseen = call.client.unseen_write;
+  if (unseen == Position{}) return {};
+  const BookFile* const file = call.service.file();
+  if (!file || log::durable_position(file->core().store) < unseen)
+    return call.postpone(base::error_of(
+        Code::wait_timeout,
+        "this host is rebuilding its book, which lacks the connection's last payment"));
+  unseen = {};
+  return {};
 }
 
 }  // namespace
@@ -43,12 +66,9 @@ bool may_forward(Call& call) {
 
 Result<void> await_forwarded_payments(Call& call, bool is_forwarded_payment) {
   Client& client = call.client;
-  for (; !client.forwarded.empty() && client.forwarded.front().call->is_done();
-       client.forwarded.pop_front())
-    client.forwarded_payments -= client.forwarded.front().payments;
-  if (client.forwarded.empty() ||
-      (is_forwarded_payment && client.forwarded_payments < kForwardedPaymentsMax))
-    return {};
+  forget_done_payments(client);
+  if (is_forwarded_payment && client.forwarded_payments < kForwardedPaymentsMax) return {};
+  if (client.forwarded.empty()) return await_unseen_write(call);
   return await_call(call, client.forwarded.front().call,
                     "earlier payments of this connection are still waiting for the leader");
 }
@@ -86,9 +106,11 @@ api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t pa
                               std::optional<Position> unchanged_since) {
   CASBOOK_ASSERT(call.is_forwarded);
   // A refusal or a repeated answer is a read, as it is on the leader.
-  auto sent = call.service.forwarder.caller().submit(request, {.deadline_ns = deadline_ns_of(call),
-                                                               .needs_confirmation = true,
-                                                               .unchanged_since = unchanged_since});
+  auto sent =
+      call.service.forwarder.caller().submit(request, {.deadline_ns = deadline_ns_of(call),
+                                                       .needs_confirmation = true,
+                                                       .unchanged_since = unchanged_since,
+                                                       .may_precede_book = call.may_precede_book});
   call.client.forwarded.push_back({sent, payments});
   call.client.forwarded_payments += payments;
   return sent;

@@ -3,6 +3,9 @@
 // A payment is sent at once and answered late, so a pipeline stays one. Any other request waits
 // until the payments before it on its connection are done. A read then waits for a round that
 // began after it had arrived, and is answered from this host's book.
+//
+// While this host rebuilds its book, a payment is answered as soon as it is durable. The other
+// requests of its connection then wait until the book has it.
 #pragma once
 
 #include "api/forward/remote_step.h"

@@ -89,6 +89,12 @@ Result<void> add_guard(Instruction& sent, const Instruction::Fence& fence) {
 
 }  // namespace
 
+bool Instruction::needs_local_commit() const {
+  const User& user = call.user();
+  return details || position || (kind == PaymentKind::hold && user.quotas.holds != 0) ||
+         (kind == PaymentKind::capture && !may_know_all_holds(user));
+}
+
 Result<void> take_debit(Instruction& into, Words values) {
   return add_leg(into, Side::debit, values);
 }

@@ -56,6 +56,8 @@ struct Instruction {
   }
   // Returns the account by which the request is routed.
   std::optional<AccountId> payer() const;
+  // Returns whether its answer, or the user's quota, needs the commit in this host's book.
+  bool needs_local_commit() const;
 };
 
 // Each of these takes the values of one option.

@@ -6,6 +6,7 @@
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/holdings.h"
 #include "gateway/commands/lookups.h"
+#include "log/durable.h"
 
 namespace casbook::gateway {
 
@@ -70,6 +71,17 @@ Result<void> check_refund(const Instruction& sent, CheckedTerms& into) {
   // Without the original there is only the first answer to give again.
   if (!original && own.is_absent()) return original.error();
   return {};
+}
+
+// Returns whether this host has a payment for which the ID will stand for ever. A follower then
+// need not catch up to refund it, because the leader checks everything else.
+bool has_final_payment(const BookFile& file, const PaymentId& id) {
+  const commit::Store& store = file.core().store;
+  const std::chrono::milliseconds window(store.mapping().geometry().window_ms);
+  if (window != kWindowForever && id.value.own_time_ms() < 0) return false;
+  const Position durable = log::durable_position(store);
+  const auto found = file.book().lookup(id);
+  return found && found->executed && found->position <= durable;
 }
 
 // The request names no account, so the right `pay` is needed over the hold's.
@@ -144,6 +156,12 @@ Result<CheckedTerms> check_terms(Instruction& sent) {
   const bool is_change_or_void = is_change || kind == PaymentKind::hold_void;
   const bool is_balancing = sent.balanced != BalancedSide::none;
   if (!is_refund && !is_change_or_void && !is_balancing) return checked;
+  if (is_refund && sent.call.is_forwarded && !sent.position &&
+      has_final_payment(*sent.call.file, sent.related)) {
+    const Result<void> allowed = check_refund(sent, checked);
+    if (!sent.call.file) return allowed.error();  // It is postponed.
+    if (allowed && checked.terms.original) return checked;
+  }
   Result<void> done = catch_up(sent.call);
   if (done && is_refund) done = check_refund(sent, checked);
   if (done && is_change_or_void) done = check_change_or_void(sent, checked.terms);

@@ -218,6 +218,7 @@ Result<void> run_pay_linked(Call& call) {
     call.condition.is_lasting = receipts || receipts.error().recorded;
     return answer.write(call.reply, receipts);
   }
+  call.may_precede_book = std::ranges::none_of(list.members, &Instruction::needs_local_commit);
   const api::CallPtr sent = forward_payments(call, api::call_of(request), payments.size());
   answer_when_forwarded(call, [sent, answer = std::move(answer)](Reply& reply) {
     return answer.write(reply, sent->answer<api::CompoundCall::Answer>());

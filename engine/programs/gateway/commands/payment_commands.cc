@@ -72,6 +72,7 @@ Result<void> resolve(Instruction& sent) {
 // replaces. `read` makes the real one of the call when that is done.
 template <class Read>
 Receipt forward_instruction(const Instruction& sent, const api::AnyCall& request, Read read) {
+  sent.call.may_precede_book = !sent.needs_local_commit();
   answer_forwarded_payment(
       sent.call,
       [call = forward_payments(sent.call, request, 1), read,

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "api/book_impl.h"
 #include "book/accounts/reading.h"
 #include "gateway/commands/forwarding.h"
 #include "gateway/commands/options.h"
@@ -12,7 +13,7 @@ namespace casbook::gateway {
 ReceiptDetails::ReceiptDetails(const Call& call, const PaymentId& id, bool wants_balances)
     : user_(call.client.user), id_(id), slot_(call.slot), wants_balances_(wants_balances) {
   CASBOOK_ASSERT(call.file);
-  core_ = call.file->share_core();
+  book_ = call.file->share_book();
 }
 
 void ReceiptDetails::want_amount(uint32_t scale, const Result<PaymentInfo>& earlier) {
@@ -32,17 +33,19 @@ void ReceiptDetails::write(Reply& reply, const Receipt& receipt) const {
   if (!wants_balances_) return;
   reply.text("balances");
   // The record names the accounts, which the request of a refund may leave out.
-  const auto payment = book::look_up(core_->store, core_->tables, core_->ids, id_, slot_);
+  const auto core = BookAccess::core_of(*book_);
+  const auto payment = book::look_up(core->store, core->tables, core->ids, id_, slot_);
   if (payment && payment->record_held && payment->position == receipt.position)
-    write_balances(reply, *payment);
+    write_balances(reply, *core, *payment);
   else
     reply.nil();
 }
 
-void ReceiptDetails::write_balances(Reply& reply, const PaymentInfo& payment) const {
+void ReceiptDetails::write_balances(Reply& reply, const api::Core& core,
+                                    const PaymentInfo& payment) const {
   std::map<std::string, std::string> shown;
   for (uint32_t i = 0; i < payment.posting_count; ++i) {
-    const auto account = core_->accounts.info(payment.postings[i].account);
+    const auto account = core.accounts.info(payment.postings[i].account);
     if (account && user_->has_over_account(Right::read, account->ledger, account->id))
       shown[account->id.value.text()] = format_amount(payment.available[i], account->scale);
   }

@@ -19,9 +19,9 @@ class ReceiptDetails {
   void write(Reply& reply, const Receipt& receipt) const;
 
  private:
-  void write_balances(Reply& reply, const PaymentInfo& payment) const;
+  void write_balances(Reply& reply, const api::Core& core, const PaymentInfo& payment) const;
 
-  std::shared_ptr<const api::Core> core_;
+  std::shared_ptr<const Book> book_;  // A late answer may find its record in the next file.
   std::shared_ptr<const User> user_;
   PaymentId id_;
   std::optional<uint32_t> slot_;

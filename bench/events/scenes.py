@@ -26,7 +26,7 @@ Scenes = Iterator[tuple[str, Sample]]
 
 @dataclasses.dataclass(frozen=True)
 class Plan:
-    scale: Scale = Scale(seconds=10, quiet_seconds=2, batch=1000, open_holds=2000, refund_age=4000)
+    scale: Scale = Scale(seconds=10, quiet_seconds=2, batch=1000, open_holds=2000, refund_age=20_000)
     payments: int = 10_000_000
     rate: int = 6000  # of all three callers together
     impatient_callers: int = 100  # at capacity

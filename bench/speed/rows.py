@@ -36,7 +36,7 @@ class Row:
     host_count: int = 1
     uses_library: bool = False
     is_bare: bool = False  # IDs expire after a second, and there is no archive.
-    arena: Load = dataclasses.field(default_factory=dict)  # limits that replace those of init
+    arena: Load = dataclasses.field(default_factory=dict)  # replaces init's limits
     has_tigerbeetle: bool = True
     times_single_payments: bool = False
     times_reads: bool = False

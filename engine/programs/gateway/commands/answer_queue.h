@@ -53,7 +53,7 @@ struct Condition {
   uint64_t round = 0;                  // that has to confirm this host as the leader; 0: none
   bool is_forwarded = false;           // the promise is kept in time, whatever becomes of the file
   bool is_lasting = false;  // once it is durable, it is true even if its round gets no answer
-  int64_t began_ns = 0;                // when the request was run, if its wait is to be measured
+  int64_t began_ns = 0;     // when the request was run, if its wait is to be measured
   RepeatSpan repeat{};
 
   bool is_immediate() const { return level == Level::memory && !promise && round == 0; }

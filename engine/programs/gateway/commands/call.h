@@ -36,7 +36,7 @@ struct Call {
   // Set on entering a follower that serves the request in the leader's place (forwarding.h).
   bool is_forwarded = false;
   bool may_precede_book = false;  // Set by a command whose answer reads nothing from this host.
-  size_t forwarded_before = 0;  // the calls in Client::forwarded that are of earlier requests
+  size_t forwarded_before = 0;    // the calls in Client::forwarded that are of earlier requests
   // Set by a command that cannot tell whether it commits: the end of the log before it tries.
   std::optional<uint64_t> lsn_before{};
 

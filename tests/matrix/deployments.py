@@ -172,3 +172,9 @@ class GrowingHost(Deployment):
 
 class GrowingCluster(GrowingHost, Cluster):
     pass
+
+
+class GrowingGroups(GrowingHost, Sharded):
+    def set_up(self) -> None:
+        super().set_up()
+        self.hosts[1].run("resize till --accounts 64 --leases 32")  # A move is planned by the present sizes.

@@ -13,7 +13,7 @@ from typing import Iterator
 
 from scene import Scene
 
-from deployments import Cluster, Deployment, GrowingCluster, GrowingHost, Sharded
+from deployments import Cluster, Deployment, GrowingCluster, GrowingGroups, GrowingHost, Sharded
 from operations import OPERATIONS, Operation
 from records import History, JsonFeed, PostgresFeed
 from states import (Balances, Holds, Ids, Incarnation, Leases, LongIds, LongKeys, Refunds, Refusals, Settings, Stays,
@@ -26,7 +26,7 @@ STATES = [Balances, Ids, LongIds, Users, Refusals, Holds, Stays, Refunds, Leases
 
 DEPLOYMENTS = {
     "host": Deployment, "cluster": Cluster, "groups": Sharded,
-    "growing-host": GrowingHost, "growing-cluster": GrowingCluster,
+    "growing-host": GrowingHost, "growing-cluster": GrowingCluster, "growing-groups": GrowingGroups,
     "stopped-0_1": Stopped01, "killed-0_1": Killed01, "shared-0_1": Shared01,
     "shared-0_2": Shared02, "shared-killed-0_2": SharedKilled02, "shared-backup-0_2": SharedBackup02,
 }

@@ -130,7 +130,7 @@ Result<void> SimNode::open() {
   const bool joins = options_.id > options_.nodes;
   const auto first = joins ? raft::Configuration{} : sim_configuration(options_.nodes);
   raft::LogStart start;
-  if (options_.is_compacting && book_.is_open() && options_.seed % 2 == 0)
+  if (options_.is_compacting && book_.is_open() && !may_have_damage && options_.seed % 2 == 0)
     start = {.committed_index = transport::DiskRuns::read_committed_index(storage_, state_),
              .applied_lsn = log::durable_position(book_.store()).lsn()};
   auto log = Log::open(storage_, state_.journal_id, shape, first,
@@ -463,6 +463,7 @@ void SimNode::give_up(const Error& error) {
   if (node_->standing() == Standing::leading) book_.seal(node_->book().led_term());
   book_.tell_leading_until(0);
   storage_.fail({});
+  if (is_blind_) observe_failed();  // The entries that it has committed can now be read.
   kill();
   if (needs_repair) begin_repair(error);
 }

@@ -96,6 +96,8 @@ class SimNode {
   std::string quarantine() const;
   // A book that is quarantined is no surprise.
   bool may_be_quarantined = false;
+  // It has no scrub, so only a start that reads all segments finds their damage.
+  bool may_have_damage = false;
   int64_t disk_ns = 200 * kSimUs;               // until something completes, up to twice that
   std::function<void()> on_power_lost = [] {};  // whoever else lives on this host is gone too
   uint64_t repair_bytes() const;

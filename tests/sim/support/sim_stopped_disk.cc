@@ -12,6 +12,7 @@ namespace casbook::test {
 StoppedDisk::StoppedDisk(SimNode& node) : node_(node) {
   FaultyStorage& storage = node.storage();
   CASBOOK_ASSERT(!node.is_up() && !node.is_repairing() && storage.has_power());
+  node.may_have_damage = true;
   storage.fail({});
   storage.lose_power_at(0);
   // A flip puts a new file under the name, which no unsynced change of the directory may undo.

@@ -136,3 +136,18 @@ class MovedLocks(ClusterCase):
         revoking.expect("slot_moved")
         self.assert_refused(self.ask("EXPIRE {shop}job 3600"), "lease_expired")
         self.assertIn(self.ask("TTL {shop}job"), range(1, 601))
+
+
+class FewLedgersHost(Host):
+    arena_limits = {**Host.arena_limits, "ledgers": 4, "memory_max": "1GiB"}
+
+
+class GrowingTables(ClusterCase):
+    host_class = FewLedgersHost
+
+    def test_a_group_grows_to_copy_the_ledgers_of_another(self):
+        self.found()
+        for number in range(20):
+            self.one.casbook(f"ledger open b L{number} --scale 2")
+        until(lambda: len(self.two.ask("ledger list b")) == len(self.one.ask("ledger list b")), seconds=60)
+        self.assertEqual(self.two.ask_one("status b")["ledgers_max"], 64)

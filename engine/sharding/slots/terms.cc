@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/window.h"
+#include "log/growth.h"
 
 namespace casbook::sharding {
 
@@ -60,16 +61,21 @@ Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other
   return base::bad_argument("all groups must have the same settings, but " + text);
 }
 
-Result<void> learn_ledgers(PinnedSession& session, const Terms& other) {
+Result<bool> learn_ledgers(PinnedSession& session, const Terms& other) {
   const api::Core& core = session.core();
   for (const auto& [name, scale] : other.scales) {
-    if (2 * core.accounts.ledgers_opened() >= core.tables.ledger_count()) break;
+    if (core.accounts.find_ledger(name)) continue;
+    const uint32_t doublings = core.mapping->count_doublings(arena::GrowingTable::ledgers);
+    if (2 * core.accounts.ledgers_opened() >= core.tables.ledger_count()) {
+      (void)log::refuse_for_room(session.writer(), arena::GrowingTable::ledgers, doublings, "");
+      return false;
+    }
     const auto opened =
         core.accounts.open_ledger(session.writer(), name, scale, base::wall_clock_ms());
     // A ledger that both groups have opened with different scales is reported by the audit.
     if (!opened && opened.error().code != Code::ledger_exists) return opened.error();
   }
-  return {};
+  return true;
 }
 
 }  // namespace casbook::sharding

@@ -32,7 +32,8 @@ Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other
                               const Terms& other);
 
 // Opens the ledgers that another group has, so that a later attempt to open one of them with
-// another scale fails. Leaves half of the ledger table to the book's own users.
-Result<void> learn_ledgers(PinnedSession& session, const Terms& other);
+// another scale fails. Leaves half of the ledger table to the book's own users, and asks for a
+// larger table if that is not enough. Returns whether this book now has them all.
+Result<bool> learn_ledgers(PinnedSession& session, const Terms& other);
 
 }  // namespace casbook::sharding

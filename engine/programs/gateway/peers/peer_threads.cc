@@ -125,7 +125,9 @@ Result<void> poll_peer_topology(LeaderBinding<sharding::CreditSender>& binding, 
       return learnt;
     if (auto learnt = sharding::learn_hosts(*session, found->groups); !learnt) return learnt;
     if (auto learnt = sharding::learn_owners(*session, found->runs); !learnt) return learnt;
-    if (auto learnt = sharding::learn_ledgers(*session, found->terms); !learnt) return learnt;
+    const Result<bool> has_all = sharding::learn_ledgers(*session, found->terms);
+    if (!has_all) return has_all.error();
+    if (!*has_all) return {};  // The next poll asks for them again.
   }
   known.known_changes = found->changes;
   if (!found->terms.scales.empty()) known.known_ledgers = found->terms.scales.size();

@@ -119,7 +119,8 @@ Result<void> carry_over(const commit::Store& from, const commit::Store& to) {
       slot.read(from, &executor, old_table.at(i));
       if (slot[kKey] == 0 || slot.is_free() == is_held) continue;
       if (!enter(slot) && is_held)
-        return base::bad_argument("leases: the limit is too small for the leases that are held");
+        return base::bad_argument(
+            "leases: the limit is too small for the leases that are held. Give a larger --leases");
     }
   return {};
 }

@@ -255,7 +255,8 @@ Result<void> carry_holds(const commit::Store& from, const commit::Store& to, uin
   });
   if (!fits)
     return base::bad_argument(
-        "holds: the limit is too small for the holds and refunds that the book contains");
+        "holds: the limit is too small for the holds and refunds that the book contains. Give a "
+        "larger --holds");
   const auto relink = [&](Unit unit, uint32_t word) {
     const uint64_t links = commit::peek_word(to, unit, word).value;
     const auto now = [&](uint64_t index) { return index < moved.size() ? moved[index] : 0; };

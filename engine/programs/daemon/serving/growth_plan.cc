@@ -23,7 +23,8 @@ Error exceeds_memory_max(const Config& config) {
   return base::error_of(Code::no_memory,
                         "the book would exceed arena.memory_max (" +
                             base::format_bytes(config.memory_bytes_max) +
-                            "). Raise that limit and restart the daemon, or run `casbook resize`");
+                            "). Raise that limit and restart the daemon on every host, or run "
+                            "`casbook resize`");
 }
 
 Result<GrowthPlan> plan_growth_by_resize(const Config& config, const api::Core& core,

@@ -205,7 +205,9 @@ class Changes(ClusterCase):
         until(lambda: "a move of slots is failing" in str(self.two.ask_one("health b")["warnings"]))
         self.assertGreater(self.rows("cancel")[0]["cancelled_slots"], 0)
         until(lambda: list_other_warnings(self.two) == [])
-        self.assertEqual([(row["leaving"], row["move"]) for row in self.rows("show")], [(0, "none")] * 2)
+        # Slots that a group gives away before it has read the cancellation have to move back first.
+        until(lambda: [(row["leaving"], row["move"]) for row in self.rows("show")] == [(0, "none")] * 2,
+              lambda: self.rows("show"))
         self.assertEqual(self.two.ask_one(f"balance b {BOB}")["held"], "1.00")
 
     def test_a_drained_group_is_removed_and_its_number_is_retired(self):

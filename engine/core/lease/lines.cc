@@ -48,8 +48,8 @@ Lines::Lines(const commit::Store& store, const Owners& owners) : store_(store), 
   entries_ = reinterpret_cast<base::AtomicPair*>(waiters_ + sessions);
 }
 
-// Returns 0 if there is none. Relaxed: a stale answer wakes a waiter that has just left, and that
-// one wakes the next.
+// Returns 0 if there is none. Relaxed: it is only a hint. An older ticket may have joined since, so
+// it must not decide who is woken.
 Ticket Lines::known_first(uint64_t hash) const {
   const Ticket ticket = bucket(hash).first.load_relaxed();
   const uint64_t session = ticket % kSessionsMax;
@@ -100,10 +100,10 @@ Lines::Earlier Lines::find_first(uint64_t hash, Ticket before) const {
   }
 }
 
-// A waiter that the kernel finds asleep lives. Only if it finds none is the line looked at.
+// A waiter that the kernel finds asleep lives. Only if it finds none are the dead removed.
 void Lines::call_first_slow(uint64_t hash) const {
-  const Ticket known = known_first(hash);
-  if (known != 0 && arena::notify(waiters_[known % kSessionsMax].event)) return;
+  const Earlier oldest = scan(hash, kNoTicket);
+  if (oldest.count == 0 || arena::notify(waiters_[oldest.session].event)) return;
   const Earlier first = find_first(hash, kNoTicket);
   if (first.count != 0) arena::notify(waiters_[first.session].event);
 }

@@ -1,4 +1,4 @@
-// A handle: where an account lives in its book.
+// The handle by which calls refer to an account.
 #pragma once
 
 #include <cstdint>
@@ -15,6 +15,7 @@ struct Account {
   // index.
   uint32_t stamp = 0;
 
+  // Returns whether both handles refer to the same account. A stamp of 0 matches any stamp.
   constexpr bool operator==(const Account& other) const {
     return index == other.index && ledger == other.ledger &&
            (stamp == other.stamp || stamp == 0 || other.stamp == 0);

@@ -1,4 +1,4 @@
-// A lease that is renewed, tells when it is lost, and is released at the end of its scope.
+// A handle that renews a lease, reports its loss, and releases it on destruction.
 //
 //   auto lease = casbook::LeaseHandle::acquire(session, "payout", {.ttl = 5s}, {.thread = true});
 //   while (lease && !lease->stop_token().stop_requested())
@@ -14,43 +14,50 @@
 namespace casbook {
 
 struct RenewalOptions {
-  // Renews in a thread of its own, which takes a session of the book. Else the caller calls tend().
+  // If true, a background thread renews the lease, and uses one of the book's sessions. Otherwise
+  // the application must call tend().
   bool thread = false;
-  // Called at each change of state but by release(), in the thread that notices it. It may call
-  // the handle, but neither destroy it nor throw, and it delays renewals while it runs.
+  // Called by the thread that notices a change of state, except for changes in release(). It may
+  // use the handle, but must not destroy it or throw. Renewals can be delayed while it runs.
   std::function<void(LeaseState)> on_change{};
 };
 
-// Renews each quarter of the TTL, and retries a failed renewal until the lease has expired. In a
-// cluster a renewal counts only once a majority has it.
+// Renews the lease after each quarter of its TTL, and retries a failed renewal until the lease has
+// expired. In a cluster, a renewal counts only once a majority has it.
 //
-// With a thread all calls are thread-safe. Without one, tend(), release() and the destructor use
-// the session given to acquire(), which must stay where it is. In a forked child the handle may
-// only be destroyed, which releases nothing.
+// With a background thread, all calls are thread-safe. Without one, tend(), release() and the
+// destructor use the session given to acquire(), which must not be moved or destroyed before the
+// handle. A forked child may only destroy the handle, which releases nothing there.
 class CASBOOK_EXPORT LeaseHandle {
  public:
-  // As Session::wait_acquire(), then blocks for up to 5 s until the grant has reached the book's
-  // best level. Without an owner_id each handle is an owner of its own. Also: sessions_full,
-  // no_memory (no thread); outcome_unknown, undone (the grant did not reach that level).
+  // Acquires the lease like Session::wait_acquire(), and then blocks for up to 5 s until the grant
+  // has reached the book's best level. Without an owner_id, each handle is a separate owner.
+  // Additional errors: outcome_unknown or undone if the grant did not reach that level,
+  // lease_expired if it expired meanwhile, sessions_full or no_memory if the thread cannot start.
   static Result<LeaseHandle> acquire(Session& session, std::string_view name,
                                      const AcquireOptions& options, RenewalOptions renewal = {});
+  // A move transfers the lease, and the source may then only be destroyed or assigned to. An
+  // assignment releases the target's previous lease.
   LeaseHandle(LeaseHandle&&) noexcept;
   LeaseHandle& operator=(LeaseHandle&&) noexcept;
+  // Releases the lease, ignoring errors, and waits for the background thread to end.
   ~LeaseHandle();
 
-  // Returns what guards a payment. Ask anew each time: a resize moves the lease.
+  // Returns the lease to pass to Payment::guard(). Call this for each payment, because a resize
+  // invalidates earlier results.
   Lease lease() const;
-  // Reads the book and the clock, never a cached flag. A state that has_ended() is final.
+  // Returns the current state, from the book and the clock. A state that has_ended() is final.
   LeaseState state() const;
-  // Returns how long no other owner can get it, unless by revocation; by this host's clock, also
-  // when the book does not answer. 0 once it has ended.
+  // Returns the time for which only a revocation can take the lease away, or 0 once it has ended.
+  // It uses this host's clock, so it also works while the book is unavailable.
   std::chrono::nanoseconds remaining() const;
-  // Is stopped at the first state other than `held`, and stays so.
+  // Returns a token that is stopped permanently once the handle sees a state other than `held`.
   std::stop_token stop_token() const;
-  // Renews if that is due. Returns when to call it again, at most 20 ms; a caller that need not
-  // notice a revocation at once may take up to a quarter of the TTL.
+  // Renews the lease if a renewal is due, and returns the time until the next call, at most 20 ms.
+  // A caller that need not notice a revocation promptly may wait for up to a quarter of the TTL.
   std::chrono::nanoseconds tend();
-  // Ends the renewals, whatever it answers. Errors: those of Session::release().
+  // Releases the lease like Session::release(). Renewals stop even if that fails. After a
+  // successful release, another call fails with lease_missing.
   Result<Released> release();
 
  private:

@@ -1,4 +1,4 @@
-// Several leases, read and changed at one moment: the argument of Session::change_leases().
+// A transaction over several leases, which Session::change_leases() passes to its callback.
 //
 //   session.change_leases([&](casbook::LeaseStep& step) {
 //     const auto lock = step.read("lock");
@@ -17,35 +17,40 @@ namespace casbook {
 
 struct LeaseView {
   bool held = false;     // false also when it has expired or its owner is dead
-  bool native = false;   // acquired, and not granted by LeaseStep::grant()
-  bool awaited = false;  // callers of wait_acquire() stand in line; grant() would pass them
-  uint32_t shares = 0;   // holders, if it is shared. It has no value, time or token of its own then
+  bool native = false;   // it was acquired by a session, not by LeaseStep::grant()
+  bool awaited = false;  // callers of wait_acquire() are queued; grant() would overtake them
+  uint32_t shares = 0;   // the holders of a shared lease, which has no value, time or token here
   std::string value;
-  std::chrono::nanoseconds remaining{};  // kNoEndRemaining: it has no end
+  std::chrono::nanoseconds remaining{};  // kNoEndRemaining if it never expires
   Lease lease;                           // {} after a grant in this step: it has no token yet
-  // Differs after each commit to this name, and after some to others. An expiry is no commit.
+  // Changes with each commit to this lease, and with some to others. An expiry does not change it.
   Position version;
   uint32_t user_tag = 0;  // as AcquireOptions::user_tag
 };
 
-// Writes stay in the step, where later reads see them, and time stands still. The first error of
-// any call fails the step: change_leases() returns it and changes nothing. Errors of all calls:
-// bad_argument (name, value, ttl, more than kLeaseStepNamesMax names).
+// A step buffers its writes until it commits. Its reads see those writes, and all its calls use the
+// same clock reading. Use it only inside the callback, and only in that thread.
+//
+// The first error fails the whole step: change_leases() returns it and changes nothing. An invalid
+// name, value or TTL, or more than kLeaseStepNamesMax names, causes bad_argument. A write to a
+// shared lease causes lease_held.
 class LeaseStep {
  public:
-  // Also lease_superseded: an earlier read is out of date. Return then; the work is run again.
+  // Returns the state of a lease, which may be free. Fails with lease_superseded if an earlier read
+  // is out of date. The callback should then return, and change_leases() runs it again.
   virtual Result<LeaseView> read(std::string_view name) = 0;
-  // Grants a detached lease that is never re-entered, with a new token: the position of the step.
-  // It replaces an exclusive holder, so read first. lease_held: it is shared.
+  // Grants a detached lease that cannot be re-entered. Its token is the position of the step's
+  // commit. The grant replaces any exclusive holder, so read the lease first.
   virtual void grant(std::string_view name, std::string_view value,
                      std::chrono::milliseconds ttl) = 0;
-  // Lets it end `ttl` from now, sooner or later than before, but not after the grace time of a
-  // revocation. The token stays. lease_missing; lease_held: it is shared.
+  // Makes the lease expire `ttl` from now, which may shorten it, but no later than the end of a
+  // revocation's grace period. The token does not change. Errors: lease_missing.
   virtual void set_deadline(std::string_view name, std::chrono::milliseconds ttl) = 0;
-  // Frees it, whatever its count. A free one is no error. lease_held: it is shared.
+  // Releases the lease, however often it was re-entered. Releasing a free lease is not an error.
   virtual void release(std::string_view name) = 0;
   // Sets the AcquireOptions::user_tag of the grants that follow.
   void set_user_tag(uint32_t tag) { user_tag_ = tag; }
+  // Returns the tag that was last set, or 0.
   uint32_t user_tag() const { return user_tag_; }
 
  protected:

@@ -1,4 +1,4 @@
-// Anything that is done under a payment ID, for Session::submit() and Session::submit_linked().
+// The operations that have a payment ID, for Session::submit() and Session::submit_linked().
 //
 //   session.submit(PaymentRequest::change_hold(auth, Payment(id), {.amount = 12'000}));
 //   session.submit(PaymentRequest::sweep_and_close(
@@ -17,7 +17,8 @@ namespace casbook {
 // The maximum of a balancing payment that is to move everything.
 constexpr Amount kAmountUnlimited = INT64_MAX;
 
-// What a request does beside its postings. All but `original` is content of its payment ID.
+// The kind of a request and its options. A retry must repeat every field except `original`, or it
+// fails with payment_conflict.
 struct PaymentTerms {
   PaymentKind kind = PaymentKind::payment;
   // The hold that is captured, changed or voided, or the payment that is refunded.
@@ -25,39 +26,45 @@ struct PaymentTerms {
   std::chrono::milliseconds ttl{};        // of a hold, or of its change, where 0 keeps the expiry
   std::optional<Amount> amount{};         // as in Refund and HoldChange
   std::optional<PaymentInfo> original{};  // as in Refund
-  bool keeps_hold = false;                // of a capture
+  bool keeps_hold = false;                // a capture leaves the rest of the hold open
   BalancedSide balanced = BalancedSide::none;
-  bool closes_account = false;  // the one on the balanced side
+  bool closes_account = false;  // closes the account on the balanced side
 };
 
+// These functions only build a request, and never fail or block. Their comments describe what
+// happens when it is submitted. The errors are in addition to those of Session::pay(), and are not
+// recorded under the payment ID. Amounts are in minor units.
 struct PaymentRequest {
   Payment payment;
   PaymentTerms terms;
 
+  // Makes an ordinary payment, unless the terms specify another kind.
   // NOLINTNEXTLINE(google-explicit-constructor): a list may mix payments with other requests
   PaymentRequest(const Payment& sent, const PaymentTerms& with = {}) : payment(sent), terms(with) {}
 
-  // These three are as the calls of Session with the same names.
+  // Holds the payment's single debit for `ttl`. See Session::hold().
   static PaymentRequest hold(const Payment& payment, std::chrono::milliseconds ttl) {
     return {payment, {.kind = PaymentKind::hold, .ttl = ttl}};
   }
+  // Pays from a hold, and makes the rest of it available. See Session::capture().
   static PaymentRequest capture(const PaymentId& hold, const Payment& payment) {
     return {payment, {.kind = PaymentKind::capture, .related = hold}};
   }
+  // Refunds all or part of an earlier payment. See Session::refund().
   static PaymentRequest refund(const Refund& refund, const Payment& payment) {
     return {payment, {PaymentKind::refund, refund.of, {}, refund.amount, refund.original}};
   }
 
-  // As capture(), but the rest stays held. The hold ends only if no rest is left.
+  // Works like capture(), but keeps the rest held. The hold ends only if nothing remains.
   static PaymentRequest capture_part(const PaymentId& hold, const Payment& payment) {
     return {payment, {.kind = PaymentKind::capture, .related = hold, .keeps_hold = true}};
   }
-  // Raises, lowers or extends an open hold. `payment` has the change's own ID, and no postings.
-  // A raise is judged as a hold of the difference would be.
-  // Also, not recorded: hold_missing, hold_ended; hold_exceeded if so much was captured already.
+  // Raises, lowers or extends an open hold. `payment` has the change's own ID, and no postings. An
+  // increase must pass the same checks as a new hold of the difference.
+  // Errors: hold_missing, hold_ended, hold_exceeded if the new amount was already captured.
   static PaymentRequest change_hold(const PaymentId& hold, const Payment& payment,
                                     const HoldChange& change) {
-    // A TTL of 0 must be refused, and not be taken for none.
+    // In PaymentTerms, 0 keeps the expiry, so an explicit TTL of 0 becomes an invalid value.
     const std::chrono::milliseconds refused(-1);
     const auto ttl = change.ttl.value_or(refused).count() == 0
                          ? refused
@@ -70,13 +77,14 @@ struct PaymentRequest {
     return {payment, {.kind = PaymentKind::hold_void, .related = hold}};
   }
 
-  // `payment` has one debit and one credit of the most that is to move. It moves less, or nothing,
-  // where the account on that side would otherwise pass zero or its limit. See Receipt::moved.
+  // Moves as much as possible without taking the account on `side` past zero or its limit.
+  // `payment` has one debit and one credit of the maximum. Receipt::moved is the amount, and may be
+  // 0.
   static PaymentRequest balancing(const Payment& payment, BalancedSide side = BalancedSide::debit) {
     return {payment, {.balanced = side}};
   }
-  // As balancing(), and closes the account on that side in the same commit.
-  // Also, not recorded: account_not_empty if any money would be left in it, available or held.
+  // Works like balancing(), and closes the account on `side` in the same commit.
+  // Errors: account_not_empty if any available or held money would remain.
   static PaymentRequest sweep_and_close(const Payment& payment,
                                         BalancedSide side = BalancedSide::debit) {
     return {payment, {.balanced = side, .closes_account = true}};

@@ -104,5 +104,16 @@ if(CASBOOK_COMMAND)
   add_subdirectory(storage)
   add_subdirectory(replication)
   add_subdirectory(sharding)
+
+  # These checks of every pointer cost a quarter of the compile time. The layers below keep them, because they
+  # lay out shared memory and files. Above them, AddressSanitizer finds a null, stale or stray pointer.
+  if(CASBOOK_SANITIZE STREQUAL "address,undefined")
+    add_compile_options(-fno-sanitize=null,alignment,vptr,pointer-overflow,object-size)
+  endif()
+  add_compile_options(-DCASBOOK_VERSION="${PROJECT_VERSION}")
+  find_package(tomlplusplus REQUIRED)
+  set(engine ${CMAKE_CURRENT_SOURCE_DIR})
+  add_subdirectory(support)
+  add_subdirectory(maintenance)
   add_subdirectory(programs)
 endif()

@@ -26,7 +26,8 @@ endfunction()
 # The folders through which payments pass. They keep the build type's optimisation. The rest of the
 # engine is compiled with casbook_cold_options, which takes less time.
 set(casbook_hot_folders base arena commit log book.* lease api.* journal history.* spill raft transport node
-    daemon/serving daemon/cluster gateway gateway/protocol gateway/lua gateway/commands cli/apply.* workload)
+    maintenance/rebuild maintenance/upkeep daemon/serving daemon/cluster gateway
+    "gateway/(accounts|cluster|commands|history|keys|limits|locks|lua|payments|protocol)" cli/apply.* workload)
 set(casbook_cold_options $<$<CONFIG:Release>:-O1>)
 # No test times the instrumented parts above the library. With a sanitizer, -Og compiles a third faster.
 set(casbook_twin_options -O1 -g1)
@@ -41,7 +42,7 @@ set(casbook_apart_sources journal/format.cc journal/segment_records.cc journal/s
 
 # Sources whose paths begin with the same one of these prefixes share a unit, and the first match counts. The
 # other sources of a target share one more. Add a prefix when a unit takes much more than a minute.
-set(casbook_unit_prefixes api/ book/pay/ book/ lease/ journal/ history/ node/ daemon/cluster/ daemon/serving/
+set(casbook_unit_prefixes api/ book/pay/ book/ lease/ journal/ history/ node/
     support/ledger/ unit/core/book unit/core/ unit/programs/command unit/programs/ unit/replication/)
 
 # Adds to `target` the sources, which are named relative to `root`, one of its include directories.

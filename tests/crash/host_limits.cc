@@ -9,9 +9,9 @@
 #include <sys/resource.h>
 
 #include "base/clock.h"
-#include "daemon/cluster/hosted_arena.h"
 #include "daemon/runtime/control_socket.h"
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/troubles.h"
+#include "maintenance/rebuild/hosted_arena.h"
 #include "support/faulty_storage.h"
 #include "support/forbidden_calls.h"
 #include "support/loop_disk.h"

@@ -5,6 +5,7 @@
 #include <gmock/gmock.h>
 
 #include "api/core.h"
+#include "daemon/serving/resize_book.h"
 #include "support/daemon_process.h"
 #include "support/places.h"
 #include "support/small_book.h"

@@ -1,8 +1,6 @@
 // Scenes in which the test decides when the daemon's background jobs run.
 #include <gtest/gtest.h>
 
-#include "daemon/runtime/history_lag.h"
-#include "daemon/runtime/troubles.h"
 #include "history/archive.h"
 #include "history/index/index_files.h"
 #include "journal/directory_storage.h"
@@ -10,6 +8,8 @@
 #include "machine/support/checks.h"
 #include "machine/support/operator.h"
 #include "machine/support/simulation.h"
+#include "maintenance/host/history_lag.h"
+#include "maintenance/host/troubles.h"
 #include "spill/run_directory.h"
 
 namespace casbook::machine {

@@ -67,13 +67,13 @@ def evaluate_default(row):
 
 def list_daemon_keys():
     """Returns {key: (type, default)}."""
-    header = DAEMON + "runtime/config.h"
+    header = "engine/maintenance/host/config.h"
     structs = {name: read_struct(header, name.title() + "Config")
                for name in ("journal", "checkpoint", "scrub", "cluster", "metrics")}
     structs["top"] = structs["log"] = read_struct(header, "Config")
     structs["arena"] = read_struct("include/casbook/book.h", "CreateOptions") + structs["top"]
     keys = {}
-    calls = re.findall(r'(\w+)\.(\w+)\("(\w+)", [^;]*?(\w+)\);', read_source(DAEMON + "runtime/config.cc"))
+    calls = re.findall(r'(\w+)\.(\w+)\("(\w+)", [^;]*?(\w+)\);', read_source("engine/maintenance/host/config.cc"))
     for section, reader, name, member in calls:
         table = "cluster" if section == "section" else section
         key = name if table == "top" else f"{table}.{name}"

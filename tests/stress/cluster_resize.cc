@@ -5,8 +5,8 @@
 #include <gmock/gmock.h>
 
 #include "daemon/cluster/node_ground.h"
-#include "daemon/serving/book_rights.h"
 #include "journal/directory_storage.h"
+#include "maintenance/host/book_rights.h"
 #include "stress/support/cluster_fixture.h"
 #include "stress/support/gap_watch.h"
 #include "support/places.h"

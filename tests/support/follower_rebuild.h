@@ -1,7 +1,7 @@
 // Building a follower's arena from a leader's records, kept in a journal.
 #pragma once
 
-#include "daemon/serving/build_arena.h"
+#include "maintenance/rebuild/build_arena.h"
 #include "support/replica_arena.h"
 
 namespace casbook::test_support {

@@ -3,8 +3,8 @@
 
 #include "api/book_impl.h"
 #include "api/plan.h"
-#include "daemon/serving/table_growth.h"
 #include "log/growth.h"
+#include "maintenance/upkeep/table_growth.h"
 #include "support/small_book.h"
 
 namespace casbook::test_support {

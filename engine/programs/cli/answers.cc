@@ -2,7 +2,7 @@
 
 #include "base/quote.h"
 #include "cli/asked_to_write.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

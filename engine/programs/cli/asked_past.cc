@@ -5,7 +5,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "shared/output.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

@@ -12,7 +12,7 @@
 #include "base/error.h"
 #include "journal/ownership.h"
 #include "shared/exit_code.h"
-#include "shared/service_manager.h"
+#include "support/service_manager.h"
 
 namespace casbook::cli {
 

@@ -1,7 +1,7 @@
 #include "cli/book_size.h"
 
 #include "base/window.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

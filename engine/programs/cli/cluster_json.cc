@@ -2,7 +2,7 @@
 
 #include "arena/counters.h"
 #include "cli/names.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

@@ -1,6 +1,6 @@
 #include "cli/hold_json.h"
 
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

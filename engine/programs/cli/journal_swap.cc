@@ -9,9 +9,9 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "daemon/runtime/lock_file.h"
 #include "journal/backup.h"
 #include "journal/directory_storage.h"
+#include "maintenance/host/lock_file.h"
 
 namespace casbook::cli {
 

@@ -7,7 +7,7 @@
 #include <functional>
 #include <string>
 
-#include "daemon/runtime/config.h"
+#include "maintenance/host/config.h"
 
 namespace casbook::cli {
 

@@ -6,7 +6,7 @@
 #include "cli/command_tree.h"
 #include "cli/gateway_urls.h"
 #include "cli/mistyped.h"
-#include "daemon/serving/resize.h"
+#include "maintenance/rebuild/resize.h"
 #include "shared/output.h"
 
 namespace casbook::cli {

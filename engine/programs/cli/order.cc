@@ -6,7 +6,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "shared/balancing_text.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

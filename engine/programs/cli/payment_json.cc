@@ -4,7 +4,7 @@
 
 #include "cli/request.h"
 #include "shared/balancing_text.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

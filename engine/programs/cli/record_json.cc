@@ -2,7 +2,7 @@
 
 #include "cli/payment_json.h"
 #include "lookup/payment_finder.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

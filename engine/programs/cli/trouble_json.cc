@@ -1,6 +1,6 @@
 #include "cli/trouble_json.h"
 
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/troubles.h"
 
 namespace casbook::cli {
 

@@ -6,12 +6,12 @@
 #include "daemon/lone_host.h"
 #include "daemon/metrics/reporter.h"
 #include "daemon/runtime/start_delays.h"
-#include "daemon/runtime/troubles.h"
-#include "daemon/serving/book_rights.h"
 #include "daemon/serving/history_service.h"
-#include "daemon/serving/journal_place.h"
 #include "journal/entry_mending.h"
-#include "shared/event_log.h"
+#include "maintenance/host/book_rights.h"
+#include "maintenance/host/journal_place.h"
+#include "maintenance/host/troubles.h"
+#include "support/event_log.h"
 
 namespace casbook::daemon {
 

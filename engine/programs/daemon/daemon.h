@@ -3,7 +3,7 @@
 // checkpoints, and closes the book when it is told to stop.
 #pragma once
 
-#include "daemon/runtime/config.h"
+#include "maintenance/host/config.h"
 
 namespace casbook::daemon {
 

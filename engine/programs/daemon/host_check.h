@@ -1,7 +1,7 @@
 // `casbook serve --check`: what one host can find wrong with its configuration, without its peers.
 #pragma once
 
-#include "daemon/runtime/config.h"
+#include "maintenance/host/config.h"
 
 namespace casbook::daemon {
 

@@ -7,15 +7,15 @@
 #include "base/error.h"
 #include "commit/executor.h"
 #include "daemon/cluster/growth.h"
-#include "daemon/runtime/background_job.h"
-#include "daemon/serving/arena_room.h"
-#include "daemon/serving/build_arena.h"
-#include "daemon/serving/introduction.h"
 #include "daemon/serving/keeper.h"
 #include "daemon/serving/resize_mailbox.h"
 #include "log/durable.h"
-#include "shared/event_log.h"
-#include "shared/service_manager.h"
+#include "maintenance/host/arena_room.h"
+#include "maintenance/host/background_job.h"
+#include "maintenance/host/introduction.h"
+#include "maintenance/rebuild/build_arena.h"
+#include "support/event_log.h"
+#include "support/service_manager.h"
 
 namespace casbook::daemon {
 

@@ -2,11 +2,11 @@
 #pragma once
 
 #include "api/core.h"
-#include "daemon/runtime/config.h"
-#include "daemon/runtime/stop_signal.h"
 #include "daemon/serving/history_service.h"
-#include "daemon/serving/table_growth.h"
 #include "journal/directory_storage.h"
+#include "maintenance/host/config.h"
+#include "maintenance/host/stop_signal.h"
+#include "maintenance/upkeep/table_growth.h"
 
 namespace casbook::daemon {
 

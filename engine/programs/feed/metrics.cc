@@ -6,7 +6,7 @@
 
 #include "base/error.h"
 #include "feed/settings.h"
-#include "shared/listen_address.h"
+#include "support/listen_address.h"
 
 namespace casbook::feed {
 

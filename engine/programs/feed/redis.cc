@@ -50,7 +50,7 @@ bool parse_whole(std::string_view text, Number& number) {
 
 class Redis final : public Target {
  public:
-  Redis(cli::RedisAddress address, std::string prefix, const Settings& settings)
+  Redis(RedisAddress address, std::string prefix, const Settings& settings)
       : address_(std::move(address)),
         prefix_(std::move(prefix)),
         connection_(address_.endpoint, settings) {}
@@ -84,7 +84,7 @@ class Redis final : public Target {
                                                                    : "";
   }
 
-  const cli::RedisAddress address_;
+  const RedisAddress address_;
   const std::string prefix_;
   std::string book_id_, life_;
   Position after_;
@@ -132,7 +132,7 @@ Result<void> Redis::run(const Words& words) {
   reply_ = std::move(*reply);
   if (reply_->type != REDIS_REPLY_ERROR) return {};
   std::string why = reply_->str;
-  if (words.front() == "AUTH") why = cli::describe_auth_error(why);
+  if (words.front() == "AUTH") why = describe_auth_error(why);
   const bool is_denied =
       why.starts_with("NOAUTH") || why.starts_with("WRONGPASS") || why.starts_with("NOPERM");
   return base::error_of(is_denied ? Code::no_permission : Code::io_error, "Redis: " + why);
@@ -142,7 +142,7 @@ Result<void> Redis::run(const Words& words) {
 
 Result<std::unique_ptr<Target>> make_redis(const std::string& url, const std::string& prefix,
                                            const Settings& settings) {
-  auto address = cli::parse_redis_url(url, 6379);
+  auto address = parse_redis_url(url, 6379);
   if (!address)
     return base::bad_argument("--to: expected redis[s]://[[USER]:PASSWORD@]HOST[:PORT][/DATABASE]");
   if (address->endpoint.has_tls)

@@ -12,7 +12,7 @@
 #include <openssl/ssl.h>
 
 #include "feed/settings.h"
-#include "shared/redis_url.h"
+#include "support/redis_url.h"
 
 namespace casbook::feed {
 
@@ -23,7 +23,7 @@ Result<void> check_tls_files(const tls::TlsFiles& files);
 
 class RedisConnection {
  public:
-  RedisConnection(cli::RedisEndpoint endpoint, Settings settings)
+  RedisConnection(RedisEndpoint endpoint, Settings settings)
       : endpoint_(std::move(endpoint)), settings_(std::move(settings)) {}
 
   // Replaces the connection. With TLS, it rereads the files, and verifies that the server's
@@ -39,7 +39,7 @@ class RedisConnection {
   Result<RedisReply> receive();
   Error describe_failure() const;
 
-  const cli::RedisEndpoint endpoint_;
+  const RedisEndpoint endpoint_;
   const Settings settings_;
   std::unique_ptr<redisContext, decltype(&redisFree)> context_{nullptr,
                                                                redisFree};  // owns the socket

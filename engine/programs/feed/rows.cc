@@ -5,7 +5,7 @@
 
 #include "base/visible_text.h"
 #include "book/accounts/payment_record.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::feed {
 
@@ -56,7 +56,7 @@ Json account_row(const AccountInfo& account) {
           {"user_data", cell_of(account.user_data)},
           {"frozen", kFrozen[static_cast<size_t>(account.frozen)]},
           {"closed", account.closed},
-          {"opened_at", cli::format_time(account.opened_ms)},
+          {"opened_at", format_time(account.opened_ms)},
           {"position", cell_of(account.position)}};
 }
 
@@ -70,7 +70,7 @@ Json hold_state_row(const HoldInfo& hold, const AccountInfo& account) {
           {"amount", cell_of(hold.amount, account)},
           {"captured", cell_of(hold.captured, account)},
           {"ended_position", is_open ? Json() : cell_of(hold.ended)},
-          {"ended_at", is_open ? Json() : Json(cli::format_time(hold.ended_ms))}};
+          {"ended_at", is_open ? Json() : Json(format_time(hold.ended_ms))}};
 }
 
 }  // namespace
@@ -120,7 +120,7 @@ void RowMaker::add_payment(const PaymentInfo& payment, uint32_t item) {
        {"canonical_id", canonical_cell_of(payment.id)},
        {"kind", payment_kind_name(payment.kind)},
        {"related", canonical_cell_of(payment.related)},
-       {"booked_at", cli::format_time(payment.time_ms)},
+       {"booked_at", format_time(payment.time_ms)},
        {"code", payment.code},
        {"user_data", cell_of(payment.user_data)},
        {"reference", payment.reference().empty() ? Json() : Json(as_utf8(payment.reference()))},
@@ -171,7 +171,7 @@ void RowMaker::add_hold(const HoldInfo& hold, std::string_view user) {
            {"id", cell_of(hold.id.value)},
            {"amount", cell_of(hold.amount, account)},
            {"code", hold.code},
-           {"placed_at", cli::format_time(hold.placed_ms)},
+           {"placed_at", format_time(hold.placed_ms)},
            {"made_by", cell_of_user(user)}};
   row.update(hold_state_row(hold, account));
   add(RowKind::hold, std::move(row));

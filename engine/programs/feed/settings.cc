@@ -6,7 +6,7 @@
 #include "base/duration.h"
 #include "base/error.h"
 #include "base/quote.h"
-#include "shared/listen_address.h"
+#include "support/listen_address.h"
 
 namespace casbook::feed {
 

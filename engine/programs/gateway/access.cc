@@ -3,8 +3,8 @@
 #include <cerrno>
 #include <fstream>
 
-#include "shared/event_log.h"
-#include "shared/listen_address.h"
+#include "support/event_log.h"
+#include "support/listen_address.h"
 
 namespace casbook::gateway {
 

@@ -4,9 +4,9 @@
 
 #include "base/clock.h"
 #include "gateway/commands/dispatch.h"
-#include "gateway/commands/fetched_payments.h"
-#include "gateway/commands/prefetch.h"
-#include "shared/event_log.h"
+#include "gateway/payments/fetched_payments.h"
+#include "gateway/payments/prefetch.h"
+#include "support/event_log.h"
 
 namespace casbook::gateway {
 

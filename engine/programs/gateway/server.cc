@@ -10,16 +10,16 @@
 #include "daemon/metrics/gateway_status.h"
 #include "gateway/access.h"
 #include "gateway/commands/commands.h"
-#include "gateway/commands/outage.h"
-#include "gateway/commands/prefetch.h"
-#include "gateway/commands/wait_watch.h"
 #include "gateway/connection.h"
+#include "gateway/limits/outage.h"
 #include "gateway/listener.h"
+#include "gateway/locks/wait_watch.h"
+#include "gateway/payments/prefetch.h"
 #include "gateway/peers/peer_threads.h"
 #include "gateway/protocol/certificate_dates.h"
-#include "shared/event_log.h"
-#include "shared/listen_address.h"
-#include "shared/service_manager.h"
+#include "support/event_log.h"
+#include "support/listen_address.h"
+#include "support/service_manager.h"
 
 namespace casbook::gateway {
 

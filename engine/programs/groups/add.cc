@@ -122,7 +122,7 @@ Result<void> wait_until_placed(CommandContext& context, uint32_t group) {
 Result<std::string> join_hosts(std::span<const std::string> words) {
   std::string hosts;
   for (const std::string& word : words) {
-    if (!gateway::Endpoint::parse(word)) return gateway::bad_word("gateway", "HOST:PORT", word);
+    if (!gateway::Endpoint::parse(word)) return bad_word("gateway", "HOST:PORT", word);
     hosts += (hosts.empty() ? "" : ",") + word;
   }
   if (!hosts.empty() && hosts.size() <= book::kHostsBytesMax) return hosts;
@@ -132,7 +132,7 @@ Result<std::string> join_hosts(std::span<const std::string> words) {
 
 Result<cli::ExitCode> add_group(CommandContext& context) {
   uint32_t group = 0;
-  if (auto parsed = gateway::parse_within("group", context.operands.at(0), 1, kGroupsMax, group);
+  if (auto parsed = parse_within("group", context.operands.at(0), 1, kGroupsMax, group);
       !parsed)
     return parsed.error();
   const auto hosts = join_hosts(std::span(context.operands).subspan(1));

@@ -17,10 +17,10 @@ Result<std::map<uint32_t, std::string>> parse_named_groups(std::span<const std::
   std::map<uint32_t, std::string> named;
   while (!words.empty()) {
     uint32_t group = 0;
-    if (auto parsed = gateway::parse_within("group", words[0], 1, kGroupsMax, group); !parsed)
+    if (auto parsed = parse_within("group", words[0], 1, kGroupsMax, group); !parsed)
       return parsed.error();
     size_t end = 1;
-    while (end < words.size() && !gateway::parse_integer<uint32_t>(words[end])) ++end;
+    while (end < words.size() && !parse_integer<uint32_t>(words[end])) ++end;
     const auto hosts = join_hosts(words.subspan(1, end - 1));
     if (!hosts) return hosts.error();
     if (!named.emplace(group, *hosts).second)

@@ -78,7 +78,7 @@ Result<cli::ExitCode> end_payment(CommandContext& context) {
   if (!id) return id.error();
   if (context.operands.size() != 1) return base::bad_argument("expected the ID of one payment");
   if (!context.assumed.empty() && context.assumed != "paid" && context.assumed != "refused")
-    return gateway::bad_word("--assume", "paid or refused", context.assumed);
+    return bad_word("--assume", "paid or refused", context.assumed);
   // Ends: each further round follows the payee's slot to a later owner.
   for (;;) {
     const auto stuck = find_stuck(context, *id);

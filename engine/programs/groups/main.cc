@@ -30,9 +30,9 @@ Result<std::set<uint32_t>> parse_drained(const std::vector<std::string>& words,
                                          const sharding::Layout& layout) {
   std::set<uint32_t> groups;
   for (const std::string& word : words) {
-    const auto group = gateway::parse_integer<uint32_t>(word);
+    const auto group = parse_integer<uint32_t>(word);
     if (!group || !layout.groups.contains(*group))
-      return gateway::bad_word("--drain", "the number of an existing group", word);
+      return bad_word("--drain", "the number of an existing group", word);
     groups.insert(*group);
   }
   return groups;
@@ -47,7 +47,7 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
   const bool is_brief = command == "admit" || command == "remove" || command == "cancel";
   const char* const usual_timeout = is_brief ? "30s" : "10m";
   const auto timeout = base::parse_duration(timeouts.empty() ? usual_timeout : timeouts[0]);
-  if (!timeout) return gateway::bad_word("--timeout", "a time such as 30s", timeouts[0]);
+  if (!timeout) return bad_word("--timeout", "a time such as 30s", timeouts[0]);
   const std::string file = files.empty()                             ? ""
                            : files[0].find('/') == std::string::npos ? "./" + files[0]
                                                                      : files[0];

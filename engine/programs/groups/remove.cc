@@ -47,9 +47,9 @@ Result<sharding::ClusterAudit> audit_when_independent(CommandContext& context, u
 // A book without slots has no money, so its transit accounts are zero and leave the sum as it is.
 Result<cli::ExitCode> remove_group(CommandContext& context) {
   sharding::Layout& layout = context.layout;
-  const auto group = gateway::parse_integer<uint32_t>(context.operands.at(0));
+  const auto group = parse_integer<uint32_t>(context.operands.at(0));
   if (!group || context.operands.size() != 1 || !layout.groups.contains(*group))
-    return gateway::bad_word("group", "the number of one existing group", context.operands[0]);
+    return bad_word("group", "the number of one existing group", context.operands[0]);
   const auto audit = audit_when_independent(context, *group);
   if (!audit) return audit.error();
   const book::GroupHosts hosts = layout.groups.at(*group);

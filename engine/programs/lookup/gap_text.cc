@@ -1,6 +1,6 @@
 #include "lookup/gap_text.h"
 
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::lookup {
 
@@ -11,8 +11,8 @@ std::string describe_gaps(past::Past& past) {
     is_all_dropped &= gap.is_dropped;
     text += text.empty() ? "this host is missing the records " : ", and ";
     text += std::to_string(gap.first_lsn) + " to " + std::to_string(gap.last_lsn);
-    if (gap.before_ms) text += " from " + cli::format_time(gap.before_ms);
-    if (gap.behind_ms) text += " until " + cli::format_time(gap.behind_ms + 1);
+    if (gap.before_ms) text += " from " + format_time(gap.before_ms);
+    if (gap.behind_ms) text += " until " + format_time(gap.behind_ms + 1);
   }
   if (text.empty()) return text;
   if (is_all_dropped) return text + ". They were deleted with casbook journal drop-history";

@@ -7,7 +7,7 @@
 #include <cstring>
 
 #include "base/visible_text.h"
-#include "shared/csv_cell.h"
+#include "support/csv_cell.h"
 
 namespace casbook::cli {
 

@@ -12,7 +12,7 @@ struct BookShape {
   arena::FixedHeader header;  // of the arena that the journal was begun with, or rebuilt last
   uint32_t owner, group, mode;
   // The mark of a restore or of a recovery: the last term that it skipped, or 0 if there was none,
-  // and the last position that it kept. See daemon/serving/new_incarnation.h.
+  // and the last position that it kept. See maintenance/rebuild/new_incarnation.h.
   uint32_t restored_term;
   uint64_t restored_after;
   // What the nodes of a group know each other by, where that is not digest_cell_layout() of this:

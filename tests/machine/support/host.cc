@@ -4,8 +4,8 @@
 
 #include "base/assert.h"
 #include "daemon/daemon.h"
-#include "daemon/runtime/stop_signal.h"
 #include "machine/support/simulation.h"
+#include "maintenance/host/stop_signal.h"
 
 namespace casbook::machine {
 

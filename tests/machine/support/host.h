@@ -3,9 +3,9 @@
 
 #include <optional>
 
-#include "daemon/runtime/config.h"
 #include "machine/support/disk.h"
 #include "machine/support/scheduler.h"
+#include "maintenance/host/config.h"
 
 namespace casbook::machine {
 

@@ -2,13 +2,13 @@
 
 #include "backup/book_backup.h"
 #include "base/clock.h"
-#include "daemon/serving/opening.h"
-#include "daemon/serving/renumbering.h"
-#include "daemon/serving/resize.h"
-#include "daemon/serving/restore.h"
+#include "daemon/serving/resize_book.h"
 #include "journal/directory_storage.h"
 #include "machine/support/checks.h"
 #include "machine/support/simulation.h"
+#include "maintenance/rebuild/opening.h"
+#include "maintenance/rebuild/renumbering.h"
+#include "maintenance/rebuild/restore.h"
 
 namespace casbook::machine {
 

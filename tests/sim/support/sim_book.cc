@@ -7,12 +7,12 @@
 #include "base/clock.h"
 #include "book/ids/age.h"
 #include "commit/executor.h"
-#include "daemon/serving/build_arena.h"
 #include "journal/checkpoint.h"
 #include "lease/leases.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
+#include "maintenance/rebuild/build_arena.h"
 
 namespace casbook::test {
 

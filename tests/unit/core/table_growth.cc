@@ -6,10 +6,11 @@
 
 #include "arena/sparse_file.h"
 #include "book/pay/due_holds.h"
-#include "daemon/serving/next_file.h"
+#include "daemon/serving/resize_book.h"
 #include "journal/directory_storage.h"
 #include "journal/value_sum.h"
 #include "log/log_reader.h"
+#include "maintenance/rebuild/next_file.h"
 #include "support/forbidden_calls.h"
 #include "support/growing_book.h"
 #include "support/twin.h"

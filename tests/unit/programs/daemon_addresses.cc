@@ -6,9 +6,9 @@
 
 #include "arena/members_path.h"
 #include "daemon/cluster/peer_names.h"
-#include "daemon/runtime/bind_address.h"
 #include "daemon/runtime/members_file.h"
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/bind_address.h"
+#include "maintenance/host/troubles.h"
 #include "support/own_address.h"
 #include "support/scratch_directory.h"
 

@@ -4,8 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "daemon/runtime/config.h"
-#include "daemon/serving/checkpoints.h"
+#include "maintenance/host/config.h"
+#include "maintenance/upkeep/checkpoints.h"
 #include "support/scratch_directory.h"
 #include "support/small_book.h"
 

@@ -7,7 +7,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "shared/event_log.h"
+#include "support/event_log.h"
 #include "support/small_book.h"
 #include "unit/support/captured_errors.h"
 

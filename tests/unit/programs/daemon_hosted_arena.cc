@@ -9,10 +9,10 @@
 #include <malloc.h>
 #include <sys/stat.h>
 
-#include "daemon/cluster/group_resize.h"
-#include "daemon/cluster/hosted_arena.h"
 #include "daemon/metrics/reporter.h"
-#include "daemon/serving/introduction.h"
+#include "maintenance/host/introduction.h"
+#include "maintenance/rebuild/group_resize.h"
+#include "maintenance/rebuild/hosted_arena.h"
 #include "support/child_process.h"
 #include "support/cluster_book.h"
 #include "support/faulty_storage.h"

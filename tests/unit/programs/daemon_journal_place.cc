@@ -1,5 +1,5 @@
 // Where a journal may lie. Mounts need root; without it the host's own tmpfs is what can be tried.
-#include "daemon/serving/journal_place.h"
+#include "maintenance/host/journal_place.h"
 
 #include <sched.h>
 #include <sys/mount.h>

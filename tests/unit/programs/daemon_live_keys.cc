@@ -6,7 +6,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "shared/event_log.h"
+#include "support/event_log.h"
 #include "support/scratch_directory.h"
 #include "support/small_book.h"
 #include "transport/key_file.h"

@@ -8,9 +8,9 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "shared/event_log.h"
-#include "shared/service_manager.h"
+#include "support/event_log.h"
 #include "support/scratch_directory.h"
+#include "support/service_manager.h"
 #include "support/small_book.h"
 #include "unit/support/captured_errors.h"
 

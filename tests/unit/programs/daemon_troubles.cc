@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "daemon/metrics/figures.h"
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/troubles.h"
 #include "support/command_book.h"
 #include "support/places.h"
 #include "unit/support/captured_errors.h"

@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "daemon/runtime/troubles.h"
-#include "daemon/serving/window_watch.h"
+#include "maintenance/host/troubles.h"
+#include "maintenance/upkeep/window_watch.h"
 #include "support/id_table.h"
 #include "support/small_book.h"
 #include "unit/support/aging.h"

@@ -1,7 +1,7 @@
 // Captures, refunds and payments of several postings across groups.
 #include <gmock/gmock.h>
 
-#include "daemon/serving/resize.h"
+#include "daemon/serving/resize_book.h"
 #include "support/group_books.h"
 
 namespace casbook::groups_orders_test {

@@ -6,7 +6,7 @@
 #include "base/quote.h"
 #include "cli/apply/formats/currency_signs.h"
 #include "cli/apply/formats/local_forms.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

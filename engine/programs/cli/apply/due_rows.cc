@@ -7,7 +7,7 @@
 #include "base/quote.h"
 #include "cli/apply/formats/headings.h"
 #include "cli/apply/formats/local_forms.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

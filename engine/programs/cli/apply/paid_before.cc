@@ -8,7 +8,7 @@
 #include "cli/apply/paid_history.h"
 #include "cli/apply/retry_ids.h"
 #include "cli/payment_json.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

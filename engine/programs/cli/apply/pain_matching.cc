@@ -13,7 +13,7 @@
 #include "cli/apply/formats/pain.h"
 #include "cli/apply/retry_ids.h"
 #include "shared/output.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

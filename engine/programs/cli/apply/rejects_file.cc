@@ -11,8 +11,8 @@
 
 #include "base/assert.h"
 #include "cli/apply/earlier_rejects.h"
-#include "shared/csv_cell.h"
 #include "shared/output.h"
+#include "support/csv_cell.h"
 
 namespace casbook::cli {
 

@@ -12,7 +12,7 @@
 #include "base/visible_text.h"
 #include "cli/apply/id_uses.h"
 #include "cli/apply/paid_before.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

@@ -11,10 +11,10 @@
 #include "cli/arguments.h"
 #include "cli/journal_swap.h"
 #include "cli/owner_option.h"
-#include "daemon/cluster/divergence.h"
-#include "daemon/serving/opening.h"
-#include "daemon/serving/restore.h"
-#include "shared/time_text.h"
+#include "maintenance/rebuild/divergence.h"
+#include "maintenance/rebuild/opening.h"
+#include "maintenance/rebuild/restore.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

@@ -8,7 +8,7 @@
 #include "cli/asked_past.h"
 #include "cli/remote/open_book.h"
 #include "gateway/protocol/users.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

@@ -8,7 +8,7 @@
 #include "cli/asked_past.h"
 #include "history/retention.h"
 #include "history/timeline.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

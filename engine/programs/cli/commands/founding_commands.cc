@@ -6,7 +6,7 @@
 #include "cli/commands/cluster_commands.h"
 #include "daemon/cluster/growth.h"
 #include "daemon/cluster/majority_loss.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

@@ -11,7 +11,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "daemon/metrics/gateway_status.h"
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/troubles.h"
 
 namespace casbook::cli {
 

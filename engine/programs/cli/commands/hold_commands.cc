@@ -6,7 +6,7 @@
 #include "cli/hold_json.h"
 #include "cli/names.h"
 #include "shared/output.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

@@ -11,10 +11,10 @@
 #include "cli/arguments.h"
 #include "cli/new_files.h"
 #include "cli/recommended_config.h"
-#include "daemon/runtime/config.h"
-#include "daemon/serving/journal_place.h"
 #include "gateway/protocol/passwords.h"
-#include "shared/listen_address.h"
+#include "maintenance/host/config.h"
+#include "maintenance/host/journal_place.h"
+#include "support/listen_address.h"
 #include "transport/key_file.h"
 #include "transport/member_address.h"
 

@@ -6,8 +6,6 @@
 #include "cli/arguments.h"
 #include "cli/payment_export.h"
 #include "cli/record_json.h"
-#include "daemon/cluster/divergence.h"
-#include "daemon/runtime/lock_file.h"
 #include "history/archive.h"
 #include "history/index/index.h"
 #include "journal/checkpoint.h"
@@ -19,9 +17,11 @@
 #include "journal/tail_cut.h"
 #include "log/record.h"
 #include "lookup/payment_finder.h"
-#include "shared/time_text.h"
+#include "maintenance/host/lock_file.h"
+#include "maintenance/rebuild/divergence.h"
 #include "spill/run_directory.h"
 #include "spill/spare_runs.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

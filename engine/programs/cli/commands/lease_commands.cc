@@ -7,7 +7,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/lease_name.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

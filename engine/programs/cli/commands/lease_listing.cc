@@ -3,7 +3,7 @@
 
 #include "cli/commands/lease_commands.h"
 #include "cli/remote/open_book.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

@@ -9,7 +9,7 @@
 #include "cli/stop_signals.h"
 #include "lookup/account_history.h"
 #include "lookup/payment_finder.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

@@ -11,7 +11,7 @@
 #include "cli/payment_export.h"
 #include "cli/payment_json.h"
 #include "cli/remote/open_book.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

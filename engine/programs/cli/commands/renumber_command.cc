@@ -2,10 +2,10 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "daemon/cluster/founding.h"
-#include "daemon/runtime/lock_file.h"
-#include "daemon/serving/renumbering.h"
 #include "journal/directory_storage.h"
 #include "journal/ownership.h"
+#include "maintenance/host/lock_file.h"
+#include "maintenance/rebuild/renumbering.h"
 
 namespace casbook::cli {
 

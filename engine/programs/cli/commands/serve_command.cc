@@ -5,7 +5,7 @@
 #include "cli/trouble_json.h"
 #include "daemon/daemon.h"
 #include "daemon/host_check.h"
-#include "daemon/runtime/stop_signal.h"
+#include "maintenance/host/stop_signal.h"
 
 namespace casbook::cli {
 

@@ -4,7 +4,7 @@
 #include "cli/payment_json.h"
 #include "cli/remote/open_book.h"
 #include "shared/output.h"
-#include "shared/time_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

@@ -9,8 +9,8 @@
 #include "cli/cluster_json.h"
 #include "cli/names.h"
 #include "cli/trouble_json.h"
-#include "daemon/serving/resize.h"
-#include "shared/time_text.h"
+#include "maintenance/rebuild/resize.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 

@@ -8,8 +8,8 @@
 #include "base/duration.h"
 #include "base/error.h"
 #include "cli/remote/reply_reader.h"
-#include "gateway/protocol/words.h"
-#include "shared/redis_url.h"
+#include "support/redis_url.h"
+#include "support/words.h"
 
 namespace casbook::cli {
 
@@ -36,7 +36,7 @@ bool is_judgement(Code code) {
 std::optional<GatewayAddress> parse_redirect(std::string_view line) {
   const std::string_view target = line.substr(line.rfind(' ') + 1);
   const size_t colon = target.rfind(':');
-  const auto port = gateway::parse_integer<uint16_t>(target.substr(colon + 1));
+  const auto port = parse_integer<uint16_t>(target.substr(colon + 1));
   if (colon == target.npos || colon == 0 || port.value_or(0) == 0) return std::nullopt;
   return GatewayAddress{std::string(target.substr(0, colon)), *port};
 }

@@ -1,7 +1,7 @@
 #include "cli/remote/gateway_url.h"
 
 #include "base/error.h"
-#include "shared/redis_url.h"
+#include "support/redis_url.h"
 
 namespace casbook::cli {
 

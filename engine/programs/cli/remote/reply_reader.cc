@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "base/limits.h"
-#include "gateway/protocol/words.h"
+#include "support/words.h"
 
 namespace casbook::cli {
 
@@ -22,9 +22,9 @@ void read_error_fields(std::string_view& line, GatewayError& into) {
     const std::string_view value = word.substr(word.find('=') + 1);
     if (name == "retry") into.is_transient = value == "now";
     if (name == "replayed") error.replayed = true;
-    if (name == "position") error.position = gateway::parse_integer<uint64_t>(value).value_or(0);
-    if (name == "payment") error.payment = gateway::parse_integer<uint32_t>(value);
-    if (name == "posting") error.posting = gateway::parse_integer<uint32_t>(value);
+    if (name == "position") error.position = parse_integer<uint64_t>(value).value_or(0);
+    if (name == "payment") error.payment = parse_integer<uint32_t>(value);
+    if (name == "posting") error.posting = parse_integer<uint32_t>(value);
   }
   error.recorded = error.position != 0;
 }
@@ -90,7 +90,7 @@ int64_t ReplyPart::integer(int64_t min, int64_t max) const {
 int64_t ReplyPart::time_ms() const { return integer(0, int64_t{1} << 48); }
 
 uint64_t ReplyPart::number() const {
-  const auto parsed = gateway::parse_integer<uint64_t>(text());
+  const auto parsed = parse_integer<uint64_t>(text());
   expect(parsed.has_value());
   return parsed.value_or(0);
 }

@@ -1,7 +1,7 @@
 #include "cli/remote/resp.h"
 
 #include "base/error.h"
-#include "gateway/protocol/words.h"
+#include "support/words.h"
 
 namespace casbook::cli {
 
@@ -44,7 +44,7 @@ Result<bool> RespParser::take_next(std::string_view& rest, std::vector<RespValue
   if (std::min(line_end, rest.size()) > kRespTextBytesMax) return not_resp();
   if (line_end == rest.npos) return false;
   const std::string_view line = rest.substr(1, line_end - 1);
-  const auto number = gateway::parse_integer<int64_t>(line);
+  const auto number = parse_integer<int64_t>(line);
   size_t size = line_end + 2;
   RespValue value;
   if (type == '+' || type == '-') {

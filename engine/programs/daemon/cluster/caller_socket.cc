@@ -8,7 +8,7 @@
 
 #include "arena/host_holders.h"
 #include "arena/local_socket.h"
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/troubles.h"
 
 namespace casbook::daemon {
 

@@ -5,13 +5,13 @@
 #include "base/clock.h"
 #include "daemon/cluster/cluster_history.h"
 #include "daemon/cluster/run_transfer.h"
-#include "daemon/runtime/bind_address.h"
-#include "daemon/runtime/threads.h"
-#include "daemon/runtime/troubles.h"
 #include "history/archive.h"
 #include "journal/configuration_file.h"
-#include "shared/event_log.h"
+#include "maintenance/host/bind_address.h"
+#include "maintenance/host/threads.h"
+#include "maintenance/host/troubles.h"
 #include "spill/run_copy.h"
+#include "support/event_log.h"
 
 namespace casbook::daemon {
 

@@ -14,9 +14,9 @@
 #include "book/spill/run_format.h"
 #include "daemon/cluster/catch_up_client.h"
 #include "daemon/cluster/catch_up_server.h"
-#include "daemon/runtime/config.h"
-#include "daemon/runtime/stop_signal.h"
 #include "journal/state_file.h"
+#include "maintenance/host/config.h"
+#include "maintenance/host/stop_signal.h"
 #include "node/node.h"
 
 namespace casbook::daemon {

@@ -9,8 +9,8 @@
 #include "base/clock.h"
 #include "base/sleep.h"
 #include "daemon/cluster/run_transfer.h"
-#include "daemon/runtime/throttle.h"
-#include "shared/event_log.h"
+#include "maintenance/host/throttle.h"
+#include "support/event_log.h"
 #include "transport/member_address.h"
 
 namespace casbook::daemon {

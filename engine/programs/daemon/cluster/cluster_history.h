@@ -3,8 +3,8 @@
 #pragma once
 
 #include "daemon/cluster/history_fetch.h"
-#include "daemon/runtime/background_job.h"
-#include "daemon/serving/served_arena.h"
+#include "maintenance/host/background_job.h"
+#include "maintenance/upkeep/served_arena.h"
 
 namespace casbook::daemon {
 

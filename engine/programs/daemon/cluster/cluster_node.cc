@@ -3,17 +3,17 @@
 #include <algorithm>
 
 #include "base/clock.h"
-#include "daemon/cluster/divergence_evidence.h"
 #include "daemon/cluster/founding.h"
 #include "daemon/cluster/host_settings.h"
 #include "daemon/cluster/member_commands.h"
 #include "daemon/cluster/node_figures.h"
-#include "daemon/runtime/threads.h"
-#include "daemon/serving/arena_room.h"
-#include "daemon/serving/introduction.h"
 #include "journal/entry_mending.h"
-#include "shared/event_log.h"
-#include "shared/service_manager.h"
+#include "maintenance/host/arena_room.h"
+#include "maintenance/host/introduction.h"
+#include "maintenance/host/threads.h"
+#include "maintenance/rebuild/divergence_evidence.h"
+#include "support/event_log.h"
+#include "support/service_manager.h"
 
 namespace casbook::daemon {
 

@@ -1,7 +1,7 @@
 // The threads of a node that forward calls (core/api/forward/README.md).
 #include "api/forward/call_runner.h"
 #include "daemon/cluster/cluster_node.h"
-#include "daemon/runtime/threads.h"
+#include "maintenance/host/threads.h"
 
 namespace casbook::daemon {
 

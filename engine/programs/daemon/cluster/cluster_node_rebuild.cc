@@ -13,11 +13,11 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "daemon/cluster/cluster_node.h"
-#include "daemon/cluster/divergence_evidence.h"
-#include "daemon/serving/memory_check.h"
 #include "log/divergence_advice.h"
-#include "shared/event_log.h"
-#include "shared/service_manager.h"
+#include "maintenance/rebuild/divergence_evidence.h"
+#include "maintenance/rebuild/memory_check.h"
+#include "support/event_log.h"
+#include "support/service_manager.h"
 
 namespace casbook::daemon {
 

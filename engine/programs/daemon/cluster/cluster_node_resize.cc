@@ -5,10 +5,10 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "daemon/cluster/cluster_node.h"
-#include "daemon/cluster/group_resize.h"
-#include "daemon/serving/arena_room.h"
 #include "daemon/serving/resize_request.h"
-#include "shared/event_log.h"
+#include "maintenance/host/arena_room.h"
+#include "maintenance/rebuild/group_resize.h"
+#include "support/event_log.h"
 
 namespace casbook::daemon {
 

@@ -4,8 +4,8 @@
 
 #include <set>
 
-#include "daemon/runtime/config.h"
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/config.h"
+#include "maintenance/host/troubles.h"
 #include "node/node.h"
 
 namespace casbook::daemon {

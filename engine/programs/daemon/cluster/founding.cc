@@ -4,16 +4,16 @@
 
 #include "base/error.h"
 #include "base/hash.h"
-#include "daemon/cluster/hosted_arena.h"
 #include "daemon/cluster/member_commands.h"
-#include "daemon/serving/book_rights.h"
-#include "daemon/serving/build_arena.h"
-#include "daemon/serving/introduction.h"
 #include "journal/configuration_file.h"
 #include "journal/installation.h"
 #include "journal/prefixed_storage.h"
 #include "journal/restore_terms.h"
-#include "shared/event_log.h"
+#include "maintenance/host/book_rights.h"
+#include "maintenance/host/introduction.h"
+#include "maintenance/rebuild/build_arena.h"
+#include "maintenance/rebuild/hosted_arena.h"
+#include "support/event_log.h"
 
 namespace casbook::daemon {
 

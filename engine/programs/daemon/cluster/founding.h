@@ -10,9 +10,9 @@
 // configuration come in by journal::install(): a crash leaves the journal as it was, or founded.
 #pragma once
 
-#include "daemon/runtime/config.h"
 #include "journal/format.h"
 #include "journal/state_file.h"
+#include "maintenance/host/config.h"
 
 namespace casbook::daemon {
 

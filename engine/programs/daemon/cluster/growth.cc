@@ -9,11 +9,11 @@
 #include "base/error.h"
 #include "daemon/cluster/founding.h"
 #include "daemon/cluster/node_ground.h"
-#include "daemon/runtime/bind_address.h"
-#include "daemon/serving/build_arena.h"
-#include "daemon/serving/introduction.h"
 #include "daemon/serving/resize_request.h"
 #include "log/durable.h"
+#include "maintenance/host/bind_address.h"
+#include "maintenance/host/introduction.h"
+#include "maintenance/rebuild/build_arena.h"
 #include "transport/key_file.h"
 
 namespace casbook::daemon {

@@ -10,7 +10,7 @@
 #pragma once
 
 #include "daemon/runtime/control_socket.h"
-#include "daemon/serving/opening.h"
+#include "maintenance/rebuild/opening.h"
 
 namespace casbook::daemon {
 

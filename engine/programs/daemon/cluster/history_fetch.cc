@@ -4,7 +4,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
-#include "shared/event_log.h"
+#include "support/event_log.h"
 
 namespace casbook::daemon {
 

@@ -4,7 +4,7 @@
 
 #include <string>
 
-#include "daemon/runtime/config.h"
+#include "maintenance/host/config.h"
 
 namespace casbook::daemon {
 

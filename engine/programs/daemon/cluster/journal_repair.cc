@@ -6,10 +6,10 @@
 #include "arena/bad_block.h"
 #include "base/assert.h"
 #include "daemon/cluster/torn_tail.h"
-#include "daemon/serving/build_arena.h"
 #include "journal/entry_scan.h"
 #include "journal/tail_cut.h"
-#include "shared/event_log.h"
+#include "maintenance/rebuild/build_arena.h"
+#include "support/event_log.h"
 
 namespace casbook::daemon {
 

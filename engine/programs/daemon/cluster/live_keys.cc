@@ -1,6 +1,6 @@
 #include "daemon/cluster/live_keys.h"
 
-#include "shared/event_log.h"
+#include "support/event_log.h"
 #include "transport/key_file.h"
 
 namespace casbook::daemon {

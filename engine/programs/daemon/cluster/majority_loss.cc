@@ -3,13 +3,13 @@
 #include <algorithm>
 
 #include "base/error.h"
-#include "daemon/cluster/divergence.h"
 #include "daemon/cluster/founding.h"
 #include "daemon/cluster/node_ground.h"
-#include "daemon/serving/opening.h"
 #include "journal/configuration_file.h"
 #include "journal/restore_terms.h"
 #include "journal/segment_records.h"
+#include "maintenance/rebuild/divergence.h"
+#include "maintenance/rebuild/opening.h"
 #include "transport/key_file.h"
 
 namespace casbook::daemon {

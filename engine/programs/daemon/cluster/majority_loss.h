@@ -1,7 +1,7 @@
 // Going on when a majority of a group's disks is lost for good: `casbook cluster recover`.
 #pragma once
 
-#include "daemon/runtime/config.h"
+#include "maintenance/host/config.h"
 
 namespace casbook::daemon {
 

@@ -8,7 +8,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "daemon/cluster/member_history.h"
-#include "daemon/runtime/bind_address.h"
+#include "maintenance/host/bind_address.h"
 
 namespace casbook::daemon {
 

@@ -12,8 +12,8 @@
 #pragma once
 
 #include "daemon/cluster/cluster_history.h"
-#include "daemon/runtime/config.h"
 #include "daemon/runtime/control_socket.h"
+#include "maintenance/host/config.h"
 #include "node/membership.h"
 
 namespace casbook::daemon {

@@ -7,7 +7,7 @@
 #include <netdb.h>
 
 #include "base/error.h"
-#include "daemon/runtime/threads.h"
+#include "maintenance/host/threads.h"
 
 namespace casbook::daemon {
 

@@ -1,6 +1,6 @@
 #include "daemon/cluster/network_watch.h"
 
-#include "shared/event_log.h"
+#include "support/event_log.h"
 
 namespace casbook::daemon {
 

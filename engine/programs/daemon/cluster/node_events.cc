@@ -4,8 +4,8 @@
 
 #include "daemon/cluster/member_commands.h"
 #include "log/divergence_advice.h"
-#include "shared/event_log.h"
-#include "shared/service_manager.h"
+#include "support/event_log.h"
+#include "support/service_manager.h"
 
 namespace casbook::daemon {
 

@@ -1,8 +1,8 @@
 // What a node of a cluster tells when it comes to stand otherwise: a line for each change, once.
 #pragma once
 
-#include "daemon/cluster/hosted_arena.h"
-#include "daemon/runtime/config.h"
+#include "maintenance/host/config.h"
+#include "maintenance/rebuild/hosted_arena.h"
 
 namespace casbook::daemon {
 

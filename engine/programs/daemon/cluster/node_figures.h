@@ -1,7 +1,7 @@
 // What a node knows, written into the arena's lines for people and metrics.
 #pragma once
 
-#include "daemon/cluster/hosted_arena.h"
+#include "maintenance/rebuild/hosted_arena.h"
 
 namespace casbook::daemon {
 

@@ -3,14 +3,14 @@
 #include <algorithm>
 
 #include "daemon/cluster/founding.h"
-#include "daemon/runtime/bind_address.h"
-#include "daemon/runtime/troubles.h"
-#include "daemon/serving/introduction.h"
-#include "daemon/serving/opening.h"
 #include "journal/entry_reader.h"
 #include "journal/restore_terms.h"
 #include "log/durable.h"
-#include "shared/service_manager.h"
+#include "maintenance/host/bind_address.h"
+#include "maintenance/host/introduction.h"
+#include "maintenance/host/troubles.h"
+#include "maintenance/rebuild/opening.h"
+#include "support/service_manager.h"
 #include "transport/disk_runs.h"
 
 namespace casbook::daemon {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "daemon/cluster/catch_up.h"
-#include "daemon/cluster/hosted_arena.h"
+#include "maintenance/rebuild/hosted_arena.h"
 #include "raft/log.h"
 #include "transport/udp_network.h"
 

@@ -1,6 +1,6 @@
 #include "daemon/cluster/node_health.h"
 
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/troubles.h"
 
 namespace casbook::daemon {
 

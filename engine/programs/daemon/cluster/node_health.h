@@ -3,7 +3,7 @@
 
 #include <map>
 
-#include "daemon/runtime/config.h"
+#include "maintenance/host/config.h"
 #include "node/node.h"
 
 namespace casbook::daemon {

@@ -5,8 +5,8 @@
 
 #include "base/assert.h"
 #include "base/random_word.h"
-#include "daemon/runtime/bind_address.h"
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/bind_address.h"
+#include "maintenance/host/troubles.h"
 
 namespace casbook::daemon {
 

@@ -13,7 +13,7 @@
 #include <map>
 
 #include "daemon/cluster/name_lookup.h"
-#include "daemon/runtime/config.h"
+#include "maintenance/host/config.h"
 #include "transport/transport.h"
 #include "transport/udp_network.h"
 

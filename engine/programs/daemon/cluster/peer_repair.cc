@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "daemon/cluster/repair_transfer.h"
-#include "shared/event_log.h"
+#include "support/event_log.h"
 
 namespace casbook::daemon {
 

@@ -3,7 +3,7 @@
 #include "arena/arena.h"
 #include "arena/beside_book.h"
 #include "arena/members_path.h"
-#include "shared/event_log.h"
+#include "support/event_log.h"
 
 namespace casbook::daemon {
 

@@ -2,8 +2,8 @@
 // thread only.
 #pragma once
 
-#include "daemon/runtime/config.h"
 #include "daemon/runtime/members_file.h"
+#include "maintenance/host/config.h"
 #include "node/node.h"
 
 namespace casbook::daemon {

@@ -1,10 +1,10 @@
 #include "daemon/cluster/start_repair.h"
 
-#include "daemon/cluster/hosted_arena.h"
 #include "daemon/cluster/journal_repair.h"
-#include "daemon/runtime/troubles.h"
-#include "daemon/serving/opening.h"
-#include "shared/service_manager.h"
+#include "maintenance/host/troubles.h"
+#include "maintenance/rebuild/hosted_arena.h"
+#include "maintenance/rebuild/opening.h"
+#include "support/service_manager.h"
 
 namespace casbook::daemon {
 

@@ -4,9 +4,9 @@
 // give its intact entries to other hosts, which may be waiting in the same way.
 #pragma once
 
-#include "daemon/runtime/config.h"
-#include "daemon/runtime/stop_signal.h"
 #include "journal/storage.h"
+#include "maintenance/host/config.h"
+#include "maintenance/host/stop_signal.h"
 #include "transport/keys.h"
 
 namespace casbook::daemon {

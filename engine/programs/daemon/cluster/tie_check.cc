@@ -1,7 +1,7 @@
 #include "daemon/cluster/tie_check.h"
 
 #include "base/clock.h"
-#include "shared/event_log.h"
+#include "support/event_log.h"
 
 namespace casbook::daemon {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/troubles.h"
 
 namespace casbook::daemon {
 

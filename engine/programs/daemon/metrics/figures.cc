@@ -16,9 +16,9 @@
 #include "book/pay/hold_reading.h"
 #include "book/spill/spill_view.h"
 #include "daemon/metrics/certificate_watch.h"
-#include "daemon/runtime/history_lag.h"
-#include "daemon/runtime/troubles.h"
 #include "lease/listing.h"
+#include "maintenance/host/history_lag.h"
+#include "maintenance/host/troubles.h"
 
 namespace casbook::daemon {
 

@@ -7,8 +7,8 @@
 #include "arena/refusal_counts.h"
 #include "base/clock.h"
 #include "base/visible_text.h"
-#include "daemon/runtime/troubles.h"
 #include "lease/listing.h"
+#include "maintenance/host/troubles.h"
 #include "shared/feed_mark.h"
 
 namespace casbook::daemon {

@@ -11,7 +11,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "daemon/metrics/page_request.h"
-#include "shared/listen_address.h"
+#include "support/listen_address.h"
 
 namespace casbook::daemon {
 

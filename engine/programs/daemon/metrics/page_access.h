@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "daemon/runtime/config.h"
+#include "maintenance/host/config.h"
 
 namespace casbook::daemon {
 

@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 
 #include "base/clock.h"
-#include "shared/listen_address.h"
+#include "support/listen_address.h"
 
 namespace casbook::daemon {
 

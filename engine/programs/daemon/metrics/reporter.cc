@@ -12,9 +12,9 @@
 #include "base/quote.h"
 #include "daemon/metrics/figures.h"
 #include "daemon/metrics/live_page.h"
-#include "daemon/runtime/threads.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
+#include "maintenance/host/threads.h"
 
 namespace casbook::daemon {
 

@@ -10,8 +10,8 @@
 #include "daemon/metrics/page_access.h"
 #include "daemon/metrics/page_history.h"
 #include "daemon/metrics/page_server.h"
-#include "daemon/runtime/config.h"
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/config.h"
+#include "maintenance/host/troubles.h"
 
 namespace casbook::daemon {
 

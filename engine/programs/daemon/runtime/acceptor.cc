@@ -8,8 +8,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "daemon/runtime/threads.h"
-#include "daemon/runtime/troubles.h"
+#include "maintenance/host/threads.h"
+#include "maintenance/host/troubles.h"
 
 namespace casbook::daemon {
 

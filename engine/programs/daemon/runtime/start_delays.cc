@@ -5,10 +5,10 @@
 
 #include <unistd.h>
 
-#include "daemon/runtime/bind_address.h"
-#include "daemon/runtime/troubles.h"
-#include "shared/listen_address.h"
-#include "shared/service_manager.h"
+#include "maintenance/host/bind_address.h"
+#include "maintenance/host/troubles.h"
+#include "support/listen_address.h"
+#include "support/service_manager.h"
 
 namespace casbook::daemon {
 

@@ -1,8 +1,8 @@
 // What a daemon waits for before it opens its book. The waits return false if it is told to stop.
 #pragma once
 
-#include "daemon/runtime/config.h"
-#include "daemon/runtime/stop_signal.h"
+#include "maintenance/host/config.h"
+#include "maintenance/host/stop_signal.h"
 
 namespace casbook::daemon {
 

@@ -2,9 +2,9 @@
 
 #include "arena/local_socket.h"
 #include "base/assert.h"
-#include "daemon/runtime/troubles.h"
 #include "history/catalog_calls.h"
 #include "history/requests.h"
+#include "maintenance/host/troubles.h"
 #include "spill/run_copy.h"
 
 namespace casbook::daemon {

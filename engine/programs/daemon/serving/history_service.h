@@ -6,8 +6,8 @@
 
 #include "api/history_protocol.h"
 #include "daemon/runtime/acceptor.h"
-#include "daemon/runtime/config.h"
 #include "history/catalog.h"
+#include "maintenance/host/config.h"
 
 namespace casbook::daemon {
 

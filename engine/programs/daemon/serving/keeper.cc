@@ -2,9 +2,9 @@
 
 #include "base/clock.h"
 #include "base/trace.h"
-#include "daemon/runtime/threads.h"
 #include "log/durable.h"
-#include "shared/event_log.h"
+#include "maintenance/host/threads.h"
+#include "support/event_log.h"
 
 namespace casbook::daemon {
 

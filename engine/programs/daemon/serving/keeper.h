@@ -16,8 +16,8 @@
 
 #include "arena/event.h"
 #include "daemon/metrics/sync_recorder.h"
-#include "daemon/serving/served_arena.h"
 #include "journal/appender.h"
+#include "maintenance/upkeep/served_arena.h"
 
 namespace casbook::daemon {
 

@@ -4,6 +4,7 @@
 
 #include "api/live_resize.h"
 #include "base/error.h"
+#include "daemon/serving/resize_book.h"
 #include "log/durable.h"
 #include "log/terms.h"
 
@@ -77,6 +78,14 @@ Result<Json> send_request(const std::string& directory, const std::string& book,
   return ask_daemon(*path, request, kResizeTimeout.count());
 }
 
+// A cluster's daemon of this release rebuilds a file of an earlier format when it starts.
+bool has_earlier_cluster_daemon(const std::string& directory, const std::string& book) {
+  const auto mapping = arena::attach(directory, book, arena::Access::read_only);
+  if (!mapping || commit::Store::fault_of(**mapping)) return false;
+  const commit::Store store(**mapping);
+  return store.is_replicated() && !store.has_payment_extensions();
+}
+
 }  // namespace
 
 Result<void> ask_group_to_resize(const std::string& directory, const std::string& book,
@@ -130,6 +139,25 @@ Result<HostResize> read_host_resize(const Json& request) {
   const auto limits = read_new_limits(request);
   if (!limits) return limits.error();
   return HostResize{*limits, request.contains("drop_history") ? History::drop : History::keep};
+}
+
+Result<Resized> resize(const std::string& directory, const std::string& book,
+                       const NewLimits& limits, History history) {
+  return resize_or_ask(directory, book, limits, history, [&](bool is_replicated) {
+    return is_replicated ? ask_group_to_resize(directory, book, limits)
+                         : ask_host_to_resize(directory, book, {limits, history});
+  });
+}
+
+Result<Resized> upgrade(const std::string& directory, const std::string& book, History history) {
+  auto format = format_of(directory, book);
+  if (!format || format->old_format == format->format) return format;
+  if (has_earlier_cluster_daemon(directory, book))
+    return error_of(
+        Code::format_older,
+        "this host's daemon is from an earlier release. Restart the daemons of all hosts "
+        "with this release first");
+  return resize(directory, book, {}, history);
 }
 
 }  // namespace casbook::daemon

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "daemon/runtime/control_socket.h"
-#include "daemon/serving/next_file.h"
+#include "maintenance/rebuild/next_file.h"
 
 namespace casbook::daemon {
 

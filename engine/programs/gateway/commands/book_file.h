@@ -10,7 +10,7 @@
 
 #include "api/core.h"
 #include "book/accounts/slot_table.h"
-#include "gateway/commands/account_cache.h"
+#include "gateway/accounts/account_cache.h"
 #include "gateway/commands/answer_queue.h"
 #include "gateway/commands/event_relay.h"
 #include "slots/pinned_session.h"

@@ -2,9 +2,9 @@
 
 #include "api/live_resize.h"
 #include "api/refusal.h"
-#include "gateway/commands/admission.h"
-#include "gateway/commands/forwarding.h"
-#include "gateway/commands/routing.h"
+#include "gateway/cluster/forwarding.h"
+#include "gateway/cluster/routing.h"
+#include "gateway/limits/admission.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
 

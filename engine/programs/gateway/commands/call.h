@@ -6,8 +6,8 @@
 // the command clears `needs_confirmation`.
 #pragma once
 
-#include "gateway/commands/key_step.h"
 #include "gateway/commands/service.h"
+#include "gateway/keys/key_step.h"
 
 namespace casbook::gateway {
 

@@ -5,8 +5,8 @@
 
 #include "api/forward/caller.h"
 #include "gateway/commands/job_queue.h"
-#include "gateway/commands/key_form.h"
-#include "gateway/commands/wait_lines.h"
+#include "gateway/keys/key_form.h"
+#include "gateway/locks/wait_lines.h"
 #include "gateway/protocol/config.h"
 #include "gateway/protocol/reply.h"
 #include "gateway/protocol/users.h"

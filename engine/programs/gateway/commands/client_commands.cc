@@ -1,7 +1,7 @@
 // Commands about the connection: AUTH, HELLO, CLIENT, PING and their like.
+#include "gateway/cluster/forwarding.h"
 #include "gateway/commands/commands.h"
-#include "gateway/commands/forwarding.h"
-#include "shared/event_log.h"
+#include "support/event_log.h"
 
 namespace casbook::gateway {
 

@@ -1,10 +1,10 @@
 #include "gateway/commands/dispatch.h"
 
 #include "base/clock.h"
-#include "gateway/commands/admission.h"
-#include "gateway/commands/outage.h"
-#include "gateway/commands/routing.h"
-#include "gateway/commands/steps.h"
+#include "gateway/cluster/routing.h"
+#include "gateway/keys/steps.h"
+#include "gateway/limits/admission.h"
+#include "gateway/limits/outage.h"
 
 namespace casbook::gateway {
 

@@ -1,7 +1,7 @@
 #include "gateway/commands/query.h"
 
-#include "gateway/commands/lookups.h"
-#include "gateway/commands/routing.h"
+#include "gateway/cluster/routing.h"
+#include "gateway/payments/lookups.h"
 
 namespace casbook::gateway {
 

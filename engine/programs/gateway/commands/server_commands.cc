@@ -4,7 +4,7 @@
 #include <unistd.h>
 
 #include "api/forward/book_reads.h"
-#include "gateway/commands/forwarding.h"
+#include "gateway/cluster/forwarding.h"
 #include "gateway/commands/options.h"
 
 namespace casbook::gateway {

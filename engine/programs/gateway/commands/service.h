@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <array>
 
-#include "gateway/commands/channels.h"
+#include "gateway/cluster/forwarder.h"
+#include "gateway/cluster/topology.h"
 #include "gateway/commands/client.h"
-#include "gateway/commands/forwarder.h"
-#include "gateway/commands/grants.h"
-#include "gateway/commands/quotas.h"
-#include "gateway/commands/subscriptions.h"
-#include "gateway/commands/topology.h"
+#include "gateway/history/subscriptions.h"
+#include "gateway/keys/channels.h"
+#include "gateway/limits/quotas.h"
+#include "gateway/locks/grants.h"
 #include "gateway/lua/scripts.h"
 #include "gateway/peers/shared_peer_state.h"
 #include "gateway/protocol/passwords.h"

@@ -5,7 +5,7 @@
 #include <lua.hpp>
 
 #include "gateway/protocol/reply.h"
-#include "gateway/protocol/words.h"
+#include "support/words.h"
 
 namespace casbook::gateway {
 

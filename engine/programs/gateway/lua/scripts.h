@@ -7,7 +7,7 @@
 #include <unordered_map>
 
 #include "gateway/protocol/reply.h"
-#include "gateway/protocol/words.h"
+#include "support/words.h"
 
 struct lua_State;
 struct lua_Debug;

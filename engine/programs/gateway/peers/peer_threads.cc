@@ -10,8 +10,8 @@
 #include "protocol/credit_sender.h"
 #include "protocol/member.h"
 #include "protocol/mover.h"
-#include "shared/event_log.h"
 #include "slots/slot_contents.h"
+#include "support/event_log.h"
 
 namespace casbook::gateway {
 

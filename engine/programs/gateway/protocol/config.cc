@@ -6,9 +6,9 @@
 
 #include "base/byte_size.h"
 #include "base/duration.h"
-#include "daemon/runtime/config.h"
 #include "gateway/protocol/config_keys.h"
-#include "shared/listen_address.h"
+#include "maintenance/host/config.h"
+#include "support/listen_address.h"
 
 namespace casbook::gateway {
 

@@ -6,7 +6,7 @@
 
 #include <vector>
 
-#include "gateway/protocol/words.h"
+#include "support/words.h"
 
 namespace casbook::gateway {
 

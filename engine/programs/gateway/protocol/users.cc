@@ -4,7 +4,7 @@
 
 #include <casbook/payment.h>
 
-#include "gateway/protocol/words.h"
+#include "support/words.h"
 
 namespace casbook::gateway {
 

@@ -30,7 +30,7 @@ struct FileHeader {
   size_t supplied = 0;  // the first columns come from options: supplied_columns.h
   bool is_of_rejects = false;
   bool is_export = false;   // or the rejects of one
-  bool is_escaped = false;  // casbook wrote it: shared/csv_cell.h
+  bool is_escaped = false;  // casbook wrote it: support/csv_cell.h
 
   // Returns the number of columns if there is no such.
   size_t find(OrderPart part) const;

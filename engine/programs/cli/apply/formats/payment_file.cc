@@ -8,7 +8,7 @@
 #include "cli/apply/formats/foreign.h"
 #include "cli/apply/formats/pain.h"
 #include "cli/apply/formats/supplied_columns.h"
-#include "shared/csv_cell.h"
+#include "support/csv_cell.h"
 
 namespace casbook::cli {
 

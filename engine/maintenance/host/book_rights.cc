@@ -1,0 +1,103 @@
+#include "maintenance/host/book_rights.h"
+
+#include <cstdio>
+
+#include <grp.h>
+#include <pwd.h>
+
+#include "api/plan.h"
+#include "maintenance/host/arena_room.h"
+#include "support/event_log.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+// "0 (root)", as "root" and "0" may both stand in the configuration.
+std::string text_of_group(gid_t id) {
+  const group* const found = getgrgid(id);
+  return std::to_string(id) + (found ? " (" + std::string(found->gr_name) + ")" : "");
+}
+
+std::string text_of_user(uid_t id) {
+  const passwd* const found = getpwuid(id);
+  return std::to_string(id) + (found ? " (" + std::string(found->pw_name) + ")" : "");
+}
+
+std::string text_of_mode(mode_t mode) {
+  char text[16];
+  std::snprintf(text, sizeof text, "%04o", mode);
+  return text;
+}
+
+// One more setting of `trial` was set; it is `key` that cannot be had.
+Result<void> attempt(const arena::CreateRequest& trial, const char* key,
+                     const std::string& expected, const std::string& got) {
+  const auto tried = arena::try_rights(trial);
+  if (tried) return {};
+  return Error{.code = tried.error().code,
+               .detail = std::string(key) + ": expected " + expected + ", got " + got + " (" +
+                         tried.error().detail + ")"};
+}
+
+}  // namespace
+
+Result<arena::CreateRequest> plan_book(const Config& config, std::optional<uint64_t> hash_seed) {
+  auto request = api::plan_arena(config.book, config.create, hash_seed);
+  if (request && !config.has_mode) request->mode.reset();
+  if (request && config.memory_bytes_max != 0 && !hash_seed) api::reserve_for_growth(*request);
+  return request;
+}
+
+Result<void> try_rights(const Config& config) {
+  const CreateOptions& wanted = config.create;
+  const std::string user = "user " + text_of_user(geteuid());
+  arena::CreateRequest trial;
+  trial.directory = wanted.directory;
+  trial.name = config.book;
+  auto tried = attempt(trial, "arena.directory", "a directory that " + user + " can write to",
+                       wanted.directory);
+  if (tried && wanted.group) {
+    trial.group = wanted.group;
+    tried = attempt(trial, "arena.group", "a group that " + user + " belongs to",
+                    text_of_group(*wanted.group));
+  }
+  if (tried) {
+    trial.mode = wanted.mode;
+    tried = attempt(trial, "arena.mode", "a mode that lets " + user + " read and write the book",
+                    text_of_mode(wanted.mode));
+  }
+  if (tried && wanted.owner) {
+    trial.owner = wanted.owner;
+    tried = attempt(trial, "arena.owner", user + " (only root can give a book to another user)",
+                    text_of_user(*wanted.owner));
+  }
+  return tried;
+}
+
+Result<void> settle_rights(arena::CreateRequest& recorded, const arena::CreateRequest& configured) {
+  if (configured.owner) recorded.owner = configured.owner;
+  if (configured.group) recorded.group = configured.group;
+  if (configured.mode) recorded.mode = configured.mode;
+  auto tried = arena::try_rights(recorded);
+  if (tried || lacks_descriptor(tried.error())) return tried;
+  log_event(Severity::warn, "recorded_rights_not_given", {{"error", tried.error().message()}});
+  // Who pays is in the group: it is kept where only the owner cannot be had.
+  recorded.owner = configured.owner;
+  tried = arena::try_rights(recorded);
+  if (tried || lacks_descriptor(tried.error())) return tried;
+  recorded.group = configured.group;
+  recorded.mode = recorded.mode.value_or(arena::kModeDefault) | arena::kModeDefault;
+  return {};
+}
+
+void update_rights(const Config& config, const arena::Mapping& mapping) {
+  arena::CreateRequest wanted;
+  wanted.owner = config.create.owner;
+  wanted.group = config.create.group;
+  if (config.has_mode) wanted.mode = config.create.mode;
+  if (auto changed = arena::change_rights(mapping, wanted); !changed)
+    log_event(Severity::warn, "rights_not_changed", {{"error", changed.error().message()}});
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,150 @@
+#include "maintenance/host/journal_place.h"
+
+#include <filesystem>
+#include <fstream>
+#include <optional>
+#include <sstream>
+
+#include <linux/magic.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
+#include <sys/vfs.h>
+
+#include "base/error.h"
+#include "history/archive.h"
+#include "maintenance/host/troubles.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+constexpr int kOverlaysMax = 8;  // one on the other
+constexpr rlim_t kDescriptorsMin = 64;
+
+struct Mount {
+  std::string type, source, options;
+};
+
+// proc(5): ID PARENT MAJOR:MINOR ROOT POINT OPTIONS FIELDS... - TYPE SOURCE SUPER-OPTIONS
+std::optional<Mount> mount_of(const struct stat& status) {
+  const std::string device =
+      std::to_string(major(status.st_dev)) + ":" + std::to_string(minor(status.st_dev));
+  std::ifstream mounts("/proc/self/mountinfo");
+  for (std::string line; std::getline(mounts, line);) {
+    std::istringstream words(line);
+    std::string word, found;
+    words >> word >> word >> found;
+    if (found != device) continue;
+    while (words >> word && word != "-") continue;
+    Mount mount;
+    words >> mount.type >> mount.source >> mount.options;
+    return mount;
+  }
+  return std::nullopt;
+}
+
+std::string upper_directory(const std::string& options) {
+  constexpr std::string_view kKey = "upperdir=";
+  const size_t at = options.find(kKey);
+  if (at == std::string::npos) return {};
+  const size_t begin = at + kKey.size();
+  return options.substr(begin, options.find(',', begin) - begin);
+}
+
+bool is_ram_disk(const std::string& source) {
+  return source.starts_with("/dev/ram") || source.starts_with("/dev/zram");
+}
+
+// In words for people; empty: nothing is known against it.
+std::string memory_under(std::string path) {
+  for (int i = 0; i < kOverlaysMax; ++i) {
+    struct statfs system;
+    struct stat status;
+    if (statfs(path.c_str(), &system) != 0 || stat(path.c_str(), &status) != 0) return {};
+    const auto type = static_cast<unsigned long>(system.f_type);
+    if (type == TMPFS_MAGIC) return "a tmpfs";
+    if (type == RAMFS_MAGIC) return "a ramfs";
+    const auto mount = mount_of(status);
+    if (!mount) return {};
+    if (is_ram_disk(mount->source)) return "the RAM disk " + mount->source;
+    if (mount->type != "overlay") return {};
+    path = upper_directory(mount->options);
+    if (path.empty()) return {};
+  }
+  return {};
+}
+
+// Whether a sync reaches a disk is up to a server there, and cannot be seen from here.
+void warn_of_remote_disk(const std::string& directory) {
+  struct stat status;
+  const auto mount = stat(directory.c_str(), &status) == 0 ? mount_of(status) : std::nullopt;
+  for (const char* type : {"nfs", "cifs", "smb", "9p", "fuse", "virtiofs"})
+    if (mount && mount->type.starts_with(type))
+      raise_trouble(
+          {.name = "journal_not_local",
+           .severity = Severity::warn,
+           .text =
+               "the journal " + directory + " is on " + mount->type +
+               ", so payments are durable only if the file server honours syncs and locks. Prefer "
+               "a local disk. With NFS, export with sync, and mount with hard and without nolock"});
+}
+
+}  // namespace
+
+Result<void> expect_disk(const std::string& directory) {
+  namespace fs = std::filesystem;
+  std::error_code error;
+  const fs::path path = fs::absolute(directory, error);
+  const std::string memory =
+      memory_under(fs::exists(path, error) ? path.string() : path.parent_path().string());
+  if (memory.empty()) return {};
+  return Error{
+      .code = Code::bad_argument,
+      .detail = "journal directory " + directory + " is on " + memory +
+                ", which loses its contents when the host restarts. Use a directory on a disk"};
+}
+
+Result<void> check_cold_directory(const JournalConfig& config) {
+  namespace fs = std::filesystem;
+  const std::string& cold = config.cold_directory;
+  if (cold.empty()) return {};
+  if (const std::string memory = memory_under(cold); !memory.empty() && !config.in_memory)
+    return base::bad_argument("journal.cold_directory: expected a directory on a disk, but " +
+                              cold + " is on " + memory);
+  std::error_code error;
+  const fs::path within = fs::relative(cold, fs::absolute(config.directory, error), error);
+  if (within.empty() || *within.begin() == "..") return {};
+  return base::bad_argument("journal.cold_directory: expected a path outside " + config.directory);
+}
+
+Result<void> check_file_limits(const JournalConfig& config) {
+  rlimit limit{};
+  if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < kDescriptorsMin)
+    return base::error_of(Code::io_error, "the daemon needs " + std::to_string(kDescriptorsMin) +
+                                              " open files, but the limit is " +
+                                              std::to_string(limit.rlim_cur) +
+                                              ". Raise ulimit -n (LimitNOFILE=)");
+  if (getrlimit(RLIMIT_FSIZE, &limit) == 0 && limit.rlim_cur < config.segment_bytes)
+    return base::error_of(
+        Code::io_error, "journal.segment is " + std::to_string(config.segment_bytes) +
+                            " bytes, but the file size limit is " + std::to_string(limit.rlim_cur) +
+                            ". Raise ulimit -f (LimitFSIZE=), or lower journal.segment");
+  return {};
+}
+
+Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
+    const JournalConfig& config) {
+  if (!config.in_memory)
+    if (auto checked = expect_disk(config.directory); !checked) return checked.error();
+  if (auto checked = check_cold_directory(config); !checked) return checked.error();
+  if (auto checked = check_file_limits(config); !checked) return checked.error();
+  auto storage = journal::DirectoryStorage::open(
+      config.directory, {.direct = config.direct, .limits = daemon_limits()});
+  if (storage) warn_of_remote_disk((*storage)->describe());
+  if (storage && config.archive)
+    if (auto begun = past::activate_archive(config.directory); !begun) return begun.error();
+  return storage;
+}
+
+}  // namespace casbook::daemon

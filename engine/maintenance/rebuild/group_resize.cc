@@ -1,0 +1,127 @@
+#include "maintenance/rebuild/group_resize.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "base/error.h"
+#include "base/window.h"
+#include "history/journal_layouts.h"
+#include "journal/checkpoint.h"
+#include "journal/entry_mending.h"
+#include "log/durable.h"
+#include "log/follower.h"
+#include "log/log_reader.h"
+#include "support/event_log.h"
+
+namespace casbook::daemon {
+
+using base::error_of;
+
+namespace {
+
+NewLimits limits_in(const journal::ResizeOrder& order) {
+  NewLimits limits{.accounts = order.accounts,
+                   .payments = order.payments,
+                   .leases = order.leases,
+                   .ledgers = order.ledgers,
+                   .window = std::chrono::milliseconds(order.window_ms),
+                   .holds = order.holds};
+  if (order.sessions != 0) limits.sessions = order.sessions;
+  if (order.records != 0) limits.records = order.records;
+  return limits;
+}
+
+// An io_error, such as a lack of descriptors, says nothing about the file.
+bool is_checkpoint_lost(const Error& error) {
+  return journal::is_damage(error.code) || error.code == Code::format_older;
+}
+
+}  // namespace
+
+Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Store& old,
+                                        const NewLimits& limits) {
+  // Relaxed: the word is not cleared while this host leads.
+  if (limits.window > base::kShortWindowMax &&
+      old.replication().are_members_current.load_relaxed() == 0)
+    return error_of(Code::format_older,
+                    "window: more than 366 days needs every host of the cluster to be running "
+                    "this release");
+  // A subscriber that is attached reads the old file to its end.
+  if (auto read = expect_subscribers_caught_up(old, Subscribers::absent); !read)
+    return read.error();
+  const auto request = plan_next_file(old.mapping(), config.create.directory, config.book, limits);
+  if (!request) return request.error();
+  const arena::Geometry& geometry = request->geometry;
+  journal::ResizeOrder order{.accounts = geometry.accounts,
+                             .payments = geometry.payments,
+                             .leases = geometry.leases,
+                             .ledgers = geometry.ledgers,
+                             .window_ms = geometry.window_ms,
+                             .sessions = limits.sessions.value_or(0),
+                             .records = limits.records.value_or(0),
+                             .holds = uint64_t{1000} * geometry.hold_thousands};
+  const auto tried = arena::create_unnamed(*request, [&](arena::Mapping& next) -> Result<void> {
+    const auto time = fill_next_file(old, next, log::last_position(old));
+    if (!time) return time.error();
+    order.date_ms = time->date_ms, order.horizon = time->horizon;
+    order.layout_digest = journal::digest_cell_layout(next.header());
+    return {};
+  });
+  if (!tried) return tried.error();
+  return order;
+}
+
+Result<void> remove_damaged_checkpoints_after(journal::Storage& storage, Position position) {
+  const auto names = journal::list_checkpoints(storage);
+  if (!names) return names.error();
+  for (const std::string& name : *names) {
+    if (journal::checkpoint_position(name).value_or(Position{}) <= position) break;
+    const auto verified = journal::verify_checkpoint(storage, name);
+    if (verified) continue;
+    if (!is_checkpoint_lost(verified.error())) return verified.error();
+    if (auto removed = storage.remove(name); !removed) return removed;
+    log_event(Severity::warn, "checkpoint_removed", {{"error", verified.error().message()}});
+  }
+  return {};
+}
+
+Result<void> checkpoint_resized_book(const Config& config, const commit::Store& old,
+                                     const raft::LogEntry& entry, journal::Storage& storage,
+                                     journal::CheckpointRequest request) {
+  const journal::ResizeOrder order = *journal::decode_resize_order(entry.body);
+  auto planned =
+      plan_next_file(old.mapping(), config.create.directory, config.book, limits_in(order));
+  if (!planned) return planned.error();
+  if (!past::try_match_layout(order, *planned))
+    return error_of(Code::format_newer,
+                    "the leader's release uses a different layout for the book. Install the same "
+                    "release on this host");
+  return arena::create_unnamed(*planned, [&](arena::Mapping& next) -> Result<void> {
+    const auto filled =
+        fill_next_file(old, next, entry.last(), book::CarryTime{order.date_ms, order.horizon});
+    if (!filled) return filled.error();
+    // A new file would not be quarantined, and its checkpoint would keep what is wrong.
+    if (old.closed_code() == Code::quarantined) return Code::quarantined;
+    auto shape = journal::shape_of(next);
+    if (!shape) return shape.error();
+    shape->founding_digest = request.shape.founding_digest;
+    request.shape = *shape;
+    return checkpoint_next_file(commit::Store(next), storage, request, entry.last(), entry.index);
+  });
+}
+
+void move_subscribers(const commit::Store& old, const commit::Store& next) {
+  for (const log::FollowerInfo& subscriber : log::list_followers(old)) {
+    if (subscriber.name == log::kJournalFollower) continue;
+    // Refused where it has come over by itself.
+    (void)!log::Follower::open(next, {}, subscriber.name, subscriber.policy,
+                               log::Follower::Start::oldest);
+    if (!subscriber.is_alive && !has_only_marks_and_ticks(old, subscriber.next_lsn))
+      log_event(Severity::warn, "records_skipped",
+                {{"follower", subscriber.name},
+                 {"from_lsn", subscriber.next_lsn},
+                 {"records", subscriber.lag}});
+  }
+}
+
+}  // namespace casbook::daemon

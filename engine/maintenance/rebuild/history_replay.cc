@@ -1,0 +1,218 @@
+#include "maintenance/rebuild/history_replay.h"
+
+#include "backup/book_restore.h"
+#include "base/assert.h"
+#include "base/error.h"
+#include "book/spill/spill_state.h"
+#include "journal/installation.h"
+#include "journal/prefixed_storage.h"
+#include "journal/record_replay.h"
+#include "journal/resize_order.h"
+#include "journal/segment_records.h"
+#include "maintenance/rebuild/next_file.h"
+#include "maintenance/rebuild/point_in_time.h"
+#include "maintenance/upkeep/spilling.h"
+#include "support/time_text.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+class HistoryReplay {
+ public:
+  HistoryReplay(const backup::RestoreSource& from, const backup::Start& start, ReplayLimit limit,
+                journal::Storage& to, std::string shm_directory)
+      : from_(from),
+        limit_(limit),
+        to_(to),
+        shm_directory_(std::move(shm_directory)),
+        book_{start},
+        last_(start.position()),
+        start_ms_(static_cast<int64_t>(start.header.created_ms)),
+        notes_(
+            std::span(from.notes).subspan(journal::count_notes_before(from.notes, start.header))) {}
+
+  Result<ReplayedBook> run() {
+    // Each turn but the last one ends with a resize.
+    for (bool is_first = true; is_first || resize_; is_first = false) {
+      resize_.reset();
+      const auto done =
+          with_book([&](arena::Mapping& mapping) { return replay_layout(mapping, is_first); });
+      if (!done) return done.error();
+    }
+    return book_;
+  }
+
+ private:
+  journal::CheckpointHeader& header() { return book_.checkpoint.header; }
+  bool has_stopped() const { return book_.is_cut || resize_ || !applied_; }
+
+  Result<void> with_book(const std::function<Result<void>(arena::Mapping&)>& use) {
+    const auto request = plan_scratch_book(header().shape, shm_directory_);
+    return request ? arena::create_unnamed(*request, use) : request.error();
+  }
+
+  Result<void> replay_layout(arena::Mapping& mapping, bool is_first) {
+    commit::Store::format_cells(mapping);
+    const commit::Store store(mapping);
+    const auto read_spilled = [&] {
+      return book::read_spill_state(store, book::Tables(store)).spilled;
+    };
+    const journal::Storage& source = *from_.storage;
+    if (!book_.checkpoint.name.empty())
+      if (auto loaded =
+              journal::load_checkpoint(is_first ? source : scratch_, book_.checkpoint.name, store);
+          !loaded)
+        return loaded.error();
+    if (is_first)
+      book_.runs = backup::restore_runs(from_, book_.checkpoint, read_spilled(), to_.describe());
+    if (auto replayed = replay_records(journal::RebuiltCells(store)); !replayed) return replayed;
+    if (last_.value == 0 || (book_.is_cut && start_ms_ == 0 && book_.last_time_ms == 0))
+      return base::bad_argument("--until: expected a time after the book's first record");
+    book_.spilled = read_spilled();
+    commit::Store::format_log(mapping, false, Position::of(last_.term(), last_.lsn() + 1));
+    for (uint32_t i = 0; i < kTermStarts; ++i)
+      mapping.control().term_starts[i].initialise(header().term_starts[i]);
+    if (!resize_) return write_checkpoint(store);
+    header().shape.header = resize_->layout;
+    last_ = resize_->after;
+    return with_book([&](arena::Mapping& next) {
+      const auto filled =
+          fill_next_file(store, next, last_, book::CarryTime{resize_->date_ms, resize_->horizon});
+      const bool is_single_host = resize_->written_ms != 0;
+      if (filled && is_single_host) book::carry_shorter_window(store, commit::Store(next));
+      return filled ? write_checkpoint(commit::Store(next)) : filled.error();
+    });
+  }
+
+  Result<void> write_checkpoint(const commit::Store& store) {
+    header().position = last_.value;
+    book_.checkpoint.name = journal::checkpoint_name(last_);
+    // The new log can begin at any index, but all hosts of a cluster must choose the same one.
+    return checkpoint_next_file(store, scratch_,
+                                {.journal_id = header().journal_id, .shape = header().shape}, last_,
+                                last_.lsn());
+  }
+
+  // Stops at the limit, at the next resize, or at the end of the source.
+  Result<void> replay_records(const journal::RebuiltCells& cells) {
+    Result<void> read;
+    while (read && !has_stopped() && last_.lsn() < from_.last.lsn()) {
+      read = replay_stretch(cells);
+      if (!read && from_.history->should_retry(read.error())) read = {};
+    }
+    if (!has_stopped() && is_at_note() && notes_.front().written_ms <= limit_.time_ms) take_note();
+    if (has_stopped()) return applied_;
+    if (read) read = from_.end;
+    return read ? read : from_.tolerate(read.error());
+  }
+
+  // Makes progress, stops or fails.
+  Result<void> replay_stretch(const journal::RebuiltCells& cells) {
+    const past::Range rest{last_.lsn() + 1, from_.last.lsn()};
+    const auto found = from_.history->find(rest.first);
+    if (!found) return found.error();
+    const past::Stretch* const stretch =
+        *found && (*found)->range.has(rest.first) ? *found : nullptr;
+    layout_ = stretch && !stretch->fault ? &stretch->layout : nullptr;
+    fits_layout_ = !layout_ || backup::digest_unnamed_layout(*layout_) ==
+                                   backup::digest_unnamed_layout(header().shape.header);
+    const auto sink = [&](std::span<const uint64_t> record) {
+      if (!has_stopped()) applied_ = take(record, cells);
+      return !has_stopped();
+    };
+    auto read = stretch ? from_.history->read(*stretch, rest, sink) : Result<void>();
+    // Damage to the archive or to an older segment may have spared the segments that are needed.
+    if (from_.is_journal && !has_stopped() && last_.lsn() < rest.first) {
+      layout_ = nullptr;
+      (void)!journal::read_records(*from_.storage, 0, rest.first, rest.last + 1, sink);
+    }
+    if (has_stopped() || last_.lsn() >= rest.first) return {};
+    return read ? describe_gap() : read;
+  }
+
+  Error describe_gap() const {
+    const std::string lack =
+        directory_ + " lacks the records after LSN " + std::to_string(last_.lsn());
+    if (limit_.time_ms == INT64_MAX) return base::error_of(Code::damaged, lack);
+    return base::bad_argument("--until: expected a time that the history covers, but " + lack +
+                              ", which the book reached at " +
+                              format_time(std::max(start_ms_, book_.last_time_ms)));
+  }
+
+  bool is_at_note() const { return !notes_.empty() && notes_.front().after == last_; }
+  void take_note() {
+    resize_ = notes_.front();
+    notes_ = notes_.subspan(1);
+  }
+
+  Error describe_unknown_resize() const {
+    return base::bad_argument(
+        "--until: expected a time before the resize at lsn " + std::to_string(last_.lsn() + 1) +
+        ", or after a later checkpoint, because " + directory_ + " does not describe that resize");
+  }
+
+  Result<void> take(std::span<const uint64_t> record, const journal::RebuiltCells& cells) {
+    const Position position = past::position_in(record);
+    const bool is_beyond = position.lsn() > limit_.lsn || past::date_in(record) > limit_.time_ms;
+    if (is_at_note() && notes_.front().written_ms <= limit_.time_ms) {
+      take_note();
+    } else if (is_beyond || is_at_note()) {
+      book_.is_cut = true;
+    } else if (const auto order = journal::decode_resize_order(std::as_bytes(record))) {
+      if (!layout_ || journal::digest_cell_layout(*layout_) != order->layout_digest)
+        return describe_unknown_resize();
+      resize_ = {.after = position,
+                 .date_ms = order->date_ms,
+                 .horizon = order->horizon,
+                 .layout = *layout_};
+    } else {
+      return fits_layout_ ? apply(record, cells) : describe_unknown_resize();
+    }
+    return {};
+  }
+
+  Result<void> apply(std::span<const uint64_t> record, const journal::RebuiltCells& cells) {
+    const journal::RecordRun run{.words = record, .first_lsn = last_.lsn() + 1, .count = 1};
+    const journal::RunResult checked = journal::check_run(run, cells.map());
+    if (checked.fault)
+      return base::error_of(Code::damaged, directory_ + ": " + checked.fault + ", at lsn " +
+                                               std::to_string(checked.lsn));
+    if (static_cast<log::Kind>(record[1] >> 32 & 0xff) == log::Kind::move_horizon)
+      if (auto spilled = runs_.before_entry(cells.store(), std::as_bytes(record)); !spilled)
+        return spilled;
+    if (auto applied = journal::apply_run(run, cells, directory_); !applied) return applied;
+    for (const Position& start : checked.terms)
+      header().term_starts[start.term() % kTermStarts] = start.value;
+    last_ = past::position_in(record);
+    book_.last_time_ms = std::max(book_.last_time_ms, past::date_in(record));
+    return {};
+  }
+
+  const backup::RestoreSource& from_;
+  const std::string directory_ = from_.directory();
+  const ReplayLimit limit_;
+  journal::Storage& to_;
+  journal::PrefixedStorage scratch_{to_, journal::kReceivedPrefix};
+  const BuiltBookRuns runs_{to_.describe(), 0};
+  const std::string shm_directory_;
+  ReplayedBook book_;
+  Position last_;
+  const int64_t start_ms_;
+  std::span<const journal::ResizeNote> notes_;  // These resizes are still ahead.
+  std::optional<journal::ResizeNote> resize_;
+  const arena::FixedHeader* layout_ = nullptr;  // of the records being read, if it is known
+  bool fits_layout_ = true;
+  Result<void> applied_;
+};
+
+}  // namespace
+
+Result<ReplayedBook> replay_history(const backup::RestoreSource& from, const backup::Start& start,
+                                    ReplayLimit limit, journal::Storage& to,
+                                    const std::string& shm_directory) {
+  CASBOOK_ASSERT(start.position().lsn() <= limit.lsn && start.position() <= from.last);
+  return HistoryReplay(from, start, limit, to, shm_directory).run();
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,134 @@
+#include "maintenance/rebuild/restore.h"
+
+#include <algorithm>
+#include <cstring>
+
+#include "backup/book_restore.h"
+#include "base/error.h"
+#include "journal/backup.h"
+#include "journal/installation.h"
+#include "journal/prefixed_storage.h"
+#include "maintenance/host/lock_file.h"
+#include "spill/run_directory.h"
+#include "support/time_text.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+Result<std::vector<backup::Start>> list_usable_starts(const backup::RestoreSource& from,
+                                                      const RestoreOptions& options) {
+  std::vector<backup::Start> starts = from.starts;
+  std::erase_if(starts, [&](const backup::Start& start) {
+    return static_cast<int64_t>(start.header.created_ms) > options.limit.time_ms ||
+           start.position() > options.start_max;
+  });
+  if (!starts.empty()) return starts;
+  const auto earliest_ms = static_cast<int64_t>(from.starts.back().header.created_ms);
+  return base::bad_argument("--until: expected " + format_time(earliest_ms) +
+                            " or later, because " + from.directory() + " has no earlier state");
+}
+
+// Returns the newest of `starts` that is intact, as a book to which nothing has been applied yet.
+Result<ReplayedBook> choose_start(const backup::RestoreSource& from,
+                                  std::span<const backup::Start> starts) {
+  for (;; starts = starts.subspan(1)) {
+    const backup::Start& start = starts.front();
+    if (start.name.empty()) return ReplayedBook{start};
+    const auto listed = from.check(start.name);
+    const auto spilled =
+        listed ? spill::read_spilled_position(*from.storage, start.name) : listed.error();
+    if (spilled) return ReplayedBook{start, *spilled};
+    if (starts.size() == 1) return spilled.error();
+    from.warn(spilled.error().message() + ". The restore begins at an earlier state instead");
+  }
+}
+
+bool is_last_state(const backup::RestoreSource& from, const backup::Start& start) {
+  return !start.name.empty() && start.position() == from.last && from.end &&
+         journal::count_notes_before(from.notes, start.header) == from.notes.size();
+}
+
+// A daemon rebuilds lost runs, but only from a history that has all their records.
+Result<void> expect_old_ids(const backup::RestoreSource& from, const ReplayedBook& book,
+                            std::span<const past::Range> history_gaps,
+                            const std::string& directory) {
+  if (!book.runs && book.runs.error().code != Code::damaged) return book.runs;
+  const auto runs = spill::list_runs(book::id_runs_path(directory));
+  if (!runs) return runs.error();
+  const auto gaps = spill::find_gaps(*runs, book.spilled);
+  if (gaps.empty() && book.runs) return {};
+  const std::string lack =
+      book.runs ? book::id_runs_path(from.directory()) + "/" + gaps.front().name() + " is missing"
+                : book.runs.error().detail;
+  if (!history_gaps.empty() && history_gaps.front().first <= Position{book.spilled}.lsn())
+    return from.tolerate(base::error_of(
+        Code::damaged,
+        "the restored book lacks old payment IDs, and so would refuse payments: " + lack));
+  from.warn(lack +
+            ". The book refuses payments until its daemon has rebuilt those payment IDs from the "
+            "archive");
+  return {};
+}
+
+Result<RestoredBook> fill_restored_journal(const backup::RestoreSource& from,
+                                           std::span<const backup::Start> starts,
+                                           const RestoreOptions& options, journal::Storage& to) {
+  auto book = choose_start(from, starts);
+  if (!book) return book.error();
+  const backup::Start start = book->checkpoint;
+  // Members that each restore their own journal to one time must all take the same path.
+  const bool is_replayed =
+      !is_last_state(from, start) || (from.is_journal && options.limit.time_ms != INT64_MAX);
+  if (is_replayed)
+    book = replay_history(from, start, options.limit, to, options.shm_directory);
+  else
+    book->runs = backup::restore_runs(from, start, start.position().value, to.describe());
+  if (!book) return book.error();
+  const auto gaps = backup::restore_history(from, book->checkpoint.header, to);
+  if (!gaps) return gaps.error();
+  if (auto whole = expect_old_ids(from, *book, *gaps, to.describe()); !whole) return whole.error();
+  const auto warn_of_note = [&](const Error& error) {
+    from.warn(
+        "this restore could not be recorded in the parent directory of --dir, so another restore "
+        "of the book may repeat its positions and fencing tokens: " +
+        error.message());
+  };
+  const journal::PrefixedStorage scratch(to, journal::kReceivedPrefix);
+  const journal::Storage& source = *from.storage;
+  const auto restored =
+      journal::restore(is_replayed ? scratch : source, to,
+                       {.book = options.book.empty() ? book_name_in(from) : options.book,
+                        .checkpoint = book->checkpoint.name,
+                        .promised_term = from.promised_term,
+                        .on_note_failure = warn_of_note});
+  if (!restored) return restored.error();
+  return RestoredBook{*restored, book->last_time_ms, book->is_cut};
+}
+
+}  // namespace
+
+std::string book_name_in(const backup::RestoreSource& source) {
+  const auto* const name =
+      reinterpret_cast<const char*>(source.starts.front().header.shape.header.book_name);
+  return {name, strnlen(name, kBookNameBytesMax)};
+}
+
+Result<RestoredBook> restore_book(const backup::RestoreSource& from,
+                                  const RestoreOptions& options) {
+  if (!options.book.empty())
+    if (const auto path = arena::book_path("/", options.book); !path) return path.error();
+  const auto starts = list_usable_starts(from, options);
+  if (!starts) return starts.error();
+  const auto to = backup::begin_restore(options.directory, options.owner);
+  if (!to) return to.error();
+  const auto lock = LockFile::hold(options.directory);
+  if (!lock) return lock.error();
+  if (auto cleared = backup::clear_earlier_restore(**to); !cleared) return cleared.error();
+  auto restored = fill_restored_journal(from, *starts, options, **to);
+  (void)!journal::discard_copy(**to);  // Otherwise the first daemon or the next restore does it.
+  if (restored) backup::end_restore(**to);
+  return restored;
+}
+
+}  // namespace casbook::daemon

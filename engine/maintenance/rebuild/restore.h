@@ -1,0 +1,31 @@
+// Creates a journal from a backup or from another journal, as of its end or of an earlier moment.
+#pragma once
+
+#include "journal/ownership.h"
+#include "maintenance/rebuild/history_replay.h"
+
+namespace casbook::daemon {
+
+struct RestoreOptions {
+  std::string directory{};  // of the new journal
+  std::string shm_directory{};
+  std::string book{};  // If it is empty, the book keeps its name.
+  std::optional<journal::Owner> owner{};
+  ReplayLimit limit{};
+  Position start_max{UINT64_MAX};  // Later checkpoints are not trusted.
+};
+
+struct RestoredBook {
+  journal::CheckpointInfo checkpoint;
+  int64_t last_time_ms = 0;  // It is 0 if no dated record follows the checkpoint that was used.
+  bool is_cut = false;
+};
+
+// Returns the name that the book had last.
+std::string book_name_in(const backup::RestoreSource& source);
+
+// After an error or a crash no daemon serves the directory, and the call can be repeated.
+// Errors: bad_argument, book_exists, damaged, no_memory, any disk error.
+Result<RestoredBook> restore_book(const backup::RestoreSource& from, const RestoreOptions& options);
+
+}  // namespace casbook::daemon

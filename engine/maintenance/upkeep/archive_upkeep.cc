@@ -1,0 +1,87 @@
+#include "maintenance/upkeep/archive_upkeep.h"
+
+#include "base/incarnation_text.h"
+#include "history/archive_tidying.h"
+#include "history/timeline.h"
+#include "log/incarnations.h"
+#include "maintenance/host/journal_place.h"
+#include "maintenance/host/troubles.h"
+#include "spill/spare_runs.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+constexpr int64_t kUpkeepRestNs = 60'000'000'000;
+constexpr int64_t kUpkeepRetryNs = 1'000'000'000;
+
+}  // namespace
+
+ArchiveUpkeep::~ArchiveUpkeep() {
+  job_.stop();
+  clear_trouble("archive_not_tidied");
+}
+
+void ArchiveUpkeep::begin_if_due() {
+  if (job_.is_running()) return;
+  const arena::JournalLines& lines = catalog_->core()->mapping->journal();
+  // Relaxed: a stale value only delays the work.
+  const std::array checkpoint{lines.checkpoint_ms.load_relaxed(),
+                              lines.checkpoint_answered.load_relaxed()};
+  // Without the key there is seldom an archive, so the start takes no thread for one.
+  if (due_ns_ == 0 && !config_.archive) {
+    checkpoint_ = checkpoint;
+    due_ns_ = base::monotonic_ns() + kUpkeepRestNs;
+  }
+  if (checkpoint == checkpoint_ && base::monotonic_ns() < due_ns_) return;
+  job_.begin([this, checkpoint] {
+    checkpoint_ = checkpoint;
+    tidy_and_report();
+  });
+}
+
+// Other hosts and restored copies of the book may be given the same parent directory.
+Result<void> ArchiveUpkeep::prepare_cold_directory(const std::string& directory) const {
+  if (config_.cold_directory.empty()) return {};
+  // It may have appeared since the daemon started.
+  if (auto checked = check_cold_directory(config_); !checked) return checked;
+  const api::Core& core = *catalog_->core();
+  const std::string name = api::read_journal_status(core, {}).id + "-" +
+                           base::format_incarnation(log::current_incarnation(core.store));
+  return past::adopt_cold_directory(directory, config_.cold_directory, name);
+}
+
+Result<void> ArchiveUpkeep::tidy() {
+  const std::string directory = past::find_journal_directory(*catalog_->core());
+  if (!past::has_archive(directory)) return {};
+  past::TidyPlan plan{.must_stop = [this] { return job_.must_stop(); }};
+  auto cold = prepare_cold_directory(directory);
+  if (cold && !config_.cold_directory.empty())
+    plan.cold_before_ms = base::wall_clock_ms() - config_.cold_after.count();
+  const auto listing = catalog_->list_afresh();
+  if (!listing) return listing.error();
+  const past::Stored& stored = (*listing)->stored();
+  if (cold) cold = stored.cold_state();
+  auto spared = stored.dropped_lsn() == 0
+                    ? Result<void>()
+                    : spill::keep_spare_runs(catalog_->core()->store, directory,
+                                             stored.dropped_lsn(), plan.must_stop);
+  if (spared) plan.dropped_lsn = stored.dropped_lsn();
+  auto tidied = past::tidy_archive(*catalog_, plan);
+  if (!cold) return cold;
+  return spared ? tidied : spared;
+}
+
+void ArchiveUpkeep::tidy_and_report() {
+  const auto done = tidy();
+  const bool is_early = !done && done.error().code == Code::backpressure;
+  due_ns_ = base::monotonic_ns() + (is_early ? kUpkeepRetryNs : kUpkeepRestNs);
+  if (done || is_early || job_.must_stop()) return clear_troubles("archive_not_tidied");
+  raise_trouble({.name = "archive_not_tidied",
+                 .severity = Severity::warn,
+                 .text = done.error().message() +
+                         ". The daemon retries merging, moving and deleting archive files every "
+                         "minute and after each checkpoint"});
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,249 @@
+#include "maintenance/upkeep/spilling.h"
+
+#include <algorithm>
+
+#include "base/clock.h"
+#include "book/ids/window_fill.h"
+#include "book/pay/hold_reading.h"
+#include "history/catalog.h"
+#include "log/log_reader.h"
+#include "maintenance/host/own_session.h"
+#include "maintenance/host/troubles.h"
+#include "spill/run_builder.h"
+#include "spill/run_rebuild.h"
+#include "spill/spare_runs.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+// A book whose tables hold its whole window with room to spare never spills. Once a book does, it
+// spills earlier, which leaves more room for bursts.
+constexpr double kFirstSpillShare = 0.7;
+constexpr double kSpillShare = 0.4;
+constexpr int64_t kSpillRetryNs = 1'000'000'000;
+constexpr int64_t kTidyRestNs = 1'000'000'000;
+// A failed merge or repair may have taken much time and room.
+constexpr int64_t kRestPerFailedTime = 100;
+constexpr int64_t kMergeRetryNsMax = 60'000'000'000;
+constexpr int64_t kRepairRetryNs = 5'000'000'000;
+
+bool is_failure(const Result<void>& result) {
+  return !result && result.error().code != Code::wait_cancelled;
+}
+
+spill::Expiry read_expiry(const api::Core& core) {
+  const book::Age age(core.store, core.tables);
+  const int64_t now_ms = base::wall_clock_ms();
+  return {.horizon = age.peek_horizon(),
+          .date_ms = now_ms - age.clock_ahead_ms(now_ms),
+          .window_ms = static_cast<int64_t>(core.mapping->geometry().window_ms)};
+}
+
+// Returns what a spill would free, as a share of the room that the open holds leave. A table that
+// is nearly full of open holds would otherwise be spilled for each hold that ends.
+double estimate_hold_share(const api::Core& core) {
+  constexpr uint32_t kSampledCells = 256;
+  const book::HoldFill fill = book::estimate_hold_fill(core.store, core.tables, kSampledCells);
+  const auto capacity = static_cast<double>(core.mapping->capacity(arena::GrowingTable::holds));
+  const auto spillable = static_cast<double>(fill.spillable);
+  const double lasting = static_cast<double>(fill.used) - spillable;
+  return spillable / std::max(capacity - lasting, capacity / 8);
+}
+
+void report_set_aside(uint64_t files) {
+  if (files == 0) return;
+  log_event(Severity::warn, "ids_set_aside",
+            {{"files", files},
+             {"hint", "they are of another book or incarnation, and now end with .foreign"}});
+}
+
+void report_unreadable(const std::string& reason) {
+  raise_trouble({.name = "ids_unreadable",
+                 .text = reason + ". Payments whose IDs may be on disk are refused. The daemon "
+                                  "retries the repair. See 'Damaged ID runs' in the runbook"});
+}
+
+}  // namespace
+
+Spilling::Spilling(std::shared_ptr<api::Core> core, const std::string& journal_directory,
+                   uint64_t journal_id)
+    : core_(std::move(core)),
+      ids_(core_->store, core_->mapping->path(), journal_directory, journal_id) {}
+
+void Spilling::stop() {
+  const std::lock_guard lock(mutex_);
+  if (std::exchange(is_stopped_, true)) return;
+  tidier_.stop();
+  writer_.stop();
+  for (const char* name : {"ids_not_spilled", "ids_not_merged", "ids_unreadable"})
+    clear_trouble(name);
+}
+
+void Spilling::repair_from(FetchRuns fetch) {
+  const std::lock_guard lock(mutex_);
+  fetch_ = std::move(fetch);
+}
+
+bool Spilling::is_spill_due(const book::SpillState& state) {
+  const commit::Store& store = core_->store;
+  const uint64_t end = log::log_end(store);
+  if (std::exchange(sampled_end_, end) == end) return false;
+  const double share = state.begun == 0 ? kFirstSpillShare : kSpillShare;
+  const bool is_due =
+      book::estimate_window_share(store) >= share || estimate_hold_share(*core_) >= share;
+  if (is_due) sampled_end_ = 0;  // The commit may fail.
+  return is_due;
+}
+
+void Spilling::look(bool may_commit) {
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  if (!lock || is_stopped_) return;
+  const api::Core& core = *core_;
+  book::SpillState state = book::read_spill_state(core.store, core.tables);
+  if (may_commit && book::can_spill(core.store, core.tables)) {
+    const uint64_t covered = ids_.state().published.covered;
+    if (state.is_under_way() && covered >= state.begun) {
+      commit_in_own_session(core, [&](auto& writer) { end_spill(writer, core.tables, covered); });
+      state = book::read_spill_state(core.store, core.tables);
+    }
+    if (!state.is_under_way() && is_spill_due(state)) {
+      commit_in_own_session(core, [&](auto& writer) { begin_spill(writer, core.tables); });
+      arena::notify(core.store.own_event(arena::kDemandEvent));
+    }
+  }
+  if (state.begun == 0) return;
+  begin_writing(state, false);
+  if (!tidier_.is_running() && base::monotonic_ns() >= next_tidy_ns_)
+    tidier_.begin([this, fetch = fetch_] { look_after_runs(fetch); });
+}
+
+// A run is written only for a commit that no failover undoes.
+void Spilling::begin_writing(const book::SpillState& state, bool is_known_durable) {
+  if (!state.is_under_way() || writer_.is_running() || ids_.state().reach >= state.begun) return;
+  if (!is_known_durable && log::durable_position(core_->store).value < state.begun) return;
+  if (base::monotonic_ns() >= next_write_ns_) writer_.begin([this] { write_run(); });
+}
+
+bool Spilling::may_apply(std::span<const std::byte> body) {
+  const book::SpillState state = book::read_spill_state(core_->store, core_->tables);
+  if (!state.is_under_way() || ids_.state().reach >= state.begun) return true;
+  if (!spill::ends_spill(core_->store, body)) return true;
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  if (lock && !is_stopped_) begin_writing(state, true);
+  return false;
+}
+
+void Spilling::write_run() {
+  const auto done = ids_.spill([this] { return writer_.must_stop(); });
+  next_write_ns_ = done ? 0 : base::monotonic_ns() + kSpillRetryNs;
+  if (!is_failure(done)) {
+    clear_trouble("ids_not_spilled");
+    return;
+  }
+  raise_trouble({.name = "ids_not_spilled",
+                 .text = done.error().message() +
+                         ". Old payment IDs cannot move to disk, so payments are refused once the "
+                         "table is full. The daemon retries every second"});
+}
+
+std::vector<book::SpillRange> Spilling::find_gaps() {
+  return ids_.list_gaps(book::read_spill_state(core_->store, core_->tables).spilled);
+}
+
+Result<void> Spilling::repair(std::span<const book::SpillRange> gaps, const FetchRuns& fetch) {
+  const auto must_stop = [this] { return tidier_.must_stop(); };
+  if (fetch && fetch(gaps, must_stop))
+    if (auto published = ids_.publish(must_stop); !published) return published;
+  for (const book::SpillRange& gap : find_gaps())
+    if (spill::restore_from_spare_runs(past::find_journal_directory(*core_), gap, must_stop))
+      if (auto published = ids_.publish(must_stop); !published) return published;
+  for (const book::SpillRange& gap : find_gaps()) {
+    past::Timeline timeline(std::make_shared<past::Catalog>(core_));
+    if (auto opened = timeline.open(past::Timeline::Tail::omitted); !opened) return opened;
+    if (auto rebuilt = spill::rebuild_runs(timeline, gap, must_stop); !rebuilt) return rebuilt;
+  }
+  return ids_.publish(must_stop);
+}
+
+void Spilling::repair_gaps(const FetchRuns& fetch) {
+  const std::vector<book::SpillRange> gaps = find_gaps();
+  if (gaps.empty()) {
+    next_repair_ns_ = 0;
+    if (clear_trouble("ids_unreadable")) log_event(Severity::info, "ids_repaired");
+    return;
+  }
+  if (base::monotonic_ns() < next_repair_ns_) return;
+  const std::string damage = ids_.state().damage;
+  const std::string reason =
+      damage.empty() ? ids_.directory() + "/" + gaps.front().name() + " is missing" : damage;
+  if (next_repair_ns_ == 0) report_unreadable(reason);
+  const auto repaired = repair(gaps, fetch);
+  next_repair_ns_ = base::monotonic_ns() + kRepairRetryNs;
+  if (repaired) next_tidy_ns_ = 0;
+  if (is_failure(repaired)) report_unreadable(reason + " (" + repaired.error().detail + ")");
+}
+
+void Spilling::tidy() {
+  const int64_t begun_ns = base::monotonic_ns();
+  if (begun_ns < next_merge_ns_) return;
+  const auto tidied = ids_.tidy(read_expiry(*core_), [this] { return tidier_.must_stop(); });
+  if (tidied) {
+    if (*tidied)
+      next_tidy_ns_ = 0;
+    else
+      clear_trouble("ids_not_merged");
+    return;
+  }
+  // A damaged run is repaired after the next check.
+  if (tidied.error().code == Code::damaged || tidied.error().code == Code::book_missing ||
+      tidier_.must_stop())
+    return;
+  // A large merge that has no room fails at once, and must not hold up the small ones.
+  const int64_t now_ns = base::monotonic_ns();
+  next_merge_ns_ = now_ns + std::min(kRestPerFailedTime * (now_ns - begun_ns), kMergeRetryNsMax);
+  raise_trouble({.name = "ids_not_merged",
+                 .severity = Severity::warn,
+                 .text = tidied.error().message() +
+                         ". Lookups of payment IDs on disk get slower. The daemon retries within "
+                         "a minute"});
+}
+
+void Spilling::look_after_runs(const FetchRuns& fetch) {
+  const auto checked = ids_.check([this] { return tidier_.must_stop(); });
+  next_tidy_ns_ = base::monotonic_ns() + kTidyRestNs;
+  if (is_failure(checked)) report_unreadable(checked.error().message());
+  if (!checked) return;
+  const uint64_t set_aside = ids_.state().set_aside;
+  report_set_aside(set_aside - std::exchange(reported_set_aside_, set_aside));
+  if (const uint64_t mended = ids_.state().mended; mended != reported_mended_)
+    log_event(Severity::warn, "id_filter_repaired",
+              {{"entries", mended - std::exchange(reported_mended_, mended)}});
+  repair_gaps(fetch);
+  tidy();
+}
+
+Result<void> BuiltBookRuns::before_entry(const commit::Store& store,
+                                         std::span<const std::byte> body) const {
+  if (!book::read_spill_state(store, book::Tables(store)).is_under_way() ||
+      !spill::ends_spill(store, body))
+    return {};
+  return spill::write_spill(store, book::id_runs_path(journal_directory_));
+}
+
+Result<void> BuiltBookRuns::settle(const commit::Store& store,
+                                   const arena::CreateRequest& book) const {
+  const book::SpillState state = book::read_spill_state(store, book::Tables(store));
+  const std::string directory = book::id_runs_path(journal_directory_);
+  if (auto trimmed = spill::trim_runs(directory, state.spilled); !trimmed) return trimmed;
+  if (state.begun == 0) return {};
+  const auto path = arena::book_path(book.directory, book.name);
+  if (!path) return path.error();
+  spill::IdStore ids(store, *path, journal_directory_, journal_id_);
+  // The book is served without a filter too. The daemon then reports that, and retries.
+  (void)!ids.publish([] { return false; });
+  report_set_aside(ids.state().set_aside);
+  return {};
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,145 @@
+#include "maintenance/upkeep/table_growth.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "log/growth.h"
+#include "log/log_reader.h"
+#include "maintenance/host/own_session.h"
+#include "maintenance/host/troubles.h"
+
+namespace casbook::daemon {
+
+using arena::GrowingTable;
+
+namespace {
+
+constexpr int64_t kMeasureRestNs = 100'000'000;
+// Reading the table of leases takes time, which must remain a small share of a core.
+constexpr int64_t kRestPerMeasureTime = 100;
+constexpr int64_t kPlanRestNs = 1'000'000'000;
+// A host that restarts is no obstacle. It answers again, or counts as down, within these attempts.
+constexpr int64_t kSilentHostRestNs = 100'000'000;
+constexpr uint32_t kSilentHostAttempts = 30;
+// From a minute to 17 hours, so that failures use up few of the book's terms.
+constexpr int64_t kGrowthRetryNs = 60'000'000'000;
+constexpr uint32_t kRetryDoublingsMax = 10;
+
+}  // namespace
+
+void offer_configured_growth(const Config& config, const commit::Store& store) {
+  const bool may_grow = config.memory_bytes_max != 0 && store.has_payment_extensions();
+  for (const GrowingTable table : arena::kGrowingTables) log::offer_growth(store, table, may_grow);
+}
+
+Result<void> grow_in_place(const api::Core& core, arena::Doublings doublings,
+                           const std::function<Result<void>()>& reserve_on_peers) {
+  CASBOOK_ASSERT(core.mapping->reserved_doublings().covers(doublings));
+  auto reserved = log::allocate_tables(core.store, doublings, arena::MemoryLimit::high);
+  if (reserved && reserve_on_peers) reserved = reserve_on_peers();
+  if (!reserved) return reserved;
+  log::approve_growth(core.store, doublings);
+  commit_in_own_session(core, log::commit_growth);
+  return {};
+}
+
+std::optional<GrowthPlan> TableGrowth::look(const api::Core& core, bool may_convert) {
+  if (config_.memory_bytes_max == 0) return std::nullopt;
+  if (log::has_approved_growth(core.store)) {
+    commit_in_own_session(core, log::commit_growth);
+    return std::nullopt;
+  }
+  for (const GrowingTable table : arena::kGrowingTables) {
+    auto plan = plan_if_due(core, table, may_convert);
+    log::offer_growth(core.store, table,
+                      watch_of(table).obstacle.empty() && core.store.has_payment_extensions());
+    if (plan) return plan;
+  }
+  return std::nullopt;
+}
+
+std::optional<GrowthPlan> TableGrowth::plan_if_due(const api::Core& core, GrowingTable table,
+                                                   bool may_convert) {
+  Watch& watch = watch_of(table);
+  const uint64_t capacity = core.mapping->capacity(table);
+  const uint64_t file_bytes = core.mapping->header().file_bytes;
+  if (watch.capacity != capacity || watch.file_bytes != file_bytes) {
+    report(table, {});
+    watch = {.capacity = capacity, .file_bytes = file_bytes};
+  }
+  if (!is_due(core, table)) {
+    report(table, {});
+    if (base::monotonic_ns() >= watch.plan_ns) watch.failure.clear();
+    return std::nullopt;
+  }
+  report(table, watch.failure);
+  if (base::monotonic_ns() < watch.plan_ns) return std::nullopt;
+  // Callers that still find no room repeat their request.
+  if (!watch.failure.empty()) log::forget_urge(core.store, table);
+  watch.plan_ns = base::monotonic_ns() + kPlanRestNs;
+  const auto plan = plan_growth(config_, core, table, may_convert);
+  if (!plan) {
+    watch.failure = plan.error().detail;
+    return std::nullopt;
+  }
+  if (watch.attempts++ == 0)
+    log_event(Severity::info, "table_growing",
+              {{"table", arena::traits_of(table).name},
+               {"used", watch.used},
+               {"from", capacity},
+               {"to", 2 * capacity}});
+  return *plan;
+}
+
+bool TableGrowth::is_due(const api::Core& core, GrowingTable table) {
+  Watch& watch = watch_of(table);
+  const auto is_filled = [&watch] { return 4 * watch.used >= 3 * watch.capacity; };
+  const int64_t now_ns = base::monotonic_ns();
+  const uint64_t end_lsn = log::log_end(core.store);
+  // Without a commit a table does not fill, but leases lapse.
+  if (now_ns >= watch.measure_ns && (end_lsn != watch.measured_lsn || is_filled())) {
+    watch.used = measure_use(core, table);
+    watch.measured_lsn = end_lsn;
+    if (table == GrowingTable::holds || table == GrowingTable::leases)
+      watch.measure_ns =
+          now_ns + std::max(kMeasureRestNs, kRestPerMeasureTime * (base::monotonic_ns() - now_ns));
+  }
+  return is_filled() || log::is_growth_urged(core.store, table);
+}
+
+void TableGrowth::note_outcome(const GrowthPlan& plan, const Result<void>& grown) {
+  CASBOOK_ASSERT(config_.memory_bytes_max != 0);
+  if (grown || grown.error().code == Code::not_leader) return;
+  const Error& failure = grown.error();
+  Watch& watch = watch_of(plan.table);
+  const bool is_silence = failure.code == Code::wait_timeout;
+  if (is_silence && watch.attempts < kSilentHostAttempts) {
+    watch.plan_ns = base::monotonic_ns() + kSilentHostRestNs;
+  } else if (is_silence || failure.code == Code::no_memory || !plan.resize) {
+    watch.failure = failure.detail;
+  } else {
+    watch.plan_ns = base::monotonic_ns() +
+                    (kGrowthRetryNs << std::min(watch.failed_resizes++, kRetryDoublingsMax));
+    watch.failure = "the resize failed, and will be tried again later: " + failure.message();
+  }
+}
+
+void TableGrowth::stand_down() {
+  for (const GrowingTable table : arena::kGrowingTables) report(table, {});
+}
+
+void TableGrowth::report(GrowingTable table, const std::string& obstacle) {
+  if (std::exchange(watch_of(table).obstacle, obstacle) == obstacle) return;
+  const std::string name = arena::traits_of(table).name;
+  if (obstacle.empty()) {
+    clear_trouble("table_not_growing", name);
+    return;
+  }
+  raise_trouble({.name = "table_not_growing",
+                 .subject = name,
+                 .severity = Severity::warn,
+                 .text = "the table of " + name +
+                         " is at least three quarters full and cannot grow, because " + obstacle});
+}
+
+}  // namespace casbook::daemon

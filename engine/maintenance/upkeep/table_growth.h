@@ -1,0 +1,58 @@
+// Watches the tables for the daemon of a single host or the leader of a cluster, and asks for one
+// growth at a time (growth_plan.h). If a table cannot grow, it raises the trouble
+// `table_not_growing` and withdraws the offer to callers, who then get book_full.
+//
+// An obstacle is looked at again every second. A resize that fails may have paused payments and
+// used a term, so the wait before the next attempt doubles.
+//
+// One object outlasts all lives of a daemon. One thread at a time may call it.
+#pragma once
+
+#include <array>
+
+#include "maintenance/upkeep/growth_plan.h"
+
+namespace casbook::daemon {
+
+// Offers the growth of all tables, or of none if the configuration does not allow it.
+void offer_configured_growth(const Config& config, const commit::Store& store);
+
+// Doubles a table in place. `reserve_on_peers` is called once this host has the memory. If the
+// commit fails, a later look() or a caller repeats it.
+Result<void> grow_in_place(const api::Core& core, arena::Doublings doublings,
+                           const std::function<Result<void>()>& reserve_on_peers = {});
+
+class TableGrowth {
+ public:
+  // `config` must outlive this.
+  explicit TableGrowth(const Config& config) : config_(config) {}
+
+  // Returns the growth that should be carried out now, if any. It must be called often.
+  std::optional<GrowthPlan> look(const api::Core& core, bool may_convert = true);
+  // Takes the outcome of that growth. wait_timeout means that a host has not answered.
+  void note_outcome(const GrowthPlan& plan, const Result<void>& grown);
+  // Ends the troubles of a host that does not lead any more.
+  void stand_down();
+
+ private:
+  struct Watch {
+    uint64_t capacity = 0, file_bytes = 0;  // The watch starts over when one of these changes.
+    uint64_t used = 0, measured_lsn = 0;
+    int64_t measure_ns = 0, plan_ns = 0;  // the earliest time for each
+    uint32_t attempts = 0, failed_resizes = 0;
+    std::string obstacle{};  // as reported
+    std::string failure{};   // of the last attempt
+  };
+
+  Watch& watch_of(arena::GrowingTable table) { return watches_[static_cast<uint32_t>(table)]; }
+  bool is_due(const api::Core& core, arena::GrowingTable table);
+  std::optional<GrowthPlan> plan_if_due(const api::Core& core, arena::GrowingTable table,
+                                        bool may_convert);
+  // An empty text ends the trouble.
+  void report(arena::GrowingTable table, const std::string& obstacle);
+
+  const Config& config_;
+  std::array<Watch, std::size(arena::kGrowingTables)> watches_;
+};
+
+}  // namespace casbook::daemon

@@ -1,0 +1,141 @@
+#include "gateway/accounts/account_cache.h"
+
+#include <bit>
+
+#include <boost/container/static_vector.hpp>
+
+#include "base/assert.h"
+#include "base/hash.h"
+#include "commit/table_parts.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr uint64_t kCacheSlotsMax = 1 << 17;  // for 4 MiB of entries
+constexpr uint64_t kCacheSlotsPerAccount = 4;
+
+// Prefetches what book::Accounts::find() reads for an ID. It repeats the directory's hash function.
+// If the two ever differ, look-ups become slower but stay correct.
+class DirectoryHint {
+ public:
+  DirectoryHint(const api::Core& core, const ExternalId& id) : core_(core) {
+    const uint64_t seed = core.store.mapping().geometry().hash_seed;
+    hash_ = base::hash_bytes(id.words().data(), sizeof(id.words()),
+                             seed + static_cast<uint64_t>(id.kind()));
+  }
+
+  void prefetch_bucket() const {
+    for (uint32_t part = 0; part <= count_doublings(); ++part)
+      prefetch_units(core_.tables.directory(bucket_in(part)),
+                     core_.tables.directory(bucket_in(part) + 1));
+  }
+
+  // Reads the buckets, so it should be called some time after prefetch_bucket().
+  void prefetch_account() const {
+    for (uint32_t part = 0; part <= count_doublings(); ++part) prefetch_account_of(bucket_in(part));
+  }
+
+ private:
+  uint32_t count_doublings() const {
+    return core_.mapping->count_doublings(arena::GrowingTable::accounts);
+  }
+
+  uint64_t bucket_in(uint32_t part) const {
+    const auto [first, count] =
+        commit::find_part(core_.mapping->first_cells(arena::CellTable::directory).count, part);
+    return first + base::reduce(hash_, count);
+  }
+
+  void prefetch_account_of(uint64_t bucket) const {
+    const book::Tables& tables = core_.tables;
+    for (uint32_t i = 0; i < book::kDirectoryEntries; ++i) {
+      if (commit::peek_word(core_.store, tables.directory(bucket), 2 * i).value != hash_) continue;
+      const uint64_t index =
+          commit::peek_word(core_.store, tables.directory(bucket), 2 * i + 1).value - 1;
+      if (index >= tables.account_count()) return;
+      prefetch_units(tables.profile(index), tables.profile(index + 1));
+      prefetch_units(tables.account(index), tables.account(index + 1));
+      return;
+    }
+  }
+
+  void prefetch_units(commit::Unit first, commit::Unit end) const {
+    for (commit::Unit unit = first; unit < end; ++unit) base::prefetch(&core_.store.cell(unit));
+  }
+
+  const api::Core& core_;
+  uint64_t hash_ = 0;
+};
+
+}  // namespace
+
+AccountCache::AccountCache(const api::Core& core)
+    : core_(core),
+      slots_(std::min(std::bit_ceil(kCacheSlotsPerAccount * (core.tables.reserved_accounts() + 1)),
+                      kCacheSlotsMax)) {}
+
+std::optional<Account> AccountCache::find(std::string_view word) {
+  if (const uint16_t index = find_slot(word, hash_word(word))) return entries_[index].account;
+  const auto id = AccountId::parse(word);
+  return id ? find_in_book(word, *id) : std::nullopt;
+}
+
+// Each loop reads what the loop before it has prefetched.
+void AccountCache::find_all(std::span<const std::string_view> words,
+                            std::span<std::optional<Account>> accounts) {
+  CASBOOK_ASSERT(words.size() <= kWordsMax && accounts.size() == words.size());
+  struct Miss {
+    size_t index;
+    AccountId id;
+    DirectoryHint hint;
+  };
+  std::array<size_t, kWordsMax> hashes;
+  for (size_t i = 0; i < words.size(); ++i) hashes[i] = hash_word(words[i]);
+  for (const size_t hash : std::span(hashes).first(words.size()))
+    base::prefetch(&entries_[slots_[hash & (slots_.size() - 1)]]);
+  boost::container::static_vector<Miss, kWordsMax> misses;
+  for (size_t i = 0; i < words.size(); ++i) {
+    if (const uint16_t index = find_slot(words[i], hashes[i])) {
+      accounts[i] = entries_[index].account;
+      continue;
+    }
+    accounts[i].reset();
+    const auto id = AccountId::parse(words[i]);
+    if (!id) continue;
+    misses.push_back({i, *id, DirectoryHint(core_, id->value)});
+    misses.back().hint.prefetch_bucket();
+  }
+  for (const Miss& miss : misses) miss.hint.prefetch_account();
+  for (const Miss& miss : misses) accounts[miss.index] = find_in_book(words[miss.index], miss.id);
+}
+
+// The seed keeps a client from choosing IDs that collide.
+size_t AccountCache::hash_word(std::string_view word) const {
+  return base::hash_bytes(word.data(), word.size(), core_.store.mapping().geometry().hash_seed);
+}
+
+// Returns the word's slot, or the empty one that it would get.
+uint16_t& AccountCache::find_slot(std::string_view word, size_t hash) {
+  for (;; ++hash) {
+    uint16_t& slot = slots_[hash & (slots_.size() - 1)];
+    if (slot == 0 || entries_[slot].holds(word)) return slot;
+  }
+}
+
+std::optional<Account> AccountCache::find_in_book(std::string_view word, const AccountId& id) {
+  const auto found = core_.accounts.find(id);
+  if (!found) return std::nullopt;
+  if (word.size() > sizeof(Entry::word)) return *found;
+  if (entries_.size() == slots_.size() / 2) {
+    entries_.resize(1);
+    std::ranges::fill(slots_, 0);
+  }
+  find_slot(word, hash_word(word)) = static_cast<uint16_t>(entries_.size());
+  Entry& entry = entries_.emplace_back();
+  entry.account = *found;
+  entry.word_bytes = static_cast<uint8_t>(word.copy(entry.word, sizeof entry.word));
+  return *found;
+}
+
+}  // namespace casbook::gateway

@@ -1,0 +1,120 @@
+// CASBOOK.HOLDINFO, .HOLDS and .ALLHOLDS.
+#include "book/pay/money_rules.h"
+#include "gateway/cluster/routing.h"
+#include "gateway/commands/query.h"
+#include "gateway/payments/lookups.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+void write_hold(Reply& reply, const HoldInfo& hold, const AccountInfo& account) {
+  reply.map(12);
+  reply.text("id").text(hold.id.value.text());
+  reply.text("state").text(hold_state_name(hold.state));
+  reply.text("account").text(account.id.value.text());
+  reply.text("ledger").text(account.ledger);
+  reply.text("amount").text(format_amount(hold.amount, account.scale));
+  reply.text("captured").text(format_amount(hold.captured, account.scale));
+  reply.text("code").integer(hold.code);
+  reply.text("position").position(hold.placed);
+  reply.text("time_ms").integer(hold.placed_ms);
+  reply.text("ended_ms").integer(hold.ended_ms);
+  reply.text("ttl_ms").integer(hold.remaining ? std::max<int64_t>(hold.remaining->count(), 0) : -1);
+  reply.text("ended_position").position(hold.ended);
+}
+
+Result<void> take_here(Query& into, Words) {
+  into.is_here = true;
+  return {};
+}
+
+Result<void> run_hold_info(Call& call) {
+  static constexpr auto kOptions =
+      read_options_and(kAccountOption<Query>, Option<Query>{"here", 0, take_here});
+  Query query{call};
+  PaymentId id;
+  if (auto parsed = parse_id("hold", call.words[1], id); !parsed) return parsed;
+  if (auto begun = begin_reading(query, kOptions); !begun) return begun;
+  const auto hold = call.file->book().hold(id);
+  // An ID of another slot's payer must not redirect the request.
+  if (hold ? !is_of_slot(call, hold->account) : hold.error().code == Code::slot_moved)
+    return check_route(call) ? book::hold_missing(id) : Error{.code = Code::slot_moved};
+  if (!hold) return hold.error();
+  const auto account = check_account(call, hold->account, Right::read);
+  if (!account) return account.error();
+  write_hold(call.reply, *hold, *account);
+  return {};
+}
+
+struct HoldPage {
+  std::vector<HoldInfo> holds;
+  Position next{};
+};
+
+// Reads all open holds of the account or the book, so it runs as a job. Holds that have moved here
+// from another group can share a position, and a page never separates them.
+Result<HoldPage> read_hold_page(const Book& book, const User& user, std::optional<Account> account,
+                                Position after, uint32_t count) {
+  CASBOOK_ASSERT(count > 0);
+  auto holds = book.holds(account);
+  if (!holds) return holds.error();
+  std::ranges::stable_sort(*holds, {}, [](const HoldInfo& hold) { return hold.placed.value; });
+  HoldPage page;
+  for (const HoldInfo& hold : *holds) {
+    if (hold.placed.value <= after.value) continue;
+    const auto info = book.account_info(hold.account);
+    if (!info) return info.error();
+    if (!user.has_over_account(Right::read, info->ledger, info->id)) continue;
+    if (page.holds.size() >= count && hold.placed != page.holds.back().placed) {
+      page.next = page.holds.back().placed;
+      break;
+    }
+    page.holds.push_back(hold);
+  }
+  return page;
+}
+
+Result<void> answer_hold_page(const Query& query, std::optional<Account> of) {
+  Call& call = query.call;
+  const auto page = call.offload(call.service.ring_jobs, std::to_string(call.service.file_number),
+                                 [book = call.file->share_book(), user = call.client.user, of,
+                                  after = query.since.value_or(Position{}), count = query.count] {
+                                   return read_hold_page(*book, *user, of, after, count);
+                                 });
+  if (!page) return page.error();
+  call.reply.map(2).text("next").position(page->next).text("holds").array(page->holds.size());
+  for (const HoldInfo& hold : page->holds) {
+    const auto account = check_account(call, hold.account, Right::read);
+    if (!account) return account.error();
+    write_hold(call.reply, hold, *account);
+  }
+  return {};
+}
+
+Result<void> run_holds(Call& call) {
+  static constexpr auto kOptions = read_options_and(kCursorOption, kCountOption);
+  Query query{call};
+  const auto account = begin_reading_account(query, kOptions);
+  return account ? answer_hold_page(query, account->account) : account.error();
+}
+
+Result<void> run_all_holds(Call& call) {
+  static constexpr auto kOptions = level_options_and(kCursorOption, kCountOption);
+  Query query{call};
+  const auto allowed = expect_right(call.user(), Right::read);
+  if (auto begun = begin_reading_here(query, 1, kOptions, allowed); !begun) return begun;
+  return answer_hold_page(query, {});
+}
+
+constexpr Command kHoldReadingCommands[] = {
+    {"casbook.holdinfo", -2, run_hold_info, 0, kOneKey},
+    {"casbook.holds", -2, run_holds, 0, kOneKey},
+    {"casbook.allholds", -1, run_all_holds},
+};
+
+}  // namespace
+
+Commands hold_reading_commands() { return kHoldReadingCommands; }
+
+}  // namespace casbook::gateway

@@ -1,0 +1,150 @@
+// CASBOOK.FOLLOW: a subscription to durable payments, as a series of requests that wait.
+//
+// The client keeps the cursor, and the gateway keeps nothing between two requests. So any host can
+// continue after a failover, and a client that is slow holds back neither memory nor records.
+#include "base/incarnation_text.h"
+#include "gateway/commands/options.h"
+#include "gateway/history/payment_reply.h"
+#include "gateway/history/payment_scan.h"
+#include "gateway/locks/waiting.h"
+#include "log/incarnations.h"
+#include "log/log_reader.h"
+#include "log/terms.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr size_t kFollowedPaymentsDefault = 100;
+constexpr size_t kFollowedPaymentsMax = 1000;
+
+struct Following {
+  Call& call;
+  std::optional<Position> cursor{};  // none: from now on
+  uint64_t incarnation = 0;
+  std::vector<AccountId> accounts{};
+  size_t count = kFollowedPaymentsDefault;
+  std::chrono::milliseconds wait{};
+  bool is_cursor_checked = false;  // by this attempt, against the present file
+
+  PaymentFilter make_filter() const { return {call.client.user, accounts}; }
+};
+
+Result<void> parse_cursor(std::string_view word, Following& into) {
+  if (is_keyword(word, "now")) return {};
+  const size_t colon = word.find(':');
+  const auto incarnation = colon == word.npos ? std::optional<uint64_t>(0)
+                                              : base::parse_incarnation(word.substr(colon + 1));
+  if (!incarnation || !parse_position("cursor", word.substr(0, colon), into.cursor))
+    return bad_word("cursor", "NOW, 0, a position, or the field next of an earlier reply", word);
+  into.incarnation = *incarnation;
+  return {};
+}
+
+Result<void> take_followed_account(Following& into, Words values) {
+  return parse_id("ACCOUNT", values[0], into.accounts.emplace_back());
+}
+
+Result<void> take_followed_count(Following& into, Words values) {
+  return parse_within("COUNT", values[0], 1, kFollowedPaymentsMax, into.count);
+}
+
+Result<void> take_following_wait(Following& into, Words values) {
+  return parse_wait(values[0], into.wait);
+}
+
+// A host of a cluster may be behind the cursor, or have a tail that the cluster will discard.
+bool is_cursor_undone(const commit::Store& store, Position cursor, uint64_t incarnation,
+                      Position end) {
+  if (cursor.value == 0) return false;
+  if (cursor.lsn() <= end.lsn())
+    return log::standing_of(store, incarnation, cursor) == log::Standing::undone;
+  if (store.is_replicated()) return log::Ancestry(store).has_dropped(cursor);
+  return cursor.lsn() > log::last_position(store).lsn();
+}
+
+Result<void> write_followed_page(Call& call, std::span<const PaymentInfo> payments, Position next) {
+  const api::Core& core = call.file->core();
+  const auto staleness = call.file->book().staleness();
+  std::string cursor = std::to_string(next.value);
+  if (next.value != 0)
+    cursor += ":" + base::format_incarnation(log::Ancestry(core.store).incarnation_of(next));
+  Reply& reply = call.reply.map(2 + staleness.has_value());
+  reply.text("next").text(cursor).text("payments").array(payments.size());
+  for (const PaymentInfo& payment : payments)
+    if (auto written = write_whole_payment(call, payment); !written) return written;
+  if (staleness) reply.text("stale_ms").integer(staleness->count());
+  return {};
+}
+
+// A request whose cursor this host has not reached yet has to look for itself.
+void subscribe(const Following& following) {
+  constexpr uint64_t kLaggingLookMs = 20;
+  Service& service = following.call.service;
+  Client& client = following.call.client;
+  CASBOOK_ASSERT(client.is_asleep && client.wait);
+  if (following.is_cursor_checked)
+    client.wait->subscription = service.subscriptions.add(client, following.make_filter());
+  else
+    client.retry_ms = std::min(client.wait->until_ms, service.loop.now_ms() + kLaggingLookMs);
+}
+
+// Answers nil if there is nothing to show and nothing more to read.
+Result<void> look_for_payments(Following& following) {
+  Call& call = following.call;
+  if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
+  const commit::Store& store = call.file->core().store;
+  const Position end = find_settled_end(store);
+  const Position after = call.client.followed_to.value_or(following.cursor.value_or(end));
+  if (is_cursor_undone(store, after, after == following.cursor ? following.incarnation : 0, end))
+    return base::error_of(Code::undone, "the cursor is not in this book's history");
+  if (after.lsn() > end.lsn()) return answered(call.reply.nil());
+  call.client.followed_to = after;
+  following.is_cursor_checked = true;
+  if (after.lsn() == end.lsn()) return answered(call.reply.nil());
+  const bool is_in_ring = after.lsn() + 1 >= log::log_floor(store);
+  const PaymentScan scan{call.file->share_core(), following.make_filter(), following.count, after,
+                         end.lsn()};
+  Service& service = call.service;
+  const auto found = call.offload(is_in_ring ? service.ring_jobs : service.subscription_jobs,
+                                  std::to_string(service.file_number), [scan, is_in_ring] {
+                                    return is_in_ring ? scan_ring(scan) : scan_history(scan);
+                                  });
+  if (!found) return found.error();
+  call.client.job.reset();
+  call.client.followed_to = found->last;
+  if (found->payments.empty() && is_in_ring && following.wait.count() != 0 &&
+      end.lsn() - found->last.lsn() < kRecordsInScanMax)
+    return answered(call.reply.nil());
+  return write_followed_page(call, found->payments, found->last);
+}
+
+Result<void> run_follow(Call& call) {
+  static constexpr Option<Following> kOptions[] = {{"account", 1, take_followed_account, true},
+                                                   {"count", 1, take_followed_count},
+                                                   {"wait", 1, take_following_wait}};
+  Following following{call};
+  if (auto parsed = parse_cursor(call.words[1], following); !parsed) return parsed;
+  if (auto parsed = parse_options(call.words.subspan(2), kOptions, following); !parsed)
+    return parsed;
+  if (!call.user().has(Right::read)) return call.user().lacks(Right::read);
+  // It shows only what is settled, so its reply has nothing to wait for.
+  call.wait_policy.level = Level::memory;
+  if (call.client.wait && call.client.wait->subscription)
+    call.service.subscriptions.advance_cursor(*std::exchange(call.client.wait->subscription, {}));
+  const WaitRequest request{.time = following.wait, .awaited = Awaited::payment};
+  auto done = wait_in_line(call, request, [&](bool) { return look_for_payments(following); });
+  if (call.client.is_asleep && call.client.wait) subscribe(following);
+  if (!done || !call.reply.is_nil()) return done;
+  call.reply.clear();
+  if (call.client.followed_to) return write_followed_page(call, {}, *call.client.followed_to);
+  return base::error_of(Code::wait_timeout, "this host has not reached the cursor yet");
+}
+
+constexpr Command kFollowCommands[] = {{"casbook.follow", -2, run_follow}};
+
+}  // namespace
+
+Commands follow_commands() { return kFollowCommands; }
+
+}  // namespace casbook::gateway

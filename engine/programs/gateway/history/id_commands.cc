@@ -1,0 +1,309 @@
+// CASBOOK.USED, .PAIDBEFORE, .IDS, .TAGGED and .APPLYING: what `casbook apply` asks before it pays.
+//
+// A list is one word with an item on each line, so that `max_arguments` does not limit it.
+#include <map>
+#include <set>
+
+#include "book/ids/payment_ids.h"
+#include "book/spill/spill_view.h"
+#include "gateway/commands/query.h"
+#include "gateway/history/payment_details.h"
+#include "gateway/payments/disclosure.h"
+#include "lookup/forgotten_payments.h"
+#include "lookup/known_ids.h"
+#include "lookup/message_lock.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr size_t kListItemsMax = 8192;
+constexpr size_t kIdsInPageMax = 4096;
+constexpr size_t kTaggedInPageMax = 1000;
+
+Result<std::vector<std::string>> split_list(std::string_view list) {
+  std::vector<std::string> items;
+  while (!list.empty()) {
+    if (items.size() == kListItemsMax) return base::bad_argument("expected at most 8192 lines");
+    items.emplace_back(list.substr(0, list.find('\n')));
+    list.remove_prefix(std::min(list.size(), items.back().size() + 1));
+  }
+  return items;
+}
+
+Result<std::vector<PaymentId>> parse_id_list(std::string_view list) {
+  const auto items = split_list(list);
+  if (!items) return items.error();
+  std::vector<PaymentId> ids;
+  for (const std::string& item : *items)
+    if (auto parsed = parse_id("payment id", item, ids.emplace_back()); !parsed)
+      return parsed.error();
+  return ids;
+}
+
+Result<std::set<uint64_t>> parse_number_list(std::string_view field, std::string_view list) {
+  const auto items = split_list(list);
+  if (!items) return items.error();
+  std::set<uint64_t> numbers;
+  for (const std::string& item : *items) {
+    const auto number = parse_integer<uint64_t>(item);
+    if (!number) return bad_word(field, "a whole number on each line", item);
+    numbers.insert(*number);
+  }
+  return numbers;
+}
+
+// Runs work(core, user) as a job. The request is tried again until that is done, so the job also
+// parses the lists.
+template <class Work>
+auto offload_with_user(Call& call, JobQueue& queue, Work work) {
+  return call.offload(queue, std::to_string(call.service.file_number),
+                      [core = call.file->share_core(), user = call.client.user,
+                       work = std::move(work)] { return work(core, *user); });
+}
+
+// A user with either right can already tell whether an ID is in use.
+Result<void> begin_asking_for_ids(Query& query) {
+  const User& user = query.call.user();
+  return begin_reading_here(query, 2, level_options_and(),
+                            expect_right(user, user.has(Right::pay) ? Right::pay : Right::read));
+}
+
+struct IdUse {
+  book::IdAnswer answer;
+  bool is_in_window = false;
+  bool is_readable = false;
+};
+
+Result<std::vector<std::optional<IdUse>>> find_uses(const api::Core& core, const Book& book,
+                                                    const User& user, std::string_view list) {
+  const auto ids = parse_id_list(list);
+  if (!ids) return ids.error();
+  std::vector<std::optional<IdUse>> uses;
+  for (const PaymentId& id : *ids) {
+    const auto answer = core.ids.find(id);
+    if (book::is_unreadable(answer)) return book::spill_unreadable();
+    uses.emplace_back();
+    if (!answer) continue;
+    IdUse use{*answer, answer->position > core.ids.age().peek_horizon(),
+              user.has_everywhere(Right::read)};
+    if (!use.is_readable)
+      if (const auto known = book.lookup(id); known && known->position.value == answer->position)
+        use.is_readable = may_read_payment(core, user, *known);
+    uses.back() = use;
+  }
+  return uses;
+}
+
+Result<void> run_used(Call& call) {
+  Query query{call};
+  if (auto begun = begin_asking_for_ids(query); !begun) return begun;
+  const auto uses = offload_with_user(
+      call, call.service.journal_jobs,
+      [book = call.file->share_book(), list = std::string(call.words[1])](
+          const auto& core, const User& user) { return find_uses(*core, *book, user, list); });
+  if (!uses) return uses.error();
+  Reply& reply = call.reply.array(uses->size());
+  for (const std::optional<IdUse>& use : *uses) {
+    if (!use || !use->is_readable) {
+      reply.integer(use.has_value());
+      continue;
+    }
+    const book::IdAnswer& answer = use->answer;
+    reply.map(5).text("outcome");
+    reply.text(answer.code == 0 ? "executed" : code_name(static_cast<Code>(answer.code)));
+    reply.text("position").position({answer.position});
+    reply.text("time_ms").integer(answer.time_ms);
+    reply.text("in_window").integer(use->is_in_window);
+    // The hash would let a user try out the indexes of accounts.
+    const bool shows_content = call.user().has_everywhere(Right::read);
+    reply.text("content").text(std::to_string(shows_content ? answer.content : 0));
+  }
+  return {};
+}
+
+struct PaidBeforeReport {
+  std::string_view history = "whole";
+  std::vector<PaymentInfo> payments{};
+  std::set<std::string> hidden_ids{};
+};
+
+Result<PaidBeforeReport> find_paid_before(const std::shared_ptr<api::Core>& core, const User& user,
+                                          std::string_view list, bool has_journal) {
+  const auto ids = parse_id_list(list);
+  if (!ids) return ids.error();
+  lookup::ForgottenPayments forgotten(core);
+  if (const auto opened = forgotten.open(); !opened) {
+    if (!forgotten.has_forgotten()) return PaidBeforeReport{};
+    return has_journal ? Result<PaidBeforeReport>(opened.error()) : PaidBeforeReport{"none"};
+  }
+  std::set<std::string> wanted;
+  for (const PaymentId& id : *ids) {
+    if (!forgotten.may_be_forgotten(id)) continue;
+    forgotten.add(id);
+    wanted.insert(id.value.canonical().text());
+  }
+  PaidBeforeReport report{"whole"};
+  if (forgotten.is_partial()) report = {forgotten.has_gap() ? "gap" : "partial"};
+  const auto searched = forgotten.search([&](const PaymentInfo& paid) {
+    const std::string id = paid.id.value.canonical().text();
+    if (!wanted.contains(id)) return true;
+    if (may_read_payment(*core, user, paid))
+      report.payments.push_back(paid);
+    else
+      report.hidden_ids.insert(id);
+    return report.payments.size() <= kListItemsMax;
+  });
+  if (!searched) return searched.error();
+  if (report.payments.size() > kListItemsMax)
+    return base::bad_argument("these IDs were paid more than 8192 times. Ask for fewer at once");
+  return report;
+}
+
+Result<void> run_paid_before(Call& call) {
+  Query query{call};
+  if (auto begun = begin_asking_for_ids(query); !begun) return begun;
+  const auto report = offload_with_user(
+      call, call.service.search_jobs,
+      [list = std::string(call.words[1]), has_journal = call.file->best_level() != Level::memory](
+          const auto& core, const User& user) {
+        return find_paid_before(core, user, list, has_journal);
+      });
+  if (!report) return report.error();
+  call.reply.map(3).text("history").text(report->history);
+  call.reply.text("hidden").array(report->hidden_ids.size());
+  for (const std::string& id : report->hidden_ids) call.reply.text(id);
+  call.reply.text("payments");
+  return write_payment_details(call, report->payments);
+}
+
+struct IdPage {
+  std::multimap<Position, lookup::KnownId> ids;
+  Position last{UINT64_MAX};  // the page has no later ID
+  Position oldest{UINT64_MAX};
+
+  // Keeps the oldest IDs, and never some of one position without the others.
+  void add(const lookup::KnownId& known) {
+    if (known.position > last) return;
+    ids.emplace(known.position, known);
+    if (ids.size() <= kIdsInPageMax || ids.begin()->first == ids.rbegin()->first) return;
+    ids.erase(Position(ids.rbegin()->first));
+    last = ids.rbegin()->first;
+  }
+};
+
+struct IdScan {
+  std::string prefix_list;
+  std::string content_list;
+  Position after;
+
+  Result<IdPage> operator()(const std::shared_ptr<api::Core>& core, const User&) const {
+    const auto prefixes = split_list(prefix_list);
+    if (!prefixes) return prefixes.error();
+    const auto contents = parse_number_list("contents", content_list);
+    if (!contents) return contents.error();
+    const std::set<std::string, std::less<>> heads(prefixes->begin(), prefixes->end());
+    const auto has_head = [&](const ExternalId& id) {
+      if (heads.empty() || id.kind() != ExternalId::Kind::text) return false;
+      const std::string text = id.text();
+      return heads.contains(std::string_view(text).substr(0, text.find('/')));
+    };
+    IdPage page;
+    const auto scanned = lookup::KnownIds(core).scan([&](const lookup::KnownId& known) {
+      page.oldest = std::min(page.oldest, known.position);
+      const bool has_content = contents->contains(static_cast<uint32_t>(known.content));
+      if (known.position > after && (has_content || has_head(known.id.value))) page.add(known);
+    });
+    if (!scanned) return scanned.error();
+    return page;
+  }
+};
+
+Result<void> run_ids(Call& call) {
+  Query query{call};
+  const auto allowed = expect_unrestricted_read(call.user());
+  if (auto begun = begin_reading_here(query, 3, level_options_and(kCursorOption), allowed); !begun)
+    return begun;
+  const auto page = offload_with_user(call, call.service.search_jobs,
+                                      IdScan{std::string(call.words[1]), std::string(call.words[2]),
+                                             query.since.value_or(Position{})});
+  if (!page) return page.error();
+  const auto or_none = [](Position position) {
+    return position.value == UINT64_MAX ? Position{} : position;
+  };
+  Reply& reply = call.reply.map(3).text("next").position(or_none(page->last));
+  reply.text("oldest").position(or_none(page->oldest));
+  reply.text("ids").array(page->ids.size());
+  for (const auto& [position, known] : page->ids) {
+    reply.map(6).text("id").text(known.id.value.text());
+    reply.text("executed").integer(known.is_executed);
+    reply.text("position").position(position);
+    reply.text("time_ms").integer(known.time_ms);
+    reply.text("in_window").integer(known.is_in_window);
+    reply.text("content").text(std::to_string(known.content));
+  }
+  return {};
+}
+
+struct TaggedPage {
+  std::vector<PaymentInfo> payments;
+  lookup::SkippedGap gap;
+};
+
+Result<TaggedPage> read_tagged(const std::shared_ptr<api::Core>& core, std::string_view list,
+                               Position from) {
+  const auto tags = parse_number_list("tags", list);
+  if (!tags) return tags.error();
+  std::vector<PaymentInfo> payments;
+  const auto read = lookup::KnownIds(core).read_payments(from, [&](const PaymentInfo& payment) {
+    if (tags->contains(payment.user_data[0])) payments.push_back(payment);
+    return payments.size() < kTaggedInPageMax;
+  });
+  if (!read) return read.error();
+  return TaggedPage{std::move(payments), *read};
+}
+
+Result<void> run_tagged(Call& call) {
+  Query query{call};
+  const auto allowed = expect_unrestricted_read(call.user());
+  if (auto begun = begin_reading_here(query, 2, level_options_and(kCursorOption), allowed); !begun)
+    return begun;
+  const auto page = offload_with_user(
+      call, call.service.search_jobs,
+      [list = std::string(call.words[1]), from = query.since.value_or(Position{})](
+          const auto& core, const User&) { return read_tagged(core, list, from); });
+  if (!page) return page.error();
+  const bool is_full = page->payments.size() >= kTaggedInPageMax;
+  call.reply.map(4).text("next").position({is_full ? page->payments.back().position.value + 1 : 0});
+  call.reply.text("payments");
+  if (auto written = write_payment_details(call, page->payments); !written) return written;
+  call.reply.text("gap_lsn").text(std::to_string(page->gap.last_lsn));
+  return answered(call.reply.text("gap_in_archive")
+                      .integer(page->gap.last_lsn != 0 && page->gap.is_in_archive));
+}
+
+Result<void> run_applying(Call& call) {
+  Query query{call};
+  const auto allowed = expect_unrestricted_read(call.user());
+  if (auto begun = begin_reading_here(query, 1, level_options_and(), allowed); !begun) return begun;
+  // There, every run takes the lease, and may hold the file's lock while it waits for that.
+  if (call.file->core().forwards()) return answered(call.reply.integer(0));
+  const auto is_locked =
+      call.offload(call.service.ring_jobs, std::to_string(call.service.file_number),
+                   [book = call.file->share_book()] {
+                     return lookup::is_any_message_locked(book->status().path);
+                   });
+  return is_locked ? answered(call.reply.integer(*is_locked)) : is_locked.error();
+}
+
+constexpr Command kIdCommands[] = {
+    {"casbook.used", -2, run_used},         {"casbook.paidbefore", -2, run_paid_before},
+    {"casbook.ids", -3, run_ids},           {"casbook.tagged", -2, run_tagged},
+    {"casbook.applying", -1, run_applying},
+};
+
+}  // namespace
+
+Commands id_commands() { return kIdCommands; }
+
+}  // namespace casbook::gateway

@@ -1,0 +1,188 @@
+// CASBOOK.BALANCE, .HISTORY, .PAYMENT and .WAIT; CASBOOK.LEVEL.
+#include "api/book_impl.h"
+#include "gateway/cluster/routing.h"
+#include "gateway/commands/options.h"
+#include "gateway/commands/query.h"
+#include "gateway/history/payment_reply.h"
+#include "gateway/payments/disclosure.h"
+#include "gateway/payments/lookups.h"
+#include "log/log_reader.h"
+#include "log/terms.h"
+#include "lookup/account_history.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+Result<void> take_since(Query& into, Words values) {
+  return parse_position("SINCE", values[0], into.since);
+}
+
+Result<void> take_newest(Query& into, Words) {
+  into.is_newest_first = true;
+  return {};
+}
+
+Result<void> take_refunded(Query& into, Words) {
+  into.wants_refunded = true;
+  return {};
+}
+
+constexpr auto kHistoryOptions =
+    read_options_and(Option<Query>{"since", 1, take_since}, kCountOption);
+constexpr std::span<const Option<Query>> kWaitOptions{kReadOptions.data(), 3};
+constexpr auto kStatementOptions = read_options_and(
+    kCountOption, kFromOption, kToOption, kCursorOption, Option<Query>{"newest", 0, take_newest});
+constexpr auto kPaymentOptions = read_options_and(kAccountOption<Query>, kPositionOption<Query>,
+                                                  Option<Query>{"refunded", 0, take_refunded});
+
+Result<void> run_balance(Call& call) {
+  Query query{call};
+  const auto account = begin_reading_account(query, kReadOptions);
+  if (!account) return account.error();
+  // An account that has not changed since held the same then.
+  const Position before = log::last_position(call.file->core().store);
+  const auto balance = call.file->book().balance(account->account);
+  if (!balance) return balance.error();
+  const bool is_confirmed = call.needs_confirmation || call.is_forwarded;
+  const auto staleness = is_confirmed ? std::nullopt : call.file->book().staleness();
+  Reply& reply = call.reply.map(4 + call.slot.has_value() + staleness.has_value());
+  if (call.slot) reply.text("group").integer(slots_of(call.service)->head().group);
+  reply.text("available").text(format_amount(balance->available, account->scale));
+  reply.text("held").text(format_amount(balance->held, account->scale));
+  reply.text("ledger").text(account->ledger);
+  reply.text("position").position(std::max(before, balance->position));
+  if (staleness) reply.text("stale_ms").integer(staleness->count());
+  return {};
+}
+
+void write_lines(Reply& reply, std::span<const HistoryLine> lines, uint32_t scale) {
+  reply.array(lines.size());
+  for (const HistoryLine& line : lines) {
+    write_payment(reply, line.payment, 3);
+    reply.text("change").text(format_amount(line.change, scale));
+    reply.text("held_change").text(format_amount(line.held_change, scale));
+    reply.text("available").text(format_amount(line.available_after, scale));
+    end_payment(reply, line.payment);
+  }
+}
+
+// May read the disk, so it runs as a job. The reply has no place for a warning, so a gap fails.
+Result<std::vector<HistoryLine>> read_history_page(const Book& book, Account account,
+                                                   Position since, uint32_t count) {
+  const auto is_undone = [core = BookAccess::core_of(book)](Position position) {
+    return log::standing_of(core->store, position) == log::Standing::undone;
+  };
+  if (since.value != 0) {
+    const auto reader = book.read_log(since, Level::memory);
+    if (!reader && reader.error().code != Code::overrun) return reader.error();
+    if (is_undone(since)) return Code::undone;
+  }
+  auto history = lookup::read_account_history(book, account, {since.value + 1}, count);
+  if (!history) return history.error();
+  if (history->gaps.empty()) return std::move(history->lines);
+  Position next = Position::of(book.position().term(), history->gaps.back().last);
+  while (next.term() > 1 && is_undone(next)) next = Position::of(next.term() - 1, next.lsn());
+  return base::error_of(Code::overrun, lookup::describe_omissions(*history) +
+                                           ". For later ones, use SINCE " +
+                                           std::to_string(next.value));
+}
+
+Result<void> run_history(Call& call) {
+  Query query{call};
+  const auto account = begin_reading_account(query, kHistoryOptions);
+  if (!account) return account.error();
+  const auto lines =
+      call.offload(call.service.journal_jobs, std::to_string(call.service.file_number),
+                   [book = call.file->share_book(), of = account->account,
+                    since = query.since.value_or(Position{}),
+                    count = query.count] { return read_history_page(*book, of, since, count); });
+  if (!lines) return lines.error();
+  write_lines(call.reply, *lines, account->scale);
+  return {};
+}
+
+Result<void> run_statement(Call& call) {
+  Query query{call};
+  const auto account = begin_reading_account(query, kStatementOptions);
+  if (!account) return account.error();
+  const StatementOptions options{.from_ms = query.from_ms,
+                                 .to_ms = query.to_ms,
+                                 .newest_first = query.is_newest_first,
+                                 .cursor = query.since.value_or(Position{}),
+                                 .count_max = query.count,
+                                 .timeout = call.wait_policy.timeout};
+  const auto page =
+      call.offload(call.service.journal_jobs, std::to_string(call.service.file_number),
+                   [book = call.file->share_book(), of = account->account, options] {
+                     return book->statement(of, options);
+                   });
+  if (!page) return page.error();
+  call.reply.map(2).text("next").position(page->next).text("payments");
+  write_lines(call.reply, page->lines, account->scale);
+  return {};
+}
+
+Result<void> run_payment(Call& call) {
+  Query query{call};
+  PaymentId id;
+  if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
+  if (auto begun = begin_reading(query, kPaymentOptions); !begun) return begun;
+  const auto payment = query.position ? find_payment_at(call, id, *query.position)
+                                      : find_payment(call, id, Reach::window);
+  if (!payment) return payment.error();
+  // A payment that has moved here with its payer has no postings to go by, only its slot.
+  const bool is_own = !payment->record_held && call.slot && query.account &&
+                      find_account(call, *query.account, Right::read);
+  if (!is_own && !may_read_payment(call, *payment)) return call.user().lacks(Right::read);
+  return write_whole_payment(call, *payment, query.wants_refunded);
+}
+
+// Waits for the best level also where the connection has asked for less: that is what it is for.
+Result<void> run_wait(Call& call) {
+  Query query{call};
+  call.wait_policy.level.reset();
+  if (auto parsed = parse_position("position", call.words[1], query.after); !parsed) return parsed;
+  if (query.after->value == 0)
+    return bad_word("position", "the position of a receipt", call.words[1]);
+  if (auto parsed = parse_options(call.words.subspan(2), kWaitOptions, query); !parsed)
+    return parsed;
+  if (slots_of(call.service)) {
+    if (query.group == 0)
+      return base::bad_argument(
+          "the option GROUP is required in a sharded deployment. Give the group that the receipt "
+          "names");
+    call.group = query.group;
+  }
+  if (auto entered = call.enter_to_read(query.after); !entered) return entered;
+  if (log::standing_of(call.file->core().store, *query.after) != log::Standing::held)
+    return base::error_of(
+        Code::outcome_unknown,
+        "the position is more than 64 terms old, so this host cannot tell whether it was undone");
+  call.condition.lsn = query.after->lsn();
+  return answered(call.reply.ok());
+}
+
+Result<void> run_level(Call& call) {
+  Query query{call};
+  if (auto parsed = parse_level(call.words[1], call.wait_policy); !parsed) return parsed;
+  if (auto parsed = parse_options(call.words.subspan(2), kWaitOptions.first(1), query); !parsed)
+    return parsed;
+  call.client.wait_policy = call.wait_policy;
+  return answered(call.reply.ok());
+}
+
+constexpr Command kReadingCommands[] = {
+    {"casbook.balance", -2, run_balance, 0, kOneKey},
+    {"casbook.history", -2, run_history, 0, kOneKey},
+    {"casbook.statement", -2, run_statement, 0, kOneKey},
+    {"casbook.payment", -2, run_payment, 0, kOneKey},
+    {"casbook.wait", -2, run_wait, 0, kOneKey},
+    {"casbook.level", -2, run_level},
+};
+
+}  // namespace
+
+Commands reading_commands() { return kReadingCommands; }
+
+}  // namespace casbook::gateway

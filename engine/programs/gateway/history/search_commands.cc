@@ -1,0 +1,276 @@
+// CASBOOK.FINDPAYMENT, .SEARCH and .MOVEMENTS. They read the journal and its archive in a job.
+#include "gateway/commands/query.h"
+#include "gateway/history/payment_details.h"
+#include "gateway/payments/disclosure.h"
+#include "gateway/payments/lookups.h"
+#include "lookup/gap_text.h"
+#include "lookup/payment_finder.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr uint64_t kRecordsInSearchPageMax = 65536;  // other searches wait meanwhile
+
+void write_readable_guards(Call& call, const lookup::PaymentReport& report) {
+  std::vector<size_t> shown;
+  for (size_t i = 0; i < report.lease_names.size(); ++i)
+    if (call.user().has_over_lease(Right::read, report.lease_names[i].value_or("")))
+      shown.push_back(i);
+  call.reply.array(shown.size());
+  for (const size_t i : shown) {
+    call.reply.array(2).text(report.lease_names[i].value_or(""));
+    call.reply.position(report.found.guards[i].token);
+  }
+}
+
+Result<void> write_refunded(Call& call, const lookup::PaymentReport& report) {
+  if (!report.refunded) return answered(call.reply.nil());
+  const PaymentInfo& payment = report.found.payment;
+  call.reply.array(payment.posting_count);
+  for (uint32_t i = 0; i < payment.posting_count; ++i) {
+    const auto account = call.file->core().accounts.info(payment.postings[i].account);
+    if (!account) return account.error();
+    call.reply.text(format_amount((*report.refunded)[i], account->scale));
+  }
+  return {};
+}
+
+Result<void> take_recent(Query& into, Words) {
+  into.is_recent = true;
+  return {};
+}
+
+Result<void> run_find_payment(Call& call) {
+  static constexpr auto kOptions =
+      level_options_and(kPositionOption<Query>, Option<Query>{"recent", 0, take_recent});
+  PaymentId id;
+  if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
+  Query query{call};
+  const auto allowed = expect_right(call.user(), Right::read);
+  if (auto begun = begin_reading_here(query, 2, kOptions, allowed); !begun) return begun;
+  if (query.is_recent && query.position)
+    return base::bad_argument("RECENT, POSITION: expected at most one of them");
+  Service& service = call.service;
+  // A search of the whole history must not delay the lookups of refunds.
+  JobQueue& queue = query.is_recent ? service.journal_jobs : service.search_jobs;
+  const auto report =
+      call.offload(queue, std::to_string(service.file_number),
+                   [book = call.file->share_book(), name = service.config.book,
+                    directory = service.config.directory, id,
+                    at = query.position.value_or(Position{}), is_recent = query.is_recent] {
+                     return lookup::PaymentFinder(*book, name, directory).report(id, at, is_recent);
+                   });
+  if (!report) return report.error();
+  const lookup::FoundPayment& found = report->found;
+  if (!may_read_payment(call, found.payment)) return call.user().lacks(Right::read);
+  call.reply.map(5).text("found");
+  if (auto written = write_payment_details(call, found.payment); !written) return written;
+  call.reply.text("record_missing").text(found.why_no_record).text("refunded");
+  if (auto written = write_refunded(call, *report); !written) return written;
+  call.reply.text("leases");
+  write_readable_guards(call, *report);
+  call.reply.text("refused_later");
+  if (!found.refused_later || !may_read_payment(call, *found.refused_later))
+    return answered(call.reply.nil());
+  return write_payment_details(call, *found.refused_later);
+}
+
+// What a page of either search says about its period.
+struct PageBounds {
+  past::Period period;     // what is left of it after the page
+  std::string gaps{};      // before a period that has no FROM
+  Position durable_end{};  // if later records of the period are not durable yet
+};
+
+// A request for one page. A cursor is "AFTER:UNTIL", so the period is found only once.
+struct PastRequest {
+  std::string book;
+  std::string directory;
+  std::optional<int64_t> from_ms;
+  std::optional<int64_t> to_ms;
+  uint32_t count = 0;
+  std::optional<past::Period> rest{};
+
+  Result<PageBounds> find_bounds(past::Past& past) const {
+    if (rest) return PageBounds{*rest};
+    const auto period = past.find_period(from_ms, to_ms);
+    if (!period) return lookup::explain_past(past, period.error());
+    PageBounds bounds{*period};
+    if (!from_ms && period->after != 0) bounds.gaps = lookup::describe_gaps(past);
+    if (past.has_undurable_tail() && period->until >= past.end().lsn())
+      bounds.durable_end = past.end();
+    return bounds;
+  }
+};
+
+Result<PastRequest> make_past_request(const Query& query) {
+  const GatewayConfig& config = query.call.service.config;
+  PastRequest request{config.book, config.directory, query.from_ms, query.to_ms, query.count};
+  if (query.from_ms && query.to_ms && *query.to_ms <= *query.from_ms)
+    return base::bad_argument("TO: expected a later time than FROM");
+  const std::string_view cursor = query.text_cursor.value_or("");
+  if (cursor.empty()) return request;
+  const size_t colon = cursor.find(':');
+  const auto after = parse_integer<uint64_t>(cursor.substr(0, colon));
+  const auto until = parse_integer<uint64_t>(cursor.substr(colon + 1));
+  if (!after || !until || *after >= *until || Position{*until}.term() != 0)
+    return bad_word("CURSOR", "the field next of an earlier reply", cursor);
+  request.rest = {*after, *until};
+  return request;
+}
+
+void write_bounds(Reply& reply, const PageBounds& bounds, uint32_t more) {
+  const auto [after, until] = bounds.period;
+  reply.map(3 + more).text("next");
+  reply.text(after < until ? std::to_string(after) + ":" + std::to_string(until) : "");
+  reply.text("gaps").text(bounds.gaps);
+  reply.text("durable_end").position(bounds.durable_end);
+}
+
+struct SearchPage {
+  PageBounds bounds;
+  std::vector<PaymentInfo> payments{};
+};
+
+struct PaymentSearch {
+  PastRequest request;
+  std::shared_ptr<const api::Core> core;
+  std::shared_ptr<const User> user;
+  std::optional<PaymentId> id;
+  std::optional<Account> account{};
+
+  bool takes(const PaymentInfo& payment) const {
+    const auto postings = std::span(payment.postings).first(payment.posting_count);
+    const auto is_of_account = [&](const Posting& one) {
+      return one.account.index == account->index;
+    };
+    return payment.executed && (!id || payment.id == *id || payment.related == *id) &&
+           (!account || std::ranges::any_of(postings, is_of_account)) &&
+           may_read_payment(*core, *user, payment);
+  }
+
+  Result<SearchPage> operator()() const {
+    auto past = past::Past::open(request.book, request.directory);
+    if (!past) return past.error();
+    const auto bounds = request.find_bounds(*past);
+    if (!bounds) return bounds.error();
+    const past::Period period = bounds->period;
+    SearchPage page{*bounds};
+    page.bounds.period.after = period.until;
+    uint64_t records = 0;
+    const auto take = [&](const LogRecord& record) {
+      for (const PaymentInfo& payment : lookup::payments_of(record))
+        if (takes(payment)) page.payments.push_back(payment);
+      if (page.payments.size() < request.count && ++records < kRecordsInSearchPageMax) return true;
+      page.bounds.period.after = record.position.lsn();
+      return false;
+    };
+    const auto read = id        ? past->read_records_of(*id, period, take)
+                      : account ? past->read_records_of(*account, period, take)
+                                : past->read_records(period, take);
+    if (!read) return lookup::explain_past(*past, read.error());
+    return page;
+  }
+};
+
+Result<void> take_searched_id(Query& into, Words values) {
+  return parse_id("ID", values[0], into.payment.emplace());
+}
+
+Result<void> run_search(Call& call) {
+  static constexpr auto kOptions =
+      level_options_and(kFromOption, kToOption, kTextCursorOption, kCountOption,
+                        kAccountOption<Query>, Option<Query>{"id", 1, take_searched_id});
+  Query query{call};
+  const auto allowed = expect_right(call.user(), Right::read);
+  if (auto begun = begin_reading_here(query, 1, kOptions, allowed); !begun) return begun;
+  const auto request = make_past_request(query);
+  if (!request) return request.error();
+  PaymentSearch search{*request, call.file->share_core(), call.client.user, query.payment};
+  if (query.account) {
+    const auto account = find_account(call, *query.account, Right::read);
+    if (!account) return account.error();
+    search.account = account->account;
+  }
+  const auto page =
+      call.offload(call.service.search_jobs, std::to_string(call.service.file_number), search);
+  if (!page) return page.error();
+  write_bounds(call.reply, page->bounds, 1);
+  call.reply.text("payments");
+  return write_payment_details(call, page->payments);
+}
+
+struct MovementPage {
+  PageBounds bounds;
+  AccountBalance opening;
+  std::vector<past::Movement> movements{};
+};
+
+Result<MovementPage> read_movement_page(const PastRequest& request, Account account) {
+  auto past = past::Past::open(request.book, request.directory);
+  if (!past) return past.error();
+  const auto bounds = request.find_bounds(*past);
+  if (!bounds) return bounds.error();
+  const auto before = past->read_balances({&account, 1}, bounds->period.after);
+  if (!before) return lookup::explain_past(*past, before.error());
+  MovementPage page{*bounds,
+                    before->accounts.empty() ? AccountBalance{account} : before->accounts[0]};
+  page.bounds.period.after = bounds->period.until;
+  const auto read =
+      past->read_movements(page.opening, bounds->period, [&](const past::Movement& movement) {
+        page.movements.push_back(movement);
+        if (page.movements.size() < request.count) return true;
+        page.bounds.period.after = movement.record.position.lsn();
+        return false;
+      });
+  if (!read) return lookup::explain_past(*past, read.error());
+  return page;
+}
+
+Result<void> write_movement(Call& call, const past::Movement& movement, uint32_t scale) {
+  const LogRecord& record = movement.record;
+  std::vector<PaymentInfo> payments;
+  for (const PaymentInfo& payment : lookup::payments_of(record))
+    if (may_read_payment(call, payment)) payments.push_back(payment);
+  Reply& reply = call.reply.map(6).text("record").text(record_kind_name(record.kind));
+  reply.text("position").position(record.position);
+  reply.text("time_ms").integer(record.time_ms);
+  reply.text("available").text(format_amount(movement.after.available, scale));
+  reply.text("held").text(format_amount(movement.after.held, scale));
+  reply.text("payments");
+  return write_payment_details(call, payments);
+}
+
+Result<void> run_movements(Call& call) {
+  static constexpr auto kOptions =
+      level_options_and(kFromOption, kToOption, kTextCursorOption, kCountOption);
+  Query query{call};
+  const auto account = begin_reading_account(query, kOptions);
+  if (!account) return account.error();
+  const auto request = make_past_request(query);
+  if (!request) return request.error();
+  const auto page = call.offload(
+      call.service.search_jobs, std::to_string(call.service.file_number),
+      [asked = *request, of = account->account] { return read_movement_page(asked, of); });
+  if (!page) return page.error();
+  write_bounds(call.reply, page->bounds, 3);
+  call.reply.text("available").text(format_amount(page->opening.available, account->scale));
+  call.reply.text("held").text(format_amount(page->opening.held, account->scale));
+  call.reply.text("movements").array(page->movements.size());
+  for (const past::Movement& movement : page->movements)
+    if (auto written = write_movement(call, movement, account->scale); !written) return written;
+  return {};
+}
+
+constexpr Command kSearchCommands[] = {
+    {"casbook.findpayment", -2, run_find_payment},
+    {"casbook.search", -1, run_search},
+    {"casbook.movements", -2, run_movements, 0, kOneKey},
+};
+
+}  // namespace
+
+Commands search_commands() { return kSearchCommands; }
+
+}  // namespace casbook::gateway

@@ -1,0 +1,167 @@
+// CASBOOK.LOCK, .UNLOCK, .RENEW and .CANCEL: locks that have an owner, and a line to wait in.
+#include "gateway/cluster/routing.h"
+#include "gateway/commands/options.h"
+#include "gateway/keys/key_access.h"
+#include "gateway/keys/steps.h"
+#include "gateway/locks/shares.h"
+#include "gateway/locks/waiting.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+using ClaimOption = Option<LockClaim>;
+
+Result<void> take_claim_ttl(LockClaim& into, Words values) {
+  return parse_ttl(values[0], kNoEnd, into.ttl.emplace());
+}
+
+Result<void> take_claim_wait(LockClaim& into, Words values) {
+  return parse_wait(values[0], into.wait);
+}
+
+Result<void> take_permits(LockClaim& into, Words values) {
+  if (into.permits != 1) return base::bad_argument("expected either SHARED or PERMITS");
+  into.permits = kSharedLease;
+  if (values.empty()) return {};
+  return parse_within("PERMITS", values[0], 1, kSharedLease, into.permits);
+}
+
+Result<void> take_claim_entry(LockClaim& into, Words values) {
+  into.entry = values[0];
+  if (!into.entry.empty() && into.entry.size() <= kValueBytesMax) return {};
+  return base::bad_argument("ENTRY: expected 1 to 256 bytes");
+}
+
+constexpr ClaimOption kClaimEntryOption{"entry", 1, take_claim_entry};
+constexpr ClaimOption kClaimTtlOption{"ttl", 1, take_claim_ttl};
+
+Result<void> parse_claim(LockClaim& claim, std::span<const ClaimOption> options) {
+  if (auto parsed = parse_options(claim.call.words.subspan(3), options, claim); !parsed)
+    return parsed;
+  const bool needs_ttl =
+      std::ranges::count(options, kClaimTtlOption.keyword, &ClaimOption::keyword) != 0;
+  if (needs_ttl && !claim.ttl) return missing_ttl();
+  if (auto fits = check_key(claim.key); !fits) return fits;
+  if (auto fits = check_value(claim.owner); !fits) return fits;
+  if (claim.owner.empty()) return base::bad_argument("owner: expected at least one byte");
+  return check_right_over_key(claim.call.user(), Right::lease, claim.key);
+}
+
+bool is_owned_by(const KeyView& view, const LockClaim& claim) {
+  return view.held && !view.native && view.type == KeyType::owned && view.value == claim.owner;
+}
+
+Result<void> add_lock_entry(const LockClaim& claim, LockEntries entries) {
+  if (entries.contains(claim.entry)) return {};
+  if (auto added = entries.add(claim.entry); !added) return added;
+  claim.call.step->set_entries(claim.key, entries);
+  return {};
+}
+
+Result<void> lock_exclusively(const LockClaim& claim, bool is_first) {
+  Call& call = claim.call;
+  const std::chrono::milliseconds ttl = claim.ttl.value_or(kNoEnd);
+  const auto view = read_key(call, claim.key, Right::lease);
+  if (!view) return view.error();
+  if (is_owned_by(*view, claim)) {
+    const auto entries = call.step->read_entries(claim.key);
+    if (!entries) return entries.error();
+    if (auto added = add_lock_entry(claim, *entries); !added) return added;
+    call.reply.text(FencingToken{epoch_of_key(call.service, claim.key), view->lease.token}.text());
+    return ttl > time_left(*view) ? retime_key(call, claim.key, ttl) : Result<void>();
+  }
+  if (view->held || !is_first) return answered(call.reply.nil());
+  grant_key(call, claim.key, KeyType::owned, claim.owner, ttl);
+  if (auto written = write_own_token(call, claim.key); !written) return written;
+  return claim.entry.empty() ? Result<void>() : add_lock_entry(claim, LockEntries(0));
+}
+
+Result<void> run_lock(Call& call) {
+  static constexpr ClaimOption kOptions[] = {kClaimTtlOption,
+                                             kClaimEntryOption,
+                                             {"wait", 1, take_claim_wait},
+                                             {"shared", 0, take_permits},
+                                             {"permits", 1, take_permits}};
+  LockClaim claim{call};
+  if (auto parsed = parse_claim(claim, kOptions); !parsed) return parsed;
+  const WaitRequest request{.lease = call.client.lease_of(claim.key),
+                            .owner = std::string(claim.owner),
+                            .time = claim.wait,
+                            .entry = std::string(claim.entry)};
+  return wait_in_line(call, request, [&](bool is_first) {
+    if (claim.permits != 1) return try_share(claim, is_first);
+    return run_step(call, [&](Call&) { return lock_exclusively(claim, is_first); });
+  });
+}
+
+// Runs `change` in a step unless the lock is shared, and otherwise `change_share`.
+Result<void> change_lock(const LockClaim& claim,
+                         Result<void> (*change)(const LockClaim&, const KeyView&),
+                         Result<void> (*change_share)(const LockClaim&)) {
+  auto done = run_step(claim.call, [&](Call& call) -> Result<void> {
+    const auto view = read_key(call, claim.key, Right::lease);
+    if (!view) return view.error();
+    return view->shares != 0 ? Code::lease_held : change(claim, *view);
+  });
+  if (done || done.error().code != Code::lease_held) return done;
+  claim.call.reply.clear();
+  return change_share(claim);
+}
+
+Result<void> unlock_exclusive(const LockClaim& claim, const KeyView& view) {
+  Call& call = claim.call;
+  if (!is_owned_by(view, claim)) return answered(call.reply.nil());
+  auto entries = call.step->read_entries(claim.key);
+  if (!entries) return entries.error();
+  const bool is_removed = entries->try_remove(claim.entry);
+  call.reply.integer(entries->count());
+  if (entries->count() == 0) return release_key(call, claim.key);
+  if (is_removed) call.step->set_entries(claim.key, *entries);
+  return {};
+}
+
+Result<void> run_unlock(Call& call) {
+  LockClaim claim{call};
+  if (auto parsed = parse_claim(claim, {&kClaimEntryOption, 1}); !parsed) return parsed;
+  return change_lock(claim, unlock_exclusive, release_share);
+}
+
+Result<void> renew_exclusive(const LockClaim& claim, const KeyView& view) {
+  bool is_own = is_owned_by(view, claim);
+  if (is_own && !claim.entry.empty()) {
+    const auto entries = claim.call.step->read_entries(claim.key);
+    if (!entries) return entries.error();
+    is_own = entries->contains(claim.entry);
+  }
+  claim.call.reply.integer(is_own);
+  return is_own ? retime_key(claim.call, claim.key, claim.ttl.value_or(kNoEnd)) : Result<void>();
+}
+
+Result<void> run_renew(Call& call) {
+  static constexpr ClaimOption kOptions[] = {kClaimTtlOption, kClaimEntryOption};
+  LockClaim claim{call};
+  if (auto parsed = parse_claim(claim, kOptions); !parsed) return parsed;
+  return change_lock(claim, renew_exclusive, renew_share);
+}
+
+Result<void> run_cancel(Call& call) {
+  LockClaim claim{call};
+  if (auto parsed = parse_claim(claim, {&kClaimEntryOption, 1}); !parsed) return parsed;
+  const size_t count =
+      call.service.lines.cancel(call.client.lease_of(claim.key), claim.owner, claim.entry);
+  return answered(call.reply.integer(static_cast<int64_t>(count)));
+}
+
+constexpr Command kLockCommands[] = {
+    {"casbook.lock", -3, run_lock, kWrites, kOneKey},
+    {"casbook.unlock", -3, run_unlock, kWrites, kOneKey},
+    {"casbook.renew", -3, run_renew, kWrites, kOneKey},
+    {"casbook.cancel", -3, run_cancel, kWrites, kOneKey},
+};
+
+}  // namespace
+
+Commands lock_commands() { return kLockCommands; }
+
+}  // namespace casbook::gateway

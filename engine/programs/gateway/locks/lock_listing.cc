@@ -1,0 +1,127 @@
+// CASBOOK.LOCKS. It reads the whole table of leases, so another thread does the work.
+#include <map>
+
+#include "gateway/cluster/routing.h"
+#include "gateway/commands/options.h"
+#include "gateway/keys/key_access.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr size_t kListedLocksDefault = 100;
+constexpr size_t kListedLocksMax = 1000;
+
+struct LockFilter {
+  std::shared_ptr<const User> user;
+  uint32_t database = 0;
+  std::string prefix{};
+  std::optional<std::string> after{};
+  size_t count = kListedLocksDefault;
+};
+
+struct ListedHolder {
+  std::string key;
+  std::string value;
+  int64_t count = 1;
+  LeaseInfo lease;
+};
+
+using LeaseValues = std::map<std::string, std::string>;
+
+// Returns nothing for a key of another database.
+std::optional<ListedHolder> describe_holder(const LeaseInfo& lease, const LeaseValues& companions,
+                                            uint32_t database) {
+  ListedHolder holder{lease.name, lease.value, lease.count, lease};
+  if (!is_encoded(lease.value)) return database == 0 ? std::optional(holder) : std::nullopt;
+  const KeyHead head = read_key_head(lease.name, lease.value);
+  if (head.database != database) return std::nullopt;
+  const auto read_value = [&](const std::string& name) {
+    const auto found = companions.find(name);
+    return lease.shared || found == companions.end() ? std::string() : found->second;
+  };
+  DecodedKey decoded = decode_key(lease.name, lease.value, true, read_value);
+  holder.key = std::move(decoded.key);
+  holder.value = std::move(decoded.value);
+  if (has_count(head.type))
+    holder.count = LockEntries::decode(read_value(name_count(lease.name))).count();
+  return holder;
+}
+
+// A page never ends between the holders of one key.
+Result<std::vector<ListedHolder>> list_holders(const Book& book, const LockFilter& filter) {
+  const std::vector<LeaseInfo> leases = book.leases();
+  LeaseValues companions;
+  for (const LeaseInfo& lease : leases)
+    if (is_part_or_count(lease.name)) companions.emplace(lease.name, lease.value);
+  std::vector<ListedHolder> holders;
+  for (const LeaseInfo& lease : leases) {
+    if (is_part_or_count(lease.name) || lease.remaining.count() <= 0 || !lease.owner_alive)
+      continue;
+    auto holder = describe_holder(lease, companions, filter.database);
+    if (holder && holder->key.starts_with(filter.prefix) && holder->key > filter.after &&
+        has_right_over_key(*filter.user, Right::read, holder->key))
+      holders.push_back(std::move(*holder));
+  }
+  std::ranges::sort(holders, [](const ListedHolder& a, const ListedHolder& b) {
+    return std::tie(a.key, a.lease.lease.token) < std::tie(b.key, b.lease.lease.token);
+  });
+  size_t end = std::min(filter.count, holders.size());
+  while (end < holders.size() && holders[end].key == holders[end - 1].key) ++end;
+  holders.resize(end);
+  return holders;
+}
+
+void write_holder(Call& call, const ListedHolder& holder) {
+  const LeaseInfo& lease = holder.lease;
+  const FencingToken token{epoch_of_key(call.service, lease.name), lease.lease.token};
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(lease.remaining);
+  const size_t waiters = lease.waiters + call.service.lines.count(lease.name);
+  Reply& reply = call.reply.map(7);
+  reply.text("key").text(holder.key);
+  reply.text("value").text(holder.value);
+  reply.text("token").text(token.text());
+  reply.text("ttl_ms").integer(lease.remaining == kNoEndRemaining ? -1 : left.count());
+  reply.text("count").integer(holder.count);
+  reply.text("permits").integer(lease.permits);
+  reply.text("waiters").integer(static_cast<int64_t>(waiters));
+}
+
+Result<void> take_lock_prefix(LockFilter& into, Words values) {
+  into.prefix = values[0];
+  return {};
+}
+
+Result<void> take_last_key(LockFilter& into, Words values) {
+  into.after = values[0];
+  return {};
+}
+
+Result<void> take_lock_count(LockFilter& into, Words values) {
+  return parse_within("COUNT", values[0], 1, kListedLocksMax, into.count);
+}
+
+Result<void> run_locks(Call& call) {
+  static constexpr Option<LockFilter> kOptions[] = {
+      {"prefix", 1, take_lock_prefix}, {"cursor", 1, take_last_key}, {"count", 1, take_lock_count}};
+  LockFilter filter{call.client.user, call.client.database};
+  if (auto parsed = parse_options(call.words.subspan(1), kOptions, filter); !parsed) return parsed;
+  if (!call.user().has(Right::read) && !call.user().has(Right::lease))
+    return call.user().lacks(Right::read);
+  if (auto entered = call.enter_to_read(std::nullopt); !entered) return entered;
+  const auto holders = call.offload(
+      call.service.ring_jobs, std::to_string(call.service.file_number),
+      [book = call.file->share_book(), filter] { return list_holders(*book, filter); });
+  if (!holders) return holders.error();
+  call.reply.array(holders->size());
+  for (const ListedHolder& holder : *holders) write_holder(call, holder);
+  return {};
+}
+
+constexpr Command kLockListingCommands[] = {{"casbook.locks", -1, run_locks}};
+
+}  // namespace
+
+Commands lock_listing_commands() { return kLockListingCommands; }
+
+}  // namespace casbook::gateway

@@ -1,0 +1,51 @@
+#include "gateway/locks/wait_lines.h"
+
+#include <utility>
+
+#include "gateway/commands/client.h"
+
+namespace casbook::gateway {
+
+std::shared_ptr<Wait> WaitLines::join(Wait wait) {
+  const auto line = lines_.try_emplace(wait.lease).first;
+  const auto place = line->second.insert(line->second.end(), std::move(wait));
+  const auto leave = [this, line, place](Wait*) {
+    const bool was_first = place == line->second.begin();
+    line->second.erase(place);
+    if (line->second.empty())
+      lines_.erase(line);
+    else if (was_first)
+      line->second.front().client.wake();
+  };
+  return {&*place, leave};
+}
+
+size_t WaitLines::count(const std::string& lease) const {
+  const auto line = lines_.find(lease);
+  return line == lines_.end() ? 0 : line->second.size();
+}
+
+bool WaitLines::has_earlier(const std::string& lease, const Wait* wait) const {
+  const auto line = lines_.find(lease);
+  return line != lines_.end() && &line->second.front() != wait;
+}
+
+void WaitLines::call_first(const std::string& lease) {
+  if (const auto line = lines_.find(lease); line != lines_.end())
+    line->second.front().client.wake();
+}
+
+size_t WaitLines::cancel(const std::string& lease, std::string_view owner, std::string_view entry) {
+  const auto line = lines_.find(lease);
+  if (line == lines_.end()) return 0;
+  size_t count = 0;
+  for (Wait& wait : line->second) {
+    if (!entry.empty() && wait.entry != entry) continue;
+    if (wait.owner != owner || std::exchange(wait.is_cancelled, true)) continue;
+    wait.client.wake();
+    ++count;
+  }
+  return count;
+}
+
+}  // namespace casbook::gateway

@@ -1,0 +1,92 @@
+#include "gateway/locks/wait_watch.h"
+
+#include "lease/table.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+constexpr uint64_t kWatchPeriodMs = 20;
+// With many awaited leases, it looks less often, so that its work in a second stays the same.
+constexpr uint64_t kLeaseLooksPerMs = 10;
+// No commit announces that a holder has died, or that a process has left the engine's own line.
+constexpr uint64_t kProcessLookMs = 100;
+// A follower does not see the processes that wait on the leader.
+constexpr uint64_t kWaiterSleepMsMax = 2000;
+
+// Returns a number that changes with each commit to the lease or to one of its shares.
+uint64_t stamp_lease(const BookFile& file, const std::string& name) {
+  const lease::Table table(file.core().store);
+  const lease::Key key = table.key_of(name);
+  lease::Slot slot;
+  const bool is_shared = table.find(key, nullptr, slot) && slot.is_shared();
+  uint64_t stamp = slot.version();
+  const auto include = [&](const lease::Slot& seat) { stamp = std::max(stamp, seat.version()); };
+  if (is_shared) table.for_each_holder(key, nullptr, include);
+  return stamp;
+}
+
+// Returns how long the lease stays taken unless a commit changes it.
+uint64_t estimate_hold_ms(const BookFile& file, const std::string& name) {
+  std::optional<uint64_t> shortest_ms;
+  for (const LeaseInfo& holder : file.book().lease_holders(name)) {
+    if (holder.remaining.count() <= 0) continue;
+    auto ms = static_cast<uint64_t>(holder.remaining / std::chrono::milliseconds(1));
+    if (!holder.detached || holder.waiters != 0) ms = std::min(ms, kProcessLookMs);
+    shortest_ms = std::min(ms, shortest_ms.value_or(kWaiterSleepMsMax));
+  }
+  return shortest_ms.value_or(0);
+}
+
+}  // namespace
+
+Wait::Alarm plan_alarm(const Service& service, const std::string& lease, Awaited awaited) {
+  const BookFile* const file = service.file();
+  if (!file || awaited == Awaited::payment) return {};
+  const uint64_t stamp = stamp_lease(*file, lease);
+  const uint64_t sleep_ms =
+      awaited == Awaited::release ? estimate_hold_ms(*file, lease) : kWaiterSleepMsMax;
+  return {.time_ms = service.loop.now_ms() + sleep_ms, .lease_stamp = stamp};
+}
+
+void WaitWatch::advance() {
+  if (service_.subscriptions.finish_scan()) look_ms_ = 0;
+  const uint64_t now_ms = service_.loop.now_ms();
+  if (now_ms < due_ms()) return;
+  look_ms_ = now_ms + kWatchPeriodMs;
+  const Circumstances present = read_circumstances();
+  const bool has_changed = std::exchange(circumstances_, present) != present || !service_.file();
+  if (has_changed || now_ms >= lease_look_ms_) look_at_leases(has_changed);
+  if (has_changed)
+    service_.subscriptions.wake_all();
+  else
+    service_.subscriptions.start_scan(service_.file()->share_core());
+}
+
+uint64_t WaitWatch::due_ms() const {
+  return service_.lines.is_empty() && service_.subscriptions.is_empty() ? UINT64_MAX : look_ms_;
+}
+
+void WaitWatch::look_at_leases(bool wakes_all) {
+  lease_look_ms_ = service_.loop.now_ms() + service_.lines.count_lines() / kLeaseLooksPerMs;
+  service_.lines.for_each_first([&](Wait& wait) {
+    if (!wakes_all && !is_due(wait)) return;
+    wait.alarm = {};
+    if (wait.client.is_asleep) wait.client.wake();
+  });
+}
+
+WaitWatch::Circumstances WaitWatch::read_circumstances() const {
+  const BookFile* const file = service_.file();
+  if (!file) return {};
+  return {service_.file_number, file->slots().version(), file->leads(),
+          file->core().has_diverged()};
+}
+
+bool WaitWatch::is_due(const Wait& wait) const {
+  const Wait::Alarm& alarm = wait.alarm;
+  if (service_.loop.now_ms() >= alarm.time_ms) return true;
+  return alarm.lease_stamp != stamp_lease(*service_.file(), wait.lease);
+}
+
+}  // namespace casbook::gateway

@@ -1,0 +1,270 @@
+#include "gateway/payments/across.h"
+
+#include "book/accounts/reading.h"
+#include "gateway/payments/instruction_terms.h"
+#include "gateway/payments/lookups.h"
+#include "gateway/peers/stored_answers.h"
+#include "log/log_reader.h"
+
+namespace casbook::gateway {
+
+struct SoughtOriginal {
+  Result<sharding::FoundPayment> found;
+  Position asked_at;
+  uint64_t file_number = 0;
+};
+
+namespace {
+
+// A table of holds that crossings have filled has room again when they end.
+constexpr uint64_t kRoomPatienceMs = 5000;
+
+bool is_crossing(const Result<Receipt>& answer) {
+  return !answer && answer.error().code == Code::outcome_unknown;
+}
+
+book::HoldCell find_hold(const api::Core& core, const PaymentId& id) {
+  return book::HoldTable(core.store, core.tables).find(book::HoldKey::of_hold(id));
+}
+
+struct AwaitedCrossing {
+  const api::Core& core;  // A3 of answer_queue.h
+  const SharedPeerState& peer_state;
+  PaymentId id, hold;
+  uint64_t content;
+  Protocol protocol;
+  Level level;
+  bool is_replay;
+  std::string payee;
+  WantedDetails details;
+
+  std::optional<LateAnswer> operator()() const {
+    auto answer = sharding::find_answer(core, id, content);
+    if (!answer || is_crossing(*answer)) return give_up_if_down();
+    Reply reply;
+    reply.set_protocol(protocol);
+    if (!*answer) {
+      Error refusal = answer->error();
+      refusal.replayed &= is_replay;
+      // Once the money is held, only the payee's group can refuse the payment.
+      if (refusal.recorded) refusal.detail = payee;
+      return LateAnswer{std::string(reply.error(error_line(refusal)).bytes()),
+                        lsn_of({refusal.position})};
+    }
+    Receipt& receipt = **answer;
+    receipt.replayed = is_replay;
+    write_receipt(reply, receipt, level, book::SlotTable(core.store).head().group, details);
+    return LateAnswer{std::string(reply.bytes()), lsn_of(receipt.position)};
+  }
+
+  // The hold and the payee's decision are durable, so a crash can only delay the last commit. A
+  // retry waits for that commit, because it may be an operator's, which rests on no such decision.
+  uint64_t lsn_of(Position finished) const { return is_replay ? finished.lsn() : 0; }
+
+  // The later replies of the connection would otherwise wait for this one's timeout.
+  std::optional<LateAnswer> give_up_if_down() const {
+    if (!peer_state.is_any_down()) return std::nullopt;
+    const book::HoldCell cell = find_hold(core, hold);
+    if (!cell.is_crossing() || !peer_state.is_down(cell.payee_group())) return std::nullopt;
+    const Error unknown = base::error_of(
+        Code::outcome_unknown, "the money is held until the payee's group " +
+                                   std::to_string(cell.payee_group()) + " is available again");
+    return LateAnswer{std::string(Reply().error(error_line(unknown)).bytes()), 0};
+  }
+};
+
+bool is_elsewhere(const api::Core& core, const AccountId& account) {
+  const book::SlotTable table(core.store);
+  return table.state(slot_of(account)).group != table.head().group;
+}
+
+std::string describe_payee(const api::Core& core, const sharding::Order& order) {
+  for (uint32_t i = 0; i < order.payment.posting_count(); ++i)
+    if (is_elsewhere(core, order.accounts[i]))
+      return "credit account " + base::quoted(order.accounts[i].value.text());
+  return "the credit account in the other group";
+}
+
+Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& order) {
+  Service& service = call.service;
+  const api::Core& core = call.file->core();
+  const auto session = call.file->pinned_session();
+  if (!session) return session.error();
+  auto outcome = (*session)->pay(order, [&](uint32_t group) {
+    return service.peer_state.admit_crossing(group,
+                                             core.mapping->capacity(arena::GrowingTable::holds));
+  });
+  if (outcome && outcome->group != 0) {
+    service.peer_state.note_crossing(outcome->group, outcome->cells);
+    service.crossing_begun_ms = service.loop.now_ms();
+  }
+  if (outcome) return outcome;
+  const Error& error = outcome.error();
+  if (api::is_shut(error)) return api::why_shut(core, error);
+  const bool may_get_room = error.code == Code::book_full &&
+                            service.loop.now_ms() < service.crossing_begun_ms + kRoomPatienceMs;
+  return may_get_room ? call.postpone(error) : error;
+}
+
+// Looks in this group's history, and then asks the others. It runs as a job.
+struct OriginalSearch {
+  const GatewayConfig& config;
+  SharedPeerState& peer_state;
+  std::shared_ptr<api::Core> core;
+  sharding::FindPayment request;
+  std::chrono::milliseconds timeout;
+
+  Result<sharding::FoundPayment> operator()() const {
+    auto own = find_recorded_payment(config, request, timeout);
+    if (own ? !own->found.empty() : own.error().code != Code::past_missing) return own;
+    const book::SlotTable table(core->store);
+    PeerLink link(peer_state.with([](auto& state) { return state.access; }),
+                  [&table](uint32_t group) { return table.hosts(group).hosts; });
+    std::optional<Error> failure;
+    for (uint32_t group = 1; group <= kGroupsMax; ++group) {
+      if (group == table.head().group || table.hosts(group).hosts.empty()) continue;
+      auto theirs = peer_state.is_down(group) ? group_unavailable(group)
+                                              : link.ask(*core, group, request, timeout);
+      if (theirs && !theirs->found.empty() && theirs->found[0].group == group) return theirs;
+      if (!theirs && theirs.error().code == Code::past_missing) {
+        own = base::error_of(Code::past_missing, theirs.error().detail);
+        continue;
+      }
+      if (theirs || failure) continue;
+      const bool is_final = theirs.error().code == Code::payment_too_old;
+      failure = is_final ? theirs.error()
+                         : base::error_of(Code::group_unavailable, theirs.error().detail);
+    }
+    return failure ? Result<sharding::FoundPayment>(*failure) : own;
+  }
+};
+
+// Searches once for each request, unless the book changes its file or the account its group.
+Result<const SoughtOriginal*> seek_original(const Instruction& sent) {
+  Call& call = sent.call;
+  Service& service = call.service;
+  auto& sought = call.client.sought_original;
+  if (sought && sought->file_number == service.file_number) return sought.get();
+  const OriginalSearch search{
+      service.config,
+      service.peer_state,
+      call.file->share_core(),
+      {sent.related.value, sent.payer()->value, sent.position.value_or(Position{}).value},
+      call.wait_policy.timeout};
+  const uint64_t number = service.file_number;
+  const auto done =
+      call.offload(service.peer_jobs, "original " + std::to_string(number), [search, number] {
+        const Position asked_at = log::last_position(search.core->store);
+        return Result(SoughtOriginal{search(), asked_at, number});
+      });
+  if (!done) return done.error();
+  call.client.job.reset();
+  sought = std::make_shared<const SoughtOriginal>(*done);
+  return sought.get();
+}
+
+// A refund without postings takes money from the accounts that the payment has credited.
+Result<void> check_returning_accounts(const Instruction& sent,
+                                      const sharding::RecordedPayment& original) {
+  const User& user = sent.call.user();
+  for (const auto& line : original.lines) {
+    if (line.side != Side::credit || line.is_remote) continue;
+    if (!user.has_over_account(Right::pay, line.ledger, {line.account}))
+      return user.lacks(Right::pay);
+    if (sent.amount && line.ledger != sent.ledger)
+      return refuse_ledger_of_amount(sent, line.ledger);
+  }
+  return {};
+}
+
+}  // namespace
+
+bool has_leg_elsewhere(const Instruction& sent) {
+  return std::ranges::any_of(sent.legs, [&](const Instruction::Leg& leg) {
+    return is_elsewhere(sent.call.file->core(), leg.account);
+  });
+}
+
+sharding::Order order_of(const Instruction& sent) {
+  CASBOOK_ASSERT(sent.call.slot);
+  sharding::Order order{
+      sent.payment, {}, book::relation_of(sent.terms()), sent.keeps_hold, *sent.call.slot};
+  std::ranges::transform(sent.legs, order.accounts.begin(), &Instruction::Leg::account);
+  return order;
+}
+
+Result<void> answer_across(Call& call, const sharding::Order& order, const WantedDetails& details) {
+  const api::Core& core = call.file->core();
+  const PaymentId& id = order.payment.id();
+  const uint64_t content = order.content();
+  const auto first = sharding::find_answer(core, id, content);
+  if (first && !is_crossing(*first)) return answer_payment(call, *first, details);
+  const auto outcome = first ? sharding::OrderOutcome{} : pay_order(call, order);
+  if (!outcome) return call.file ? answer_payment(call, outcome.error(), details) : outcome.error();
+  if (outcome->receipt) return answer_payment(call, *outcome->receipt, details);
+  const bool is_capture = order.relation.kind == PaymentKind::capture;
+  call.condition.promise = std::make_shared<Promise>(
+      AwaitedCrossing{core, call.service.peer_state, id, is_capture ? order.relation.related : id,
+                      content, call.client.protocol, call.condition.level, outcome->group == 0,
+                      describe_payee(core, order), details});
+  return {};
+}
+
+bool is_refund_within_group(const Instruction& sent) {
+  const api::Core& core = sent.call.file->core();
+  const auto original = book::look_up(core.store, core.tables, core.ids, sent.related);
+  const Result<bool> is_ambiguous = book::is_ambiguous(core.store, core.ids, sent.related);
+  if (has_leg_elsewhere(sent) || !original || !is_ambiguous || *is_ambiguous ||
+      sent.position.value_or(original->position) != original->position)
+    return false;
+  const auto returning = core.accounts.find(*sent.payer());
+  const auto is_served = [&](const Posting& posting) {
+    const AccountId id{core.accounts.id_at(posting.account.index)};
+    return !is_elsewhere(core, id) && !id.value.text().starts_with(book::kTransitPrefix);
+  };
+  return returning && sharding::is_refundable_by(*original, *returning) &&
+         std::ranges::all_of(book::postings_of(*original), is_served);
+}
+
+std::optional<Result<void>> try_refund_across(Instruction& sent) {
+  Call& call = sent.call;
+  if (!book::is_given(sent.related)) return std::nullopt;
+  PaymentTerms terms = sent.terms();
+  if (auto parsed = parse_own_amount(sent, terms); !parsed) return parsed;
+  if (sent.legs.empty() && !find_account(call, *sent.payer(), Right::pay)) return std::nullopt;
+  sharding::Order order = order_of(sent);
+  order.relation = book::relation_of(terms);
+  const api::Core& core = call.file->core();
+  if (sharding::find_answer(core, order.payment.id(), order.content()) ||
+      book::HoldTable(core.store, core.tables).has_crossing(order.payment.id()))
+    return answer_across(call, order, sent.details);
+  const auto sought = seek_original(sent);
+  if (!sought) return sought.error();
+  const auto& found = (*sought)->found;
+  if (!found) return found.error();
+  if (found->found.empty() && !has_leg_elsewhere(sent)) return std::nullopt;
+  if (found->found.empty())
+    return base::error_of(Code::payment_missing,
+                          "no group has a payment " + base::quoted(sent.related.value.text()) +
+                              " that credited " + base::quoted(sent.payer()->value.text()));
+  order.original = &found->found.front();
+  order.asked_at = (*sought)->asked_at;
+  if (sent.legs.empty())
+    if (auto allowed = check_returning_accounts(sent, *order.original); !allowed) return allowed;
+  auto answered = answer_across(call, order, sent.details);
+  if (!answered && book::is_slot_refusal(answered.error())) call.client.sought_original.reset();
+  return answered;
+}
+
+Error explain_crossing_capture(const Instruction& sent, const Error& refusal) {
+  Call& call = sent.call;
+  if (refusal.code != Code::backpressure || !call.file || !book::is_step_of_hold(sent.kind))
+    return refusal;
+  const book::HoldCell hold =
+      find_hold(call.file->core(), book::is_given(sent.related) ? sent.related : sent.payment.id());
+  const bool is_hopeless =
+      hold.is_being_captured() && call.service.peer_state.is_down(hold.payee_group());
+  return is_hopeless ? group_unavailable(hold.payee_group()) : refusal;
+}
+
+}  // namespace casbook::gateway

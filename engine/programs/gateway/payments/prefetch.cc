@@ -1,0 +1,55 @@
+#include "gateway/payments/prefetch.h"
+
+#include "base/assert.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+// COMMAND id ledger [OF hold] DEBIT account amount [CREDIT account amount], with either side first.
+constexpr size_t kPayIdWord = 1;
+constexpr size_t kPostingWords = 3;
+
+bool begins_with_posting(Words words) {
+  return words.size() >= kPostingWords &&
+         (is_keyword(words[0], "debit") || is_keyword(words[0], "credit"));
+}
+
+// Returns the words from where such a request has its first posting.
+Words find_usual_postings(Words words) {
+  if (words.size() < 3 + kPostingWords) return {};
+  if (is_keyword(words[0], "casbook.pay") || is_keyword(words[0], "casbook.hold"))
+    return words.subspan(3);
+  return is_keyword(words[0], "casbook.capture") ? words.subspan(5) : Words();
+}
+
+}  // namespace
+
+void prefetch_payments(BookFile& file, std::span<const RequestReader> requests) {
+  CASBOOK_ASSERT(requests.size() <= kPrefetchedRequestsMax);
+  std::array<std::string_view, kPrefetchedRequestsMax> ids;
+  std::array<std::string_view, AccountCache::kWordsMax> names;
+  size_t count = 0;
+  for (const RequestReader& request : requests) {
+    const Words words = request.words();
+    const Words first = find_usual_postings(words);
+    if (!begins_with_posting(first)) continue;
+    const Words second = first.subspan(kPostingWords);
+    ids[count] = words[kPayIdWord];
+    names[2 * count] = first[1];
+    names[2 * count + 1] = begins_with_posting(second) ? second[1] : first[1];
+    ++count;
+  }
+  if (count < 2) return;
+  std::array<std::optional<Account>, AccountCache::kWordsMax> accounts;
+  file.accounts().find_all(std::span(names).first(2 * count), std::span(accounts).first(2 * count));
+  for (size_t i = 0; i < count; ++i) {
+    const auto id = ExternalId::parse(ids[i]);
+    if (!id || !accounts[2 * i] || !accounts[2 * i + 1]) continue;
+    Payment payment(PaymentId{*id});
+    payment.debit(*accounts[2 * i], 1).credit(*accounts[2 * i + 1], 1);
+    file.session().prefetch(payment);
+  }
+}
+
+}  // namespace casbook::gateway

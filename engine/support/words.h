@@ -1,0 +1,51 @@
+// The words of a request: the command's name, then its arguments.
+#pragma once
+
+#include <algorithm>
+#include <charconv>
+#include <optional>
+#include <span>
+#include <string>
+#include <string_view>
+
+#include "base/error.h"
+#include "base/quote.h"
+
+namespace casbook {
+
+using Words = std::span<const std::string_view>;
+
+constexpr char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c; }
+
+// Compares a word of either case with a keyword in lower case.
+constexpr bool is_keyword(std::string_view word, std::string_view keyword) {
+  return std::equal(word.begin(), word.end(), keyword.begin(), keyword.end(),
+                    [](char sent, char known) { return to_lower(sent) == known; });
+}
+
+template <class Integer>
+std::optional<Integer> parse_integer(std::string_view word) {
+  Integer number{};
+  const char* const end = word.data() + word.size();
+  const auto [rest, failure] = std::from_chars(word.data(), end, number);
+  if (failure != std::errc() || rest != end) return std::nullopt;
+  return number;
+}
+
+inline Error bad_word(std::string_view field, std::string_view expected, std::string_view word) {
+  return base::bad_argument(std::string(field) + ": expected " + std::string(expected) + ", got " +
+                            base::quoted(word));
+}
+
+// Parses a whole number from `min` to `max` into what can be made of one.
+template <class Into>
+Result<void> parse_within(std::string_view field, std::string_view word, uint64_t min, uint64_t max,
+                          Into& into) {
+  const auto number = parse_integer<uint64_t>(word);
+  if (!number || *number < min || *number > max)
+    return bad_word(field, std::to_string(min) + " to " + std::to_string(max), word);
+  into = static_cast<Into>(*number);
+  return {};
+}
+
+}  // namespace casbook

@@ -42,7 +42,7 @@ set(casbook_apart_sources journal/format.cc journal/segment_records.cc journal/s
 
 # Sources whose paths begin with the same one of these prefixes share a unit, and the first match counts. The
 # other sources of a target share one more. Add a prefix when a unit takes much more than a minute.
-set(casbook_unit_prefixes api/ book/pay/ book/ lease/ journal/ history/ node/
+set(casbook_unit_prefixes api/ book/pay/ book/ lease/ journal/ history/ node/ daemon/cluster/
     support/ledger/ unit/core/book unit/core/ unit/programs/command unit/programs/ unit/replication/)
 
 # Adds to `target` the sources, which are named relative to `root`, one of its include directories.

@@ -145,6 +145,16 @@ CASBOOK_EXPORT const char* code_name(Code code);
 CASBOOK_EXPORT const char* code_text(Code code);
 CASBOOK_EXPORT bool code_is_final(Code code);
 CASBOOK_EXPORT Retry code_retry(Code code);
+// Returns whether a retry loop should continue. That includes all of Retry::now, and the changes
+// that a restart or an election brings about. After book_moved, attach the book again first.
+CASBOOK_EXPORT bool code_is_transient(Code code);
+// Returns whether the code proves that no attempt of this request was executed or ever will be.
+// With payment_conflict, a different request may have been executed under the same ID.
+CASBOOK_EXPORT bool code_settles(Code code);
+
+namespace base {
+enum class Reason : uint8_t;
+}
 
 // A refusal or failure. A refusal can depend on payments that are not durable yet. Before you
 // report it to another system, call Book::wait() with `position`. The position is 0 if the error
@@ -165,12 +175,16 @@ struct CASBOOK_EXPORT Error {
   std::optional<Account> account{};
   std::optional<uint32_t> payment{};  // of a list: the index of the one that was refused
   int error_number = 0;  // errno, if a system call of this process failed
+  base::Reason reason{};  // for casbook's own use
+  // With refund_exceeded, what is left. With hold_exceeded, what is held or was captured.
+  std::optional<int64_t> amount{};
 
   bool is_final() const { return code_is_final(code); }
   Retry retry() const { return code_retry(code); }
   bool is_recorded() const { return recorded; }
   // Returns "name: text (detail)", such as "account_frozen: the account is frozen (postings[0])",
-  // or "unknown code 999" for a number outside the table. The wording can change. Allocates.
+  // or "unknown code 999" for a number outside the table. A text that only names a category is
+  // left out if there is a detail. The wording can change. Allocates.
   std::string message() const;
 };
 

@@ -7,6 +7,7 @@
 #include "arena/counters.h"
 #include "arena/duration_line.h"
 #include "base/clock.h"
+#include "base/error.h"
 #include "base/trace.h"
 #include "commit/read.h"
 #include "log/durable.h"
@@ -128,9 +129,9 @@ Error not_leader(const Core& core) {
   const Leader leader = read_leader(core.store.replication());
   const bool is_other =
       leader.node != 0 && leader.node != core.store.replication().node.load_relaxed();
-  return {Code::not_leader, false, 0, 0,
-          is_other ? "node " + std::to_string(leader.node) + " at " + leader.address + " leads"
-                   : "no leader is known"};
+  if (!is_other) return base::error_for(base::Reason::no_leader);
+  return base::error_for(base::Reason::other_leader,
+                         "node " + std::to_string(leader.node) + " at " + leader.address);
 }
 
 bool is_shut(const Error& refusal) {

@@ -103,7 +103,7 @@ Error explain_overrun(const Core& core, const Error& cause) {
           .detail =
               "earlier payments of the account have left the record ring, which begins at "
               "position " +
-              std::to_string(oldest.value) + ". " + cause.message()};
+              std::to_string(oldest.value) + ". " + base::cause_of(cause)};
 }
 
 // Each round reads the rest from the ring, or moves `from` forward by a page from the daemon.

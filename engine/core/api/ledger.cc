@@ -21,7 +21,7 @@ Result<PaymentInfo> fetch_original(const api::Core& core, const PaymentId& id, E
   // Where the search has failed, payment_missing would deny a payment that may well exist.
   refusal.code = found.is_in_gap() ? Code::past_missing : Code::overrun;
   refusal.detail += refusal.detail.empty() ? "" : ". ";
-  refusal.detail += "The history could not be searched: " + found.error().message();
+  refusal.detail += "The history could not be searched: " + base::cause_of(found.error());
   return refusal;
 }
 

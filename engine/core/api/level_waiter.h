@@ -4,6 +4,7 @@
 #include <algorithm>
 
 #include "api/forward/caller.h"
+#include "base/error.h"
 
 namespace casbook::api {
 
@@ -34,8 +35,9 @@ class LevelWaiter {
     if (failure.code == Code::undone || failure.code == Code::outcome_unknown)
       return Error{.code = failure.code, .position = position.value, .detail = failure.detail};
     // Other codes, such as book_moved, would tell the caller that nothing was paid.
-    return Error{
-        .code = Code::outcome_unknown, .position = position.value, .detail = failure.message()};
+    return Error{.code = Code::outcome_unknown,
+                 .position = position.value,
+                 .detail = base::cause_of(failure)};
   }
 
  private:

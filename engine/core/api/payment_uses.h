@@ -54,7 +54,7 @@ inline Error amount_unknown(const Error& cause) {
   return {.code = Code::outcome_unknown,
           .replayed = true,
           .detail = "the payment was executed before, but its amount could not be read: " +
-                    cause.message()};
+                    base::cause_of(cause)};
 }
 
 // A refund's content has the ID of its original, but not the position. So a request that names a

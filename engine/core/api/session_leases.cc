@@ -98,7 +98,8 @@ auto Session::Impl::commit_dated(Work work) {
   };
   auto answer = is_direct ? work(*place, date_ms) : commit_later();
   if (is_direct && !answer) [[unlikely]] {
-    if (log::is_awaiting_growth(answer.error()) || outlast_resize(answer.error().code)) {
+    if (answer.error().reason == base::Reason::awaiting_growth ||
+        outlast_resize(answer.error().code)) {
       answer = commit_later();
     } else {
       const api::Core& here = *place->core;

@@ -44,7 +44,7 @@ bool Session::Impl::outlast_resize(Code refusal) {
 }
 
 bool Session::Impl::await_growth(const Error& refusal, int64_t& until_ns) const {
-  if (!book->follows_resizes() || !log::is_awaiting_growth(refusal)) return false;
+  if (!book->follows_resizes() || refusal.reason != base::Reason::awaiting_growth) return false;
   if (until_ns == 0) until_ns = end_of_wait_ns(resize_wait);
   if (base::monotonic_ns() >= until_ns) return false;
   api::nap_for_resize();

@@ -23,6 +23,10 @@
 namespace casbook::arena {
 namespace {
 
+Error missing_file(const std::string& path) {
+  return {.code = Code::book_missing, .detail = path, .reason = base::Reason::no_book_file};
+}
+
 bool is_name_character(char c) {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' ||
          c == '_' || c == '-';
@@ -43,7 +47,7 @@ Error foreign(const std::string& path) {
 Result<void> look_at(const std::string& path) {
   struct stat status;
   if (lstat(path.c_str(), &status) != 0) {
-    if (is_missing(errno)) return Error{.code = Code::book_missing, .detail = path};
+    if (is_missing(errno)) return missing_file(path);
     return os_error(errno, "cannot stat", path);
   }
   if (!S_ISREG(status.st_mode)) return foreign(path);
@@ -68,7 +72,7 @@ Result<OsFile> open_book(const std::string& path, Access access) {
   const int mode = access == Access::read_only ? O_RDONLY : O_RDWR;
   OsFile file(open(path.c_str(), mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
   if (file.is_open()) return file;
-  if (errno == ENOENT) return Error{.code = Code::book_missing, .detail = path};
+  if (errno == ENOENT) return missing_file(path);
   const int error_number = errno;
   Error error = os_error(error_number, "cannot open", path);
   if (error_number == EACCES) error.detail += advise_on_access(path, access);
@@ -168,7 +172,7 @@ Result<void> destroy(const std::string& directory, const std::string& name) {
       unlink(file.c_str());
     return {};
   }
-  if (errno == ENOENT) return Error{.code = Code::book_missing, .detail = *path};
+  if (errno == ENOENT) return missing_file(*path);
   return os_error(errno, "cannot remove", *path);
 }
 

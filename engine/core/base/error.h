@@ -2,11 +2,47 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include <casbook/result.h>
 
 namespace casbook::base {
+
+// Tells apart the causes of one code. Code decides by this, and never by an error's detail.
+enum class Reason : uint8_t {
+  none,
+  awaiting_growth,
+  rest_of_payment,  // This one and the next two have Error::amount.
+  rest_of_hold,
+  captured_of_hold,
+  other_user_data,
+  hidden_account,  // It may exist in a ledger that the gateway's user cannot read.
+  entry_absent,
+  unknown_command,
+  other_leader,
+  no_leader,
+  step_too_large,
+  no_book_file,
+  verbatim,  // The detail is a whole message, which must be passed on unchanged.
+};
+
+// What an error proves about the earlier attempts of the same request.
+enum class Proof {
+  nothing,
+  unpaid_so_far,  // The book has looked the ID up, but a delayed attempt may still be executed.
+  never_paid,
+};
+Proof proof_of(Code code);
+
+// Returns an error with the reason's code, and with its fixed words between the two texts.
+Error error_for(Reason reason, std::string_view before = {}, std::string_view after = {});
+Error error_for(Reason reason, int64_t amount);
+// Gives a received error its detail and its facts. The released protocols have no field for a
+// reason or an amount, so this function finds them by the words of error_for().
+void take_received_text(Error& error, std::string text);
+// Returns the message without the code's name, as a part of another message.
+std::string cause_of(const Error& error);
 
 inline Error error_of(Code code, std::string detail) {
   return {.code = code, .detail = std::move(detail)};

@@ -9,7 +9,7 @@ namespace casbook::lease {
 
 Result<void> check_room_in_step(size_t names) {
   if (names < kLeaseStepNamesMax) return {};
-  return base::bad_argument("leases: expected at most 16 names in one step");
+  return base::error_for(base::Reason::step_too_large);
 }
 
 Error shared_in_step(std::string_view name) {

@@ -18,9 +18,6 @@ using arena::kDoublingsWord;
 
 namespace {
 
-// These words are part of the protocol between hosts.
-constexpr std::string_view kAwaitingGrowth = "the daemon has yet to enlarge the table of ";
-
 commit::Unit unit_of_doublings(const commit::Store& store) {
   return store.mapping().first_cells(CellTable::holds).first_unit;
 }
@@ -152,13 +149,7 @@ Error refuse_for_room(LogWriter& writer, GrowingTable table, uint32_t seen_doubl
   if (!is_growth_offered(store, table) && store.mapping().count_doublings(table) == seen_doublings)
     return base::error_of(Code::book_full, advice);
   raise_doublings(store.mapping().growth().urged, Doublings{}.with(table, seen_doublings + 1));
-  return base::error_of(Code::backpressure,
-                        std::string(kAwaitingGrowth) + arena::traits_of(table).name);
-}
-
-bool is_awaiting_growth(const Error& refusal) {
-  return refusal.code == Code::backpressure &&
-         refusal.detail.find(kAwaitingGrowth) != std::string::npos;
+  return base::error_for(base::Reason::awaiting_growth, "", arena::traits_of(table).name);
 }
 
 }  // namespace casbook::log

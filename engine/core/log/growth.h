@@ -36,7 +36,5 @@ void forget_urge(const commit::Store& store, arena::GrowingTable table);
 // `advice`.
 Error refuse_for_room(LogWriter& writer, arena::GrowingTable table, uint32_t seen_doublings,
                       const char* advice);
-// Recognises that backpressure, also if another host has sent it.
-bool is_awaiting_growth(const Error& refusal);
 
 }  // namespace casbook::log

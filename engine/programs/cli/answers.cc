@@ -1,6 +1,6 @@
 #include "cli/answers.h"
 
-#include "base/quote.h"
+#include "base/error.h"
 #include "cli/asked_to_write.h"
 #include "support/time_text.h"
 
@@ -19,22 +19,16 @@ const char* retry_name(Retry retry) {
   return kNames[static_cast<size_t>(retry)];
 }
 
-// Other errors with book_missing are about a checkpoint, or have a sentence as their detail.
-bool is_path_of_book(std::string_view detail) {
-  const std::string_view name = detail.substr(detail.rfind('/') + 1);
-  return name.starts_with("casbook.") && name.find(' ') == name.npos;
-}
-
 // Returns what the user of the command can do about the error, or "".
 std::string_view find_next_step(const Error& error) {
   switch (error.code) {
     case Code::book_missing:
-      if (!is_path_of_book(error.detail)) return "";
+      if (error.reason != base::Reason::no_book_file) return "";
       return "If the book has a journal, start its daemon, which rebuilds it. To see the books on "
              "this host, run casbook list";
     case Code::not_leader:
-      if (error.detail.ends_with(" leads")) return "Run the command on that host";
-      return error.detail == "no leader is known" ? "Try again after the election" : "";
+      if (error.reason == base::Reason::other_leader) return "Run the command on that host";
+      return error.reason == base::Reason::no_leader ? "Try again after the election" : "";
     case Code::account_exists:
       return "To change its limits or its code, run casbook account set";
     case Code::insufficient_available:
@@ -52,10 +46,7 @@ std::string_view find_next_step(const Error& error) {
 
 std::string message_of(const Error& error) {
   if (error.code == Code::bad_argument && !error.detail.empty()) return error.detail;
-  // The general text of this code is about the window, which is not the cause here.
-  if (error.code == Code::payment_too_old && error.detail.find("refund") != std::string::npos)
-    return std::string(code_name(error.code)) + ": " + error.detail +
-           " (casbook payment forget-refunds), so it cannot tell how much is left to refund";
+  if (error.reason == base::Reason::verbatim) return error.detail;
   Error shown = error;
   shown.posting.reset();  // who types a command knows accounts
   return shown.message();
@@ -101,7 +92,8 @@ ExitCode refuse(const Common& common, const Error& error, Json subject) {
 
 ExitCode refuse_about(const Common& common, const Error& error, const std::string& kind,
                       const std::string& name) {
-  const bool is_named = error.detail.find(base::quoted(name)) != std::string::npos;
+  const bool is_named = error.code == Code::account_missing || error.code == Code::past_missing ||
+                        error.code == Code::payment_missing;
   const bool needs_name = exit_code_of(error.code) == ExitCode::refused && !is_named;
   return report_refusal(common, error, needs_name ? kind + " " + name : "", Json::object());
 }

@@ -109,7 +109,7 @@ Result<BookSnapshot> read_past_balances(const std::string& book, const Common& c
                                         std::span<const Account> accounts, const AskedMoment& at) {
   auto past = past::Past::open(book, common.directory);
   // A caller that may not read the journal learns of a position what the ring says.
-  if (!past && !at.before_ms) return base::error_of(Code::overrun, past.error().message());
+  if (!past && !at.before_ms) return base::error_of(Code::overrun, base::cause_of(past.error()));
   if (!past) return past.error();
   const auto lsn = find_lsn(*past, at);
   if (lsn && at.before_ms) warn_of_omissions("", find_omitted_tail(*past, *lsn));

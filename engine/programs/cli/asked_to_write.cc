@@ -12,11 +12,7 @@ Error asked_to_write(const Book& book, const Error& error) {
     return error;
   const ClusterStatus cluster = book.status().cluster;
   if (!cluster.clustered || cluster.leads || cluster.forwards) return error;
-  const bool is_known = cluster.leader != 0 && cluster.leader != cluster.node;
-  return {.code = Code::not_leader,
-          .detail = is_known ? "node " + std::to_string(cluster.leader) + " at " +
-                                   cluster.leader_address + " leads"
-                             : "no leader is known"};
+  return api::not_leader(*BookAccess::core_of(book));
 }
 
 Result<void> catch_up_if_forwarding(const Book& book, std::chrono::milliseconds timeout) {

@@ -19,7 +19,6 @@ namespace casbook::cli {
 namespace {
 
 constexpr int kReadyTimeoutMs = 60'000;
-constexpr std::string_view kAfterCause = ". The daemon exited during startup, and its log is ";
 
 Error read_failure(const std::string& log, int status) {
   std::string last;
@@ -30,7 +29,10 @@ Error read_failure(const std::string& log, int status) {
   const Code code = is_usage ? Code::bad_argument : Code::io_error;
   constexpr std::string_view kErrorPrefix = "casbook: ";
   if (last.starts_with(kErrorPrefix))
-    return base::error_of(code, last.substr(kErrorPrefix.size()) + std::string(kAfterCause) + log);
+    return {.code = code,
+            .detail = last.substr(kErrorPrefix.size()) +
+                      ". The daemon exited during startup, and its log is " + log,
+            .reason = base::Reason::verbatim};
   return base::error_of(
       code, "the daemon exited during startup. The last line of " + log + " is: " + last);
 }
@@ -44,10 +46,6 @@ Error read_failure(const std::string& log, int status) {
 }
 
 }  // namespace
-
-bool has_daemon_message(const Error& error) {
-  return error.detail.find(kAfterCause) != std::string::npos;
-}
 
 Result<pid_t> start_in_background(const std::string& log, const std::function<int()>& serve) {
   if (const std::string missing = journal::find_missing_parent(log); !missing.empty())

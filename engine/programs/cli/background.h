@@ -15,7 +15,5 @@ namespace casbook::cli {
 // thread. Errors: the last line of the log, if the child ends first; wait_timeout, after a minute,
 // and the child keeps running.
 Result<pid_t> start_in_background(const std::string& log, const std::function<int()>& serve);
-// Returns whether the detail of such an error begins with the daemon's own error message.
-bool has_daemon_message(const Error& error);
 
 }  // namespace casbook::cli

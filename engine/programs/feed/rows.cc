@@ -167,12 +167,9 @@ void RowMaker::add_account(const AccountBalance& balance, Position snapshot) {
 void RowMaker::add_hold(const HoldInfo& hold, std::string_view user) {
   show(std::max(hold.placed, hold.ended));
   const AccountInfo account = describe(hold.account.index);
-  Json row{{"position", cell_of(hold.placed)},
-           {"id", cell_of(hold.id.value)},
-           {"amount", cell_of(hold.amount, account)},
-           {"code", hold.code},
-           {"placed_at", format_time(hold.placed_ms)},
-           {"made_by", cell_of_user(user)}};
+  Json row{{"position", cell_of(hold.placed)},         {"id", cell_of(hold.id.value)},
+           {"amount", cell_of(hold.amount, account)},  {"code", hold.code},
+           {"placed_at", format_time(hold.placed_ms)}, {"made_by", cell_of_user(user)}};
   row.update(hold_state_row(hold, account));
   add(RowKind::hold, std::move(row));
 }

@@ -132,8 +132,7 @@ Result<std::string> join_hosts(std::span<const std::string> words) {
 
 Result<cli::ExitCode> add_group(CommandContext& context) {
   uint32_t group = 0;
-  if (auto parsed = parse_within("group", context.operands.at(0), 1, kGroupsMax, group);
-      !parsed)
+  if (auto parsed = parse_within("group", context.operands.at(0), 1, kGroupsMax, group); !parsed)
     return parsed.error();
   const auto hosts = join_hosts(std::span(context.operands).subspan(1));
   if (!hosts) return hosts.error();

@@ -90,9 +90,8 @@ Result<Configuration> added(const MemberRequest& request, Configuration configur
 }  // namespace
 
 Error not_leader(const std::optional<Server>& leader) {
-  return {.code = Code::not_leader,
-          .detail = leader ? node(leader->id) + " at " + leader->address + " leads"
-                           : "no leader is known"};
+  if (!leader) return base::error_for(base::Reason::no_leader);
+  return base::error_for(base::Reason::other_leader, node(leader->id) + " at " + leader->address);
 }
 
 Configuration with_role(Configuration configuration, uint64_t id, ServerRole role) {

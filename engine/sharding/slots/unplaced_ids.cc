@@ -43,7 +43,7 @@ std::optional<uint64_t> find_placed_content(const commit::Store& store, const Ta
 Error refuse_unplaced_ids(const commit::Store& store) {
   const std::chrono::milliseconds window(store.mapping().geometry().window_ms);
   const std::string cause =
-      std::string(kUnplacedIds) +
+      "the book has payment IDs from before it joined the sharded deployment"
       " whose records this host lacks, or IDs from a time when its clock was wrong";
   if (window == kWindowForever)
     return base::error_of(Code::payment_window_full,

@@ -10,8 +10,6 @@
 namespace casbook::book {
 
 // Begins the detail of a payment_window_full that is not about a lack of space.
-constexpr std::string_view kUnplacedIds =
-    "the book has payment IDs from before it joined the sharded deployment";
 Error refuse_unplaced_ids(const commit::Store& store);
 
 struct UnplacedIds {

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "base/error.h"
 #include "base/trace.h"
 #include "journal/directory_storage.h"
 #include "journal/ring_records.h"
@@ -338,10 +339,8 @@ Result<void> Appender::write_and_sync_here(uint64_t offset, std::span<const std:
   if (synced) synced = file_->sync();
   if (!synced) {
     // The file still has the name under which it was created.
-    Error error = synced.error();
-    if (const size_t at = error.detail.rfind(kSpareName); at != std::string::npos)
-      error.detail.replace(at, std::strlen(kSpareName), segment_name(end_.segment));
-    return fail(std::move(error));
+    const Error& error = synced.error();
+    return fail(base::reword(error, segment_name(end_.segment) + ": " + error.detail));
   }
   const Completion done[] = {{end_.index}, {end_.index | kSyncToken}};
   return take_completions(done);

@@ -13,6 +13,7 @@
 
 #include "arena/host_holders.h"
 #include "base/call_frame.h"
+#include "base/error.h"
 
 namespace casbook::api {
 
@@ -206,6 +207,7 @@ class CallReader {
     if (get_number(1) == 0) {
       Error error{};
       get(error);
+      base::take_received_text(error, std::move(error.detail));
       result = std::move(error);
     } else if constexpr (std::is_void_v<T>) {
       result = {};

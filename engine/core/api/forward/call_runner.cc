@@ -77,7 +77,7 @@ Result<void> CallRunner::begin_waiting(uint64_t link, const CallHead& head, AnyC
     return {};
   }
   waiters_.pop_back();
-  return base::error_of(Code::backpressure, thread.error().message());
+  return base::error_of(Code::backpressure, base::cause_of(thread.error()));
 }
 
 void CallRunner::wait(Waiter& waiter) {

@@ -16,7 +16,7 @@ Result<std::shared_ptr<Core>> catch_up_for_handles(BookAccess::Impl& book,
   const auto reached = await_leaders_position(book, options.deadline_ns);
   if (reached) return book.share();
   if (!options.may_have_run && reached.error().code != Code::wait_timeout) return reached.error();
-  return base::error_of(Code::outcome_unknown, reached.error().message());
+  return base::error_of(Code::outcome_unknown, base::cause_of(reached.error()));
 }
 
 }  // namespace

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "base/error.h"
 #include "base/hash.h"
 #include "base/ordinal.h"
 
@@ -409,7 +410,7 @@ std::optional<uint32_t> refused_posting(const Tables& tables, const log::Record&
   return found;
 }
 
-std::string first_difference(const SentPayment& sent, const PaymentInfo& recorded) {
+static std::string first_difference(const SentPayment& sent, const PaymentInfo& recorded) {
   const Payment& payment = sent.payment;
   const PaymentTerms& terms = sent.terms;
   if (terms.kind != recorded.kind)
@@ -435,6 +436,12 @@ std::string first_difference(const SentPayment& sent, const PaymentInfo& recorde
   if (payment.user_data() != recorded.user_data) return "user data";
   if (payment.reference() != recorded.reference()) return "reference";
   return terms.ttl != recorded.ttl ? "ttl" : "amount";
+}
+
+Error describe_conflict(const SentPayment& sent, const PaymentInfo& recorded) {
+  const std::string field = first_difference(sent, recorded);
+  if (field == "user data") return base::error_for(base::Reason::other_user_data);
+  return base::error_of(Code::payment_conflict, "differs in: " + field);
 }
 
 }  // namespace casbook::book

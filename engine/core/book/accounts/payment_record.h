@@ -118,7 +118,7 @@ struct SentPayment {
   uint64_t content;
   const PaymentTerms& terms = kPlainTerms;
 };
-// The first field in which two payments differ: "posting 2: amount", "code", "user data".
-std::string first_difference(const SentPayment& sent, const PaymentInfo& recorded);
+// Returns payment_conflict with the first field that differs.
+Error describe_conflict(const SentPayment& sent, const PaymentInfo& recorded);
 
 }  // namespace casbook::book

@@ -154,9 +154,7 @@ Result<HoldEffect> judge_capture(const HoldCell& hold, const Payment& payment, b
   if (debited <= 0 || is_frozen_for(payment, hold.account(), kCreditsFrozen))
     return base::bad_argument(
         "a capture must debit the account of the hold, and must not credit it");
-  if (debited > hold.held())
-    return base::error_of(Code::hold_exceeded,
-                          std::to_string(hold.held()) + " minor units are held");
+  if (debited > hold.held()) return base::error_for(base::Reason::rest_of_hold, hold.held());
   const auto captured = static_cast<Amount>(debited);
   return HoldEffect{.account = {hold.account(), 0},
                     .held_change = keeps_hold ? -captured : -hold.held(),
@@ -168,8 +166,7 @@ Result<HoldEffect> judge_change(const HoldCell& hold, std::optional<Amount> amou
   CASBOOK_ASSERT(hold.is_open());
   const Amount after = amount.value_or(hold.amount());
   if (after <= hold.captured())
-    return base::error_of(Code::hold_exceeded,
-                          std::to_string(hold.captured()) + " minor units are captured");
+    return base::error_for(base::Reason::captured_of_hold, hold.captured());
   return HoldEffect{{hold.account(), 0}, after - hold.amount(), after, hold.captured()};
 }
 

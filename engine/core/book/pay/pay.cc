@@ -68,7 +68,8 @@ bool is_recorded(Code code) {
   if (urge_spill(writer, tables)) return awaiting_spill();
   const arena::Geometry& geometry = writer.store().mapping().geometry();
   Error full = refusal(Code::payment_window_full);
-  full.detail = "the book was sized for " + std::to_string(geometry.payments) + " payments in " +
+  full.detail = code_text(full.code);
+  full.detail += ". It was sized for " + std::to_string(geometry.payments) + " payments in " +
                 base::format_window(std::chrono::milliseconds(geometry.window_ms)) + ", or " +
                 std::to_string(geometry.payments / kLongIdWeight) +
                 " with IDs of more than 16 bytes";
@@ -427,8 +428,7 @@ Result<Receipt> answer_again(const commit::Store& store, const Tables& tables,
       log::fetch(store, Position{recorded.position}.lsn(), record) == log::Fetch::got &&
       find_payment(tables, record, sent.payment.id(), info);
   if (recorded.content != sent.content) {
-    Error conflict = refusal(Code::payment_conflict);
-    conflict.detail = held ? "differs in: " + first_difference(sent, info) : "";
+    Error conflict = held ? describe_conflict(sent, info) : refusal(Code::payment_conflict);
     conflict.position = recorded.position;
     conflict.time_ms = recorded.time_ms;
     return conflict;

@@ -67,8 +67,7 @@ Result<void> compare_with_book(const commit::Store& store, const PaymentIds& ids
 }
 
 Error exceeded(WideAmount left) {
-  return base::error_of(Code::refund_exceeded,
-                        std::to_string(static_cast<Amount>(left)) + " minor units are left");
+  return base::error_for(base::Reason::rest_of_payment, static_cast<Amount>(left));
 }
 
 Result<void> fill_postings(std::span<const Posting> paid, const Refund& refund,
@@ -152,8 +151,10 @@ Refunded refunded_in(const HoldCell& cell) {
 }
 
 Error refunds_forgotten() {
-  return base::error_of(Code::payment_too_old,
-                        "the book has discarded the refund totals for payments of that age");
+  return base::error_of(
+      Code::payment_too_old,
+      "the book has discarded the refund totals for payments of that age "
+      "(casbook payment forget-refunds), so it cannot tell how much is left to refund");
 }
 
 Result<void> add_refund(const PaymentInfo& original, const Refund& refund, Payment& payment,

@@ -121,7 +121,7 @@ class RemoteDrySource final : public DrySource {
     Error conflict{.code = Code::payment_conflict};
     if (const auto first = book_.find_in_window(sent.payment.id());
         first && first->payment.record_held)
-      conflict.detail = "differs in: " + book::first_difference(sent, first->payment);
+      conflict = book::describe_conflict(sent, first->payment);
     return conflict;
   }
 

@@ -94,8 +94,8 @@ class HostReplacement {
     if (auto asked = ask({{"command", "holdings"}}); !asked) return asked;
     const uint64_t leader = answer_.value("leader", uint64_t{0});
     if (leader != answer_.value("node", uint64_t{0}))
-      return base::error_of(Code::not_leader,
-                            leader == 0 ? "no leader is known" : name_node(leader) + " leads");
+      return leader == 0 ? base::error_for(base::Reason::no_leader)
+                         : base::error_for(base::Reason::other_leader, name_node(leader));
     if (const auto known = find_address(arguments_.new_id); known && known != arguments_.address)
       return base::bad_argument("NEW: expected an unused ID, but " + name_node(arguments_.new_id) +
                                 " is a member at " + *known);

@@ -68,10 +68,6 @@ ExitCode serve_in_background(const daemon::Config& config, const Common& common)
   log += ".log";
   const auto pid = start_in_background(
       log, [&] { return static_cast<int>(serve_in_foreground(config, {.directory = common.directory})); });
-  if (!pid && !common.json && has_daemon_message(pid.error())) {
-    print_error(pid.error().detail);
-    return exit_code_of(pid.error().code);
-  }
   if (!pid) return refuse(common, pid.error());
   Json said{{"started", config.book}, {"pid", *pid}, {"log", log}};
   add_troubles(config.book, {.directory = config.create.directory, .json = common.json}, said);

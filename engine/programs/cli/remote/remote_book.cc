@@ -231,7 +231,7 @@ bool RemoteBook::may_exist_unseen(const AccountId& id) {
   if (reads_all_) return false;
   const auto found = find_account(id);
   return !found && (found.error().code == Code::no_permission ||
-                    found.error().detail.find("\" in the ledgers of user ") != std::string::npos);
+                    found.error().reason == base::Reason::hidden_account);
 }
 
 const AccountReading& RemoteBook::recall_account(Account account) const {

@@ -133,12 +133,10 @@ GatewayError parse_gateway_error(std::string_view line) {
   GatewayError parsed{{.code = code.value_or(Code::io_error)}};
   read_error_fields(rest, parsed);
   const std::string opening = std::string(code_text(parsed.error.code)) + " (";
-  if (!code)
-    parsed.error.detail = line;
-  else if (rest.starts_with(opening) && rest.ends_with(')'))
-    parsed.error.detail = rest.substr(opening.size(), rest.size() - opening.size() - 1);
-  else if (rest != code_text(*code))
-    parsed.error.detail = rest;
+  if (rest.starts_with(opening) && rest.ends_with(')'))
+    rest = rest.substr(opening.size(), rest.size() - opening.size() - 1);
+  if (!code || rest != code_text(*code))
+    base::take_received_text(parsed.error, std::string(code ? rest : line));
   return parsed;
 }
 

@@ -14,16 +14,11 @@ static_assert(sizeof(RepairRequest) == 40 &&
 
 namespace {
 
-// These words are part of the protocol.
-std::string describe_absence(uint64_t index) {
-  return "this host has no intact entry " + std::to_string(index);
-}
-
 Error explain_missing_entry(const RepairSource& source, uint64_t index) {
   const auto is_compacted = journal::is_entry_compacted(source.storage, index);
   if (!is_compacted) return is_compacted.error();
   if (!*is_compacted && index > source.last_index)
-    return base::error_of(Code::past_missing, describe_absence(index));
+    return base::error_for(base::Reason::entry_absent, "", std::to_string(index));
   return base::error_of(Code::past_missing, "this host's entry " + std::to_string(index) +
                                                 " is compacted, damaged or not written yet");
 }
@@ -73,11 +68,6 @@ std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> fr
   return request;
 }
 
-bool is_entry_absent(const Error& answer, uint64_t index) {
-  return answer.code == Code::past_missing &&
-         answer.detail.find(describe_absence(index)) != std::string::npos;
-}
-
 Result<void> answer_repair(const RepairSource& source, const RepairRequest& request,
                            const past::MessageSink& sink) {
   if (request.kind == RepairRequest::Kind::entry) return send_entry(source, request.index, sink);
@@ -97,7 +87,7 @@ Result<void> give_repair(CatchUpChannel& channel, const RepairSource& source,
     return channel.send(message);
   };
   const auto sent = answer_repair(source, request, send);
-  const std::string why = sent ? "" : sent.error().message();
+  const std::string why = sent ? "" : base::cause_of(sent.error());
   return channel.send(std::as_bytes(std::span(why)), true);
 }
 
@@ -115,8 +105,9 @@ Result<void> fetch_repair(const transport::ClusterKeys& keys, const CatchUpQuest
     if (auto taken = sink(frame); !taken) return taken;
   }
   if (frame.empty()) return {};
-  return base::error_of(Code::past_missing,
-                        std::string(reinterpret_cast<const char*>(frame.data()), frame.size()));
+  Error error{.code = Code::past_missing};
+  base::take_received_text(error, {reinterpret_cast<const char*>(frame.data()), frame.size()});
+  return error;
 }
 
 }  // namespace casbook::daemon

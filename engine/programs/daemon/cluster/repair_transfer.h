@@ -38,10 +38,6 @@ struct RepairSource {
   OwnHistory history{};
 };
 
-// Returns whether a host has answered that it has no such entry, as opposed to failing to send it.
-// Release 0.3 gives this answer for a compacted entry too.
-bool is_entry_absent(const Error& answer, uint64_t index);
-
 // Passes the messages that answer a request to `sink`.
 Result<void> answer_repair(const RepairSource& source, const RepairRequest& request,
                            const past::MessageSink& sink);

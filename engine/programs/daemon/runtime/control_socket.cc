@@ -57,7 +57,7 @@ std::string ControlCommands::answer(const std::string& line, const MustStop& mus
   if (found == handlers_.end()) {
     std::string known;
     for (const auto& [each, handler] : handlers_) known += (known.empty() ? "" : ", ") + each;
-    return line_of(refusal(bad_argument("command: expected one of " + known)));
+    return line_of(refusal(base::error_for(base::Reason::unknown_command, "", known)));
   }
   Result<Json> done = found->second(request, must_stop);
   if (!done) return line_of(refusal(done.error()));
@@ -119,7 +119,7 @@ Error error_of(const Json& answer) {
       number != answer.end() && number->is_number_unsigned())
     error.code = static_cast<Code>(number->get<uint16_t>());
   if (const auto detail = answer.find("detail"); detail != answer.end() && detail->is_string())
-    error.detail = detail->get<std::string>();
+    base::take_received_text(error, detail->get<std::string>());
   return error;
 }
 

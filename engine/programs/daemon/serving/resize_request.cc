@@ -127,7 +127,8 @@ Result<void> ask_host_to_resize(const std::string& directory, const std::string&
     return error_of(refusal.code,
                     "the daemon ended during the resize. Start it, and check the limits with "
                     "`casbook status`");
-  if (refusal.code != Code::not_served && !refusal.detail.starts_with("command: ")) return refusal;
+  if (refusal.code != Code::not_served && refusal.reason != base::Reason::unknown_command)
+    return refusal;
   return error_of(Code::already_served,
                   "another process holds " + book +
                       " and takes no request for a resize. If it is a daemon of an earlier "

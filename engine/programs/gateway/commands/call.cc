@@ -52,7 +52,8 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
   BookFile* const current = service.file();
   if (!current || current->core().has_moved()) {
     if (needs_leader && service.topology.is_group()) return Code::not_leader;
-    return base::error_of(Code::book_moved, current ? "" : service.attached.error().message());
+    return base::error_of(Code::book_moved,
+                          current ? "" : base::cause_of(service.attached.error()));
   }
   if (effect != Effect::reads && api::is_being_resized(current->core())) return Code::book_closed;
   if (!is_between_groups)

@@ -1,21 +1,9 @@
 #include "gateway/keys/split_script.h"
 
-#include "lease/step.h"
-
 namespace casbook::gateway {
-
-namespace {
 
 // Bounds the memory of the replies.
 constexpr size_t kSplitCommandsMax = 2048;
-
-Error step_too_large() { return lease::check_room_in_step(kLeaseStepNamesMax).error(); }
-
-}  // namespace
-
-bool is_step_too_large(const Error& refusal) {
-  return refusal.code == Code::bad_argument && refusal.detail == step_too_large().detail;
-}
 
 Result<void> SplitScript::run(const std::function<Result<void>(const RunCommand&)>& script,
                               const RunCommand& run_command) {
@@ -25,7 +13,7 @@ Result<void> SplitScript::run(const std::function<Result<void>(const RunCommand&
   stop_ = Stop::none;
   auto ran =
       script([&](Words words, Reply& reply) { return take_command(words, reply, run_command); });
-  if (stop_ == Stop::other_command) return step_too_large();
+  if (stop_ == Stop::other_command) return base::error_for(base::Reason::step_too_large);
   return stop_ == Stop::step_is_full ? Result<void>() : ran;
 }
 
@@ -46,7 +34,7 @@ Result<void> SplitScript::take_command(Words words, Reply& reply, const RunComma
     return {};
   }
   if (stop_ == Stop::none) stop_ = judge_command(words);
-  if (stop_ != Stop::none) return step_too_large();
+  if (stop_ != Stop::none) return base::error_for(base::Reason::step_too_large);
   auto ran = run_command(words, reply);
   // A script may catch the error and continue.
   if (ran)

@@ -13,15 +13,12 @@
 
 namespace casbook::gateway {
 
-// Returns whether a step failed because it needed too many leases.
-bool is_step_too_large(const Error& refusal);
-
 class SplitScript {
  public:
   using RunCommand = std::function<Result<void>(Words, Reply&)>;
 
   // Calls `script` with the function that its commands must use, which passes this step's ones
-  // to `run_command`. Errors: the script's own, and is_step_too_large() for any other command.
+  // to `run_command`. Errors: the script's own, and Reason::step_too_large for any other command.
   Result<void> run(const std::function<Result<void>(const RunCommand&)>& script,
                    const RunCommand& run_command);
   // Notes that the step of the last run has committed. Returns whether the script has ended.

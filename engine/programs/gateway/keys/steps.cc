@@ -274,7 +274,8 @@ Commands step_commands() { return kStepCommands; }
 // library leaves.
 Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work) {
   auto done = try_step(call, work);
-  if (done ? call.client.split_script != nullptr : is_step_too_large(done.error()))
+  if (done ? call.client.split_script != nullptr
+           : done.error().reason == base::Reason::step_too_large)
     return continue_split_script(call, done);
   if (done) return done;
   if (done.error().code == Code::quota_exceeded)

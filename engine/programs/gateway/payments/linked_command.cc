@@ -1,6 +1,6 @@
 // CASBOOK.PAYLINKED ledger {KIND id option...}... option...
-#include "api/lookup.h"
 #include "gateway/payments/linked_command.h"
+#include "api/lookup.h"
 
 #include "api/payment_uses.h"
 #include "api/session_impl.h"

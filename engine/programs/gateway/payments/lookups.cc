@@ -114,10 +114,9 @@ Result<AccountInfo> find_account(const Call& call, const AccountId& id, Right ri
     auto info = check_account(call, *account, right);
     if (info || info.error().code != Code::no_permission) return info;
   }
-  const bool is_any_ledger_allowed = user.has_over_account(right, {}, id);
-  return base::error_of(Code::account_missing,
-                        "account " + base::quoted(id.value.text()) +
-                            (is_any_ledger_allowed ? "" : " in the ledgers of user " + user.name));
+  const std::string name = "account " + base::quoted(id.value.text());
+  if (user.has_over_account(right, {}, id)) return base::error_of(Code::account_missing, name);
+  return base::error_for(base::Reason::hidden_account, name, user.name);
 }
 
 Result<const LedgerInfo*> find_ledger(Call& call, std::string_view name, Right right) {

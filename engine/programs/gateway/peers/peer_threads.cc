@@ -17,12 +17,6 @@ namespace casbook::gateway {
 
 namespace {
 
-// The general text of payment_window_full advises a resize, which does not help with unplaced IDs.
-std::string describe_trouble(const Error& error) {
-  if (!error.detail.starts_with(book::kUnplacedIds)) return error.message();
-  return std::string(code_name(error.code)) + ": " + error.detail;
-}
-
 using namespace std::chrono_literals;
 using PeerThreadClock = SharedPeerState::Clock;
 using PeerState = SharedPeerState::State;
@@ -52,9 +46,9 @@ class FailureLogger {
     if (PeerThreadClock::now() < tell_at_ || std::exchange(told_, code) == code) return;
     // These name a hold or a lease, as no event does.
     const bool is_private = code == Code::payment_conflict || code == Code::lease_held;
-    daemon::log_event(daemon::Severity::warn, event_,
-                      {{"group", group_},
-                       {"error", is_private ? code_name(code) : describe_trouble(result.error())}});
+    daemon::log_event(
+        daemon::Severity::warn, event_,
+        {{"group", group_}, {"error", is_private ? code_name(code) : result.error().message()}});
   }
 
  private:
@@ -303,7 +297,7 @@ void PeerThreads::run_mover() {
     stuck.note(advanced);
     peer_state_.with([&](PeerState& state) {
       if (!binding.role()) state.slots_to_move = 0;
-      state.move_trouble = advanced ? "" : describe_trouble(advanced.error());
+      state.move_trouble = advanced ? "" : advanced.error().message();
     });
     // At random: two groups may be giving slots to each other.
     const std::chrono::milliseconds jitter(base::random_word() % kWorkPeriod.count());

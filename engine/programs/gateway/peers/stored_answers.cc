@@ -1,6 +1,7 @@
 #include "gateway/peers/stored_answers.h"
 
 #include "api/payment_uses.h"
+#include "base/error.h"
 #include "gateway/peers/group_backup.h"
 #include "history/past.h"
 #include "history/timeline.h"
@@ -48,7 +49,7 @@ book::RecordSource records_in_history(std::shared_ptr<api::Core> core) {
                                   const book::RecordSink& sink) -> Result<void> {
     past::Timeline timeline(core);
     if (auto opened = timeline.open(); !opened)
-      return base::error_of(Code::past_missing, opened.error().message());
+      return base::error_of(Code::past_missing, base::cause_of(opened.error()));
     const past::Range records{range.first.lsn(), range.last.lsn()};
     if (!timeline.has(records)) return Code::past_missing;
     return timeline.read(records, sink);

@@ -10,8 +10,7 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr char kVerbatimMark = '\r';  // begins no detail of the engine
-constexpr size_t kDigitsMax = 20;     // of 64 bits, with the sign
+constexpr size_t kDigitsMax = 20;  // of 64 bits, with the sign
 // About as long as a token, so that the limit on the size of a script's result counts it.
 constexpr size_t kPlaceholderBytes = 32;
 
@@ -77,7 +76,8 @@ Reply& Reply::line(char type, std::string_view text) {
 }
 
 Error redis_error(std::string_view line) {
-  return base::bad_argument(std::string(1, kVerbatimMark).append(line));
+  return {
+      .code = Code::bad_argument, .detail = std::string(line), .reason = base::Reason::verbatim};
 }
 
 Error error_to_retry(Code code, std::string_view message) {
@@ -85,16 +85,14 @@ Error error_to_retry(Code code, std::string_view message) {
 }
 
 std::string error_line(const Error& error) {
-  if (error.detail.starts_with(kVerbatimMark)) return error.detail.substr(1);
+  if (error.reason == base::Reason::verbatim) return error.detail;
   std::string line = error.code == Code::no_permission ? "NOPERM " : "CASBOOK ";
   line.append(code_name(error.code)).append(" retry=").append(retry_name(error));
   if (error.recorded) line.append(" position=").append(std::to_string(error.position));
   if (error.replayed) line.append(" replayed=1");
   if (error.payment) line.append(" payment=").append(std::to_string(*error.payment));
   if (error.posting) line.append(" posting=").append(std::to_string(*error.posting));
-  line.append(" - ").append(code_text(error.code));
-  if (!error.detail.empty()) line.append(" (").append(error.detail).append(")");
-  return line;
+  return line.append(" - ").append(base::cause_of(error));
 }
 
 }  // namespace casbook::gateway

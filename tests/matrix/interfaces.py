@@ -57,6 +57,10 @@ def side_of(posting: Posting) -> str:
     return "debit" if posting.amount < 0 else "credit"
 
 
+def balanced_side(request: Request) -> str | None:
+    return {"balancing": "debit", "balancing_credit": "credit"}.get(request.options.removesuffix(" close"))
+
+
 def signed(account: str, side: str, amount: int) -> Posting:
     return Posting(account, -amount if side == "debit" else amount)
 
@@ -91,16 +95,12 @@ class Command(Interface):
 
     def send(self, call: Call) -> Answer:
         request = call.request
-        command, arguments = self._words_of(request)
-        if request.reference:
-            arguments += f" --reference {shlex.quote(request.reference)}"
-        if request.guard:
-            arguments += f" --lease {request.guard.lease} --token {request.guard.token.position}"
+        command, arguments = self.words_of(request)
         (reply,) = self.ask(call.payer, command, f"{arguments} --durable --timeout {PATIENCE}s", None)
         return self._answer_of(reply)
 
     def link(self, calls: list[Call]) -> list[Answer]:
-        steps = " ".join(f"--step '{' '.join(self._words_of(call.request))}'" for call in calls)
+        steps = " ".join(f"--step '{' '.join(self.words_of(call.request))}'" for call in calls)
         replies = self.ask(calls[0].payer, "payment link", f"{steps} --durable --timeout {PATIENCE}s")
         return [self._answer_of(reply) for reply in replies]
 
@@ -114,15 +114,21 @@ class Command(Interface):
                       moved_in(reply))
 
     @staticmethod
-    def _words_of(request: Request) -> tuple[str, str]:
+    def words_of(request: Request) -> tuple[str, str]:
         if not request.has_own_id:
             return "hold void", request.id
-        head = f"{request.related} --id {request.id}" + "".join(f" --{option}" for option in request.options.split())
+        head = f"{request.related} --id {request.id}"
+        head += "".join(f" --{option}" for option in request.options.replace("_", "-").split())
+        for name in "reference", "code", "position":
+            if value := getattr(request, name):
+                head += f" --{name} {shlex.quote(str(value))}"
+        if request.guard:
+            head += f" --lease {request.guard.lease} --token {request.guard.token.position}"
         if request.kind == "hold_void":
             return "hold void", head
         if request.kind == "hold_change":
             return "hold change", f"{head} --amount {decimal(request.amount, request.ledger)}"
-        if "balancing" in request.options:
+        if "balancing" in request.options and request.kind == "payment":
             (payer, _), (payee, maximum) = request.postings
             return "pay", f"{head} --debit {payer} --credit {payee} --amount {decimal(maximum, request.ledger)}"
         postings = [f"--{side_of(each)} {each.account}={decimal(each.amount, request.ledger)}"
@@ -176,8 +182,8 @@ class Apply(Interface):
     """`casbook apply`. It reports refusals by row, but only counts the rows that it paid or replayed."""
 
     name = "apply"
-    _COLUMNS = ("payment_id debit_account credit_account amount ledger reference payment_kind payment_options related_id "
-                "hold_ttl postings")
+    COLUMNS = ("payment_id debit_account credit_account amount ledger reference payment_kind payment_options related_id "
+               "hold_ttl code postings")
     _file_numbers = itertools.count()
 
     def can_express(self, request: Request) -> bool:
@@ -201,19 +207,20 @@ class Apply(Interface):
         file = host.folder / f"orders-{next(self._file_numbers)}.csv"
         rejects = file.with_suffix(".rejects.csv")
         with file.open("w") as out:
-            csv.writer(out).writerows([self._COLUMNS.split(), *(row for call in calls for row in self._rows_of(call))])
+            csv.writer(out).writerows([self.COLUMNS.split(), *(row for call in calls for row in self.rows_of(call))])
         (summary,) = host.ask(f"apply {host.book} {file} --rejects {rejects} --processes 1 --wait {PATIENCE}s", None)
         assert "rows" in summary, summary
         rows = csv.DictReader(rejects.read_text().splitlines() if rejects.exists() else [])
         refusals = {row["payment_id"]: Answer(row["reason"]) for row in rows}
         return [refusals.get(call.request.id, Answer(EXECUTED, summary["executed"] == 0)) for call in calls]
 
-    def _rows_of(self, call: Call) -> list[list[object]]:
+    @staticmethod
+    def rows_of(call: Call) -> list[list[object]]:
         request = call.request
         postings = request.postings or (Posting(call.payer, request.amount or -1),)
         amounts = [decimal(each.amount, request.ledger) for each in postings]
         rest = [request.ledger, request.reference, request.kind, request.options, request.related,
-                "forever" * (request.kind == "hold")]
+                "forever" * (request.kind == "hold"), request.code or ""]
         if len(postings) <= 2:
             payee = postings[1].account if len(postings) == 2 else ""
             return [[request.id, postings[0].account, payee, amounts[0], *rest, ""]]
@@ -223,14 +230,14 @@ class Apply(Interface):
 
 def payment_of(request: Request) -> casbook.Payment:
     postings = [casbook.Posting(each.account, side_of(each), abs(each.amount)) for each in request.postings]
-    return casbook.Payment(request.id, reference=request.reference, postings=postings)
+    return casbook.Payment(request.id, reference=request.reference, code=request.code, postings=postings)
 
 
 def request_of(request: Request) -> casbook.Request:
     return casbook.Request(payment_of(request), request.kind, related=request.related or None,
                            ttl=math.inf if request.kind == "hold" else None, amount=request.amount or None,
                            keeps_hold=request.options == "partial", closes_account="close" in request.options,
-                           balanced="debit" if "balancing" in request.options else None)
+                           balanced=balanced_side(request))
 
 
 def answer_of(result: casbook.Receipt | casbook.Error | None) -> Answer:
@@ -341,8 +348,8 @@ class Gateway(Interface):
     name = "gateway"
     sends_guards = True
     pays_across_groups = True
-    _COMMANDS = {"payment": "PAY", "hold": "HOLD", "capture": "CAPTURE", "refund": "REFUND", "hold_void": "VOID",
-                 "hold_change": "CHANGEHOLD"}
+    COMMANDS = {"payment": "PAY", "hold": "HOLD", "capture": "CAPTURE", "refund": "REFUND", "hold_void": "VOID",
+                "hold_change": "CHANGEHOLD"}
 
     def can_express(self, request: Request) -> bool:
         return "close" not in request.options  # the default user may not manage accounts
@@ -365,13 +372,11 @@ class Gateway(Interface):
     def send(self, call: Call) -> Answer:
         request = call.request
         ledger = [request.ledger] * (request.kind != "hold_void")
-        command = f"CASBOOK.{self._COMMANDS[request.kind]}"
-        return self._answer_of(self.ask(call.payer, command, request.id, *ledger, *self._words_of(call)))
+        command = f"CASBOOK.{self.COMMANDS[request.kind]}"
+        return self._answer_of(self.ask(call.payer, command, request.id, *ledger, *self.words_of(call)))
 
     def link(self, calls: list[Call]) -> list[Answer]:
-        keywords = {**self._COMMANDS, "payment": "PAYMENT"}
-        words = [word for call in calls for word in (keywords[call.request.kind], call.request.id, *self._words_of(call))]
-        replies = self.ask(calls[0].payer, "CASBOOK.PAYLINKED", calls[0].request.ledger, *words)
+        replies = self.ask(calls[0].payer, "CASBOOK.PAYLINKED", calls[0].request.ledger, *self.members_of(calls))
         assert not isinstance(replies, Refusal), replies
         return [self._answer_of(reply) for reply in replies]
 
@@ -383,7 +388,13 @@ class Gateway(Interface):
         return Answer(EXECUTED, bool(receipt["replayed"]), int(receipt["position"]), int(receipt["time_ms"]),
                       moved_in(receipt))
 
-    def _words_of(self, call: Call) -> Iterator[Any]:
+    @classmethod
+    def members_of(cls, calls: list[Call]) -> list[Any]:
+        keywords = {**cls.COMMANDS, "payment": "PAYMENT"}
+        return [word for call in calls for word in (keywords[call.request.kind], call.request.id, *cls.words_of(call))]
+
+    @staticmethod
+    def words_of(call: Call) -> Iterator[Any]:
         request = call.request
         if request.related:
             yield from ("OF", request.related)
@@ -395,9 +406,11 @@ class Gateway(Interface):
             yield from ("ACCOUNT", call.payer)
         if request.kind == "hold":
             yield from ("TTL", "forever")
-        yield from request.options.replace("balancing", "balancing debit").split()
-        if request.reference:
-            yield from ("REFERENCE", request.reference)
+        for option in request.options.split():
+            yield from ("BALANCING", balanced_side(request)) if "balancing" in option else (option,)
+        for name in "reference", "code", "position":
+            if value := getattr(request, name):
+                yield from (name.upper(), value)
         if request.guard:
             epoch, position = request.guard.token
             yield from ("GUARD", request.guard.lease, f"{epoch}:{position}" if epoch else position)

@@ -4,13 +4,18 @@ Amounts are in minor units. The model cannot predict positions and dates, so it 
 the first answer and requires every later answer to repeat them.
 """
 import itertools
+import math
+import operator
 import re
+from collections import Counter
 from dataclasses import dataclass, field, replace
-from typing import Any, NamedTuple
+from typing import Any, Callable, NamedTuple
 
 SCALES = {"EUR": 2, "JPY": 0}
 EXECUTED = "executed"
+RECORDED_REFUSALS = "account_closed", "insufficient_available"
 
+_OPTIONS = {"capture": ["partial"], "payment": ["balancing", "balancing close", "balancing_credit", "balancing_credit close"]}
 _serials = itertools.count()  # not part of Model, because a restore must not reuse a serial
 
 
@@ -51,6 +56,13 @@ class Answer(NamedTuple):
     position: int | None = None
     time_ms: int | None = None
     moved: int | None = None  # by a balancing payment
+    member: int | None = None  # the index of the refused request in its list
+    account: str | None = None  # the cause of a refusal
+
+
+class Refused(Exception):
+    def __init__(self, outcome: str, member: int | None = None, account: str | None = None) -> None:
+        self.answer = Answer(outcome, member=member, account=account)
 
 
 @dataclass(frozen=True)
@@ -62,11 +74,13 @@ class Request:
     postings: tuple[Posting, ...] = ()  # debits first
     related: str = ""  # the hold of a capture, change or void, or the payment of a refund
     amount: int = 0  # of a refund without postings, or the new amount of a hold
-    options: str = ""  # "partial", "balancing" or "balancing close"
+    options: str = ""  # "partial", or "balancing" or "balancing_credit", which " close" may follow
     reference: str = ""
     ledger: str = "EUR"
     guard: Guard | None = field(default=None, compare=False)
     lookup: Lookup | None = field(default=None, compare=False)
+    position: int = field(default=0, compare=False)  # of the payment to refund
+    code: int = 0
 
     @property
     def has_own_id(self) -> bool:
@@ -75,6 +89,14 @@ class Request:
 
 def transfer(payer: str, payee: str, amount: int) -> tuple[Posting, ...]:
     return Posting(payer, -amount), Posting(payee, amount)
+
+
+def is_malformed(requests: list[Request]) -> bool:
+    ids = {request.id for request in requests}
+    return len(ids) < len(requests) or any(
+        not 0 < len(request.id.encode()) <= 128 or len(request.reference.encode()) > 140 or request.related in ids
+        or len(request.postings) > 8 or request.options not in ("", *_OPTIONS.get(request.kind, ()))
+        or request.kind != "hold" and sum(amount for _, amount in request.postings) != 0 for request in requests)
 
 
 def canonical(id: str) -> str:
@@ -91,8 +113,12 @@ class Entry:
     postings: tuple[Posting, ...]  # these are also known for a refund by amount and for a hold_void
     funds: dict[str, Funds]  # of its accounts afterwards; empty for a refusal
     index: int  # in Model.log
+    commit: int  # the index of the first entry of its list
     serial: int = field(default_factory=lambda: next(_serials))
-    refunded: int = 0
+    answer: Answer = Answer(EXECUTED)  # to its whole list
+    held_change: int = 0  # of the account of its first posting
+    original: "Entry | None" = None  # of a refund
+    refunds: Counter[str] = field(default_factory=Counter)  # the amount refunded so far, by account
     # The remaining fields are filled in by Trial.
     state: str = ""  # the kind of state that sent it
     step: int = 0  # the number of operations that came before it
@@ -103,6 +129,25 @@ class Entry:
     has_moved: bool = False  # its id is now in another group, at another position
     was_sharded: bool = False
     is_resent_if_lost: bool = True
+
+    @property
+    def member(self) -> int:
+        return self.index - self.commit
+
+    @property
+    def accounts(self) -> list[str]:
+        """Returns the accounts in the book's order. A refund without postings has the order of its original."""
+        own = dict(self.postings)
+        order = self.original.accounts if self.original and not self.request.postings else own
+        return [account for account in order if account in own]
+
+    @property
+    def refunded(self) -> int:
+        return sum(self.refunds.values()) // 2
+
+    def change_of(self, account: str) -> Funds:
+        held = self.held_change if account == self.postings[0].account else 0
+        return Funds(dict(self.postings)[account] - (held if self.request.kind == "capture" else 0), held)
 
     @property
     def moved(self) -> int | None:
@@ -139,6 +184,7 @@ class Model:
         self.marks: dict[int, int] = {}  # the length of the log at each mark()
         self.history_start = 0  # the book must still have the records of the log from this index on
         self.last_checkpoint = 0
+        self.gap_end = 0  # the book has certainly lost the records before this index
 
     def open_account(self, account: str, ledger: str = "EUR", min_available: int | None = None) -> None:
         self.funds[account] = Funds()
@@ -169,105 +215,175 @@ class Model:
     def forget_history(self) -> None:
         self.history_start = self.last_checkpoint = len(self.log)
 
+    def search(self, id: str, position: int = 0) -> Entry | str:
+        """Returns the use of an ID that a search of the history finds, or else the error."""
+        uses = [entry for entry in self.log if entry.request.has_own_id and canonical(entry.request.id) == canonical(id)]
+        if position:
+            if self.gap_end and position <= self.log[self.gap_end - 1].position:
+                return "past_missing"
+            return next((entry for entry in uses if entry.position == position), "payment_missing")
+        uses = [entry for entry in uses if entry.index >= self.gap_end or entry is self.find(id)]
+        if not uses:
+            return "past_missing" if self.gap_end else "payment_missing"
+        paid = [entry for entry in uses if entry.outcome == EXECUTED and not entry.request.kind.startswith("hold")]
+        return paid[-1] if paid and uses[-1].outcome != EXECUTED else uses[-1]
+
     def execute(self, request: Request) -> tuple[Answer, Entry | None]:
         """Returns the right answer, and the entry that it comes from if it is a recorded one."""
-        if not request.has_own_id:
-            return self._void(request)
-        if first := self.find(request.id):
-            if first.request != request:
-                return Answer("payment_conflict"), None
-            return Answer(first.outcome, True), first
-        if refusal := self._unrecorded_refusal(request):
-            return Answer(refusal), None
-        entry = self._move_money(request)
-        self.ids[canonical(request.id)] = entry
-        return Answer(entry.outcome, False, moved=entry.moved), entry
+        answer, entries = self.execute_linked([request])
+        return (answer._replace(moved=entries[0].moved), entries[0]) if entries else (answer, None)
 
-    def _unrecorded_refusal(self, request: Request) -> str | None:
-        if request.guard and request.guard.lease not in self.leases:
-            return "lease_missing"
-        if request.guard and self.leases[request.guard.lease] != request.guard.token:
-            return "lease_superseded"
-        is_step_of_hold = request.kind in ("capture", "hold_change", "hold_void")
-        if is_step_of_hold and request.related not in self.holds:
-            return "hold_missing"
-        if is_step_of_hold and self.holds[request.related].state != "open":
-            return "hold_ended"
-        if request.kind == "capture" and -request.postings[0].amount > self.holds[request.related].held:
-            return "hold_exceeded"
-        if request.kind != "refund":
-            return None
+    def execute_linked(self, requests: list[Request]) -> tuple[Answer, list[Entry]]:
+        """Returns the answer to the whole list, and the entries of its members if it is a recorded one."""
+        if not requests[0].has_own_id:
+            return self._void(*requests)
+        if is_malformed(requests):
+            return Answer("bad_argument"), []
+        firsts = [self._first_use(request) for request in requests]
+        try:
+            entries = self._replay(requests, firsts) if any(firsts) else self._commit(requests)
+        except Refused as refusal:
+            return refusal.answer, []
+        return entries[0].answer._replace(replayed=any(firsts)), entries
+
+    def _first_use(self, request: Request) -> Entry | None:
+        """A hold answers its own retry, also after its ID has left the window."""
+        if request.kind == "hold" and request.id in self.holds:
+            return next(entry for entry in reversed(self.log)
+                        if (entry.request.kind, entry.request.id, entry.outcome) == ("hold", request.id, EXECUTED))
+        return self.find(request.id)
+
+    def _replay(self, requests: list[Request], firsts: list[Entry | None]) -> list[Entry]:
+        if len({first and first.commit for first in firsts}) > 1:
+            raise Refused("payment_conflict", next(member for member, first in enumerate(firsts) if first))
+        for member, (request, first) in enumerate(zip(requests, firsts)):
+            if first.request != request or request.position and request.position != first.original.position:
+                raise Refused("payment_conflict", member)
+        return firsts
+
+    def _commit(self, requests: list[Request]) -> list[Entry]:
+        for member, request in enumerate(requests):
+            if request.guard and self.leases.get(request.guard.lease) != request.guard.token:
+                raise Refused("lease_superseded" if request.guard.lease in self.leases else "lease_missing", member)
+        entries = [Entry(request, EXECUTED, request.postings, {}, len(self.log) + member, commit=len(self.log))
+                   for member, request in enumerate(requests)]
+        funds, holds, closed, refunds = dict(self.funds), dict(self.holds), set(self.closed), {}
+        for entry in entries:
+            if entry.request.kind == "refund":
+                self._plan_refund(entry, refunds)
+            elif entry.request.kind != "payment":
+                self._plan_hold(entry, holds)
+        try:
+            for entry in entries:
+                self._move_money(entry, funds, closed)
+        except Refused as refusal:
+            if refusal.answer.outcome not in RECORDED_REFUSALS:
+                raise
+            for entry in entries:
+                entry.outcome = refusal.answer.outcome if entry.member == refusal.answer.member else "linked_refused"
+                entry.answer = refusal.answer
+                entry.funds = {}
+        else:
+            self.funds.update(funds)
+            self.holds.update(holds)
+            self.closed.update(closed)
+            for index, sums in refunds.items():
+                self.log[index].refunds = sums
+        self.log += entries
+        self.ids.update((canonical(entry.request.id), entry) for entry in entries)
+        return entries
+
+    def _find_original(self, request: Request, member: int) -> Entry:
         if request.lookup and not self.has_entry(request.lookup.serial):
-            return "bad_argument"  # a restore has lost the payment that was looked up
-        original = self.find(request.related)
-        if not original:
-            return "payment_missing"
-        if original.refunded + self._postings_of(request)[-1].amount > -original.postings[0].amount:
-            return "refund_exceeded"
-        return None
+            raise Refused("bad_argument")  # a restore has lost the payment that was looked up
+        original = self.search(request.related, request.position)
+        if isinstance(original, str):
+            raise Refused(original, member)
+        if original.outcome == EXECUTED and original.index < self.gap_end:
+            raise Refused("overrun", member)  # the window has its ID, but the history lacks its record
+        if original.outcome != EXECUTED or original.request.kind not in ("payment", "capture"):
+            raise Refused("bad_argument")
+        return original
 
-    def _postings_of(self, request: Request) -> tuple[Posting, ...]:
-        if "balancing" in request.options:
-            (payer, _), (payee, maximum) = request.postings
-            return transfer(payer, payee, min(max(self.funds[payer].available, 0), maximum))
-        if request.postings:
-            return request.postings
-        if hold := self.holds.get(request.related):
-            return (Posting(hold.account, hold.held if request.kind == "hold_void" else hold.amount - request.amount),)
-        payer, payee = self.ids[canonical(request.related)].postings
-        return transfer(payee.account, payer.account, request.amount)
+    def _plan_refund(self, entry: Entry, refunds: dict[int, Counter[str]]) -> None:
+        request = entry.request
+        original = entry.original = self._find_original(request, entry.member)
+        paid = dict(original.postings)
+        sums = refunds.setdefault(original.index, original.refunds.copy())
+        if request.amount and len(paid) > 2:
+            raise Refused("bad_argument")
+        rest = [Posting(account, (request.amount or abs(amount) - sums[account]) * (-1 if amount > 0 else 1))
+                for account, amount in paid.items() if amount]
+        postings = request.postings or [posting for posting in rest if posting.amount]
+        if not postings:
+            raise Refused("refund_exceeded", entry.member)
+        for account, amount in postings:
+            if amount * paid.get(account, 0) >= 0:
+                raise Refused("bad_argument")
+            sums[account] += abs(amount)
+            if sums[account] > abs(paid[account]):
+                raise Refused("refund_exceeded", entry.member, account)
+        entry.postings = tuple(sorted(postings, key=lambda posting: posting.amount > 0))
 
-    def _hold_after(self, request: Request) -> Hold | None:
+    @staticmethod
+    def _plan_hold(entry: Entry, holds: dict[str, Hold]) -> None:
+        request = entry.request
+        before = holds.get(request.related)
         if request.kind == "hold":
-            return Hold(request.postings[0].account, -request.postings[0].amount)
-        hold = self.holds.get(request.related)
-        if request.kind == "hold_change":
-            return replace(hold, amount=request.amount)
-        if request.kind == "hold_void":
-            return replace(hold, state="voided")
-        if request.kind != "capture":
-            return None
-        captured = hold.captured - request.postings[0].amount
-        return replace(hold, captured=captured, state="open" if request.options and captured < hold.amount else "captured")
+            after = Hold(request.postings[0].account, -request.postings[0].amount)
+        elif not before or before.state != "open":
+            raise Refused("hold_ended" if before else "hold_missing", entry.member)
+        elif request.kind == "hold_void":
+            after = replace(before, state="voided")
+        elif request.kind == "hold_change":
+            after = replace(before, amount=request.amount)
+        elif request.postings[0].account != before.account:
+            raise Refused("bad_argument")
+        else:
+            captured = before.captured - request.postings[0].amount
+            after = replace(before, captured=captured, state="open" if request.options and captured < before.amount else "captured")
+        if after.captured > after.amount or after.state == "open" and not after.held:
+            raise Refused("hold_exceeded", entry.member)
+        holds[request.related or request.id] = after
+        entry.held_change = after.held - (before.held if before else 0)
+        entry.postings = request.postings or (Posting(after.account, -entry.held_change),)
 
-    def _move_money(self, request: Request) -> Entry:
-        postings = self._postings_of(request)
-        funds = {account: Funds(self.funds[account].available + amount, self.funds[account].held)
-                 for account, amount in postings}
-        payer, debit = postings[0]
-        hold = self._hold_after(request)
-        if hold:
-            more_held = hold.held - (self.holds[request.related].held if request.related else 0)
-            released = -more_held if request.kind == "capture" else 0
-            funds[payer] = Funds(funds[payer].available + released, funds[payer].held + more_held)
-        if self.closed & funds.keys():
-            return self._record(request, "account_closed", postings, {})
-        if payer in self.min_available and funds[payer].available < self.min_available[payer]:
-            return self._record(request, "insufficient_available", postings, {})
-        if hold:
-            self.holds[request.related or request.id] = hold
-        if request.kind == "refund":
-            self.ids[canonical(request.related)].refunded -= debit
-        if "close" in request.options:
-            self.closed.add(payer)
-        return self._record(request, EXECUTED, postings, funds)
+    def _move_money(self, entry: Entry, funds: dict[str, Funds], closed: set[str]) -> None:
+        def refuse_if(outcome: str, is_cause: Callable[[str], bool]) -> None:
+            for account in filter(is_cause, entry.accounts):
+                raise Refused(outcome, entry.member, account)
 
-    def _void(self, request: Request) -> tuple[Answer, Entry | None]:
+        options = entry.request.options
+        refuse_if("account_missing", lambda account: account not in funds)
+        if "balancing" in options:
+            (payer, _), (payee, maximum) = entry.postings
+            room = -funds[payee].available if "credit" in options else funds[payer].available
+            entry.postings = transfer(payer, payee, min(max(room, 0), maximum))
+        refuse_if("account_closed", lambda account: account in closed)
+        for account in entry.accounts:
+            entry.funds[account] = Funds(*map(operator.add, funds[account], entry.change_of(account)))
+        funds.update(entry.funds)
+        refuse_if("insufficient_available", lambda account: entry.change_of(account).available < 0
+                  and funds[account].available < self.min_available.get(account, -math.inf))
+        if "close" in options:
+            balanced = entry.accounts["credit" in options]
+            refuse_if("account_not_empty", lambda account: account == balanced and funds[account] != Funds())
+            closed.add(balanced)
+
+    def _void(self, request: Request) -> tuple[Answer, list[Entry]]:
         hold = self.holds.get(request.id)
         if not hold:
-            return Answer("hold_missing"), None
+            return Answer("hold_missing"), []
         if hold.state == "captured":
-            return Answer("hold_ended"), None
+            return Answer("hold_ended"), []
         if hold.state == "voided":
-            first = next(entry for entry in self.log if (entry.request.kind, entry.request.id) == ("hold_void", request.id))
-            return Answer(EXECUTED, True), first
-        rest = hold.held
-        hold.state = "voided"
-        available, held = self.funds[hold.account]
-        funds = {hold.account: Funds(available + rest, held - rest)}
-        return Answer(EXECUTED, False), self._record(request, EXECUTED, (Posting(hold.account, rest),), funds)
-
-    def _record(self, request: Request, outcome: str, postings: tuple[Posting, ...], funds: dict[str, Funds]) -> Entry:
-        self.funds.update(funds)
-        self.log.append(Entry(request, outcome, postings, funds, len(self.log)))
-        return self.log[-1]
+            voids = [entry for entry in self.log if (entry.request.kind, entry.outcome) == ("hold_void", EXECUTED)
+                     and (entry.request.related or entry.request.id) == request.id]
+            return Answer(EXECUTED, True), voids[-1:]
+        code = self._first_use(Request("hold", request.id)).request.code
+        entry = Entry(replace(request, code=code), EXECUTED, (Posting(hold.account, hold.held),), {}, len(self.log),
+                      len(self.log), held_change=-hold.held)
+        self.holds[request.id] = replace(hold, state="voided")
+        self._move_money(entry, self.funds, self.closed)
+        self.log.append(entry)
+        return Answer(EXECUTED, False), [entry]

@@ -11,7 +11,7 @@ static_assert(CASBOOK_DURABLE - CASBOOK_MEMORY == static_cast<int>(Level::durabl
 
 namespace {
 
-// Without a destructor, so that it serves calls from those of other thread-local objects too.
+// It has no destructor, so the destructors of other thread-local objects can still make calls.
 thread_local struct {
   casbook_error error;
   char message[1024];
@@ -19,7 +19,7 @@ thread_local struct {
 
 Code code_from(int number) { return static_cast<Code>(std::clamp(number, 0, UINT16_MAX)); }
 
-// Reads the balance of no account, which fails first for what concerns the book as a whole.
+// Reads the balance of an invalid account, because errors of the whole book are reported first.
 void throw_if_book_has(const Book& book, std::initializer_list<Code> codes) {
   const auto read = book.balance(Account{});
   if (!read && std::ranges::count(codes, read.error().code) != 0) throw_bad_access(read.error());

@@ -1,6 +1,6 @@
-// The boundary between C and C++: arguments are checked on their way in, errors kept on their way
-// out. Inside, an error travels as the BadResultAccess that reading a Result throws; answer() is
-// where each call ends, and catches all. Refused payments are common, and are returned instead.
+// The boundary between C and C++, which checks arguments and stores errors. Reading a failed Result
+// throws BadResultAccess. Every call runs inside answer(), which catches all exceptions. Refused
+// payments are common, so they are returned instead of thrown.
 #pragma once
 
 #include <algorithm>
@@ -28,7 +28,7 @@ struct casbook_session {
 
 namespace casbook::bindings {
 
-// Both keep it as this thread's last error, and return its code.
+// Both store the error as this thread's last one, and return its code.
 int keep_error(const Error& error) noexcept;
 int keep_current_exception() noexcept;
 
@@ -42,13 +42,13 @@ int answer(Work work) {
       return keep_error(result.error());
     return CASBOOK_OK;
   } catch (const abi::__forced_unwind&) {
-    throw;  // pthread_cancel(): glibc ends the process where that is caught for good
+    throw;  // glibc aborts the process if the exception of pthread_cancel() is swallowed.
   } catch (...) {
     return keep_current_exception();
   }
 }
 
-// Throws bad_argument unless it `holds`.
+// Throws bad_argument if `holds` is false.
 void expect(bool holds, const char* argument, const char* expectation);
 
 template <class T>
@@ -91,8 +91,8 @@ T take(const T* theirs, const char* argument, size_t index = 0) {
   return ours;
 }
 
-// A caller's struct, or array, for an answer. Made before anything is done, so that a wrong size
-// refuses the call and not its answer.
+// A caller's output struct or array. Construct it before doing any work, so that a wrong size fails
+// the call before it has an effect.
 template <class T>
 class Out {
  public:

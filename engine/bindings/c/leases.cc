@@ -1,4 +1,4 @@
-// Leases for C. One is made before it is acquired, so that another thread can end the wait.
+// Leases for C. A handle exists before the lease is acquired, so another thread can end the wait.
 #include <mutex>
 
 #include <unistd.h>
@@ -8,7 +8,7 @@
 struct casbook_lease {  // NOLINT(readability-identifier-naming): the name of C
   const pid_t pid = getpid();
   std::stop_source released;
-  std::mutex mutex;  // of what is below; not held while the lease is waited for
+  std::mutex mutex;  // guards the fields below, and is unlocked while waiting for the lease
   std::optional<casbook::LeaseHandle> handle;
 };
 
@@ -19,7 +19,7 @@ static_assert(CASBOOK_ENDED == static_cast<int>(LeaseState::expired));
 namespace {
 
 std::unique_lock<std::mutex> lock_lease(casbook_lease* lease) {
-  // In a forked child the mutex may be locked for good.
+  // In a forked child, the mutex may stay locked forever.
   if (given(lease, "lease")->pid != getpid()) throw_bad_access({.code = Code::forked});
   return std::unique_lock(lease->mutex);
 }

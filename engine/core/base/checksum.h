@@ -1,4 +1,4 @@
-// What detects damage in a record; no signature.
+// The checksum of a record. It detects accidental damage, but not forgery.
 #pragma once
 
 #include <cstddef>
@@ -8,14 +8,14 @@
 
 namespace casbook::base {
 
-// Four CRC-32C, each over every fourth word: one instruction per word, and no lane waits for
-// another. Word 0, where it is kept, counts as zero.
+// Computes four independent CRC-32Cs, each over every fourth word, at one instruction per word.
+// Word 0 stores the checksum, and counts as zero.
 //
-// Folded by two multiplications, as a CRC is linear: one of two lanes depends on their exclusive or
-// only, so the same bits flipped in two neighbouring words, or the two exchanged, would go unseen.
+// Two multiplications combine the lanes. A further CRC would be linear, and so would miss the same
+// bits flipped in two neighbouring words, or an exchange of those words.
 class Checksum {
  public:
-  // Every call but the last with a multiple of four words.
+  // Precondition: `count` is a multiple of four, except in the last call.
   void add(const uint64_t* words, size_t count) {
 #pragma GCC unroll 6
     for (; count >= 4; count -= 4, words += 4) {

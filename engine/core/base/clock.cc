@@ -10,14 +10,14 @@
 namespace casbook::base {
 namespace {
 
-// The namespace that a process is in, as text. Empty: this kernel has none.
+// Returns the name of a namespace, or an empty string if the kernel has no such namespaces.
 std::string_view link_of(const char* path, std::array<char, 64>& text) {
   const ssize_t bytes = readlink(path, text.data(), text.size());
   return {text.data(), bytes > 0 ? static_cast<size_t>(bytes) : 0};
 }
 
-// The file of offsets tells those of the process's children, which differ where it has made a new
-// namespace for them.
+// The file of offsets describes the process's children. Returns whether it also applies to the
+// process itself, which is false once it has created a new namespace for them.
 bool is_told_of_this_process() {
   std::array<char, 64> own, of_children;
   return link_of("/proc/self/ns/time", own) ==

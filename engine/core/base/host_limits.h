@@ -1,5 +1,5 @@
-// How a layer below the daemon reports a limit of the host that it has met. Both functions may be
-// called from any thread. By default nothing is reported, and a refusal is an error at once.
+// Lets the layers below the daemon report that they have hit a limit of the host. Both functions
+// are thread-safe. By default, nothing is reported and a refused call fails at once.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 namespace casbook::base {
 
 struct HostLimits {
-  // Reports the limit `name` with reason and way out; with an empty text, that it is over.
+  // Reports the limit `name` with its cause and remedy. An empty text clears the report.
   void (*report)(const char* name, const std::string& text) = [](const char*, const std::string&) {
   };
   // Returns whether a call that was refused is to be retried after a pause.

@@ -10,7 +10,7 @@ __extension__ using Wide = unsigned __int128;
 constexpr size_t kUuidCharacters = 36, kPlainUuidCharacters = 32, kUlidCharacters = 26;
 constexpr int64_t kYear2015Ms = 1'420'070'400'000, kYear2101Ms = 4'133'980'800'000;
 
-// What a character is, beside the value of its digit.
+// Flags that classify a character. They are stored above the value of its digit.
 constexpr uint8_t kIsLower = 0x20, kIsLetter = 0x40, kIsNone = 0x80;
 
 using Digits = std::array<uint8_t, 256>;
@@ -73,7 +73,7 @@ std::optional<IdBits> read_plain_uuid(std::string_view text) {
   return bits_of(value);
 }
 
-// 130 bits: the first character says 3 of them, each of the others 5.
+// A ULID has 128 bits: 3 in its first character, and 5 in each of the others.
 std::optional<IdBits> read_ulid(std::string_view text) {
   if (text.size() != kUlidCharacters || text[0] > '7') return std::nullopt;
   Wide value = 0;

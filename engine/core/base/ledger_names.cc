@@ -1,4 +1,4 @@
-// The names of what payments and holds can be, as the command and its JSON show them.
+// The names of payment kinds and hold states, as the command prints them.
 #include <casbook/hold.h>
 
 #include <iterator>

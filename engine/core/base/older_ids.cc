@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view kNoBreakSpace = "\xc2\xa0";
 constexpr uint8_t kIsNoBreak = 0x80;
 
-// Which blank `text` begins or ends with; empty: none.
+// These two return the blank at one end of `text`, or an empty string.
 std::string_view blank_at_begin(std::string_view text) {
   if (text.starts_with(' ') || text.starts_with('\t')) return text.substr(0, 1);
   return text.starts_with(kNoBreakSpace) ? kNoBreakSpace : "";
@@ -22,7 +22,7 @@ std::string_view blank_at_end(std::string_view text) {
   return text.ends_with(kNoBreakSpace) ? kNoBreakSpace : "";
 }
 
-// As Trimmed counts them.
+// Encodes a run of blanks as Trimmed stores it.
 uint8_t count_blanks(std::string_view run) {
   if (run.find_first_not_of(' ') == run.npos) return static_cast<uint8_t>(run.size());
   for (size_t i = 0; i < run.size(); i += kNoBreakSpace.size())
@@ -30,7 +30,7 @@ uint8_t count_blanks(std::string_view run) {
   return static_cast<uint8_t>(kIsNoBreak + run.size() / kNoBreakSpace.size());
 }
 
-// The run that was counted.
+// Returns the run of blanks that count_blanks() encoded.
 std::string_view blanks_of(uint8_t count) {
   static constexpr std::string_view kBlanks = "                                        ";
   static constexpr std::string_view kNoBreaks =
@@ -113,7 +113,7 @@ void OlderIds::add(const ExternalId& id) {
   ids_[count_++] = id;
 }
 
-// Nothing where release 0.1 refused it as too long.
+// Adds nothing if release 0.1 would have refused the text as too long.
 void OlderIds::add_text(std::string_view before, std::string_view text, std::string_view after) {
   char all[3 * kIdBytesMax];
   char* end = std::copy(before.begin(), before.end(), all);

@@ -1,6 +1,5 @@
-// Ids as release 0.1 kept them: texts that differ in a byte were different ids, so a UUID without
-// hyphens was another than the same with them, a ULID in lower case another than in upper case, and
-// blanks around an id counted. What it stored has to be found.
+// Finds the IDs that release 0.1 stored. That release compared texts byte by byte, so the hyphens
+// of a UUID, the case of a ULID and the blanks around an ID all made a difference.
 #pragma once
 
 #include <array>
@@ -11,8 +10,8 @@
 
 namespace casbook::base {
 
-// A text without the blanks, tabs and no-break spaces around it, and how many there were: blanks,
-// or 0x80 + no-break spaces. 0 also where they were mixed, or too many for release 0.1 to store.
+// A text without its surrounding blanks. Each count is a number of spaces, or 0x80 plus a number of
+// no-break spaces. It is 0 for other blanks, or if release 0.1 could not store the text.
 struct Trimmed {
   std::string_view text;
   uint8_t before = 0, after = 0;
@@ -25,22 +24,22 @@ inline Trimmed trim_blanks(std::string_view text) {
   return trim_blanks_slow(text);
 }
 
-// The same bytes of the same kind: what made two ids equal in release 0.1.
+// Compares the kind and the bytes of two IDs, as release 0.1 did.
 inline bool is_same_text(const ExternalId& a, const ExternalId& b) {
   return a.kind() == b.kind() && a.size() == b.size() && a.words() == b.words();
 }
 
 class OlderIds {
  public:
-  // All under which release 0.1 may have stored the id: first as it was sent, with its blanks, then
-  // as it is. Of cases that are mixed only what was sent, of blanks also a single one.
+  // Lists the spellings that release 0.1 may have stored, starting with the one that was sent. The
+  // others are in upper or lower case, or have a single blank at one end.
   explicit OlderIds(const ExternalId& id);
   const ExternalId* begin() const { return ids_.data(); }
   const ExternalId* end() const { return ids_.data() + count_; }
 
-  // As it was sent, with its blanks.
+  // Returns the ID as it was sent, with its blanks.
   static ExternalId sent(const ExternalId& id);
-  // Read back from what release 0.1 stored with blanks around it; and as parse() makes it now.
+  // Returns whether release 0.1 stored the ID with blanks around it. trimmed() removes them.
   static bool keeps_blanks(const ExternalId& id);
   static ExternalId trimmed(const ExternalId& id);
   static bool had_blanks(const ExternalId& id) {

@@ -10,7 +10,7 @@ namespace casbook::base {
 
 const char* why_processor_is_unfit() {
 #if defined(__x86_64__)
-  // Asked once: a hypervisor traps each cpuid.
+  // The result is cached, because a hypervisor traps each cpuid.
   static const bool is_fit = [] {
     constexpr unsigned kNeeded = bit_CMPXCHG16B | bit_SSSE3 | bit_SSE4_1 | bit_SSE4_2 | bit_POPCNT;
     unsigned a = 0, b = 0, features = 0, d = 0;

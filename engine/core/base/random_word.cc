@@ -14,7 +14,7 @@
 namespace casbook::base {
 namespace {
 
-// Should /dev/urandom be missing too: the kernel's 16 random bytes of this program, and the time.
+// If /dev/urandom is missing too, this uses the process's AT_RANDOM bytes and the time.
 uint64_t random_word_slow() {
   timespec now{};
   clock_gettime(CLOCK_REALTIME, &now);

@@ -1,12 +1,12 @@
-// Numbers that no other process has: ids of files, journals and runs.
+// Random numbers that identify files, journals and runs.
 #pragma once
 
 #include <cstdint>
 
 namespace casbook::base {
 
-// Returns a random number, never 0; also where getrandom is forbidden. Blocks while the system has
-// no randomness yet. Not for keys.
+// Returns a random number other than 0, even if getrandom is forbidden. Blocks until the system has
+// gathered entropy. Do not use it for cryptographic keys.
 uint64_t random_word();
 
 }  // namespace casbook::base

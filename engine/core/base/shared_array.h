@@ -1,5 +1,4 @@
-// Memory that a process shares with those it forks. It outlives each of them, so what a killed one
-// wrote there stays.
+// Memory that a process shares with its forked children. A child's writes survive its death.
 #pragma once
 
 #include <cstddef>
@@ -9,8 +8,8 @@
 
 namespace casbook::base {
 
-// Zeroed. Pages are taken when they are first touched. Throws bad_alloc where the address space is
-// exhausted. T has neither constructor nor destructor to be run.
+// The array starts zeroed, and its pages are allocated on first use. Throws bad_alloc if the
+// address space is exhausted. No constructor or destructor of T is run.
 template <class T>
 class SharedArray {
  public:

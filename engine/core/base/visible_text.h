@@ -1,4 +1,4 @@
-// Foreign text for terminals, spreadsheets and metrics: readable, and unable to act there.
+// Escapes untrusted text, so that it cannot control a terminal, a spreadsheet or a metric.
 #pragma once
 
 #include <cstdio>
@@ -9,10 +9,10 @@ namespace casbook::base {
 
 struct Character {
   char32_t code = 0;
-  size_t bytes = 0;  // 0: no UTF-8
+  size_t bytes = 0;  // 0 if the text is not valid UTF-8
 };
 
-// Decodes the first character. Precondition: there is a byte.
+// Decodes the first character. Precondition: the text is not empty.
 inline Character first_character(std::string_view text) {
   const auto lead = static_cast<unsigned char>(text[0]);
   if (lead < 0x80) return {lead, 1};
@@ -34,15 +34,15 @@ inline bool is_utf8(std::string_view text) {
   return true;
 }
 
-// Control characters, those that turn the direction of writing, and spaces without a width.
+// Returns true for control characters, bidirectional controls and zero-width spaces.
 constexpr bool is_invisible(char32_t code) {
   return code < 0x20 || (code >= 0x7f && code < 0xa0) || code == 0x61c || code == 0x200b ||
          code == 0x200e || code == 0x200f || (code >= 0x2028 && code <= 0x202e) ||
          (code >= 0x2060 && code <= 0x206f) || code == 0xfeff;
 }
 
-// Writes those as \u001b, as JSON does, unless they are in `kept`; bytes that are no UTF-8 as \xe4.
-// `keeps_letters`: not those bytes that are letters in a code page.
+// Escapes invisible characters as \u001b unless they are in `kept`, and invalid UTF-8 as \xe4. With
+// `keeps_letters`, invalid bytes that are letters in a code page stay unchanged.
 inline std::string visible(std::string_view text, std::string_view kept = {},
                            bool keeps_letters = false) {
   std::string shown;

@@ -26,7 +26,7 @@ HoldKey HoldKey::of_hold(const PaymentId& id) {
   return {canonical.words(), static_cast<uint64_t>(canonical.kind())};
 }
 
-// The position tells a payment from one that has its id after the window, the id from its list.
+// The position separates payments that reuse an ID. The ID separates the payments of one list.
 HoldKey HoldKey::of_refunds(const PaymentInfo& payment) {
   const HoldKey id = of_hold(payment.id);
   return {{payment.position.value, base::hash_bytes(&id, sizeof id)}, 0};
@@ -147,7 +147,7 @@ bool HoldTable::is_free(const HoldCell& cell, uint64_t horizon) const {
 
 void HoldTable::visit_all(const Visit& visit) const {
   for (uint32_t index = 1; index < count(); ++index) {
-    // Relaxed: a commit that was answered has left its version or its lock.
+    // Relaxed: every acknowledged commit has left its version or its lock in the cell.
     if (store_.cell(tables_.hold(index)).state.load_relaxed() == 0) continue;
     const HoldCell cell = read(index);
     if (cell.state() != 0 && !visit(cell)) return;
@@ -164,7 +164,7 @@ HoldCell HoldTable::read_link(uint32_t account, uint32_t index) const {
 }
 
 bool HoldTable::visit_open(uint32_t account, const Visit& visit) const {
-  // The holds that were visited last: they have one position, so one commit has placed them.
+  // The most recently visited holds. One commit placed them all, so they share a position.
   uint64_t position = 0;
   uint32_t cells[kLinkedPostingsMax];
   size_t cell_count = 0;
@@ -248,7 +248,7 @@ Result<void> carry_holds(const commit::Store& from, const commit::Store& to, uin
     if (!fits) return false;
     moved.resize(old.count());  // The table may grow during a trial copy.
     moved[cell.index] = place.index;
-    cell.image.count = kReach;  // which is of the place, not of the hold
+    cell.image.count = kReach;  // The reach belongs to the cell, and does not move with the hold.
     commit::put_cell(to, tables.hold(place.index), cell.image);
     table.put_reach(key, *at, cell.image.word_version[kHoldInfo]);
     return true;

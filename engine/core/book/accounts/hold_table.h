@@ -1,8 +1,8 @@
-// The table of holds, which also keeps what was refunded of payments, and payments across groups.
+// The table of holds. It also stores refunded sums and payments across groups.
 //
-// A key has a sequence of cells, the first of which is its home. Every insertion writes the home's
-// kReach, so two insertions of one key conflict, and a look-up ends there. A cell is never emptied:
-// another key takes it once what it holds may be forgotten.
+// Each key has a probe sequence, whose first cell is its home. Every insertion writes the home's
+// kReach, which bounds lookups and makes two insertions of one key conflict. A cell is never
+// emptied. Another key reuses it once its content is no longer needed.
 //
 // The open holds of an account are a ring, oldest first, through word kHolds of its profile.
 #pragma once
@@ -64,7 +64,7 @@ constexpr uint32_t count_id_text_cells(uint32_t id_bytes) {
 }
 static_assert(kIdTextState + count_id_text_cells(kPaymentIdBytesMax) == kHoldStatesEnd);
 constexpr uint64_t kNeverDue = INT64_MAX;
-// The payee's group in the holds of a payment across groups other than the one that has its order.
+// Replaces the payee's group in those holds of a payment across groups that lack its order.
 constexpr uint32_t kFurtherLeg = 0xff;
 // The key of refunded sums that move with a slot begins with this plus the slot. No position does.
 constexpr uint64_t kMovedRefundsKey = UINT64_MAX - (kSlotCount - 1);
@@ -92,19 +92,19 @@ struct HoldCell {
     return is_open() && payee_group() == 0 && static_cast<int64_t>(image.value[kHoldDue]) <= age_ms;
   }
   bool is_hold() const { return state() != 0 && state() < kRefundsState; }
-  // Whether it has an ended hold or refunded sums, which can move to disk.
+  // Returns whether the cell has an ended hold or refunded sums, which can move to disk.
   bool is_spillable() const { return (is_hold() && !is_open()) || state() == kRefundsState; }
   // Returns the position of the last commit that changed what the cell holds.
   uint64_t last_change() const {
     return *std::max_element(image.word_version, image.word_version + kReach);
   }
-  // Of a hold that is a payment across groups; else 0.
+  // Returns the payee's group if the hold belongs to a payment across groups, and otherwise 0.
   uint32_t payee_group() const { return image.value[kHoldInfo] >> 24 & 0xff; }
-  // Whether it has the order of a payment across groups that is under way.
+  // Returns whether the hold has the order of an unfinished payment across groups.
   bool is_crossing() const {
     return is_open() && payee_group() != 0 && payee_group() != kFurtherLeg;
   }
-  // Whether that payment is the capture of this hold, which was placed before it.
+  // Returns whether that payment captures this hold, rather than having placed it.
   bool is_being_captured() const { return is_crossing() && image.value[kHoldEndedMs] != 0; }
   // Precondition: is_crossing().
   int64_t crossing_since_ms() const {
@@ -126,28 +126,28 @@ struct HoldCell {
   uint64_t placed() const { return image.word_version[kHoldContent]; }
   uint32_t older() const { return static_cast<uint32_t>(image.value[kHoldLinks] >> 32); }
   uint32_t newer() const { return static_cast<uint32_t>(image.value[kHoldLinks]); }
-  // Of a long ID this is the digest. HoldTable::id_of() returns its text.
+  // Returns the hold's ID, or the digest of a long one. HoldTable::id_of() returns the text.
   PaymentId id() const;
 };
 
-// What makes two holds, or two refunded payments, the same.
+// The key of a cell, which identifies a hold or a refunded payment.
 struct HoldKey {
   static HoldKey of_hold(const PaymentId& id);
   static HoldKey of_refunds(const PaymentInfo& payment);
-  // For what an account has refunded outside the group that has the payment's record. `name` is
-  // the account's name (slot_check.h).
+  // Returns the key of an account's refunds outside the group that has the payment's record. `name`
+  // is the account's name (slot_check.h).
   static HoldKey of_moved_refunds(const PaymentInfo& payment, uint64_t name);
   static HoldKey of_id_text(const PaymentId& id, uint32_t part);
   static HoldKey of(const HoldCell& cell);
   bool operator==(const HoldKey&) const = default;
 
   std::array<uint64_t, 5> words;
-  uint64_t kind;  // ExternalId::Kind; of refunds none, else the state
+  uint64_t kind;  // an ExternalId::Kind for a hold, 0 for refunds, and otherwise the cell's state
 };
 
 class HoldTable {
  public:
-  // With an executor it reads for a commit; without one it writes nothing.
+  // With an executor, reads help unfinished commits. Without one, they write nothing.
   HoldTable(const commit::Store& store, const Tables& tables, commit::Executor* executor = nullptr)
       : store_(store), tables_(tables), executor_(executor) {}
 
@@ -172,10 +172,10 @@ class HoldTable {
   }
   // Lets lookups reach a cell that was filled without a commit. No other thread may use the store.
   void put_reach(const HoldKey& key, commit::Probe at, uint64_t version) const;
-  // Returns the cell that has the key, or none; and its home, as read before.
+  // Returns the key's cell, or one with index 0. `home` gets the home cell, which is read first.
   HoldCell find(const HoldKey& key, HoldCell& home) const;
   HoldCell find(const HoldKey& key) const;
-  // As find(), but what was spilled is found too, with the index kOnDisk.
+  // As find(), but also searches the disk. A cell from there has the index kOnDisk.
   // Errors: spill_unreadable().
   Result<HoldCell> recall(const HoldKey& key, HoldCell& home) const;
   Result<HoldCell> recall(const HoldKey& key) const;
@@ -184,23 +184,23 @@ class HoldTable {
     const HoldCell hold = find(HoldKey::of_hold(id));
     return hold.is_crossing() && !hold.is_being_captured();
   }
-  // Whether another key may take the cell. Everything up to `horizon` is older than the window.
+  // Returns whether another key may reuse the cell. Positions up to `horizon` have left the window.
   bool is_free(const HoldCell& cell, uint64_t horizon) const;
   uint64_t refund_floor() const { return read(0).image.value[kRefundFloor]; }
 
-  // Both visit until `visit` returns false. Of the cells that were ever used:
+  // A visit ends when this returns false. visit_all() visits every cell that was ever used.
   using Visit = std::function<bool(const HoldCell&)>;
   void visit_all(const Visit& visit) const;
-  // Of the open holds of an account, oldest first, each once. Returns false for a damaged ring.
+  // Visits each open hold of an account once, oldest first. Returns false for a damaged ring.
   bool visit_open(uint32_t account, const Visit& visit) const;
 
-  // Returns a hold's ID as it was sent. Of a hold that may be forgotten it can be the digest.
+  // Returns a hold's ID as it was sent, or its digest if the cells of the text were reused.
   PaymentId id_of(const HoldCell& hold) const;
   HoldInfo describe(const HoldCell& cell, int64_t age_ms) const;
 
  private:
   void read_unit(Unit unit, commit::CellImage& image) const;
-  // Reads a link of an account's ring; of index 0 the profile, as if it were a hold.
+  // Reads a member of an account's ring. Index 0 reads the profile as if it were a hold.
   HoldCell read_link(uint32_t account, uint32_t index) const;
 
   const commit::Store& store_;
@@ -208,8 +208,8 @@ class HoldTable {
   commit::Executor* executor_;
 };
 
-// Enters all that may not be forgotten into the table of `to`, whose profiles are copied already.
-// Errors: bad_argument: it does not fit.
+// Copies all cells that are still needed to `to`, whose profiles must be copied already. Fails with
+// bad_argument if they do not fit.
 Result<void> carry_holds(const commit::Store& from, const commit::Store& to, uint64_t horizon);
 
 }  // namespace casbook::book

@@ -50,13 +50,13 @@ struct SettingCell {
 
 struct SettingTable {
   commit::WordImage head{};
-  std::vector<SettingCell> cells;  // that are used, oldest first
+  std::vector<SettingCell> cells;  // the used cells, oldest first
 };
 
 Result<SettingTable> read_setting_table(const commit::Store& store) {
   SettingTable table;
   if (count_setting_cells(store) == 0) return table;
-  // LINEARIZATION POINT: the last look at the head. Progress: another round means a commit.
+  // LINEARIZATION POINT: the last read of the head. Progress: each retry follows a commit.
   do {
     table = {commit::peek_word(store, setting_unit(store, 0), 0), {}};
     for (SettingCell cell{.index = 1}; cell.index < count_setting_cells(store); ++cell.index) {
@@ -79,7 +79,7 @@ Result<SettingTable> read_setting_table(const commit::Store& store) {
   return table;
 }
 
-// Returns the changes that make a difference, and takes what they replace out of force.
+// Returns the changes that have an effect, and marks the values that they replace as superseded.
 std::vector<SettingChange> supersede(SettingTable& table, std::span<const SettingChange> changes) {
   std::vector<SettingChange> effective;
   for (const SettingChange& change : changes) {
@@ -106,7 +106,7 @@ void plan_setting(commit::WriteSet& set, Unit unit, const commit::CellImage& bef
     set.set(unit, i, before.version, words[i], before.value[i]);
 }
 
-// Returns false where the table has too little room.
+// Returns false if the table has too little room.
 bool plan_settings(commit::WriteSet& set, const commit::Store& store, const SettingTable& table,
                    std::span<const SettingChange> changes, uint32_t uid) {
   set.describe(commit::Kind::configure, base::wall_clock_ms());
@@ -172,7 +172,7 @@ std::vector<Setting> settings_in(const LogRecord& record) {
   std::vector<Setting> settings;
   if (record.kind != RecordKind::configure) return settings;
   uint64_t words[kSettingWords] = {};
-  // The first change is the head's. Those of a cell begin with its word 0.
+  // The first change is to the head. The changes of every other cell begin with its word 0.
   for (size_t i = 1; i < record.changes.size(); ++i) {
     words[record.changes[i].word % kSettingWords] = record.changes[i].new_value;
     if (i + 1 < record.changes.size() && record.changes[i + 1].word != kSettingInfo) continue;

@@ -1,6 +1,6 @@
-// The table of settings. It is their history too: a change takes a cell of its own, and the newest
-// cell of a key is in force. When no cell is unused, the oldest that is not in force is taken. So a
-// removal outlasts all earlier values of its key, and none of them comes back.
+// The table of settings and their history. Each change takes a new cell, and a key's newest cell is
+// in force. A full table reuses the oldest cell that is not in force. A removal therefore outlasts
+// all earlier values of its key, so none of them can reappear.
 //
 //   cell 0   word 0       commits so far. Each writes it, so its version is that of the whole table
 //   others   word 0       key bytes | value bytes << 8 | is a removal << 16 | uid << 32; 0: unused
@@ -29,8 +29,8 @@ Result<Position> change_settings(log::LogWriter& writer, std::span<const Setting
 // Returns what a record of kind `configure` has changed.
 std::vector<Setting> settings_in(const LogRecord& record);
 
-// Copies the table, without its oldest history where `to` is smaller. Errors: bad_argument: those
-// in force do not fit; damaged.
+// Copies the table, and drops its oldest history if `to` is smaller. Fails with bad_argument if the
+// current settings do not fit, or with damaged.
 Result<void> carry_settings(const commit::Store& from, const commit::Store& to);
 
 }  // namespace casbook::book

@@ -1,14 +1,14 @@
-// What a commit on accounts has to respect in a book of a cluster.
+// The checks that a commit on accounts needs in a sharded deployment.
 //
-// Each account there has a name in its traits: its slot, and a print of its id. A name is the same
-// in every group, as a handle is not. So what stands under a payment id is made of names, and says
-// the slot of the first debit: the id can move with that slot, and a retry is known at its new
-// home.
+// An account's traits store its name, which is its slot and a hash of its ID. Unlike a handle, a
+// name is the same in every group. The content stored under a payment ID is computed from names,
+// and includes the slot of the first debit. The ID moves with that slot, so the new group
+// recognises a retry.
 //
 //   content = slot:14 | hash:50
 //
-// The commit guards the head of the table of slots. So it stands before a fence, and is copied with
-// its slot, or it fails.
+// The commit guards the head of the table of slots. It therefore either precedes a fence and is
+// copied with its slot, or fails.
 #pragma once
 
 #include <optional>
@@ -26,7 +26,7 @@ constexpr uint32_t slot_in_traits(uint64_t traits) {
   return (traits >> (kNameShift + kPrintBits)) % kSlotCount;
 }
 
-// `names` are those of its postings. Without a debit the slot is the first posting's, or else 0.
+// `names` has one name per posting. Without a debit, the slot is the first posting's, or else 0.
 uint64_t placed_content(const Payment& payment, std::span<const uint64_t> names,
                         const Relation& relation);
 uint64_t placed_content(const commit::Store& store, const Tables& tables, const Payment& payment,
@@ -36,19 +36,19 @@ constexpr bool is_same_placed(uint64_t one, uint64_t other) {
   return ((one ^ other) & kContentHashMask) == 0;
 }
 
-// Returns slot_moved where what this book has of an account with these traits is not its state.
-// `version`: of the table of slots, from before that was read. Nothing: read again.
+// Fails with slot_moved if another group owns the account. `version` is the slot table's version
+// from before the account was read. Returns nothing if the caller must read again.
 std::optional<Result<void>> check_readable(const SlotTable& table, uint64_t version,
                                            uint64_t traits);
 
-// Of one attempt at a commit. Allocates nothing unless it refuses.
+// Checks one attempt to commit. It allocates only for a refusal.
 class SlotCheck {
  public:
   SlotCheck(const commit::Store& store, const Tables& tables)
       : store_(store), tables_(tables), table_(store) {}
 
-  // One of these begins each attempt, after the book cell or the traits were read. Outside a
-  // cluster no account is named, and naming one changes its cell: then skip() will do.
+  // Call one of these in each attempt, after reading the book cell or the traits. skip() suffices
+  // if no account has a name, because naming an account changes its cell.
   void begin() { head_ = table_.head(); }
   void skip() { head_.membership = Membership::none; }
   bool is_member() const { return head_.is_member(); }
@@ -63,14 +63,14 @@ class SlotCheck {
   // Fails with account_missing if a handle of the payment identifies no account. The payment that
   // was `found` under its id may then be the same one, so payment_conflict could be false.
   Result<void> check_comparable(const Payment& payment, const IdAnswer& found) const;
-  // Turns a fresh id into one that is too old, where a former owner may have evicted it.
+  // Marks a new ID as too old if a former owner of the slot may have evicted it.
   void judge_date(const PaymentIds::Key& key, IdPlan& plan) const;
   // Returns the answer that belongs to a payment whose id was `found`. Its content is `plain` if it
   // is the same payment.
   IdAnswer recognise(const PaymentIds& ids, const PaymentIds::Key& key, IdAnswer found,
                      uint64_t plain, uint64_t placed) const;
   void add_to(commit::WriteSet& set) const;
-  // The same for a commit that would not notice that its account was named.
+  // Also guards the table in an unsharded book, for commits that accept any version of an account.
   void add_in_any_book(commit::WriteSet& set) const {
     if (table_.exists()) set.guard(table_.unit(0), head_.version);
   }

@@ -218,7 +218,7 @@ void SlotEdit::put_admission(uint32_t group, uint32_t admission) {
 }
 
 Result<bool> SlotEdit::commit() {
-  // An account that is being opened has read the book cell, and then that this is no member.
+  // Writing the book cell fails any concurrent opening of an account that saw an unsharded book.
   if (image_of(0).value[kMembership] == 0) {
     const Unit book = Tables(writer_.store()).book();
     const auto cell = commit::read_cell<1>(writer_.store(), writer_.executor(), book);

@@ -1,5 +1,5 @@
-// The table of slots: which group of a cluster serves which slot, and the move that this book takes
-// part in. sharding/PROTOCOL.md has the rules. All zero: the book belongs to no cluster.
+// The table of slots records which group serves each slot, and this book's current move. It is all
+// zeros in an unsharded book. sharding/PROTOCOL.md has the rules.
 //
 //   cell 0        the head: SlotWord. Every change of a slot writes it, so its version is that of
 //                 the whole map, and a commit that guards it is ordered with each of them
@@ -32,7 +32,7 @@ enum SlotWord : uint32_t {
 };
 static_assert(kAdmissions + kGroupsMax / 2 <= kCellWordsMax);
 enum GroupWord : uint32_t {
-  kSettled,      // its payments to this group with an attempt below this are finished
+  kSettled,      // that group's payments to this one are finished below this attempt
   kLastAttempt,  // of its moves to this group
   kHostsInfo,    // bytes | revision << 8
   kHosts,
@@ -48,9 +48,9 @@ enum class MovePhase : uint8_t { none, copying, fenced, given, withdrawn, receiv
 struct Move {
   MovePhase phase = MovePhase::none;
   uint32_t peer = 0;
-  uint32_t epoch = 0;    // that the slots get
+  uint32_t epoch = 0;    // the epoch that the slots get
   uint64_t attempt = 0;  // grows with each move from one source
-  uint32_t page = 0;     // at the target: of the contents that it writes, 24 bits
+  uint32_t page = 0;     // the page that the target is writing, in 24 bits
   bool operator==(const Move&) const = default;
 };
 
@@ -58,7 +58,7 @@ struct SlotHead {
   uint64_t version = 0, changes = 0, cluster = 0;
   Membership membership = Membership::none;
   uint32_t group = 0;
-  uint64_t placed = 0;  // payment ids up to this position do not say their slot
+  uint64_t placed = 0;  // payment IDs up to this position were stored without their slot
   Move move{};
   int64_t date_floor_ms = 0;
   uint32_t admission = 0;    // the layout's revision by which this book was admitted; 0: it joined
@@ -70,21 +70,21 @@ struct SlotHead {
 
 struct SlotState {
   uint32_t group = 1;
-  uint32_t epoch = 0;      // revision of the map by which it came there
-  bool is_moving = false;  // it is one of those of SlotHead::move
+  uint32_t epoch = 0;      // the layout's revision that gave the slot to this group
+  bool is_moving = false;  // the slot is part of SlotHead::move
   bool operator==(const SlotState&) const = default;
 };
 
 enum class SlotStanding {
   served,
-  fenced,    // this book's still, and read only
-  arriving,  // another's, which is copying it here
+  fenced,    // still owned by this book, but read-only
+  arriving,  // owned by another group, which is copying it here
   elsewhere
 };
 SlotStanding standing_of(const SlotHead& head, const SlotState& state);
 // Returns slot_moving for a slot that is fenced, else slot_moved.
 Error slot_refusal(const SlotHead& head, uint32_t slot, const SlotState& state);
-// Fails with slot_moved unless this book's group had the slot when that was its state.
+// Fails with slot_moved unless this book's group owned the slot in the state `then`.
 Result<void> check_served_then(const SlotHead& head, uint32_t slot, const SlotState& then);
 inline bool is_slot_refusal(const Error& error) {
   return error.code == Code::slot_moved || error.code == Code::slot_moving;
@@ -102,22 +102,22 @@ struct PeerIdentity {
   uint32_t group = 0, admission = 0;
 };
 
-// Reads; writes nothing. What is read after head() is of the same moment if version() is unchanged
-// afterwards, or if a commit guards it.
+// Reads the table without writing. Later reads are consistent with head() if version() is unchanged
+// afterwards, or if a commit guards the head.
 class SlotTable {
  public:
   explicit SlotTable(const commit::Store& store)
       : store_(store), cells_(store.mapping().cells(arena::CellTable::slots)) {}
 
   bool exists() const { return cells_.count != 0; }
-  // The head is cell 0, a group's the cell of its number.
+  // Cell 0 is the head, and cell N describes group N.
   commit::Unit unit(uint32_t cell) const {
     return cells_.first_unit + cell * commit::units_of(kCellWordsMax);
   }
   uint64_t version() const;
   SlotHead head() const;
   SlotState state(uint32_t slot) const;
-  // Returns the state with the head of the same moment.
+  // Reads the slot's state and the head as one consistent snapshot.
   SlotState state(uint32_t slot, SlotHead& head) const;
   std::vector<SlotState> states() const;
   // Returns a position at or after the last change of the slot's state.
@@ -138,7 +138,7 @@ class SlotTable {
   const arena::CellTableExtent cells_;
 };
 
-// One attempt at changing the table. Precondition: it exists; up to 400 slots are changed.
+// One attempt to change the table. Preconditions: the table exists, and at most 400 slots change.
 //
 // LINEARIZATION POINT: the claim of its commit. Crash windows: those of any commit.
 class SlotEdit {
@@ -151,7 +151,7 @@ class SlotEdit {
   void put_hosts(uint32_t group, const GroupHosts& hosts);
   void put_admitted_incarnation(uint64_t incarnation);
   void put_admission(uint32_t group, uint32_t admission);
-  // False: the table was changed since this was made. Errors: those of failure_of().
+  // Returns false if the table has changed since construction. Errors: see failure_of().
   Result<bool> commit();
 
  private:
@@ -160,7 +160,7 @@ class SlotEdit {
 
   log::LogWriter& writer_;
   const SlotTable table_;
-  std::map<uint32_t, commit::CellImage> images_;  // with what was put
+  std::map<uint32_t, commit::CellImage> images_;  // including this edit's changes
   SlotHead head_;
   commit::WriteSet set_;
 };
@@ -170,7 +170,7 @@ class SlotEdit {
 Result<void> check_admitted(const commit::Store& store);
 Error replaced_refusal();
 
-// Commits `set`. False: a conflict, or a check that failed. Errors: those of failure_of().
+// Commits `set`. Returns false after a conflict or a failed check. Errors: see failure_of().
 Result<bool> try_commit(log::LogWriter& writer, const commit::WriteSet& set);
 // Copies the table for a resize.
 void carry_slots(const commit::Store& from, const commit::Store& to);

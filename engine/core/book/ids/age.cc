@@ -22,7 +22,7 @@ using commit::CellImage;
 namespace {
 
 constexpr uint32_t kMarkCount = kAgeWordsEnd - kMarks;
-// One mark moves, six distances apart one is older than the window, and the eighth is to be had.
+// Seven marks span the six intervals of a window, and the eighth is free for reuse.
 constexpr int64_t kMarksPerWindow = kMarkCount - 2;
 constexpr int64_t kTickMsMax = 60'000;
 static_assert(kDateToleranceMs == 2 * kTickMsMax);
@@ -46,7 +46,7 @@ uint32_t newest_mark(const CellImage& book) {
                                versions);
 }
 
-// The newest mark that is older than the window.
+// Returns the position of the newest mark that is older than the window.
 uint64_t horizon_of(const CellImage& book, int64_t age_ms, int64_t window_ms) {
   uint64_t horizon = 0;
   if (window_ms == kWindowForever.count()) return horizon;
@@ -56,8 +56,8 @@ uint64_t horizon_of(const CellImage& book, int64_t age_ms, int64_t window_ms) {
   return horizon;
 }
 
-// Tells the starts of hosts apart: a file on a disk may go on after a restart, or on another host,
-// whose clock says nothing of when the tick was seen.
+// Distinguishes boots. A book's file on a disk can be used after a reboot or on another host, where
+// the stored time of the boot clock has no meaning.
 constexpr uint32_t kBootBits = 14;
 using arena::this_boot;
 
@@ -66,9 +66,9 @@ uint64_t make_seen(int64_t at_ns) {
   return static_cast<uint64_t>(at_ns / 1000 + 1) << kBootBits | this_boot() % (1u << kBootBits);
 }
 
-// The ms since this host first saw a tick, or nothing where it has not.
+// Returns the milliseconds since this host first saw the tick, or nothing if it has not.
 std::optional<int64_t> passed_since(const base::AtomicPair& seen, uint64_t tick) {
-  // [age] Acquire: with the tick comes its time, or a later one.
+  // [age] Acquire: a reader that sees the tick also sees its time, or a later one.
   const uint64_t last = seen.lo.load_acquire();
   const uint64_t at = seen.hi.load_relaxed();
   const uint64_t now = make_seen(base::boot_clock_ns());
@@ -83,7 +83,7 @@ Age::Age(const commit::Store& store, const Tables& tables)
       tables_(tables),
       window_ms_(static_cast<int64_t>(store.mapping().geometry().window_ms)),
       tick_ms_(std::clamp<int64_t>(window_ms_ / 64, 1, kTickMsMax)) {
-  (void)this_boot();  // here, and not in the middle of a payment
+  (void)this_boot();  // Reads the boot ID now, so that no payment has to.
 }
 
 int64_t Age::passed_ms(uint64_t tick) const {
@@ -95,7 +95,7 @@ int64_t Age::passed_ms(uint64_t tick) const {
 void Age::note_seen(uint64_t tick, int64_t at_ns) const {
   base::AtomicPair& seen = store_.control().tick_seen;
   const base::Pair before{seen.lo.load_relaxed(), seen.hi.load_relaxed()};
-  // [age] A lost CAS: another session noted it, or a later tick.
+  // [age] If the CAS fails, another session has noted this tick or a later one.
   if (before.lo <= tick) (void)seen.cas16_acq_rel(before, {tick, make_seen(at_ns)});
 }
 
@@ -189,9 +189,9 @@ void Age::put(commit::WriteSet& set, const CellImage& book, uint32_t word, uint6
   set.set(tables_.book(), word, book.version, value, book.value[word]);
 }
 
-// A clock that nobody keeps, and that has told another date for an hour, is believed. At once the
-// date counts as one that nobody keeps: else a start would take a step of the clock for time that
-// passed. kDateBefore: that date less age in s:40 | the minute of age when it was first told:24
+// Accepts an unsynchronised clock once it has shown another date for an hour. The book's date is
+// marked unsynchronised at once, or a restart would count a clock step as elapsed time. kDateBefore
+// has that date minus age in seconds (40 bits), and the minute of age when it was first seen (24).
 void Age::doubt_date(commit::WriteSet& set, const CellImage& book, int64_t offset_ms,
                      int64_t age_ms) const {
   constexpr uint64_t kMinuteMask = 0xffffff, kMinutes = 60;
@@ -235,21 +235,21 @@ void Age::commit_tick(log::LogWriter& writer, const CellImage& book, int64_t age
   put(set, book, mark, static_cast<uint64_t>(age_ms));
   add_rest(set, writer, age_ms);
   const commit::CommitResult result = writer.commit(set);
-  // A conflict: another session ticked, or opened an account; the next look tries again.
+  // A conflict means that another session ticked or opened an account. The next call retries.
   if (result.outcome != commit::Outcome::committed) return;
   note_seen(result.position, read_ns != 0 ? read_ns : base::boot_clock_ns());
 }
 
-// The newest mark moves with each tick, so that what was paid before a pause is marked; it stays
-// when the one before it is far enough behind, where there is a place for the next: an empty one,
-// or that of the oldest where the second is older than the window too.
+// Returns the mark that a tick writes. The newest mark moves with each tick, to cover payments made
+// before a pause. A new mark begins once the previous one is far enough behind. It takes an empty
+// word, or the oldest mark's if the second oldest has also left the window.
 uint32_t Age::place_of_mark(const CellImage& book, int64_t age_ms) const {
   const auto passed_since_mark = [&](uint32_t word) {
     return age_ms - static_cast<int64_t>(book.value[word]);
   };
-  std::array<uint32_t, kMarkCount> words;  // the newest first; those that are empty last
+  std::array<uint32_t, kMarkCount> words;  // newest first, with the empty ones last
   std::iota(words.begin(), words.end(), uint32_t{kMarks});
-  // By insertion: a payer allocates nothing.
+  // An insertion sort, because a payment must not allocate.
   for (uint32_t i = 1; i < kMarkCount; ++i)
     for (uint32_t k = i; k > 0; --k)
       if (book.word_version[words[k]] > book.word_version[words[k - 1]])
@@ -269,7 +269,7 @@ int64_t Age::peek(CellImage& book) const {
 }
 
 int64_t Age::now_ms() const {
-  // Progress: another round means a tick. One that overtakes this would make the age too low.
+  // Progress: each retry follows a tick, which would have made the computed age too low.
   for (;;) {
     const commit::WordImage tick = commit::peek_word(store_, tables_.book(), kAge);
     const int64_t age_ms = static_cast<int64_t>(tick.value) + passed_ms(tick.version);

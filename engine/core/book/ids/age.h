@@ -1,8 +1,8 @@
-// Age: how long ago a payment id was recorded, by time that has passed. Ids are evicted by age, so
-// no wall clock, however wrong, makes the book drop one early. The date is the wall clock: it is
-// shown, and judges ids from the future.
+// A book's age measures elapsed time. Payment IDs are evicted by age, so a wrong wall clock never
+// makes the book drop one early. The date comes from the wall clock. It is displayed, and is used
+// to refuse IDs from the future.
 //
-// Sessions write the age into the book cell now and then, by a commit of its own: a tick.
+// Sessions periodically write the age into the book cell. Such a commit is called a tick.
 //
 //   kAge         ms, as of the last tick
 //   kDate        date less age, ms << 1 | 1 if the host's clock was synchronised
@@ -41,23 +41,23 @@
 
 namespace casbook::book {
 
-// What the wall clock says, and whether the host keeps it synchronised.
+// A reading of the wall clock, and whether the host keeps that clock synchronised.
 struct HostClock {
   int64_t date_ms = 0;
   bool is_synchronised = false;
 };
 
-// More than this is a disagreement of clocks; less may have been lost between the last tick and the
-// death of its host.
+// Clocks disagree if they differ by more than this. A smaller difference can be the time between
+// the last tick and a crash of its host.
 constexpr int64_t kDateToleranceMs = 120'000;
-// 2020-01-01: a clock before that was never set. It judges no id, and is never believed.
+// A clock before 2020-01-01 was never set. The book ignores it, also when it judges IDs.
 constexpr int64_t kClockSetMs = 1'577'836'800'000;
 
 class Age {
  public:
   Age(const commit::Store& store, const Tables& tables);
 
-  // Called with each payment. Ticks when a tick is due, by one attempt; between ticks a comparison.
+  // Tries once to tick if a tick is due. Every payment calls it, mostly for one comparison.
   void keep(log::LogWriter& writer, int64_t date_ms) {
     if (date_ms - looked_ms_ >= tick_ms_ || date_ms < looked_ms_) [[unlikely]]
       tick(writer, {date_ms});
@@ -70,7 +70,7 @@ class Age {
   // Begins a term, and counts as much of the time since the last tick as can be proven.
   void resume(log::LogWriter& writer, HostClock clock);
 
-  // Returns the age itself, as of now; the second writes nothing.
+  // Both return the current age. peek_ms() writes nothing.
   int64_t now_ms() const;
   int64_t peek_ms() const;
   // Returns the age that was written by the last tick.
@@ -78,24 +78,24 @@ class Age {
   // Returns an age that the book will never fall below (G3). Without a journal the book ends with
   // its host, so that is peek_ms(). Writes nothing.
   int64_t durable_ms() const;
-  // Everything up to this position is older than the window, as of the last look.
+  // Returns the position up to which all commits had left the window at the last check.
   uint64_t horizon() const { return horizon_; }
   // IDs up to this position may be evicted because they have expired. Once a book spills, later
   // ones go to disk first, so that a run knows the date of every ID that is missing from it.
   uint64_t expiry_horizon() const { return expiry_horizon_; }
-  // The date that the book expects now, as of the last look: the wall clock may be off.
+  // Returns the date that the book expected at the last check. The wall clock may differ.
   int64_t date_ms() const { return date_ms_; }
   // Ids dated before this may be evicted.
   int64_t horizon_date_ms() const { return date_ms_ - window_ms_; }
-  // Until a mark is older than the window, nothing is known of the age of what an older library
-  // recorded before the first tick. What it would have evicted may be, or a full table stayed full.
+  // IDs from before the first tick have no known age until a mark has left the window. Until then
+  // they expire by date, as in release 0.1, because a full table would otherwise stay full.
   bool was_expired(uint64_t position, int64_t date_ms) const {
     return position < former_.first_tick &&
            date_ms < std::min(former_.horizon_ms, horizon_date_ms());
   }
 
-  // For observers too. How far the wall clock is ahead of the date that the book expects, in ms; 0
-  // before the first tick. And horizon(), as of now.
+  // Returns how far the wall clock is ahead of the book's date, or 0 before the first tick.
+  // peek_horizon() returns the current horizon(). Observers may call both.
   int64_t clock_ahead_ms(int64_t date_ms) const;
   uint64_t peek_horizon() const;
   uint64_t peek_expiry_horizon() const { return limit_expiry(peek_horizon()); }

@@ -1,5 +1,4 @@
-// How a payment id stands in an entry of its bucket; one of more than 16 bytes goes on in a second
-// entry.
+// The encoding of a payment ID in its bucket. An ID of more than 16 bytes takes two entries.
 #pragma once
 
 #include <utility>
@@ -10,7 +9,7 @@
 
 namespace casbook::book {
 
-// Of an answer: the entry in which the id goes on, + 1; 0: in none.
+// These bits of an answer hold the index of the ID's second entry plus 1, or 0 if it has none.
 constexpr uint64_t kContinuationMask = 7;
 
 // undated:1 | time:43 | code:8 | kind:3 | bytes:6 | continuation entry + 1:3
@@ -26,7 +25,7 @@ constexpr uint32_t word_of(uint32_t entry, uint32_t word) {
   return kEntries + entry * kIdEntryWords + word;
 }
 
-// The form in `entry`, as far as it is not continued in another.
+// Returns the part of the ID that `entry` stores, without its continuation.
 inline IdForm form_of(const commit::CellImage& image, uint32_t entry) {
   const uint64_t answer = image.value[word_of(entry, kIdAnswer)];
   IdForm form{};
@@ -58,8 +57,8 @@ void visit_ids(const commit::CellImage& bucket, const commit::IdBucket& shape, V
       visit(i);
 }
 
-// The date by which an entry is kept, or -1. A UUIDv7 that was sent without hyphens has one too, as
-// it may be sent again with them; but digits that were drawn at random say any date.
+// Returns the date that governs an entry's eviction, or -1. A UUIDv7 without hyphens has one, as a
+// retry may add them. Random digits can encode any date, so `latest_ms` limits it.
 inline int64_t date_of(IdForm form, int64_t latest_ms) {
   const bool is_undated = std::exchange(form.is_undated, false);
   const int64_t date = form.own_time_ms();

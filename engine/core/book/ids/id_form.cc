@@ -20,7 +20,7 @@ void IdForm::take_bits(uint64_t high, uint64_t low, uint8_t of_kind) {
 }
 
 bool IdForm::take_text(const ExternalId& id) {
-  // Read back from what release 0.1 stored with its blanks.
+  // Release 0.1 stored this ID with its blanks.
   if (base::OlderIds::keeps_blanks(id)) return take_trimmed(base::OlderIds::trimmed(id)), true;
   return take_trimmed(id) || base::OlderIds::had_blanks(id);
 }

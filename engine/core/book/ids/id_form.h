@@ -1,4 +1,4 @@
-// An id in the form by which the table of payment ids keeps and compares it.
+// The form in which the table of payment IDs stores and compares an ID.
 #pragma once
 
 #include <algorithm>
@@ -17,23 +17,23 @@ constexpr auto kUuidKind = static_cast<uint8_t>(ExternalId::Kind::uuid);
 constexpr auto kTextKind = static_cast<uint8_t>(ExternalId::Kind::text);
 constexpr uint8_t kUlidKind = 4;  // beside ExternalId::Kind
 
-// As it is, but of a ULID and of a UUID in any form the 128 bits that its characters say, so that
-// all forms are one entry. A longer text takes two, and one of more than 40 bytes is its digest.
+// A ULID or UUID is stored as its 128 bits, so all its spellings share one entry. A text of more
+// than 16 bytes takes two entries, and one of more than 40 bytes is stored as its digest.
 struct IdForm {
   std::array<uint64_t, 5> words;
   uint8_t kind, bytes;  // kind: ExternalId::Kind, or that of id_form.cc
-  // The bits of a UUIDv7, sent without hyphens: it has no date, for one in 64 random ids of 32
-  // hexadecimal digits looks like that. No part of what makes ids equal.
+  // Marks a UUIDv7 that was sent without hyphens. Its date is ignored, because one in 64 random IDs
+  // of 32 hexadecimal digits looks the same. Comparisons ignore this flag.
   bool is_undated;
 
-  // True where release 0.1 kept what was sent in another form, that of take_older().
+  // Returns true if release 0.1 stored this ID in another form, which take_older() gives.
   bool take(const ExternalId& id) {
     if (id.kind() == ExternalId::Kind::text && !id.has_digest()) return take_text(id);
     take_words(id);
     return base::OlderIds::had_blanks(id);
   }
-  // That release told texts apart byte for byte, but had the bits of a ULID in upper case. Those
-  // that it took for ULIDs of other years than take() does it refused by their date.
+  // Release 0.1 compared texts byte by byte, but stored an upper-case ULID as bits. It refused the
+  // ULIDs whose years take() does not accept, so none of those are stored.
   void take_older(const ExternalId& id);
 
   bool is_long() const { return bytes > 16; }
@@ -41,7 +41,7 @@ struct IdForm {
     return kind == other.kind && bytes == other.bytes &&
            std::equal(words.begin(), words.begin() + (is_long() ? 5 : 2), other.words.begin());
   }
-  // As ExternalId::own_time_ms() of what was sent: -1 where that carries none.
+  // Returns ExternalId::own_time_ms() of the ID as it was sent, which is -1 without a timestamp.
   int64_t own_time_ms() const {
     const base::IdBits bits{words[1], words[0]};
     const bool is_dated =

@@ -1,5 +1,5 @@
-// The home of a payment id: the first bucket of its chain, in which nearly every id finds room.
-// Inline, so that the common payment has it compiled for one shape of buckets.
+// A payment ID's home is the first bucket of its chain, where nearly every ID finds room. These
+// functions are inline, so that the short path is compiled for one shape of buckets.
 #pragma once
 
 #include <algorithm>
@@ -13,16 +13,16 @@ namespace casbook::book {
 
 constexpr uint64_t kGoldenRatio = 0x9e3779b97f4a7c15;  // its fraction, in 64 bits
 
-// Numbers that run lie in buckets that follow one another, so that a payer can fetch the next ones
-// ahead: one to a bucket, since several would fill buckets so unevenly that ids are refused. Runs
-// lie as far apart as can be (by the golden ratio), from a secret place for each stretch of them.
+// Places consecutive numbers in consecutive buckets, so that a payer can prefetch them. Several in
+// one bucket would fill the table so unevenly that IDs are refused. The golden ratio spreads such
+// runs apart, from a secret starting point for each range of numbers.
 inline void place_number(PaymentIds::Key& key, uint64_t buckets, uint64_t seed) {
   constexpr uint64_t kRunIds = 1024, kStretchIds = 4096 * kRunIds;
   const uint64_t low = key.form.words[0];
   const uint64_t stretch[2] = {low / kStretchIds, key.form.words[1]};
   const uint64_t secret = base::hash_bytes(stretch, sizeof stretch, seed);
   const uint64_t run = secret + low / kRunIds * kGoldenRatio;
-  // Each run is rotated in its buckets, or numbers in steps of a run would lie on a lattice.
+  // Each run is rotated, or numbers whose step is a run's length would crowd into few buckets.
   const uint64_t home = base::reduce(run, buckets) + (low + (run * run >> 54)) % kRunIds;
   key.home = home < buckets ? home : home % buckets;
   key.hash = std::rotl((secret + low) * kGoldenRatio, 16);
@@ -36,19 +36,19 @@ inline void place_number(PaymentIds::Key& key, uint64_t buckets, uint64_t seed) 
   } else {
     const uint64_t salt = seed + (uint64_t{key.form.kind} << 8 | key.form.bytes);
     const uint64_t* const words = key.form.words.data();
-    // Three parts of one hash: the top chooses the home, the middle the chain, the end the print.
+    // The hash's high bits choose the home, the middle the chain, and the low the fingerprint.
     key.hash = key.form.is_long() ? base::hash_bytes(words, sizeof key.form.words, salt)
                                   : base::hash_bytes(words, 2 * sizeof *words, salt);
     key.home = base::reduce(key.hash, buckets);
   }
-  // Neither a free entry's print nor a continuation's.
+  // The lowest fingerprint marks a free entry, and the highest marks a continuation.
   key.fingerprint = std::clamp<uint64_t>(key.hash & shape.print_mask(), 1, shape.print_mask() - 1);
 }
 
-// The entry that a new id gets, and what its bucket held at one moment.
+// The entry that a new ID gets, with a consistent snapshot of its bucket.
 struct HomeRoom {
   uint64_t version, prints, gone, gone_after;
-  uint32_t entry;       // at first: where the search for an expired one begins
+  uint32_t entry;       // initially, where the search for an expired entry begins
   uint32_t rest_entry;  // of an ID of more than 16 bytes
 };
 
@@ -58,7 +58,7 @@ struct IdClocks {
   uint64_t spilled;  // everything up to this position is on disk
 };
 
-// Tells a print that is equal by chance, as in one full bucket of 70, from the id itself.
+// Compares the ID itself, because a fingerprint matches by chance in one of 70 full buckets.
 [[gnu::noinline]] inline bool has_id_words(commit::Cell& bucket, uint32_t entries,
                                            const IdForm& id) {
   for (uint32_t i = 0; i < entries; ++i)
@@ -68,8 +68,8 @@ struct IdClocks {
   return false;
 }
 
-// Finds an entry that may be evicted by itself: it does not go on in another, and its date is not
-// in doubt. Raises GONE to that date.
+// Finds an expired entry that has no continuation and whose date is certain. Raises GONE to that
+// date.
 [[gnu::always_inline]] inline bool find_expired(commit::Cell& bucket, const commit::IdBucket& shape,
                                                 const IdClocks& clocks, HomeRoom& room) {
   const uint64_t horizon = std::max(clocks.age.expiry_horizon(), clocks.spilled);
@@ -128,9 +128,9 @@ inline bool choose_two_entries(commit::Cell& bucket, const commit::IdBucket& sha
   return find_expired(bucket, shape, clocks, room) && room.entry != room.rest_entry;
 }
 
-// Finds room for a new id, which takes two entries if `kIsLong`. False: its home is locked, may
-// hold the id or have evicted it, has too few entries that are free or expired, or an id went past
-// it; or the id is dated ahead.
+// Finds room for a new ID, which takes two entries if `kIsLong`. Returns false if its home is
+// locked, has overflowed, lacks free or expired entries, or may hold or have evicted the ID. Also
+// returns false for an ID that is dated in the future.
 template <bool kIsLong = false>
 [[gnu::always_inline]] inline bool find_room_at_home(commit::Cell& bucket,
                                                      const commit::IdBucket& shape,
@@ -159,7 +159,7 @@ template <bool kIsLong = false>
   return bucket.state.load_relaxed() == room.version;
 }
 
-// The same, and false also if the id may be on disk. That is asked after the bucket was read.
+// Also returns false if the ID may be on disk, which is checked after the bucket was read.
 template <bool kIsLong = false>
 [[gnu::always_inline]] inline bool find_room_for_new_id(commit::Cell& bucket,
                                                         const commit::IdBucket& shape,

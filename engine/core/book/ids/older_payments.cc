@@ -33,9 +33,9 @@ void OlderPayments::plan_slow(const PaymentId& id, const PaymentIds::Key& key, i
   }
 }
 
-// Left out where the commit has no room for it, that is behind five and more accounts in the slow
-// lane, or where it meets a bucket of the first entry, that is once in as many payments as there
-// are buckets. Then a process of release 0.1 does not know the id.
+// Omits the second entry if the commit has no room, which takes five or more accounts in the slow
+// lane, or in the rare case that both entries need the same bucket. A process of release 0.1 then
+// does not recognise the ID.
 void OlderPayments::insert_slow(commit::WriteSet& set, uint8_t code, uint64_t content,
                                 int64_t now_ms) {
   ids_.insert(entry_, code, content, now_ms);
@@ -59,7 +59,7 @@ void OlderPayments::look_for_forms(int64_t now_ms) {
     set.set(tables_.book(), kOlderForms, book.version, found, kNotLooked);
     const Outcome outcome = writer_.commit(set).outcome;
     if (outcome != Outcome::committed && outcome != Outcome::conflict)
-      return;  // as the payment will
+      return;  // The payment will fail for the same reason.
   }
 }
 

@@ -1,11 +1,11 @@
-// Payments of release 0.1, which told the forms of an id apart. To be deleted with arena format 7.
+// Supports release 0.1, for which each spelling was another ID. Only arena format 7 needs this.
 //
-// What it stored under another form is known while it may be inside the window: the first payer of
-// a later release looks whether the book has such entries and notes that (kOlderForms). Only where
-// it has some do other payments look for them.
+// Its entries must be found while they may be in the window. The first payer of a later release
+// checks whether the book has any in another form, and notes the result in kOlderForms. Other
+// payments search for such entries only if there are some.
 //
-// Its processes may be attached, too. An id that it kept in a form of its own gets a second entry,
-// as that release writes it, so that it is paid once whichever process it is sent to.
+// Processes of release 0.1 may also be attached. An ID that they store differently gets a second
+// entry in their form, so that it is paid once whichever process receives it.
 #pragma once
 
 #include "book/ids/payment_ids.h"
@@ -17,13 +17,13 @@ class OlderPayments {
   OlderPayments(log::LogWriter& writer, const Tables& tables)
       : writer_(writer), tables_(tables), ids_(writer.store(), tables) {}
 
-  // After PaymentIds::plan(), whose answer it changes where the older release has one.
+  // Call it after PaymentIds::plan(). It changes the plan if release 0.1 has answered the ID.
   void plan(const PaymentId& id, const PaymentIds::Key& key, int64_t now_ms, IdPlan& planned) {
     has_entry_ = false;
     if (key.is_apart_in_older || forms_ != kNoneOlder) [[unlikely]]
       plan_slow(id, key, now_ms, planned);
   }
-  // Whether plan() and insert() have nothing to do for an id that has one form.
+  // Returns whether plan() and insert() can be skipped for an ID that has only one form.
   bool is_over() const { return forms_ == kNoneOlder; }
   // Notes in the book whether it has such forms, unless that is known. Returns false if the commit
   // failed.
@@ -31,7 +31,7 @@ class OlderPayments {
     look_for_forms(now_ms);
     return forms_ != kNotLooked;
   }
-  // After everything else is in `set`.
+  // Call it after everything else has been added to `set`.
   void insert(commit::WriteSet& set, uint8_t code, uint64_t content, int64_t now_ms) {
     if (has_entry_) [[unlikely]]
       insert_slow(set, code, content, now_ms);
@@ -46,7 +46,7 @@ class OlderPayments {
   const Tables& tables_;
   PaymentIds ids_;
   uint64_t forms_ = kNotLooked;  // OlderForms
-  uint64_t forms_position_ = 0;  // up to which entries may have such a form
+  uint64_t forms_position_ = 0;  // entries up to this position may have such a form
   // The second entry of the payment that is planned.
   bool has_entry_ = false;
   PaymentIds::Key key_;

@@ -14,7 +14,7 @@ namespace {
 
 constexpr uint64_t kSampledBuckets = 8192;
 constexpr uint64_t kQuickBuckets = 256;
-constexpr size_t kRecentIds = 1000;  // which tell how fast payments come
+constexpr size_t kRecentIds = 1000;  // the sample for the rate of payments
 constexpr size_t kRecentIdsMin = 20;
 
 struct SampledId {
@@ -28,7 +28,7 @@ uint64_t weight_of(const std::vector<SampledId>& ids) {
   return sum;
 }
 
-// Plain looks: an id that changes meanwhile is counted or not.
+// The reads are unsynchronised, so an ID that changes meanwhile may or may not be counted.
 void add_ids_of(commit::Cell& bucket, const commit::IdBucket& shape, uint64_t horizon,
                 std::vector<SampledId>& found) {
   const uint64_t summary = bucket.word(kSummary).lo.load_relaxed();
@@ -43,7 +43,7 @@ void add_ids_of(commit::Cell& bucket, const commit::IdBucket& shape, uint64_t ho
   }
 }
 
-// What the newest ids added, a millisecond. 0: there are too few to tell.
+// Returns the weight that the newest IDs added per millisecond, or 0 if there are too few.
 double recent_weight_per_ms(std::vector<SampledId> ids) {
   if (ids.size() < kRecentIdsMin) return 0;
   const size_t recent = std::min(kRecentIds, ids.size());
@@ -54,7 +54,7 @@ double recent_weight_per_ms(std::vector<SampledId> ids) {
   return static_cast<double>(weight_of(ids)) / static_cast<double>(std::max<int64_t>(span_ms, 1));
 }
 
-// Down to what an estimate can say, and a reader takes in: "37h", not "134217728ms".
+// Rounds an estimate down to a readable duration, such as "37h" for "134217728ms".
 std::chrono::milliseconds rounded(double ms) {
   int64_t unit_ms = 1;
   for (const int64_t larger_ms : {1000, 60'000, 3'600'000})
@@ -68,7 +68,7 @@ double sample_ids(const commit::Store& store, uint64_t buckets_max, std::vector<
   const uint64_t horizon =
       std::max(Age(store, tables).peek_expiry_horizon(), read_spill_state(store, tables).spilled);
   const uint64_t buckets = std::min(buckets_max, tables.payment_buckets());
-  // From all over the table: numbers lie in runs.
+  // The sample covers the whole table, because consecutive numbers fill neighbouring buckets.
   for (uint64_t b = 0; b < buckets; ++b)
     add_ids_of(store.cell(tables.payments(b * tables.payment_buckets() / buckets)),
                tables.id_bucket(), horizon, found);

@@ -1,8 +1,8 @@
-// How full the window of payment ids is, and how many ids it takes.
+// Estimates how full the table of payment IDs is.
 //
-// A longer id takes two entries of a bucket, and leaves one over. Counted as five, a table that is
-// as full as was asked for, and has ids that stay a sixth longer than the window, refuses fewer
-// than one in a million: where no bucket of its chain has room.
+// A long ID takes two entries of a bucket and can leave one unusable, so it counts as five. With
+// that weight, a table at its configured capacity refuses fewer than one ID in a million, even if
+// IDs stay a sixth longer than the window.
 #pragma once
 
 #include <chrono>
@@ -15,11 +15,11 @@ namespace casbook::book {
 constexpr uint64_t kLongIdWeight = 5;
 
 struct WindowFill {
-  double share = 0;  // of what was asked for at creation
-  // When that is 1 if payments go on as fast as the last did; nothing: never at that rate.
+  double share = 0;  // of the configured capacity
+  // The time until the table is full at the recent rate, or nothing if it never fills.
   std::optional<std::chrono::milliseconds> full_in{};
 };
-// From some thousand buckets all over the table. Cost: some ms.
+// Samples a few thousand buckets across the table, which takes a few milliseconds.
 WindowFill estimate_window_fill(const commit::Store& store);
 // Returns WindowFill::share from a smaller sample. Cost: some 100 us.
 double estimate_window_share(const commit::Store& store);

@@ -29,8 +29,8 @@ constexpr uint64_t bucket_bytes(uint32_t shape) {
   for (uint64_t i = 0; i < count; ++i) base::prefetch_for_write(first + i * kUnitBytes);
 }
 
-// Tells the compiler which way is rare: after thirty checks it would take the payment itself for
-// that.
+// Marks the rare branch. After thirty checks, the compiler would otherwise assume that a successful
+// payment is the rare one.
 [[gnu::noinline, gnu::cold]] CommonPayer::Paid leave_to_general_path() {
   return CommonPayer::Paid::not_common;
 }
@@ -59,7 +59,7 @@ bool begins_on_general_path(const Payment& payment) {
   constexpr uint64_t kStepMax = 8, kAhead = 4;  // payers that share a counter skip numbers
   const std::byte* const home = buckets_ + index * bytes;
   const uint64_t step = index - std::exchange(last_home_, index);
-  // Which entry the id gets is not known yet, but in a run.
+  // The ID's entry can be predicted only within a run of numbers.
   if (step > kStepMax) return prefetch_lines(home, bytes / kUnitBytes);
   const std::byte* const entry = home + kUnitBytes + ids_.last_entry() * kUnitBytes;
   base::prefetch_for_write(home);
@@ -68,7 +68,7 @@ bool begins_on_general_path(const Payment& payment) {
   base::prefetch_for_write(entry + kAhead * step * bytes);
 }
 
-// The address of a handle that is none does no harm.
+// Prefetching the address of an invalid handle is harmless.
 [[CASBOOK_FLATTEN]] void CommonPayer::prefetch(const Payment& payment, Key& key) {
   base::prefetch_for_write(accounts_ + payment.postings()[0].account.index * kUnitBytes);
   base::prefetch_for_write(accounts_ + payment.postings()[1].account.index * kUnitBytes);
@@ -108,13 +108,13 @@ bool begins_on_general_path(const Payment& payment) {
          static_cast<int>(one.side) + static_cast<int>(other.side) == 1 &&
          one.account.index != other.account.index && one.account.ledger == other.account.ledger &&
          (last_index < account_count_ || last_index < recount_accounts()) &&
-         // The id as it is shown is the id as it is compared.
+         // The ID must be displayed in the same form in which it is compared.
          key.form.kind == static_cast<uint8_t>(payment.id().value.kind()) && key.form.kind != 0 &&
          !key.form.is_long() && !key.is_apart_in_older && !begins_on_general_path(payment);
 }
 
-// Judges a limit that stands in the profile. A change of it writes the hot cell too, so that cell's
-// version vouches for what is read here.
+// Checks a limit in the account's profile. A change of the limit also writes the hot cell, so that
+// cell's version protects this read.
 [[gnu::noinline]] bool CommonPayer::keeps_limit(uint32_t account, ProfileWord which,
                                                 int64_t after) const {
   const auto limit = static_cast<int64_t>(
@@ -122,7 +122,7 @@ bool begins_on_general_path(const Payment& payment) {
   return which == kMinAvailable ? after >= limit : after <= limit;
 }
 
-// Plans what needs none of the cache lines that are on their way.
+// Plans the parts that do not need the cache lines being prefetched.
 [[gnu::always_inline]] inline bool CommonPayer::plan_head(const Payment& payment, const Key& key,
                                                           int64_t now_ms) {
   commit::PaymentWords& words = run_.words;
@@ -133,7 +133,7 @@ bool begins_on_general_path(const Payment& payment) {
   words.places = key.home, words.token = 0;
   run_.lease = nullptr;
   if (!store_.mapping().name().holds(now_ms)) return false;
-  // Before the gate is read: a tick is a commit, and may be one of a later term.
+  // This precedes the read of the gate, because a tick may commit in a later term.
   ids_.keep_age(writer_, now_ms);
   const uint64_t gate = store_.control().gate.load_acquire();  // [gate]
   words.head = payment.code() | gate >> 1 << 32 | key.fingerprint << 47 |
@@ -141,7 +141,7 @@ bool begins_on_general_path(const Payment& payment) {
   return gate & 1 && store_.is_leading();
 }
 
-// Looks at the token; the commit checks it under the lock.
+// Checks the fencing token. The commit checks it again under the lock.
 [[gnu::always_inline]] inline bool CommonPayer::plan_lease(const Payment& payment,
                                                            const Guard& guard) {
   const commit::PaidCells& cells = store_.paid_cells();
@@ -159,7 +159,7 @@ bool begins_on_general_path(const Payment& payment) {
   return true;
 }
 
-// Reads an account that another commit has locked, helping that one.
+// Reads an account that another commit has locked, and helps that commit.
 [[gnu::noinline, gnu::cold]] CommonPayer::AccountWords CommonPayer::read_account_slow(
     uint32_t account) {
   const auto hot = commit::read_cell<3>(store_, writer_.executor(), tables_.account(account));
@@ -180,7 +180,7 @@ bool begins_on_general_path(const Payment& payment) {
     read = read_account_slow(account.index);
   const uint64_t traits = read.traits;
   const uint64_t frozen = side == Side::debit ? kDebitsFrozen : kCreditsFrozen;
-  // Apart: the ledger of a handle may be any number.
+  // The ledger is compared separately, because a handle can contain any number.
   if ((traits & kLedgerMask) != account.ledger ||
       (traits & (kOpened | kClosed | kNamed | frozen)) != kOpened)
     return false;
@@ -226,7 +226,7 @@ template <bool kIsLong>
   words.accounts |= uint64_t{room.entry} << 2 * commit::kAccountBits;
   words.bucket_version = room.version, words.prints = room.prints;
   words.gone[0] = room.gone, words.gone[1] = room.gone_after;
-  // Relaxed: they are of the bucket's version, or the commit fails.
+  // Relaxed: the commit fails unless these words belong to the bucket's version.
 #pragma GCC unroll 4
   for (uint32_t i = 0; i < kIdEntryWords; ++i) words.former[i] = entry[i].lo.load_relaxed();
   if constexpr (kIsLong) {
@@ -336,7 +336,7 @@ template <uint32_t kShape>
   return try_pay_pair<kDenseShape>(payment, guard, key, &user_extension_, receipt);
 }
 
-// All that it calls is compiled into it: a payment is mostly this function.
+// All its callees are inlined, because a payment spends most of its time here.
 template <uint32_t kShape>
 [[CASBOOK_FLATTEN, gnu::hot]] CommonPayer::Paid CommonPayer::try_pay_in(CommonPayer& self,
                                                                         const Payment& payment,

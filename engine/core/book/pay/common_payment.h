@@ -2,9 +2,9 @@
 // at most one lease. A payment with more than two postings, a reference, a user or an ID of more
 // than 16 bytes gets a record with an extension. One per session.
 //
-// It has an inlined copy of judge_move() (money_rules.h), and only ever answers that the payment
-// was made. Where anything says no, or is not known yet, it has written nothing, and Payer finds
-// the answer: so refusals, their precedence and replays exist once.
+// It has an inlined copy of judge_move() (money_rules.h), and only ever reports success. If a check
+// fails or is undecided, it writes nothing and leaves the payment to Payer. Refusals, their
+// precedence and replays are therefore implemented once.
 #pragma once
 
 #include <span>
@@ -15,7 +15,7 @@
 
 namespace casbook::book {
 
-// Where a lease lives and what it must be: composed by the layer that knows leases.
+// The location and expected version of a lease. The layer that knows leases fills it in.
 struct Guard {
   Unit unit;
   uint32_t word;
@@ -25,11 +25,11 @@ struct Guard {
 class CommonPayer {
  public:
   using Key = PaymentIds::Key;
-  enum class Paid { yes, lost, not_common };  // lost: to another commit; it may be tried again
+  enum class Paid { yes, lost, not_common };  // lost: another commit won, and a retry may succeed
 
   CommonPayer(log::LogWriter& writer, const Tables& tables, PaymentIds& ids);
 
-  // Makes the key of any payment, and asks for the cache lines of its accounts and its id.
+  // Computes the key of any payment, and prefetches the cache lines of its accounts and its ID.
   void prefetch(const Payment& payment, Key& key);
   // Makes one attempt, and fills the fresh `receipt` if that commits.
   Paid try_pay(const Payment& payment, std::span<const Guard> guards, const Key& key,
@@ -85,7 +85,7 @@ class CommonPayer {
   const commit::Store& store_;
   const Tables& tables_;
   PaymentIds& ids_;
-  // Copies: behind each atomic access the compiler follows every pointer anew.
+  // These are copies, because the compiler reloads every pointer after an atomic access.
   std::byte *const accounts_, *const buckets_;
   mutable uint64_t account_count_ = 0;  // as last seen; 0 where the book has no payment records
   const uint64_t bucket_count_, seed_;

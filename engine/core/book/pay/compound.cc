@@ -137,7 +137,7 @@ uint32_t count_added_postings(const Payment& payment, const PaymentTerms& terms)
   return terms.amount ? 2 : kPaymentPostingsMax;
 }
 
-// Counts by the request alone, so that a list is taken or refused whatever the book holds.
+// Uses only the request, so that the size limit of a list does not depend on the book's state.
 Result<void> check_size(const Compound& request) {
   const auto payments = request.payments;
   uint64_t leases[kLinkedPaymentsMax * kGuardsMax];

@@ -1,5 +1,5 @@
-// A compound request: payments that commit together with each other, with a hold, or with the sum
-// of refunds. Here is what can be said of one without the book.
+// A compound request has payments that commit together with each other, with a hold, or with
+// refunded sums. The functions here examine a request without reading the book.
 #pragma once
 
 #include <span>
@@ -28,7 +28,7 @@ struct Compound {
   const PaymentTerms& terms_of(size_t index) const {
     return terms.empty() ? kPlainTerms : terms[index];
   }
-  // Names the payment in a refusal, where there are several.
+  // Adds the payment's index to the refusal of a list.
   Error at_payment(Error refusal, size_t index) const {
     if (is_list) refusal.payment = static_cast<uint32_t>(index);
     return refusal;
@@ -37,12 +37,12 @@ struct Compound {
 
 // Errors: bad_argument.
 Result<void> check_compound(const Compound& request);
-// Of one payment whose postings have to balance.
+// Checks the number and amounts of a payment's postings, and that they balance.
 Result<void> check_postings(const Payment& payment);
 // Checks a payment that is sent by itself. Errors: bad_argument.
 Result<void> check_single(const Payment& payment);
 
-// Returns whether Session::pay() does the same.
+// Returns whether the terms describe an ordinary payment, as Session::pay() makes.
 bool is_plain(const PaymentTerms& terms);
 // Returns a name for what the request needs of a book that release 0.2 cannot read, or null.
 const char* find_later_feature(const Compound& request);

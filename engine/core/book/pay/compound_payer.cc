@@ -66,10 +66,10 @@ Result<void> CompoundPayer::pay_without_users(Compound request, std::span<const 
   return pay(request, guards, receipts);
 }
 
-// The ids are read last: where the same request commits meanwhile, what it has changed is then no
-// reason to refuse this one.
+// The IDs are read last. If a copy of this request commits meanwhile, this one is then replayed
+// instead of being refused for the copy's effects.
 Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
-  // [gate] Before everything but bad arguments.
+  // [gate] Only bad_argument takes precedence over a closed book.
   if (!(store_.control().gate.load_acquire() & 1)) return store_.closed_code();
   ids_.keep_age(writer_, now.date_ms);
   slots_.begin();
@@ -96,7 +96,7 @@ Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
   return commit(now);
 }
 
-// The hash is of the request as it was sent, the slot of the payment as it is made.
+// The hash comes from the request as it was sent, and the slot from the postings that are booked.
 void CompoundPayer::choose_contents(const Attempt& now) {
   const Compound& request = now.request;
   for (size_t p = 0; p < request.payments.size(); ++p) {
@@ -109,7 +109,7 @@ void CompoundPayer::choose_contents(const Attempt& now) {
   }
 }
 
-// The table answers for a hold that it has, also when its id has long left the window.
+// A hold in the table is replayed even if its ID has left the window.
 Result<bool> CompoundPayer::has_placed_hold(const Attempt& now) {
   const Compound& request = now.request;
   for (size_t p = 0; p < request.terms.size(); ++p) {
@@ -128,7 +128,7 @@ Result<HoldCell> CompoundPayer::read_hold(const PaymentId& id) {
     auto found = holds_.table().recall(HoldKey::of_hold(id));
     if (found && found->is_open()) prefetch_neighbours(store_, tables_, *found);
     if (!found || found->index == 0 || !holds_.is_due(*found)) return found;
-    // By a commit, so that the answer stays whatever another session's clock says.
+    // The expiry is committed, so that a session with another clock gives the same answer.
     if (auto ended = holds_.try_end(*found, HoldState::expired); !ended) return ended.error();
   }
 }
@@ -143,7 +143,7 @@ Result<PaymentInfo> CompoundPayer::read_original(const Refund& refund) {
 }
 
 Result<void> CompoundPayer::read_refunds(PlannedRefunds& refunds) {
-  // Before the sums, whose cell another key may take as soon as the floor has passed the payment.
+  // Read the floor first, because the cell of the sums can be reused once it passes the payment.
   const HoldCell head = holds_.table().read(0);
   if (refunds.original.position.value < head.image.value[kRefundFloor]) return refunds_forgotten();
   if (&refunds == plan_.refunds().data()) floor_version_ = head.image.version;
@@ -256,7 +256,7 @@ Result<void> CompoundPayer::add_table(const Attempt& now) {
   return {};
 }
 
-// The amounts of a refusal follow from these cells, or from there being none.
+// Guards the cells whose content or absence determined the amounts of a refusal.
 void CompoundPayer::guard_table() {
   const auto guard = [this](const HoldCell& cell) {
     set_.guard(tables_.hold(cell.index), cell.image.version);

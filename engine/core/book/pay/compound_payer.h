@@ -1,6 +1,5 @@
-// Executes compound requests: lists, holds and their steps, refunds, and balancing payments. One
-// commit each, with the order of
-// precedence of pay.h.
+// Executes compound requests: lists, holds and their steps, refunds, and balancing payments. Each
+// is one commit, and its refusals have the precedence that pay.h describes.
 //
 // LINEARIZATION POINT: the claim of that commit. Crash windows: those of a payment.
 #pragma once
@@ -40,7 +39,7 @@ class CompoundPayer final : PlanSource {
     std::span<Receipt> receipts;
     int64_t date_ms = 0;
     Verdict verdict{};
-    // The first in order of precedence that is not recorded. The answers of the ids come before it.
+    // The unrecorded refusal with the highest precedence. A stored answer overrides it.
     std::optional<Error> refusal{};
 
     void refuse(Error error);
@@ -80,7 +79,7 @@ class CompoundPayer final : PlanSource {
   RunningBalances balances_;
   SlotCheck slots_;
   uint64_t contents_[kLinkedPaymentsMax];
-  uint64_t kept_contents_[kLinkedPaymentsMax];  // under the ids: the same, or placed
+  uint64_t kept_contents_[kLinkedPaymentsMax];  // as stored under the IDs: see placed_content()
   RequestPlan plan_;
   std::vector<HoldCell> homes_;  // of the holds to be placed, by payment
   uint64_t floor_version_ =

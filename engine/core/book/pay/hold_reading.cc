@@ -59,7 +59,7 @@ Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, con
   if (!found) return found.error();
   const HoldCell& cell = *found;
   if (cell.index == 0) return hold_missing(id);
-  // One that arrives is as it was when it was copied.
+  // The copy of a hold whose slot is still arriving may be stale.
   if (auto served = read_balance(store, tables, {cell.account(), 0});
       !served && served.error().code == Code::slot_moved)
     return served.error();

@@ -24,11 +24,11 @@ struct HoldFill {
   uint64_t used = 0;       // as in HoldCounts
   uint64_t spillable = 0;  // among those
 };
-// Estimates from the first cells, which a hash fills as it does all.
+// Estimates the counts from a sample of at most `cells_max` cells.
 HoldFill estimate_hold_fill(const commit::Store& store, const Tables& tables,
                             uint32_t cells_max = 4096);
 
-// Proves that at the position of `book` each account has held the sum of its open holds.
+// Checks that each account's held amount equals its open holds at the position of `book`.
 // Errors: overrun, damaged.
 Result<void> audit_holds(const commit::Store& store, const Tables& tables, const Accounts& accounts,
                          const BookSnapshot& book, AuditReport& report);

@@ -34,7 +34,7 @@ Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldC
   const auto is_usable = [&](const HoldCell& cell) {
     if (room == Room::of_crossings && cell.index % 8 == 0) return false;
     has_met_spillable |= cell.is_spillable();
-    // Else a hold whose money nobody needs would keep its cell for ever.
+    // Otherwise a due hold would keep its cell until a payment needs its money.
     if (cell.is_open() && is_due(cell)) (void)try_end(cell, HoldState::expired);
     return table_.is_free(cell, age_.horizon()) && !is_taken_in(set, cell);
   };
@@ -133,7 +133,7 @@ void Holds::add_end(WriteSet& set, const HoldCell& hold, HoldState state, int64_
   put(set, hold, kHoldEndedMs, static_cast<uint64_t>(date_ms));
 }
 
-// The account is taken at any version, and no limit binds: the money was its own all the time.
+// The commit accepts any version of the account. No limit applies, since the money is its own.
 void Holds::add_return(WriteSet& set, const HoldCell& hold, HoldState state,
                        std::string_view user) const {
   const int64_t date_ms = base::wall_clock_ms();
@@ -196,7 +196,7 @@ Result<HoldInfo> Holds::void_hold(const PaymentId& id, std::string_view user) {
     if (!found) return found.error();
     const HoldCell& hold = *found;
     const Result<void> allowed = judge_void(hold, id);
-    // That it was captured is this group's to say only while it serves the account.
+    // Report hold_ended only if this group still owns the account's slot.
     if (!allowed && allowed.error().code != Code::hold_ended) return allowed.error();
     SlotCheck slots(writer_.store(), tables_);
     slots.begin();
@@ -220,7 +220,7 @@ Result<bool> Holds::expire_first_due(uint32_t account) {
   if (table_.count() == 0 || account >= tables_.account_count()) return false;
   const int64_t age_ms = age_.now_ms();
   HoldCell due{};
-  // Two references: a std::function holds them without allocating.
+  // A std::function stores two captured references without allocating.
   const bool is_sound = table_.visit_open(account, [&age_ms, &due](const HoldCell& hold) {
     if (hold.is_due(age_ms)) due = hold;
     return due.index == 0;

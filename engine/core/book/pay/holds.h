@@ -1,4 +1,4 @@
-// Changing the table of holds: what a payment's commit adds for a hold, and void and expiry.
+// Changes the table of holds, either within a payment's commit or by a void or an expiry.
 //
 // LINEARIZATION POINT of each: the claim of its one commit. Capture, change, void and expiry write
 // the hold's cell at the version at which they read it open, so one of them wins, and the others
@@ -22,8 +22,8 @@ struct NewHold {
   Amount captured = 0;  // in the group that it comes from; the payment's debit is the rest
 };
 
-// Payments to other groups leave an eighth of the table. Else two groups that are full of them had
-// no room for each other's decisions, and none would ever end.
+// Payments to other groups leave an eighth of the table free. Otherwise two full groups would have
+// no room for each other's decisions, and would deadlock.
 enum class Room { all, of_crossings };
 
 class Holds {
@@ -42,10 +42,10 @@ class Holds {
   // Returns whether `set` has given the cell to a key, or has changed its state.
   bool is_taken_in(const commit::WriteSet& set, const HoldCell& cell) const;
 
-  // These seven add to `set` and commit nothing of it.
+  // The next seven functions add to `set` without committing it.
   void put(commit::WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t value) const;
-  // Takes a cell for a key that find() did not find from `home`; put its kHoldInfo before the next
-  // is taken. Errors: book_full.
+  // Takes a cell for a key that find() did not find from `home`. Write the cell's kHoldInfo before
+  // taking another. Errors: book_full.
   Result<HoldCell> take_cell(commit::WriteSet& set, const HoldKey& key, const HoldCell& home,
                              Room room = Room::all);
   void add_open(commit::WriteSet& set, const HoldCell& cell, const NewHold& hold) const;
@@ -56,17 +56,17 @@ class Holds {
   void add_update(commit::WriteSet& set, const HoldCell& hold, const HoldCell& after,
                   std::optional<std::chrono::milliseconds> ttl) const;
   void add_end(commit::WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const;
-  // Ends it, gives its money back, and describes the commit. The cell of a hold that has moved is
-  // left spent, because the hold may come back.
+  // Ends the hold, returns its money, and describes the commit. The cell of a hold that has moved
+  // is marked as spent, because the hold may come back.
   void add_return(commit::WriteSet& set, const HoldCell& hold, HoldState state,
                   std::string_view user = {}) const;
 
   // As Session::void_hold().
   Result<HoldInfo> void_hold(const PaymentId& id, std::string_view user = {});
-  // Tries once to void or expire a hold that was read open; false: another commit came first.
+  // Tries once to void or expire an open hold. Returns false if another commit came first.
   // Errors: those of failure_of(); those of judge_return(); slot_moved, slot_moving.
   Result<bool> try_end(const HoldCell& hold, HoldState state, std::string_view user = {});
-  // Tries to expire the oldest hold of an account that is due; false: there is none.
+  // Tries to expire the account's oldest due hold. Returns false if it has none.
   Result<bool> expire_first_due(uint32_t account);
   // Ends the hold in a cell if it is due at that age, and returns whether this call did.
   // Errors: as try_end().

@@ -175,7 +175,7 @@ Result<void> add_refund(const PaymentInfo& original, const Refund& refund, Payme
     if (back.amount > left) return at_posting(exceeded(left), payment, i);
     refunded[at] += back.amount;
   }
-  return check_postings(payment);  // they may come from the caller's original
+  return check_postings(payment);  // The postings may come from the caller's original.
 }
 
 }  // namespace casbook::book

@@ -18,7 +18,7 @@ RunningBalances::Leg& RunningBalances::leg_of(uint32_t account) {
   return leg;
 }
 
-// A change of the limits writes the traits too, so their version vouches for the profile.
+// A change of the limits also writes the traits, so their version protects the profile's read.
 void RunningBalances::read(Leg& leg) const {
   const commit::Store& store = writer_.store();
   const auto hot = commit::read_cell<3>(store, writer_.executor(), tables_.account(leg.account));
@@ -49,7 +49,7 @@ uint32_t RunningBalances::entries() const {
   return entries;
 }
 
-// The bound of a credit needs the word of what is held, which a step of a hold may write.
+// A credit's bound and a step of a hold would both name kHeld, which a commit may name only once.
 bool RunningBalances::Leg::may_be_added() const {
   if (is_balanced && !base::mutated(base::Mutant::balancing_at_any_version)) return false;
   return is_busy && !is_closing && !(moved_peak && has_hold_step);

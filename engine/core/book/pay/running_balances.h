@@ -1,4 +1,4 @@
-// The accounts of one commit, moved by one payment after the other and judged after each.
+// Tracks the accounts of one commit, and checks their limits after each of its payments.
 //
 // An account is written at the version that was read. One that has changed between two attempts is
 // busy: its money is added at any version, within the bounds that keep every step of the commit
@@ -21,10 +21,10 @@ class RunningBalances {
   void clear() { known_ = 0; }
   // Reads the accounts, and judges the payments up to the first that is refused.
   Verdict judge(std::span<PlannedPayment> payments);
-  // Returns how many entries the next two add at least.
+  // Returns the least number of entries that the accounts add to the commit.
   uint32_t entries() const;
   void add_changes(commit::WriteSet& set) const;
-  // Adds what makes the commit fail unless the refusal is true at its position.
+  // Adds guards that fail the commit unless the refusal is still correct at its position.
   void add_refusal(commit::WriteSet& set, Code code) const;
   // Fills in what was available after each payment, once `set` is committed.
   void fill(std::span<const PlannedPayment> payments, const commit::WriteSet& set,
@@ -46,7 +46,7 @@ class RunningBalances {
   log::LogWriter& writer_;
   const Tables& tables_;
   Leg legs_[kLinkedPostingsMax];
-  uint32_t count_ = 0, known_ = 0;  // read in this attempt; in any of this request
+  uint32_t count_ = 0, known_ = 0;  // the legs read in this attempt, and in any attempt
   const Leg* refused_ = nullptr;
 };
 

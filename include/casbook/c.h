@@ -71,6 +71,7 @@ typedef struct {
   uint32_t size, flags, code, frozen, scale, closed;
   int64_t min_available, max_available;
   char id[48], ledger[24];
+  char whole_id[136];  // If the ID has over 47 bytes, `id` is empty and the call needs this field.
 } casbook_account_info;
 typedef struct { uint32_t size, unused; int64_t available, held; uint64_t position; } casbook_funds;
 typedef struct {

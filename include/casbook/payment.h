@@ -18,7 +18,7 @@ enum class Side : uint8_t { debit = 0, credit = 1 };
 struct Posting {
   Account account;
   Side side = Side::debit;
-  Amount amount = 0;  // minor units, 1 to 2^63-1
+  Amount amount = 0;  // minor units, 0 to 2^63-1; a payment needs a posting above 0
   bool operator==(const Posting&) const = default;
 };
 

@@ -29,7 +29,7 @@ namespace base {
 class OlderIds;
 }
 
-constexpr uint32_t kAccountIdBytesMax = 40;
+constexpr uint32_t kAccountIdBytesMax = 64;
 constexpr uint32_t kPaymentIdBytesMax = 128;
 
 // An id given by the caller, of one of three kinds:
@@ -48,8 +48,8 @@ constexpr uint32_t kPaymentIdBytesMax = 128;
 //  a ULID  in either case. 26 characters that say a year before 2015 or after 2100 are no ULID, nor
 //          are 26 decimal digits
 //
-// Only a payment can have an id of more than 40 bytes. A book compares such a text by its digest,
-// which is the id "long:" followed by 175 bits of the text's BLAKE2b hash. The two compare equal.
+// A text of more than 40 bytes compares equal to its digest, which is the id "long:" followed by
+// 175 bits of the text's BLAKE2b hash. A digest can name a payment, but not an account.
 //
 // A UUIDv7 with hyphens and a ULID carry their time, whatever a clock says. A plain value: copied
 // freely, no function but text() and a failing parse() allocates.
@@ -113,7 +113,7 @@ enum class Level : uint8_t {
   durable,  // synced on disk; in a cluster, on the disks of a majority
 };
 
-// parse() takes and refuses what ExternalId::parse does, but an account's id has at most 40 bytes.
+// parse() takes and refuses what ExternalId::parse does, but an account's id has at most 64 bytes.
 struct AccountId {
   ExternalId value;
   static Result<AccountId> parse(std::string_view text) {
@@ -131,16 +131,16 @@ struct PaymentId {
   bool operator==(const PaymentId&) const = default;
 };
 
-// Amounts are integers in minor units of their ledger: 1 to 2^63-1 in a posting.
+// Amounts are integers in minor units of their ledger: 0 to 2^63-1 in a posting.
 using Amount = int64_t;
 
 // The scale is the number of decimals of the ledger, 0 to 18: at scale 2, "12.3" is 1230. Integers
 // only, never rounded. Parsing does not allocate unless it refuses.
 
-// Digits, or digits, a point and 1 to `scale` digits: "12", "12.3", "007.50". Leading zeros are
+// Digits, or digits, a point and digits: "12", "12.3", "007.5000". Leading and trailing zeros are
 // accepted, for they change no value. bad_argument, naming the text and what was expected: anything
-// else (empty, ".5", "1.", signs, blanks, exponents, separators), more decimals than the scale even
-// if they are zeros, zero, more than 2^63-1 minor units, a scale above 18.
+// else (empty, ".5", "1.", signs, blanks, exponents, separators), a digit other than 0 beyond the
+// scale, zero, more than 2^63-1 minor units, a scale above 18.
 CASBOOK_EXPORT Result<Amount> parse_amount(std::string_view text, uint32_t scale);
 // As parse_amount, but a leading minus and zero are allowed, down to -2^63: limits and balances.
 CASBOOK_EXPORT Result<Amount> parse_signed_amount(std::string_view text, uint32_t scale);

@@ -54,7 +54,7 @@ class Upgrade : public testing::Test {
   }
   bool is_upgraded() const {
     const arena::FixedHeader header = core()->mapping->header();
-    return header.format_version == 9 && header.geometry.id_buckets == 1;
+    return header.format_version == 10 && header.geometry.id_buckets == 1;
   }
   static Payment payment(const Book& book, const std::string& id) {
     return Payment(payment_id(id))
@@ -214,8 +214,8 @@ TEST_F(Upgrade, ThatFailsLeavesARebuiltBookToTheCommand) {
   EXPECT_THAT(daemon_->events(), HasSubstr("event=book_not_upgraded"));
   EXPECT_FALSE(pay("served as it is").replayed);
   stop();
-  ASSERT_EQ(core()->mapping->header().format_version, 9u);
-  expect_answer({"upgrade", "stopped"}, {{"former_format", 7}, {"format", 9}});
+  ASSERT_EQ(core()->mapping->header().format_version, 10u);
+  expect_answer({"upgrade", "stopped"}, {{"former_format", 7}, {"format", 10}});
   expect_sound();
   EXPECT_THAT(serve(), HasSubstr("event=book_resumed"));
   EXPECT_TRUE(pay("served as it is").replayed);

@@ -58,6 +58,7 @@ std::optional<Amount> model(const std::string& text, uint32_t scale) {
   std::smatch match;
   if (!std::regex_match(text, match, form)) return std::nullopt;
   std::string fraction = match[3];
+  while (fraction.ends_with('0')) fraction.pop_back();
   if (fraction.size() > scale) return std::nullopt;
   fraction.resize(scale, '0');
   Wide value = 0;

@@ -1,4 +1,5 @@
 // c_requests DIRECTORY: requests and lists from C, structs of release 0.2, and calls after a fork.
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -98,6 +99,20 @@ static void a_list_fills_only_its_capacity(void) {
   CASBOOK_CHECK(casbook_list_holds(book, NULL, NULL, 1, &total) == CASBOOK_BAD_ARGUMENT);
 }
 
+static void an_account_id_is_never_truncated(void) {
+  const char* const id = "customer-eu-5f0c2e7a-81d4-4c3b-a6e9-0123456789ab";
+  casbook_account fits, longer;
+  CASBOOK_CHECK(casbook_open_account(session, id + 1, "EUR", NULL, &fits) == 0);
+  CASBOOK_CHECK(casbook_open_account(session, id, "EUR", NULL, &longer) == 0);
+  casbook_account_info info = {.size = offsetof(casbook_account_info, whole_id), .whole_id = "?"};
+  CASBOOK_CHECK(casbook_describe_account(book, fits, &info) == 0);
+  CASBOOK_CHECK(strcmp(info.id, id + 1) == 0 && info.whole_id[0] == '?');
+  CASBOOK_CHECK(casbook_describe_account(book, longer, &info) == CASBOOK_BAD_ARGUMENT);
+  info.size = sizeof info;
+  CASBOOK_CHECK(casbook_describe_account(book, longer, &info) == 0);
+  CASBOOK_CHECK(strcmp(info.whole_id, id) == 0 && info.id[0] == 0);
+}
+
 static void ignore_payment(const casbook_payment_info* info, void* context) {
   (void)info;
   (void)context;
@@ -184,5 +199,6 @@ int main(int count, char** words) {
   a_request_replays_the_call_of_the_same_kind();
   structs_of_release_0_2_are_not_written_past_their_end();
   a_list_fills_only_its_capacity();
+  an_account_id_is_never_truncated();
   every_call_fails_after_a_fork();
 }

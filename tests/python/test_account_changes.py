@@ -80,7 +80,7 @@ class OneHost(Scene):
         self.assertEqual(code_of(self.book.open_accounts, range(100), "EUR", timeout=0.01), "outcome_unknown")
         self.assertEqual(len(self.book.accounts()), 103)
         self.host.daemon.send_signal(signal.SIGCONT)
-        for bad in "carol", 7, ["carol", "x" * 41]:
+        for bad in "carol", 7, ["carol", "x" * 65]:
             self.assertEqual(code_of(self.book.open_accounts, bad, "EUR"), "bad_argument")
         longer_than_the_ring = ["alice", *range(1400)]
         self.assertEqual(code_of(self.book.open_accounts, longer_than_the_ring, "EUR", timeout=TIMEOUT), "account_exists")

@@ -90,6 +90,12 @@ class Upgrade(Scene):
             self.install(upgraded, BUILD / "casbook")
             upgraded.daemon.stop()
             upgraded.start()
+            until(lambda: self.hand_over(group, upgraded), upgraded.daemon.said)
+            opening = f"account open till {LONG_ID} --ledger EUR"
+            if upgraded.node < 3:
+                until(lambda: "format_older" in upgraded.run(opening, None).stderr)
+            else:
+                until(lambda: upgraded.run(opening, None).returncode == 0)
             # Each host of the mixed cluster leads in turn, and takes the calls that the others forward.
             for leader in group:
                 until(lambda: self.hand_over(group, leader), leader.daemon.said)

@@ -49,7 +49,7 @@ class Payments(Till):
     def test_nothing_is_cut_short_or_rounded(self) -> None:
         before = self.book.position
         wrong = [("amount", transfer("1", each)) for each in (0, -5, 2**64 + 5, 2.5, True, "5")]
-        wrong += [("id", transfer("funds\0x")), ("128", transfer("x" * 129)), ("40", transfer("1", payee="x" * 41)), ("code", transfer("1", code=2**32)),
+        wrong += [("id", transfer("funds\0x")), ("128", transfer("x" * 129)), ("64", transfer("1", payee="x" * 65)), ("code", transfer("1", code=2**32)),
                   ("reference", transfer("1", reference="x" * 141)), ("user_data", transfer("1", user_data=-1)),
                   ("postings", Payment("1", postings=transfer("1").postings * 5)),
                   ("", transfer("1").credit("bank", 1)), ("id", transfer("\ud800"))]

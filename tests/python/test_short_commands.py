@@ -39,7 +39,7 @@ class Commands(Scene):
         self.assertEqual([self.available("bank"), self.available("tokyo")], ["0.00", "0"])
 
     def test_several_accounts_are_checked_before_any_is_opened(self):
-        self.host.run(f"account open till first {'x' * 41} --ledger EUR", 2)
+        self.host.run(f"account open till first {'x' * 65} --ledger EUR", 2)
         self.host.run("account open till first [a,b] --ledger EUR", 2)
         self.host.run("balance till first", 1)
         refusal, = self.host.ask("account open till first tokyo last --ledger EUR", 1)

@@ -45,7 +45,7 @@ class TableGrowth(Scene):
         open_accounts(host.start())
         return host
 
-    def host_of_format_9(self):
+    def host_of_fixed_size(self):
         host = self.growing_host(0)
         self.set_memory_max(host, "memory_max = 0", 'memory_max = "1GiB"')
         return host
@@ -145,7 +145,7 @@ class TableGrowth(Scene):
         until(lambda: status(host)["accounts_max"] == 2 * full["accounts_max"])
 
     def test_a_failed_resize_is_not_repeated_at_once(self) -> None:
-        host = self.host_of_format_9()
+        host = self.host_of_fixed_size()
         (host.journal / "archive").write_text("not a directory")
         host.run("ledger open till CZK --scale 2")
         host.daemon.expect("event=table_not_growing.*subject=ledgers.*not a directory")
@@ -157,7 +157,7 @@ class TableGrowth(Scene):
         host.daemon.expect("event=trouble_over trouble=table_not_growing")
 
     def test_a_conversion_waits_for_a_subscriber_that_would_miss_records(self) -> None:
-        host = self.host_of_format_9()
+        host = self.host_of_fixed_size()
         term = status(host)["term"]
         run(BUILD / "tests/python/stuck_subscriber", host.shm)
         host.run("ledger open till CZK --scale 2")
@@ -182,9 +182,9 @@ class TableGrowth(Scene):
         self.assertEqual(after["term"], before["term"])
         self.assertGreater(int(next(each for each in after["followers"] if each["name"] == "auditor")["lag"]), 50)
 
-    def test_a_book_of_format_9_is_copied_once(self):
-        host = self.host_of_format_9()
-        self.assertEqual(status(host)["format"], 9)
+    def test_a_book_of_fixed_size_is_copied_once(self):
+        host = self.host_of_fixed_size()
+        self.assertEqual(host.daemon.count("book_resized"), 0)
         open_many(host, 300)
         self.assertEqual((status(host)["format"], host.daemon.count("book_resized")), (10, 1))
 
@@ -225,7 +225,7 @@ class TableGrowth(Scene):
             # No scan has touched a hole.
             until(lambda: (host.shm / "casbook.till").stat().st_blocks * 512 == status(host)["bytes"])
 
-    def test_a_cluster_of_format_9_is_copied_once(self):
+    def test_a_cluster_of_fixed_size_is_copied_once(self):
         group = self.growing_cluster(0)
         group.run(payment("before"))
         for host in group:

@@ -91,7 +91,7 @@ class ClusterResize : public ClusterFaults {
 TEST_F(ClusterResize, GrowsAndShrinksAndSurvivesTheLossOfAllMemory) {
   if (!make_group()) GTEST_SKIP() << "no hosts here";
   start_members();
-  expect_everywhere({{"format", 9}});
+  expect_everywhere({{"format", 10}});
   run_on_leader({"resize", "b", "--accounts", "5000", "--payments", "200000", "--leases", "99",
                  "--sessions", "40", "--window", "48h"});
   expect_everywhere({{"accounts_max", 5000},
@@ -226,7 +226,7 @@ TEST_F(ClusterResize, UpgradesAGroupOfTheFormerFormatThatANewHostHasJoined) {
   add_fourth_host();
   expect_everywhere({{"format", 7}});
   run_on_leader({"upgrade", "b"});
-  expect_everywhere({{"format", 9}});
+  expect_everywhere({{"format", 10}});
   run_->end({.is_quorum_kept = true});
 }
 
@@ -268,7 +268,7 @@ TEST_F(ClusterResize, UpgradesAGroupOfTheFormerReleaseWithOneStop) {
   expect_everywhere({{"quarantined", false}});
   run_on_leader({"upgrade", "b"});
   run_->end({});
-  expect_everywhere({{"format", 9}});
+  expect_everywhere({{"format", 10}});
 }
 
 }  // namespace

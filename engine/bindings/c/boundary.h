@@ -67,6 +67,8 @@ template <>
 inline constexpr size_t kFirstSize<casbook_receipt> = offsetof(casbook_receipt, moved_known);
 template <>
 inline constexpr size_t kFirstSize<casbook_hold_info> = offsetof(casbook_hold_info, held);
+template <>
+inline constexpr size_t kFirstSize<casbook_account_info> = offsetof(casbook_account_info, whole_id);
 
 // Returns the size of a caller's struct, which may be that of an earlier or a later release.
 template <class T>

@@ -11,7 +11,7 @@ namespace casbook::api {
 // the limit and its range.
 Result<arena::CreateRequest> plan_arena(std::string_view name, const CreateOptions& options,
                                         std::optional<uint64_t> hash_seed = {});
-// Gives the tables of a planned arena the addresses to grow in place, which makes it one of format 10.
+// Gives the tables of a planned arena the addresses to grow in place.
 void reserve_for_growth(arena::CreateRequest& request);
 
 }  // namespace casbook::api

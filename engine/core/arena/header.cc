@@ -76,7 +76,7 @@ const char* fault_of(const FixedHeader& header) {
   if (header.format_version == kFormatVersionOldest &&
       (header.geometry.payment_blocks != 0 || header.geometry.id_buckets != 0))
     return "the header lists payment records, which its format does not support";
-  if (header.geometry.grows_in_place != (header.format_version == kFormatVersionGrowing ? 1 : 0))
+  if (header.geometry.grows_in_place > (header.format_version == kFormatVersion ? 1 : 0))
     return "the header's tables do not match its format";
   if (const char* fault = region_fault(header)) return fault;
   return cell_table_fault(header);
@@ -109,7 +109,7 @@ Result<FixedHeader> lay_out(const CreateRequest& request, uint64_t granule) {
   if (!end) return error_with(Code::bad_argument, "the book would be larger than 64 TiB");
 
   header.magic = kMagic;
-  header.format_version = request.geometry.grows_in_place ? kFormatVersionGrowing : kFormatVersion;
+  header.format_version = kFormatVersion;
   header.header_bytes = sizeof(FixedHeader);
   header.file_bytes = round_up(*end, granule);
   header.incarnation = base::random_word();
@@ -127,12 +127,12 @@ Result<void> check_header(const FixedHeader& header, uint64_t bytes_read, uint64
   if (bytes_read < offsetof(FixedHeader, header_bytes) || header.magic != kMagic)
     return error_with(Code::foreign_file, "the file does not start with the header of a book");
   const bool is_older = header.format_version < kFormatVersionOldest;
-  if (is_older || header.format_version > kFormatVersionGrowing) {
+  if (is_older || header.format_version > kFormatVersion) {
     return error_with(is_older ? Code::format_older : Code::format_newer,
                       "the book has format " + std::to_string(header.format_version) +
                           ", and this program supports formats " +
                           std::to_string(kFormatVersionOldest) + " to " +
-                          std::to_string(kFormatVersionGrowing));
+                          std::to_string(kFormatVersion));
   }
   if (bytes_read < sizeof(FixedHeader))
     return error_with(Code::truncated, "the file ends inside its header");

@@ -17,9 +17,9 @@ namespace casbook::arena {
 
 constexpr uint64_t kMagic = 0x6b6f6f6273616300;  // "\0casbook", little-endian
 // Bump when the meaning or place of any shared byte changes.
-constexpr uint32_t kFormatVersion = 9;
-// Format 10 is format 9 with tables that grow in place (tables.h). Both are current.
-constexpr uint32_t kFormatVersionGrowing = 10;
+constexpr uint32_t kFormatVersion = 10;
+// Format 9 has no tables that grow in place, amounts of zero or account IDs of more than 40 bytes.
+constexpr uint32_t kFormatVersionExtended = 9;
 // Format 8 has no extensions of payment records (commit/payment_extension.h) and no payment IDs of
 // more than 40 bytes. Its cells are the same, and such a book is used as it is.
 constexpr uint32_t kFormatVersionPrevious = 8;
@@ -82,7 +82,7 @@ struct Geometry {
   uint64_t block_bytes;
   uint32_t payment_blocks;  // of payment records, behind the other blocks; 0 in format 7
   uint8_t id_buckets;       // how payment ids stand: commit/id_bucket.h; 0 in format 7
-  uint8_t grows_in_place;   // 1 in format 10, where the limits above are the first ones
+  uint8_t grows_in_place;   // 1: the limits above are the first ones; 0 before format 10
   uint16_t hold_thousands;  // 0: as many holds as go with the payments, see holds_of()
 };
 
@@ -260,7 +260,7 @@ struct ReplicationLines {
   base::AtomicU64 digest_position;      // of the last of these that was equal, or was made
   base::AtomicU64 member_roles;         // MemberRole of nodes[i]: bits 4i .. 4i + 3
   base::AtomicU64 refused_disks;        // nodes met with another disk than their id had before
-  base::AtomicU64 are_members_current;  // 1: every member is known to run a release after 0.2
+  base::AtomicU64 are_members_current;  // all members run a release after 0.2 (1) or 0.3 (2)
   base::AtomicU64 resize_until_ns;      // of a single host, see api/live_resize.h
 };
 static_assert(std::is_standard_layout_v<ReplicationLines> &&

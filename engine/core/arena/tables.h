@@ -1,6 +1,6 @@
 // The places and sizes of the tables of cells. All of this is part of the arena's format.
 //
-// In format 10, a table that can grow is followed by addresses for its later cells, so no cell ever
+// A table that can grow in place is followed by addresses for its later cells, so no cell ever
 // moves. The header describes these reserved extents. How often each table has doubled is a word
 // of the book, which changes by a commit (log/GROWTH.md).
 #pragma once

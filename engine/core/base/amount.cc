@@ -86,7 +86,7 @@ Result<Amount> parse(std::string_view text, uint32_t scale, Sign sign) {
   if (!decimal) return refusal(text, shape(sign));
   const bool is_negative = decimal->is_negative;
   if (is_negative && sign == Sign::refused) return refusal(text, shape(sign));
-  if (decimal->fraction.size() > scale) {
+  if (decimal->fraction.find_first_not_of('0', scale) != std::string_view::npos) {
     return refusal(text, "at most " + std::to_string(scale) + " decimals");
   }
   // The negative range has one more: its magnitude is computed without a sign.

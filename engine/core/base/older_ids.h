@@ -29,6 +29,11 @@ inline bool is_same_text(const ExternalId& a, const ExternalId& b) {
   return a.kind() == b.kind() && a.size() == b.size() && a.words() == b.words();
 }
 
+// Returns the text that all spellings of an ID share. A long ID gives its text, not its digest.
+inline std::string canonical_text(const ExternalId& id) {
+  return id.has_digest() ? id.text() : id.canonical().text();
+}
+
 class OlderIds {
  public:
   // Lists the spellings that release 0.1 may have stored, starting with the one that was sent. The

@@ -2,6 +2,8 @@
 
 #include <boost/crc.hpp>
 
+#include "base/older_ids.h"
+
 namespace casbook {
 
 uint32_t slot_of(std::string_view key) {
@@ -12,6 +14,6 @@ uint32_t slot_of(std::string_view key) {
   return crc.checksum() % kSlotCount;
 }
 
-uint32_t slot_of(const AccountId& account) { return slot_of(account.value.canonical().text()); }
+uint32_t slot_of(const AccountId& account) { return slot_of(base::canonical_text(account.value)); }
 
 }  // namespace casbook

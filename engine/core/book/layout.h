@@ -62,7 +62,11 @@ enum ProfileWord : uint32_t {
   kUserData = 8,  // 2 words
   kOpenedMs = 10,
   kHolds = 11,  // its newest open hold << 32 | its oldest: hold_table.h
+  kIdRest = 12,  // 3 words: the bytes of the id after the first 40
+  kProfileWords = 15,
 };
+constexpr uint32_t kAccountIdWords = 8;
+constexpr uint32_t account_id_word(uint32_t i) { return i < 5 ? kIdWords + i : kIdRest + i - 5; }
 
 // A bucket of payment ids: see commit/id_bucket.h and payment_ids.h.
 enum BucketWord : uint32_t {

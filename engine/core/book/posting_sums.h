@@ -19,6 +19,10 @@ inline std::span<const Posting> postings_of(const PaymentInfo& payment) {
   return {payment.postings.data(), std::min(payment.posting_count, kPaymentPostingsMax)};
 }
 
+inline bool has_zero_posting(const Payment& payment) {
+  return std::ranges::count(postings_of(payment), 0, &Posting::amount) != 0;
+}
+
 inline WideAmount signed_amount(const Posting& posting) {
   return posting.side == Side::credit ? WideAmount{posting.amount} : -WideAmount{posting.amount};
 }

@@ -71,6 +71,7 @@ class Store {
   bool has_payment_records() const { return payment_lines_ != 0; }
   // Returns whether those records may have extensions, which they can from format 9 on.
   bool has_payment_extensions() const { return has_payment_extensions_; }
+  uint32_t format() const { return mapping().header().format_version; }
   // Null when the reference names no line at which a record stands.
   PaymentRecord* find_payment(uint64_t reference) const;
   // The block in which a payment's record stands.

@@ -34,8 +34,8 @@ enum Word : uint32_t {
   kReleasedCount = 9,     // and what was left then
   kKey = 10,              // bytes of the name | seat << 8; 0: this slot was never used
   kText = 11,             // 8 words: the name, and right behind it the value
-  // Each insertion of a key whose home is this slot writes it. In format 10 it is the commit::Reach
-  // of those keys in the parts after the first, and otherwise it counts them.
+  // Each insertion of a key whose home is this slot writes it. If tables grow in place it is the
+  // commit::Reach of those keys in the parts after the first, and otherwise it counts them.
   kInsertions = 19,
   kMoreText = 20,         // 10 words: the text goes on
   kTraits = 30,           // date of the grant:44 | bytes of the value:8 | rank:5 | the bits below

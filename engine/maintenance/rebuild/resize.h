@@ -47,7 +47,7 @@ struct NewLimits {
   std::optional<uint64_t> sessions{}, records{};
   std::optional<std::chrono::milliseconds> window{};
   std::optional<uint64_t> holds{};
-  bool grows_in_place = false;  // converts the book to format 10
+  bool grows_in_place = false;  // reserves the addresses for that
   bool operator==(const NewLimits&) const = default;
 };
 

@@ -30,7 +30,7 @@ Error exceeds_memory_max(const Config& config) {
 Result<GrowthPlan> plan_growth_by_resize(const Config& config, const api::Core& core,
                                          GrowingTable table, bool may_convert) {
   const arena::Mapping& file = *core.mapping;
-  if (file.header().format_version < arena::kFormatVersion)
+  if (file.header().format_version < arena::kFormatVersionExtended)
     return base::error_of(Code::format_older,
                           "the book has the format of an earlier release. Run `casbook upgrade`");
   if (!expect_subscribers_caught_up(core.store, Subscribers::absent))

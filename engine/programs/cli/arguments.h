@@ -31,7 +31,7 @@ CLI::App& add_with_book(Menu& menu, CLI::App& parent, const CommandText& text,
   return command;
 }
 void add_csv(CLI::App& command, bool& as_csv);
-// An account's id: 1 to 40 bytes. Positional unless `name` begins with dashes.
+// An account's id: 1 to 64 bytes. Positional unless `name` begins with dashes.
 CLI::Option* add_id(CLI::App& command, const std::string& name, std::string& id,
                     const std::string& purpose);
 // The same for a payment's ID, which has 1 to 128 bytes.

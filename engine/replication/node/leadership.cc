@@ -68,9 +68,7 @@ Result<bool> Leadership::collect() {
 // Release 0.2 cannot read packed entries, and release 0.3 reads only packed payments in them.
 journal::BodyForm Leadership::choose_form() const {
   if (!node_.are_members_current()) return journal::BodyForm::plain;
-  for (const raft::Server& server : node_.rules().configuration().servers)
-    if (server.id != node_.options.self.id && !node_.transport->reads_packed_records(server.id))
-      return journal::BodyForm::packed_payments;
+  if (!node_.do_members_read_format_10()) return journal::BodyForm::packed_payments;
   return journal::BodyForm::packed;
 }
 

@@ -111,6 +111,7 @@ class Node {
   const raft::Consensus& consensus() const { return parts_.consensus; }
   const raft::Rules& rules() const { return parts_.rules(); }
   bool are_members_current() const { return parts_.are_members_current(); }
+  bool do_members_read_format_10() const { return parts_.do_members_read_format_10(); }
   const transport::Transport& transport() const { return *parts_.transport; }
   bool is_disk_stalled() const { return disk_watch_.is_stalled(); }
   // As in DigestJudge.

@@ -46,6 +46,12 @@ struct NodeParts {
       return server.id == options.self.id || transport->reads_packed_entries(server.id);
     });
   }
+  // Returns whether no member runs release 0.3 either.
+  bool do_members_read_format_10() const {
+    return std::ranges::all_of(rules().configuration().servers, [this](const raft::Server& server) {
+      return server.id == options.self.id || transport->reads_packed_records(server.id);
+    });
+  }
   void send(const Outgoing& message) const { transport->send({&message, 1}, now_ns); }
 
   const NodeOptions options;

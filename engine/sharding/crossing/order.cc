@@ -35,7 +35,8 @@ Result<RecordedPayment> describe_recorded(const api::Core& core, const PaymentIn
       line.account = note->counterparty.account.value;
       line.is_remote = true;
       if (line.side == Side::debit) line.amount = std::min(line.amount, note->payer_debit);
-      recorded.is_part = line.side == Side::credit || note->payer_debit != posting.amount;
+      recorded.is_part =
+          line.side == Side::credit ? posting.amount != 0 : note->payer_debit != posting.amount;
     }
     recorded.lines.push_back(std::move(line));
   }

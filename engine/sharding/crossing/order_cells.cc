@@ -10,7 +10,7 @@ namespace casbook::book {
 namespace {
 
 constexpr uint32_t kPartWords = 8;
-constexpr uint32_t kOrderWordsMax = 14 * kPartWords;
+constexpr uint32_t kOrderWordsMax = 16 * kPartWords;
 enum OrderWord : uint32_t { kOrderInfo = 0, kOrderPayee = 1, kOrderUserData = 6, kOrderText = 8 };
 
 using OrderWords = std::array<uint64_t, kOrderWordsMax>;
@@ -18,7 +18,7 @@ using OrderWords = std::array<uint64_t, kOrderWordsMax>;
 constexpr uint32_t count_words(size_t bytes) { return static_cast<uint32_t>((bytes + 7) / 8); }
 constexpr uint32_t kIdWordsMax = 1 + count_words(kPaymentIdBytesMax);
 static_assert(kOrderText + count_words(kReferenceBytesMax + kUserNameBytesMax) + 2 +
-                  2 * kIdWordsMax + 5 * kPaymentPostingsMax <=
+                  3 * kIdWordsMax + 5 * kPaymentPostingsMax <=
               kOrderWordsMax);
 
 HoldKey key_of_order(const PaymentId& id, uint32_t part) {
@@ -179,6 +179,7 @@ Result<uint32_t> add_order(Holds& holds, commit::WriteSet& set, const PaymentId&
   const size_t user_bytes = payment.user().copy(text + reference_bytes, kUserNameBytesMax);
   const uint32_t text_end = kOrderText + count_words(reference_bytes + user_bytes);
   OrderCursor cursor(words, text_end);
+  if (payee.has_digest()) cursor.put_id(payee);
   if (order.has_extension()) put_extension(cursor, order);
   words[kOrderInfo] = static_cast<uint64_t>(payee.kind()) | payee.size() << 8 |
                       reference_bytes << 16 | user_bytes << 24 |
@@ -213,14 +214,18 @@ std::optional<StoredOrder> read_order(const commit::Store& store, const Tables& 
   const uint64_t info = words[kOrderInfo];
   const OrderSizes sizes(info);
   OrderCursor cursor(words, sizes.text_end);
-  CrossingOrder order = sizes.end > sizes.text_end ? take_extension(cursor)
-                                                   : order_of_hold(store, tables, table, hold);
+  std::array<uint64_t, 5> short_payee;
+  std::copy_n(&words[kOrderPayee], short_payee.size(), short_payee.begin());
+  const auto bytes = static_cast<uint8_t>(info >> 8);
+  const ExternalId payee =
+      bytes > kIdBytesMax
+          ? cursor.take_id().value
+          : ExternalId::of_words(static_cast<ExternalId::Kind>(info), bytes, short_payee);
+  CrossingOrder order =
+      sizes.end > cursor.at() ? take_extension(cursor) : order_of_hold(store, tables, table, hold);
   if (table.read(hold.index).image.word_version[kHoldInfo] != hold.image.word_version[kHoldInfo])
     return std::nullopt;
-  std::array<uint64_t, 5> payee;
-  std::copy_n(&words[kOrderPayee], payee.size(), payee.begin());
-  order.payee = {ExternalId::of_words(static_cast<ExternalId::Kind>(info),
-                                      static_cast<uint8_t>(info >> 8), payee)};
+  order.payee = {payee};
   const char* const text = reinterpret_cast<const char*>(&words[kOrderText]);
   order.payment.user_data(words[kOrderUserData], words[kOrderUserData + 1]);
   order.payment.reference({text, sizes.reference}).user({text + sizes.reference, sizes.user});

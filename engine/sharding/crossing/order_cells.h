@@ -3,10 +3,11 @@
 // each:
 //
 //   0      payee's kind | bytes << 8 | reference bytes << 16 | user bytes << 24 | words of the
-//          extension << 32
-//   1      the payee, 5 words
+//          last two parts << 32
+//   1      the payee or its digest, 5 words
 //   6      user data, 2 words
 //   8      the reference followed by the user, filled up to whole words
+//   ..     the whole payee, if it has more than 40 bytes
 //   ..     the extension, unless the payment has one debit and one credit, as in release 0.2:
 //            PaymentKind | keeps the hold << 8 | postings << 16 | remote posting << 24 | code << 32
 //            the content, the payment's ID and the related ID

@@ -49,6 +49,13 @@ Result<void> check_order(const Order& order) {
   return book::check_compound(book::Compound::of_one(payment, terms));
 }
 
+std::optional<book::LaterFeature> find_later_feature(const Order& order) {
+  if (book::has_zero_posting(order.payment)) return book::kZeroAmounts;
+  if (order.relation.kind != PaymentKind::payment || order.payment.posting_count() != 2)
+    return book::LaterFeature{"captures, refunds and several postings across groups"};
+  return order.payment.id().value.has_digest() ? std::optional(book::kLongIds) : std::nullopt;
+}
+
 }  // namespace
 
 Result<OrderOutcome> OrderPayer::pay(const Order& order, std::span<const book::Guard> guards,
@@ -56,14 +63,9 @@ Result<OrderOutcome> OrderPayer::pay(const Order& order, std::span<const book::G
   if (auto sound = check_order(order); !sound) return sound.error();
   const Result<bool> may_note_names = book::admit_users(writer_, core_.tables);
   if (!may_note_names) return may_note_names.error();
-  const bool is_simple =
-      order.relation.kind == PaymentKind::payment && order.payment.posting_count() == 2;
-  if (!is_simple || order.payment.id().value.has_digest()) {
-    const char* const feature =
-        is_simple ? book::kLongIds : "captures, refunds and several postings across groups";
-    if (auto admitted = book::admit_long_ids(writer_, core_.tables, feature); !admitted)
+  if (const auto feature = find_later_feature(order))
+    if (auto admitted = book::admit_long_ids(writer_, core_.tables, *feature); !admitted)
       return admitted.error();
-  }
   balances_.clear();
   held_balances_.clear();
   const uint64_t content = order.content();
@@ -163,6 +165,9 @@ Result<void> OrderPayer::resolve_accounts(Attempt& now, const Order& made) {
     }
     if (posting.side == Side::debit) return cannot_cross("a payment that debits both");
     if (now.remote) return cannot_cross("more than one credit of a payment");
+    if (made.accounts[i].value.has_digest())
+      if (auto ok = book::admit_long_ids(writer_, core_.tables, book::kLongAccountIds); !ok)
+        return ok;
     // Now, while the payment can still be refused for want of room.
     const auto transit = book::open_transit(writer_, core_.tables, posting.account.ledger);
     if (!transit) return transit.error();
@@ -260,6 +265,7 @@ OrderPayer::Tried OrderPayer::commit_here(Attempt& now) {
 OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now) {
   book::CrossingOrder order{now.payment, now.terms.kind,    now.terms.related, now.terms.keeps_hold,
                             *now.remote, now.payee.account, now.content};
+  if (order.list_debited().empty()) return cannot_cross("a payment that changes no balance");
   if (now.refund) order.sums = now.refund->entries;
   ids_.insert(set_, book::kCrossing, now.content, now.date_ms);
   const bool is_capture = now.terms.kind == PaymentKind::capture;

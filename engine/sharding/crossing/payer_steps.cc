@@ -267,7 +267,7 @@ Result<void> Crossings::restore_debit(const PeerIdentity& target, const Credit& 
   if (!transit) return transit.error();
   const CrossingNote about{
       {{credit.payee}, target.group}, credit.attempt, credit.content, credit.payer_debit};
-  if (auto admitted = admit_long_ids(writer_, tables_, "reconciliation"); !admitted)
+  if (auto admitted = admit_long_ids(writer_, tables_, {"reconciliation"}); !admitted)
     return admitted;
   PaymentIds::Key key;
   ids_.make_key({credit.id}, key);

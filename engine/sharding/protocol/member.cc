@@ -75,9 +75,10 @@ Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
 }
 
 bool is_sound(const book::Credit& credit) {
-  return credit.amount > 0 && credit.reference.size() <= kReferenceBytesMax &&
+  return credit.amount >= 0 && credit.reference.size() <= kReferenceBytesMax &&
          credit.reference.find('\0') == std::string::npos && !book::defect_of_user(credit.user) &&
-         !(credit.payer && credit.payer->has_digest()) && !credit.payee.has_digest();
+         (!credit.payer || credit.payer->size() <= kAccountIdBytesMax) &&
+         credit.payee.size() <= kAccountIdBytesMax;
 }
 
 Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_t admission) {

@@ -31,7 +31,7 @@ std::vector<SlotContents> split_cargo(const SlotContents& contents) {
       (pages.back().*items).push_back(item);
     }
   };
-  add(&SlotContents::accounts, 160), add(&SlotContents::holds, 310), add(&SlotContents::ids, 72),
+  add(&SlotContents::accounts, 230), add(&SlotContents::holds, 380), add(&SlotContents::ids, 72),
       add(&SlotContents::leases, 170);
   add(&SlotContents::refunds, 96);
   pages.back().date_floor_ms = contents.date_floor_ms;

@@ -90,7 +90,7 @@ Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32
     return id.form.kind != 0 && id.form.kind <= book::kUlidKind && id.form.bytes <= kIdBytesMax;
   };
   const auto is_hold = [](const book::MovedHold& hold) {
-    return hold.state >= HoldState::open && hold.state <= HoldState::expired && hold.amount > 0;
+    return hold.state >= HoldState::open && hold.state <= HoldState::expired && hold.amount >= 0;
   };
   if (step.source == 0 || step.source > kGroupsMax || step.epoch > book::kEpochMax ||
       step.page >> 24 != 0 || step.slots.size() > kSlotsPerMoveMax ||

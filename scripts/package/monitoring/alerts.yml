@@ -107,7 +107,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The payment ID window of book {{ $labels.book }} on {{ $labels.instance }} will be full in {{ $value | humanizeDuration }}"
-          action: "A book of arena format 9 will move old IDs to disk. Otherwise enlarge it with casbook resize --payments, because a full window refuses new payments."
+          action: "A book of arena format 9 or later will move old IDs to disk. Otherwise enlarge it with casbook resize --payments, because a full window refuses new payments."
           runbook: /usr/share/casbook/RUNBOOK.md#size
 
       - alert: CasbookSubscriberLagging

@@ -55,7 +55,7 @@ Result<void> SimBook::begin_following() {
   replicate::announce_leading_until(store, 1);
   replicate::announce_cluster(store, options_.cluster, options_.node);
   replicate::announce_forwarding(store, true);
-  store.replication().are_members_current.store_relaxed(1);  // Only this thread reads it.
+  store.replication().are_members_current.store_relaxed(2);  // Only this thread reads it.
   replicate::announce_role(store, ReplicaRole::following);
   return {};
 }

@@ -12,7 +12,7 @@ namespace casbook::test {
 
 namespace {
 
-// The names in a simulation have at most 16 bytes, and leases have no values.
+// Ledger and lease names in a simulation have at most 16 bytes, and leases have no values.
 std::string read_committed_name(const SimTruth& truth, commit::Unit unit, uint32_t word) {
   const uint64_t words[] = {truth.word(unit, word), truth.word(unit, word + 1)};
   char text[sizeof words + 1] = {};
@@ -39,7 +39,10 @@ void read_committed_account(const SimTruth& truth, uint64_t index, CommittedChan
   if (traits & book::kHasMax)
     profile.limits.max_available = static_cast<Amount>(truth.word(unit, book::kMaxAvailable));
   change.index = static_cast<uint32_t>(index);
-  change.name = read_committed_name(truth, unit, book::kIdWords);
+  uint64_t name[book::kAccountIdWords + 1] = {};
+  for (uint32_t i = 0; i < book::kAccountIdWords; ++i)
+    name[i] = truth.word(unit, book::account_id_word(i));
+  change.name = reinterpret_cast<const char*>(name);
   change.profile = profile;
 }
 

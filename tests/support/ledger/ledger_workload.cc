@@ -67,7 +67,7 @@ struct RequestDraw : TransferDraw {
     Random source(random.one_in(3) ? random.next() : number);
     const uint64_t ledger = source.one_in(2) ? source.below(options.ledgers_max) : 0;
     return {.call = LedgerCall::open_account,
-            .name = "client " + std::to_string(number),
+            .name = "client " + std::string(number % 3 == 2 ? 52 : 0, 'x') + std::to_string(number),
             .opening = {.ledger = kWorkloadLedgers[ledger],
                         .limits = draw_limits(source),
                         .code = static_cast<uint32_t>(source.below(2))}};

@@ -116,7 +116,8 @@ class MoneyTrial {
     move.held_change = (hold.state == HoldState::open ? hold.amount - hold.captured : 0) - before;
     if (move.postings.empty())
       move.postings.push_back(
-          {account, move.held_change < 0 ? Side::credit : Side::debit, std::abs(move.held_change)});
+          {account, move.held_change < 0 || hold.amount == 0 ? Side::credit : Side::debit,
+           std::abs(move.held_change)});
     return {};
   }
 
@@ -131,13 +132,17 @@ class MoneyTrial {
     const ModelRefunds* const known = state_.refunds.find(terms.related);
     ModelRefunds& sums =
         verdict_.refunds.try_emplace(terms.related, known ? *known : ModelRefunds{}).first->second;
+    const Posting& first = original->postings.front();
+    for (const Posting& other : original->postings)
+      if (terms.amount && first.amount == 0 && other.account.ledger != first.account.ledger)
+        return Code::bad_argument;
     if (postings.empty()) postings = reverse(original->postings, terms.amount, sums);
     if (postings.empty()) return Code::refund_exceeded;
     if (terms.amount && postings.size() > 2) return Code::bad_argument;
     for (const Posting& back : postings) {
       const ModelSum net = net_credit_of(original->postings, back.account.index);
       const ModelSum paid = back.side == Side::debit ? net : -net;
-      if (paid <= 0) return Code::bad_argument;
+      if (paid < 0 || (paid == 0 && back.amount != 0)) return Code::bad_argument;
       if (back.amount > paid - sums[back.account.index]) return Code::refund_exceeded;
       sums[back.account.index] += back.amount;
     }
@@ -216,7 +221,8 @@ class MoneyTrial {
     ModelAccount& account = account_at(index);
     const Amount held_change = move.hold_account == index ? move.held_change : 0;
     // Neither limits nor freezing apply to money that leaves a hold.
-    const bool is_checked = move.hold_account != index || held_change > 0;
+    const bool is_checked =
+        move.hold_account != index || held_change > 0 || kind == PaymentKind::hold;
     ModelSum change = net_credit_of(move.postings, index);
     if (kind == PaymentKind::capture) change -= held_change;
     const ModelSum available = account.available + change;

@@ -26,6 +26,8 @@ LedgerTransfer TransferDraw::draw_payment() {
     const KeptHandle to = is_odd(12) ? pick_any_handle() : pick_partner(from);
     add_leg_pair(transfer, from, to, draw_amount(kDrawnAmountMax));
   }
+  if (transfer.legs.size() == 2 && transfer.legs[0].amount == 1)
+    transfer.legs.push_back({pick_account(), Side::credit, 0});  // The fee rounds to zero.
   if (is_odd(30)) transfer.legs.push_back({pick_account(), Side::debit, 1});
   return transfer;
 }
@@ -46,6 +48,7 @@ LedgerTransfer TransferDraw::draw_hold() {
   if (state.open_holds.all().size() >= options.open_holds_max) return draw_capture();
   LedgerTransfer transfer = begin(PaymentKind::hold);
   transfer.legs.push_back({pick_account(), Side::debit, draw_amount(kDrawnAmountMax)});
+  if (transfer.legs[0].amount == 2) transfer.legs[0].amount = 0;  // a verification
   transfer.terms.ttl = random.one_in(10) ? kHoldForever : draw_ttl(options.hold_ttl_max);
   return transfer;
 }

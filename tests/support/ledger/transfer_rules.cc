@@ -19,10 +19,12 @@ bool is_well_formed_transfer(const LedgerTransfer& transfer, bool is_plain) {
   for (const LedgerLeg& leg : legs) {
     const Account handle = leg.account.handle;
     const uint32_t ledger = ledgers.try_emplace(handle.index, handle.ledger).first->second;
-    if (leg.amount <= 0 || (is_plain && ledger != handle.ledger)) return false;
+    if (leg.amount < 0 || (is_plain && ledger != handle.ledger)) return false;
     sums[handle.ledger] += leg.side == Side::credit ? leg.amount : -leg.amount;
   }
   if (terms.kind == PaymentKind::hold) return legs.size() == 1;
+  if (!legs.empty() && std::ranges::count(legs, 0, &LedgerLeg::amount) == std::ssize(legs))
+    return false;
   if (terms.balanced != BalancedSide::none &&
       legs.at(0).account.handle == legs.at(1).account.handle)
     return false;

@@ -139,7 +139,7 @@ TEST_F(Attach, OlderAndNewerFormats) {
   other.format_version = kFormatVersionOldest - 1;
   write_header(other);
   EXPECT_EQ(code(), Code::format_older);
-  other.format_version = kFormatVersionGrowing + 1;
+  other.format_version = kFormatVersion + 1;
   other.header_bytes = 512;  // a newer one may differ in everything that follows
   write_header(other);
   EXPECT_EQ(code(), Code::format_newer);
@@ -168,7 +168,7 @@ TEST_F(Attach, EveryFlippedByteOfTheHeaderIsSeen) {
       const Code answer = code();
       if (i < 8)
         EXPECT_EQ(answer, Code::foreign_file) << i;
-      else if (i < 12 && (i != 8 || bytes[i] != kFormatVersionPrevious))
+      else if (i < 12)
         EXPECT_TRUE(answer == Code::format_older || answer == Code::format_newer) << i;
       else
         EXPECT_EQ(answer, Code::damaged) << i;

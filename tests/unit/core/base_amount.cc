@@ -108,10 +108,11 @@ TEST(ParseAmount, NamesTheTextAndWhatWasExpected) {
             "amount \"-92233720368547758.09\": expected at least -92233720368547758.08");
 }
 
-TEST(ParseAmount, RefusesMoreDecimalsThanTheScaleEvenZeros) {
+TEST(ParseAmount, AcceptsOnlyZerosBeyondTheScale) {
   EXPECT_FALSE(parse_amount("12.345", 2));
-  EXPECT_FALSE(parse_amount("12.300", 2));
-  EXPECT_FALSE(parse_amount("12.0", 0));
+  EXPECT_FALSE(parse_amount("1.50010", 2));
+  EXPECT_EQ(*parse_amount("1.5000", 2), 150);
+  EXPECT_EQ(*parse_amount("12.0", 0), 12);
   EXPECT_FALSE(parse_amount("0.0000000000000000001", 18));
 }
 

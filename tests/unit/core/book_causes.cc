@@ -96,7 +96,7 @@ TEST_F(Cause, OfSeveralPostingsOfAnAccountIsTheFirst) {
 
 TEST_F(Cause, OfABadArgumentIsItsPosting) {
   const auto refused =
-      book_.session.pay(Payment(payment_id(1)).debit(a_, 1).credit(b_, 1).credit(b_, 0));
+      book_.session.pay(Payment(payment_id(1)).debit(a_, 1).credit(b_, 1).credit(b_, -1));
   ASSERT_EQ(code_of(refused), Code::bad_argument);
   EXPECT_EQ(refused.error().posting, 2u);
   EXPECT_EQ(refused.error().account, b_);

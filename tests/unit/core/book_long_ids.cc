@@ -79,11 +79,12 @@ TEST_F(LongIds, ThatDifferInOneByteAreEachPaidOnce) {
   EXPECT_EQ(available(shop_), 60);
 }
 
-TEST_F(LongIds, AreRefusedForAccounts) {
-  EXPECT_THAT(AccountId::parse(kOrder).error().detail, HasSubstr("expected 1 to 40 bytes"));
-  EXPECT_THAT(session.open_account({text_id(kOrder)}, {.ledger = "EUR"}).error().message(),
-              HasSubstr("expected 1 to 40 bytes"));
-  EXPECT_EQ(code_of(book.find_account({text_id(kOrder)})), Code::account_missing);
+TEST_F(LongIds, AreRefusedForAccountsBeyond64Bytes) {
+  const std::string id = of_size(65, 'a');
+  EXPECT_THAT(AccountId::parse(id).error().detail, HasSubstr("expected 1 to 64 bytes"));
+  EXPECT_THAT(session.open_account({text_id(id)}, {.ledger = "EUR"}).error().message(),
+              HasSubstr("expected 1 to 64 bytes"));
+  EXPECT_EQ(code_of(book.find_account({text_id(id)})), Code::account_missing);
 }
 
 TEST_F(LongIds, StayWholeInEveryKindOfRecord) {

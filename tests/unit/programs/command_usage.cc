@@ -43,7 +43,7 @@ TEST_F(CommandUsage, MessagesNameTheArgumentAndWhatWasExpected) {
   expect_usage({"create", "x/y"}, {"name"});
   expect_usage({"ledger", "open", "b", "CZK"}, {"--scale", "required"});
   expect_usage({"ledger", "open", "b", "EUR", "--scale", "19"}, {"scale", "0 to 18"});
-  expect_usage({"account", "open", "b", ""}, {"ACCOUNT", "1 to 40 bytes"});
+  expect_usage({"account", "open", "b", ""}, {"ACCOUNT", "1 to 64 bytes"});
   expect_usage({"account", "open", "b", "c", "--ledger", "CZK", "--min-available", "0.001"},
                {"--min-available", "2 decimals"});
   expect_usage({"account", "open", "b", "c", "--ledger", "CZK", "--max-available", "x"},

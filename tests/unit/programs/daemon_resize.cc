@@ -262,10 +262,10 @@ TEST(StoredBook, IsUpgradedWhole) {
   ASSERT_GT(before.size(), 2u);
   const daemon::Resized done = must(daemon::upgrade(directory.path(), "older"));
   EXPECT_EQ(done.old_format, 7u);
-  EXPECT_EQ(done.format, 9u);
+  EXPECT_EQ(done.format, 10u);
   EXPECT_EQ(balances(), before);
   EXPECT_TRUE(must(Book::observe("older", directory.path())).check().ok);
-  EXPECT_EQ(must(daemon::upgrade(directory.path(), "older")).old_format, 9u) << "nothing to do";
+  EXPECT_EQ(must(daemon::upgrade(directory.path(), "older")).old_format, 10u) << "nothing to do";
 }
 
 }  // namespace

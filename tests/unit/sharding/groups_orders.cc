@@ -81,6 +81,28 @@ TEST_F(Orders, ThatAreUnderWayOutlastAResize) {
   EXPECT_EQ(funds(), "20/30 54/0 6/0");
 }
 
+TEST_F(Orders, MayHaveAFeeOfZeroInEitherGroup) {
+  EXPECT_EQ(books->settle("sale", {{"alice", -5}, {"bob", 5}, {"fee", 0}}), kDone);
+  EXPECT_EQ(books->settle("other", {{"alice", -7}, {"fee", 7}, {"bob", 0}}), kDone);
+  EXPECT_EQ(books->settle("none", {{"alice", -7}, {"alice", 7}, {"bob", 0}}), Code::bad_argument);
+  EXPECT_EQ(funds(), "88/0 5/0 7/0");
+  EXPECT_EQ(refund("r1", 5), kDone);
+  EXPECT_EQ(books->settle("r2", {{"fee", -7}, {"alice", 7}}, refund_of("other")), kDone);
+  EXPECT_EQ(funds(), "100/0 0/0 0/0");
+}
+
+TEST_F(Orders, ReachAPayeeWithALongId) {
+  const std::string payee = std::string(59, 'x') + "{bob}";
+  books->open(payee);
+  EXPECT_EQ(books->settle("pair", {{"alice", -5}, {payee, 5}}), kDone);
+  EXPECT_EQ(books->settle("sale", {{"alice", -5}, {payee, 4}, {"fee", 1}}), kDone);
+  EXPECT_EQ(must((*books)[1].book.lookup(payment_id("sale"))).counterparty.account.value.text(),
+            payee);
+  books->move("bob", 3, 2);
+  EXPECT_EQ(books->settle("back", {{payee, -4}, {"alice", 4}}, refund_of("sale")), kDone);
+  EXPECT_EQ(books->funds_of(payee), "5/0");
+}
+
 TEST_F(Orders, MayHaveSevenPayers) {
   Legs legs;
   for (int i = 0; i < 7; ++i) {

@@ -56,7 +56,7 @@ class ChangeOptions(Sized):
 class AccountInfo(Sized):
     _fields_ = _fields((c_uint32, "size flags code frozen scale closed"),
                        (c_int64, "min_available max_available"),
-                       (c_char * 48, "id"), (c_char * 24, "ledger"))
+                       (c_char * 48, "id"), (c_char * 24, "ledger"), (c_char * 136, "whole_id"))
 
 
 class Funds(Sized):

@@ -11,7 +11,7 @@ _HOLD_STATES = dict(enumerate(["open", "captured", "voided", "expired"], 1))
 
 
 def decode_account(info: _c.AccountInfo) -> Account:
-    return Account(_c.decoded(info.id), _c.decoded(info.ledger), info.scale,
+    return Account(_c.decoded(info.whole_id), _c.decoded(info.ledger), info.scale,
                    info.min_available if info.flags & _c.HAS_MIN else None,
                    info.max_available if info.flags & _c.HAS_MAX else None,
                    info.code, bool(info.frozen & 1), bool(info.frozen & 2), bool(info.closed))
@@ -58,7 +58,7 @@ def decode_payment(book: Attachment, info: _c.PaymentInfo) -> PaymentInfo:
 
 
 def _id_of(book: Attachment, account: _c.Account) -> str:
-    return _c.decoded(book.describe(account).id)
+    return _c.decoded(book.describe(account).whole_id)
 
 
 def _seconds(duration_ms: int) -> float:

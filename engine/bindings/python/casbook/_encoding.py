@@ -43,7 +43,7 @@ def encode_limits(min_available: Amount | None, max_available: Amount | None,
 def encode_payment(book: Attachment, payment: Payment, until: Until) -> _c.Payment:
     if not isinstance(payment, Payment):
         raise BadArgument(f"payment: expected a Payment, not {payment!r:.80}")
-    postings = _encode_postings(book, payment.postings, POSITIVE)
+    postings = _encode_postings(book, payment.postings)
     guards = [lease._guard() for lease in payment.guards]
     user_data = payment.user_data.int if isinstance(payment.user_data, UUID) else payment.user_data
     high, low = divmod(whole(user_data, "user_data", _UINT128), 2**64)
@@ -77,9 +77,9 @@ def _minor_units(amount: Amount, find_scale: Callable[[], int], argument: str, a
     return whole_amount(amount, argument, allowed)
 
 
-def _encode_postings(book: Attachment, postings: Sequence[Posting], allowed: range) -> list[_c.Posting]:
+def _encode_postings(book: Attachment, postings: Sequence[Posting]) -> list[_c.Posting]:
     return [_c.Posting(book.find_for_posting(account), _SIDES.get(side, 0),
-                       _minor_units(amount, lambda: book.scale_of(book.find(account)), "amount", allowed))
+                       _minor_units(amount, lambda: book.scale_of(book.find(account)), "amount", NOT_NEGATIVE))
             for account, side, amount in postings]
 
 
@@ -105,7 +105,7 @@ def _set_original(book: Attachment, request: _c.Request, info: PaymentInfo) -> N
     request.related = text(info.id, "of")
     request.original = ctypes.pointer(_c.PaymentInfo(
         kind=kind, code=info.code, position=info.position, posting_count=len(info.postings), user_data=(low, high),
-        time_ms=info.time_ms, postings=tuple(_encode_postings(book, info.postings, NOT_NEGATIVE)),
+        time_ms=info.time_ms, postings=tuple(_encode_postings(book, info.postings)),
         reference=text(info.reference, "of"), incarnation=info.incarnation, whole_id=request.related,
         whole_related=text(info.related, "of"), flags=flags, asked=whole(info.asked or 0, "of.asked", NOT_NEGATIVE)))
 

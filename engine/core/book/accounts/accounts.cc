@@ -7,6 +7,7 @@
 #include "base/older_ids.h"
 #include "base/quote.h"
 #include "book/accounts/slot_check.h"
+#include "book/ids/long_ids.h"
 #include "commit/table_parts.h"
 #include "log/growth.h"
 
@@ -50,18 +51,40 @@ uint64_t pack_id_info(const ExternalId& id, uint32_t code) {
          uint64_t{code} << 32;
 }
 
+static_assert(kAccountIdWords * sizeof(uint64_t) == kAccountIdBytesMax);
+
+uint8_t count_id_bytes(const CellImage& profile) { return profile.value[kIdInfo] >> 16 & 0xff; }
+
+// Precondition: if the id has more than 40 bytes, all words of the profile were read.
 ExternalId id_of(const CellImage& profile) {
+  const uint8_t bytes = count_id_bytes(profile);
+  if (bytes > kAccountIdBytesMax) return {};
+  if (bytes > kIdBytesMax) {
+    uint64_t text[kAccountIdWords];
+    for (uint32_t i = 0; i < kAccountIdWords; ++i) text[i] = profile.value[account_id_word(i)];
+    const auto id = ExternalId::parse({reinterpret_cast<const char*>(text), bytes});
+    return id && id->size() == bytes ? *id : ExternalId{};
+  }
   std::array<uint64_t, 5> words;
   for (uint32_t i = 0; i < 5; ++i) words[i] = profile.value[kIdWords + i];
-  const uint64_t info = profile.value[kIdInfo];
-  return ExternalId::of_words(static_cast<ExternalId::Kind>((info >> 8) & 0xff),
-                              static_cast<uint8_t>(info >> 16), words);
+  return ExternalId::of_words(static_cast<ExternalId::Kind>(profile.value[kIdInfo] >> 8 & 0xff), bytes, words);
+}
+
+// A digest shows neither the slot nor the prefix of a long id, so it must not name that account.
+bool is_same_account(const ExternalId& a, const ExternalId& b) {
+  return a.has_digest() == b.has_digest() && a == b;
+}
+
+bool is_digest(std::string_view text) {
+  return text.size() == kIdBytesMax && text.starts_with("long:") &&
+         text.find_first_not_of("abcdefghijklmnopqrstuvwxyz234567", 5) == text.npos;
 }
 
 // Under which text the directory has an account that is opened with this id: as release 0.1 would,
 // whose processes may be attached. But a form of mixed case is found by no other, so it has the one
 // that all share.
 ExternalId directory_text(const ExternalId& id) {
+  if (id.has_digest()) return id;
   const ExternalId canonical = id.canonical();
   for (const ExternalId& text : base::OlderIds(canonical))
     if (base::is_same_text(text, id)) return id;
@@ -215,6 +238,8 @@ ExternalId Accounts::id_at(uint64_t index) const {
   if (index >= tables_.account_count()) return {};
   CellImage profile;
   commit::peek_cell(store_, tables_.profile(index), kMinAvailable, profile);
+  if (count_id_bytes(profile) > kIdBytesMax)
+    commit::peek_cell(store_, tables_.profile(index), kProfileWords, profile);
   return id_of(profile);
 }
 
@@ -242,7 +267,7 @@ uint64_t Accounts::index_of(const AccountId& id, commit::Executor* executor) con
   const ExternalId sent = base::OlderIds::sent(id.value);
   if (const Place place = locate(sent, executor); place.index != UINT64_MAX) return place.index;
   for (const ExternalId& text : base::OlderIds(id.value)) {
-    if (base::is_same_text(text, sent)) continue;
+    if (base::is_same_text(text, sent) || sent.has_digest()) continue;
     if (const Place place = locate(text, executor); place.index != UINT64_MAX) return place.index;
   }
   return UINT64_MAX;
@@ -277,7 +302,7 @@ Accounts::Place Accounts::locate_in_part(const ExternalId& text, uint32_t part,
         return place;
       }
       // Under the canonical text stands an account that was opened with another form.
-      if (place.image.value[2 * i] == hash && id_at(account_1 - 1) == text) {
+      if (place.image.value[2 * i] == hash && is_same_account(id_at(account_1 - 1), text)) {
         place.index = account_1 - 1;
         return place;
       }
@@ -302,7 +327,7 @@ Result<AccountInfo> Accounts::info(Account account) const {
   // Both of one moment: every change of the limits writes the flags. Progress: another round means
   // that they changed meanwhile.
   for (;;) {
-    commit::peek_cell(store_, tables_.profile(account.index), kOpenedMs + 1, profile);
+    commit::peek_cell(store_, tables_.profile(account.index), kProfileWords, profile);
     const commit::WordImage again = commit::peek_word(store_, hot, kTraits);
     if (again.version == flags.version) break;
     flags = again;
@@ -346,7 +371,7 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
                                const AccountOptions& options, int64_t now_ms,
                                uint64_t cluster_traits) const {
   if (id.value.kind() == ExternalId::Kind::none) return bad_argument("the account ID is missing");
-  if (id.value.has_digest()) return AccountId::parse(id.value.long_text()).error();
+  if (id.value.size() > kAccountIdBytesMax) return AccountId::parse(id.value.long_text()).error();
   if (auto ok = check_limits(options.limits); !ok) return ok.error();
   auto ledger = find_ledger(options.ledger);
   if (!ledger) return ledger.error();
@@ -362,6 +387,10 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
     if (!named) return named.error();
     const uint64_t found = index_of(id, &writer.executor());
     if (found != UINT64_MAX) return confirm_same(found, options, ledger->index);
+    if (cluster_traits == 0 && is_digest(id.value.text()))
+      return bad_argument("account ID: the digest of a long ID is reserved");
+    if (id.value.has_digest())
+      if (auto ok = admit_long_ids(writer, tables_, kLongAccountIds); !ok) return ok.error();
     const uint32_t doublings = store_.mapping().count_doublings(GrowingTable::accounts);
     const Place place = locate(text, &writer.executor());
     const uint64_t index = book.value[kAccountsOpened];
@@ -385,7 +414,10 @@ Result<Account> Accounts::open(log::LogWriter& writer, const AccountId& id,
       if (value != 0) set.set(tables_.profile(index), word, profile.version, value, 0);
     };
     put(kIdInfo, pack_id_info(id.value, options.code));
-    for (uint32_t i = 0; i < 5; ++i) put(kIdWords + i, id.value.words()[i]);
+    uint64_t words[kAccountIdWords] = {};
+    std::ranges::copy(id.value.words(), words);
+    id.value.long_text().copy(reinterpret_cast<char*>(words), sizeof words);
+    for (uint32_t i = 0; i < kAccountIdWords; ++i) put(account_id_word(i), words[i]);
     put(kMinAvailable, static_cast<uint64_t>(options.limits.min_available.value_or(0)));
     put(kMaxAvailable, static_cast<uint64_t>(options.limits.max_available.value_or(0)));
     put(kUserData, options.user_data[0]);

@@ -122,6 +122,10 @@ struct HoldCell {
   Amount captured() const { return static_cast<Amount>(image.value[kHoldCaptured]); }
   // Returns what an open hold contributes to the held balance of its account.
   Amount held() const { return amount() - captured(); }
+  // An open hold has money left to capture, unless it is a hold of zero.
+  bool has_sound_amounts() const {
+    return captured() >= 0 && amount() >= 0 && (held() > 0 || captured() == 0);
+  }
   // The holds of one linked list share this position.
   uint64_t placed() const { return image.word_version[kHoldContent]; }
   uint32_t older() const { return static_cast<uint32_t>(image.value[kHoldLinks] >> 32); }

@@ -202,6 +202,7 @@ class PaymentReader {
   }
 
   void derive_hold_effect(PaymentInfo& info) const {
+    if (!is_transfer(info.kind)) info.hold.account = info.postings[0].account;  // also for zero
     for (const Posting& posting : postings_of(info)) {
       const uint32_t account = posting.account.index;
       const log::Change* const held = find_change(record_, tables_.account(account), kHeld);

@@ -4,7 +4,6 @@
 #include "book/accounts/hold_table.h"
 #include "book/accounts/payment_record.h"
 #include "book/ids/id_form.h"
-#include "book/ids/long_ids.h"
 #include "book/remote_handle.h"
 
 namespace casbook::book {
@@ -22,6 +21,8 @@ constexpr uint32_t kSpareEntries = 20;
 constexpr size_t kNewCellEntries = kHoldWords;
 // The links of two neighbours, and what the account has held.
 constexpr size_t kHoldRingEntries = 3;
+
+constexpr const char* kNegativeAmount = "amount: expected 0 to 2^63-1 minor units";
 
 Result<void> check_amount(Amount amount) {
   return amount > 0 ? Result<void>() : bad_argument("amount: expected 1 to 2^63-1 minor units");
@@ -69,7 +70,7 @@ Result<void> check_hold(const Payment& payment, const PaymentTerms& terms) {
   const Posting& first = payment.postings()[0];
   if (payment.posting_count() != 1 || first.side != Side::debit)
     return bad_argument("postings of a hold: expected one debit");
-  if (auto sound = check_amount(first.amount); !sound) return sound;
+  if (first.amount < 0) return bad_argument(kNegativeAmount);
   return check_ttl(terms.ttl);
 }
 
@@ -172,8 +173,9 @@ Result<void> check_postings(const Payment& payment) {
                         std::to_string(payment.posting_count()));
   const auto postings = postings_of(payment);
   for (uint32_t i = 0; i < postings.size(); ++i)
-    if (postings[i].amount <= 0)
-      return at_posting(bad_argument("amount: expected 1 to 2^63-1 minor units"), payment, i);
+    if (postings[i].amount < 0) return at_posting(bad_argument(kNegativeAmount), payment, i);
+  if (std::ranges::count(postings, 0, &Posting::amount) == std::ssize(postings))
+    return at_posting(bad_argument("amount: expected more than zero in some posting"), payment, 0);
   if (has_remote_account(payment)) return {};
   for (const Posting& one : postings) {
     WideAmount sum = 0;
@@ -190,7 +192,7 @@ Result<void> check_single(const Payment& payment) {
   const auto postings = postings_of(payment);
   if (payment.posting_count() != postings.size() || has_remote_account(payment)) return sound;
   // The first posting that is wrong is named, whatever is wrong with it.
-  for (uint32_t i = 0; i < postings.size() && postings[i].amount > 0; ++i)
+  for (uint32_t i = 0; i < postings.size() && postings[i].amount >= 0; ++i)
     for (const Posting& earlier : postings.first(i))
       if (earlier.account.index == postings[i].account.index &&
           earlier.account.ledger != postings[i].account.ledger)
@@ -204,16 +206,19 @@ bool is_plain(const PaymentTerms& terms) {
          !terms.closes_account && !find_stray_term(terms);
 }
 
-const char* find_later_feature(const Compound& request) {
+std::optional<LaterFeature> find_later_feature(const Compound& request) {
+  if (std::ranges::any_of(request.payments, has_zero_posting)) return kZeroAmounts;
   for (const PaymentTerms& terms : request.terms) {
     if (!needs_terms(terms, request.is_list)) continue;
-    if (terms.balanced != BalancedSide::none) return "balancing payments";
-    if (terms.keeps_hold) return "partial captures";
-    if (terms.kind == PaymentKind::hold_change) return "changes of holds";
-    return request.is_list ? "holds and refunds in linked lists" : "voids with their own IDs";
+    if (terms.balanced != BalancedSide::none) return LaterFeature{"balancing payments"};
+    if (terms.keeps_hold) return LaterFeature{"partial captures"};
+    if (terms.kind == PaymentKind::hold_change) return LaterFeature{"changes of holds"};
+    return LaterFeature{request.is_list ? "holds and refunds in linked lists"
+                                        : "voids with their own IDs"};
   }
   const auto has_long_id = [](const Payment& payment) { return payment.id().value.has_digest(); };
-  return std::ranges::any_of(request.payments, has_long_id) ? kLongIds : nullptr;
+  return std::ranges::any_of(request.payments, has_long_id) ? std::optional(kLongIds)
+                                                            : std::nullopt;
 }
 
 size_t count_table_entries(const Compound& request) {

@@ -136,7 +136,7 @@ Result<void> audit_holds(const commit::Store& store, const Tables& tables, const
       std::copy_n(&taken->values[i * kWords], kWords, cell.image.value);
       if (!cell.is_open()) continue;
       unexplained[cell.account()] -= cell.held();
-      if ((cell.captured() < 0 || cell.held() <= 0) && report.problems.size() < kProblemsMax)
+      if (!cell.has_sound_amounts() && report.problems.size() < kProblemsMax)
         report.problems.push_back("hold cell " + std::to_string(i) +
                                   " is open, but nothing of its amount is left to capture");
       ++report.holds;

@@ -166,7 +166,7 @@ Result<void> Holds::check_return(const HoldCell& hold) const {
 }
 
 Result<bool> Holds::try_end(const HoldCell& hold, HoldState state, std::string_view user) {
-  if (hold.account() >= tables_.account_count() || hold.held() <= 0) return Code::damaged;
+  if (hold.account() >= tables_.account_count() || !hold.has_sound_amounts()) return Code::damaged;
   SlotCheck slots(writer_.store(), tables_);
   slots.begin();
   if (auto admitted = slots.admit_account(hold.account()); !admitted) return admitted.error();

@@ -92,11 +92,12 @@ Code RunningAccount::advance(uint32_t account, const PlannedPayment& planned) {
   has_hold_step |= is_of_hold;
   AccountState state = static_cast<const AccountState&>(*this);
   if (is_closing) state.traits |= kClosed;
+  const bool takes_hold = planned.terms->kind == PaymentKind::hold || planned.hold.held_change > 0;
   const AccountMove move{.account = account,
                          .step = step,
                          .moved = moved,
                          .held = held_moved,
-                         .is_bound = !is_of_hold || planned.hold.held_change > 0};
+                         .is_bound = !is_of_hold || takes_hold};
   if (const Code code = judge_move(state, planned.payment(), move); code != Code{}) return code;
   if (base::mutated(base::Mutant::list_bounds_of_last)) least = INT64_MIN;
   least = std::max(least, (move.is_debit() ? min : INT64_MIN) - moved);
@@ -165,7 +166,7 @@ Result<HoldEffect> judge_capture(const HoldCell& hold, const Payment& payment, b
 Result<HoldEffect> judge_change(const HoldCell& hold, std::optional<Amount> amount) {
   CASBOOK_ASSERT(hold.is_open());
   const Amount after = amount.value_or(hold.amount());
-  if (after <= hold.captured())
+  if (amount && after <= hold.captured())
     return base::error_for(base::Reason::captured_of_hold, hold.captured());
   return HoldEffect{{hold.account(), 0}, after - hold.amount(), after, hold.captured()};
 }
@@ -175,7 +176,7 @@ HoldEffect effect_of_return(const HoldCell& hold) {
 }
 
 Posting posting_of(const HoldEffect& effect) {
-  const bool is_return = effect.held_change < 0;
+  const bool is_return = effect.held_change < 0 || effect.amount == 0;
   return {effect.account, is_return ? Side::credit : Side::debit,
           is_return ? -effect.held_change : effect.held_change};
 }

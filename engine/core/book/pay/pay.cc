@@ -90,7 +90,9 @@ void Payer::pay_slow(const Payment& payment, std::span<const Guard> guards, cons
   }
   if (paid == CommonPayer::Paid::yes) return;
   if (defect_beside_postings(payment) || !net_distinct(payment)) {
-    if (auto sound = check_single(payment); !sound) {
+    Result<void> sound = check_single(payment);
+    if (sound && has_zero_posting(payment)) sound = admit_long_ids(writer_, tables_, kZeroAmounts);
+    if (!sound) {
       answer = sound.error();
       return;
     }

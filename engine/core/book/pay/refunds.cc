@@ -81,7 +81,11 @@ Result<void> fill_postings(std::span<const Posting> paid, const Refund& refund,
         refund.amount.value_or(static_cast<Amount>((net < 0 ? -net : net) - refunded[i]));
     if (amount > 0) payment.add({paid[i].account, net < 0 ? Side::credit : Side::debit, amount});
   }
-  if (refund.amount && accounts > 2)
+  // Callers read the amount at the scale of the first posting, which may be a fee of zero.
+  const auto is_in_other_ledger = [&](const Posting& posting) {
+    return paid[0].amount == 0 && posting.account.ledger != paid[0].account.ledger;
+  };
+  if (refund.amount && (accounts > 2 || std::ranges::any_of(paid, is_in_other_ledger)))
     return base::bad_argument(
         "the payment has more than two accounts, so a partial refund needs postings instead of an "
         "amount");
@@ -167,7 +171,7 @@ Result<void> add_refund(const PaymentInfo& original, const Refund& refund, Payme
     const uint32_t at = first_posting_of(paid, back.account.index);
     const WideAmount net = net_of(paid, back.account.index);
     const WideAmount moved = back.side == Side::debit ? net : -net;
-    if (moved <= 0)
+    if (at == paid.size() || moved < 0 || (moved == 0 && back.amount != 0))
       return at_posting(base::bad_argument("a refund can only credit accounts that the payment "
                                            "debited, and debit accounts that it credited"),
                         payment, i);

@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "base/error.h"
+#include "base/older_ids.h"
 #include "base/quote.h"
 
 namespace casbook::cli {
@@ -52,7 +53,7 @@ std::string normalise_bank(std::string_view text) {
 }  // namespace
 
 std::string strip_account_form(const AccountId& id) {
-  const std::string text = id.value.canonical().text();
+  const std::string text = base::canonical_text(id.value);
   if (std::string compact = compact_code(text); has_iban_shape(compact)) return compact;
   const size_t slash = text.rfind('/');
   return slash != text.npos && needs_bank(text.substr(slash)) ? text.substr(slash + 1) : text;

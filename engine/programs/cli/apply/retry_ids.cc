@@ -95,7 +95,7 @@ PaymentId make_retry_id(const PaymentId& id) {
   const ExternalId canonical = id.value.canonical();
   const std::string text = canonical.text().append(kRetrySuffix);
   const int64_t time_ms = canonical.own_time_ms();
-  if (time_ms < 0 && text.size() <= kAccountIdBytesMax)
+  if (time_ms < 0 && text.size() <= sizeof canonical.words())
     if (const auto readable = PaymentId::parse(text)) return *readable;
   const XXH128_hash_t hash = XXH3_128bits(text.data(), text.size());
   const uint64_t high = time_ms < 0

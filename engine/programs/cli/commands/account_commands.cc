@@ -13,7 +13,7 @@ namespace {
 constexpr CommandText kOpenText{
     "open", "Open one or more accounts",
     "An account ID is a number (1 to 38 digits without a leading zero), a UUID, or\n"
-    "any other text of up to 40 bytes. Without --min-available, the balance can\n"
+    "any other text of up to 64 bytes. Without --min-available, the balance can\n"
     "become negative.\n"
     "\n"
     "Opening an account again with the same properties changes nothing. If one of the\n"

@@ -237,7 +237,7 @@ ExitCode show_status(const std::string& name, const Common& common) {
     const bool is_older = format->old_format != format->format;
     object["format"] = format->old_format;
     if (!common.json && is_older)
-      object["format"] = std::to_string(format->old_format) + ": payments are faster in format " +
+      object["format"] = std::to_string(format->old_format) + ": some features need format " +
                          std::to_string(format->format) + " (casbook upgrade)";
   }
   add_troubles(name, common, object);

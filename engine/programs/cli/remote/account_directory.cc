@@ -111,7 +111,7 @@ HoldInfo AccountDirectory::read_hold(const ReplyPart& reply) {
                 .ended_ms = reply["ended_ms"].time_ms(),
                 .placed = reply["position"].position(),
                 .ended = reply["ended_position"].position()};
-  reply.expect(hold.amount > 0);
+  reply.expect(hold.amount >= 0);
   if (const int64_t ttl_ms = reply["ttl_ms"].integer(-1, 2 * kLeaseTtlMax.count()); ttl_ms >= 0)
     hold.remaining = std::chrono::milliseconds(ttl_ms);
   return hold;

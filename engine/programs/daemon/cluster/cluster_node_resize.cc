@@ -108,13 +108,8 @@ Result<Position> ClusterNode::order_resize(NewLimits limits) {
   return position;
 }
 
-// The release that reads packed records is also the first to know format 10.
 bool ClusterNode::may_grow_in_place() const {
-  return config_.memory_bytes_max != 0 &&
-         std::ranges::all_of(node_->rules().configuration().servers, [this](const auto& member) {
-           return member.id == config_.cluster.node ||
-                  node_->transport().reads_packed_records(member.id);
-         });
+  return config_.memory_bytes_max != 0 && node_->do_members_read_format_10();
 }
 
 bool ClusterNode::is_leading() const {

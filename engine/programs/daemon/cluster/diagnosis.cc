@@ -126,7 +126,7 @@ void Diagnosis::explain(const Peer& peer, const Refusal& refusal,
                            ". On the misconfigured host, correct the configuration, " +
                            kHowToEmpty +
                            ", and restart its daemon. If the format differs, also set join = true. "
-                           "A new book has format 10 if arena.memory_max is set");
+                           "A new journal has format 10 if arena.memory_max is set");
     }
     case Refusal::Reason::disk: {
       const std::string advice =

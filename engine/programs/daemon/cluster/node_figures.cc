@@ -43,7 +43,7 @@ void publish_figures(const replicate::Node& node, raft::Log& log, const HostedAr
   }
   for (; line < arena::kNodesMax; ++line) to.nodes[line].id.store_relaxed(0);
   to.member_roles.store_relaxed(roles);
-  to.are_members_current.store_relaxed(node.are_members_current() ? 1 : 0);
+  to.are_members_current.store_relaxed(node.do_members_read_format_10() ? 2 : node.are_members_current());
 #define CASBOOK_OF_NODE(name, ...) to.name.store_relaxed(node.counts().name);
 #define CASBOOK_OF_NETWORK(name, ...) to.name.store_relaxed(node.transport().counts().name);
   CASBOOK_NODE_COUNTERS(CASBOOK_OF_NODE)

@@ -71,7 +71,7 @@ void note_skipped_terms(const journal::Storage& storage, const journal::BookShap
 // A follower's arena holds what was committed, so its log has it.
 bool fits_log(const ServedArena& arena, const Log& log, const journal::BookShape& shape) {
   // In an earlier format it could not apply all of the leader's records, or serve all calls itself.
-  if (!arena.store().has_payment_extensions()) return false;
+  if (arena.store().format() < arena::kFormatVersion) return false;
   if (shape.is_restored() && arena.mapping().cells(arena::CellTable::incarnations).count == 0)
     return false;
   const Position position = arena.position();

@@ -83,7 +83,7 @@ bool has_earlier_cluster_daemon(const std::string& directory, const std::string&
   const auto mapping = arena::attach(directory, book, arena::Access::read_only);
   if (!mapping || commit::Store::fault_of(**mapping)) return false;
   const commit::Store store(**mapping);
-  return store.is_replicated() && !store.has_payment_extensions();
+  return store.is_replicated() && store.format() < arena::kFormatVersion;
 }
 
 }  // namespace

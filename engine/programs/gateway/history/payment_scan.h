@@ -9,6 +9,7 @@
 #include <casbook/payment.h>
 
 #include "api/core.h"
+#include "base/older_ids.h"
 #include "gateway/protocol/users.h"
 
 namespace casbook::gateway {
@@ -48,7 +49,7 @@ Result<ScannedPayments> scan_history(const PaymentScan& scan);
 using UserList = std::vector<std::shared_ptr<const User>>;
 
 // Returns a text that all spellings of the ID share.
-inline std::string key_of_account(const AccountId& id) { return id.value.canonical().text(); }
+inline std::string key_of_account(const AccountId& id) { return base::canonical_text(id.value); }
 
 // The accounts of the executed payments in some records.
 struct PaidAccounts {

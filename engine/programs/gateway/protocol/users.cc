@@ -4,6 +4,8 @@
 
 #include <casbook/payment.h>
 
+#include "base/limits.h"
+#include "base/older_ids.h"
 #include "support/words.h"
 
 namespace casbook::gateway {
@@ -59,7 +61,7 @@ const char* set_quota(std::string_view word, uint32_t& quota) {
 
 // Returns whether `text` has the form of a long ID's digest, which is another spelling of that ID.
 bool is_digest_of_long_id(std::string_view text) {
-  return text.size() == kAccountIdBytesMax && text.starts_with("long:");
+  return text.size() == kIdBytesMax && text.starts_with("long:");
 }
 
 // Returns what was expected; null: the word is taken.
@@ -123,7 +125,7 @@ bool User::has_over_ledger(Right right, std::string_view ledger) const {
 bool User::has_over_account(Right right, std::string_view ledger, const AccountId& id) const {
   return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
     return one.right == right && (one.ledger.empty() || one.ledger == ledger) &&
-           (one.prefix.empty() || id.value.canonical().text().starts_with(one.prefix));
+           (one.prefix.empty() || base::canonical_text(id.value).starts_with(one.prefix));
   });
 }
 
@@ -166,7 +168,7 @@ Error User::lacks(Right right, std::string_view object) const {
 // All spellings of an ID are judged by one text, so two users whose prefixes do not overlap share
 // no ID. A digest does not show the text that it stands for, and is refused.
 Result<void> User::check_payment_id_slow(const PaymentId& id) const {
-  const std::string text = id.value.has_digest() ? id.value.text() : id.value.canonical().text();
+  const std::string text = base::canonical_text(id.value);
   if (text.starts_with(quotas.id_prefix) && !is_digest_of_long_id(text)) return {};
   std::string detail = "user " + name + " may use only payment IDs that begin with ";
   detail += base::quoted(quotas.id_prefix) + " and are not digests, got " + base::quoted(text);

@@ -1,0 +1,108 @@
+"""Trailing zeros, fees and holds of zero, and long account IDs, through the life of a book."""
+import shutil
+from decimal import Decimal
+
+from cases import Case, Host, payment
+from forwarding import ForwardingCase
+from group_sales import SaleCase
+from groups import BOB
+from harness.wire import fields
+from holding_quotas import log_in
+from payment_files import HEADER
+from scene import until
+
+from casbook import Book, Payment
+
+UUID = "5f0c2e7a-81d4-4c3b-a6e9-0123456789ab"
+CUSTOMER = f"customer-{UUID}{{alice}}"
+MERCHANT, FEES = (f"merchant-{UUID}{{alice}}".ljust(63, "-") + last for last in "12")
+SALE = Payment("sale").debit(CUSTOMER, Decimal("1.5000")).credit(MERCHANT, 150).credit(FEES, 0)
+
+
+def sell(host):
+    with Book.attach("b", host.shm) as book:
+        book.open_ledger("EUR", 2)
+        book.open_accounts([CUSTOMER, MERCHANT, FEES], "EUR")
+        book.pay(SALE)
+        for id in "voided", "open":
+            book.hold(Payment(id).debit(CUSTOMER, 0), 3600)
+        book.void("voided")
+
+
+def expect_sold(case, host):
+    with Book.attach("b", host.shm) as book:
+        case.assertTrue(book.pay(SALE).replayed)
+        book.confirm_read()
+        case.assertLessEqual({CUSTOMER, MERCHANT, FEES}, {account.id for account in book.accounts()})
+        case.assertEqual(book.balance(MERCHANT).available, book.account(MERCHANT).minor_units("1.5000"))
+        case.assertEqual([(hold.id, hold.account, hold.amount) for hold in book.holds()], [("open", CUSTOMER, 0)])
+        book.audit()
+    host.casbook("fsck b")
+
+
+class GrowingHost(Host):
+    arena_limits = {**Host.arena_limits, "accounts": 16, "memory_max": "1GiB"}
+
+
+class OneHost(Case):
+    def setUp(self):
+        super().setUp()
+        self.host = GrowingHost(self).start()
+        sell(self.host)
+
+    def test_they_outlast_a_reboot_growth_a_resize_and_a_restore(self):
+        host = self.host
+        expect_sold(self, host.reboot())
+        with Book.attach("b", host.shm) as book:
+            book.open_accounts([f"{CUSTOMER}{number}" for number in range(100)], "EUR")
+        host.casbook("checkpoint b")
+        expect_sold(self, host.reboot())
+        host.casbook("resize b --accounts 1000")
+        expect_sold(self, host)
+        self.assertIn("sale", host.casbook(f"statement b {FEES}"))
+        self.assertIn(MERCHANT, host.casbook(f"statement b {CUSTOMER}"))
+        host.casbook(f"backup b {self.folder}/backup")
+        host.daemon.stop()
+        host.clear_shm()
+        shutil.rmtree(host.journal)
+        host.run(f"restore {self.folder}/backup --dir {host.journal}")
+        expect_sold(self, host.start())
+
+    def test_the_feed_shows_them(self):
+        rows = self.host.ask("feed b --to - --once")
+        self.assertEqual([(line["account"], line["amount"]) for row in rows for line in row.get("postings", [])],
+                         [(CUSTOMER, "-1.50"), (MERCHANT, "1.50"), (FEES, "0.00")])
+        self.assertEqual(sorted((row["state"], row["account"], row["amount"]) for row in rows if "state" in row),
+                         [(state, CUSTOMER, "0.00") for state in ("open", "open", "voided")])
+
+    def test_a_prefix_a_batch_and_a_file_take_long_ids(self):
+        users, file = self.folder / "users", self.folder / "payments.csv"
+        users.write_text("till nopass pay:EUR:customer- pay:EUR:long: read\n")
+        till = log_in(self.host.start_gateway("--users", users))
+        fields(till(payment("one", "1.0000", CUSTOMER, FEES)))
+        self.assert_refused(till(payment("other", "1", MERCHANT, FEES)), "^NOPERM")
+        till(f"CASBOOK.PAYBATCH EUR 2 b1 {CUSTOMER} {FEES} 2 b2 {CUSTOMER} {FEES} 4")
+        file.write_text(f"{HEADER}\nrow,{MERCHANT},{FEES},8.0000,EUR\n")
+        self.host.casbook(f"apply b {file}")
+        self.assertEqual(fields(till(f"CASBOOK.BALANCE {FEES}"))["available"], "15.00")
+
+
+class InCluster(ForwardingCase):
+    def test_they_are_forwarded_and_replicated(self):
+        until(lambda: all(host.run("health b", None).returncode == 0 for host in self.hosts))
+        sell(self.followers()[0])
+        for host in self.hosts:
+            expect_sold(self, host)
+
+
+class InGroups(SaleCase):
+    def test_they_cross_groups_and_move_with_their_slot(self):
+        sell(self.one)
+        self.pay(payment("there", "2", CUSTOMER, BOB))
+        self.pay(payment("back", "1", BOB, FEES))
+        for counterparty in CUSTOMER, FEES:
+            self.assertIn(counterparty, self.two.casbook(f"statement b {BOB}"))
+        self.swap_groups()
+        expect_sold(self, self.two)
+        self.pay(f"CASBOOK.REFUND refund EUR OF sale ACCOUNT {MERCHANT}")
+        self.assertEqual(self.funds(CUSTOMER), "-2.00/0.00")

@@ -27,7 +27,7 @@ endfunction()
 # engine is compiled with casbook_cold_options, which takes less time.
 set(casbook_hot_folders base arena commit log book.* lease api.* journal history.* spill raft transport node
     maintenance/rebuild maintenance/upkeep daemon/serving daemon/cluster gateway
-    "gateway/(accounts|cluster|commands|history|keys|limits|locks|lua|payments|protocol)" cli/apply.* workload)
+    "gateway/(accounts|cluster|commands|history|keys|limits|locks|lua|payments|protocol)" service.* files.* workload)
 set(casbook_cold_options $<$<CONFIG:Release>:-O1>)
 # No test times the instrumented parts above the library. With a sanitizer, -Og compiles a third faster.
 set(casbook_twin_options -O1 -g1)

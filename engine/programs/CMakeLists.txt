@@ -14,7 +14,6 @@ function(casbook_compile_unprobed target)
 endfunction()
 
 add_subdirectory(daemon)
-add_subdirectory(lookup)
 add_subdirectory(gateway)
 add_subdirectory(cli)
 add_subdirectory(tls)

@@ -8,6 +8,8 @@
 #include <string>
 #include <string_view>
 
+#include <casbook/lease.h>
+
 #include "base/error.h"
 #include "base/quote.h"
 
@@ -45,6 +47,37 @@ Result<void> parse_within(std::string_view field, std::string_view word, uint64_
   if (!number || *number < min || *number > max)
     return bad_word(field, std::to_string(min) + " to " + std::to_string(max), word);
   into = static_cast<Into>(*number);
+  return {};
+}
+
+template <class Id>
+Result<void> parse_id(std::string_view field, std::string_view word, Id& into) {
+  const auto id = Id::parse(word);
+  if (id) {
+    into = *id;
+    return {};
+  }
+  // The cause begins with the word "id", which must not be repeated.
+  std::string name(field);
+  name = name.ends_with(" id") ? name.substr(0, name.size() - 2) : name + ": ";
+  return base::bad_argument(name + id.error().detail);
+}
+
+// Parses "ms" or "forever", for which it stores `forever`.
+inline Result<void> parse_ttl(std::string_view word, std::chrono::milliseconds forever,
+                              std::chrono::milliseconds& into) {
+  into = forever;
+  if (is_keyword(word, "forever")) return {};
+  return parse_within("TTL in ms", word, 1, kLeaseTtlMax.count(), into);
+}
+
+inline Result<void> parse_position(std::string_view field, std::string_view word,
+                                   std::optional<Position>& into) {
+  const auto number = parse_integer<uint64_t>(word);
+  // Numbers of term 0 are what a caller gets who takes an LSN for a position.
+  if (!number || (*number != 0 && Position{*number}.term() == 0))
+    return bad_word(field, "a position or token from an earlier reply", word);
+  into = Position{*number};
   return {};
 }
 

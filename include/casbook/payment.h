@@ -171,6 +171,7 @@ struct PaymentInfo {
   Amount asked = 0;
   HoldEffect hold{};  // of an executed payment that concerns a hold
   Counterparty counterparty{};
+  uint64_t original_lsn = 0;  // of the payment that a refund concerns, or 0 if it is not recorded
 
   std::string_view reference() const { return reference_bytes.data(); }
   // Returns the name from Payment::user(), which is empty if none was recorded.

@@ -1,12 +1,10 @@
-#include "api/history.h"
-
+// The history of an account, and old payments, as Book promises them.
 #include <algorithm>
 
 #include "api/book_impl.h"
 #include "api/forward/current_host.h"
 #include "api/history_client.h"
-#include "api/log_impl.h"
-#include "api/payment_uses.h"
+#include "api/payment_search.h"
 #include "api/refusal.h"
 #include "book/accounts/reading.h"
 #include "log/incarnations.h"
@@ -17,26 +15,6 @@ namespace casbook {
 namespace api {
 
 namespace {
-
-bool is_refundable_as_it_is(const Result<PaymentInfo>& known) {
-  return known && known->record_held && !may_be_late_duplicate(*known);
-}
-
-Result<LogRecord> fetch_payment_record(const Core& core, const PaymentId& id, Position at,
-                                       std::chrono::milliseconds timeout) {
-  const auto record = std::make_unique<log::Record>();
-  if (at != Position{} && log::fetch(core.store, at.lsn(), *record) == log::Fetch::got)
-    return record->position == at ? Result(translate(core, *record)) : Code::undone;
-  HistoryRequest request{.kind = HistoryKind::payment, .position = at};
-  id.value.text().copy(request.id, sizeof request.id - 1);
-  const auto reply = ask_history(core, request, timeout);
-  if (!reply) return reply.error();
-  LogRecord found;
-  const auto read =
-      read_reply(*reply, [&](const log::Record& one) { found = translate(core, one); });
-  if (!read) return read.error();
-  return found;
-}
 
 void complete_lines(const Core& core, std::vector<HistoryLine>& lines) {
   for (HistoryLine& line : lines) {
@@ -140,39 +118,6 @@ Result<std::vector<HistoryLine>> read_whole_history(const Core& core, Account ac
 }
 
 }  // namespace
-
-bool needs_history(const Core& core, const PaymentId& id, const Error& refusal) {
-  if (refusal.code == Code::forked) return false;
-  if (refusal.code == Code::payment_missing || refusal.code == Code::overrun ||
-      refusal.code == Code::past_missing)
-    return true;
-  if (refusal.code != Code::bad_argument) return false;
-  const auto known = book::look_up(core.store, core.tables, core.ids, id);
-  return known && may_be_late_duplicate(*known);
-}
-
-bool needs_history(const Book& book, const PaymentId& id, const Error& refusal) {
-  return needs_history(*BookAccess::core_of(book), id, refusal);
-}
-
-Result<PaymentInfo> find_payment(const Core& core, const PaymentId& id, Position at,
-                                 std::chrono::milliseconds timeout) {
-  auto known = book::look_up(core.store, core.tables, core.ids, id);
-  if (!known && known.error().code != Code::payment_missing) return known;
-  const bool is_known = known && (at == Position{} || at == known->position);
-  if (is_known && is_refundable_as_it_is(known)) return known;
-  if (is_known && !may_be_late_duplicate(*known)) at = known->position;
-  const auto record = fetch_payment_record(core, id, at, timeout);
-  auto found = expect_use(record, id, record ? record->position : at);
-  if (found) book::add_ledgers(core.store, core.tables, *found);
-  if (!is_known) return found;
-  // The window has the last word where the history has nothing better. The record of a payment that
-  // is still crossing to another group is that of its hold.
-  if (found)
-    return found->position == known->position && found->executed != known->executed ? known : found;
-  const Code code = found.error().code;
-  return code == Code::payment_missing || code == Code::past_missing ? known : found;
-}
 
 }  // namespace api
 

@@ -1,8 +1,7 @@
 // Holds, refunds and linked payments, as Session and Book promise them.
 #include "api/forward/session_forwarding.h"
-#include "api/history.h"
-#include "api/lookup.h"
-#include "api/payment_uses.h"
+#include "api/payment_search.h"
+#include "book/accounts/reading.h"
 #include "book/pay/hold_reading.h"
 #include "book/pay/refunded_sums.h"
 #include "log/log_reader.h"
@@ -11,10 +10,20 @@ namespace casbook {
 
 namespace {
 
+// Returns whether a refund may have got this refusal only because its original has left the ring.
+bool needs_history(const api::Core& core, const PaymentId& id, const Error& refusal) {
+  if (refusal.code == Code::payment_missing || refusal.code == Code::overrun ||
+      refusal.code == Code::past_missing)
+    return true;
+  if (refusal.code != Code::bad_argument) return false;
+  const auto known = book::look_up(core.store, core.tables, core.ids, id);
+  return known && api::may_be_late_duplicate(*known);
+}
+
 // Returns the payment for which the book has refused a refund, or else the refusal to give.
 Result<PaymentInfo> fetch_original(const api::Core& core, const PaymentId& id, Error refusal,
                                    Until until) {
-  if (!api::needs_history(core, id, refusal)) return refusal;
+  if (!needs_history(core, id, refusal)) return refusal;
   const api::Lookup found(api::find_payment(core, id, {}, until.timeout));
   if (found.is_found() && found->record_held) return *found;
   if (!found.is_unknown()) return refusal;
@@ -94,6 +103,7 @@ Result<void> Session::Impl::submit(book::Compound request, Until until,
                                    std::span<Receipt> receipts) {
   const api::SessionEntry entry(user);
   if (!entry) return Code::session_busy;
+  const std::span<const PaymentTerms> sent = request.terms;
   std::vector<PaymentTerms> completed;
   // Progress: each further round has the original of one more refund.
   for (;;) {
@@ -110,15 +120,25 @@ Result<void> Session::Impl::submit(book::Compound request, Until until,
     completed[index].original = *original;
     request.terms = completed;
   }
-  for (size_t p = 0; p < request.terms.size(); ++p) {
+  for (size_t p = 0; p < sent.size(); ++p) {
     Receipt& receipt = receipts[p];
-    if (request.terms[p].balanced == BalancedSide::none || receipt.moved) continue;
-    const auto core = core_for_history(until);
-    if (!core) break;
+    const bool lacks_amount = sent[p].balanced != BalancedSide::none && !receipt.moved;
+    if (!receipt.replayed || (!lacks_amount && !sent[p].original)) continue;
+    const auto core = forwards() ? book->share() : place->core;
     const PaymentId& id = request.payments[p].id();
-    const api::Lookup found(api::find_payment(*core, id, receipt.position, until.timeout));
-    if (found.has_failed()) return api::amount_unknown(found.error());
-    if (found.is_found()) receipt.moved = book::moved_by(*found);
+    // Only an ID that has left the window can stand for two originals.
+    const bool may_search =
+        core_for_history(until) && (lacks_amount || core->ids.age().peek_forgotten_horizon() != 0);
+    const api::Lookup first(may_search
+                                ? api::find_payment(*core, id, receipt.position, until.timeout)
+                                : book::look_up(core->store, core->tables, core->ids, id));
+    if (first.has_failed()) return api::amount_unknown(first.error());
+    if (!first.is_found()) continue;
+    if (lacks_amount)
+      receipt.moved = book::moved_by(*first);
+    else if (auto same = api::expect_refund_of(BookAccess::wrap(core), *sent[p].original, *first);
+             !same)
+      return request.at_payment(same.error(), p);
   }
   return {};
 }

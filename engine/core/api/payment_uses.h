@@ -14,12 +14,16 @@
 
 namespace casbook::api {
 
+// Returns the payments, holds and refusals of a record: none, one, or those of a list.
+inline std::span<const PaymentInfo> payments_of(const LogRecord& record) {
+  if (!record.linked.empty() || !record.payment.record_held) return record.linked;
+  return {&record.payment, 1};
+}
+
 // Returns the record's payment, hold or refusal with that id. The end of a hold has the hold's id,
 // but is not a use of it.
 inline std::optional<PaymentInfo> find_use(const LogRecord& record, const PaymentId& id) {
-  const auto payments =
-      record.linked.empty() ? std::span(&record.payment, 1) : std::span(record.linked);
-  for (const PaymentInfo& payment : payments)
+  for (const PaymentInfo& payment : payments_of(record))
     if (payment.record_held && payment.id == id && book::has_own_id(payment)) return payment;
   return std::nullopt;
 }
@@ -57,17 +61,24 @@ inline Error amount_unknown(const Error& cause) {
                     base::cause_of(cause)};
 }
 
-// A refund's content has the ID of its original, but not the position. So a request that names a
-// position would be answered with the replay of a refund of another payment with that ID.
-inline Result<Receipt> expect_refund_of(const Book& book, const PaymentInfo& original,
-                                        Result<Receipt> answer) {
-  if (!answer || !answer->replayed) return answer;
-  const auto sums = book.refunded(original);
-  if (!sums && sums.error().code != Code::payment_too_old) return sums.error();
-  if (!sums || std::ranges::any_of(*sums, [](Amount sum) { return sum != 0; })) return answer;
+inline Error refund_of_another(Position original) {
   return base::error_of(Code::payment_conflict,
                         "this ID has refunded another payment than the one at position " +
-                            std::to_string(original.position.value));
+                            std::to_string(original.value));
+}
+
+// A refund's content has the ID of its original, but not the position. So this checks that the
+// replayed `refund` concerned the chosen payment. If its record does not tell, the payment must at
+// least be older, and have been refunded.
+inline Result<void> expect_refund_of(const Book& book, const PaymentInfo& original,
+                                     const PaymentInfo& refund) {
+  if (refund.original_lsn == original.position.lsn()) return {};
+  if (refund.original_lsn != 0 || refund.position < original.position)
+    return refund_of_another(original.position);
+  const auto sums = book.refunded(original);
+  if (!sums && sums.error().code != Code::payment_too_old) return sums.error();
+  if (!sums || std::ranges::any_of(*sums, [](Amount sum) { return sum != 0; })) return {};
+  return refund_of_another(original.position);
 }
 
 }  // namespace casbook::api

@@ -76,4 +76,9 @@ inline std::optional<Amount> moved_by(const PaymentInfo& payment) {
 
 inline const PaymentTerms kPlainTerms{};
 
+// Returns whether the account is the transit account that stands for one in another group.
+inline bool stands_for_counterparty(const PaymentInfo& payment, std::string_view account) {
+  return payment.counterparty.group != 0 && account.starts_with(kTransitPrefix);
+}
+
 }  // namespace casbook::book

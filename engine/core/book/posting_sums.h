@@ -34,11 +34,17 @@ inline WideAmount net_of(std::span<const Posting> postings, uint32_t account) {
   return net;
 }
 
-// Returns the payment with other postings.
-inline Payment with_postings(const Payment& sent, std::span<const Posting> postings) {
-  Payment payment(sent.id());
+// Returns the payment under that ID, without its postings and guards.
+inline Payment head_of(const Payment& sent, const PaymentId& id) {
+  Payment payment(id);
   payment.code(sent.code()).user_data(sent.user_data()[0], sent.user_data()[1]);
   payment.reference(sent.reference()).user(sent.user());
+  return payment;
+}
+
+// Returns the payment with other postings.
+inline Payment with_postings(const Payment& sent, std::span<const Posting> postings) {
+  Payment payment = head_of(sent, sent.id());
   for (const Posting& posting : postings) payment.add(posting);
   for (uint32_t i = 0; i < sent.guard_count(); ++i)
     payment.guard(sent.guards()[std::min(i, kPaymentGuardsMax - 1)]);

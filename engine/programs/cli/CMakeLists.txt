@@ -1,7 +1,7 @@
 # The command `casbook`, and for the tests one with fault points.
 
 find_package(CLI11 REQUIRED)
-pkg_check_modules(command_packages REQUIRED IMPORTED_TARGET expat zlib libsodium)
+pkg_check_modules(command_packages REQUIRED IMPORTED_TARGET libsodium)
 if(NOT CASBOOK_SANITIZE)
   pkg_check_modules(jemalloc REQUIRED IMPORTED_TARGET jemalloc)
 endif()
@@ -9,14 +9,10 @@ set(command_libraries CLI11::CLI11 PkgConfig::command_packages nlohmann_json::nl
 
 casbook_list_files(command_sources ${programs} cc cli)
 # These see the probes of base/probe.h, so each command has its own. The others are compiled once.
-set(probed_sources asked_to_write.cc journal_swap.cc levels.cc commands/drop_history.cc
-  apply/answered_step.cc apply/apply.cc apply/apply_check.cc apply/apply_crew.cc apply/apply_summary.cc
-  apply/apply_worker.cc apply/known_ids.cc
-  apply/dry_book.cc apply/dry_payments.cc apply/local_dry_source.cc apply/paid_history.cc
-  apply/remote_dry_source.cc apply/remote_known_ids.cc apply/remote_worker.cc
+set(probed_sources journal_swap.cc apply/apply.cc apply/apply_crew.cc commands/drop_history.cc
   commands/backup_commands.cc commands/config_commands.cc commands/founding_commands.cc
   commands/health_commands.cc commands/init_command.cc commands/journal_commands.cc
-  commands/renumber_command.cc commands/serve_command.cc remote/account_directory.cc)
+  commands/renumber_command.cc commands/serve_command.cc)
 list(TRANSFORM probed_sources PREPEND cli/)
 
 # The units are the same without the tests, so that scripts/test reuses what scripts/demo compiled.
@@ -38,7 +34,8 @@ function(add_command target twin)
   casbook_add_sources(${target} ${programs} ${probed_sources})
   casbook_share_precompiled(${target})
   target_link_libraries(${target}
-    PRIVATE casbook_gateway_core casbook_daemon${twin} casbook_lookup${twin} ${command_libraries}
+    PRIVATE casbook_gateway_core casbook_daemon${twin} casbook_client${twin} casbook_files${twin}
+            ${command_libraries}
             $<TARGET_NAME_IF_EXISTS:PkgConfig::jemalloc>)
 endfunction()
 

@@ -1,7 +1,6 @@
 #include "cli/answers.h"
 
 #include "base/error.h"
-#include "cli/asked_to_write.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -100,16 +99,6 @@ ExitCode refuse_about(const Common& common, const Error& error, const std::strin
 
 ExitCode refuse_usage(const Common& common, std::string detail) {
   return refuse(common, Error{.code = Code::bad_argument, .detail = std::move(detail)});
-}
-
-Result<Writer> open_writer(const std::string& name, const Common& common,
-                           std::chrono::milliseconds timeout) {
-  auto book = Book::attach(name, common.directory);
-  if (!book) return book.error();
-  if (auto current = catch_up_if_forwarding(*book, timeout); !current) return current.error();
-  auto session = book->open_session();
-  if (!session) return session.error();
-  return Writer{std::move(*book), std::move(*session)};
 }
 
 }  // namespace casbook::cli

@@ -7,6 +7,7 @@
 #include <casbook/session.h>
 
 #include "cli/menu.h"
+#include "service/asked_to_write.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -24,13 +25,5 @@ ExitCode refuse_about(const Common& common, const Error& error, const std::strin
                       const std::string& name);
 ExitCode refuse_usage(const Common& common, std::string detail);
 void add_refusal(Json& object, const Error& error);
-
-// A book that this process may change, and its session.
-struct Writer {
-  Book book;
-  Session session;
-};
-Result<Writer> open_writer(const std::string& book, const Common& common,
-                           std::chrono::milliseconds timeout = Until{}.timeout);
 
 }  // namespace casbook::cli

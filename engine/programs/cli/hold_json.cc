@@ -4,7 +4,7 @@
 
 namespace casbook::cli {
 
-Json hold_json(const HoldInfo& hold, Names& names, bool as_json) {
+Json hold_json(const HoldInfo& hold, service::Names& names, bool as_json) {
   Json object = {{"hold", hold.id.value.text()},
                  {"account", names.of(hold.account).id},
                  {"ledger", names.of(hold.account).ledger},

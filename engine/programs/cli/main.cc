@@ -19,6 +19,7 @@
 }
 
 int main(int argc, char** argv) {
+  casbook::notify_user = casbook::cli::print_error;
   using namespace casbook::cli;
   // A write then fails with EPIPE, and a payment that is made is still answered by the exit code.
   signal(SIGPIPE, SIG_IGN);

@@ -1,14 +1,14 @@
 #include "cli/payment_export.h"
 
 #include "base/duration.h"
-#include "cli/order.h"
 #include "cli/payment_json.h"
-#include "shared/balancing_text.h"
+#include "service/requests/request_fields.h"
+#include "support/amount_text.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
 
-PaymentExport::PaymentExport(Names names, Rows rows)
+PaymentExport::PaymentExport(service::Names names, Rows rows)
     : rows_(rows),
       names_(std::move(names)),
       table_({{"payment_id"},
@@ -41,14 +41,14 @@ Json PaymentExport::describe(const PaymentInfo& payment) const {
               {"position", position},
               {"booked_at", format_time(payment.time_ms)},
               {"user", payment.user()}};
-  if (const auto time = format_order_time(payment.user_data))
+  if (const auto time = service::format_order_time(payment.user_data))
     row["time"] = *time;
   else
     row["user_data"] =
         std::to_string(payment.user_data[0]) + "_" + std::to_string(payment.user_data[1]);
   if (book::is_given(payment.related)) row["related_id"] = payment.related.value.text();
   if (payment.linked && rows_ == Rows::all) row["link_id"] = "list-" + position;
-  row["payment_options"] = format_order_options(payment);
+  row["payment_options"] = service::format_flags(book::terms_of(payment));
   if (payment.ttl.count() != 0)
     row["hold_ttl"] = payment.ttl == kHoldForever ? "forever" : base::format_duration(payment.ttl);
   return row;

@@ -2,7 +2,7 @@
 // them.
 #pragma once
 
-#include "cli/names.h"
+#include "service/names.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -11,8 +11,8 @@ class PaymentExport {
  public:
   enum class Rows { all, chosen };  // chosen ones may be a part of their list, so have no link id
   // Prints the header.
-  PaymentExport(Names names, Rows rows);
-  PaymentExport(const Book& book, Rows rows) : PaymentExport(Names(book), rows) {}
+  PaymentExport(service::Names names, Rows rows);
+  PaymentExport(const Book& book, Rows rows) : PaymentExport(service::Names(book), rows) {}
   // Prints one row, or one for each posting; none for a refusal. False: the reader has gone.
   bool add(const PaymentInfo& payment);
 
@@ -20,7 +20,7 @@ class PaymentExport {
   Json describe(const PaymentInfo& payment) const;
 
   Rows rows_;
-  Names names_;
+  service::Names names_;
   Table table_;
 };
 

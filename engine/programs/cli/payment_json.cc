@@ -2,37 +2,17 @@
 
 #include <span>
 
-#include "cli/request.h"
-#include "shared/balancing_text.h"
+#include "support/amount_text.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
 
 namespace {
 
-const char* side_name(Side side) { return side == Side::debit ? "debit" : "credit"; }
-
-Json posting_json(const Posting& posting, const Names::Known& account) {
-  return {{"account", account.id},
-          {"side", side_name(posting.side)},
-          {"amount", format_amount(posting.amount, account.scale)},
-          {"ledger", account.ledger}};
-}
-
-Json postings_json(std::span<const Posting> postings, const Amount* available, Names& names) {
-  Json list = Json::array();
-  for (size_t i = 0; i < postings.size(); ++i) {
-    list.push_back(posting_json(postings[i], names.of(postings[i].account)));
-    if (available && !names.hides_balance(postings[i].account))
-      list.back()["available"] = names.amount(postings[i].account, available[i]);
-  }
-  return list;
-}
-
 // Names the account in another group in place of the transit account that stands for it.
-std::string name_party(const PaymentInfo& payment, const Posting& posting, Names& names) {
+std::string name_party(const PaymentInfo& payment, const Posting& posting, service::Names& names) {
   const std::string id = names.of(posting.account).id;
-  return stands_for_counterparty(payment, id) ? payment.counterparty.account.value.text() : id;
+  return book::stands_for_counterparty(payment, id) ? payment.counterparty.account.value.text() : id;
 }
 
 Json user_data_json(const std::array<uint64_t, 2>& user_data) {
@@ -53,7 +33,7 @@ void add_particulars(const PaymentInfo& payment, Json& object) {
   if (!payment.user().empty()) object["user"] = payment.user();
 }
 
-void add_terms(const PaymentInfo& payment, Names& names, Json& object) {
+void add_terms(const PaymentInfo& payment, service::Names& names, Json& object) {
   if (payment.balanced != BalancedSide::none) {
     object["balancing"] = balanced_side_name(payment.balanced);
     object["maximum"] = format_maximum(payment.asked, names.of(payment.postings[0].account).scale);
@@ -67,7 +47,7 @@ void add_terms(const PaymentInfo& payment, Names& names, Json& object) {
   object["hold_captured"] = names.amount(hold.account, hold.captured);
 }
 
-Json others_json(const PaymentInfo& payment, Account account, Names& names) {
+Json others_json(const PaymentInfo& payment, Account account, service::Names& names) {
   Json others = Json::array();
   for (const Posting& other : postings_of(payment)) {
     if (other.account.index == account.index) continue;
@@ -77,11 +57,7 @@ Json others_json(const PaymentInfo& payment, Account account, Names& names) {
   return others;
 }
 
-bool stands_for_counterparty(const PaymentInfo& payment, std::string_view account) {
-  return payment.counterparty.group != 0 && account.starts_with(book::kTransitPrefix);
-}
-
-Json payment_json(const PaymentInfo& payment, Names& names) {
+Json payment_json(const PaymentInfo& payment, service::Names& names) {
   Json object = {{"id", payment.id.value.text()},
                  {"outcome", payment.executed ? "executed" : code_name(payment.refusal)},
                  {"position", std::to_string(payment.position.value)},
@@ -98,31 +74,21 @@ Json payment_json(const PaymentInfo& payment, Names& names) {
   return object;
 }
 
-Json receipt_json(const Request& request, const Receipt& receipt, const std::string& level,
-                  Names& names) {
-  const Payment& payment = request.payment;
-  Json object = {
-      {"id", payment.id().value.text()},      {"outcome", "executed"},
-      {"replayed", receipt.replayed},         {"position", std::to_string(receipt.position.value)},
-      {"time", format_time(receipt.time_ms)}, {"level", level}};
-  if (!payment.reference().empty()) object["reference"] = payment.reference();
-  std::vector<Posting> postings(postings_of(payment).begin(), postings_of(payment).end());
-  if (request.balanced != BalancedSide::none) {
-    object["amount"] = receipt.moved ? Json(names.amount(postings[0].account, *receipt.moved)) : Json();
-    if (!receipt.moved) return object;
-    for (Posting& posting : postings) posting.amount = *receipt.moved;
+Json postings_json(std::span<const Posting> postings, const Amount* available, service::Names& names) {
+  Json list = Json::array();
+  for (size_t i = 0; i < postings.size(); ++i) {
+    const service::Names::Known& account = names.of(postings[i].account);
+    list.push_back({{"account", account.id},
+                    {"side", side_name(postings[i].side)},
+                    {"amount", format_amount(postings[i].amount, account.scale)},
+                    {"ledger", account.ledger}});
+    if (available && !names.hides_balance(postings[i].account))
+      list.back()["available"] = names.amount(postings[i].account, available[i]);
   }
-  const Amount* available = receipt.balances_known ? receipt.available.data() : nullptr;
-  object["postings"] = postings_json(postings, available, names);
-  for (const AbsentAccount& account : request.absent) {
-    const Posting& posting = postings[account.posting];
-    object["postings"][account.posting] =
-        posting_json(posting, {account.id.value.text(), account.ledger.name, account.ledger.scale});
-  }
-  return object;
+  return list;
 }
 
-std::string postings_text(const PaymentInfo& payment, Names& names) {
+std::string postings_text(const PaymentInfo& payment, service::Names& names) {
   std::string text;
   const auto& postings = payment.postings;
   const auto amount_text = [&](const Posting& posting) {

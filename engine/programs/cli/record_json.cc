@@ -1,7 +1,7 @@
 #include "cli/record_json.h"
 
 #include "cli/payment_json.h"
-#include "lookup/payment_finder.h"
+#include "service/history/payment_finder.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -16,24 +16,24 @@ Json guards_json(const LogRecord& record) {
 
 }  // namespace
 
-Json record_json(const LogRecord& record, Names& names) {
+Json record_json(const LogRecord& record, service::Names& names) {
   Json object = {{"position", std::to_string(record.position.value)},
                  {"time", format_time(record.time_ms)},
                  {"kind", record_kind_name(record.kind)}};
   if (record.payment.record_held) object["payment"] = payment_json(record.payment, names);
   for (const PaymentInfo& payment : record.linked)
     object["payments"].push_back(payment_json(payment, names));
-  if (!lookup::payments_of(record).empty()) object["guard_tokens"] = guards_json(record);
+  if (!api::payments_of(record).empty()) object["guard_tokens"] = guards_json(record);
   if (record.account != Account{}) object["account"] = names.of(record.account).id;
   if (!record.name.empty()) object["lease"] = record.name;
   if (!record.value.empty()) object["value"] = record.value;
   return object;
 }
 
-std::string record_text(const LogRecord& record, Names& names) {
+std::string record_text(const LogRecord& record, service::Names& names) {
   std::string text = std::to_string(record.position.value) + "  " + format_time(record.time_ms) +
                      "  " + record_kind_name(record.kind);
-  for (const PaymentInfo& payment : lookup::payments_of(record)) {
+  for (const PaymentInfo& payment : api::payments_of(record)) {
     text += "  " + payment.id.value.text();
     if (!payment.executed) text += std::string("  ") + code_name(payment.refusal);
     text += "  " + postings_text(payment, names);

@@ -164,30 +164,4 @@ void Table::finish() {
   rows_.clear();
 }
 
-std::string format_sum(Sum sum, uint32_t scale) {
-  std::string text;
-  for (Sum rest = sum < 0 ? -sum : sum; rest != 0 || text.size() <= scale; rest /= 10)
-    text.insert(text.begin(), static_cast<char>('0' + rest % 10));
-  if (scale > 0) text.insert(text.size() - scale, 1, '.');
-  return sum < 0 ? "-" + text : text;
-}
-
-std::string restore_letters(std::string_view message) {
-  std::string text;
-  while (!message.empty()) {
-    unsigned byte = 0;
-    if (message.starts_with("\\x") && message.size() >= 4)
-      std::from_chars(message.data() + 2, message.data() + 4, byte, 16);
-    if (byte >= 0x80) {
-      text += static_cast<char>(byte);
-      message.remove_prefix(4);
-    } else {
-      const size_t bytes = message.starts_with("\\\\") ? 2 : 1;  // which begins no escape
-      text += message.substr(0, bytes);
-      message.remove_prefix(bytes);
-    }
-  }
-  return text;
-}
-
 }  // namespace casbook::cli

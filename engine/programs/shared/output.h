@@ -12,6 +12,9 @@
 
 #include <nlohmann/json.hpp>
 
+#include "support/amount_text.h"
+#include "support/notices.h"
+
 namespace casbook::cli {
 
 using Json = nlohmann::ordered_json;
@@ -58,14 +61,5 @@ class Table {
   std::vector<std::vector<std::string>> rows_;
   bool as_json_, as_csv_;
 };
-
-// A sum of amounts, which may exceed what one amount holds.
-__extension__ using Sum = __int128;
-// Writes it as format_amount() does.
-std::string format_sum(Sum sum, uint32_t scale);
-
-// The library's messages are ASCII (base/quote.h). This turns each \xNN above ASCII back into its
-// byte. The result has to pass base::visible(), which escapes again what is not printable UTF-8.
-std::string restore_letters(std::string_view message);
 
 }  // namespace casbook::cli

@@ -206,23 +206,24 @@ Result<std::optional<LogRecord>> Past::find_last(
   return found;
 }
 
-Result<PaymentInfo> Past::find_payment(const PaymentId& id,
-                                       const std::function<bool()>& must_stop) {
+Result<api::FoundPayment> Past::find_payment(const PaymentId& id,
+                                             const std::function<bool()>& must_stop) {
   const std::string name = "payment " + base::quoted(id.value.text());
-  const auto search = [&](bool must_have_paid) -> Result<PaymentInfo> {
+  const auto search = [&](bool must_have_paid) -> Result<api::FoundPayment> {
     const auto is_wanted = [&](const LogRecord& record) {
       return must_have_paid ? api::has_paid(record, id) : api::find_use(record, id).has_value();
     };
     const auto record = find_last(id, is_wanted, must_stop);
     if (!record) return record.error();
     if (!*record) return base::error_of(Code::payment_missing, name);
-    return *api::find_use(**record, id);
+    return api::FoundPayment{*api::find_use(**record, id), (*record)->guards};
   };
   auto last = search(false);
-  if (!last || !api::may_be_late_duplicate(*last)) return last;
+  if (!last || !api::may_be_late_duplicate(last->payment)) return last;
   const api::Lookup paid(search(true));
   if (paid.has_failed()) return paid.error();
-  return paid.is_found() ? *paid : *last;
+  return paid.is_found() ? api::FoundPayment{paid->payment, paid->guards, {}, last->payment}
+                         : *last;
 }
 
 }  // namespace casbook::past

@@ -9,6 +9,8 @@
 
 #include <casbook/book.h>
 
+#include "api/payment_search.h"
+
 namespace casbook::past {
 
 class Timeline;
@@ -81,7 +83,8 @@ class Past {
                                              const std::function<bool()>& must_stop = {});
   // Returns the last use of the ID, or an earlier payment if that use may be its refused duplicate.
   // Errors also: payment_missing; wait_timeout if it must stop.
-  Result<PaymentInfo> find_payment(const PaymentId& id, const std::function<bool()>& must_stop);
+  Result<api::FoundPayment> find_payment(const PaymentId& id,
+                                         const std::function<bool()>& must_stop);
 
  private:
   Result<void> read_listed(std::span<const uint64_t> keys, Period period, const RecordSink& sink);

@@ -25,7 +25,7 @@ Result<HistoryReply> answer_payment(Past& past, const HistoryRequest& request,
   if (position == Position{}) {
     const auto found = past.find_payment(*id, must_stop);
     if (!found) return found.error();
-    position = found->position;
+    position = found->payment.position;
   }
   HistoryReply reply;
   const auto use = api::expect_use(past.fetch(position, &reply.records), *id, position);

@@ -7,36 +7,36 @@
 #include "base/error.h"
 #include "book/spill/spill_state.h"
 #include "cli/answers.h"
-#include "cli/apply/apply_accounts.h"
 #include "cli/apply/apply_crew.h"
 #include "cli/apply/apply_leader.h"
 #include "cli/apply/apply_options.h"
-#include "cli/apply/apply_summary.h"
-#include "cli/apply/batch_ids.h"
 #include "cli/apply/cluster_turn.h"
 #include "cli/apply/dry_run.h"
-#include "cli/apply/earlier_rejects.h"
-#include "cli/apply/objection.h"
-#include "cli/apply/hold_rows.h"
-#include "cli/apply/paid_before.h"
-#include "cli/apply/pain_matching.h"
 #include "cli/apply/progress_bar.h"
-#include "cli/apply/rejects_advice.h"
 #include "cli/apply/remote_turn.h"
-#include "cli/apply/retry_ids.h"
-#include "cli/apply/status_report.h"
-#include "cli/apply/whole_file.h"
 #include "cli/arguments.h"
+#include "cli/book_options.h"
 #include "cli/gateway_urls.h"
-#include "cli/levels.h"
-#include "lookup/message_lock.h"
+#include "files/matching/objection.h"
+#include "files/matching/paid_before.h"
+#include "files/matching/pain_matching.h"
+#include "files/plan/batch_ids.h"
+#include "files/plan/hold_rows.h"
+#include "files/plan/retry_ids.h"
+#include "files/plan/whole_file.h"
+#include "files/reports/apply_summary.h"
+#include "files/reports/earlier_rejects.h"
+#include "files/reports/rejects_advice.h"
+#include "files/reports/status_report.h"
+#include "files/sending/apply_accounts.h"
+#include "service/message_lock.h"
 
 namespace casbook::cli {
 
 namespace {
 
 bool leads_in_time(const Book& book, const ApplyArguments& arguments) {
-  return await_leading(book, std::chrono::steady_clock::now() + arguments.level.timeout);
+  return service::await_leading(book, std::chrono::steady_clock::now() + arguments.level.timeout);
 }
 
 Error other_host_leads(const ApplyArguments& arguments, const Common& common) {
@@ -50,7 +50,7 @@ struct MessageLock {
 };
 
 // Returns bad_argument unless the gateway can show this user all IDs and accounts of one book.
-Result<void> expect_whole_view(const RemoteBook& book, const std::string& what) {
+Result<void> expect_whole_view(const client::RemoteService& book, const std::string& what) {
   if (book.is_sharded())
     return base::bad_argument(what + " does not work with the URL of a sharded deployment");
   if (book.reads_all()) return {};
@@ -74,10 +74,10 @@ Error offer_unchecked_message(Error error) {
 }
 
 Result<MessageLock> lock_on_host(const ApplyArguments& arguments, const Common& common,
-                                 const Book& book, const Plan& plan) {
+                                 const Book& book, const files::Plan& plan) {
   MessageLock lock;
   const auto lock_file = [&]() -> Result<void> {
-    auto locked = lookup::lock_messages(plan.message_tags, book.status().path);
+    auto locked = service::lock_messages(plan.message_tags, book.status().path);
     if (!locked) return locked.error();
     lock.of_host = std::move(*locked);
     return {};
@@ -113,9 +113,9 @@ Result<MessageLock> lock_through_gateway(const ApplyArguments& arguments) {
 // Compares a pain.001, its rejects or a batch with the book. Returns the lock of its messages, which
 // must be held until the rows are sent.
 Result<MessageLock> match_earlier_files(const ApplyArguments& arguments, const ApplyTarget& target,
-                                    const Common& common, Plan& plan) {
+                                    const Common& common, files::Plan& plan) {
   if (plan.message_tags.empty() || arguments.skips_message_check) return MessageLock{};
-  const bool is_batch = has_batch_ids(plan.form.header);
+  const bool is_batch = files::has_batch_ids(plan.form.header);
   const std::string what = is_batch ? "a --batch" : "a pain.001";
   if (target.remote())
     if (auto whole = expect_whole_view(*target.remote(), "comparing " + what + " with earlier files");
@@ -131,38 +131,40 @@ Result<MessageLock> match_earlier_files(const ApplyArguments& arguments, const A
   if (target.remote()) target.remote()->forget_missing_accounts();
   book = target.observe();
   if (!book) return book.error();
-  const auto ids = KnownIds::open(target, **book);
-  const auto matched = is_batch ? expect_paid_rows(plan, arguments.plan.file.batch, *ids) : plan.form.batches.empty()
-                           ? reject_paid_transfers(plan, **book, *ids, arguments.retries_refused)
-                           : match_transfers(plan, **book, *ids, arguments.is_new_message);
+  const auto ids = (*book)->open_known_ids();
+  const auto matched = is_batch ? files::expect_paid_rows(plan, arguments.plan.file.batch, *ids) : plan.form.batches.empty()
+                           ? files::reject_paid_transfers(plan, **book, *ids, arguments.retries_refused)
+                           : files::match_transfers(plan, **book, *ids, arguments.is_new_message);
   if (auto answered = (*book)->check_answered(); !answered) return answered.error();
   if (!matched) return matched.error();
   return lock;
 }
 
-Result<void> check_history(const ApplyArguments& arguments, const ApplyTarget& target, Plan& plan) {
-  const PaidBefore policy = arguments.paid_before == "pay"    ? PaidBefore::pay
-                            : arguments.paid_before == "skip" ? PaidBefore::skip
-                                                              : PaidBefore::refuse;
-  return check_paid_before(plan, target, policy);
+Result<void> check_history(const ApplyArguments& arguments, service::LedgerService& book, files::Plan& plan) {
+  const files::PaidBefore policy = arguments.paid_before == "pay"    ? files::PaidBefore::pay
+                            : arguments.paid_before == "skip" ? files::PaidBefore::skip
+                                                              : files::PaidBefore::refuse;
+  return files::check_paid_before(plan, book, policy);
 }
 
 // Decides with the book's earlier answers which rows are sent, and under which IDs.
-Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& target, Plan& plan) {
-  if (auto checked = check_history(arguments, target, plan); !checked) return checked;
-  const auto retries = assign_retry_ids(plan, target, arguments.retries_refused);
+Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& target, files::Plan& plan) {
+  const auto book = target.observe();
+  if (!book) return book.error();
+  if (auto checked = check_history(arguments, **book, plan); !checked) return checked;
+  const auto retries = files::assign_retry_ids(plan, **book, arguments.retries_refused);
   if (!retries) return retries.error();
-  if (auto checked = check_objection(plan, target); !checked) return checked;
+  if (auto checked = files::check_objection(plan, **book); !checked) return checked;
   if (auto held = hold_back_failing_retries(arguments, target, plan, *retries); !held) return held;
   return arguments.checks_first ? expect_all_payable(arguments, target, plan) : Result<void>();
 }
 
 // The book is attached only while it is asked.
-Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarget& target,
+Result<files::Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarget& target,
                                const Common& common) {
   const auto book = target.observe();
   if (!book) return book.error();
-  PlanOptions options = arguments.plan;
+  files::PlanOptions options = arguments.plan;
   options.file.keeps_transfer_names = !arguments.status_report.empty();
   // A dry run predicts the result only for the order of the file.
   if (arguments.checks_first || arguments.retries_refused) options.workers = 1;
@@ -173,12 +175,12 @@ Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarge
     const auto core = BookAccess::core_of(*local);
     options.may_book_grow = api::can_accounts_grow(*core) || api::is_being_resized(*core);
   }
-  auto plan = make_plan(arguments.file, options, **book);
+  auto plan = files::make_plan(arguments.file, options, **book);
   if (!plan) return plan;
-  if (auto whole = check_whole(*plan, arguments.expected); !whole) return whole.error();
-  if (auto checked = check_hold_rows(*plan, **book); !checked) return checked.error();
+  if (auto whole = files::check_whole(*plan, arguments.expected); !whole) return whole.error();
+  if (auto checked = files::check_hold_rows(*plan, **book); !checked) return checked.error();
   if (!arguments.status_report.empty())
-    if (auto reportable = expect_reportable(*plan); !reportable) return reportable.error();
+    if (auto reportable = files::expect_reportable(*plan); !reportable) return reportable.error();
   if (!plan->form.first_decoded.empty())
     print_error("the file is not valid UTF-8, so it is read as " + plan->form.code_page->name() +
                 ", which gives \"" + plan->form.first_decoded +
@@ -186,15 +188,20 @@ Result<Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarge
   return plan;
 }
 
-Json first_accounts_json(std::span<const PlannedAccount> accounts) {
+Json first_accounts_json(std::span<const files::PlannedAccount> accounts) {
   constexpr size_t kAccountsShown = 5;
   Json list = Json::array();
-  for (const PlannedAccount& account : accounts.first(std::min(accounts.size(), kAccountsShown)))
+  for (const files::PlannedAccount& account : accounts.first(std::min(accounts.size(), kAccountsShown)))
     list.push_back(account.id.value.text());
   return list;
 }
 
-void print_first_reasons(const ApplySummary& summary) {
+ExitCode exit_code_after(const files::ApplySummary& summary) {
+  if (summary.unanswered > 0) return ExitCode::outcome_unknown;
+  return summary.unpaid() > 0 ? ExitCode::refused : ExitCode::done;
+}
+
+void print_first_reasons(const files::ApplySummary& summary) {
   for (const std::string& reason : summary.first_reasons) print_error(reason);
   uint64_t rows = 0;
   for (const auto& [reason, count] : summary.reasons)
@@ -205,17 +212,17 @@ void print_first_reasons(const ApplySummary& summary) {
 }
 
 // Prints the summary, and tells of the rows that moved no money. False: they could not be listed.
-bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, RejectsFile& rejects,
+bool report_rows(const files::Plan& plan, const files::ApplySummary& summary, Json object, files::RejectsFile& rejects,
                  const Common& common) {
-  const FileHeader& header = plan.form.header;
-  for (const FileColumn& column : std::span(header.columns).subspan(header.supplied))
+  const files::FileHeader& header = plan.form.header;
+  for (const files::FileColumn& column : std::span(header.columns).subspan(header.supplied))
     if (!column.part && !column.name.empty() && !header.is_escaped && plan.form.separator != 0)
       object["columns_not_read"].push_back(column.name);
   const auto written = rejects.finish();
   std::vector<std::string> kept = written ? *written : std::vector<std::string>();
   const std::string listed_only = object.contains("check") ? rejects.path() : "";
   std::erase_if(kept,
-                [&](const auto& path) { return !drop_repeated_rows(path, plan, listed_only); });
+                [&](const auto& path) { return !files::drop_repeated_rows(path, plan, listed_only); });
   if (!kept.empty()) object["earlier_rejects_files"] = kept;
   const bool is_listed = written && summary.unpaid() > 0 && !rejects.path().empty();
   if (is_listed) object["rejects_file"] = rejects.path();
@@ -232,18 +239,18 @@ bool report_rows(const Plan& plan, const ApplySummary& summary, Json object, Rej
                 ": apply it if they still have to be paid, or else delete it");
   print_first_reasons(summary);
   if (is_listed && !is_check)
-    for (const std::string& advice : advise_on_rejects(plan, summary)) print_error(advice);
+    for (const std::string& advice : files::advise_on_rejects(plan, summary)) print_error(advice);
   if (!written)
     print_error(written.error().detail +
                 ". Apply the same file again to get the list of unpaid rows");
   if (plan.cut_line != 0)
     print_error(
-        explain_cut(plan) +
+        files::explain_cut(plan) +
         ". Get the complete file and apply it. Rows that were already paid are not paid again");
   return static_cast<bool>(written);
 }
 
-void warn_of_full_window(const Book& book, const ApplySummary& summary) {
+void warn_of_full_window(const Book& book, const files::ApplySummary& summary) {
   const BookStatus status = book.status();
   const auto room = static_cast<uint64_t>(static_cast<double>(status.payments_max) *
                                           std::max(0.0, 1 - status.payments_fill));
@@ -253,11 +260,11 @@ void warn_of_full_window(const Book& book, const ApplySummary& summary) {
                 " more payment IDs in its window. Enlarge it with casbook resize --payments");
 }
 
-ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, const Plan& plan,
-                    RejectsFile& rejects, const Common& common) {
+ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan,
+                    files::RejectsFile& rejects, const Common& common) {
   const auto would = run_dry(arguments, target, plan, rejects, {});
   if (!would) return refuse(common, would.error());
-  const ApplySummary& summary = would->summary;
+  const files::ApplySummary& summary = would->summary;
   Json object = {{"check", common.json ? Json(true) : Json("nothing was paid")},
                  {"rows", plan.rows},
                  {"would_execute", summary.executed},
@@ -272,18 +279,18 @@ ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, 
                  {"first_new_accounts", first_accounts_json(plan.new_accounts)},
                  {"ledgers", Json::array()}};
   for (size_t i = 0; i < plan.ledgers.size(); ++i)
-    if (const LedgerRows& in = plan.in_ledger[i]; in.rows > 0)
+    if (const files::LedgerRows& in = plan.in_ledger[i]; in.rows > 0)
       object["ledgers"].push_back(
           {{"ledger", plan.ledgers[i].name},
            {"rows", in.rows},
            {"total", format_amount(in.total, plan.ledgers[i].scale)},
            {"to_pay", format_sum(would->to_pay[i], plan.ledgers[i].scale)}});
   if (const auto book = target.observe(); book && (*book)->local()) warn_of_full_window(*(*book)->local(), summary);
-  return report_rows(plan, summary, object, rejects, common) ? summary.exit_code()
+  return report_rows(plan, summary, object, rejects, common) ? exit_code_after(summary)
                                                              : ExitCode::environment;
 }
 
-void report_workers(const CrewReport& crew, const ApplySummary& summary,
+void report_workers(const CrewReport& crew, const files::ApplySummary& summary,
                     const std::string& leader) {
   for (const Code code : crew.failures)
     print_error(std::string("a worker process failed: ") +
@@ -300,8 +307,8 @@ void report_workers(const CrewReport& crew, const ApplySummary& summary,
 }
 
 // The workers have waited for the level that is required. This waits for the book's best one.
-Result<std::string> finish_level(const ApplyTarget& target, const std::optional<LevelWait>& wait,
-                                 const ApplySummary& summary) {
+Result<std::string> finish_level(const ApplyTarget& target, const std::optional<service::LevelWait>& wait,
+                                 const files::ApplySummary& summary) {
   const Position position = summary.position;
   if (position == Position{}) return std::string("none");
   // With unanswered rows the file has to be applied again anyway, and the gateway may be down.
@@ -318,43 +325,43 @@ Result<std::string> finish_level(const ApplyTarget& target, const std::optional<
 
 // Returns whether answers at this result of finish_level() are as safe as the book can make them.
 bool is_best_level(const ApplyTarget& target, const std::string& level) {
-  if (level == "none" || level == name_of_level(Level::durable)) return true;
+  if (level == "none" || level == service::name_of_level(Level::durable)) return true;
   if (target.remote()) return level == target.remote()->best_level();
   const auto book = Book::observe(target.book(), target.directory());
-  return book && level == name_of_level(book->best_level());
+  return book && level == service::name_of_level(book->best_level());
 }
 
 // Returns nothing for a gateway, which does the waiting itself.
-Result<std::optional<LevelWait>> begin_level(const ApplyArguments& arguments,
+Result<std::optional<service::LevelWait>> begin_level(const ApplyArguments& arguments,
                                              const Common& common) {
-  if (is_url(arguments.book)) return std::optional<LevelWait>();
+  if (is_url(arguments.book)) return std::optional<service::LevelWait>();
   const Level required = arguments.level.required().level;
-  if (auto available = check_level(arguments.book, common.directory, required); !available)
+  if (auto available = service::check_level(arguments.book, common.directory, required); !available)
     return available.error();
   const auto book = Book::observe(arguments.book, common.directory);
   if (!book) return book.error();
-  return std::make_optional<LevelWait>(*book, arguments.book, common.directory, arguments.level);
+  return std::make_optional<service::LevelWait>(*book, arguments.book, common.directory, arguments.level);
 }
 
-ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, const Plan& plan,
-                   Position message_token, RejectsFile& rejects, const Common& common) {
+ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan,
+                   Position message_token, files::RejectsFile& rejects, const Common& common) {
   const auto wait = begin_level(arguments, common);
   if (!wait) return refuse(common, wait.error());
-  ApplyBoard board(plan.shares.size());
-  for (ScratchFile& file : board.refusals)
+  files::ApplyBoard board(plan.shares.size());
+  for (files::ScratchFile& file : board.refusals)
     if (auto made = file.open(plan.steps.is_small()); !made) return refuse(common, made.error());
-  std::optional<StatusReport> status_report;
+  std::optional<files::StatusReport> status_report;
   if (!arguments.status_report.empty())
     if (auto made = status_report.emplace(plan, arguments.status_report).open(); !made)
       return refuse(common, made.error());
-  const auto opened = arguments.plan.opens_accounts
-                          ? open_missing_accounts(target, plan, arguments.limits)
-                          : std::vector<PlannedAccount>{};
+  Result<std::vector<files::PlannedAccount>> opened = std::vector<files::PlannedAccount>{};
+  if (arguments.plan.opens_accounts) {
+    const auto book = target.observe(service::Access::write);
+    opened = book ? files::open_missing_accounts(**book, plan, arguments.limits) : book.error();
+  }
   if (!opened) return refuse(common, opened.error());
-  ApplySetting setting{arguments.book, common.directory, plan, board, arguments.level.timeout, {},
-                       message_token};
-  if (target.remote()) setting.remote_book = target.remote()->client().expected_book();
-  if (arguments.level.is_given()) setting.level = arguments.level.required().level;
+  const files::ApplySetting setting{[&] { return target.open_again(arguments.level); }, plan, board,
+                             arguments.level.timeout, message_token, target.remote() != nullptr};
   CrewReport crew;
   {
     ProgressBar bar(std::reduce(plan.shares.begin(), plan.shares.end()));
@@ -363,13 +370,15 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   const bool has_lost_leader = board.control[0].lost_leader.load_relaxed() != 0;
   const std::string leader =
       has_lost_leader ? explain_leader(arguments.book, common.directory) : "";
-  const auto summary = sum_up(plan, board, leader, rejects, status_report ? status_report->collect_unpaid() : UnpaidSink());
+  const auto summary = files::sum_up(plan, board, leader, rejects, status_report ? status_report->collect_unpaid() : files::UnpaidSink());
   if (!summary)
     return refuse(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
   const double seconds = crew.duration.count();
   const auto sent = static_cast<double>(summary->executed + summary->replayed + summary->refused);
   const auto level = finish_level(target, *wait, *summary);
-  Json object = summary->json(plan);
+  Json object = {{"rows", plan.rows},           {"executed", summary->executed}, {"replayed", summary->replayed},
+                 {"refused", summary->refused}, {"rejected", summary->rejected}, {"unanswered", summary->unanswered},
+                 {"cut", plan.cut_line != 0},   {"reasons", summary->reasons}};
   object["level"] = level ? *level : "none";
   if (summary->position != Position{}) object["position"] = std::to_string(summary->position.value);
   object["workers_killed"] = crew.killed;
@@ -379,8 +388,9 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
     object["accounts_opened"] = opened->size();
     object["first_opened"] = first_accounts_json(*opened);
   }
+  if (status_report && target.remote()) status_report->look_up_denied(*target.remote());
   const auto reported = status_report
-                            ? status_report->write(target, level && is_best_level(target, *level))
+                            ? status_report->write(level && is_best_level(target, *level))
                             : Result<void>();
   if (!reported) print_error(reported.error().detail + ". Apply the same file again to get it");
   const bool is_listed = report_rows(plan, *summary, object, rejects, common);
@@ -388,16 +398,16 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   if (!level)
     print_error("a recovery or failover undid some of these payments: apply the same file again");
   if (!crew.failures.empty() || !is_listed || !reported) return ExitCode::environment;
-  return level ? summary->exit_code() : ExitCode::outcome_unknown;
+  return level ? exit_code_after(*summary) : ExitCode::outcome_unknown;
 }
 
 ExitCode apply(const ApplyArguments& arguments, const Common& common) {
   if (auto sound = check_apply_arguments(arguments); !sound)
     return refuse_usage(common, sound.error().detail);
-  RejectsFile rejects(find_rejects_path(arguments));
+  files::RejectsFile rejects(find_rejects_path(arguments));
   if (!rejects.path().empty())
     if (auto opened = rejects.open(); !opened) return refuse(common, opened.error());
-  const Access access = arguments.plan.only_checks ? Access::read : Access::write;
+  const service::Access access = arguments.plan.only_checks ? service::Access::read : service::Access::write;
   const auto target = ApplyTarget::open(arguments.book, common, access, arguments.level);
   if (!target) return refuse(common, target.error());
   if (auto possible = expect_dry_run_possible(arguments, *target); !possible)

@@ -25,7 +25,7 @@ struct Post {
 
 class Crew {
  public:
-  Crew(const ApplySetting& setting, CrewReport& report)
+  Crew(const files::ApplySetting& setting, CrewReport& report)
       : setting_(setting), report_(report), posts_(setting.plan.shares.size()) {}
 
   void start_all() {
@@ -75,7 +75,7 @@ class Crew {
     if (post.pid != 0) return;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (getppid() != parent) _exit(1);  // it died before it could be asked to tell
-    const auto done = run_apply_worker(setting_, w);
+    const auto done = files::run_apply_worker(setting_, w);
     if (!done)
       setting_.board.workers[w].failure.store_relaxed(static_cast<uint64_t>(done.error().code));
     _exit(done ? 0 : 1);
@@ -98,7 +98,7 @@ class Crew {
       if (post.pid >= 0) kill(post.pid, SIGKILL);
   }
 
-  const ApplySetting& setting_;
+  const files::ApplySetting& setting_;
   CrewReport& report_;
   std::vector<Post> posts_;
   steady_clock::time_point stop_deadline_{};
@@ -106,7 +106,7 @@ class Crew {
 
 }  // namespace
 
-CrewReport run_crew(const ApplySetting& setting, const std::function<void(uint64_t)>& on_tick) {
+CrewReport run_crew(const files::ApplySetting& setting, const std::function<void(uint64_t)>& on_tick) {
   CrewReport report;
   StopSignals signals;
   Crew crew(setting, report);

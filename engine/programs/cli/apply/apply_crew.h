@@ -5,8 +5,8 @@
 #include <functional>
 #include <vector>
 
-#include "cli/apply/apply_worker.h"
 #include "cli/stop_signals.h"
+#include "files/sending/apply_worker.h"
 
 namespace casbook::cli {
 
@@ -23,6 +23,6 @@ struct CrewReport {
 // that has no answer. SIGINT: workers end after the row they are at; those that do not (a stopped
 // process) are killed, as all are at a second SIGINT. The workers die with this process.
 // `on_tick` is called ten times a second, and at the end, with the number of rows answered.
-CrewReport run_crew(const ApplySetting& setting, const std::function<void(uint64_t)>& on_tick);
+CrewReport run_crew(const files::ApplySetting& setting, const std::function<void(uint64_t)>& on_tick);
 
 }  // namespace casbook::cli

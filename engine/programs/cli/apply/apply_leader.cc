@@ -1,7 +1,5 @@
 #include "cli/apply/apply_leader.h"
 
-#include <thread>
-
 #include "journal/configuration_file.h"
 #include "journal/directory_storage.h"
 #include "raft/configuration.h"
@@ -25,19 +23,6 @@ raft::Configuration read_kept_members(const std::string& directory) {
 }
 
 }  // namespace
-
-bool await_leading(const Book& book, std::chrono::steady_clock::time_point until) {
-  for (;; std::this_thread::sleep_for(std::chrono::milliseconds(10))) {
-    const ClusterStatus cluster = book.activity().cluster;
-    if (!cluster.clustered || cluster.leads) return true;
-    if (cluster.forwards) {
-      const auto left = until - std::chrono::steady_clock::now();
-      return static_cast<bool>(
-          book.confirm_read(std::chrono::ceil<std::chrono::milliseconds>(left)));
-    }
-    if (does_another_lead(cluster) || std::chrono::steady_clock::now() >= until) return false;
-  }
-}
 
 std::string explain_leader(const std::string& book, const std::string& directory) {
   const auto observed = Book::observe(book, directory);

@@ -104,7 +104,7 @@ constexpr const char* kApplyRules =
     "  casbook apply demo payments.csv --expect-rows 5 --expect-total 7166.40\n"
     "  casbook apply demo payments.csv --expect-total EUR=7166.40 --expect-total CZK=96.10";
 
-void add_form_options(CLI::App& command, FileOptions& file) {
+void add_form_options(CLI::App& command, files::FileOptions& file) {
   command
       .add_option("--column", file.columns,
                   "Read the file's column HEADING as COLUMN. With an empty HEADING, ignore COLUMN")
@@ -131,9 +131,11 @@ void add_form_options(CLI::App& command, FileOptions& file) {
       ->allow_extra_args(false);
 }
 
-void add_payout_options(CLI::App& command, FileOptions& file) {
+void add_payout_options(CLI::App& command, files::FileOptions& file) {
   const CLI::Validator is_named(
-      [](const std::string& name) { return trim_blanks(name).empty() ? "expected a name" : ""; },
+      [](const std::string& name) {
+        return files::trim_blanks(name).empty() ? "expected a name" : "";
+      },
       "");
   add_id(command, "--debit", file.debit_account,
          "Payer of all rows, for a file without that column");
@@ -158,7 +160,7 @@ bool is_same_path(const std::string& one, const std::string& other) {
 
 }  // namespace
 
-std::string describe_apply() { return kApplyForms + describe_columns() + kApplyRules; }
+std::string describe_apply() { return kApplyForms + files::describe_columns() + kApplyRules; }
 
 void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
   command.add_option("FILE", arguments.file, "Table with a header row, or pain.001 message")

@@ -3,19 +3,19 @@
 
 #include <thread>
 
-#include "cli/apply/whole_file.h"
 #include "cli/arguments.h"
-#include "cli/levels.h"
-#include "cli/limits_text.h"
+#include "cli/book_options.h"
+#include "files/plan/whole_file.h"
+#include "service/limits_text.h"
 
 namespace casbook::cli {
 
 struct ApplyArguments {
   std::string book, file, rejects, status_report;
-  PlanOptions plan{.workers = std::max(1u, std::thread::hardware_concurrency())};
-  LimitsText limits;  // of the accounts that it opens
-  ExpectedFile expected;
-  LevelOptions level;  // its timeout also limits each wait for a leader
+  files::PlanOptions plan{.workers = std::max(1u, std::thread::hardware_concurrency())};
+  service::LimitsText limits;  // of the accounts that it opens
+  files::ExpectedFile expected;
+  service::LevelOptions level;  // its timeout also limits each wait for a leader
   bool checks_first = false;
   bool retries_refused = false;
   bool is_new_message = false;

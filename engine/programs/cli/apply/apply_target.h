@@ -1,23 +1,28 @@
 // The book that a run of `apply` pays into.
 #pragma once
 
-#include "cli/remote/remote_book.h"
+#include "cli/menu.h"
+#include "client/remote_service.h"
 
 namespace casbook::cli {
 
 class ApplyTarget {
  public:
   // Logs in at once if `book` is a URL. `access` says whether the run may pay.
-  static Result<ApplyTarget> open(const std::string& book, const Common& common, Access access,
-                                  const LevelOptions& level);
+  static Result<ApplyTarget> open(const std::string& book, const Common& common,
+                                  service::Access access, const service::LevelOptions& level);
 
   const std::string& book() const { return book_; }
   const std::string& directory() const { return common_.directory; }
   // Returns null for a book on this host.
-  RemoteBook* remote() const { return remote_.get(); }
+  client::RemoteService* remote() const { return remote_.get(); }
   // A book on this host is opened anew for each stage of the run, because it may have been replaced
   // meanwhile, and because no attachment may be left when the workers are forked.
-  Result<std::shared_ptr<BookClient>> observe() const;
+  Result<std::shared_ptr<service::LedgerService>> observe(
+      service::Access access = service::Access::read) const;
+  // Opens the same book for a worker, which needs its own connection.
+  Result<std::shared_ptr<service::LedgerService>> open_again(
+      const service::LevelOptions& level) const;
 
  private:
   ApplyTarget(std::string book, Common common)
@@ -25,7 +30,7 @@ class ApplyTarget {
 
   std::string book_;
   Common common_;
-  std::shared_ptr<RemoteBook> remote_;
+  std::shared_ptr<client::RemoteService> remote_;
 };
 
 }  // namespace casbook::cli

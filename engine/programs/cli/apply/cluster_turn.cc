@@ -1,6 +1,6 @@
 #include "cli/apply/cluster_turn.h"
 
-#include "lookup/message_lock.h"
+#include "service/message_lock.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -11,11 +11,11 @@ Result<std::unique_ptr<ClusterTurn>> ClusterTurn::take(const std::string& name,
   auto session = book ? book->open_session() : book.error();
   if (!session) return session.error();
   AcquireOptions options{.ttl = std::chrono::minutes(1)};
-  auto lease = LeaseHandle::acquire(*session, lookup::kMessageLease, options, {.thread = true});
+  auto lease = LeaseHandle::acquire(*session, service::kMessageLease, options, {.thread = true});
   if (!lease && lease.error().code == Code::lease_held) {
-    print_error(lookup::kWaitingForMessage);
+    print_error(service::kWaitingForMessage);
     options.wait = kLeaseTtlMax;
-    lease = LeaseHandle::acquire(*session, lookup::kMessageLease, options, {.thread = true});
+    lease = LeaseHandle::acquire(*session, service::kMessageLease, options, {.thread = true});
   }
   if (!lease) return lease.error();
   return std::unique_ptr<ClusterTurn>(new ClusterTurn(std::move(*lease)));
@@ -26,7 +26,7 @@ bool ClusterTurn::is_needed(const Book& observed) {
   if (cluster.forwards) return true;
   // An expired lease counts too, because its token guards payments until it is taken over.
   return (!cluster.clustered || cluster.leads) &&
-         !observed.lease_holders(lookup::kMessageLease).empty();
+         !observed.lease_holders(service::kMessageLease).empty();
 }
 
 }  // namespace casbook::cli

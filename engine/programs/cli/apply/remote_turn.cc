@@ -4,8 +4,8 @@
 #include <csignal>
 
 #include "base/random_word.h"
-#include "cli/remote/reply_reader.h"
-#include "lookup/message_lock.h"
+#include "client/reply_reader.h"
+#include "service/message_lock.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -19,13 +19,13 @@ constexpr std::chrono::milliseconds kTurnPause{100};
 
 }  // namespace
 
-RemoteTurn::RemoteTurn(GatewayUrl url, std::chrono::milliseconds timeout)
+RemoteTurn::RemoteTurn(client::GatewayUrl url, std::chrono::milliseconds timeout)
     : client_(std::move(url), timeout, true),
       owner_("casbook apply " + std::to_string(base::random_word())) {}
 
 Result<std::unique_ptr<RemoteTurn>> RemoteTurn::take(const std::string& url,
                                                      std::chrono::milliseconds timeout) {
-  auto parsed = parse_gateway_url(url);
+  auto parsed = client::parse_gateway_url(url);
   if (!parsed) return parsed.error();
   std::unique_ptr<RemoteTurn> turn(new RemoteTurn(std::move(*parsed), timeout));
   // Ends when the other runs have.
@@ -33,7 +33,7 @@ Result<std::unique_ptr<RemoteTurn>> RemoteTurn::take(const std::string& url,
     const auto taken = turn->try_take();
     if (!taken) return taken.error();
     if (*taken) break;
-    if (!std::exchange(has_told, true)) print_error(lookup::kWaitingForMessage);
+    if (!std::exchange(has_told, true)) print_error(service::kWaitingForMessage);
   }
   // The thread must not take the signals that the run waits for.
   sigset_t all;
@@ -56,8 +56,8 @@ RemoteTurn::~RemoteTurn() {
   }
 }
 
-Result<RespValue> RemoteTurn::send(const char* command, std::vector<std::string> options) {
-  options.insert(options.begin(), {command, std::string(lookup::kMessageLease), owner_});
+Result<client::RespValue> RemoteTurn::send(const char* command, std::vector<std::string> options) {
+  options.insert(options.begin(), {command, std::string(service::kMessageLease), owner_});
   return client_.call({std::move(options)});
 }
 
@@ -68,16 +68,16 @@ Result<bool> RemoteTurn::try_take() {
     if (renewed->integer != 1) token_ = {};
   }
   if (token_ == Position{}) {
-    const auto token = read_reply(send("CASBOOK.LOCK", {"TTL", kTurnTtlMs}), [](ReplyPart reply) {
-      return reply.is_nil() ? Position{} : reply.position();
-    });
+    const auto token = client::read_reply(
+        send("CASBOOK.LOCK", {"TTL", kTurnTtlMs}),
+        [](client::ReplyPart reply) { return reply.is_nil() ? Position{} : reply.position(); });
     if (!token) return token.error();
     token_ = *token;
   }
   if (token_ == Position{}) return false;
   // This also waits until no failover can undo the grant, and give its token to another run.
-  return read_reply(client_.call({{"CASBOOK.APPLYING", "LEVEL", "best"}}),
-                    [](ReplyPart reply) { return !reply.flag(); });
+  return client::read_reply(client_.call({{"CASBOOK.APPLYING", "LEVEL", "best"}}),
+                            [](client::ReplyPart reply) { return !reply.flag(); });
 }
 
 void RemoteTurn::renew(const std::stop_token& stop) {

@@ -1,4 +1,4 @@
-// The turn of an `apply` that pays a pain.001 through a gateway: see lookup/message_lock.h.
+// The turn of an `apply` that pays a pain.001 through a gateway: see service/message_lock.h.
 //
 // It is a lease with a TTL, which a thread renews over its own connection. If the lease is lost all
 // the same, its token makes the book refuse this run's further payments.
@@ -8,7 +8,7 @@
 
 #include <casbook/types.h>
 
-#include "cli/remote/gateway_client.h"
+#include "client/gateway_client.h"
 
 namespace casbook::cli {
 
@@ -23,13 +23,13 @@ class RemoteTurn {
   Position token() const { return token_; }
 
  private:
-  RemoteTurn(GatewayUrl url, std::chrono::milliseconds timeout);
+  RemoteTurn(client::GatewayUrl url, std::chrono::milliseconds timeout);
 
-  Result<RespValue> send(const char* command, std::vector<std::string> options);
+  Result<client::RespValue> send(const char* command, std::vector<std::string> options);
   Result<bool> try_take();
   void renew(const std::stop_token& stop);
 
-  GatewayClient client_;
+  client::GatewayClient client_;
   const std::string owner_;
   Position token_;
   std::jthread renewer_;

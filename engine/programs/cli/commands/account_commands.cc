@@ -2,8 +2,8 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/balance_json.h"
-#include "cli/limits_text.h"
-#include "cli/remote/open_book.h"
+#include "cli/open_book.h"
+#include "service/limits_text.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -76,13 +76,13 @@ constexpr CommandText kReopenText{
 struct OpenArguments {
   std::string book, account, ledger;
   std::vector<std::string> more_accounts;
-  LimitsText limits;
+  service::LimitsText limits;
   uint64_t code = 0;
-  LevelOptions level;
+  service::LevelOptions level;
 };
 
 // Opens the accounts with one wait, lists those that are open, and reports the first failure.
-ExitCode open_and_list(BookClient& book, std::span<const std::string> ids, size_t existing_count,
+ExitCode open_and_list(service::LedgerService& book, std::span<const std::string> ids, size_t existing_count,
                        const AccountOptions& options, const Common& common) {
   std::vector<AccountId> parsed;
   for (const std::string& id : ids) parsed.push_back(account_id(id));
@@ -117,12 +117,12 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
                         "MORE_ACCOUNTS: an ID in square brackets must be the first account. Open "
                         "each such account with its own command");
   ids.insert(ids.begin(), arguments.account);
-  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
+  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
-  BookClient& book = **opened;
+  service::LedgerService& book = **opened;
   auto ledger = book.find_ledger(arguments.ledger);
   if (!ledger) return refuse(common, book.explain_unwritable(ledger.error()));
-  auto limits = parse_limits(arguments.limits, ledger->scale);
+  auto limits = service::parse_limits(arguments.limits, ledger->scale);
   if (!limits) return refuse(common, limits.error());
   if (arguments.code > UINT32_MAX)
     return refuse_usage(common, "--code: expected a number less than 2^32");
@@ -138,7 +138,7 @@ ExitCode open_account(const OpenArguments& arguments, const Common& common) {
 
 struct AccountArguments {
   std::string book, account;
-  LevelOptions level;
+  service::LevelOptions level;
 };
 
 Json limit_json(std::optional<Amount> limit, uint32_t scale) {
@@ -156,7 +156,7 @@ Json describe(const AccountInfo& info, const Balance& balance) {
   return object;
 }
 
-ExitCode print_account(BookClient& book, const AccountArguments& arguments, const Common& common,
+ExitCode print_account(service::LedgerService& book, const AccountArguments& arguments, const Common& common,
                        const Json& more = Json::object()) {
   const auto account = book.read_account(account_id(arguments.account));
   if (!account) return refuse(common, account.error());
@@ -167,12 +167,12 @@ ExitCode print_account(BookClient& book, const AccountArguments& arguments, cons
 }
 
 ExitCode show_account(const AccountArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read);
   return book ? print_account(**book, arguments, common) : refuse(common, book.error());
 }
 
 struct ChangeArguments : AccountArguments {
-  LimitsText limits;
+  service::LimitsText limits;
   std::optional<uint64_t> code;
   bool debits = false, credits = false;
 
@@ -182,9 +182,9 @@ struct ChangeArguments : AccountArguments {
 
 ExitCode change_account(const AccountArguments& arguments, const Common& common,
                         const std::function<Result<AccountChange>(const AccountInfo&)>& plan) {
-  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
+  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
-  BookClient& book = **opened;
+  service::LedgerService& book = **opened;
   const auto account = book.read_account(account_id(arguments.account));
   if (!account) return refuse(common, book.explain_unwritable(account.error()));
   const auto change = plan(account->info);
@@ -203,7 +203,7 @@ ExitCode set_account(const ChangeArguments& arguments, const Common& common) {
   if (!arguments.code && min.empty() && max.empty())
     return refuse_usage(common, "expected --min-available, --max-available or --code");
   return change_account(arguments, common, [&](const AccountInfo& info) -> Result<AccountChange> {
-    auto limits = parse_limits({min == "none" ? "" : min, max == "none" ? "" : max}, info.scale);
+    auto limits = service::parse_limits({min == "none" ? "" : min, max == "none" ? "" : max}, info.scale);
     if (!limits) return limits.error();
     if (min.empty()) limits->min_available = info.limits.min_available;
     if (max.empty()) limits->max_available = info.limits.max_available;
@@ -229,10 +229,10 @@ ExitCode unfreeze_account(const ChangeArguments& arguments, const Common& common
 
 // `result` is the field of the output that names the account.
 ExitCode close_or_reopen(const AccountArguments& arguments, const Common& common,
-                         Result<void> (BookClient::*change)(const AccountId&), const char* result) {
-  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
+                         Result<void> (service::LedgerService::*change)(const AccountId&), const char* result) {
+  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
-  BookClient& book = **opened;
+  service::LedgerService& book = **opened;
   const auto changed = (book.*change)(account_id(arguments.account));
   if (!changed && changed.error().code == Code::account_missing)
     return refuse(common, book.explain_unwritable(changed.error()));
@@ -244,11 +244,11 @@ ExitCode close_or_reopen(const AccountArguments& arguments, const Common& common
 }
 
 ExitCode close_account(const AccountArguments& arguments, const Common& common) {
-  return close_or_reopen(arguments, common, &BookClient::close_account, "closed");
+  return close_or_reopen(arguments, common, &service::LedgerService::close_account, "closed");
 }
 
 ExitCode reopen_account(const AccountArguments& arguments, const Common& common) {
-  return close_or_reopen(arguments, common, &BookClient::reopen_account, "reopened");
+  return close_or_reopen(arguments, common, &service::LedgerService::reopen_account, "reopened");
 }
 
 void add_open(Menu& menu, CLI::App& group) {
@@ -275,11 +275,11 @@ void add_open(Menu& menu, CLI::App& group) {
 }
 
 template <class Run>
-void add_on_account(Menu& menu, CLI::App& group, const CommandText& text, Run run, Access access) {
+void add_on_account(Menu& menu, CLI::App& group, const CommandText& text, Run run, service::Access access) {
   auto arguments = std::make_shared<AccountArguments>();
   CLI::App& command = add_with_book(menu, group, text, arguments, run);
   add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
-  if (access == Access::write) add_level_options(command, arguments->level);
+  if (access == service::Access::write) add_level_options(command, arguments->level);
 }
 
 void add_changes(Menu& menu, CLI::App& group) {
@@ -311,11 +311,11 @@ void add_changes(Menu& menu, CLI::App& group) {
 void add_account_commands(Menu& menu) {
   CLI::App& group = menu.group("account", "Open, list, change, freeze and close accounts");
   add_open(menu, group);
-  add_on_account(menu, group, kShowText, show_account, Access::read);
+  add_on_account(menu, group, kShowText, show_account, service::Access::read);
   add_account_list(menu, group);
   add_changes(menu, group);
-  add_on_account(menu, group, kCloseText, close_account, Access::write);
-  add_on_account(menu, group, kReopenText, reopen_account, Access::write);
+  add_on_account(menu, group, kCloseText, close_account, service::Access::write);
+  add_on_account(menu, group, kReopenText, reopen_account, service::Access::write);
 }
 
 }  // namespace casbook::cli

@@ -2,9 +2,9 @@
 #include <map>
 
 #include "cli/answers.h"
-#include "cli/asked_past.h"
 #include "cli/balance_json.h"
-#include "cli/remote/open_book.h"
+#include "cli/book_options.h"
+#include "cli/open_book.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -28,7 +28,7 @@ constexpr CommandText kListAccountsText{
 struct AccountListArguments {
   std::string book, ledger, prefix;
   std::optional<uint64_t> code;
-  AskedMoment at;
+  service::AskedMoment at;
   bool as_sums = false, as_csv = false;
 
   bool takes(const AccountInfo& info) const {
@@ -56,7 +56,7 @@ std::vector<Column> account_columns(const AccountListArguments& arguments) {
   return columns;
 }
 
-Json listed_account_json(const AccountReading& account, bool is_now, bool as_json) {
+Json listed_account_json(const service::AccountReading& account, bool is_now, bool as_json) {
   const AccountInfo& info = account.info;
   Json object = balance_json({info.id.value.text(), info.ledger, info.scale}, account.balance);
   const bool is_marked = info.closed || info.frozen != Frozen::no || info.code != 0;
@@ -66,7 +66,7 @@ Json listed_account_json(const AccountReading& account, bool is_now, bool as_jso
 }
 
 ExitCode list_accounts(const AccountListArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
   if (!arguments.ledger.empty())
     if (const auto ledger = (*book)->find_ledger(arguments.ledger); !ledger)
@@ -82,7 +82,7 @@ ExitCode list_accounts(const AccountListArguments& arguments, const Common& comm
   const auto begin = [&] {
     table.emplace(account_columns(arguments), common.json, arguments.as_csv);
   };
-  const auto add = [&](const AccountReading& account) {
+  const auto add = [&](const service::AccountReading& account) {
     if (!arguments.as_sums)
       return table->add(listed_account_json(account, arguments.at.is_now(), common.json));
     Totals& sum = ledgers[account.info.ledger];

@@ -1,8 +1,8 @@
 // balance: what one account holds.
 #include "cli/answers.h"
-#include "cli/asked_past.h"
 #include "cli/balance_json.h"
-#include "cli/remote/open_book.h"
+#include "cli/book_options.h"
+#include "cli/open_book.h"
 
 namespace casbook::cli {
 
@@ -23,12 +23,12 @@ constexpr CommandText kBalanceText{
     "  casbook balance demo alice --at 2026-12-31 --json\n"
     "  casbook balance demo alice --at 281474976710700"};
 
-struct BalanceArguments : BalanceQuery {
+struct BalanceArguments : service::BalanceQuery {
   std::string book, account;
 };
 
 ExitCode show_balance(const BalanceArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, Access::read, {.timeout = arguments.timeout});
+  const auto book = open_book(arguments.book, common, service::Access::read, {.timeout = arguments.timeout});
   if (!book) return refuse(common, book.error());
   const auto read = (*book)->read_balance(account_id(arguments.account), arguments);
   if (!read) return refuse(common, read.error());
@@ -46,7 +46,7 @@ const std::vector<Column> kBalanceColumns = {{"account"},
                                              {"held", Align::right},
                                              {"position", Align::right}};
 
-Json balance_json(const Names::Known& account, const Balance& balance) {
+Json balance_json(const service::Names::Known& account, const Balance& balance) {
   return {{"account", account.id},
           {"ledger", account.ledger},
           {"available", format_amount(balance.available, account.scale)},

@@ -5,8 +5,8 @@
 #include "base/quote.h"
 #include "book/accounts/settings.h"
 #include "cli/answers.h"
-#include "cli/asked_past.h"
-#include "cli/remote/open_book.h"
+#include "cli/book_options.h"
+#include "cli/open_book.h"
 #include "gateway/protocol/users.h"
 #include "support/time_text.h"
 
@@ -90,7 +90,7 @@ ExitCode print_settings(const std::vector<Setting>& settings, const Common& comm
 }
 
 Result<Settings> observe_settings(const ConfigArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read);
   return book ? (*book)->settings() : book.error();
 }
 
@@ -119,7 +119,7 @@ Result<void> add_past_settings(const ConfigArguments& arguments, const Common& c
                                std::vector<Setting>& history) {
   auto past = past::Past::open(arguments.book, common.directory);
   if (!past) return past.error();
-  const auto period = find_period(*past, {});
+  const auto period = service::find_period(*past, {});
   if (!period) return period.error();
   std::erase_if(history, [&](const Setting& each) {
     return each.position.lsn() > period->after && each.position.lsn() <= period->until;
@@ -151,7 +151,7 @@ ExitCode commit_settings(const ConfigArguments& arguments, const Common& common,
     const auto user = gateway::parse_user(key.substr(gateway::kUserSettingPrefix.size()), *value);
     if (!user) return refuse(common, user.error());
   }
-  auto writer = open_writer(arguments.book, common, arguments.timeout);
+  auto writer = service::open_writer(arguments.book, common.directory, arguments.timeout);
   if (!writer) return refuse(common, writer.error());
   std::optional<Position> expected;
   if (arguments.if_position) expected = Position{*arguments.if_position};

@@ -5,7 +5,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/answers.h"
-#include "cli/asked_past.h"
+#include "cli/book_options.h"
 #include "history/retention.h"
 #include "history/timeline.h"
 #include "support/time_text.h"
@@ -71,7 +71,7 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
   if (!cut && cut.error().code == Code::past_missing &&
       std::ranges::all_of(past->list_gaps(), &past::Gap::is_dropped))
     cut = dropped_lsn;
-  if (!cut) return lookup::explain_past(*past, cut.error());
+  if (!cut) return service::explain_past(*past, cut.error());
   HistoryLoss loss{.directory = timeline.directory(),
                    .last_lsn = std::max(*cut, dropped_lsn),
                    .weakens_apply = timeline.core().ids.age().peek_forgotten_horizon() != 0};

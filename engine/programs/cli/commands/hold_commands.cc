@@ -4,7 +4,7 @@
 #include "base/error.h"
 #include "cli/commands/paying.h"
 #include "cli/hold_json.h"
-#include "cli/names.h"
+#include "service/names.h"
 #include "shared/output.h"
 #include "support/time_text.h"
 
@@ -80,16 +80,14 @@ struct HoldArguments : PayArguments {
 
 ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
   if (!arguments.id.empty()) return run_payment(kVoidForm, arguments, common);
-  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
+  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
-  BookClient& book = **opened;
+  service::LedgerService& book = **opened;
   const auto hold = book.void_hold(payment_id(arguments.related));
-  if (!hold && hold.error().code == Code::hold_ended)
-    return refuse_at_level(common, book, name_in_detail(hold.error(), "hold", arguments.related));
   if (!hold) return refuse_at_level(common, book, hold.error());
   const auto level = book.finish_level(hold->ended);
   if (!level) return refuse(common, level.error());
-  Names names = book.names();
+  service::Names names = book.names();
   Json object = hold_json(*hold, names, common.json);
   object["level"] = *level;
   print_object(object, common.json);
@@ -97,16 +95,17 @@ ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
 }
 
 ExitCode show_hold(const HoldArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
   const auto hold = (*book)->hold(payment_id(arguments.related));
   if (!hold) return refuse(common, hold.error());
-  Names names = (*book)->names();
+  service::Names names = (*book)->names();
   print_object(hold_json(*hold, names, common.json), common.json);
   return ExitCode::done;
 }
 
-void print_held_sums(std::span<const HoldInfo> holds, Names& names, bool as_json, bool as_csv) {
+void print_held_sums(std::span<const HoldInfo> holds, service::Names& names, bool as_json,
+                     bool as_csv) {
   struct Held {
     Sum amount = 0;
     uint64_t count = 0;
@@ -125,7 +124,7 @@ void print_held_sums(std::span<const HoldInfo> holds, Names& names, bool as_json
 }
 
 ExitCode list_holds(const HoldArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
   std::optional<Account> account;
   if (!arguments.account.empty()) {
@@ -135,7 +134,7 @@ ExitCode list_holds(const HoldArguments& arguments, const Common& common) {
   }
   const auto holds = (*book)->holds(account);
   if (!holds) return refuse(common, holds.error());
-  Names names = (*book)->names();
+  service::Names names = (*book)->names();
   if (arguments.as_sums) {
     print_held_sums(*holds, names, common.json, arguments.as_csv);
     return ExitCode::done;
@@ -155,13 +154,14 @@ ExitCode list_holds(const HoldArguments& arguments, const Common& common) {
 }
 
 ExitCode expire_holds(const HoldArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common, arguments.level.timeout);
+  auto writer = service::open_writer(arguments.book, common.directory, arguments.level.timeout);
   if (!writer) return refuse(common, writer.error());
   const Book& book = writer->book;
   const Until required = arguments.level.required();
-  if (auto available = check_level(arguments.book, common.directory, required.level); !available)
+  if (auto available = service::check_level(arguments.book, common.directory, required.level);
+      !available)
     return refuse(common, available.error());
-  const LevelWait wait(book, arguments.book, common.directory, arguments.level);
+  const service::LevelWait wait(book, arguments.book, common.directory, arguments.level);
   const auto count = writer->session.expire_holds();
   if (!count) return refuse(common, count.error());
   const Position position = book.position();

@@ -1,7 +1,7 @@
 // The requests that place, capture, change and void a hold, from the options of their commands.
 #include "base/error.h"
 #include "cli/commands/paying.h"
-#include "cli/names.h"
+#include "service/names.h"
 
 namespace casbook::cli {
 
@@ -10,15 +10,15 @@ namespace {
 // Returns the hold's account, and what a capture without an amount takes. For a retry, that is what
 // the first attempt has found. The book may have dropped the hold by then.
 Result<Posting> find_held(Draft& draft, bool takes_all = false) {
-  BookClient& book = draft.book;
-  const auto hold = book.hold(draft.request.related);
+  service::LedgerService& book = draft.book;
+  const auto hold = book.hold(draft.request.terms.related);
   const auto earlier = book.lookup(draft.request.payment.id());
   if (earlier.is_unknown()) return earlier.error();
   const bool is_retry = earlier.is_found();
   const auto first =
       is_retry ? book.find_in_window(draft.request.payment.id()) : Code::payment_missing;
   draft.is_amount_guessed = takes_all && is_retry && !(first && first->payment.record_held);
-  if (first && first->payment.related == draft.request.related) {
+  if (first && first->payment.related == draft.request.terms.related) {
     const PaymentInfo& made = first->payment;
     if (made.executed && made.kind == PaymentKind::capture && made.hold.account != Account{})
       return Posting{made.hold.account, Side::debit, -made.hold.held_change};
@@ -27,74 +27,58 @@ Result<Posting> find_held(Draft& draft, bool takes_all = false) {
   if (hold)
     return Posting{hold->account, Side::debit, hold->held() > 0 ? hold->held() : hold->amount};
   if (!is_retry) return hold.error();
-  const auto placed = book.find_at(draft.request.related, {});
+  const auto placed = book.find_payment({draft.request.terms.related});
   if (api::Lookup(placed).is_unknown()) return placed.error();
   if (!placed || !placed->payment.record_held) return hold.error();
   return placed->payment.postings[0];
 }
 
 // Puts the debit of the held account, which is the sum of the credits, before those.
-Result<void> post_credits(Draft& draft, const Names::Known& payer, const std::string& amount) {
-  Draft credits{draft.arguments, draft.book, draft.request, {}, payer.ledger};
-  if (auto posted = credits.post_all(amount); !posted) return posted;
-  if (credits.accounts.size() >= kPaymentPostingsMax)
+Result<void> post_credits(Draft& draft, const service::Names::Known& payer,
+                          const std::string& amount) {
+  draft.ledger = payer.ledger;
+  if (auto posted = draft.post_all(amount); !posted) return posted;
+  draft.ledger.clear();
+  auto& postings = draft.request.postings;
+  if (postings.size() == kPaymentPostingsMax)
     return base::bad_argument("--credit: expected at most 7 accounts");
-  const auto postings =
-      std::span(credits.request.payment.postings()).first(credits.accounts.size());
   Sum total = 0;
-  for (const Posting& posting : postings) total += posting.amount;
+  for (const service::NamedPosting& posting : postings)
+    total += *parse_posted_amount(posting.amount, payer.scale);
   if (auto posted = draft.post(Side::debit, payer.id, format_sum(total, payer.scale)); !posted)
     return posted;
-  for (const Posting& posting : postings) draft.request.payment.add(posting);
-  for (AbsentAccount account : credits.request.absent) {
-    ++account.posting;  // the debit comes first
-    draft.request.absent.push_back(account);
-  }
-  draft.accounts.insert(draft.accounts.end(), credits.accounts.begin(), credits.accounts.end());
+  std::ranges::rotate(postings, postings.end() - 1);
   return {};
 }
 
 Result<void> complete_capture(Draft& draft) {
   const PayArguments& arguments = draft.arguments;
-  draft.request.keeps_hold = arguments.is_partial;
   if (!arguments.debits.empty()) return draft.post_all(arguments.amount);
   const bool takes_all =
       arguments.amount.empty() && arguments.credits[0].find('=') == std::string::npos;
-  if (takes_all && arguments.is_partial)
-    return base::bad_argument("--partial: expected --amount too");
+  if (const std::string flags = service::format_flags(draft.request.terms);
+      takes_all && !flags.empty())
+    return base::bad_argument("--" + flags + ": expected --amount too");
   if (takes_all && draft.follows_step_of_its_hold)
     return base::bad_argument("--amount is required after another step of the same hold");
   const auto held = find_held(draft, takes_all);
   if (auto answered = draft.book.check_answered(); !answered) return answered;
   if (!held) return held.error();
-  const Names::Known payer = draft.book.names().of(held->account);
+  const service::Names::Known payer = draft.book.names().of(held->account);
   return post_credits(draft, payer,
                       takes_all ? format_amount(held->amount, payer.scale) : arguments.amount);
-}
-
-Result<std::string> find_ledger_of_hold(Draft& draft) {
-  const auto held = find_held(draft);
-  if (auto answered = draft.book.check_answered(); !answered) return answered.error();
-  const std::string& named = draft.arguments.ledger;
-  if (!held) return named.empty() ? Result<std::string>(held.error()) : named;
-  const std::string ledger = draft.book.names().of(held->account).ledger;
-  if (named.empty() || named == ledger) return ledger;
-  return base::error_of(Code::ledger_mismatch,
-                        "--ledger is " + named + ", but the hold is in " + ledger);
 }
 
 Result<void> complete_change(Draft& draft) {
   const PayArguments& arguments = draft.arguments;
   if (arguments.amount.empty())
-    return arguments.ttl.empty() ? base::bad_argument("expected --amount, --ttl or both")
-                                 : Result<void>();
-  const auto name = find_ledger_of_hold(draft);
-  const auto ledger = name ? draft.book.find_ledger(*name) : name.error();
-  const auto amount = ledger ? parse_amount(arguments.amount, ledger->scale) : ledger.error();
-  if (!amount) return amount.error();
-  draft.request.amount = *amount;
-  draft.request.amount_ledger = ledger->name;
-  return {};
+    return draft.request.terms.ttl.count() == 0
+               ? base::bad_argument("expected --amount, --ttl or both")
+               : Result<void>();
+  if (!draft.ledger.empty()) return draft.take_amount(draft.ledger);
+  const auto held = find_held(draft);
+  if (auto answered = draft.book.check_answered(); !answered) return answered;
+  return held ? draft.take_amount(draft.book.names().of(held->account).ledger) : held.error();
 }
 
 Result<void> complete_placing(Draft& draft) {
@@ -115,11 +99,8 @@ void add_place_options(CLI::App& command, PayArguments& arguments) {
       ->required();
   command.add_option("--ledger", arguments.ledger, "Fail unless the account is in this ledger")
       ->type_name("LEDGER");
-  command
-      .add_option("--ttl", arguments.ttl, "Time until the hold expires, such as 30m, 7d or forever")
-      ->type_name("TIME")
-      ->required();
-  add_payment_options(command, arguments);
+  add_payment_options(command, arguments, PaymentKind::hold);
+  command.get_option("--ttl")->required();
 }
 
 void add_capture_options(CLI::App& command, PayArguments& arguments) {
@@ -129,8 +110,7 @@ void add_capture_options(CLI::App& command, PayArguments& arguments) {
            "Account to take money from (default: the hold's account)");
   add_amount(command, "--amount", arguments.amount,
              "Amount to capture (default: all that is held)");
-  command.add_flag("--partial", arguments.is_partial, "Keep the rest held, for further captures");
-  add_payment_options(command, arguments);
+  add_payment_options(command, arguments, PaymentKind::capture);
 }
 
 void add_change_options(CLI::App& command, PayArguments& arguments) {
@@ -139,15 +119,12 @@ void add_change_options(CLI::App& command, PayArguments& arguments) {
              "New amount, including what was captured already");
   command.add_option("--ledger", arguments.ledger, "Fail unless the hold is in this ledger")
       ->type_name("LEDGER");
-  command
-      .add_option("--ttl", arguments.ttl, "New time from now until the hold expires, or forever")
-      ->type_name("TIME");
-  add_payment_options(command, arguments);
+  add_payment_options(command, arguments, PaymentKind::hold_change);
 }
 
 void add_void_options(CLI::App& command, PayArguments& arguments) {
   add_hold_argument(command, arguments);
-  add_payment_options(command, arguments);
+  add_payment_options(command, arguments, PaymentKind::hold_void);
   CLI::Option* id = command.get_option("--id")->required(false);
   id->description("Payment ID for the void, which then fails if the hold has ended");
   for (const char* name : {"--code", "--time", "--user-data", "--reference", "--lease"})

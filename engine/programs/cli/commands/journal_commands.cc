@@ -16,9 +16,9 @@
 #include "journal/state_file.h"
 #include "journal/tail_cut.h"
 #include "log/record.h"
-#include "lookup/payment_finder.h"
 #include "maintenance/host/lock_file.h"
 #include "maintenance/rebuild/divergence.h"
+#include "service/history/payment_finder.h"
 #include "spill/run_directory.h"
 #include "spill/spare_runs.h"
 #include "support/time_text.h"
@@ -289,7 +289,7 @@ ExitCode list_lost_records(const JournalArguments& arguments, const Common& comm
     return ExitCode::done;
   }
   print_error((*divergent)->refusal.detail);
-  std::optional<Names> names;
+  std::optional<service::Names> names;
   std::optional<PaymentExport> csv;
   std::map<std::string, uint64_t> counts;
   Position last;
@@ -302,11 +302,11 @@ ExitCode list_lost_records(const JournalArguments& arguments, const Common& comm
       print(common.json ? json_line(record_json(record, *names)) : record_text(record, *names));
       return;
     }
-    for (const PaymentInfo& payment : lookup::payments_of(record)) csv->add(payment);
+    for (const PaymentInfo& payment : api::payments_of(record)) csv->add(payment);
   };
   if (const auto read = daemon::read_lost_records(**storage, **divergent, show); !read)
     return refuse(common, read.error());
-  std::string summary = "the list ends at position " + position_text(last) + ". Records by kind:";
+  std::string summary = "the list ends at position " + service::position_text(last) + ". Records by kind:";
   for (const auto& [kind, count] : counts) summary += " " + kind + "=" + std::to_string(count);
   print_error(summary);
   return ExitCode::done;

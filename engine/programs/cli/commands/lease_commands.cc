@@ -6,7 +6,7 @@
 #include "base/duration.h"
 #include "base/error.h"
 #include "base/quote.h"
-#include "cli/lease_name.h"
+#include "service/requests/resolver.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -85,14 +85,14 @@ Result<void> await_kept(const Book& book, std::span<Grant> grants) {
 
 // As await_kept(), but releases the grants if that fails: the user gets no token to do so. A
 // replayed grant may have been answered before, and stays.
-Result<void> keep_or_release(Writer& writer, std::span<Grant> grants) {
+Result<void> keep_or_release(service::Writer& writer, std::span<Grant> grants) {
   auto kept = await_kept(writer.book, grants);
   for (const Grant& grant : grants)
     if (!kept && !grant.replayed) (void)!writer.session.release(grant.lease);  // else by its TTL
   return kept;
 }
 
-ExitCode acquire_all(Writer& writer, const LeaseArguments& arguments, const Common& common) {
+ExitCode acquire_all(service::Writer& writer, const LeaseArguments& arguments, const Common& common) {
   std::vector<std::string_view> names{arguments.name};
   names.insert(names.end(), arguments.more_names.begin(), arguments.more_names.end());
   auto grants = writer.session.wait_acquire_all(names, arguments.options);
@@ -106,7 +106,7 @@ ExitCode acquire_all(Writer& writer, const LeaseArguments& arguments, const Comm
 }
 
 ExitCode acquire(const LeaseArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
+  auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
   if (!arguments.more_names.empty()) return acquire_all(*writer, arguments, common);
   auto grant = writer->session.wait_acquire(arguments.name, arguments.options);
@@ -118,9 +118,9 @@ ExitCode acquire(const LeaseArguments& arguments, const Common& common) {
 }
 
 ExitCode renew(const LeaseArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
+  auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
-  const Lease lease = lease_by_name(writer->book, arguments.name, arguments.token);
+  const Lease lease = service::lease_by_name(writer->book, arguments.name, arguments.token);
   auto grant = arguments.may_shorten ? writer->session.set_ttl(lease, arguments.options.ttl)
                                      : writer->session.renew(lease, arguments.options.ttl);
   if (!grant) return refuse_about(common, grant.error(), "lease", arguments.name);
@@ -131,10 +131,10 @@ ExitCode renew(const LeaseArguments& arguments, const Common& common) {
 }
 
 ExitCode release(const LeaseArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
+  auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
   auto released =
-      writer->session.release(lease_by_name(writer->book, arguments.name, arguments.token));
+      writer->session.release(service::lease_by_name(writer->book, arguments.name, arguments.token));
   if (!released) return refuse_about(common, released.error(), "lease", arguments.name);
   const Json object = {
       {"name", arguments.name}, {"count", released->count}, {"was_expired", released->was_expired}};
@@ -143,7 +143,7 @@ ExitCode release(const LeaseArguments& arguments, const Common& common) {
 }
 
 ExitCode revoke_lease(const LeaseArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
+  auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
   const auto revoked = writer->session.revoke(
       arguments.name, {.grace = arguments.grace, .token = arguments.chosen_token()});
@@ -159,7 +159,7 @@ ExitCode revoke_lease(const LeaseArguments& arguments, const Common& common) {
 }
 
 ExitCode set_permits(const LeaseArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
+  auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
   const auto set = writer->session.set_permits(arguments.name, arguments.options.permits);
   if (!set) return refuse_about(common, set.error(), "lease", arguments.name);
@@ -276,15 +276,6 @@ void LeaseCommand::add_request() const {
          "--shared", [&options] { options.permits = kSharedLease; },
          "Share the lease with other --shared holders, like a read lock")
       ->excludes(permits);
-}
-
-Lease lease_by_name(const Book& book, const std::string& name, Position token) {
-  Lease lease{.token = token};
-  for (const LeaseInfo& holder : book.lease_holders(name)) {
-    lease.place = holder.lease.place;
-    if (holder.lease.token == token) break;
-  }
-  return lease;
 }
 
 void add_lease_commands(Menu& menu) {

@@ -2,7 +2,7 @@
 #include <thread>
 
 #include "cli/commands/lease_commands.h"
-#include "cli/remote/open_book.h"
+#include "cli/open_book.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -83,7 +83,7 @@ Json lease_json(const LeaseInfo& lease, bool as_json) {
 }
 
 ExitCode list_leases(const std::string& name, const Common& common) {
-  const auto book = open_book(name, common, Access::read);
+  const auto book = open_book(name, common, service::Access::read);
   auto leases = book ? (*book)->leases() : book.error();
   if (!leases) return refuse(common, leases.error());
   Table table({{"name"},

@@ -99,7 +99,7 @@ ExitCode run_under_lease(const LeaseArguments& arguments, const Common& common) 
   if (command.empty())
     return not_got(
         {.code = Code::bad_argument, .detail = "COMMAND: expected a program to run after --"});
-  auto writer = open_writer(arguments.book, common);
+  auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return not_got(writer.error());
   auto lease = acquire_for_job(writer->session, arguments, command[0]);
   if (!lease) return not_got(lease.error());

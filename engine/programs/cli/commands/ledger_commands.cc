@@ -3,7 +3,7 @@
 #include "base/limits.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
-#include "cli/remote/open_book.h"
+#include "cli/open_book.h"
 
 namespace casbook::cli {
 
@@ -27,7 +27,7 @@ constexpr CommandText kLedgerListText{"list", "List the ledgers of a book",
 struct LedgerArguments {
   std::string book, ledger, largest;
   uint64_t scale = 0;
-  LevelOptions level;
+  service::LevelOptions level;
 };
 
 Json ledger_json(const LedgerInfo& ledger) {
@@ -51,7 +51,7 @@ ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
   const auto scale = static_cast<uint32_t>(std::min<uint64_t>(arguments.scale, UINT32_MAX));
   if (auto fits = expect_room_for(arguments.largest, scale); !fits)
     return refuse(common, fits.error());
-  const auto book = open_book(arguments.book, common, Access::write, arguments.level);
+  const auto book = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!book) return refuse(common, book.error());
   auto ledger = (*book)->open_ledger(arguments.ledger, scale);
   if (!ledger) return refuse_about(common, ledger.error(), "ledger", arguments.ledger);
@@ -64,7 +64,7 @@ ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
 }
 
 ExitCode list_ledgers(const LedgerArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
   Table table({{"ledger"}, {"scale", Align::right}, {"largest", Align::right}}, common.json);
   for (const LedgerInfo& ledger : (*book)->ledgers()) table.add(ledger_json(ledger));

@@ -3,8 +3,8 @@
 
 #include "base/error.h"
 #include "base/quote.h"
-#include "cli/apply/formats/csv.h"
 #include "cli/commands/paying.h"
+#include "files/formats/csv.h"
 
 namespace casbook::cli {
 
@@ -36,7 +36,7 @@ struct LinkArguments : PayArguments {
 };
 
 Result<void> parse_link_row(const std::string& row, PayArguments& into) {
-  CsvRecord record = split_line(row, ',');
+  files::CsvRecord record = files::split_line(row, ',');
   std::vector<std::string>& fields = record.fields;
   if (record.problem || fields.size() < 4 || fields.size() > 6 || fields[3].empty())
     return base::bad_argument("--pay: expected ID,DEBIT,CREDIT,AMOUNT[,LEDGER[,REFERENCE]], got " +
@@ -47,7 +47,9 @@ Result<void> parse_link_row(const std::string& row, PayArguments& into) {
   into.credits = {fields[2]};
   into.amount = fields[3];
   into.ledger = fields[4];
-  into.reference = fields[5];
+  const auto all = service::request_fields();
+  into.fields[&*std::ranges::find(all, &service::RequestText::reference,
+                                  &service::RequestField::cell)] = fields[5];
   return {};
 }
 
@@ -72,8 +74,8 @@ Result<const RequestForm*> parse_link_step(const std::string& step, PayArguments
 }
 
 // `arguments` gets what the member says, and must outlive the draft.
-Result<Draft> make_link_draft(const LinkMember& member, PayArguments& arguments, BookClient& book,
-                              std::span<const Draft> earlier) {
+Result<Draft> make_link_draft(const LinkMember& member, PayArguments& arguments,
+                              service::LedgerService& book, std::span<const Draft> earlier) {
   if (member.is_row)
     if (auto parsed = parse_link_row(member.text, arguments); !parsed) return parsed.error();
   const auto form = member.is_row ? &kPayForm : parse_link_step(member.text, arguments);
@@ -84,7 +86,7 @@ Result<Draft> make_link_draft(const LinkMember& member, PayArguments& arguments,
 }
 
 ExitCode refuse_link(const Common& common, std::span<const Draft> drafts, Error error) {
-  BookClient& book = drafts.front().book;
+  service::LedgerService& book = drafts.front().book;
   const auto index = std::exchange(error.payment, {});
   if (!index) return refuse_at_level(common, book, book.explain_unwritable(error));
   const Draft& refused = drafts[*index];
@@ -96,9 +98,9 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
   if (arguments.members.empty()) return refuse_usage(common, "--pay or --step is required");
   const auto guards = read_guards(arguments);
   if (!guards) return refuse(common, guards.error());
-  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
+  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
-  BookClient& book = **opened;
+  service::LedgerService& book = **opened;
   std::deque<PayArguments> parsed;
   std::vector<Draft> drafts;
   for (const LinkMember& member : arguments.members) {
@@ -106,16 +108,17 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
     if (!draft) return refuse(common, draft.error());
     drafts.push_back(*draft);
   }
-  std::vector<NamedGuard>& first_guards = drafts.front().request.guards;
+  std::vector<service::NamedGuard>& first_guards = drafts.front().request.guards;
   first_guards.insert(first_guards.end(), guards->begin(), guards->end());
-  std::vector<Request> requests;
+  std::vector<service::NamedRequest> requests;
   requests.reserve(drafts.size());
   for (const Draft& draft : drafts) requests.push_back(draft.request);
-  const auto receipts = book.send_linked(requests);
+  const auto receipts = book.submit(requests, true);
   if (!receipts) return refuse_link(common, drafts, receipts.error());
   const auto level = book.finish_level(receipts->front().position);
   if (!level) return refuse(common, level.error());
   for (size_t i = 0; i < drafts.size(); ++i) {
+    drafts[i].request = requests[i];
     if (i > 0 && !common.json) print("\n");
     print_object(describe_receipt(drafts[i], (*receipts)[i], *level), common.json);
   }

@@ -7,8 +7,8 @@
 #include "cli/payment_json.h"
 #include "cli/record_json.h"
 #include "cli/stop_signals.h"
-#include "lookup/account_history.h"
-#include "lookup/payment_finder.h"
+#include "service/history/account_history.h"
+#include "service/history/payment_finder.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -109,7 +109,7 @@ class LogPrinter {
   // False when nothing is to follow.
   bool put(const LogRecord& record) {
     const auto add_row = [this](const PaymentInfo& payment) { return csv_->add(payment); };
-    const bool is_open = csv_ ? std::ranges::all_of(lookup::payments_of(record), add_row)
+    const bool is_open = csv_ ? std::ranges::all_of(api::payments_of(record), add_row)
                               : print(common_.json ? json_line(record_json(record, names_))
                                                    : record_text(record, names_));
     return is_open && (follow_ || record.position < end_);
@@ -121,7 +121,7 @@ class LogPrinter {
   bool is_stopped(milliseconds pause) { return signals_.wait(pause) == StopSignals::Woken::stop; }
 
   const Book& book_;
-  Names names_;
+  service::Names names_;
   std::optional<PaymentExport> csv_;
   LogReader reader_;
   StopSignals signals_;
@@ -156,7 +156,7 @@ struct HistoryArguments {
   bool as_csv = false;
 };
 
-Json history_json(const HistoryLine& line, Account account, Names& names) {
+Json history_json(const HistoryLine& line, Account account, service::Names& names) {
   Json object = {{"account", names.of(account).id},
                  {"ledger", names.of(account).ledger},
                  {"position", std::to_string(line.payment.position.value)},
@@ -177,9 +177,9 @@ ExitCode print_history(const HistoryArguments& arguments, const Common& common) 
   auto account = book->find_account(account_id(arguments.account));
   if (!account) return refuse(common, account.error());
   const auto limit = static_cast<uint32_t>(std::min<uint64_t>(arguments.limit, UINT32_MAX));
-  const auto history = lookup::read_account_history(*book, *account, arguments.from, limit);
+  const auto history = service::read_account_history(*book, *account, arguments.from, limit);
   if (!history) return refuse(common, history.error());
-  if (!history->gaps.empty()) print_error("warning: " + lookup::describe_omissions(*history));
+  if (!history->gaps.empty()) print_error("warning: " + service::describe_omissions(*history));
   const std::vector<HistoryLine>& lines = history->lines;
   Table table({{"position", Align::right},
                {"time"},
@@ -192,7 +192,7 @@ ExitCode print_history(const HistoryArguments& arguments, const Common& common) 
                {"reference", Align::left, ""},
                {"user", Align::left, ""}},
               common.json);
-  Names names(*book);
+  service::Names names(*book);
   std::optional<PaymentExport> csv;
   if (arguments.as_csv) csv.emplace(*book, PaymentExport::Rows::chosen);
   for (const HistoryLine& line : lines)

@@ -2,9 +2,7 @@
 #include <algorithm>
 
 #include "base/error.h"
-#include "base/quote.h"
 #include "cli/commands/paying.h"
-#include "cli/payment_json.h"
 
 namespace casbook::cli {
 
@@ -50,72 +48,46 @@ constexpr CommandText kRefundText{
     "  casbook refund demo 4710 --id r2\n"
     "  casbook refund demo 4711 --id r3 --debit shop=9.70 --debit fees=0.30 --credit alice=10"};
 
-Result<lookup::FoundPayment> find_refunded(Draft& draft) {
-  return draft.book.find_at(draft.request.related, draft.request.related_at);
-}
-
 // A retry has to reach the book also when the records of refund and original are gone.
-Result<uint32_t> find_refund_scale(Draft& draft) {
-  const std::vector<LedgerInfo> ledgers = draft.book.ledgers();
-  if (!ledgers.empty() &&
-      std::ranges::count(ledgers, ledgers[0].scale, &LedgerInfo::scale) == std::ssize(ledgers))
-    return ledgers[0].scale;
-  const PaymentId& own = draft.request.payment.id();
-  const auto earlier = draft.book.lookup(own);
+Result<std::string> find_refund_ledger(Draft& draft) {
+  if (!draft.ledger.empty()) return draft.ledger;
+  service::LedgerService& book = draft.book;
+  const service::NamedRequest& request = draft.request;
+  if (const auto ledgers = book.ledgers(); ledgers.size() == 1) return ledgers[0].name;
+  const auto earlier = book.lookup(request.id());
   if (earlier.is_unknown()) return earlier.error();
-  const bool is_retry = earlier.is_found();
-  const auto found = is_retry ? draft.book.find_in_window(own) : find_refunded(draft);
-  if (!found && found.error().code == Code::no_permission && !draft.arguments.ledger.empty())
-    if (const auto ledger = draft.book.find_ledger(draft.arguments.ledger)) return ledger->scale;
+  const auto has_record = [](const auto& found) { return found && found->payment.record_held; };
+  auto found = earlier.is_found() ? book.find_in_window(request.id()) : Code::payment_missing;
+  if (earlier.is_absent() || (!has_record(found) && has_one_scale(book)))
+    found = book.find_payment({request.terms.related, request.original_at});
+  if (auto answered = book.check_answered(); !answered) return answered.error();
+  if (has_record(found)) return book.names().of(found->payment.postings[0].account).ledger;
+  if (has_one_scale(book)) return book.ledgers()[0].name;
   if (!found) return found.error();
-  if (found->payment.record_held)
-    return draft.book.names().of(found->payment.postings[0].account).scale;
-  if (!is_retry) return base::error_of(Code::overrun, found->why_no_record);
-  if (const auto ledger = draft.book.find_ledger(draft.arguments.ledger)) return ledger->scale;
+  if (earlier.is_absent())
+    return base::error_of(Code::overrun,
+                          found->record_error ? base::cause_of(*found->record_error) : "");
   return base::bad_argument(
       "--ledger: expected the ledger of the amount. It is needed for this retry, because the "
       "record of the first attempt is no longer available");
-}
-
-// A retry needs no original, and a user may refund a payment that it may not read.
-Result<void> check_refund_ledger(Draft& draft) {
-  const api::Lookup found(find_refunded(draft));
-  if (found.has_failed() && found.error().code != Code::no_permission &&
-      !draft.book.lookup(draft.request.payment.id()).is_found())
-    return found.error();
-  if (!found.is_found() || !found->payment.record_held) return {};
-  const PayArguments& arguments = draft.arguments;
-  const std::string paid_in = draft.book.names().of(found->payment.postings[0].account).ledger;
-  if (paid_in == arguments.ledger) return {};
-  return base::error_of(Code::ledger_mismatch,
-                        "--ledger is " + arguments.ledger + ", but payment " +
-                            base::quoted(arguments.related) + " was in " + paid_in);
 }
 
 Result<void> complete_refund(Draft& draft) {
   const PayArguments& arguments = draft.arguments;
   if (!arguments.debits.empty() || arguments.amount.empty())
     return draft.post_all(arguments.amount);
-  if (!arguments.ledger.empty())
-    if (auto checked = check_refund_ledger(draft); !checked) return checked;
-  if (auto answered = draft.book.check_answered(); !answered) return answered;
-  const auto scale = find_refund_scale(draft);
-  const auto amount = scale ? parse_amount(arguments.amount, *scale) : scale.error();
-  if (!amount) return amount.error();
-  draft.request.amount = *amount;
-  return {};
+  return draft.take_amount(find_refund_ledger(draft));
 }
 
 Result<void> complete_payment(Draft& draft) {
   const PayArguments& arguments = draft.arguments;
-  if (!arguments.balances_debit && !arguments.balances_credit) {
-    if (arguments.closes) return base::bad_argument("--close: expected --balancing too");
+  if (!draft.request.is_balancing()) {
+    if (draft.request.terms.closes_account)
+      return base::bad_argument("--close: expected --balancing too");
     return draft.post_all(arguments.amount);
   }
   if (arguments.debits.size() != 1 || arguments.credits.size() != 1)
     return base::bad_argument("--balancing: expected one --debit and one --credit");
-  draft.request.balanced = arguments.balances_debit ? BalancedSide::debit : BalancedSide::credit;
-  draft.request.closes_account = arguments.closes;
   return draft.post_all(arguments.amount.empty() ? "all" : arguments.amount);
 }
 
@@ -126,14 +98,8 @@ void add_pay_options(CLI::App& command, PayArguments& arguments) {
              "Decimal amount, with no more decimal places than the ledger has");
   command.add_option("--ledger", arguments.ledger, "Fail unless all accounts are in this ledger")
       ->type_name("LEDGER");
-  command.add_flag("--balancing", arguments.balances_debit,
-                   "Move what the debited account has available, up to --amount");
-  command
-      .add_flag("--balancing-credit", arguments.balances_credit,
-                "Move what the credited account is below zero, up to --amount")
-      ->excludes("--balancing");
-  command.add_flag("--close", arguments.closes, "Close the account that the payment has balanced");
-  add_payment_options(command, arguments);
+  add_payment_options(command, arguments, PaymentKind::payment);
+  command.get_option("--balancing-credit")->excludes("--balancing");
 }
 
 void add_refund_options(CLI::App& command, PayArguments& arguments) {
@@ -141,8 +107,6 @@ void add_refund_options(CLI::App& command, PayArguments& arguments) {
       ->required();
   add_amount(command, "--amount", arguments.amount,
              "Amount to refund, if the payment was between two accounts");
-  add_position(command, "--position", arguments.related_at,
-               "Position of the payment, if its ID was paid more than once");
   command
       .add_option("--ledger", arguments.ledger,
                   "Ledger of the amounts (needed only if the record is unavailable)")
@@ -151,7 +115,7 @@ void add_refund_options(CLI::App& command, PayArguments& arguments) {
       add_side(command, "--debit", arguments.debits, "Account that returns the money");
   debit->needs(add_side(command, "--credit", arguments.credits, "Account that receives the refund")
                    ->needs(debit));
-  add_payment_options(command, arguments);
+  add_payment_options(command, arguments, PaymentKind::refund);
 }
 
 }  // namespace

@@ -1,12 +1,9 @@
 #include "cli/commands/paying.h"
 
-#include <charconv>
-
-#include "base/assert.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/payment_json.h"
-#include "shared/balancing_text.h"
+#include "support/time_text.h"
 
 namespace casbook::cli {
 
@@ -17,16 +14,11 @@ std::string option_of(Side side) { return side == Side::debit ? "--debit" : "--c
 // Returns the payment id, and the account that was the cause.
 Json subject_of(const Draft& draft, const Error& error) {
   Json subject = {{"id", draft.arguments.id}};
-  if (error.posting && *error.posting < draft.accounts.size())
-    subject["account"] = draft.accounts[*error.posting];
+  if (error.posting && *error.posting < draft.request.postings.size())
+    subject["account"] = draft.request.postings[*error.posting].spelling;
   else if (error.account)
     subject["account"] = draft.book.names().of(*error.account).id;
   return subject;
-}
-
-Error ask_for_ledger(Error error) {
-  if (error.code == Code::no_permission) error.detail += ". To pay without it, pass --ledger";
-  return error;
 }
 
 // Without --ledger, an account that cannot be seen is assumed to be in the ledger of the first
@@ -34,65 +26,18 @@ Error ask_for_ledger(Error error) {
 // payment with an account of another group is executed here.
 Result<LedgerInfo> find_posting_ledger(const Draft& draft, const AccountId& id,
                                        const Result<Account>& found) {
-  BookClient& book = draft.book;
+  service::LedgerService& book = draft.book;
   if (!draft.ledger.empty()) return book.find_ledger(draft.ledger);
   if (found) return book.find_ledger(book.names().of(*found).ledger);
-  const Payment& payment = draft.request.payment;
   if (!book.may_exist_unseen(id)) return found.error();
-  if (payment.posting_count() == 0) return ask_for_ledger(found.error());
-  return book.find_ledger(book.names().of(payment.postings()[0].account).ledger);
-}
-
-// The library says "20000 minor units are left", but the command takes amounts with decimals.
-Error show_rest_in_decimals(BookClient& book, Error error) {
-  Amount left = 0;
-  const char* const end = error.detail.data() + error.detail.size();
-  const char* const rest = std::from_chars(error.detail.data(), end, left).ptr;
-  if (std::string_view(rest, end) != " minor units are left") return error;
-  if (left == 0) {
-    error.detail = "nothing is left";
-  } else if (error.account) {
-    const auto account = book.names().of(*error.account);
-    error.detail = format_amount(left, account.scale) + " " + account.ledger + " is left";
-  }
+  if (!draft.request.postings.empty()) return book.find_ledger(draft.request.postings[0].ledger);
+  Error error = found.error();
+  if (error.code == Code::no_permission) error.detail += ". To pay without it, pass --ledger";
   return error;
 }
 
-// Likewise for "8000 minor units are held", and "are captured".
-Error show_hold_in_decimals(const Draft& draft, Error error) {
-  Amount units = 0;
-  const char* const end = error.detail.data() + error.detail.size();
-  const std::string_view rest(std::from_chars(error.detail.data(), end, units).ptr, end);
-  const bool is_held = rest == " minor units are held";
-  if (!is_held && rest != " minor units are captured") return error;
-  const auto hold = draft.book.hold(draft.request.related);
-  if (!hold) return error;
-  const auto account = draft.book.names().of(hold->account);
-  error.detail = format_amount(units, account.scale) + " " + account.ledger +
-                 (is_held ? " is held"
-                          : " is captured already, and the amount must be greater. To release the "
-                            "rest, void the hold");
-  return error;
-}
-
-std::string name_guards(const Request& request) {
-  std::string names;
-  for (const NamedGuard& guard : request.guards)
-    names += (names.empty() ? "lease " : " or lease ") + base::quoted(guard.lease) + ", token " +
-             std::to_string(guard.token.value);
-  return names;
-}
-
-// Names the lease, hold or refunded payment that is the cause, or the ledgers that do not match.
-Error name_cause(const Draft& draft, Error error) {
-  if (error.code == Code::lease_missing || error.code == Code::lease_superseded)
-    error.detail = name_guards(draft.request);
-  if (error.code == Code::hold_ended || error.code == Code::hold_exceeded)
-    return name_in_detail(show_hold_in_decimals(draft, error), "hold", draft.arguments.related);
-  if (error.code == Code::refund_exceeded)
-    return name_in_detail(show_rest_in_decimals(draft.book, error), "payment",
-                          draft.arguments.related);
-  if (error.code != Code::ledger_mismatch || draft.ledger.empty()) return error;
+Error name_ledgers(const Draft& draft, Error error) {
+  if (error.code != Code::ledger_mismatch || draft.ledger.empty() || !error.posting) return error;
   error.detail = "the amount is in " + draft.ledger;
   if (draft.ledger != draft.arguments.ledger) error.detail += ", the ledger of the other account";
   if (error.account)
@@ -102,29 +47,28 @@ Error name_cause(const Draft& draft, Error error) {
 
 // A conflict is not certain if the scale of an amount was assumed, and could have been another.
 Error soften_conflict(const Draft& draft, Error error) {
-  const std::vector<AbsentAccount>& absent = draft.request.absent;
-  if (error.code != Code::payment_conflict || absent.empty() || !draft.ledger.empty() ||
-      draft.request.kind == PaymentKind::capture || !draft.book.local())
+  if (error.code != Code::payment_conflict || !draft.ledger.empty() ||
+      draft.request.terms.kind == PaymentKind::capture || !draft.book.local() ||
+      has_one_scale(draft.book))
     return error;
-  const auto is_of_same_scale = [&](const LedgerInfo& ledger) {
-    return ledger.scale == absent[0].ledger.scale;
-  };
-  if (std::ranges::all_of(draft.book.ledgers(), is_of_same_scale)) return error;
-  return base::error_of(Code::slot_moved,
-                        "the ledger of " + base::quoted(absent[0].id.value.text()) +
-                            " is not known in this group. Send the retry to a gateway");
+  for (const service::NamedPosting& posting : draft.request.postings)
+    if (!draft.book.find_account(posting.account))
+      return base::error_of(Code::slot_moved,
+                            "the ledger of " + base::quoted(posting.spelling) +
+                                " is not known in this group. Send the retry to a gateway");
+  return error;
 }
 
 }  // namespace
 
-Error name_in_detail(Error error, const std::string& kind, const std::string& id) {
-  const std::string name = base::quoted(id);
-  if (error.detail.find(name) != std::string::npos) return error;
-  error.detail = kind + " " + name + (error.detail.empty() ? "" : ": " + error.detail);
-  return error;
+bool has_one_scale(service::LedgerService& book) {
+  const std::vector<LedgerInfo> ledgers = book.ledgers();
+  return !ledgers.empty() &&
+         std::ranges::count(ledgers, ledgers[0].scale, &LedgerInfo::scale) == std::ssize(ledgers);
 }
 
-ExitCode refuse_at_level(const Common& common, BookClient& book, const Error& error, Json subject) {
+ExitCode refuse_at_level(const Common& common, service::LedgerService& book, const Error& error,
+                         Json subject) {
   const bool is_judged = exit_code_of(error.code) == ExitCode::refused && error.position != 0 &&
                          error.code != Code::undone;
   if (!is_judged) return refuse(common, error, std::move(subject));
@@ -144,34 +88,32 @@ void add_guard_options(CLI::App& command, PayArguments& arguments) {
   lease->needs(token);
 }
 
-Result<std::vector<NamedGuard>> read_guards(const PayArguments& arguments) {
+Result<std::vector<service::NamedGuard>> read_guards(const PayArguments& arguments) {
   if (arguments.leases.size() != arguments.tokens.size() ||
       arguments.leases.size() > kPaymentGuardsMax)
     return base::bad_argument("--lease: expected at most 4 leases, and one --token for each");
-  std::vector<NamedGuard> guards;
+  std::vector<service::NamedGuard> guards;
   for (size_t i = 0; i < arguments.leases.size(); ++i) {
     if (arguments.leases[i].empty()) return base::bad_argument("--lease: expected a name");
-    guards.push_back({arguments.leases[i], {arguments.tokens[i]}});
+    guards.push_back({arguments.leases[i], Position{arguments.tokens[i]}});
   }
   return guards;
 }
 
-void add_payment_options(CLI::App& command, PayArguments& arguments) {
+void add_payment_options(CLI::App& command, PayArguments& arguments, PaymentKind kind) {
   add_payment_id(command, "--id", arguments.id, "Payment ID, which is the idempotency key")
       ->required();
-  command
-      .add_option("--code", arguments.code, "Your own category number, stored for reconciliation")
-      ->type_name("N");
-  command
-      .add_option("--time", arguments.time, "Time of the order, which must be the same in a retry")
-      ->type_name("TIME");
-  command
-      .add_option("--user-data", arguments.user_data,
-                  "Two whole numbers such as 7_0, stored for reconciliation")
-      ->type_name("LOW_HIGH")
-      ->excludes("--time");
-  command.add_option("--reference", arguments.reference, "Remittance text, up to 140 bytes")
-      ->type_name("TEXT");
+  for (const service::RequestField& field : service::request_fields()) {
+    if (!field.option || !field.is_of(kind)) continue;
+    const auto store = [&](const std::string& text) { arguments.fields[&field] = text; };
+    if (field.cell)
+      command.add_option_function<std::string>(field.option, store, field.help)
+          ->type_name(field.value_name);
+    else
+      command.add_flag_callback(
+          field.option, [store] { store(""); }, field.help);
+  }
+  command.get_option("--user-data")->excludes("--time");
   add_guard_options(command, arguments);
 }
 
@@ -187,42 +129,26 @@ CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::stri
       ->multi_option_policy(CLI::MultiOptionPolicy::TakeAll);
 }
 
-Result<std::string> find_ledger_of(BookClient& book, std::span<const std::string> accounts) {
-  CASBOOK_ASSERT(!accounts.empty());
-  std::optional<Error> first_error;
-  for (const std::string& text : accounts) {
-    const auto id = AccountId::parse(text);
-    if (!id) return id.error();
-    const auto account = book.find_account(*id);
-    if (account) return book.names().of(*account).ledger;
-    if (auto answered = book.check_answered(); !answered) return answered.error();
-    if (!first_error) first_error = account.error();
-  }
-  return *first_error;
-}
-
 Result<void> Draft::post(Side side, const std::string& account, const std::string& amount) {
   const auto id = AccountId::parse(account);
   if (!id) return base::bad_argument(option_of(side) + ": " + id.error().detail);
   const auto found = book.find_account(*id);
-  if (!found && !is_missing_or_hidden(found.error())) return found.error();
+  if (!found && !service::is_missing_or_hidden(found.error())) return found.error();
   const auto posted_in = find_posting_ledger(*this, *id, found);
   if (!posted_in) return posted_in.error();
-  const auto parse = request.balanced == BalancedSide::none ? parse_amount : parse_maximum;
-  const auto units = parse(amount, posted_in->scale);
-  if (!units) return units.error();
-  request.post(*id, found, *posted_in, side, *units);
-  accounts.push_back(account);
-  return {};
+  if (const auto units = request.parse_units(amount, posted_in->scale); !units)
+    return units.error();
+  request.ledger = posted_in->name;
+  return request.post(side, option_of(side), account, amount);
 }
 
 Result<void> Draft::post_all(const std::string& amount) {
   const bool has_amount = !amount.empty();
   // One amount has one ledger. If neither account is found, post() reports that.
   if (has_amount && ledger.empty() && !arguments.debits.empty() && !arguments.credits.empty())
-    if (const auto found =
-            find_ledger_of(book, std::array{arguments.debits[0], arguments.credits[0]}))
-      ledger = *found;
+    for (const std::string& name : {arguments.debits[0], arguments.credits[0]})
+      if (const auto id = AccountId::parse(name); id && ledger.empty())
+        if (const auto found = book.find_account(*id)) ledger = book.names().of(*found).ledger;
   if (auto answered = book.check_answered(); !answered) return answered;
   for (const Side side : {Side::debit, Side::credit}) {
     const auto& texts = side == Side::debit ? arguments.debits : arguments.credits;
@@ -242,76 +168,109 @@ Result<void> Draft::post_all(const std::string& amount) {
     }
   }
   // In this short form it is a typing mistake. With an amount for each posting it is accepted.
-  if (has_amount && accounts.size() == 2 && account_id(accounts[0]) == account_id(accounts[1]))
+  if (has_amount && request.postings.size() == 2 &&
+      request.postings[0].account == request.postings[1].account)
     return base::bad_argument(
         "credit account: expected a different account from the debit account, got " +
-        base::quoted(accounts[1]) + " for both");
+        base::quoted(request.postings[1].spelling) + " for both");
+  return {};
+}
+
+Result<void> Draft::take_amount(const Result<std::string>& in_ledger) {
+  const auto known = in_ledger ? book.find_ledger(*in_ledger) : in_ledger.error();
+  if (!known) return known.error();
+  request.ledger = known->name;
+  request.amount = arguments.amount;
   return {};
 }
 
 ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& error) {
-  BookClient& book = draft.book;
+  service::LedgerService& book = draft.book;
   if (draft.is_amount_guessed && error.code == Code::payment_conflict)
     return refuse(common,
                   base::error_of(Code::past_missing,
                                  "this ID was used before, and the record with its amount is "
                                  "unavailable. Retry with the --amount of the first attempt"),
                   subject_of(draft, error));
-  return refuse_at_level(common, book,
-                         book.explain_unwritable(name_cause(draft, soften_conflict(draft, error))),
-                         subject_of(draft, error));
+  return refuse_at_level(
+      common, book, book.explain_unwritable(name_ledgers(draft, soften_conflict(draft, error))),
+      subject_of(draft, error));
 }
 
-Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments, BookClient& book,
-                         std::span<const Draft> earlier) {
-  const auto order = parse_order_head({.payment_id = arguments.id,
-                                       .code = arguments.code,
-                                       .time = arguments.time,
-                                       .reference = arguments.reference,
-                                       .payment_kind = payment_kind_name(form.kind),
-                                       .related_id = arguments.related,
-                                       .hold_ttl = arguments.ttl,
-                                       .user_data = arguments.user_data});
-  if (!order) return order.error();
+Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,
+                         service::LedgerService& book, std::span<const Draft> earlier) {
+  PaymentId id;
+  if (auto parsed = parse_id("payment id", arguments.id, id); !parsed) return parsed.error();
+  Draft draft{arguments, book, service::NamedRequest(form.kind, id)};
+  service::RequestText text{.related_id = arguments.related};
+  for (const auto& [field, value] : arguments.fields) {
+    if (field->cell) text.*field->cell = value;
+    // An empty position must not choose another payment.
+    if (!field->cell || !field->column)
+      if (auto parsed = field->parse(draft.request, value); !parsed) return parsed.error();
+  }
+  if (auto parsed = service::parse_fields(text, draft.request); !parsed) return parsed.error();
   const auto guards = read_guards(arguments);
   if (!guards) return guards.error();
-  Draft draft{arguments, book, request_of(*order)};
-  draft.request.related_at = arguments.related_at;
   draft.request.guards = *guards;
-  draft.request.amount_ledger = arguments.ledger;
-  draft.follows_step_of_its_hold = std::ranges::any_of(
-      earlier, [&](const Draft& other) { return other.request.related == order->related; });
+  draft.follows_step_of_its_hold = std::ranges::any_of(earlier, [&](const Draft& other) {
+    return other.request.terms.related == draft.request.terms.related;
+  });
   if (auto completed = form.complete(draft); !completed)
     return book.explain_unwritable(completed.error());
   return draft;
 }
 
 Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::string& level) {
-  Request request = draft.request;
-  Payment& payment = request.payment;
-  const bool needs_record = payment.posting_count() == 0 || request.keeps_hold;
-  const auto made = needs_record ? draft.book.find_at(payment.id(), {}) : Code::payment_missing;
-  if (made && payment.posting_count() == 0)
-    payment = book::with_postings(payment, postings_of(made->payment));
-  Names names = draft.book.names();
-  Json object = receipt_json(request, receipt, level, names);
-  if (request.kind != PaymentKind::payment) object["kind"] = payment_kind_name(request.kind);
+  const service::NamedRequest& request = draft.request;
+  const bool needs_record =
+      request.postings.empty() ||
+      (request.terms.kind == PaymentKind::capture && !service::format_flags(request.terms).empty());
+  const auto made = needs_record ? draft.book.find_payment({request.id()}) : Code::payment_missing;
+  const auto known =
+      made && request.postings.empty() ? postings_of(made->payment) : postings_of(request.payment);
+  std::vector<Posting> postings(known.begin(), known.end());
+  for (Posting& posting : postings) posting.amount = receipt.moved.value_or(posting.amount);
+  Json object = {
+      {"id", request.id().value.text()},      {"outcome", "executed"},
+      {"replayed", receipt.replayed},         {"position", std::to_string(receipt.position.value)},
+      {"time", format_time(receipt.time_ms)}, {"level", level}};
+  if (!request.payment.reference().empty()) object["reference"] = request.payment.reference();
+  if (request.is_balancing()) {
+    object["amount"] =
+        receipt.moved ? Json(format_amount(*receipt.moved, request.findings.scale)) : Json();
+    if (!receipt.moved) return object;
+  }
+  service::Names names = draft.book.names();
+  object["postings"] =
+      postings_json(postings, receipt.balances_known ? receipt.available.data() : nullptr, names);
+  for (size_t i = 0; i < request.postings.size(); ++i) {
+    const service::NamedPosting& named = request.postings[i];
+    if (const auto ledger = draft.book.find_ledger(named.ledger);
+        ledger && !draft.book.find_account(named.account))
+      object["postings"][i] = {{"account", named.account.value.text()},
+                               {"side", side_name(named.side)},
+                               {"amount", format_amount(postings[i].amount, ledger->scale)},
+                               {"ledger", named.ledger}};
+  }
+  if (request.terms.kind != PaymentKind::payment)
+    object["kind"] = payment_kind_name(request.terms.kind);
   if (!draft.arguments.related.empty()) object["related"] = draft.arguments.related;
   if (made) add_terms(made->payment, names, object);
   return object;
 }
 
 ExitCode run_payment(const RequestForm& form, const PayArguments& arguments, const Common& common) {
-  const auto opened = open_book(arguments.book, common, Access::write, arguments.level);
+  const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
-  BookClient& book = **opened;
-  const auto draft = make_draft(form, arguments, book);
+  service::LedgerService& book = **opened;
+  auto draft = make_draft(form, arguments, book);
   if (!draft) return refuse(common, draft.error());
-  const auto receipt = book.send(draft->request);
+  const auto receipt = book.submit({&draft->request, 1}, false);
   if (!receipt) return refuse_draft(common, *draft, receipt.error());
-  const auto level = book.finish_level(receipt->position);
+  const auto level = book.finish_level(receipt->front().position);
   if (!level) return refuse(common, level.error(), subject_of(*draft, level.error()));
-  print_object(describe_receipt(*draft, *receipt, *level), common.json);
+  print_object(describe_receipt(*draft, receipt->front(), *level), common.json);
   return ExitCode::done;
 }
 

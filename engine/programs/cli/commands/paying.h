@@ -3,39 +3,39 @@
 
 #include "cli/answers.h"
 #include "cli/arguments.h"
-#include "cli/order.h"
-#include "cli/remote/open_book.h"
+#include "cli/open_book.h"
+#include "service/requests/request_fields.h"
+
+#include <map>
 
 namespace casbook::cli {
 
 struct PayArguments {
-  std::string book, id, related, amount, ledger, code, time, user_data, reference, ttl;
+  std::string book, id, related, amount, ledger;
   std::vector<std::string> debits, credits, leases;
   std::vector<uint64_t> tokens;
-  Position related_at;
-  bool is_partial = false, balances_debit = false, balances_credit = false, closes = false;
-  LevelOptions level;
+  std::map<const service::RequestField*, std::string> fields;  // those that are given
+  service::LevelOptions level;
 };
 
 // --lease and --token.
 void add_guard_options(CLI::App& command, PayArguments& arguments);
 // Errors: bad_argument.
-Result<std::vector<NamedGuard>> read_guards(const PayArguments& arguments);
-// Those, --id, --code, --time, --user-data and --reference.
-void add_payment_options(CLI::App& command, PayArguments& arguments);
+Result<std::vector<service::NamedGuard>> read_guards(const PayArguments& arguments);
+// Those, --id, and the options that request_fields() has for the kind.
+void add_payment_options(CLI::App& command, PayArguments& arguments, PaymentKind kind);
 // --debit or --credit, once or several times.
 CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::string>& postings,
                       const char* purpose);
 
-// Returns the ledger of the first of these accounts that the book has, or the first one's error.
-Result<std::string> find_ledger_of(BookClient& book, std::span<const std::string> accounts);
+// Returns whether the book has ledgers, all with the same number of decimals.
+bool has_one_scale(service::LedgerService& book);
 
 // A request in the making.
 struct Draft {
   const PayArguments& arguments;
-  BookClient& book;
-  Request request;
-  std::vector<std::string> accounts{};  // of the postings, as they were typed
+  service::LedgerService& book;
+  service::NamedRequest request;
   // Of all postings: --ledger, or the one that the accounts of --amount determine. May be empty.
   std::string ledger = arguments.ledger;
   bool follows_step_of_its_hold = false;  // in a linked list
@@ -46,6 +46,8 @@ struct Draft {
   Result<void> post(Side side, const std::string& account, const std::string& amount);
   // Adds those of --debit and --credit: each ACCOUNT=AMOUNT, or one ACCOUNT each with `amount`.
   Result<void> post_all(const std::string& amount);
+  // Takes --amount for a request without postings.
+  Result<void> take_amount(const Result<std::string>& in_ledger);
 };
 
 // A kind of request, as a command of its own and as a step of `payment link`.
@@ -60,18 +62,15 @@ struct RequestForm {
 extern const RequestForm kPayForm, kRefundForm;
 extern const RequestForm kPlaceForm, kCaptureForm, kChangeForm, kVoidForm;
 
-// Puts a name, such as `hold "auth-1"`, before the error's detail, unless the detail has that ID.
-Error name_in_detail(Error error, const std::string& kind, const std::string& id);
-
 // Reports a refusal when what it depends on has reached its level, and names that level.
-ExitCode refuse_at_level(const Common& common, BookClient& book, const Error& error,
+ExitCode refuse_at_level(const Common& common, service::LedgerService& book, const Error& error,
                          Json subject = Json::object());
 // The same for the refusal of a draft, which it explains first.
 ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& error);
 
 // `earlier` are the drafts before it in a linked list.
-Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments, BookClient& book,
-                         std::span<const Draft> earlier = {});
+Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,
+                         service::LedgerService& book, std::span<const Draft> earlier = {});
 Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::string& level);
 
 // Makes the request, sends it, and prints the answer.

@@ -5,12 +5,12 @@
 
 #include "base/visible_text.h"
 #include "cli/answers.h"
-#include "cli/asked_past.h"
-#include "cli/hold_history.h"
+#include "cli/book_options.h"
 #include "cli/hold_json.h"
+#include "cli/open_book.h"
 #include "cli/payment_export.h"
 #include "cli/payment_json.h"
-#include "cli/remote/open_book.h"
+#include "service/hold_history.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -55,13 +55,13 @@ constexpr CommandText kForgetText{
 struct SearchArguments {
   std::string book, id, account, reference;
   std::optional<uint64_t> code;
-  AskedPeriod period;
+  service::AskedPeriod period;
   Position before;
   Position at;
   bool as_csv = false, is_recent = false;
 };
 
-void add_refunded(const lookup::PaymentReport& report, Names& names, Json& object) {
+void add_refunded(const service::PaymentReport& report, service::Names& names, Json& object) {
   const PaymentInfo& payment = report.found.payment;
   for (uint32_t i = 0; report.refunded && i < payment.posting_count; ++i)
     if (const Amount refunded = (*report.refunded)[i]; refunded != 0)
@@ -69,32 +69,32 @@ void add_refunded(const lookup::PaymentReport& report, Names& names, Json& objec
 }
 
 // Without its record, only the table of holds can tell that a payment was a hold.
-void add_hold_state(BookClient& book, const PaymentInfo& payment, bool may_search, bool as_json, Json& object) {
+void add_hold_state(service::LedgerService& book, const PaymentInfo& payment, bool may_search, bool as_json, Json& object) {
   if (!payment.executed || (payment.record_held && payment.kind != PaymentKind::hold)) return;
   PaymentInfo placing = payment;
   placing.kind = PaymentKind::hold;
-  const auto hold = find_hold_of(book, placing, may_search && payment.record_held);
+  const auto hold = service::find_hold_of(book, placing, may_search && payment.record_held);
   if (!hold && payment.record_held) object["hold_state"] = "unknown";
   if (!hold) return;
-  Names names = book.names();
+  service::Names names = book.names();
   const Json state = hold_json(*hold, names, as_json);
   for (const char* field : {"state", "amount", "held", "captured", "remaining", "remaining_seconds", "ended", "ended_position"})
     if (state.contains(field)) object[std::string("hold_") + field] = state[field];
 }
 
 ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
   const auto report =
-      (*book)->report_payment(payment_id(arguments.id), arguments.at, arguments.is_recent);
+      (*book)->report_payment({payment_id(arguments.id), arguments.at == Position{} ? std::nullopt : std::optional(arguments.at), arguments.is_recent});
   if (!report) return refuse_about(common, report.error(), "payment ID", arguments.id);
-  const lookup::FoundPayment& found = report->found;
-  Names names = (*book)->names();
+  const api::FoundPayment& found = report->found;
+  service::Names names = (*book)->names();
   Json object = payment_json(found.payment, names);
   if (found.payment.record_held)
     add_refunded(*report, names, object);
   else
-    object["record_missing"] = found.why_no_record;
+    object["record_missing"] = found.record_error ? message_of(*found.record_error) : "";
   add_hold_state(**book, found.payment, !arguments.is_recent, common.json, object);
   if (const auto& copy = found.refused_later)
     object["refused_later"] = {{"outcome", code_name(copy->refusal)},
@@ -139,13 +139,13 @@ struct PaymentFilter {
 };
 
 ExitCode search_payments(const SearchArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
-  PaymentQuery query{arguments.period};
+  service::PaymentQuery query{arguments.period};
   if (!arguments.id.empty()) query.id = payment_id(arguments.id);
   if (!arguments.account.empty()) query.account = account_id(arguments.account);
   PaymentFilter filter{fold_case(arguments.reference), arguments.code, query.id};
-  Names names = (*book)->names();
+  service::Names names = (*book)->names();
   std::optional<PaymentExport> csv;
   bool has_begun = false;
   const auto begin = [&](std::optional<Account> account) {
@@ -171,7 +171,7 @@ ExitCode search_payments(const SearchArguments& arguments, const Common& common)
 }
 
 ExitCode forget_refunds(const SearchArguments& arguments, const Common& common) {
-  auto writer = open_writer(arguments.book, common);
+  auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
   if (auto done = writer->session.forget_refunds(arguments.before); !done)
     return refuse(common, done.error());

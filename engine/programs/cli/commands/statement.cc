@@ -1,8 +1,8 @@
 // statement: an account over a period, from the journal.
 #include "cli/answers.h"
-#include "cli/asked_past.h"
+#include "cli/book_options.h"
+#include "cli/open_book.h"
 #include "cli/payment_json.h"
-#include "cli/remote/open_book.h"
 #include "shared/output.h"
 #include "support/time_text.h"
 
@@ -24,7 +24,7 @@ constexpr CommandText kStatementText{
 
 struct StatementArguments {
   std::string book, account;
-  AskedPeriod period;
+  service::AskedPeriod period;
   bool as_csv = false;
 };
 
@@ -46,7 +46,7 @@ std::vector<Column> statement_columns(bool as_csv) {
 
 class StatementPrinter {
  public:
-  StatementPrinter(Names names, const AccountBalance& opening, bool as_json, bool as_csv)
+  StatementPrinter(service::Names names, const AccountBalance& opening, bool as_json, bool as_csv)
       : names_(std::move(names)),
         account_(names_.of(opening.account)),
         table_(statement_columns(as_csv), as_json, as_csv),
@@ -117,8 +117,8 @@ class StatementPrinter {
     return table_.add(line);
   }
 
-  Names names_;
-  const Names::Known account_;
+  service::Names names_;
+  const service::Names::Known account_;
   Table table_;
   AccountBalance now_;
   uint64_t lines_ = 0;
@@ -126,7 +126,7 @@ class StatementPrinter {
 };
 
 ExitCode print_statement(const StatementArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
   std::optional<StatementPrinter> printer;
   const auto begin = [&](const AccountBalance& opening, bool is_behind_gap) {

@@ -7,9 +7,9 @@
 #include "cli/arguments.h"
 #include "cli/book_size.h"
 #include "cli/cluster_json.h"
-#include "cli/names.h"
 #include "cli/trouble_json.h"
 #include "maintenance/rebuild/resize.h"
+#include "service/names.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -148,7 +148,7 @@ std::string payment_time_text(const BookStatus& status) {
 
 std::string checkpoint_text(const JournalStatus& journal) {
   if (journal.checkpoint_ms == 0) return "none yet";
-  return position_text(journal.checkpoint) + ", " + format_time(journal.checkpoint_ms) + ", " +
+  return service::position_text(journal.checkpoint) + ", " + format_time(journal.checkpoint_ms) + ", " +
          std::to_string(journal.checkpoint_bytes >> 20) + " MiB in " +
          in_words(journal.checkpoint_took);
 }
@@ -161,7 +161,7 @@ void add_journal_for_people(const JournalStatus& journal, Json& object) {
   object["journal"] = journal.state + (journal.error.empty() ? "" : ": " + journal.error) + ", " +
                       journal.directory;
   object["durable"] =
-      position_text(journal.durable) + ", " + std::to_string(journal.lag) + " records behind";
+      service::position_text(journal.durable) + ", " + std::to_string(journal.lag) + " records behind";
   object["sync"] = "p50 " + std::to_string(journal.sync_p50_us) + " us, p99 " +
                    std::to_string(journal.sync_p99_us) + " us, max " +
                    std::to_string(journal.sync_max_us) + " us";
@@ -187,7 +187,7 @@ Json status_for_people(const BookStatus& status) {
       {"book", status.name},
       {"path", size_text(status)},
       {"open", status.quarantined ? Json("no: quarantined") : Json(status.open)},
-      {"position", position_text(status.position)},
+      {"position", service::position_text(status.position)},
       {"accounts", of_at_most(status.accounts, status.accounts_max)},
       {"ledgers", of_at_most(status.ledgers, status.ledgers_max)},
       {"holds", std::to_string(status.holds_open) +
@@ -218,7 +218,7 @@ void add_incarnations(const std::vector<Incarnation>& all, bool is_json, Json& o
   const Incarnation& current = all.back();
   std::string text = base::format_incarnation(current.id);
   if (!is_json && all.size() > 1)
-    text += ", restored " + format_time(current.began_ms) + " to " + position_text(current.after);
+    text += ", restored " + format_time(current.began_ms) + " to " + service::position_text(current.after);
   object["incarnation"] = text;
   if (!is_json) return;
   object["ancestors"] = Json::array();

@@ -8,8 +8,8 @@ namespace casbook::gateway {
 
 namespace {
 
-void write_hold(Reply& reply, const HoldInfo& hold, const AccountInfo& account) {
-  reply.map(12);
+void write_hold(Reply& reply, const HoldInfo& hold, const AccountInfo& account, uint32_t more = 0) {
+  reply.map(12 + more);
   reply.text("id").text(hold.id.value.text());
   reply.text("state").text(hold_state_name(hold.state));
   reply.text("account").text(account.id.value.text());
@@ -43,8 +43,15 @@ Result<void> run_hold_info(Call& call) {
   if (!hold) return hold.error();
   const auto account = check_account(call, hold->account, Right::read);
   if (!account) return account.error();
-  write_hold(call.reply, *hold, *account);
-  return {};
+  // The hash would let another user try out the indexes of accounts.
+  const bool shows_content = query.is_here && call.user().has_everywhere(Right::read);
+  write_hold(call.reply, *hold, *account, shows_content);
+  if (!shows_content) return {};
+  const api::Core& core = call.file->core();
+  const auto cell = book::HoldTable(core.store, core.tables).recall(book::HoldKey::of_hold(id));
+  if (!cell) return cell.error();
+  return answered(
+      call.reply.text("content").text(std::to_string(book::answer_of_hold(*cell).content)));
 }
 
 struct HoldPage {

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "api/forward/caller.h"
+#include "api/payment_search.h"
 #include "gateway/commands/job_queue.h"
 #include "gateway/keys/key_form.h"
 #include "gateway/locks/wait_lines.h"
@@ -98,7 +99,7 @@ struct Client {
   std::shared_ptr<SplitScript> split_script{};
   bool skips_signals = false;  // see run_step()
   // What the request's searches of the journal have found, by their keys. A list may need several.
-  std::map<std::string, Result<PaymentInfo>> found_payments;
+  std::map<std::string, Result<api::FoundPayment>> found_payments;
   std::shared_ptr<const SoughtOriginal> sought_original{};  // of a refund, see across.cc
   uint32_t claimed_room = 0;                                // see claim_room()
   api::CallPtr share_call{};

@@ -48,7 +48,6 @@ Commands channel_commands();
 Commands step_commands();
 Commands payment_commands();
 Commands batch_commands();
-Commands linked_commands();
 Commands account_commands();
 Commands hold_reading_commands();
 Commands book_reading_commands();

@@ -16,20 +16,7 @@ struct Option {
 const char* level_name(Level level);
 Result<void> parse_level(std::string_view word, WaitPolicy& into);
 Result<void> parse_timeout(std::string_view word, WaitPolicy& into);
-// Parses "ms" or "forever", for which it stores `forever`.
-Result<void> parse_ttl(std::string_view word, std::chrono::milliseconds forever,
-                       std::chrono::milliseconds& into);
 Error missing_ttl();
-Result<void> parse_position(std::string_view field, std::string_view word,
-                            std::optional<Position>& into);
-
-template <class Id>
-Result<void> parse_id(std::string_view field, std::string_view word, Id& into) {
-  const auto id = Id::parse(word);
-  if (!id) return base::bad_argument(std::string(field) + ": " + id.error().detail);
-  into = *id;
-  return {};
-}
 
 // For what has a member `call`.
 template <class Into>
@@ -40,12 +27,6 @@ template <class Into>
 constexpr Option<Into> kTimeoutOption{"timeout", 1, [](Into& into, Words values) {
                                         return parse_timeout(values[0], into.call.wait_policy);
                                       }};
-// For what has a member `wants_balances`.
-template <class Into>
-constexpr Option<Into> kBalancesOption{"balances", 0, [](Into& into, Words) {
-                                         into.wants_balances = true;
-                                         return Result<void>();
-                                       }};
 // For what has a member `position`.
 template <class Into>
 constexpr Option<Into> kPositionOption{
@@ -57,6 +38,20 @@ constexpr Option<Into> kAccountOption{"account", 1, [](Into& into, Words values)
                                         return parse_id("ACCOUNT", values[0],
                                                         into.account.emplace());
                                       }};
+
+// Takes the option at the front of `words`. `seen` has a bit for each `place` that was taken
+// before.
+Result<void> take_option(Words& words, const auto& option, ptrdiff_t place, uint32_t& seen,
+                         auto& into) {
+  if ((seen >> place & 1) != 0 && !option.may_repeat)
+    return base::bad_argument("the option " + base::quoted(words[0]) + " may be given only once");
+  seen |= 1U << place;
+  const size_t count = option.value_count;
+  if (words.size() <= count)
+    return base::bad_argument(std::string(words[0]) + ": expected " +
+                              (count == 1 ? "a value" : "two values"));
+  return option.take(into, std::exchange(words, words.subspan(1 + count)).subspan(1, count));
+}
 
 template <class Into>
 Result<void> parse_options(Words words, std::span<const Option<std::type_identity_t<Into>>> known,
@@ -72,16 +67,8 @@ Result<void> parse_options(Words words, std::span<const Option<std::type_identit
         expected.append(expected.empty() ? "one of " : ", ").append(one.keyword);
       return bad_word("option", expected, keyword);
     }
-    const uint32_t bit = 1u << (option - known.begin());
-    if ((seen & bit) != 0 && !option->may_repeat)
-      return base::bad_argument("the option " + base::quoted(keyword) + " may be given only once");
-    seen |= bit;
-    if (words.size() <= option->value_count)
-      return base::bad_argument(std::string(keyword) + ": expected " +
-                                (option->value_count == 1 ? "a value" : "two values"));
-    if (auto taken = option->take(into, words.subspan(1, option->value_count)); !taken)
+    if (auto taken = take_option(words, *option, option - known.begin(), seen, into); !taken)
       return taken;
-    words = words.subspan(1 + option->value_count);
   }
   return {};
 }

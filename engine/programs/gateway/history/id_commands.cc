@@ -9,9 +9,9 @@
 #include "gateway/commands/query.h"
 #include "gateway/history/payment_details.h"
 #include "gateway/payments/disclosure.h"
-#include "lookup/forgotten_payments.h"
-#include "lookup/known_ids.h"
-#include "lookup/message_lock.h"
+#include "service/history/forgotten_payments.h"
+#include "service/history/known_ids.h"
+#include "service/message_lock.h"
 
 namespace casbook::gateway {
 
@@ -132,20 +132,16 @@ Result<PaidBeforeReport> find_paid_before(const std::shared_ptr<api::Core>& core
                                           std::string_view list, bool has_journal) {
   const auto ids = parse_id_list(list);
   if (!ids) return ids.error();
-  lookup::ForgottenPayments forgotten(core);
-  if (const auto opened = forgotten.open(); !opened) {
-    if (!forgotten.has_forgotten()) return PaidBeforeReport{};
-    return has_journal ? Result<PaidBeforeReport>(opened.error()) : PaidBeforeReport{"none"};
-  }
+  const auto forgotten = service::open_forgotten_payments(core);
+  if (!forgotten) return PaidBeforeReport{};
   std::set<std::string> wanted;
   for (const PaymentId& id : *ids) {
-    if (!forgotten.may_be_forgotten(id)) continue;
-    forgotten.add(id);
+    if (!forgotten->may_be_forgotten(id)) continue;
+    forgotten->add(id);
     wanted.insert(id.value.canonical().text());
   }
-  PaidBeforeReport report{"whole"};
-  if (forgotten.is_partial()) report = {forgotten.has_gap() ? "gap" : "partial"};
-  const auto searched = forgotten.search([&](const PaymentInfo& paid) {
+  PaidBeforeReport report;
+  const auto searched = forgotten->search([&](const PaymentInfo& paid) {
     const std::string id = paid.id.value.canonical().text();
     if (!wanted.contains(id)) return true;
     if (may_read_payment(*core, user, paid))
@@ -154,7 +150,9 @@ Result<PaidBeforeReport> find_paid_before(const std::shared_ptr<api::Core>& core
       report.hidden_ids.insert(id);
     return report.payments.size() <= kListItemsMax;
   });
-  if (!searched) return searched.error();
+  if (!searched)
+    return has_journal ? Result<PaidBeforeReport>(searched.error()) : PaidBeforeReport{"none"};
+  report.history = std::array{"whole", "partial", "gap"}[static_cast<size_t>(*searched)];
   if (report.payments.size() > kListItemsMax)
     return base::bad_argument("these IDs were paid more than 8192 times. Ask for fewer at once");
   return report;
@@ -178,12 +176,12 @@ Result<void> run_paid_before(Call& call) {
 }
 
 struct IdPage {
-  std::multimap<Position, lookup::KnownId> ids;
+  std::multimap<Position, service::KnownId> ids;
   Position last{UINT64_MAX};  // the page has no later ID
   Position oldest{UINT64_MAX};
 
   // Keeps the oldest IDs, and never some of one position without the others.
-  void add(const lookup::KnownId& known) {
+  void add(const service::KnownId& known) {
     if (known.position > last) return;
     ids.emplace(known.position, known);
     if (ids.size() <= kIdsInPageMax || ids.begin()->first == ids.rbegin()->first) return;
@@ -209,7 +207,7 @@ struct IdScan {
       return heads.contains(std::string_view(text).substr(0, text.find('/')));
     };
     IdPage page;
-    const auto scanned = lookup::KnownIds(core).scan([&](const lookup::KnownId& known) {
+    const auto scanned = service::LocalKnownIds(core).scan({}, [&](const service::KnownId& known) {
       page.oldest = std::min(page.oldest, known.position);
       const bool has_content = contents->contains(static_cast<uint32_t>(known.content));
       if (known.position > after && (has_content || has_head(known.id.value))) page.add(known);
@@ -247,7 +245,7 @@ Result<void> run_ids(Call& call) {
 
 struct TaggedPage {
   std::vector<PaymentInfo> payments;
-  lookup::SkippedGap gap;
+  service::SkippedGap gap;
 };
 
 Result<TaggedPage> read_tagged(const std::shared_ptr<api::Core>& core, std::string_view list,
@@ -255,10 +253,11 @@ Result<TaggedPage> read_tagged(const std::shared_ptr<api::Core>& core, std::stri
   const auto tags = parse_number_list("tags", list);
   if (!tags) return tags.error();
   std::vector<PaymentInfo> payments;
-  const auto read = lookup::KnownIds(core).read_payments(from, [&](const PaymentInfo& payment) {
-    if (tags->contains(payment.user_data[0])) payments.push_back(payment);
-    return payments.size() < kTaggedInPageMax;
-  });
+  const auto read =
+      service::LocalKnownIds(core).read_payments(from, {}, [&](const PaymentInfo& payment) {
+        if (tags->contains(payment.user_data[0])) payments.push_back(payment);
+        return payments.size() < kTaggedInPageMax;
+      });
   if (!read) return read.error();
   return TaggedPage{std::move(payments), *read};
 }
@@ -291,7 +290,7 @@ Result<void> run_applying(Call& call) {
   const auto is_locked =
       call.offload(call.service.ring_jobs, std::to_string(call.service.file_number),
                    [book = call.file->share_book()] {
-                     return lookup::is_any_message_locked(book->status().path);
+                     return service::is_any_message_locked(book->status().path);
                    });
   return is_locked ? answered(call.reply.integer(*is_locked)) : is_locked.error();
 }

@@ -3,7 +3,8 @@
 #include "gateway/commands/commands.h"
 #include "gateway/history/payment_reply.h"
 #include "gateway/payments/lookups.h"
-#include "shared/balancing_text.h"
+#include "service/requests/request_fields.h"
+#include "support/amount_text.h"
 
 namespace casbook::gateway {
 
@@ -17,9 +18,11 @@ Result<void> write_terms(Call& call, const PaymentInfo& payment) {
   if (!account) return account.error();
   const auto amount_text = [&](Amount amount) { return format_amount(amount, account->scale); };
   Reply& reply = call.reply;
-  reply.text("partial").integer(payment.keeps_hold);
-  reply.text("balancing").text(cli::balanced_side_name(payment.balanced));
-  reply.text("closes").integer(payment.closes_account);
+  for (const service::RequestField& field : service::request_fields()) {
+    if (field.recorded) reply.text(field.reply_name).integer(payment.*field.recorded);
+    if (field.keyword == "balancing")
+      reply.text("balancing").text(balanced_side_name(payment.balanced));
+  }
   reply.text("asked").text(amount_text(payment.asked));
   reply.text("hold");
   // A payee sees its capture, but not how much else the payer has authorised.
@@ -35,7 +38,9 @@ Result<void> write_terms(Call& call, const PaymentInfo& payment) {
 
 Result<void> write_payment_details(Call& call, const PaymentInfo& payment) {
   CASBOOK_ASSERT(call.file);
-  Reply& reply = call.reply.map(9).text("payment");
+  const auto flags =
+      std::ranges::count_if(service::request_fields(), &service::RequestField::reply_name);
+  Reply& reply = call.reply.map(7 + static_cast<uint32_t>(flags)).text("payment");
   if (auto written = write_whole_payment(call, payment); !written) return written;
   reply.text("linked").integer(payment.linked);
   reply.text("ttl_ms").integer(payment.ttl == kHoldForever ? -1 : payment.ttl.count());

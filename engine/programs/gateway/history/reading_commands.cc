@@ -8,7 +8,7 @@
 #include "gateway/payments/lookups.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
-#include "lookup/account_history.h"
+#include "service/history/account_history.h"
 
 namespace casbook::gateway {
 
@@ -78,12 +78,12 @@ Result<std::vector<HistoryLine>> read_history_page(const Book& book, Account acc
     if (!reader && reader.error().code != Code::overrun) return reader.error();
     if (is_undone(since)) return Code::undone;
   }
-  auto history = lookup::read_account_history(book, account, {since.value + 1}, count);
+  auto history = service::read_account_history(book, account, {since.value + 1}, count);
   if (!history) return history.error();
   if (history->gaps.empty()) return std::move(history->lines);
   Position next = Position::of(book.position().term(), history->gaps.back().last);
   while (next.term() > 1 && is_undone(next)) next = Position::of(next.term() - 1, next.lsn());
-  return base::error_of(Code::overrun, lookup::describe_omissions(*history) +
+  return base::error_of(Code::overrun, service::describe_omissions(*history) +
                                            ". For later ones, use SINCE " +
                                            std::to_string(next.value));
 }
@@ -128,14 +128,13 @@ Result<void> run_payment(Call& call) {
   PaymentId id;
   if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
   if (auto begun = begin_reading(query, kPaymentOptions); !begun) return begun;
-  const auto payment = query.position ? find_payment_at(call, id, *query.position)
-                                      : find_payment(call, id, Reach::window);
-  if (!payment) return payment.error();
+  const auto found = find_payment(call, {id, query.position, !query.position});
+  if (!found) return found.error();
   // A payment that has moved here with its payer has no postings to go by, only its slot.
-  const bool is_own = !payment->record_held && call.slot && query.account &&
+  const bool is_own = !found->payment.record_held && call.slot && query.account &&
                       find_account(call, *query.account, Right::read);
-  if (!is_own && !may_read_payment(call, *payment)) return call.user().lacks(Right::read);
-  return write_whole_payment(call, *payment, query.wants_refunded);
+  if (!is_own && !may_read_payment(call, found->payment)) return call.user().lacks(Right::read);
+  return write_whole_payment(call, found->payment, query.wants_refunded);
 }
 
 // Waits for the best level also where the connection has asked for less: that is what it is for.

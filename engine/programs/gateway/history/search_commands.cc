@@ -3,8 +3,8 @@
 #include "gateway/history/payment_details.h"
 #include "gateway/payments/disclosure.h"
 #include "gateway/payments/lookups.h"
-#include "lookup/gap_text.h"
-#include "lookup/payment_finder.h"
+#include "service/history/gap_text.h"
+#include "service/history/payment_finder.h"
 
 namespace casbook::gateway {
 
@@ -12,7 +12,7 @@ namespace {
 
 constexpr uint64_t kRecordsInSearchPageMax = 65536;  // other searches wait meanwhile
 
-void write_readable_guards(Call& call, const lookup::PaymentReport& report) {
+void write_readable_guards(Call& call, const service::PaymentReport& report) {
   std::vector<size_t> shown;
   for (size_t i = 0; i < report.lease_names.size(); ++i)
     if (call.user().has_over_lease(Right::read, report.lease_names[i].value_or("")))
@@ -24,7 +24,7 @@ void write_readable_guards(Call& call, const lookup::PaymentReport& report) {
   }
 }
 
-Result<void> write_refunded(Call& call, const lookup::PaymentReport& report) {
+Result<void> write_refunded(Call& call, const service::PaymentReport& report) {
   if (!report.refunded) return answered(call.reply.nil());
   const PaymentInfo& payment = report.found.payment;
   call.reply.array(payment.posting_count);
@@ -54,19 +54,20 @@ Result<void> run_find_payment(Call& call) {
   Service& service = call.service;
   // A search of the whole history must not delay the lookups of refunds.
   JobQueue& queue = query.is_recent ? service.journal_jobs : service.search_jobs;
-  const auto report =
-      call.offload(queue, std::to_string(service.file_number),
-                   [book = call.file->share_book(), name = service.config.book,
-                    directory = service.config.directory, id,
-                    at = query.position.value_or(Position{}), is_recent = query.is_recent] {
-                     return lookup::PaymentFinder(*book, name, directory).report(id, at, is_recent);
-                   });
+  const api::PaymentSelector selector{
+      id, query.position == Position{} ? std::nullopt : query.position, query.is_recent};
+  const auto report = call.offload(queue, std::to_string(service.file_number),
+                                   [book = call.file->share_book(), selector] {
+                                     return service::PaymentFinder(*book).report(selector);
+                                   });
   if (!report) return report.error();
-  const lookup::FoundPayment& found = report->found;
+  const api::FoundPayment& found = report->found;
   if (!may_read_payment(call, found.payment)) return call.user().lacks(Right::read);
   call.reply.map(5).text("found");
   if (auto written = write_payment_details(call, found.payment); !written) return written;
-  call.reply.text("record_missing").text(found.why_no_record).text("refunded");
+  call.reply.text("record_missing")
+      .text(found.record_error ? found.record_error->message() : "")
+      .text("refunded");
   if (auto written = write_refunded(call, *report); !written) return written;
   call.reply.text("leases");
   write_readable_guards(call, *report);
@@ -95,9 +96,9 @@ struct PastRequest {
   Result<PageBounds> find_bounds(past::Past& past) const {
     if (rest) return PageBounds{*rest};
     const auto period = past.find_period(from_ms, to_ms);
-    if (!period) return lookup::explain_past(past, period.error());
+    if (!period) return service::explain_past(past, period.error());
     PageBounds bounds{*period};
-    if (!from_ms && period->after != 0) bounds.gaps = lookup::describe_gaps(past);
+    if (!from_ms && period->after != 0) bounds.gaps = service::describe_gaps(past);
     if (past.has_undurable_tail() && period->until >= past.end().lsn())
       bounds.durable_end = past.end();
     return bounds;
@@ -160,7 +161,7 @@ struct PaymentSearch {
     page.bounds.period.after = period.until;
     uint64_t records = 0;
     const auto take = [&](const LogRecord& record) {
-      for (const PaymentInfo& payment : lookup::payments_of(record))
+      for (const PaymentInfo& payment : api::payments_of(record))
         if (takes(payment)) page.payments.push_back(payment);
       if (page.payments.size() < request.count && ++records < kRecordsInSearchPageMax) return true;
       page.bounds.period.after = record.position.lsn();
@@ -169,7 +170,7 @@ struct PaymentSearch {
     const auto read = id        ? past->read_records_of(*id, period, take)
                       : account ? past->read_records_of(*account, period, take)
                                 : past->read_records(period, take);
-    if (!read) return lookup::explain_past(*past, read.error());
+    if (!read) return service::explain_past(*past, read.error());
     return page;
   }
 };
@@ -213,7 +214,7 @@ Result<MovementPage> read_movement_page(const PastRequest& request, Account acco
   const auto bounds = request.find_bounds(*past);
   if (!bounds) return bounds.error();
   const auto before = past->read_balances({&account, 1}, bounds->period.after);
-  if (!before) return lookup::explain_past(*past, before.error());
+  if (!before) return service::explain_past(*past, before.error());
   MovementPage page{*bounds,
                     before->accounts.empty() ? AccountBalance{account} : before->accounts[0]};
   page.bounds.period.after = bounds->period.until;
@@ -224,14 +225,14 @@ Result<MovementPage> read_movement_page(const PastRequest& request, Account acco
         page.bounds.period.after = movement.record.position.lsn();
         return false;
       });
-  if (!read) return lookup::explain_past(*past, read.error());
+  if (!read) return service::explain_past(*past, read.error());
   return page;
 }
 
 Result<void> write_movement(Call& call, const past::Movement& movement, uint32_t scale) {
   const LogRecord& record = movement.record;
   std::vector<PaymentInfo> payments;
-  for (const PaymentInfo& payment : lookup::payments_of(record))
+  for (const PaymentInfo& payment : api::payments_of(record))
     if (may_read_payment(call, payment)) payments.push_back(payment);
   Reply& reply = call.reply.map(6).text("record").text(record_kind_name(record.kind));
   reply.text("position").position(record.position);

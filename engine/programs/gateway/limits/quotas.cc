@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "gateway/payments/linked_command.h"
+#include "service/requests/request_fields.h"
 
 namespace casbook::gateway {
 
@@ -15,7 +15,7 @@ constexpr uint64_t kQuotaSecondNs = 1000 * kQuotaMillisecondNs;
 // Returns how many requests this one counts as. A batch has four words for each payment.
 uint64_t weigh_request(Words request) {
   const auto begins_payment = [](std::string_view word) {
-    return find_member_kind(word).has_value();
+    return service::find_member_kind(word).has_value();
   };
   if (is_keyword(request[0], "casbook.paylinked"))
     return std::max<uint64_t>(std::ranges::count_if(request, begins_payment), 1);

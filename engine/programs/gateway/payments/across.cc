@@ -1,7 +1,6 @@
 #include "gateway/payments/across.h"
 
 #include "book/accounts/reading.h"
-#include "gateway/payments/instruction_terms.h"
 #include "gateway/payments/lookups.h"
 #include "gateway/peers/stored_answers.h"
 #include "log/log_reader.h"
@@ -140,17 +139,16 @@ struct OriginalSearch {
 };
 
 // Searches once for each request, unless the book changes its file or the account its group.
-Result<const SoughtOriginal*> seek_original(const Instruction& sent) {
-  Call& call = sent.call;
+Result<const SoughtOriginal*> seek_original(Call& call, const NamedRequest& request) {
   Service& service = call.service;
   auto& sought = call.client.sought_original;
   if (sought && sought->file_number == service.file_number) return sought.get();
-  const OriginalSearch search{
-      service.config,
-      service.peer_state,
-      call.file->share_core(),
-      {sent.related.value, sent.payer()->value, sent.position.value_or(Position{}).value},
-      call.wait_policy.timeout};
+  const OriginalSearch search{service.config,
+                              service.peer_state,
+                              call.file->share_core(),
+                              {request.terms.related.value, request.find_payer()->value,
+                               request.original_at.value_or(Position{}).value},
+                              call.wait_policy.timeout};
   const uint64_t number = service.file_number;
   const auto done =
       call.offload(service.peer_jobs, "original " + std::to_string(number), [search, number] {
@@ -164,32 +162,32 @@ Result<const SoughtOriginal*> seek_original(const Instruction& sent) {
 }
 
 // A refund without postings takes money from the accounts that the payment has credited.
-Result<void> check_returning_accounts(const Instruction& sent,
+Result<void> check_returning_accounts(Call& call, const NamedRequest& request,
                                       const sharding::RecordedPayment& original) {
-  const User& user = sent.call.user();
+  const User& user = call.user();
   for (const auto& line : original.lines) {
     if (line.side != Side::credit || line.is_remote) continue;
     if (!user.has_over_account(Right::pay, line.ledger, {line.account}))
       return user.lacks(Right::pay);
-    if (sent.amount && line.ledger != sent.ledger)
-      return refuse_ledger_of_amount(sent, line.ledger);
+    if (request.amount && line.ledger != request.ledger)
+      return refuse_ledger_of_amount(request, line.ledger);
   }
   return {};
 }
 
 }  // namespace
 
-bool has_leg_elsewhere(const Instruction& sent) {
-  return std::ranges::any_of(sent.legs, [&](const Instruction::Leg& leg) {
-    return is_elsewhere(sent.call.file->core(), leg.account);
+bool has_posting_elsewhere(Call& call, const NamedRequest& request) {
+  return std::ranges::any_of(request.postings, [&](const NamedPosting& posting) {
+    return is_elsewhere(call.file->core(), posting.account);
   });
 }
 
-sharding::Order order_of(const Instruction& sent) {
-  CASBOOK_ASSERT(sent.call.slot);
+sharding::Order order_of(Call& call, const NamedRequest& request) {
+  CASBOOK_ASSERT(call.slot);
   sharding::Order order{
-      sent.payment, {}, book::relation_of(sent.terms()), sent.keeps_hold, *sent.call.slot};
-  std::ranges::transform(sent.legs, order.accounts.begin(), &Instruction::Leg::account);
+      request.payment, {}, book::relation_of(request.terms), request.terms.keeps_hold, *call.slot};
+  std::ranges::transform(request.postings, order.accounts.begin(), &NamedPosting::account);
   return order;
 }
 
@@ -210,14 +208,14 @@ Result<void> answer_across(Call& call, const sharding::Order& order, const Wante
   return {};
 }
 
-bool is_refund_within_group(const Instruction& sent) {
-  const api::Core& core = sent.call.file->core();
-  const auto original = book::look_up(core.store, core.tables, core.ids, sent.related);
-  const Result<bool> is_ambiguous = book::is_ambiguous(core.store, core.ids, sent.related);
-  if (has_leg_elsewhere(sent) || !original || !is_ambiguous || *is_ambiguous ||
-      sent.position.value_or(original->position) != original->position)
+bool is_refund_within_group(Call& call, const NamedRequest& request) {
+  const api::Core& core = call.file->core();
+  const auto original = book::look_up(core.store, core.tables, core.ids, request.terms.related);
+  const Result<bool> is_ambiguous = book::is_ambiguous(core.store, core.ids, request.terms.related);
+  if (has_posting_elsewhere(call, request) || !original || !is_ambiguous || *is_ambiguous ||
+      request.original_at.value_or(original->position) != original->position)
     return false;
-  const auto returning = core.accounts.find(*sent.payer());
+  const auto returning = core.accounts.find(*request.find_payer());
   const auto is_served = [&](const Posting& posting) {
     const AccountId id{core.accounts.id_at(posting.account.index)};
     return !is_elsewhere(core, id) && !id.value.text().starts_with(book::kTransitPrefix);
@@ -226,42 +224,45 @@ bool is_refund_within_group(const Instruction& sent) {
          std::ranges::all_of(book::postings_of(*original), is_served);
 }
 
-std::optional<Result<void>> try_refund_across(Instruction& sent) {
+std::optional<Result<void>> try_refund_across(Submission& sent) {
   Call& call = sent.call;
-  if (!book::is_given(sent.related)) return std::nullopt;
-  PaymentTerms terms = sent.terms();
-  if (auto parsed = parse_own_amount(sent, terms); !parsed) return parsed;
-  if (sent.legs.empty() && !find_account(call, *sent.payer(), Right::pay)) return std::nullopt;
-  sharding::Order order = order_of(sent);
-  order.relation = book::relation_of(terms);
+  NamedRequest& request = sent.members[0];
+  if (!book::is_given(request.terms.related)) return std::nullopt;
+  if (auto parsed = resolve_amount(request, sent.view); !parsed) return parsed;
+  if (request.postings.empty() && !find_account(call, *request.find_payer(), Right::pay))
+    return std::nullopt;
+  sharding::Order order = order_of(call, request);
   const api::Core& core = call.file->core();
   if (sharding::find_answer(core, order.payment.id(), order.content()) ||
       book::HoldTable(core.store, core.tables).has_crossing(order.payment.id()))
-    return answer_across(call, order, sent.details);
-  const auto sought = seek_original(sent);
+    return answer_across(call, order, sent.make_details(request));
+  const auto sought = seek_original(call, request);
   if (!sought) return sought.error();
   const auto& found = (*sought)->found;
   if (!found) return found.error();
-  if (found->found.empty() && !has_leg_elsewhere(sent)) return std::nullopt;
+  if (found->found.empty() && !has_posting_elsewhere(call, request)) return std::nullopt;
   if (found->found.empty())
     return base::error_of(Code::payment_missing,
-                          "no group has a payment " + base::quoted(sent.related.value.text()) +
-                              " that credited " + base::quoted(sent.payer()->value.text()));
+                          "no group has a payment " +
+                              base::quoted(request.terms.related.value.text()) + " that credited " +
+                              base::quoted(request.find_payer()->value.text()));
   order.original = &found->found.front();
   order.asked_at = (*sought)->asked_at;
-  if (sent.legs.empty())
-    if (auto allowed = check_returning_accounts(sent, *order.original); !allowed) return allowed;
-  auto answered = answer_across(call, order, sent.details);
+  if (request.postings.empty())
+    if (auto allowed = check_returning_accounts(call, request, *order.original); !allowed)
+      return allowed;
+  auto answered = answer_across(call, order, sent.make_details(request));
   if (!answered && book::is_slot_refusal(answered.error())) call.client.sought_original.reset();
   return answered;
 }
 
-Error explain_crossing_capture(const Instruction& sent, const Error& refusal) {
-  Call& call = sent.call;
-  if (refusal.code != Code::backpressure || !call.file || !book::is_step_of_hold(sent.kind))
+Error explain_crossing_capture(Call& call, const NamedRequest& request, const Error& refusal) {
+  if (refusal.code != Code::backpressure || !call.file ||
+      !book::is_step_of_hold(request.terms.kind))
     return refusal;
   const book::HoldCell hold =
-      find_hold(call.file->core(), book::is_given(sent.related) ? sent.related : sent.payment.id());
+      find_hold(call.file->core(), book::is_given(request.terms.related) ? request.terms.related
+                                                                         : request.payment.id());
   const bool is_hopeless =
       hold.is_being_captured() && call.service.peer_state.is_down(hold.payee_group());
   return is_hopeless ? group_unavailable(hold.payee_group()) : refusal;

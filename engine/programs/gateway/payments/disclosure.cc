@@ -29,7 +29,9 @@ Error redact(Error refusal, const User& user) {
   const Code code = refusal.code;
   const bool quotes_book = code == Code::refund_exceeded || code == Code::hold_exceeded ||
                            code == Code::amount_overflow || code == Code::payment_conflict;
-  if (quotes_book && !user.has_everywhere(Right::read)) refusal.detail.clear();
+  if (!quotes_book || user.has_everywhere(Right::read)) return refusal;
+  refusal.detail.clear();
+  refusal.amount.reset();
   return refusal;
 }
 

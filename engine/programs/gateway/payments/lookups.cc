@@ -1,76 +1,25 @@
 #include "gateway/payments/lookups.h"
 
-#include "api/book_impl.h"
-#include "api/payment_uses.h"
 #include "base/clock.h"
 #include "book/accounts/reading.h"
 #include "gateway/cluster/forwarding.h"
 #include "gateway/payments/fetched_payments.h"
-#include "history/past.h"
-#include "history/timeline.h"
+#include "service/history/payment_finder.h"
 
 namespace casbook::gateway {
 
 namespace {
 
-// Reads the history. It runs as a job.
-class JournalSearch {
+// Notes that the ring does not suffice.
+class NoHistory final : public api::HistorySource {
  public:
-  JournalSearch(const Call& call, const PaymentId& id)
-      : core_(call.file->share_core()),
-        id_(id),
-        until_ns_(base::monotonic_ns() + call.wait_policy.timeout.count() * base::kNsPerMs) {}
-
-  // Without a position, it returns what Past::find_payment() does.
-  Result<PaymentInfo> find(std::optional<Position> position) const {
-    using Tail = past::Timeline::Tail;
-    auto timeline = std::make_unique<past::Timeline>(core_);
-    if (auto opened = timeline->open(position ? Tail::omitted : Tail::awaited); !opened)
-      return opened.error();
-    past::Past past(BookAccess::wrap(core_), std::move(timeline));
-    if (position) return api::expect_use(past.fetch(*position), id_, *position);
-    return past.find_payment(id_, [this] { return base::monotonic_ns() > until_ns_; });
+  Result<LogRecord> fetch(const PaymentId& id, Position) override { return search(id).error(); }
+  Result<api::FoundPayment> search(const PaymentId&) override {
+    is_needed = true;
+    return Code::past_missing;
   }
-
-  Result<PaymentInfo> complete(const PaymentInfo& known, Reach reach) const {
-    if (reach == Reach::journal && api::may_be_late_duplicate(known)) {
-      const api::Lookup earlier(find(std::nullopt));
-      if (earlier.has_failed()) return earlier.error();
-      if (earlier.is_found() && earlier->executed) return *earlier;
-    }
-    const api::Lookup use(find(known.position));
-    if (use.has_failed() && reach == Reach::amount && known.executed)
-      return api::amount_unknown(use.error());
-    // The record of a payment that is still crossing is that of its hold.
-    return use.is_found() && use->executed == known.executed ? *use : known;
-  }
-
- private:
-  std::shared_ptr<api::Core> core_;
-  PaymentId id_;
-  int64_t until_ns_;
+  bool is_needed = false;
 };
-
-Result<PaymentInfo> name_if_missing(Result<PaymentInfo> found, const PaymentId& id) {
-  if (found || found.error().code != Code::payment_missing) return found;
-  Error missing = found.error();
-  if (missing.detail.empty()) missing.detail = "payment " + base::quoted(id.value.text());
-  return missing;
-}
-
-// Runs `search` while the request is postponed, and once for each ID and position.
-template <class Search>
-Result<PaymentInfo> search_journal(Call& call, const PaymentId& id, Position position,
-                                   Search search) {
-  const std::string key = std::to_string(call.service.file_number) + " " +
-                          std::to_string(position.value) + " " + id.value.text();
-  auto& searched = call.client.found_payments;
-  if (const auto known = searched.find(key); known != searched.end()) return known->second;
-  auto found = call.offload(call.service.journal_jobs, key, std::move(search));
-  if (found) book::add_ledgers(call.file->core().store, call.file->core().tables, *found);
-  if (call.client.job->is_done) searched.emplace(key, found);
-  return found;
-}
 
 // Returns null if the request has to search by itself. An error means that it is postponed.
 Result<const PaymentInfo*> fetch_with_pipeline(Call& call, const PaymentInfo& known) {
@@ -140,34 +89,34 @@ Error postpone_for_opening(Call& call, std::string_view account) {
                               " has been opened, but is not durable on a majority of hosts yet"));
 }
 
-Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach) {
+Result<api::FoundPayment> find_payment(Call& call, const api::PaymentSelector& selector) {
   const api::Core& core = call.file->core();
   // The payer of what is refunded may be of any slot.
-  auto known = call.slot && reach != Reach::journal
-                   ? book::look_up(core.store, core.tables, core.ids, id, call.slot)
-                   : call.file->book().lookup(id);
-  const bool is_older =
-      known ? (!known->record_held && known->position.value != 0) ||
-                  (reach == Reach::journal && api::may_be_late_duplicate(*known))
-            : reach == Reach::journal && known.error().code == Code::payment_missing;
-  if (!is_older || (known && call.file->best_level() == Level::memory))
-    return name_if_missing(known, id);
-  if (known && !api::may_be_late_duplicate(*known)) {
+  auto known = call.slot && selector.is_recent
+                   ? book::look_up(core.store, core.tables, core.ids, selector.id, call.slot)
+                   : call.file->book().lookup(selector.id);
+  if (known && !known->record_held && known->executed && !selector.position) {
     const auto fetched = fetch_with_pipeline(call, *known);
     if (!fetched) return fetched.error();
-    if (*fetched && (*fetched)->record_held) return **fetched;
+    if (*fetched) known = **fetched;
   }
-  const auto search = [journal = JournalSearch(call, id), known, reach] {
-    return known ? journal.complete(*known, reach) : journal.find(std::nullopt);
-  };
-  return name_if_missing(search_journal(call, id, known ? known->position : Position{}, search),
-                         id);
-}
+  NoHistory none;
+  auto found = api::find_payment(core, none, selector, known);
+  if (!none.is_needed) return found;
 
-Result<PaymentInfo> find_payment_at(Call& call, const PaymentId& id, Position position) {
-  return search_journal(call, id, position, [journal = JournalSearch(call, id), position] {
-    return journal.find(position);
-  });
+  const Position at = selector.position.value_or(known ? known->position : Position{});
+  const std::string key = std::to_string(call.service.file_number) +
+                          (selector.position || selector.is_recent ? " at " : " before ") +
+                          std::to_string(at.value) + " " + selector.id.value.text();
+  auto& searched = call.client.found_payments;
+  if (const auto before = searched.find(key); before != searched.end()) return before->second;
+  const auto search = [book = call.file->share_book(), timeout = call.wait_policy.timeout, selector,
+                       known] {
+    return service::PaymentFinder(*book, timeout).find(selector, known);
+  };
+  found = call.offload(call.service.journal_jobs, key, search);
+  if (call.client.job->is_done) searched.emplace(key, found);
+  return found;
 }
 
 }  // namespace casbook::gateway

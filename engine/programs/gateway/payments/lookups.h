@@ -1,7 +1,6 @@
 // Finding what a request names, for a call that has entered the book.
 #pragma once
 
-#include "api/lookup.h"
 #include "gateway/commands/call.h"
 
 namespace casbook::gateway {
@@ -25,16 +24,7 @@ bool is_of_slot(const Call& call, Account account);
 // to the next file, where that handle could be another account's.
 Error postpone_for_opening(Call& call, std::string_view account);
 
-// `amount` is like `window`, but a record that cannot be read is api::amount_unknown().
-enum class Reach { window, amount, journal };
-
-// Returns the last use of a payment id, within the window or as far back as this host's journal and
-// archive go. A record that has left the ring is read from there, while the request is postponed;
-// `record_held` is false where they lack it. Reach::journal prefers an executed payment to a later
-// refusal. Errors: payment_missing; past_missing if it may be in a gap; read errors.
-Result<PaymentInfo> find_payment(Call& call, const PaymentId& id, Reach reach);
-// Returns the use of the id at that position, which is read while the request is postponed.
-// Errors: payment_missing; past_missing; bad_argument for a position outside the log.
-Result<PaymentInfo> find_payment_at(Call& call, const PaymentId& id, Position position);
+// Works like api::find_payment(). The request is postponed while the history is read.
+Result<api::FoundPayment> find_payment(Call& call, const api::PaymentSelector& selector);
 
 }  // namespace casbook::gateway

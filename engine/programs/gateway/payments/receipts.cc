@@ -4,23 +4,21 @@
 
 #include "api/book_impl.h"
 #include "book/accounts/reading.h"
-#include "gateway/cluster/forwarding.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/options.h"
 
 namespace casbook::gateway {
 
-ReceiptDetails::ReceiptDetails(const Call& call, const PaymentId& id, bool wants_balances)
-    : user_(call.client.user), id_(id), slot_(call.slot), wants_balances_(wants_balances) {
+ReceiptDetails::ReceiptDetails(const Call& call, const NamedRequest& request, bool wants_balances)
+    : user_(call.client.user),
+      id_(request.id()),
+      slot_(call.slot),
+      wants_balances_(wants_balances) {
   CASBOOK_ASSERT(call.file);
   book_ = call.file->share_book();
-}
-
-void ReceiptDetails::want_amount(uint32_t scale, const Result<PaymentInfo>& earlier) {
-  scale_ = scale;
-  if (!earlier) return;
-  earlier_position_ = earlier->position;
-  earlier_amount_ = book::moved_by(*earlier);
+  if (request.is_balancing()) scale_ = request.findings.scale;
+  earlier_position_ = request.findings.first_position;
+  earlier_amount_ = request.findings.first_moved;
 }
 
 void ReceiptDetails::write(Reply& reply, const Receipt& receipt) const {
@@ -74,17 +72,6 @@ Result<void> answer_payment(Call& call, const Result<Receipt>& receipt,
   const uint32_t group = call.slot ? book::SlotTable(call.file->core().store).head().group : 0;
   write_receipt(call.reply, *receipt, call.condition.level, group, details);
   return {};
-}
-
-void answer_forwarded_payment(Call& call, std::function<Result<Receipt>()> outcome,
-                              const WantedDetails& details) {
-  answer_when_forwarded(call,
-                        [outcome = std::move(outcome), details](Reply& reply) -> Result<void> {
-                          const Result<Receipt> receipt = outcome();
-                          if (!receipt) return receipt.error();
-                          write_receipt(reply, *receipt, Level::durable, 0, details);
-                          return {};
-                        });
 }
 
 }  // namespace casbook::gateway

@@ -2,18 +2,20 @@
 #pragma once
 
 #include "gateway/commands/call.h"
+#include "service/requests/named_request.h"
 
 namespace casbook::gateway {
+
+using service::NamedPosting;
+using service::NamedRequest;
 
 // Adds to a receipt the amount of a balancing payment, and the balances that its user may read. It
 // can outlive the request.
 class ReceiptDetails {
  public:
-  // Precondition: the call has entered the book.
-  ReceiptDetails(const Call& call, const PaymentId& id, bool wants_balances);
+  // Precondition: the call has entered the book, and the request is resolved.
+  ReceiptDetails(const Call& call, const NamedRequest& request, bool wants_balances);
 
-  // `earlier` is the first use of the ID, if the request is a retry.
-  void want_amount(uint32_t scale, const Result<PaymentInfo>& earlier);
   uint32_t count_fields() const { return wants_balances_ + scale_.has_value(); }
   // Writes nil for what is lost with the payment's record.
   void write(Reply& reply, const Receipt& receipt) const;
@@ -39,9 +41,5 @@ void write_receipt(Reply& reply, const Receipt& receipt, Level level, uint32_t g
 
 Result<void> answer_payment(Call& call, const Result<Receipt>& receipt,
                             const WantedDetails& details);
-
-// Has the request answered when `outcome` can tell what became of the payment that it forwarded.
-void answer_forwarded_payment(Call& call, std::function<Result<Receipt>()> outcome,
-                              const WantedDetails& details);
 
 }  // namespace casbook::gateway

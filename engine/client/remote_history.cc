@@ -1,0 +1,211 @@
+// The searches of RemoteService for payments.
+#include "client/remote_service.h"
+
+namespace casbook::client {
+
+namespace {
+
+std::optional<service::StoredAnswer> read_id_answer(const ReplyPart& reply) {
+  if (!reply.is_list()) return reply.flag() ? std::optional(service::StoredAnswer{}) : std::nullopt;
+  const Code refusal = read_outcome(reply["outcome"]);
+  return service::StoredAnswer{refusal == Code{},
+                               refusal,
+                               reply["position"].position(),
+                               reply["time_ms"].time_ms(),
+                               reply["content"].number(),
+                               reply["in_window"].flag()};
+}
+
+service::PaymentReport read_payment_report(const ReplyPart& reply, AccountDirectory& directory) {
+  service::PaymentReport report{{directory.read_payment_details(reply["found"])}};
+  api::FoundPayment& found = report.found;
+  if (const std::string& why = reply["record_missing"].text(); !why.empty())
+    found.record_error = {
+        .code = Code::past_missing, .detail = why, .reason = base::Reason::verbatim};
+  if (!reply["refused_later"].is_nil())
+    found.refused_later = directory.read_payment_details(reply["refused_later"]);
+  for (const ReplyPart& guard : reply["leases"].items(kPaymentGuardsMax * kLinkedPostingsMax)) {
+    found.guards.push_back({.token = guard.at(1).position()});
+    const std::string& name = guard.at(0).text();
+    report.lease_names.push_back(name.empty() ? std::nullopt : std::optional(name));
+  }
+  const ReplyPart refunded = reply["refunded"];
+  if (refunded.is_nil()) report.refunded.reset();
+  for (uint32_t i = 0; report.refunded && i < found.payment.posting_count; ++i)
+    (*report.refunded)[i] =
+        refunded.at(i).amount(directory.ledger(found.payment.postings[i].account.ledger).scale);
+  return report;
+}
+
+past::Movement read_movement(const ReplyPart& reply, const service::AccountReading& account,
+                             AccountDirectory& directory) {
+  const uint32_t scale = account.info.scale;
+  past::Movement movement{.after = {account.info.account, reply["available"].amount(scale),
+                                    reply["held"].amount(scale)}};
+  LogRecord& record = movement.record;
+  record.position = reply["position"].position();
+  record.time_ms = reply["time_ms"].time_ms();
+  record.kind = reply["record"].named(record_kind_name, RecordKind::other, RecordKind::open);
+  for (const ReplyPart& payment : reply["payments"].items(kLinkedPostingsMax))
+    record.linked.push_back(directory.read_payment_details(payment));
+  if (record.kind != RecordKind::linked_payments && record.linked.size() == 1) {
+    record.payment = record.linked.front();
+    record.linked.clear();
+  }
+  return movement;
+}
+
+// Requests the pages of a period, and passes each to `take`, which returns false to stop. `take`
+// prints, so `read` first makes a value of the whole page, and that is checked.
+template <class Read, class Take>
+Result<void> read_period(GatewayClient& client, GatewayRequest request,
+                         const service::AskedPeriod& period, Read read, Take take) {
+  if (auto checked = service::check_period(period); !checked) return checked;
+  std::vector<std::string>& words = request.words;
+  // To the gateway, 0 means no limit.
+  const auto word_of = [](int64_t time_ms, int64_t min) {
+    return std::to_string(std::max(time_ms, min));
+  };
+  if (period.from_ms) words.insert(words.end(), {"FROM", word_of(*period.from_ms, 1)});
+  if (period.to_ms) words.insert(words.end(), {"TO", word_of(*period.to_ms, 2)});
+  words.insert(words.end(), {"COUNT", "1000", "CURSOR", ""});
+  request.is_search = true;
+  for (bool is_first = true; is_first || !words.back().empty(); is_first = false) {
+    std::string gaps;
+    Position durable_end;
+    const auto page = read_reply(client.call(request), [&](ReplyPart reply) {
+      reply.expect(is_first || reply["next"].text() != words.back());
+      words.back() = reply["next"].text();
+      gaps = reply["gaps"].text();
+      durable_end = reply["durable_end"].position();
+      return read(reply);
+    });
+    if (!page) return page.error();
+    service::warn_of_omissions(gaps, durable_end);
+    if (!take(*page, is_first, !gaps.empty())) break;
+  }
+  return {};
+}
+
+}  // namespace
+
+Result<std::vector<std::optional<service::StoredAnswer>>> RemoteService::find_answers(
+    std::span<const PaymentId> ids) {
+  if (auto answered = check_answered(); !answered) return answered.error();
+  std::vector<std::string> texts;
+  for (const PaymentId& id : ids) texts.push_back(id.value.text());
+  std::vector<std::optional<service::StoredAnswer>> answers(ids.size());
+  size_t first = 0;
+  for (const std::string& list : join_lists(texts)) {
+    const auto count = static_cast<size_t>(std::ranges::count(list, '\n')) + 1;
+    // An ID moves with its payer, so a request that can be paid has its ID in a group that is up.
+    const GatewayRequest request{.words = {"CASBOOK.USED", list},
+                                 .is_optional = is_sharded_ && !needs_all_groups_};
+    for (const auto& reply : ask_groups(request)) {
+      if (request.is_optional && is_unavailable(reply)) continue;
+      const auto read = read_reply(reply, [&](ReplyPart uses) {
+        for (size_t i = 0; i < count; ++i)
+          if (!answers[first + i]) answers[first + i] = read_id_answer(uses.at(i));
+        return true;
+      });
+      if (!read && failure_) failure_ = read.error();
+      if (!read) return read.error();
+    }
+    first += count;
+  }
+  return answers;
+}
+
+api::Lookup<PaymentInfo> RemoteService::lookup(const PaymentId& id) {
+  using Answer = api::Lookup<PaymentInfo>;
+  const auto answers = find_answers({&id, 1});
+  if (!answers) return Answer(answers.error());
+  const std::optional<service::StoredAnswer>& use = answers->front();
+  if (!use) return Answer(Code::payment_missing);
+  return Answer(PaymentInfo{id, use->executed, use->refusal, use->position, use->time_ms});
+}
+
+Result<service::PaymentReport> RemoteService::report_payment(const api::PaymentSelector& selector) {
+  const PaymentId& id = selector.id;
+  GatewayRequest request{.words = {"CASBOOK.FINDPAYMENT", id.value.text()},
+                         .is_search = !selector.is_recent};
+  if (selector.is_recent) request.words.emplace_back("RECENT");
+  if (selector.position) {
+    if (auto single = refuse_if_sharded("--position"); !single) return single.error();
+    request.words.insert(request.words.end(),
+                         {"POSITION", std::to_string(selector.position->value)});
+  }
+  const auto read = [&](ReplyPart reply) {
+    auto report = read_payment_report(reply, directory_);
+    reply.expect(report.found.payment.id == id);
+    return report;
+  };
+  // The payee's group has a payment across groups too, with its transit account as the payer.
+  // A group to which the payer has moved has only the ID.
+  const auto is_arrival = [this](const service::PaymentReport& report) {
+    return !report.found.payment.record_held ||
+           std::ranges::any_of(
+               book::postings_of(report.found.payment), [this](const Posting& posting) {
+                 return posting.side == Side::debit && directory_.is_transit(posting.account);
+               });
+  };
+  return ask_owning_group(request, Code::payment_missing, read, is_arrival);
+}
+
+Result<api::FoundPayment> RemoteService::find_payment(const api::PaymentSelector& selector) {
+  const auto report = report_payment(selector);
+  return report ? Result(report->found) : report.error();
+}
+
+Result<void> RemoteService::search_payments(const service::PaymentQuery& query,
+                                            const service::PaymentSink& sink) {
+  if (auto single = refuse_if_sharded("casbook payment search"); !single) return single;
+  GatewayRequest request{{"CASBOOK.SEARCH"}};
+  std::optional<Account> account;
+  if (query.id) request.words.insert(request.words.end(), {"ID", query.id->value.text()});
+  if (query.account) {
+    const auto found = find_account(*query.account);
+    if (!found) return found.error();
+    account = *found;
+    request.words.insert(request.words.end(), {"ACCOUNT", query.account->value.text()});
+  }
+  const auto read = [this](const ReplyPart& page) {
+    std::vector<PaymentInfo> payments;
+    for (const ReplyPart& payment : page["payments"].items()) {
+      payments.push_back(directory_.read_payment_details(payment));
+      payment.expect(payments.back().record_held);
+    }
+    return payments;
+  };
+  const auto take = [&](const std::vector<PaymentInfo>& payments, bool is_first, bool) {
+    if (is_first) sink.begin(account);
+    return std::ranges::all_of(payments, std::cref(sink.add));
+  };
+  return read_period(client_, request, query.period, read, take);
+}
+
+Result<void> RemoteService::read_statement(const AccountId& id, const service::AskedPeriod& period,
+                                           const service::StatementSink& sink) {
+  const auto account = read_account(id);
+  if (!account) return account.error();
+  struct Page {
+    AccountBalance opening;
+    std::vector<past::Movement> movements{};
+  };
+  const auto read = [&](const ReplyPart& reply) {
+    const uint32_t scale = account->info.scale;
+    Page page{
+        {account->info.account, reply["available"].amount(scale), reply["held"].amount(scale)}};
+    for (const ReplyPart& movement : reply["movements"].items())
+      page.movements.push_back(read_movement(movement, *account, directory_));
+    return page;
+  };
+  const auto take = [&](const Page& page, bool is_first, bool is_behind_gap) {
+    if (is_first) sink.begin(page.opening, is_behind_gap);
+    return std::ranges::all_of(page.movements, std::cref(sink.add));
+  };
+  return read_period(client_, {{"CASBOOK.MOVEMENTS", id.value.text()}, slot_of(id)}, period, read,
+                     take);
+}
+
+}  // namespace casbook::client

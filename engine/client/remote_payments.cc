@@ -1,0 +1,208 @@
+// The calls of RemoteService that move money.
+#include "client/remote_service.h"
+#include "service/requests/request_fields.h"
+
+namespace casbook::client {
+
+namespace {
+
+// A reply that cannot be read may be the receipt of a payment.
+template <class Read>
+auto read_receipts(const Result<RespValue>& reply, Read read) {
+  auto receipts = read_reply(reply, read);
+  if (reply && !receipts) receipts = base::error_of(Code::outcome_unknown, receipts.error().detail);
+  return receipts;
+}
+
+}  // namespace
+
+// Gives a request the handles by which it is compared with a record. It asks the gateway nothing.
+class RemoteService::View final : public service::NameView {
+ public:
+  explicit View(RemoteService& service) : service_(service) {}
+
+  Result<const LedgerInfo*> find_ledger(std::string_view name) override {
+    const auto ledger = service_.find_ledger(name);
+    return ledger ? Result(&service_.directory_.ledger(ledger->index)) : ledger.error();
+  }
+
+  Result<Account> find_account(const service::NamedPosting& posting) override {
+    const auto known = service_.found_accounts_.find(posting.account.value.text());
+    if (known != service_.found_accounts_.end() && known->second) return known->second;
+    return service_.directory_.handle_of(posting.account);
+  }
+
+ private:
+  RemoteService& service_;
+};
+
+// Returns the account that the book will debit, from the hold, the original or the first attempt.
+Result<AccountId> RemoteService::find_routing_account(const service::NamedRequest& request) {
+  const bool is_refund = request.terms.kind == PaymentKind::refund;
+  const auto find_party = [&](const Result<api::FoundPayment>& found,
+                              Side side) -> Result<Account> {
+    if (!found) return found.error();
+    for (const Posting& posting : book::postings_of(found->payment))
+      if (!is_refund || posting.side == side)
+        return directory_.party_of(found->payment, posting.account);
+    return base::error_of(Code::overrun, "the record of the payment to refund");
+  };
+  const auto find_holder = [&]() -> Result<Account> {
+    const auto held = hold(request.has_own_id() ? request.terms.related : request.id());
+    return held ? Result(held->account) : held.error();
+  };
+  auto account = is_refund ? find_party(find_payment({request.terms.related, request.original_at}),
+                                        Side::credit)
+                           : find_holder();
+  if (!account && request.has_own_id()) {
+    const auto first = find_in_window(request.id());
+    if (api::Lookup(first).is_unknown()) return first.error();
+    if (const auto debited = find_party(first, Side::debit)) account = debited;
+  }
+  if (auto answered = check_answered(); !answered) return answered.error();
+  if (!account) return account.error();
+  if (!directory_.is_transit(*account)) return directory_.entry(*account).id;
+  return base::bad_argument(
+      "the record of this payment across groups does not name its payee, as under release 0.2. "
+      "Return the money with casbook pay");
+}
+
+Result<GatewayRequest> RemoteService::make_step(service::RequestStep requests) {
+  if (ledgers_.empty()) return Code::ledger_missing;
+  for (service::NamedRequest& request : requests) {
+    // The gateway wants a ledger even where no amount has one.
+    if (request.ledger.empty()) request.ledger = ledgers_.front().name;
+    if (!is_sharded_ || !request.postings.empty()) continue;
+    const auto account = find_routing_account(request);
+    if (!account) return service::at_member(account.error(), &request - requests.data());
+    request.account = *account;
+  }
+  const AccountId* const payer = requests.front().find_payer();
+  return make_change(service::write_command(requests),
+                     payer ? std::optional(slot_of(*payer)) : std::nullopt);
+}
+
+Receipt RemoteService::read_receipt(const ReplyPart& reply, const service::NamedRequest& request) {
+  if (!level_.is_given()) reached_level_ = reply["level"].text(16);
+  Receipt receipt{reply["position"].position(), reply["time_ms"].time_ms(),
+                  reply["replayed"].flag()};
+  if (request.is_balancing() && !reply["amount"].is_nil())
+    receipt.moved = reply["amount"].amount(reply["amount"].scale());
+  return receipt;
+}
+
+void RemoteService::read_balances(const ReplyPart& balances, const service::NamedRequest& request,
+                                  Receipt& into) {
+  const auto made = request.postings.empty() ? find_in_window(request.id()) : Code::payment_missing;
+  const auto postings =
+      made ? book::postings_of(made->payment) : book::postings_of(request.payment);
+  into.balances_known = !balances.is_nil() && !postings.empty();
+  if (!into.balances_known) return;
+  into.balance_count = static_cast<uint32_t>(postings.size());
+  for (size_t i = 0; i < postings.size(); ++i) {
+    const Account account = postings[i].account;
+    const std::string id = directory_.entry(account).id.value.text();
+    if (balances.has(id))
+      into.available[i] = balances[id].amount(directory_.ledger(account.ledger).scale);
+    else
+      directory_.hide_balance(account);
+  }
+}
+
+Error RemoteService::read_refusal(Error error, service::RequestStep requests) {
+  if (requests.size() == 1 || error.payment >= requests.size()) error.payment.reset();
+  service::NamedRequest& request = requests[error.payment.value_or(0)];
+  if (View view(*this); !service::resolve_postings(request, view)) return error;
+  if (!request.postings.empty() && error.posting >= request.postings.size()) error.posting.reset();
+  if (error.posting && !request.postings.empty()) {
+    const Account account = request.payment.postings()[*error.posting].account;
+    if (directory_.entry(account).ledger != Account{}.ledger) error.account = account;
+    if (service::is_about_account(error)) error.detail.clear();  // It only names the account.
+  }
+  return explain_conflict(request, std::move(error));
+}
+
+// Adds the facts that a gateway's error lacks. Reading them may fail.
+void RemoteService::add_looked_up_facts(Error& error, const service::NamedRequest& refused) {
+  if (error.recorded || error.code == Code::payment_conflict) {
+    const auto first = lookup(refused.id());
+    if (first.is_found() && (!error.recorded || first->position.value == error.position)) {
+      error.position = first->position.value;
+      error.time_ms = first->time_ms;
+    }
+  }
+  if (!refused.postings.empty() || !error.posting) return;
+  if (refused.terms.kind != PaymentKind::refund) {
+    if (const auto held = hold(refused.terms.related)) error.account = held->account;
+    return;
+  }
+  // A refund has the postings of its original, with the sides exchanged.
+  const auto original = find_payment({refused.terms.related, refused.original_at});
+  if (original && *error.posting < original->payment.posting_count)
+    error.account = original->payment.postings[*error.posting].account;
+}
+
+// A list of one request is the same as that request.
+Result<std::vector<Receipt>> RemoteService::submit(service::RequestStep requests, bool is_list) {
+  View view(*this);
+  for (service::NamedRequest& request : requests)
+    if (auto resolved = service::resolve_postings(request, view); !resolved)
+      return resolved.error();
+  auto step = make_step(requests);
+  if (!step) return read_refusal(step.error(), requests);
+  step->words.emplace_back("BALANCES");
+  step->needed_proof = base::Proof::never_paid;
+  const auto reply = client_.call(*step);
+  if (!reply) {
+    Error error = read_refusal(reply.error(), requests);
+    add_looked_up_facts(error, requests[error.payment.value_or(0)]);
+    return is_list && requests.size() == 1 && error.posting ? service::at_member(error, 0) : error;
+  }
+  return read_receipts(reply, [&](ReplyPart all) {
+    std::vector<Receipt> receipts;
+    for (size_t i = 0; i < requests.size(); ++i) {
+      const ReplyPart one = requests.size() == 1 ? all : all.at(i);
+      receipts.push_back(read_receipt(one, requests[i]));
+      read_balances(one["balances"], requests[i], receipts.back());
+    }
+    return receipts;
+  });
+}
+
+// Each pipeline costs a round trip and a sync.
+service::PipelineRules RemoteService::begin_pipelines() {
+  return {.steps_max = 1024, .keeps_order = !is_sharded_};
+}
+
+void RemoteService::submit_pipeline(std::span<const service::RequestStep> steps,
+                                    std::vector<Result<Receipt>>& answers) {
+  std::vector<GatewayRequest> requests;
+  for (const service::RequestStep step : steps) {
+    auto made = make_step(step);
+    if (!made && requests.empty()) answers.emplace_back(made.error());
+    if (!made) break;
+    requests.push_back(std::move(*made));
+  }
+  const auto replies = client_.call_all(requests);
+  for (size_t i = 0; i < replies.size(); ++i) {
+    const auto read = [this, step = steps[i]](ReplyPart all) {
+      return read_receipt(step.size() == 1 ? all : all.at(0), step.front());
+    };
+    answers.push_back(replies[i] ? read_receipts(replies[i], read)
+                                 : read_refusal(replies[i].error(), steps[i]));
+  }
+}
+
+Result<HoldInfo> RemoteService::void_hold(const PaymentId& id) {
+  // The result is the hold, so a user who may not read it is refused before the change.
+  if (const auto before = hold(id); !before) return before.error();
+  service::NamedRequest request(PaymentKind::hold_void, id);
+  std::vector<Result<Receipt>> answers;
+  submit_pipeline(std::array{service::RequestStep(&request, 1)}, answers);
+  return answers[0] ? hold(id) : answers[0].error();
+}
+
+// The gateway replies only when the level is reached.
+Result<std::string> RemoteService::finish_level(Position) { return reached_level_; }
+
+}  // namespace casbook::client

@@ -1,0 +1,439 @@
+#include "client/remote_service.h"
+
+#include <strings.h>
+
+#include "base/assert.h"
+#include "base/error.h"
+#include "base/limits.h"
+#include "base/quote.h"
+#include "book/posting_sums.h"
+
+namespace casbook::client {
+
+namespace {
+
+constexpr const char* kPageCount = "1000";
+constexpr uint32_t kListingTriesMax = 10;  // a ring that turns over meanwhile overruns a listing
+// A page of accounts costs about as much as this many single lookups.
+constexpr uint64_t kLookupsPerPageAhead = 64;
+
+std::string limit_word(std::optional<Amount> limit, uint32_t scale) {
+  return limit ? format_amount(*limit, scale) : "none";
+}
+
+void add_limit_words(const AccountLimits& limits, uint32_t scale, std::vector<std::string>& words) {
+  words.insert(words.end(), {"MIN", limit_word(limits.min_available, scale), "MAX",
+                             limit_word(limits.max_available, scale)});
+}
+
+// The change has been made if the reply is OK, and may have been made if it is malformed.
+Result<void> expect_ok(const Result<RespValue>& reply) {
+  if (!reply) return reply.error();
+  if (reply->text == "OK") return {};
+  return base::error_of(Code::outcome_unknown, malformed_reply().detail);
+}
+
+LeaseInfo read_lease(const ReplyPart& reply) {
+  LeaseInfo lease{.name = reply["name"].text(),
+                  .lease = {.token = reply["token"].position()},
+                  .owner_id = reply["owner_id"].number(),
+                  .detached = reply["detached"].flag(),
+                  .owner_alive = reply["owner_alive"].flag(),
+                  .pid = reply["pid"].integer(),
+                  .count = reply["count"].count(),
+                  .waiters = reply["waiters"].count(),
+                  .remaining = std::chrono::nanoseconds(reply["remaining_ns"].integer(-INT64_MAX)),
+                  .value = reply["value"].text(),
+                  .since_ms = reply["since_ms"].time_ms(),
+                  .until_ms = reply["until_ms"].time_ms(),
+                  .shared = reply["shared"].flag(),
+                  .revoking = reply["revoking"].flag(),
+                  .permits = reply["permits"].count()};
+  for (const ReplyPart& waiter : reply["line"].items())
+    lease.line.push_back({waiter["pid"].integer(), waiter["owner_id"].number(),
+                          waiter["permits"].count(),
+                          std::chrono::nanoseconds(waiter["waited_ns"].integer(-INT64_MAX))});
+  return lease;
+}
+
+std::vector<Setting> read_setting_list(const ReplyPart& reply) {
+  std::vector<Setting> settings;
+  for (const ReplyPart& one : reply.items()) {
+    settings.push_back({one["key"].text(), std::nullopt, one["position"].position(),
+                        one["time_ms"].time_ms(), one["uid"].count()});
+    if (!one["value"].is_nil()) settings.back().value = one["value"].text();
+  }
+  return settings;
+}
+
+}  // namespace
+
+RemoteService::RemoteService(GatewayUrl url, service::Access access,
+                             const service::LevelOptions& level)
+    : client_(std::move(url), level.timeout, access == service::Access::write), level_(level) {}
+
+Result<std::shared_ptr<RemoteService>> RemoteService::open(const std::string& url,
+                                                           service::Access access,
+                                                           const service::LevelOptions& level,
+                                                           std::optional<uint64_t> expected_book) {
+  auto parsed = parse_gateway_url(url);
+  if (!parsed) return parsed.error();
+  const bool is_socket = parsed->addresses[0].is_socket();
+  std::shared_ptr<RemoteService> book(new RemoteService(std::move(*parsed), access, level));
+  if (expected_book) book->client_.expect_book(*expected_book);
+  if (auto described = book->describe_book(); !described) return described.error();
+  if (!book->is_sharded_) return book;
+  if (is_socket)
+    return base::bad_argument("BOOK: a sharded deployment needs a redis:// or rediss:// URL");
+  if (auto loaded = book->client_.load_groups(); !loaded) return loaded.error();
+  return book;
+}
+
+Result<void> RemoteService::describe_book() {
+  const auto read = read_reply(client_.call({{"CASBOOK.BOOK"}}), [this](ReplyPart reply) {
+    best_level_ = reply["level"].text(16);
+    reached_level_ =
+        level_.is_given() ? service::name_of_level(level_.required().level) : best_level_;
+    if (!client_.expected_book()) client_.expect_book(reply["book"].number());
+    is_sharded_ = reply["sharded"].flag();
+    reads_all_ = reply["reads_all"].flag();
+    request_bytes_max_ = static_cast<size_t>(reply["max_request"].integer(1024, 1 << 30));
+    const auto words = reply["ledgers"].items(2 * size_t{UINT16_MAX});
+    for (size_t i = 0; i + 1 < words.size(); i += 2) {
+      const auto scale = static_cast<uint32_t>(words[i + 1].integer(0, kScaleMax));
+      ledgers_.push_back(directory_.ledger(directory_.add_ledger(reply, words[i].text(), scale)));
+      reply.expect(ledgers_.back().index + 1 == ledgers_.size());
+    }
+    return true;
+  });
+  return read ? Result<void>() : read.error();
+}
+
+bool RemoteService::has_been_replaced() {
+  const auto book = read_reply(client_.call({{"CASBOOK.BOOK"}}),
+                               [](ReplyPart reply) { return reply["book"].number(); });
+  return book ? *book != client_.expected_book() : client_.has_met_other_book();
+}
+
+Result<void> RemoteService::refuse_if_sharded(const char* what) const {
+  if (!is_sharded_) return {};
+  return base::bad_argument(std::string(what) +
+                            " does not work with the URL of a sharded deployment. Run it on a host "
+                            "of each group");
+}
+
+std::vector<Result<RespValue>> RemoteService::ask_groups(const GatewayRequest& request) {
+  CASBOOK_ASSERT(!request.slot && !request.is_change);
+  std::vector<GatewayRequest> requests(client_.group_count(), request);
+  for (size_t i = 0; i < requests.size(); ++i) requests[i].group = i;
+  return client_.call_all(requests);
+}
+
+Error RemoteService::refuse_shared_id(const std::string& id) {
+  return base::bad_argument("payers in several groups have used the ID " + base::quoted(id) +
+                            ". Run the command on a host of the payer's group");
+}
+
+std::vector<std::string> RemoteService::join_lists(std::span<const std::string> items) const {
+  constexpr size_t kListLinesMax = 2048;
+  std::vector<std::string> lists;
+  size_t lines = kListLinesMax;
+  for (const std::string& item : items) {
+    if (lines == kListLinesMax || lists.back().size() + item.size() > request_bytes_max_ / 2) {
+      lists.emplace_back();
+      lines = 0;
+    }
+    lists.back().append(lines++ == 0 ? "" : "\n").append(item);
+  }
+  return lists;
+}
+
+service::Names RemoteService::names() { return directory_.names(); }
+
+Result<void> RemoteService::check_answered() const {
+  return client_.failure() ? failure_ : client_.failure();
+}
+
+std::vector<LedgerInfo> RemoteService::ledgers() { return ledgers_; }
+
+Result<LedgerInfo> RemoteService::find_ledger(std::string_view name) {
+  const std::string wanted(name);
+  std::string hint = reads_all_ ? "" : " is not among the ledgers that this user may use";
+  for (const LedgerInfo& ledger : ledgers_) {
+    if (ledger.name == wanted) return ledger;
+    if (strcasecmp(ledger.name.c_str(), wanted.c_str()) == 0)
+      hint = ". Names are case-sensitive, and the book has " + base::quoted(ledger.name);
+  }
+  return base::error_of(Code::ledger_missing, "ledger " + base::quoted(name) + hint);
+}
+
+service::AccountReading RemoteService::remember_account(const ReplyPart& reply) {
+  service::AccountReading reading = directory_.read_account(reply);
+  const int64_t index = reply["index"].integer(reads_all_ ? 0 : -1, UINT32_MAX - 1);
+  known_accounts_[reading.info.account.index] = {reading, static_cast<uint32_t>(index)};
+  return reading;
+}
+
+Result<service::AccountReading> RemoteService::read_account(const AccountId& id) {
+  const auto reply = client_.call({{"CASBOOK.ACCOUNT", id.value.text()}, slot_of(id)});
+  return note_failure(read_reply(reply, [&](ReplyPart account) {
+    account.expect(account["id"].id<AccountId>() == id);
+    return remember_account(account);
+  }));
+}
+
+// A file may name more accounts than is bearable with a round trip for each.
+void RemoteService::read_ahead() {
+  if (is_sharded_ || !read_ahead_cursor_ || ++account_lookups_ % kLookupsPerPageAhead != 0) return;
+  const auto reply =
+      client_.call({{"CASBOOK.ACCOUNTS", "CURSOR", *read_ahead_cursor_, "COUNT", kPageCount}});
+  const auto next = note_failure(read_reply(reply, [this](ReplyPart page) {
+    for (const ReplyPart& account : page["accounts"].items()) {
+      const AccountInfo info = remember_account(account).info;
+      found_accounts_.insert_or_assign(info.id.value.text(), info.account);
+      found_accounts_.try_emplace(info.id.value.canonical().text(), info.account);
+    }
+    return page["next"].text();
+  }));
+  knows_all_accounts_ = reads_all_ && next && next->empty();
+  read_ahead_cursor_ = next && !next->empty() ? std::optional(*next) : std::nullopt;
+}
+
+Result<Account> RemoteService::find_account(const AccountId& id) {
+  const std::string text = id.value.text();
+  if (const auto known = found_accounts_.find(text); known != found_accounts_.end())
+    return known->second;
+  if (auto answered = check_answered(); !answered) return answered.error();
+  if (knows_all_accounts_ && !found_accounts_.contains(id.value.canonical().text()))
+    return base::error_of(Code::account_missing, "account " + base::quoted(text));
+  const auto read = read_account(id);
+  Result<Account> found = read ? Result(read->info.account) : read.error();
+  if (read || service::is_missing_or_hidden(read.error()))
+    found_accounts_.emplace(text, found);
+  else if (failure_)
+    failure_ = read.error();
+  read_ahead();
+  return found;
+}
+
+void RemoteService::forget_missing_accounts() {
+  std::erase_if(found_accounts_, [](const auto& entry) { return !entry.second; });
+  if (std::exchange(knows_all_accounts_, false)) read_ahead_cursor_ = "";
+}
+
+bool RemoteService::may_exist_unseen(const AccountId& id) {
+  if (reads_all_) return false;
+  const auto found = find_account(id);
+  return !found && (found.error().code == Code::no_permission ||
+                    found.error().reason == base::Reason::hidden_account);
+}
+
+// A hold or an original may name an account that find_account() has not read.
+Result<service::AccountReading> RemoteService::recall_account(Account account) {
+  const auto found =
+      directory_.has(account) ? find_account(directory_.entry(account).id) : Code::account_missing;
+  if (!found) return found.error();
+  return known_accounts_.at(found->index).reading;
+}
+
+Result<uint64_t> RemoteService::find_hold_content(const PaymentId& id) {
+  return read_reply(
+      client_.call({{"CASBOOK.HOLDINFO", id.value.text(), "HERE"}}),
+      [](ReplyPart hold) { return hold.has("content") ? hold["content"].number() : 0; });
+}
+
+Payment RemoteService::with_book_handles(const Payment& payment) const {
+  CASBOOK_ASSERT(reads_all_ && payment.posting_count() <= kPaymentPostingsMax);
+  auto postings = payment.postings();
+  for (Posting& posting : postings)
+    if (const auto known = known_accounts_.find(posting.account.index);
+        known != known_accounts_.end())
+      posting.account.index = known->second.book_index;
+  return book::with_postings(payment, std::span(postings).first(payment.posting_count()));
+}
+
+Result<service::BalanceReading> RemoteService::read_balance(const AccountId& id,
+                                                            const service::BalanceQuery& query) {
+  CASBOOK_ASSERT(query.at.is_now());
+  const auto account = read_account(id);
+  if (!account) return account.error();
+  if (!query.is_linearizable)
+    return service::BalanceReading{account->info.account, account->balance};
+  const auto reply =
+      client_.call({{"CASBOOK.BALANCE", id.value.text(), "LEVEL", "best"}, slot_of(id)});
+  return read_reply(reply, [&info = account->info](ReplyPart balance) {
+    return service::BalanceReading{
+        info.account,
+        {balance["available"].amount(info.scale), balance["held"].amount(info.scale),
+         balance["position"].position()}};
+  });
+}
+
+Result<std::vector<service::AccountReading>> RemoteService::read_all_accounts(
+    const service::AccountQuery& query) {
+  std::vector<service::AccountReading> accounts;
+  Position position;
+  std::string cursor;
+  do {
+    const auto reply = client_.call({{"CASBOOK.ACCOUNTS", "CURSOR", cursor, "COUNT", kPageCount,
+                                      "POSITION", std::to_string(position.value)}});
+    const auto next = read_reply(reply, [&](ReplyPart page) {
+      position = page["position"].position();
+      for (const ReplyPart& one : page["accounts"].items()) {
+        service::AccountReading account = directory_.read_account(one);
+        account.balance.position = position;
+        if (query.takes(account.info)) accounts.push_back(std::move(account));
+      }
+      page.expect(page["next"].text() != cursor || cursor.empty());
+      return page["next"].text();
+    });
+    if (!next) return next.error();
+    cursor = *next;
+  } while (!cursor.empty());
+  return accounts;
+}
+
+Result<void> RemoteService::list_accounts(const service::AccountQuery& query,
+                                          const service::AccountSink& sink) {
+  CASBOOK_ASSERT(query.at.is_now());
+  if (auto single = refuse_if_sharded("casbook account list"); !single) return single;
+  auto accounts = read_all_accounts(query);
+  for (uint32_t i = 1; i < kListingTriesMax && !accounts && accounts.error().code == Code::overrun;
+       ++i)
+    accounts = read_all_accounts(query);
+  if (!accounts) return accounts.error();
+  sink.begin();
+  for (const service::AccountReading& account : *accounts)
+    if (!sink.add(account)) break;
+  return {};
+}
+
+Result<HoldInfo> RemoteService::hold(const PaymentId& id) {
+  const auto read = [&](ReplyPart hold) {
+    hold.expect(hold["id"].id<PaymentId>() == id);
+    return directory_.read_hold(hold);
+  };
+  return ask_owning_group({{"CASBOOK.HOLDINFO", id.value.text(), "HERE"}}, Code::hold_missing, read,
+                          [](const HoldInfo&) { return false; });
+}
+
+Result<std::vector<HoldInfo>> RemoteService::holds(std::optional<Account> account) {
+  // The position of a cursor belongs to one group, which this client cannot name.
+  if (auto single = refuse_if_sharded("casbook hold list"); !single) return single.error();
+  std::vector<HoldInfo> holds;
+  Position cursor;
+  do {
+    GatewayRequest request{{"CASBOOK.ALLHOLDS"}};
+    if (account) request.words = {"CASBOOK.HOLDS", directory_.entry(*account).id.value.text()};
+    request.words.insert(request.words.end(),
+                         {"CURSOR", std::to_string(cursor.value), "COUNT", kPageCount});
+    const auto next = read_reply(client_.call(request), [&](ReplyPart page) {
+      for (const ReplyPart& hold : page["holds"].items())
+        holds.push_back(directory_.read_hold(hold));
+      return read_next_position(page, cursor);
+    });
+    if (!next) return next.error();
+    cursor = *next;
+  } while (cursor != Position{});
+  return holds;
+}
+
+Result<std::vector<LeaseInfo>> RemoteService::leases() {
+  if (auto single = refuse_if_sharded("casbook lease list"); !single) return single.error();
+  std::vector<LeaseInfo> leases;
+  for (bool has_more = true; has_more;) {
+    const std::string cursor = leases.empty() ? "" : leases.back().name;
+    const auto reply = client_.call({{"CASBOOK.LEASES", "CURSOR", cursor, "COUNT", kPageCount}});
+    const auto more = read_reply(reply, [&](ReplyPart page) {
+      for (const ReplyPart& lease : page.items()) leases.push_back(read_lease(lease));
+      return !page.items().empty() && page.expect(leases.back().name > cursor);
+    });
+    if (!more) return more.error();
+    has_more = *more;
+  }
+  return leases;
+}
+
+Result<Settings> RemoteService::settings() {
+  if (auto single = refuse_if_sharded("casbook config"); !single) return single.error();
+  return read_reply(client_.call({{"CASBOOK.SETTINGS", "DETAILS"}}), [](ReplyPart reply) {
+    return Settings{reply["position"].position(), read_setting_list(reply["settings"]),
+                    read_setting_list(reply["history"])};
+  });
+}
+
+GatewayRequest RemoteService::make_change(std::vector<std::string> words,
+                                          std::optional<uint32_t> slot) const {
+  words.emplace_back("LEVEL");
+  words.push_back(level_.is_given() ? service::name_of_level(level_.required().level) : "best");
+  return {.words = std::move(words), .slot = slot, .is_change = true};
+}
+
+Result<LedgerInfo> RemoteService::open_ledger(std::string_view name, uint32_t scale) {
+  const auto opened = expect_ok(client_.call(make_change(
+      {"CASBOOK.OPENLEDGER", std::string(name), std::to_string(scale)}, slot_of(name))));
+  if (!opened) return opened.error();
+  if (scale > kScaleMax) return malformed_reply();
+  return LedgerInfo{.name = std::string(name), .scale = scale};
+}
+
+std::vector<Result<void>> RemoteService::open_accounts(std::span<const AccountId> ids,
+                                                       const AccountOptions& options) {
+  constexpr size_t kOpeningsInPipeline = 1024;
+  const auto ledger = find_ledger(options.ledger);
+  CASBOOK_ASSERT(static_cast<bool>(ledger));
+  knows_all_accounts_ = false;
+  std::vector<Result<void>> results;
+  std::vector<GatewayRequest> requests;
+  for (const AccountId& id : ids) {
+    std::vector<std::string> words{"CASBOOK.OPENACCOUNT", id.value.text(), options.ledger, "CODE",
+                                   std::to_string(options.code)};
+    add_limit_words(options.limits, ledger->scale, words);
+    requests.push_back(make_change(std::move(words), slot_of(id)));
+    found_accounts_.erase(id.value.text());
+    if (requests.size() < kOpeningsInPipeline && &id != &ids.back()) continue;
+    for (const auto& reply : client_.call_all(requests)) results.push_back(expect_ok(reply));
+    requests.clear();
+    if (!client_.failure()) break;
+  }
+  results.resize(ids.size(), client_.failure());
+  return results;
+}
+
+Result<void> RemoteService::change_once(std::vector<std::string> words, const AccountId& id,
+                                        const Result<service::AccountReading>& before) {
+  if (!before && !service::is_missing_or_hidden(before.error())) return before.error();
+  GatewayRequest request = make_change(std::move(words), slot_of(id));
+  if (before) {
+    GatewayRequest conditional = request;
+    conditional.words.insert(conditional.words.end(),
+                             {"UNCHANGED", std::to_string(before->balance.position.value)});
+    conditional.resend = GatewayRequest::Resend::to_same_group;
+    auto changed = expect_ok(client_.call(conditional));
+    if (changed || changed.error().code != Code::bad_argument) return changed;
+  }
+  // The user may not read the account, or the gateway is of release 0.3 and lacks the option.
+  request.resend = GatewayRequest::Resend::never;
+  return expect_ok(client_.call(request));
+}
+
+Result<void> RemoteService::change_account(const service::AccountReading& account,
+                                           const AccountChange& change) {
+  std::vector<std::string> words{"CASBOOK.CHANGEACCOUNT", account.info.id.value.text()};
+  if (change.limits) add_limit_words(*change.limits, account.info.scale, words);
+  if (change.code) words.insert(words.end(), {"CODE", std::to_string(*change.code)});
+  if (change.frozen) words.insert(words.end(), {"FROZEN", frozen_word(*change.frozen)});
+  return change_once(std::move(words), account.info.id, account);
+}
+
+Result<void> RemoteService::close_account(const AccountId& id) {
+  return change_once({"CASBOOK.CLOSEACCOUNT", id.value.text()}, id, read_account(id));
+}
+
+Result<void> RemoteService::reopen_account(const AccountId& id) {
+  return change_once({"CASBOOK.REOPENACCOUNT", id.value.text()}, id, read_account(id));
+}
+
+Result<std::string> RemoteService::finish_changes() { return reached_level_; }
+
+}  // namespace casbook::client

@@ -1,0 +1,169 @@
+// A book behind a gateway, as far as the gateway's user may see it.
+//
+// remote_service.cc has accounts and lists, remote_payments.cc what moves money, and
+// remote_history.cc the searches for payments.
+#pragma once
+
+#include "client/account_directory.h"
+#include "client/gateway_client.h"
+
+namespace casbook::client {
+
+class RemoteService final : public service::LedgerService {
+ public:
+  // Logs in and reads the ledgers. Errors: bad_argument for the URL; any from GatewayClient.
+  static Result<std::shared_ptr<RemoteService>> open(const std::string& url, service::Access access,
+                                                     const service::LevelOptions& level,
+                                                     std::optional<uint64_t> expected_book = {});
+
+  service::Names names() override;
+  std::vector<LedgerInfo> ledgers() override;
+  Result<LedgerInfo> find_ledger(std::string_view name) override;
+  Result<Account> find_account(const AccountId& id) override;
+  bool may_exist_unseen(const AccountId& id) override;
+  Result<service::AccountReading> read_account(const AccountId& id) override;
+  Result<service::BalanceReading> read_balance(const AccountId& id,
+                                               const service::BalanceQuery& query) override;
+  Result<void> list_accounts(const service::AccountQuery& query,
+                             const service::AccountSink& sink) override;
+  Result<HoldInfo> hold(const PaymentId& id) override;
+  Result<std::vector<HoldInfo>> holds(std::optional<Account> account) override;
+  Result<std::vector<LeaseInfo>> leases() override;
+  Result<Settings> settings() override;
+  api::Lookup<PaymentInfo> lookup(const PaymentId& id) override;
+  Result<std::vector<std::optional<service::StoredAnswer>>> find_answers(
+      std::span<const PaymentId> ids) override;
+  Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override;
+  Result<service::PaymentReport> report_payment(const api::PaymentSelector& selector) override;
+  std::unique_ptr<service::PaidHistory> open_paid_history() override;
+  std::unique_ptr<service::KnownIds> open_known_ids() override;
+  Result<service::AccountReading> recall_account(Account account) override;
+  Payment with_book_handles(const Payment& payment) const override;
+  Result<uint64_t> find_hold_content(const PaymentId& id) override;
+  Result<void> search_payments(const service::PaymentQuery& query,
+                               const service::PaymentSink& sink) override;
+  Result<void> read_statement(const AccountId& id, const service::AskedPeriod& period,
+                              const service::StatementSink& sink) override;
+  Result<void> check_answered() const override;
+  Result<std::vector<Receipt>> submit(service::RequestStep requests, bool is_list) override;
+  service::PipelineRules begin_pipelines() override;
+  void submit_pipeline(std::span<const service::RequestStep> steps,
+                       std::vector<Result<Receipt>>& answers) override;
+  Result<HoldInfo> void_hold(const PaymentId& id) override;
+  Result<std::string> finish_level(Position position) override;
+  Result<LedgerInfo> open_ledger(std::string_view name, uint32_t scale) override;
+  std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
+                                          const AccountOptions& options) override;
+  Result<void> change_account(const service::AccountReading& account,
+                              const AccountChange& change) override;
+  Result<void> close_account(const AccountId& id) override;
+  Result<void> reopen_account(const AccountId& id) override;
+  Result<std::string> finish_changes() override;
+
+  GatewayClient& client() { return client_; }
+  AccountDirectory& directory() { return directory_; }
+  bool is_sharded() const { return is_sharded_; }
+  const std::string& best_level() const { return best_level_; }
+  bool reads_all() const { return reads_all_; }
+  // Makes lookups fail while a group is down, because its history may show that a row was paid.
+  void require_all_groups() { needs_all_groups_ = true; }
+  // Returns whether the gateways have begun to serve another book, as after a restore.
+  bool has_been_replaced();
+  // Has find_account() ask again for the accounts that it has not found.
+  void forget_missing_accounts();
+  // Splits items into as few lists, of an item on each line, as the gateway's limits allow.
+  std::vector<std::string> join_lists(std::span<const std::string> items) const;
+  // Sends a read to each group of a sharded deployment, or to the only one.
+  std::vector<Result<RespValue>> ask_groups(const GatewayRequest& request);
+
+ private:
+  class View;
+  struct KnownAccount {
+    service::AccountReading reading;
+    uint32_t book_index = 0;
+  };
+
+  RemoteService(GatewayUrl url, service::Access access, const service::LevelOptions& level);
+
+  Result<void> describe_book();
+  Result<void> refuse_if_sharded(const char* what) const;
+  // Returns what `read` makes of the reply of the one group that has the ID in `request`. It passes
+  // over a value that `is_copy`, unless there is no other. It waits for a group that is down only
+  // if no other group has the ID.
+  template <class Read, class IsCopy>
+  auto ask_owning_group(GatewayRequest request, Code if_missing, Read read, IsCopy is_copy) {
+    using Value = decltype(read_reply(Code{}, read));
+    const auto is_own = [&](const Value& value) { return value && !is_copy(*value); };
+    const auto is_in_gap = [](const Value& value) { return api::Lookup(value).is_in_gap(); };
+    std::vector<Value> found;
+    for (const bool is_optional : {is_sharded_ && !needs_all_groups_, false}) {
+      request.is_optional = is_optional;
+      found.clear();
+      const auto replies = ask_groups(request);
+      for (const auto& reply : replies) {
+        if (is_optional && is_unavailable(reply)) continue;
+        Value value = note_failure(read_reply(reply, read));
+        if (!value && value.error().code != if_missing && !is_in_gap(value)) return value;
+        found.push_back(std::move(value));
+      }
+      if (found.size() == replies.size() || std::ranges::any_of(found, is_own)) break;
+    }
+    if (std::ranges::count_if(found, is_own) > 1)
+      found.assign(1, refuse_shared_id(request.words[1]));
+    auto chosen = std::ranges::find_if(found, is_own);
+    if (chosen == found.end())
+      chosen = std::ranges::find_if(found, [](const auto& value) { return !!value; });
+    if (chosen == found.end()) chosen = std::ranges::find_if(found, is_in_gap);
+    return chosen == found.end() ? found.front() : *chosen;
+  }
+  static bool is_unavailable(const Result<RespValue>& reply) {
+    return !reply && reply.error().code == Code::group_unavailable;
+  }
+  static Error refuse_shared_id(const std::string& id);
+  template <class T>
+  Result<T> note_failure(Result<T> result) {
+    if (!result && result.error().code == Code::io_error && failure_) failure_ = result.error();
+    return result;
+  }
+
+  service::AccountReading remember_account(const ReplyPart& reply);
+  void read_ahead();
+  Result<std::vector<service::AccountReading>> read_all_accounts(
+      const service::AccountQuery& query);
+
+  GatewayRequest make_change(std::vector<std::string> words, std::optional<uint32_t> slot) const;
+  // Sends a change of the account so that it takes effect at most once. `before` is how it was
+  // read.
+  Result<void> change_once(std::vector<std::string> words, const AccountId& id,
+                           const Result<service::AccountReading>& before);
+  Result<AccountId> find_routing_account(const service::NamedRequest& request);
+  Result<GatewayRequest> make_step(service::RequestStep requests);
+  Receipt read_receipt(const ReplyPart& reply, const service::NamedRequest& request);
+  void read_balances(const ReplyPart& balances, const service::NamedRequest& request,
+                     Receipt& into);
+  Error read_refusal(Error error, service::RequestStep requests);
+  void add_looked_up_facts(Error& error, const service::NamedRequest& refused);
+
+  GatewayClient client_;
+  const service::LevelOptions level_;
+  AccountDirectory directory_;
+  Result<void> failure_;
+  bool needs_all_groups_ = false;
+
+  // From CASBOOK.BOOK.
+  std::vector<LedgerInfo> ledgers_;
+  std::string best_level_;
+  std::string reached_level_;
+  bool is_sharded_ = false;
+  bool reads_all_ = false;
+  size_t request_bytes_max_ = 0;
+
+  std::unordered_map<std::string, Result<Account>>
+      found_accounts_;  // by the ID as it was asked for
+  std::unordered_map<uint32_t, KnownAccount> known_accounts_;
+  uint64_t account_lookups_ = 0;
+  std::optional<std::string> read_ahead_cursor_{""};  // none after the last page
+  bool knows_all_accounts_ = false;
+};
+
+}  // namespace casbook::client

@@ -1,0 +1,105 @@
+#include "api/payment_search.h"
+
+#include "api/history_client.h"
+#include "api/log_impl.h"
+#include "book/accounts/reading.h"
+#include "log/log_reader.h"
+
+namespace casbook::api {
+
+namespace {
+
+Result<FoundPayment> find_use_in(const Result<LogRecord>& record, const PaymentId& id,
+                                 Position position) {
+  const auto use = expect_use(record, id, position);
+  if (!use) return use.error();
+  return FoundPayment{*use, record->guards};
+}
+
+void add_record(const Core& core, HistorySource& source, FoundPayment& found) {
+  PaymentInfo& known = found.payment;
+  const auto use =
+      find_use_in(fetch_record(core, source, known.id, known.position), known.id, known.position);
+  if (use) found.guards = use->guards;
+  if (known.record_held) return;
+  if (!use) found.record_error = use.error();
+  // The record of a payment that is still crossing to another group is that of its hold.
+  if (use && use->payment.executed == known.executed) known = use->payment;
+}
+
+Result<FoundPayment> select_use(const Core& core, HistorySource& source,
+                                const PaymentSelector& selector, const Result<PaymentInfo>& known) {
+  const auto& [id, position, is_recent, wants_guards] = selector;
+  if (!known && known.error().code != Code::payment_missing) return known.error();
+  if (position && (!known || known->position != *position))
+    return find_use_in(fetch_record(core, source, id, *position), id, *position);
+  if (!known) {
+    auto older = is_recent ? Code::payment_missing : source.search(id);
+    if (older || older.error().code != Code::payment_missing) return older;
+    Error missing = known.error();
+    missing.detail = "payment " + base::quoted(id.value.text());
+    return missing;
+  }
+  Result<FoundPayment> last = FoundPayment{*known};
+  if ((!known->record_held || wants_guards) && known->position != Position{})
+    add_record(core, source, *last);
+  if (position && last->has_failed_read()) return *last->record_error;
+  if (position || is_recent || !may_be_late_duplicate(*known)) return last;
+
+  const Lookup paid(source.search(id));
+  if (paid.is_found() && paid->payment.executed && book::is_transfer(paid->payment.kind))
+    return FoundPayment{paid->payment, paid->guards, {}, last->payment};
+  if (!paid.has_failed()) return last;
+  const bool has_no_access =
+      paid.error().code == Code::no_permission || paid.error().code == Code::not_served;
+  return has_no_access && core.ids.age().peek_forgotten_horizon() == 0 ? last : paid.error();
+}
+
+}  // namespace
+
+Result<LogRecord> DaemonHistory::fetch(const PaymentId& id, Position position) {
+  HistoryRequest request{.kind = HistoryKind::payment, .position = position};
+  id.value.text().copy(request.id, sizeof request.id - 1);
+  const auto reply = ask_history(core_, request, timeout_);
+  if (!reply) return reply.error();
+  LogRecord found;
+  const auto read =
+      read_reply(*reply, [&](const log::Record& one) { found = translate(core_, one); });
+  if (!read) return read.error();
+  return found;
+}
+
+Result<FoundPayment> DaemonHistory::search(const PaymentId& id) {
+  return find_use_in(fetch(id, {}), id, {});
+}
+
+Result<LogRecord> fetch_record(const Core& core, HistorySource& source, const PaymentId& id,
+                               Position position) {
+  if (position.lsn() == 0 || position.lsn() >= log::log_end(core.store))
+    return base::bad_argument("position " + std::to_string(position.value) + " is outside the log");
+  const auto record = std::make_unique<log::Record>();
+  if (log::fetch(core.store, position.lsn(), *record) != log::Fetch::got)
+    return source.fetch(id, position);
+  return record->position == position ? Result(translate(core, *record)) : Code::undone;
+}
+
+Result<FoundPayment> find_payment(const Core& core, HistorySource& source,
+                                  const PaymentSelector& selector,
+                                  const Result<PaymentInfo>& known) {
+  auto found = select_use(core, source, selector, known);
+  if (found) book::add_ledgers(core.store, core.tables, found->payment);
+  return found;
+}
+
+Result<PaymentInfo> find_payment(const Core& core, const PaymentId& id, Position at,
+                                 std::chrono::milliseconds timeout) {
+  DaemonHistory daemon(core, timeout);
+  const auto found =
+      find_payment(core, daemon, {id, at == Position{} ? std::nullopt : std::optional(at)},
+                   book::look_up(core.store, core.tables, core.ids, id));
+  if (!found) return found.error();
+  if (found->has_failed_read()) return *found->record_error;
+  return found->payment;
+}
+
+}  // namespace casbook::api

@@ -1,0 +1,198 @@
+#include "files/forecast/apply_check.h"
+
+#include "base/error.h"
+#include "files/forecast/dry_book.h"
+#include "files/sending/answered_step.h"
+#include "service/requests/commit_request.h"
+
+namespace casbook::files {
+
+namespace {
+
+// Answers the ids of each step, and passes the steps whose ids are new to the DryBook.
+class Forecaster {
+ public:
+  Forecaster(const Plan& plan, DrySource& source, DryBook& dry, const UnpaidSink& sink)
+      : plan_(plan), source_(source), dry_(dry), sink_(sink), ids_(plan.rows) {
+    forecast_.to_pay.resize(plan.ledgers.size());
+  }
+
+  Result<Forecast> run(RejectsFile& rejects) {
+    for (SpoolReader steps(plan_.steps.file(), 0, plan_.steps.bytes()); !steps.is_at_end();
+         ++place_) {
+      const auto bytes = steps.next();
+      if (!bytes) return bytes.error();
+      step_.decode(*bytes);
+      if (step_.worker == Step::kRejected)
+        count_unpaid({}, rejects);
+      else if (auto counted = count_step(rejects); !counted)
+        return counted.error();
+    }
+    return forecast_;
+  }
+
+ private:
+  void count_unpaid(const Error& why, RejectsFile& rejects) {
+    forecast_.summary.add_unpaid(plan_, step_, why, rejects);
+    if (sink_) sink_(place_, step_, why_unpaid(step_, step_.rows[0], why));
+  }
+
+  Result<void> count_step(RejectsFile& rejects) {
+    const auto find = [this](const AccountId& id) { return dry_.find_account(id); };
+    if (auto made = make_requests(step_, plan_.form.header, plan_.ledgers, requests_); !made)
+      return made;
+    if (auto resolved = resolve_with(find, plan_.ledgers, requests_); !resolved) return resolved;
+    for (service::NamedRequest& request : requests_) source_.name_absent_accounts(request);
+    is_duplicate_ = false;
+    auto is_new = answer();
+    const size_t rows = step_.rows.size();
+    forecast_.duplicates += is_duplicate_ ? rows : 0;
+    if (is_conflict(is_new))
+      if (const auto other = make_other_request(step_, requests_)) {
+        requests_[0] = *other;
+        if (auto again = answer(); !is_conflict(again)) is_new = std::move(again);
+      }
+    if (!is_new) {
+      const Error error =
+          service::explain_refusal(requests_[is_new.error().payment.value_or(0)], is_new.error());
+      if (!is_about_row(error)) return error;
+      count_unpaid(base::error_of(error.code, describe_refusal(error, requests_)), rejects);
+      return {};
+    }
+    (*is_new ? forecast_.summary.executed : forecast_.summary.replayed) += rows;
+    return {};
+  }
+
+  void count_credits() {
+    for (const book::PlannedPayment& planned : dry_.made())
+      for (const Posting& posting : book::postings_of(planned.payment()))
+        if (book::is_transfer(planned.terms->kind) && posting.side == Side::credit)
+          forecast_.to_pay[posting.account.ledger] += posting.amount;
+  }
+
+  // Returns whether the step is executed now, and not replayed.
+  Result<bool> answer() {
+    const service::NamedRequest& first = requests_[0];
+    if (!first.has_own_id()) return dry_.void_hold(first.payment.id());
+    const service::CommitRequest commit(requests_, requests_.size() > 1);
+    const book::Compound& request = commit.compound();
+    std::vector<std::optional<book::IdAnswer>> answers;
+    for (size_t p = 0; p < requests_.size(); ++p) {
+      const auto known = find_answer(request, p);
+      if (!known) return known.error();
+      answers.push_back(*known);
+    }
+    if (auto sound = check_request(request); !sound) return sound.error();
+    if (std::ranges::any_of(answers, &std::optional<book::IdAnswer>::has_value)) {
+      if (auto replayed = replay(request, answers); !replayed) return replayed.error();
+      return false;
+    }
+    const Result<void> executed = dry_.execute(request);
+    if (auto kept = keep_answers(request, executed); !kept) return kept.error();
+    if (!executed) return executed.error();
+    count_credits();
+    return true;
+  }
+
+  Result<void> check_request(const book::Compound& request) const {
+    const bool is_single = !request.is_list && book::is_plain(request.terms_of(0));
+    auto sound =
+        is_single ? book::check_single(request.payments[0]) : book::check_compound(request);
+    return sound ? source_.check_format(request) : sound;
+  }
+
+  // Returns what the id was answered with, by the book or further up in the file.
+  Result<std::optional<book::IdAnswer>> find_answer(const book::Compound& request, size_t payment) {
+    const PaymentId& id = request.payments[payment].id();
+    const auto above = ids_.find(key_of(id));
+    if (!above) return above.error();
+    is_duplicate_ |= above->has_value();
+    if (*above && (**above)[1] != kNotKept) {
+      const auto [content, code, line] = **above;
+      return std::optional(book::IdAnswer{.code = static_cast<uint8_t>(code),
+                                          .time_ms = -static_cast<int64_t>(line),
+                                          .position = kLinePosition + line,
+                                          .content = content});
+    }
+    if (!*above)
+      if (auto kept = ids_.put(key_of(id), {0, kNotKept, 0}); !kept) return kept.error();
+    return find_in_book(request, payment);
+  }
+
+  Result<std::optional<book::IdAnswer>> find_in_book(const book::Compound& request, size_t index) {
+    const Payment& payment = request.payments[index];
+    const auto hold = request.terms_of(index).kind == PaymentKind::hold
+                          ? dry_.find_hold(payment.id())
+                          : Result(book::HoldCell{});
+    if (!hold) return hold.error();
+    return source_.find_answer(request, index, *hold);
+  }
+
+  // Returns the first refusal in order of precedence that the ids keep.
+  Result<void> replay(const book::Compound& request,
+                      std::span<const std::optional<book::IdAnswer>> answers) const {
+    Result<void> first = book::check_answered_together(answers, source_.is_placed());
+    if (!first) return first;
+    for (size_t p = 0; p < answers.size(); ++p) {
+      const auto replayed = replay_one(request, p, *answers[p]);
+      if (!replayed && (first || replayed.error().code < first.error().code))
+        first = request.at_payment(replayed.error(), p);
+    }
+    return first;
+  }
+
+  Result<Receipt> replay_one(const book::Compound& request, size_t payment,
+                             const book::IdAnswer& answer) const {
+    const book::SentPayment sent{request.payments[payment], book::content_of(request, payment),
+                                 request.terms_of(payment)};
+    if (answer.position < kLinePosition) return source_.answer_again(sent, answer);
+    if (answer.content != sent.content)
+      return base::error_of(Code::payment_conflict,
+                            "differs from the payment with the same ID in line " +
+                                std::to_string(answer.position - kLinePosition));
+    if (answer.code != 0) return static_cast<Code>(answer.code);
+    return Receipt{};
+  }
+
+  Result<void> keep_answers(const book::Compound& request, const Result<void>& executed) {
+    if (!executed && !executed.error().recorded) return {};
+    book::Verdict verdict;
+    if (!executed) verdict = {executed.error().code, executed.error().payment.value_or(0)};
+    for (size_t p = 0; p < request.payments.size(); ++p) {
+      const SpoolMap::Value answer{book::content_of(request, p),
+                                   static_cast<uint64_t>(verdict.answer_of(p)), step_.rows[0].line};
+      if (auto kept = ids_.put(key_of(request.payments[p].id()), answer); !kept) return kept;
+    }
+    return {};
+  }
+
+  // A step of the file is answered at this position plus its line, above all positions of a book.
+  static constexpr uint64_t kLinePosition = uint64_t{1} << 63;
+  static constexpr uint64_t kNotKept = UINT64_MAX;  // the row leaves no answer under its id
+
+  const Plan& plan_;
+  DrySource& source_;
+  DryBook& dry_;
+  const UnpaidSink& sink_;
+  SpoolMap ids_;  // {content, code or kNotKept, line}
+  Forecast forecast_;
+  Step step_;
+  uint64_t place_ = 0;  // of step_ among the steps
+  std::vector<service::NamedRequest> requests_;
+  bool is_duplicate_ = false;
+};
+
+}  // namespace
+
+Result<Forecast> forecast(const Plan& plan, service::LedgerService& book,
+                          std::span<const AccountOptions> opening, RejectsFile& rejects,
+                          const UnpaidSink& sink) {
+  const auto source = open_dry_source(book);
+  if (auto read = source->read_answers(plan); !read) return read.error();
+  DryBook dry(plan, book, *source, opening);
+  auto would = Forecaster(plan, *source, dry, sink).run(rejects);
+  if (auto answered = book.check_answered(); !answered) return answered.error();
+  return would;
+}
+
+}  // namespace casbook::files

@@ -1,0 +1,22 @@
+// apply --check: what the book would answer if the steps were sent in file order and no other
+// process paid. Only reads. It does not foresee a book that gets full, nor ids that are too old.
+#pragma once
+
+#include "files/reports/apply_summary.h"
+#include "service/ledger_service.h"
+#include "support/amount_text.h"
+
+namespace casbook::files {
+
+struct Forecast {
+  ApplySummary summary;
+  uint64_t duplicates = 0;  // rows whose id stands further up in the file
+  std::vector<Sum> to_pay;  // by place in Plan::ledgers
+};
+
+// `opening`: the options of new accounts by ledger; empty: none are opened.
+Result<Forecast> forecast(const Plan& plan, service::LedgerService& book,
+                          std::span<const AccountOptions> opening, RejectsFile& rejects,
+                          const UnpaidSink& sink);
+
+}  // namespace casbook::files

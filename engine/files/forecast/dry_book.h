@@ -1,0 +1,58 @@
+// A book as it would be after requests that are not sent. It reads the real book, keeps the changes
+// to itself, and leaves every judgement to book/pay/request_plan.h and the rules that it names.
+#pragma once
+
+#include <deque>
+
+#include "book/pay/request_plan.h"
+#include "files/forecast/dry_payments.h"
+#include "files/forecast/dry_source.h"
+
+namespace casbook::files {
+
+// NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): the class is final
+class DryBook final : book::PlanSource {
+ public:
+  DryBook(const Plan& plan, service::LedgerService& book, DrySource& source,
+          std::span<const AccountOptions> opening);
+
+  // Also those that would be opened.
+  Result<Account> find_account(const AccountId& id) const;
+  // Executes all or none. Precondition: the request is sound, and its ids are new.
+  // Errors: the refusal, with Error::payment, posting and recorded; io_error.
+  Result<void> execute(const book::Compound& request);
+  // Returns the payments of the last execute(), as they were made.
+  std::span<const book::PlannedPayment> made() const { return request_plan_.payments(); }
+  // Returns false if the hold had ended before.
+  Result<bool> void_hold(const PaymentId& id);
+  // Returns the hold with that id, or no cell.
+  Result<book::HoldCell> find_hold(const PaymentId& id);
+
+ private:
+  bool may_have_refunds() const { return plan_.form.header.has(&OrderText::related_id); }
+  book::AccountState& find_state(uint32_t index);
+  Result<void> move_money(const book::Compound& request);
+  Result<bool> expire_first_due(uint32_t account);
+  Result<void> return_hold(const book::HoldCell& hold, HoldState state);
+  Result<void> put_hold(const book::HoldCell& hold);
+  Result<void> remember(const book::Compound& request);
+
+  Result<book::HoldCell> read_hold(const PaymentId& id) override;
+  uint32_t read_ledger(uint32_t account) override;
+  Result<PaymentInfo> read_original(const Refund& refund) override;
+  Result<void> read_refunds(book::PlannedRefunds& refunds) override;
+
+  const Plan& plan_;
+  service::LedgerService& book_;
+  DrySource& source_;
+  const std::span<const AccountOptions> opening_;
+  const int64_t age_ms_;
+  std::unordered_map<uint32_t, book::AccountState> accounts_;
+  std::unordered_map<uint32_t, std::deque<PaymentId>> due_holds_;  // by account, oldest first
+  SpoolMap holds_;                                                 // as make_hold_cell() takes them
+  SpoolMap captured_;                                              // of those holds
+  book::RequestPlan request_plan_;
+  DryPayments payments_;
+};
+
+}  // namespace casbook::files

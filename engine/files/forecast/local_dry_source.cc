@@ -1,0 +1,111 @@
+// The DrySource of a book on this host, which reads the book's own tables.
+#include "api/book_impl.h"
+#include "book/accounts/accounts.h"
+#include "book/ids/long_ids.h"
+#include "book/pay/pay.h"
+#include "files/forecast/dry_source.h"
+
+namespace casbook::files {
+
+namespace {
+
+class LocalDrySource final : public DrySource {
+ public:
+  explicit LocalDrySource(service::LedgerService& book)
+      : DrySource(book),
+        core_(BookAccess::core_of(*book.local())),
+        hold_table_(core_->store, core_->tables),
+        slots_(core_->store, core_->tables),
+        age_ms_(book::Age(core_->store, core_->tables).peek_ms()) {
+    slots_.begin();
+  }
+
+  Result<void> read_answers(const Plan&) override { return {}; }
+  int64_t age_ms() const override { return age_ms_; }
+
+  Result<book::HoldCell> recall_hold(const PaymentId& id) override {
+    if (hold_table_.count() == 0) return book::HoldCell{};
+    return hold_table_.recall(book::HoldKey::of_hold(id));
+  }
+
+  Result<std::deque<PaymentId>> list_due_holds(uint32_t account) override {
+    std::deque<PaymentId> due;
+    if (hold_table_.count() == 0 || account >= core_->tables.account_count()) return due;
+    const bool is_sound = hold_table_.visit_open(account, [&](const book::HoldCell& hold) {
+      if (hold.is_due(age_ms_)) due.push_back(hold.id());
+      return true;
+    });
+    if (!is_sound) return Code::damaged;
+    return due;
+  }
+
+  Result<PaymentInfo> find_original(const Refund& refund) override {
+    const auto found = DrySource::find_original(refund);
+    if (!found) return found.error();
+    return book::find_original(core_->store, core_->tables, core_->ids, {refund.of, {}, *found});
+  }
+
+  Result<std::optional<book::IdAnswer>> find_answer(const book::Compound& request, size_t index,
+                                                    const book::HoldCell& hold) override {
+    const Payment& payment = request.payments[index];
+    auto answer = core_->ids.find(payment.id());
+    if (hold.index != 0) answer = book::answer_of_hold(hold);
+    if (!answer || !slots_.is_placed()) return answer;
+    const uint64_t content = book::content_of(request, index);
+    const uint64_t placed = book::placed_content(core_->store, core_->tables, payment,
+                                                 book::relation_of(request.terms_of(index)));
+    if (hold.index != 0 && book::is_same_older_hold(slots_.head(), hold, payment, placed))
+      answer->content = content;
+    book::PaymentIds::Key key;
+    core_->ids.make_key(payment.id(), key);
+    return std::optional(slots_.recognise(core_->ids, key, *answer, content, placed));
+  }
+
+  Result<Receipt> answer_again(const book::SentPayment& sent,
+                               const book::IdAnswer& answer) override {
+    if (auto comparable = slots_.check_comparable(sent.payment, answer); !comparable)
+      return comparable.error();
+    return book::answer_again(core_->store, core_->tables, sent, answer);
+  }
+
+  Result<void> check_format(const book::Compound& request) override {
+    const bool is_single = !request.is_list && book::is_plain(request.terms_of(0));
+    Result<void> sound;
+    if (const auto feature = book::find_later_feature(request))
+      sound = book::check_long_ids(core_->store, core_->tables, *feature);
+    if (!sound || core_->store.has_later_room()) return sound;
+    if (!is_single) return book::needs_upgrade("holds, refunds and linked payments");
+    if (!request.payments[0].reference().empty()) return book::needs_upgrade("references");
+    return {};
+  }
+
+  bool is_placed() const override { return slots_.is_placed(); }
+
+  void name_absent_accounts(service::NamedRequest& request) override {
+    service::name_remote_accounts(request, *book_.local());
+  }
+
+  Result<void> admit(const Payment& payment) override {
+    const auto admitted = slots_.admit(payment);
+    return admitted ? Result<void>() : admitted.error();
+  }
+
+  Result<void> admit_account(uint32_t index) override {
+    const auto admitted = slots_.admit_account(index);
+    return admitted ? Result<void>() : admitted.error();
+  }
+
+ private:
+  const std::shared_ptr<const api::Core> core_;
+  const book::HoldTable hold_table_;
+  book::SlotCheck slots_;
+  const int64_t age_ms_;
+};
+
+}  // namespace
+
+std::unique_ptr<DrySource> open_dry_source(service::LedgerService& book) {
+  return book.local() ? std::make_unique<LocalDrySource>(book) : std::make_unique<DrySource>(book);
+}
+
+}  // namespace casbook::files

@@ -1,0 +1,67 @@
+// Which column of a file is which part of an order.
+#pragma once
+
+#include "files/formats/order.h"
+
+namespace casbook::files {
+
+using OrderPart = std::string_view OrderText::*;
+
+// What a rejects file begins with.
+constexpr std::string_view kRejectColumns[] = {"line", "payment_id", "reason", "detail", "final"};
+
+// Ends the heading of a column that the caller chose not to read.
+constexpr std::string_view kNotRead = " (not read)";
+// The column in which a pain.001 and its rejects have the user data: pain.h.
+constexpr std::string_view kTransferKeyColumn = "transfer_key";
+// The column in which the rows of --batch and their rejects have its name: files/plan/batch_ids.h.
+constexpr std::string_view kBatchColumn = "batch_of_generated_id";
+
+struct FileColumn {
+  std::string name;          // under which it is read the same way without --column
+  OrderPart part = nullptr;  // null: not read
+};
+
+struct FileHeader {
+  std::vector<FileColumn> columns;
+  std::optional<size_t> date_beside_time;  // read where the time is one of day
+  // Columns that may say that a row is not to be paid now, though their headings leave it open.
+  std::vector<size_t> possible_due_dates, possible_statuses;
+  size_t supplied = 0;  // the first columns come from options: supplied_columns.h
+  bool is_of_rejects = false;
+  bool is_export = false;   // or the rejects of one
+  bool is_escaped = false;  // casbook wrote it: support/csv_cell.h
+
+  // Returns the number of columns if there is no such.
+  size_t find(OrderPart part) const;
+  bool has(OrderPart part) const { return find(part) < columns.size(); }
+  bool has_transfer_keys() const {
+    return has(&OrderText::user_data) &&
+           columns[find(&OrderText::user_data)].name == kTransferKeyColumn;
+  }
+  // Returns whether rows may belong together or refer to each other, and so must keep their order.
+  bool has_steps() const {
+    return has(&OrderText::link_id) || has(&OrderText::postings) || has(&OrderText::payment_kind) ||
+           has(&OrderText::payment_options);
+  }
+  // Returns the number of columns without those at the end that have no name.
+  size_t count_named() const;
+  OrderText text_of(std::span<const std::string> fields) const;
+};
+
+// `chosen`: each COLUMN=HEADING of --column. bad_argument: a column is missing, or two may be it.
+Result<FileHeader> parse_header(std::span<const std::string> headings,
+                                std::span<const std::string> chosen);
+// Counts the needed columns that these headings name.
+size_t count_needed_columns(std::span<const std::string> headings,
+                            std::span<const std::string> chosen);
+// Returns the heading that would be read as `column`, which is one's own name such as "ledger".
+std::optional<std::string> find_heading(std::span<const std::string> headings,
+                                        std::span<const std::string> chosen,
+                                        std::string_view column);
+bool begins_as_rejects(std::span<const std::string> headings);
+constexpr size_t kNeededColumns = 5;
+// Returns the lines of the help: each column, and its other names.
+std::string describe_columns();
+
+}  // namespace casbook::files

@@ -1,0 +1,45 @@
+// Separated text as RFC 4180 has it: quoted fields may hold separators, line ends and, doubled,
+// quotes.
+#pragma once
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace casbook::files {
+
+// The content under which another release may have paid a transfer of a pain.001: remittance.h.
+struct OtherForm {
+  std::string reference;
+  uint64_t key_word = 0;  // the second word of the transfer key
+};
+
+struct CsvRecord {
+  uint64_t line = 0;  // of its first byte, from 1
+  std::vector<std::string> fields;
+  const char* problem = nullptr;  // why its fields are not to be trusted, if so
+  bool has_line_end = false;      // the last one may lack it, and may then be cut
+  bool is_in_quotes = false;      // at the end of the text
+  bool is_last_field_quoted = false;
+  std::vector<size_t> stray_quotes{};  // the fields that have a quote and are not quoted
+  std::optional<OtherForm> other_form{};
+
+  bool is_blank() const;
+};
+
+struct CsvDialect {
+  char separator = ',';
+  char line_end = '\n';  // with or without CR before it; or CR alone
+};
+
+// Reads the record that the text begins with, and returns its bytes. A stray quote spoils its
+// record only; one that is opened and never closed swallows all that follows.
+size_t read_record(std::string_view text, CsvDialect dialect, CsvRecord& record);
+CsvRecord split_line(std::string_view line, char separator);
+
+// Leaves out the blanks, tabs and no-break spaces around a field.
+std::string_view trim_blanks(std::string_view text);
+
+}  // namespace casbook::files

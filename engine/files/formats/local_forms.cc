@@ -1,0 +1,125 @@
+#include "files/formats/local_forms.h"
+
+#include <algorithm>
+#include <cstdio>
+
+#include "base/error.h"
+#include "base/quote.h"
+
+namespace casbook::files {
+
+namespace {
+
+std::string_view take_number(std::string_view& text) {
+  size_t count = 0;
+  while (count < text.size() && text[count] >= '0' && text[count] <= '9') ++count;
+  const std::string_view digits = text.substr(0, count);
+  text.remove_prefix(count);
+  return digits;
+}
+
+bool try_take_prefix(std::string_view& text, std::string_view prefix) {
+  if (!text.starts_with(prefix)) return false;
+  text.remove_prefix(prefix.size());
+  return true;
+}
+
+// Appends the further groups of the whole part: threes, or as in India twos and a last three.
+bool try_take_groups(std::string_view& text, char mark, std::string& whole) {
+  for (const std::string_view gap : {".", ",", " ", "'", "’", "\u00a0", "\u202f", "\u2009"}) {
+    if (gap[0] == mark || !text.starts_with(gap)) continue;
+    if (whole.size() > 3 || whole.starts_with('0')) return false;
+    std::string_view group;
+    while (try_take_prefix(text, gap)) {
+      const bool may_be_two = gap == "," && group.size() != 3;
+      group = take_number(text);
+      if (group.size() != 3 && !(group.size() == 2 && may_be_two)) return false;
+      whole += group;
+    }
+    return group.size() == 3;
+  }
+  return true;
+}
+
+std::string two_digits(std::string_view digits) {
+  return (digits.size() == 1 ? "0" : "") + std::string(digits);
+}
+
+// Rewrites " 9:15 PM" and "T091500Z".
+std::string to_iso_clock(std::string_view text) {
+  if (!try_take_prefix(text, ", ") && !try_take_prefix(text, " ") && !try_take_prefix(text, "T"))
+    return std::string(text);
+  std::string hours = two_digits(take_number(text));
+  const bool is_pm = text.ends_with(" PM");
+  if ((is_pm || text.ends_with(" AM")) && hours.size() == 2 && hours <= "12") {
+    hours = two_digits(std::to_string(std::stoi(hours) % 12 + (is_pm ? 12 : 0)));
+    text.remove_suffix(3);
+  }
+  if (hours.size() == 6) hours.insert(4, 1, ':');
+  if (hours.size() >= 4) hours.insert(2, 1, ':');
+  return "T" + hours.append(text);
+}
+
+}  // namespace
+
+bool has_two_readings(std::string_view amount) {
+  try_take_prefix(amount, "+");
+  const std::string_view whole = take_number(amount);
+  return !whole.empty() && whole.size() <= 3 && whole[0] != '0' &&
+         (try_take_prefix(amount, ".") || try_take_prefix(amount, ",")) &&
+         take_number(amount).size() == 3 && amount.empty();
+}
+
+std::string explain_two_readings(std::string_view amount) {
+  const char mark = find_decimal_mark(amount);
+  const auto option = [](bool is_point) {
+    return is_point ? " (--decimal point)" : " (--decimal comma)";
+  };
+  return "amount " + base::quoted(amount) + " is ambiguous: " + to_plain_amount(amount, 0, 3) +
+         " with a thousands separator" + option(mark != '.') + ", or " +
+         to_plain_amount(amount, mark, 3) + " with three decimals" + option(mark == '.');
+}
+
+char find_decimal_mark(std::string_view amount) {
+  const size_t last = amount.find_last_of(".,");
+  return last == amount.npos || amount.find(amount[last]) != last ? '\0' : amount[last];
+}
+
+std::string to_plain_amount(std::string_view amount, char mark, uint32_t scale) {
+  std::string_view rest = amount;
+  try_take_prefix(rest, "+");
+  std::string plain(take_number(rest));
+  if (plain.empty() || !try_take_groups(rest, mark, plain)) return std::string(amount);
+  if (rest.empty()) return plain;
+  std::string_view decimals = mark && try_take_prefix(rest, {&mark, 1}) ? take_number(rest) : "";
+  if (decimals.empty() || !rest.empty()) return std::string(amount);
+  while (decimals.size() > scale && decimals.ends_with('0')) decimals.remove_suffix(1);
+  if (!decimals.empty()) plain.append(".").append(decimals);
+  return plain;
+}
+
+Result<std::string> to_iso_time(std::string_view time, std::string_view order) {
+  std::string_view rest = time;
+  const auto date = [](std::string_view year, std::string_view month, std::string_view day) {
+    return std::string(year) + "-" + two_digits(month) + "-" + two_digits(day);
+  };
+  const std::string_view first = take_number(rest), gap = rest.substr(0, 1);
+  if (first.size() == 8)
+    return date(first.substr(0, 4), first.substr(4, 2), first.substr(6)) + to_iso_clock(rest);
+  if (first.empty() || (gap != "." && gap != "/" && gap != "-")) return std::string(time);
+  const std::string_view second = try_take_prefix(rest, gap) ? take_number(rest) : "";
+  const std::string_view third = try_take_prefix(rest, gap) ? take_number(rest) : "";
+  if (first.size() == 4) return date(first, second, third) + to_iso_clock(rest);
+  if (third.size() != 4) return std::string(time);
+  const std::string day_first = date(third, second, first),
+                    month_first = date(third, first, second);
+  if (order.empty() && (gap == "." || two_digits(first) > "12" || day_first == month_first))
+    order = "dmy";
+  if (order.empty() && two_digits(second) <= "12")
+    return base::bad_argument("date " + base::quoted(time) + " is ambiguous: " + day_first +
+                              " with the day first (--dates dmy), or " + month_first +
+                              " with the month first (--dates mdy)");
+  return (order == "dmy" ? day_first : month_first) + to_iso_clock(rest);
+}
+
+}  // namespace casbook::files

@@ -1,0 +1,25 @@
+// Amounts and dates as countries write them, into the one form that orders take. A text that is
+// neither comes back as it is, for the order's own message. Nothing is guessed.
+#pragma once
+
+#include <string>
+#include <string_view>
+
+#include <casbook/result.h>
+
+namespace casbook::files {
+
+// Returns whether it may be a whole number or have three decimals, as 1.234 and 1,234.
+bool has_two_readings(std::string_view amount);
+// Names both, and the option that chooses.
+std::string explain_two_readings(std::string_view amount);
+// Returns the mark before its decimals, '.' or ','; 0: it has none.
+char find_decimal_mark(std::string_view amount);
+// "1.480,2500" with the mark ',' becomes "1480.25": zeros beyond the scale are dropped.
+std::string to_plain_amount(std::string_view amount, char mark, uint32_t scale);
+
+// Rewrites 31.01.2027, 1/31/2027 9:15 AM, 2027/01/31 and 20270131T091500Z as ISO 8601. `order`:
+// "dmy", "mdy", or empty. bad_argument names both readings of 03/04/2026.
+Result<std::string> to_iso_time(std::string_view time, std::string_view order);
+
+}  // namespace casbook::files

@@ -1,0 +1,79 @@
+// What `apply` is to do: the rows of the file as steps, and who sends which.
+#pragma once
+
+#include <unordered_map>
+#include <unordered_set>
+
+#include "files/formats/payment_file.h"
+#include "files/formats/spool.h"
+#include "files/plan/apply_step.h"
+#include "service/ledger_service.h"
+
+namespace casbook::files {
+
+// An account that a row names and the book lacks.
+struct PlannedAccount {
+  AccountId id;
+  uint32_t ledger = 0;  // of the first row that names it: place in Plan::ledgers
+};
+
+struct HashOfId {
+  size_t operator()(const ExternalId& id) const;
+};
+
+// What the file has of one ledger: the rows that name it, those that cannot be sent too.
+struct LedgerRows {
+  uint64_t rows = 0;
+  Amount total = 0;  // stays at its largest value when the sum exceeds it
+};
+
+// The last field of a file without a final line end, if it may be truncated: see last_row.h.
+struct DoubtfulEnd {
+  uint64_t line = 0;
+  std::string heading, field;
+  bool is_short_id = false;  // it is an ID that looks like a shortened form of the one above
+};
+
+// Made before the workers are forked, and only read from then on. What grows with the file is in
+// the spool; the new accounts are bounded by the room in the book.
+struct Plan {
+  FileForm form;
+  std::vector<LedgerInfo> ledgers;
+  std::vector<LedgerRows> in_ledger;  // by place in `ledgers`
+  std::vector<PlannedAccount> new_accounts;
+  std::unordered_map<ExternalId, uint32_t, HashOfId> new_account_places;
+  Spool steps;                   // in file order
+  std::vector<uint64_t> shares;  // rows of each worker
+  uint64_t rows = 0;
+  uint64_t cut_line = 0;                      // of the last row, where the file breaks off in it
+  std::unordered_set<uint64_t> message_tags;  // of a pain.001, its rejects, or a batch
+  std::vector<std::string> warnings;          // a few, for stderr
+  std::optional<DoubtfulEnd> doubtful_end;
+
+  // Returns the ledger's place in `ledgers`. The letter case matters only if two ledgers differ in
+  // nothing else.
+  std::optional<uint32_t> find_ledger(std::string_view name) const;
+};
+
+struct PlanOptions {
+  FileOptions file;
+  uint64_t workers = 1;
+  bool opens_accounts = false, only_checks = false, ids_as_written = false;
+  bool may_book_grow = false;  // an opening waits for a full table of accounts to grow
+};
+
+// Rows are dealt by debit account, so that each payer's rows are sent in their order; rows of
+// different payers overtake one another. One worker gets all of a file with holds, refunds, lists
+// or several postings.
+//
+// Anything wrong with a single row makes its step a reject. Errors: those of read_payment_file(),
+// RowJudge, AccountNames and ChangedIds; bad_argument: the rows of a list stand apart, or an export
+// has two payments with one id, or most rows are junk; book_full.
+Result<Plan> make_plan(const std::string& path, const PlanOptions& options, service::LedgerService& book);
+
+// Calls `visit` for each step in file order, until it fails. Errors: also io_error.
+Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&)>& visit);
+// Replaces each step by what `change` makes of it. Errors: io_error.
+Result<void> rewrite_steps(Plan& plan, const std::function<void(Step&)>& change);
+
+}  // namespace casbook::files

@@ -1,0 +1,61 @@
+// Whether a row of a file can be sent, and what it says.
+#pragma once
+
+#include "files/plan/apply_plan.h"
+#include "files/plan/batch_ids.h"
+#include "files/plan/due_rows.h"
+#include "files/plan/last_row.h"
+
+namespace casbook::files {
+
+class RowJudge {
+ public:
+  // Counts rows and totals in the plan.
+  RowJudge(Plan& plan, const FileOptions& options, service::LedgerService& book)
+      : plan_(plan),
+        header_(plan.form.header),
+        options_(options),
+        book_(book),
+        due_rows_(plan, options),
+        last_row_(plan) {}
+
+  // Returns what keeps its fields from being told apart, or from being whole.
+  Result<void> check_fields(const CsvRecord& record);
+  // Rewrites ids that the book has under another reading of the file's code page.
+  void take_stored_readings(PlannedRow& row);
+  // Fills ledger, amount and time of the row, and its ID in a batch. The order points into it.
+  // io_error refuses the whole file.
+  Result<uint32_t> read(PlannedRow& row, service::NamedRequest& order);
+  // Rewrites the amount of a row where a rejects file would read it otherwise.
+  void settle_amount(PlannedRow& row);
+  // bad_argument, which refuses the whole file: an amount so far has two readings, and nothing
+  // decides between them, or another amount contradicts what does.
+  Result<void> check_file() const;
+
+ private:
+  char find_known_mark() const;
+  RowEnd judge_end(const CsvRecord& record);
+  bool has_right_width(const CsvRecord& record);
+  // Returns nothing for an unused ID, and after a failure, which check_file() then returns.
+  std::optional<PaymentInfo> find_answer(const PaymentId& id);
+  bool is_paid(const service::NamedRequest& order);
+  Result<void> read_amount(const OrderText& text, PlannedRow& row);
+  Result<std::string> read_time(OrderPart part, PlannedRow& row) const;
+
+  Plan& plan_;
+  const FileHeader& header_;
+  const FileOptions& options_;
+  service::LedgerService& book_;
+  DueRows due_rows_;
+  LastRow last_row_;
+  std::optional<BatchIds> batch_ids_;
+  Result<void> lookups_;
+  bool has_seen_row_ = false;
+  size_t first_width_ = 0;
+  // Each of these describes the first such amount with its line, or is empty.
+  std::string first_with_comma_, first_with_point_;  // shows that this is the decimal mark
+  std::string first_decided_;                        // has two readings, and --decimal chose one
+  std::string first_ambiguous_;
+};
+
+}  // namespace casbook::files

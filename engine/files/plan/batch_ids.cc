@@ -1,0 +1,160 @@
+#include "files/plan/batch_ids.h"
+
+#include <algorithm>
+#include <cctype>
+#include <cinttypes>
+#include <cstdio>
+
+#include "base/assert.h"
+#include "base/error.h"
+#include "base/hash.h"
+#include "base/quote.h"
+#include "files/formats/headings.h"
+#include "files/formats/local_forms.h"
+#include "files/plan/retry_ids.h"
+
+namespace casbook::files {
+
+namespace {
+
+// With a prefix of this length, an ID fits the 40 bytes that the book's table keeps as text.
+constexpr size_t kBatchHashDigits = 16;
+
+std::string hash_to_digits(std::string_view text) {
+  char digits[kBatchHashDigits + 1];
+  std::snprintf(digits, sizeof digits, "%016" PRIx64, base::hash_bytes(text.data(), text.size()));
+  return digits;
+}
+
+std::string prefix_of_batch(std::string_view batch) {
+  const bool is_plain =
+      batch.size() <= kBatchHashDigits && std::ranges::all_of(batch, [](unsigned char c) {
+        return c < 0x80 && (std::isalnum(c) || c == '-' || c == '_' || c == '.');
+      });
+  return is_plain ? std::string(batch) : hash_to_digits(batch);
+}
+
+bool is_id_of_batch(std::string_view id, const std::string& prefix) {
+  if (!id.starts_with(prefix + "/")) return false;
+  id.remove_prefix(prefix.size() + 1);
+  return id.find_first_not_of("0123456789abcdef") == kBatchHashDigits &&
+         id[kBatchHashDigits] == '-' && id.find_last_not_of("0123456789") == kBatchHashDigits;
+}
+
+size_t find_batch_column(const FileHeader& header) {
+  return static_cast<size_t>(std::ranges::find(header.columns, kBatchColumn, &FileColumn::name) -
+                             header.columns.begin());
+}
+
+// A date counts even if --column execution_date= ignores it, so that this option changes no ID.
+bool is_due_date_column(const FileColumn& column) {
+  if (column.part) return column.part == &OrderText::execution_date;
+  std::string_view name = column.name;
+  if (name.ends_with(kNotRead)) name.remove_suffix(kNotRead.size());
+  return is_payment_date_heading(name) || simplify_heading(name) == "executiondate";
+}
+
+}  // namespace
+
+BatchIds::BatchIds(const FileHeader& header)
+    : header_(header), batch_place_(find_batch_column(header)) {
+  CASBOOK_ASSERT(has_batch_ids(header));
+  for (size_t place = 0; place < header.columns.size(); ++place)
+    if (is_due_date_column(header.columns[place])) date_places_.push_back(place);
+}
+
+std::string BatchIds::hash_row(const PlannedRow& row, const service::NamedRequest& order,
+                               const LedgerInfo& ledger) const {
+  std::vector<std::string> dates;
+  for (const size_t place : date_places_) {
+    const std::string_view date = trim_blanks(row.fields[place]);
+    const auto iso = to_iso_time(date, "");
+    if (!date.empty()) dates.push_back(iso ? *iso : std::string(date));
+  }
+  std::ranges::sort(dates);
+  std::string content;
+  const auto add = [&content](std::string_view part) { content.append(part).append(1, '\0'); };
+  for (const service::NamedPosting& posting : order.postings)
+    add(posting.account.value.canonical().text());
+  add(std::to_string(*order.parse_units(order.postings[0].amount, ledger.scale)));
+  add(ledger.name);
+  add(order.payment.reference());
+  add(std::to_string(order.payment.code()));
+  for (const uint64_t word : order.payment.user_data()) add(std::to_string(word));
+  for (const std::string& date : dates) add(date);
+  return hash_to_digits(content);
+}
+
+Result<void> BatchIds::assign(PlannedRow& row, service::NamedRequest& order,
+                              const LedgerInfo& ledger) {
+  CASBOOK_ASSERT(order.postings.size() == 2);
+  const std::string& batch = row.fields[batch_place_];
+  const std::string stem = prefix_of_batch(batch) + "/" + hash_row(row, order, ledger) + "-";
+  std::string& id = row.fields[header_.find(&OrderText::payment_id)];
+  if (header_.is_of_rejects) {
+    const auto kept = PaymentId::parse(id);
+    if (!kept || !id.starts_with(stem) || !is_id_of_batch(id, prefix_of_batch(batch)))
+      return base::bad_argument(
+          "payment_id: this row has no generated ID, or was changed. Correct it in the original "
+          "file, and apply that file again with --batch " +
+          base::quoted(batch));
+    order.payment = book::head_of(order.payment, *kept);
+    return {};
+  }
+  const auto before = counts_.find(stem);
+  if (!before) return before.error();
+  const uint64_t number = before->value_or(SpoolMap::Value{})[0] + 1;
+  id = stem + std::to_string(number);
+  order.payment = book::head_of(order.payment, *PaymentId::parse(id));
+  return counts_.put(stem, {number});
+}
+
+bool has_batch_ids(const FileHeader& header) {
+  const size_t place = find_batch_column(header);
+  return place < header.supplied ||
+         (header.is_of_rejects && place < header.columns.size() && !header.has_steps());
+}
+
+uint64_t tag_of_batch(std::string_view batch) {
+  const std::string text = prefix_of_batch(batch) + "/";
+  return base::hash_bytes(text.data(), text.size());
+}
+
+Result<void> expect_paid_rows(const Plan& plan, std::string_view batch, service::KnownIds& ids) {
+  CASBOOK_ASSERT(has_batch_ids(plan.form.header) && !plan.form.header.is_of_rejects);
+  std::unordered_set<std::string> in_file;
+  auto read = read_steps(plan, [&](const Step& step) -> Result<void> {
+    in_file.emplace(plan.form.header.text_of(step.rows[0].fields).payment_id);
+    return {};
+  });
+  if (!read) return read;
+  const std::string prefix = prefix_of_batch(batch);
+  std::vector<PaymentId> missing;
+  std::vector<PaymentId> unseen_retries;  // they are UUIDs, which do not show their batch
+  const auto scanned = ids.scan({.message_ids = {prefix}}, [&](const service::KnownId& known) {
+    if (known.id.value.kind() != ExternalId::Kind::text) return;
+    const std::string id(strip_retry_suffix(known.id.value.text()));
+    if (!is_id_of_batch(id, prefix) || in_file.contains(id)) return;
+    if (known.is_executed)
+      missing.push_back(known.id);
+    else if (const PaymentId retry = make_retry_id(known.id);
+             retry.value.kind() != ExternalId::Kind::text)
+      unseen_retries.push_back(retry);
+  });
+  if (!scanned) return scanned.error();
+  ids.prefetch(unseen_retries);
+  for (const PaymentId& retry : unseen_retries) {
+    const auto position = ids.find_position(retry);
+    if (!position) return position.error();
+    if (*position != Position{}) missing.push_back(retry);
+  }
+  if (missing.empty()) return {};
+  return base::bad_argument(
+      "--batch: another file was applied as the batch " + base::quoted(batch) + ". Its payment " +
+      base::quoted(missing[0].value.text()) + " is changed or missing in this file" +
+      (missing.size() > 1 ? ", along with " + std::to_string(missing.size() - 1) + " more" : "") +
+      ". This run paid nothing. To correct a file, keep its paid rows unchanged. To pay other "
+      "orders, use a new batch name, and leave out the rows that were already paid");
+}
+
+}  // namespace casbook::files

@@ -1,0 +1,44 @@
+// Payment IDs for a table that has none: BATCH/HASH-N.
+//
+//  BATCH  the name from --batch, or a hash of it if it is long or has unusual characters
+//  HASH   a hash of the row's accounts, amount, ledger, reference, code and dates
+//  N      counts the rows with that hash, so that identical rows are separate payments
+//
+// A row keeps its ID wherever it is in the file. A changed row gets another ID, and would be paid
+// again. So a file is refused unless it has every row that was paid under its batch name.
+//
+// These IDs may never change: books have stored them.
+#pragma once
+
+#include "files/plan/apply_plan.h"
+#include "service/history/known_ids.h"
+
+namespace casbook::files {
+
+class BatchIds {
+ public:
+  // Precondition: has_batch_ids().
+  explicit BatchIds(const FileHeader& header);
+
+  // Gives the row and its order their ID. In a rejects file, the row keeps its ID, and
+  // bad_argument means that the row was changed. Errors: also io_error.
+  Result<void> assign(PlannedRow& row, service::NamedRequest& order, const LedgerInfo& ledger);
+
+ private:
+  std::string hash_row(const PlannedRow& row, const service::NamedRequest& order,
+                       const LedgerInfo& ledger) const;
+
+  const FileHeader& header_;
+  const size_t batch_place_;
+  std::vector<size_t> date_places_;
+  SpoolMap counts_;  // of the rows with each hash
+};
+
+// Returns whether the file is read with --batch, or has the rejects of such a file.
+bool has_batch_ids(const FileHeader& header);
+// Returns the number under which runs of this batch take turns, like the tag of a pain.001.
+uint64_t tag_of_batch(std::string_view batch);
+// Returns bad_argument if the book has paid a row of the batch that the plan lacks.
+Result<void> expect_paid_rows(const Plan& plan, std::string_view batch, service::KnownIds& ids);
+
+}  // namespace casbook::files

@@ -1,0 +1,30 @@
+// Whether a row is to be paid now, judged by its dates and its status.
+#pragma once
+
+#include "files/plan/apply_plan.h"
+
+namespace casbook::files {
+
+class DueRows {
+ public:
+  DueRows(Plan& plan, const FileOptions& options);
+
+  // `execution_date` is in ISO 8601, or empty. A date without a zone is one of this host's zone.
+  // Errors: payment_from_future; bad_argument for a status that is not payable, or a date that
+  // cannot be read. Each names the option that overrides it.
+  Result<void> check(const PlannedRow& row, const std::string& execution_date);
+
+ private:
+  int64_t local_now_ms(std::string_view time) const;
+  bool is_later_day(const std::string& time) const;
+  Result<void> check_execution_date(const std::string& date) const;
+  Result<void> check_payment_date(const std::string& heading, std::string_view date) const;
+  Result<void> check_status(const PlannedRow& row) const;
+
+  Plan& plan_;
+  const FileOptions& options_;
+  int64_t zone_ms_ = 0;  // by which this host is ahead of UTC
+  bool has_warned_of_time_ = false;
+};
+
+}  // namespace casbook::files

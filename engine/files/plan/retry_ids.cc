@@ -1,0 +1,132 @@
+#include "files/plan/retry_ids.h"
+
+#include <algorithm>
+
+#include "base/assert.h"
+#include "base/hash.h"
+#include "files/plan/id_uses.h"
+
+namespace casbook::files {
+
+namespace {
+
+constexpr std::string_view kRetrySuffix = "~retry";
+
+PaymentId id_of_row(const FileHeader& header, const PlannedRow& row) {
+  const auto id = PaymentId::parse(row.fields[header.find(&OrderText::payment_id)]);
+  CASBOOK_ASSERT(id);
+  return *id;
+}
+
+class RetryFinder {
+ public:
+  RetryFinder(const Plan& plan, service::LedgerService& book, bool retries_refused)
+      : header_(plan.form.header), book_(book), retries_refused_(retries_refused) {}
+
+  // Precondition: it gets all steps in order.
+  Result<void> add(const Step& step) {
+    const uint64_t place = steps_++;
+    const auto is_of_payment = [this](const PlannedRow& row) { return is_payment(row); };
+    if (step.worker == Step::kRejected || !std::ranges::all_of(step.rows, is_of_payment)) return {};
+    for (const PlannedRow& row : step.rows) {
+      ids_.push_back(id_of_row(header_, row));
+      retry_ids_.push_back(make_retry_id(ids_.back()));
+    }
+    waiting_.push_back({place, step.rows.size()});
+    return ids_.size() < kIdsInQuery ? Result<void>() : decide_waiting_steps();
+  }
+
+  Result<void> decide_waiting_steps() {
+    const auto retries = find_id_uses(book_, retry_ids_);
+    if (!retries) return retries.error();
+    if (retries_refused_ || std::ranges::count(*retries, IdUse::taken) > 0) {
+      const auto own = find_id_uses(book_, ids_);
+      if (!own) return own.error();
+      size_t first = 0;
+      for (const auto& [place, rows] : waiting_) {
+        decide(place, std::span(*own).subspan(first, rows),
+               std::span(*retries).subspan(first, rows));
+        first += rows;
+      }
+    }
+    ids_.clear();
+    retry_ids_.clear();
+    waiting_.clear();
+    return {};
+  }
+
+  const std::vector<uint64_t>& paid_steps() const { return paid_steps_; }
+  const std::vector<uint64_t>& new_steps() const { return new_steps_; }
+  uint64_t spent_rows() const { return spent_rows_; }
+
+ private:
+  bool is_payment(const PlannedRow& row) const {
+    if (!header_.has(&OrderText::payment_kind)) return true;
+    const std::string_view kind = header_.text_of(row.fields).payment_kind;
+    return kind.empty() || kind == payment_kind_name(PaymentKind::payment);
+  }
+
+  void decide(uint64_t place, std::span<const IdUse> own, std::span<const IdUse> retries) {
+    if (std::ranges::count(own, IdUse::taken) > 0) return;
+    if (std::ranges::count(retries, IdUse::taken) > 0) return paid_steps_.push_back(place);
+    if (!retries_refused_ || std::ranges::count(own, IdUse::refused) == 0) return;
+    if (std::ranges::count(retries, IdUse::refused) > 0)
+      spent_rows_ += own.size();
+    else if (std::ranges::count(own, IdUse::unused) == 0)
+      new_steps_.push_back(place);
+  }
+
+  const FileHeader& header_;
+  service::LedgerService& book_;
+  const bool retries_refused_;
+  uint64_t steps_ = 0, spent_rows_ = 0;
+  std::vector<std::pair<uint64_t, size_t>> waiting_;  // place and rows of each undecided step
+  std::vector<PaymentId> ids_, retry_ids_;            // of their rows
+  std::vector<uint64_t> paid_steps_, new_steps_;
+};
+
+}  // namespace
+
+PaymentId make_retry_id(const PaymentId& id) {
+  const ExternalId canonical = id.value.canonical();
+  const std::string text = canonical.text().append(kRetrySuffix);
+  const int64_t time_ms = canonical.own_time_ms();
+  if (time_ms < 0 && text.size() <= sizeof canonical.words())
+    if (const auto readable = PaymentId::parse(text)) return *readable;
+  const XXH128_hash_t hash = XXH3_128bits(text.data(), text.size());
+  const uint64_t high = time_ms < 0
+                            ? (hash.high64 & ~uint64_t{0xf000}) | 0x8000
+                            : static_cast<uint64_t>(time_ms) << 16 | 0x7000 | (hash.high64 & 0xfff);
+  return {ExternalId::of_uuid(high, hash.low64 >> 2 | uint64_t{1} << 63)};
+}
+
+std::string_view strip_retry_suffix(std::string_view id) {
+  if (id.ends_with(kRetrySuffix)) id.remove_suffix(kRetrySuffix.size());
+  return id;
+}
+
+Result<std::vector<uint64_t>> assign_retry_ids(Plan& plan, service::LedgerService& book,
+                                               bool retries_refused) {
+  RetryFinder finder(plan, book, retries_refused);
+  auto found = read_steps(plan, [&](const Step& step) { return finder.add(step); });
+  if (found) found = finder.decide_waiting_steps();
+  if (!found) return found.error();
+  if (finder.spent_rows() > 0)
+    plan.warnings.push_back("the book has also refused the retry of " +
+                            std::to_string(finder.spent_rows()) +
+                            " of the rows. They can be paid only under new payment IDs");
+  if (finder.paid_steps().empty() && finder.new_steps().empty()) return finder.new_steps();
+  uint64_t steps = 0;
+  const auto assigned = rewrite_steps(plan, [&](Step& step) {
+    const uint64_t place = steps++;
+    if (!std::ranges::binary_search(finder.paid_steps(), place) &&
+        !std::ranges::binary_search(finder.new_steps(), place))
+      return;
+    for (PlannedRow& row : step.rows)
+      row.retry_id = make_retry_id(id_of_row(plan.form.header, row)).value.text();
+  });
+  if (!assigned) return assigned.error();
+  return finder.new_steps();
+}
+
+}  // namespace casbook::files

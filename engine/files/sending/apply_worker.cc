@@ -1,0 +1,194 @@
+#include "files/sending/apply_worker.h"
+
+#include <set>
+#include <thread>
+
+#include "files/sending/answered_step.h"
+#include "service/asked_to_write.h"
+#include "service/message_lock.h"
+#include "support/notices.h"
+
+namespace casbook::files {
+
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::steady_clock;
+
+constexpr size_t kUnconfirmedStepsMax = 4096;
+
+struct PreparedStep {
+  uint64_t end = 0;  // in the spool
+  Step step;
+  std::vector<service::NamedRequest> requests;
+};
+
+class Worker {
+ public:
+  Worker(const ApplySetting& setting, uint32_t worker, service::LedgerService& book)
+      : setting_(setting),
+        plan_(setting.plan),
+        mine_(setting.board.workers[worker]),
+        worker_(worker),
+        book_(book) {}
+
+  // Progress: each round confirms a row, or uses up patience. A gateway's client has already waited
+  // for a new leader.
+  Result<void> run() {
+    for (;; std::this_thread::sleep_for(milliseconds(1))) {
+      rules_ = book_.begin_pipelines();
+      prepared_.resize(rules_.steps_max);
+      auto done = send_share();
+      if (auto confirmed = confirm(); done) done = std::move(confirmed);
+      if (done || !service::is_change_of_leader(done.error().code) || !book_.local()) return done;
+      if (steady_clock::now() >= deadline() || !service::await_leading(*book_.local(), deadline()))
+        return done;
+    }
+  }
+
+ private:
+  bool is_stopping() const { return setting_.board.control[0].stopping.load_relaxed() != 0; }
+
+  Result<void> send_share() {
+    SpoolReader steps(plan_.steps.file(), mine_.progress().offset, plan_.steps.bytes());
+    while (!steps.is_at_end() && !is_stopping()) {
+      const auto count = prepare(steps);
+      if (!count) return count.error();
+      for (auto rest = std::span(prepared_).first(*count); !rest.empty() && !is_stopping();
+           rest = rest.subspan(answers_.size()))
+        if (auto sent = send(rest.first(count_independent_steps(rest))); !sent) return sent;
+      if (unconfirmed_.size() < kUnconfirmedStepsMax) continue;
+      if (auto confirmed = confirm(); !confirmed) return confirmed;
+    }
+    return {};
+  }
+
+  // Returns how many elements of prepared_ it has filled.
+  Result<size_t> prepare(SpoolReader& steps) {
+    size_t count = 0;
+    while (count < prepared_.size() && !steps.is_at_end() && !is_stopping()) {
+      const auto bytes = steps.next();
+      if (!bytes) return bytes.error();
+      if (Step::worker_of(*bytes) != worker_) continue;
+      PreparedStep& next = prepared_[count++];
+      next.end = steps.offset();
+      next.step.decode(*bytes);
+      const auto made = make_requests(next.step, plan_.form.header, plan_.ledgers, next.requests);
+      if (!made) return made.error();
+      if (setting_.message_token != Position{})
+        next.requests[0].guards = {{std::string(service::kMessageLease), setting_.message_token}};
+    }
+    return count;
+  }
+
+  // A single worker keeps the order of the file. Between groups, a row that spends what an earlier
+  // row credits must therefore wait for that row's receipt.
+  size_t count_independent_steps(std::span<const PreparedStep> steps) const {
+    if (!rules_.keeps_order && plan_.form.header.has_steps()) return 1;
+    if (rules_.keeps_order || plan_.shares.size() > 1) return steps.size();
+    std::set<std::string> credited;
+    for (size_t i = 0; i < steps.size(); ++i) {
+      const auto& postings = steps[i].requests[0].postings;
+      if (credited.contains(postings.front().account.value.canonical().text())) return i;
+      credited.insert(postings.back().account.value.canonical().text());
+    }
+    return steps.size();
+  }
+
+  // Afterwards answers_ has an element for each step that is done, and at least one.
+  Result<void> send(std::span<PreparedStep> steps) {
+    pipeline_.clear();
+    answers_.clear();
+    for (PreparedStep& step : steps) pipeline_.emplace_back(step.requests);
+    book_.submit_pipeline(pipeline_, answers_);
+    const auto may_be_sent = [this](const Result<Receipt>& answer) {
+      return is_answer(answer) || answer.error().code == Code::outcome_unknown ||
+             answer.error().code == Code::undone;
+    };
+    if (std::ranges::any_of(answers_, may_be_sent)) mine_.has_sent.store_relaxed(1);
+    send_other_forms(steps);
+    for (size_t i = 0; i < answers_.size(); ++i) {
+      if (!is_answer(answers_[i])) return answers_[i].error();
+      unconfirmed_.push_back(
+          answer_step(steps[i].end, steps[i].step, steps[i].requests, answers_[i]));
+    }
+    return rules_.needs_confirmation ? Result<void>() : confirm();
+  }
+
+  void send_other_forms(std::span<const PreparedStep> steps) {
+    std::vector<std::pair<size_t, service::NamedRequest>> others;
+    for (size_t i = 0; i < answers_.size(); ++i)
+      if (is_conflict(answers_[i]))
+        if (const auto other = make_other_request(steps[i].step, steps[i].requests))
+          others.emplace_back(i, *other);
+    pipeline_.clear();
+    for (auto& [place, other] : others) pipeline_.emplace_back(&other, 1);
+    std::vector<Result<Receipt>> again;
+    while (again.size() < others.size())
+      book_.submit_pipeline(std::span(pipeline_).subspan(again.size()), again);
+    for (size_t i = 0; i < again.size(); ++i)
+      if (!is_conflict(again[i])) answers_[others[i].first] = again[i];
+  }
+
+  bool is_answer(const Result<Receipt>& answer) const {
+    if (answer) return true;
+    const Code code = answer.error().code;
+    // A gateway's user may lack the permission for some rows only. A refused login is another
+    // matter.
+    if (code == Code::no_permission) return !book_.local() && book_.check_answered();
+    return is_about_row(answer.error()) && !service::is_change_of_leader(code) &&
+           code != Code::lease_missing && code != Code::lease_superseded;
+  }
+
+  // Puts the answers that reach the level on the board. The other rows are as if never sent.
+  Result<void> confirm() {
+    Result<void> done;
+    for (const AnsweredStep& step : unconfirmed_) {
+      if (rules_.needs_confirmation)
+        done = book_.confirm(step.position,
+                             std::chrono::ceil<milliseconds>(deadline() - steady_clock::now()));
+      if (done) done = record_answer(setting_.board, worker_, step);
+      if (!done) break;
+      deadline_.reset();
+    }
+    unconfirmed_.clear();
+    return done;
+  }
+
+  // Returns when patience ends: it runs from the first wait after the last answer.
+  steady_clock::time_point deadline() {
+    if (!deadline_) deadline_ = steady_clock::now() + setting_.patience;
+    return *deadline_;
+  }
+
+  const ApplySetting& setting_;
+  const Plan& plan_;
+  WorkerBoard& mine_;
+  const uint32_t worker_;
+  service::LedgerService& book_;
+  service::PipelineRules rules_;
+  std::vector<PreparedStep> prepared_;
+  std::vector<service::RequestStep> pipeline_;
+  std::vector<Result<Receipt>> answers_;
+  std::vector<AnsweredStep> unconfirmed_;
+  std::optional<steady_clock::time_point> deadline_;
+};
+
+}  // namespace
+
+Result<void> run_apply_worker(const ApplySetting& setting, uint32_t worker) {
+  const auto book = setting.open_book();
+  auto done = book ? Worker(setting, worker, **book).run() : book.error();
+  if (done) return done;
+  if (setting.is_remote && (!book || done.error().error_number == 0)) {
+    // The rows that are left count as unanswered, never as refused.
+    notify_user("worker process " + std::to_string(worker) +
+                " has stopped: " + done.error().message());
+    return {};
+  }
+  if (!service::is_change_of_leader(done.error().code)) return done;
+  setting.board.control[0].lost_leader.store_relaxed(1);
+  return {};
+}
+
+}  // namespace casbook::files

@@ -1,0 +1,31 @@
+// One worker of `apply`: sends its share of the orders to the book.
+#pragma once
+
+#include <chrono>
+#include <optional>
+#include <string>
+
+#include "files/plan/apply_plan.h"
+#include "files/sending/apply_board.h"
+
+namespace casbook::files {
+
+struct ApplySetting {
+  std::function<Result<std::shared_ptr<service::LedgerService>>()> open_book;  // in the worker's process
+  const Plan& plan;
+  const ApplyBoard& board;
+  std::chrono::milliseconds patience;  // for a leader, and for the level
+  // Through a gateway, the token of service::kMessageLease guards each payment, unless it is {}.
+  Position message_token{};
+  bool is_remote = false;
+};
+
+// In a process of its own, which attaches for itself. Sends every order of the share that has no
+// answer yet, in file order: also those that a killed predecessor sent without noting the answer,
+// for which the payment id gets the first answer again. Ends early when the board says stop,
+// and when this host does not lead: that it notes on the board.
+//
+// Returns what ended it before its share was done: that it could not attach, or a failure.
+Result<void> run_apply_worker(const ApplySetting& setting, uint32_t worker);
+
+}  // namespace casbook::files

@@ -1,0 +1,75 @@
+#include "cli/book_options.h"
+
+#include "support/time_text.h"
+#include "support/words.h"
+
+namespace casbook::cli {
+
+namespace {
+
+std::string check_time(const std::string& text) {
+  if (parse_time(text)) return "";
+  return "expected a day or a time, like 2026-03-01 or 2026-03-01T12:30+01:00, got " +
+         base::quoted(text);
+}
+
+}  // namespace
+
+void add_level_flags(CLI::App& command, service::LevelOptions& options) {
+  CLI::Option* durable = command.add_flag(
+      "--durable", options.is_durable, "Fail unless the result, even a refusal, is synced to disk");
+  CLI::Option* quorum =
+      command
+          .add_flag("--quorum", options.is_quorum,
+                    "Fail unless a majority of the cluster has the result in memory")
+          ->excludes(durable);
+  command
+      .add_flag("--memory", options.is_memory,
+                "Do not wait for the disk, so a crash can lose the result")
+      ->excludes(durable)
+      ->excludes(quorum);
+}
+
+void add_level_options(CLI::App& command, service::LevelOptions& options) {
+  add_level_flags(command, options);
+  add_duration(command, "--timeout", options.timeout,
+               "How long to wait for the result to reach its level")
+      ->default_str("5s");
+}
+
+CLI::Option* add_time(CLI::App& command, const char* name,
+                      const std::function<void(const std::string&)>& store, const char* purpose) {
+  return command.add_option_function<std::string>(name, store, purpose)
+      ->type_name("DATE")
+      ->check(check_time, "", "");
+}
+
+void add_period(CLI::App& command, service::AskedPeriod& period) {
+  const auto from = [&period](const std::string& text) { period.from_ms = parse_time(text); };
+  const auto to = [&period](const std::string& text) {
+    period.to_ms = *parse_time(text) + (is_whole_day(text) ? kDayMs : 0);
+  };
+  add_time(command, "--from", from, "First day or time to include (UTC unless it has an offset)");
+  add_time(command, "--to", to, "Last day to include, or first time to exclude");
+}
+
+CLI::Option* add_moment(CLI::App& command, service::AskedMoment& moment) {
+  const auto store = [&moment](const std::string& text) {
+    if (const auto position = parse_integer<uint64_t>(text))
+      moment.position = {*position};
+    else
+      moment.before_ms = *parse_time(text) + (is_whole_day(text) ? kDayMs : 1);
+  };
+  const auto check = [](const std::string& text) -> std::string {
+    if (parse_integer<uint64_t>(text) || parse_time(text)) return "";
+    return "expected a position (a whole number), a day or a time like 2026-03-01T12:30Z, got " +
+           base::quoted(text);
+  };
+  return command
+      .add_option_function<std::string>(
+          "--at", store, "Show the state at a position, a time or the end of a day (UTC)")
+      ->type_name("POSITION|DATE")
+      ->check(check, "", "");
+}
+
+}  // namespace casbook::cli

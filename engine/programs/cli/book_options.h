@@ -1,0 +1,23 @@
+// The options that choose a level, a period or a moment.
+#pragma once
+
+#include "cli/arguments.h"
+#include "service/history/asked_past.h"
+#include "service/levels.h"
+
+namespace casbook::cli {
+
+// Adds --durable, --quorum and --memory.
+void add_level_flags(CLI::App& command, service::LevelOptions& options);
+// Adds those and --timeout.
+void add_level_options(CLI::App& command, service::LevelOptions& options);
+
+// Adds an option whose value is a day or a time.
+CLI::Option* add_time(CLI::App& command, const char* name,
+                      const std::function<void(const std::string&)>& store, const char* purpose);
+// Adds --from and --to.
+void add_period(CLI::App& command, service::AskedPeriod& period);
+// Adds --at.
+CLI::Option* add_moment(CLI::App& command, service::AskedMoment& moment);
+
+}  // namespace casbook::cli

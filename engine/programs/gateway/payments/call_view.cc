@@ -1,0 +1,169 @@
+#include "gateway/payments/call_view.h"
+
+#include "crossing/order.h"
+#include "gateway/cluster/forwarding.h"
+#include "gateway/cluster/routing.h"
+#include "gateway/keys/key_access.h"
+#include "gateway/limits/holdings.h"
+#include "gateway/payments/disclosure.h"
+#include "gateway/payments/lookups.h"
+#include "log/durable.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+// A number is short, so the key's own lease has all of it.
+bool has_counter_value(const LeaseInfo& holder, std::string_view number) {
+  if (!is_encoded(holder.value)) return holder.value == number;
+  const auto read_nothing = [](const std::string&) { return std::string(); };
+  return decode_key(holder.name, holder.value, false, read_nothing).value == number;
+}
+
+// Returns whether this host has a payment for which the ID will stand for ever. A follower then
+// need not catch up to refund it, because the leader checks everything else.
+bool has_final_payment(const BookFile& file, const PaymentId& id) {
+  const commit::Store& store = file.core().store;
+  const std::chrono::milliseconds window(store.mapping().geometry().window_ms);
+  if (window != kWindowForever && id.value.own_time_ms() < 0) return false;
+  const Position durable = log::durable_position(store);
+  const auto found = file.book().lookup(id);
+  return found && found->executed && found->position <= durable;
+}
+
+}  // namespace
+
+Result<void> CallView::resolve_names(NamedRequest& request) {
+  CASBOOK_ASSERT(call_.file);
+  if (auto resolved = resolve_postings(request, *this); !resolved) return resolved;
+  if (auto resolved = resolve_guards(request, *this); !resolved) return resolved;
+  // Such a lock might move to another group, and have another holder there, before the commit.
+  for (const service::NamedGuard& guard : request.guards)
+    if (call_.slot && slot_of(guard.lease) != *call_.slot)
+      object_to(
+          request,
+          bad_word("GUARD",
+                   "a key in the slot of the first debited account (give both the same {tag})",
+                   guard.lease));
+  return {};
+}
+
+Result<void> CallView::resolve_terms(NamedRequest& request) {
+  if (!needs_lookup(request)) return {};
+  if (call_.is_forwarded && request.terms.kind == PaymentKind::refund && !request.original_at &&
+      has_final_payment(*call_.file, request.terms.related)) {
+    const NamedRequest before = request;
+    auto resolved = service::resolve_terms(request, *this);
+    if (is_postponed() || (resolved && request.terms.original)) return resolved;
+    request = before;
+  }
+  if (auto current = catch_up(call_); !current) return current;
+  return service::resolve_terms(request, *this);
+}
+
+bool CallView::must_see_related(const NamedRequest& request) const {
+  return request.amount || call_.slot || !call_.user().has_everywhere(Right::pay);
+}
+
+Result<void> CallView::check_posting(const NamedPosting& posting) {
+  const User& user = call_.user();
+  if (posting.side == Side::credit ||
+      user.has_over_account(Right::pay, posting.ledger, posting.account))
+    return {};
+  return user.lacks(Right::pay, posting.account.value.text());
+}
+
+Result<const LedgerInfo*> CallView::find_ledger(std::string_view name) {
+  return gateway::find_ledger(call_, name);
+}
+
+Result<api::FoundPayment> CallView::find_payment(const api::PaymentSelector& selector) {
+  return gateway::find_payment(call_, selector);
+}
+
+Result<Account> CallView::find_account(const NamedPosting& posting) {
+  const auto found = call_.file->accounts().find(posting.spelling);
+  if (found && call_.file->is_handle_stable(*found)) return *found;
+  if (found) return postpone_for_opening(call_, posting.account.value.text());
+  if (auto current = catch_up(call_); !current) return current.error();
+  return Account{};
+}
+
+Result<Lease> CallView::find_guard(const service::NamedGuard& guard) {
+  if (!has_right_over_key(call_.user(), Right::read, guard.lease))
+    return call_.user().lacks(Right::lease, guard.lease);
+  // A position of another group is no token here, though it may be the same number.
+  const bool is_of_this_group = guard.epoch == epoch_of_key(call_.service, guard.lease);
+  Lease stale{.token = service::kTokenOfNoLease};
+  for (const LeaseInfo& holder : book().lease_holders(call_.client.lease_of(guard.lease))) {
+    if (guard.token ? holder.lease.token == guard.token && is_of_this_group
+                    : has_counter_value(holder, guard.counter))
+      return holder.lease;
+    stale.place = holder.lease.place;
+  }
+  if (auto current = catch_up(call_); !current) return current.error();
+  return stale;
+}
+
+Result<bool> CallView::check_hold(const HoldInfo& hold) {
+  if (!is_of_slot(call_, hold.account)) return false;
+  const auto account = check_account(call_, hold.account, Right::pay);
+  return account ? Result(true) : account.error();
+}
+
+// A retry gets its first answer, even if another payer's payment has the original's ID by now.
+Result<bool> CallView::check_original(const NamedRequest& request, const PaymentInfo& original,
+                                      bool is_retry) {
+  if (!original.record_held) return true;
+  const bool is_foreign = !may_ask_for_refund(call_, original);
+  if (is_foreign && !is_retry) return call_.user().lacks(Right::pay);
+  if (!request.postings.empty()) return true;
+  // A refund without postings takes money from the accounts that the original credited.
+  const auto is_debited = [this](const Posting& posting) {
+    return posting.side == Side::credit && is_of_slot(call_, posting.account);
+  };
+  if (call_.slot && std::ranges::none_of(book::postings_of(original), is_debited)) {
+    const sharding::Order order{.payment = request.payment,
+                                .relation = book::relation_of(request.terms),
+                                .slot = *call_.slot};
+    first_answer_ = sharding::find_answer(call_.file->core(), request.id(), order.content());
+    if (first_answer_) return false;
+    if (is_foreign) return call_.user().lacks(Right::pay);
+    return base::bad_argument("ACCOUNT: expected an account that payment " +
+                              base::quoted(original.id.value.text()) + " credited in this group");
+  }
+  for (const Posting& posting : book::postings_of(original))
+    if (posting.side == Side::credit)
+      if (auto own = check_account(call_, posting.account, Right::pay); !own) return own.error();
+  return true;
+}
+
+// The amount tells the balance of the account on the balanced side, so that account must be the
+// user's.
+Result<void> CallView::check_balancing(const NamedRequest& request) {
+  const Side side = request.terms.balanced == BalancedSide::debit ? Side::debit : Side::credit;
+  const auto posting = std::ranges::find(request.postings, side, &NamedPosting::side);
+  CASBOOK_ASSERT(posting != request.postings.end());
+  for (const Right right : {Right::pay, request.terms.closes_account ? Right::manage : Right::pay})
+    if (!call_.user().has_over_account(right, posting->ledger, posting->account))
+      return call_.user().lacks(right, posting->account.value.text());
+  return {};
+}
+
+// A retry needs no room, and gets its first answer.
+Result<void> check_hold_quota(Call& call, std::span<const NamedRequest> requests) {
+  if (call.user().quotas.holds == 0) return {};
+  const auto kind_of = [](const NamedRequest& request) { return request.terms.kind; };
+  const auto first = std::ranges::find(requests, PaymentKind::hold, kind_of);
+  if (first == requests.end()) return {};
+  const auto count = std::ranges::count(requests, PaymentKind::hold, kind_of);
+  const auto claimed = claim_room(call, Holding::holds, static_cast<uint32_t>(count));
+  const Book& book = call.file->book();
+  if (claimed || book.hold(first->payment.id())) return {};
+  const api::Lookup earlier(book.lookup(first->payment.id()));
+  if (earlier.is_unknown()) return earlier.error();
+  if (earlier.is_found()) return {};
+  return confirm_over_quota(call, Holding::holds, claimed.error());
+}
+
+}  // namespace casbook::gateway

@@ -1,0 +1,84 @@
+#include "service/history/account_history.h"
+
+#include "api/book_impl.h"
+#include "api/history_client.h"
+#include "api/refusal.h"
+#include "base/assert.h"
+#include "book/accounts/reading.h"
+#include "history/account_page.h"
+#include "log/incarnations.h"
+#include "log/log_reader.h"
+
+namespace casbook::service {
+
+namespace {
+
+Result<AccountHistory> read_from_ring(const api::Core& core, Account account, past::Range records,
+                                      uint32_t count_max) {
+  constexpr uint32_t kRingTriesMax = 10;
+  for (uint32_t tries = 1;; ++tries) {
+    auto lines = book::read_history(core.store, core.tables, account, {records.first}, count_max);
+    if (!lines && lines.error().code == Code::overrun && tries < kRingTriesMax) continue;
+    if (!lines) return lines.error();
+    // The reader skips what the ring loses, but only until it has found a payment.
+    uint64_t first_read = log::log_floor(core.store);
+    if (!lines->empty()) first_read = std::min(first_read, lines->front().payment.position.lsn());
+    AccountHistory history{std::move(*lines), {}};
+    if (records.first < first_read) history.gaps.push_back({records.first, first_read - 1});
+    return history;
+  }
+}
+
+Result<AccountHistory> read_from_disk(const std::shared_ptr<api::Core>& core, Account account,
+                                      past::Range rest, uint32_t count_max) {
+  past::Timeline timeline(core);
+  if (auto opened = timeline.open(past::Timeline::Tail::omitted); !opened) return opened.error();
+  AccountHistory history;
+  for (const past::Range& run : std::vector(timeline.runs())) {
+    if (rest.is_empty() || history.lines.size() >= count_max) break;
+    if (run.last < rest.first) continue;
+    if (rest.first < run.first) history.gaps.push_back({rest.first, run.first - 1});
+    auto page = past::read_account_page(timeline, {.account = account,
+                                                   .records = past::intersect(run, rest),
+                                                   .lines_max = count_max - history.lines.size(),
+                                                   .must_stop = [] { return false; }});
+    if (!page) return page.error();
+    const auto read = api::read_reply({std::move(page->records)}, [&](const log::Record& record) {
+      book::append_history(core->tables, record, account, history.lines);
+    });
+    if (!read) return read.error();
+    rest.first = std::min(run.last, rest.last) + 1;
+  }
+  for (HistoryLine& line : history.lines)
+    line.payment.incarnation = log::incarnation_if_settled(core->store, line.payment.position);
+  return history;
+}
+
+}  // namespace
+
+Result<AccountHistory> read_account_history(const Book& book, Account account, Position from,
+                                            uint32_t count_max) {
+  const auto core = BookAccess::core_of(book);
+  const past::Range records =
+      past::intersect(past::find_account_records(*core, account.index), {from.lsn(), UINT64_MAX});
+  const bool is_journaled = log::is_journaled(core->store);
+  if (records.is_empty()) return api::read_in(*core, Result(AccountHistory{}));
+  if (!is_journaled || records.first >= log::log_floor(core->store)) {
+    auto recent = read_from_ring(*core, account, records, count_max);
+    if (!is_journaled || (recent && recent->gaps.empty()))
+      return api::read_in(*core, std::move(recent));
+  }
+  return api::read_in(*core, read_from_disk(core, account, records, count_max));
+}
+
+std::string describe_omissions(const AccountHistory& history) {
+  CASBOOK_ASSERT(!history.gaps.empty());
+  std::string text;
+  for (const past::Range& gap : history.gaps) {
+    text += text.empty() ? "this host does not have the records " : ", and ";
+    text += std::to_string(gap.first) + " to " + std::to_string(gap.last);
+  }
+  return text + ", which may include payments of this account";
+}
+
+}  // namespace casbook::service

@@ -1,0 +1,70 @@
+#include "service/history/asked_past.h"
+
+#include "base/error.h"
+#include "support/notices.h"
+
+namespace casbook::service {
+
+namespace {
+
+Position find_omitted_tail(const past::Past& past, uint64_t last_lsn) {
+  return past.has_undurable_tail() && last_lsn >= past.end().lsn() ? past.end() : Position{};
+}
+
+Result<uint64_t> find_lsn(past::Past& past, const AskedMoment& at) {
+  if (at.before_ms) return past.find_cut(*at.before_ms);
+  const auto record = past.fetch(at.position);
+  if (!record) return record.error();
+  return at.position.lsn();
+}
+
+}  // namespace
+
+Result<void> check_period(const AskedPeriod& asked) {
+  if (asked.from_ms && asked.to_ms && *asked.to_ms <= *asked.from_ms)
+    return base::bad_argument("--to: expected a later time than --from");
+  return {};
+}
+
+void warn_of_omissions(const std::string& gaps, Position durable_end) {
+  if (!gaps.empty()) notify_user("warning: the output begins after a gap in the history: " + gaps);
+  if (durable_end != Position{})
+    notify_user("warning: the records after position " + std::to_string(durable_end.value) +
+                " are omitted because they are not durable yet");
+}
+
+Result<past::Period> find_period(past::Past& past, const AskedPeriod& asked) {
+  if (auto checked = check_period(asked); !checked) return checked.error();
+  auto period = past.find_period(asked.from_ms, asked.to_ms);
+  if (!period) return explain_past(past, period.error());
+  const bool is_behind_gap = !asked.from_ms && period->after != 0;
+  warn_of_omissions(is_behind_gap ? describe_gaps(past) : "",
+                    find_omitted_tail(past, period->until));
+  return period;
+}
+
+Result<void> check_served_at(const std::string& book, const std::string& directory,
+                             const AccountId& account, const AskedMoment& at) {
+  auto past = past::Past::open(book, directory);
+  if (!past) return past.error();
+  const auto lsn = find_lsn(*past, at);
+  const auto served = lsn ? past->check_served(account, *lsn) : lsn.error();
+  return served ? served : explain_past(*past, served.error());
+}
+
+Result<BookSnapshot> read_past_balances(const std::string& book, const std::string& directory,
+                                        std::span<const Account> accounts, const AskedMoment& at) {
+  auto past = past::Past::open(book, directory);
+  // A caller that may not read the journal learns of a position what the ring says.
+  if (!past && !at.before_ms) return base::error_of(Code::overrun, base::cause_of(past.error()));
+  if (!past) return past.error();
+  const auto lsn = find_lsn(*past, at);
+  if (lsn && at.before_ms) warn_of_omissions("", find_omitted_tail(*past, *lsn));
+  auto balances = lsn ? past->read_balances(accounts, *lsn) : lsn.error();
+  if (balances) return balances;
+  Error error = explain_past(*past, balances.error());
+  if (error.code == Code::past_missing && !at.before_ms) error.code = Code::overrun;
+  return error;
+}
+
+}  // namespace casbook::service

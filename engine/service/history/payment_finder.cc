@@ -1,0 +1,85 @@
+#include "service/history/payment_finder.h"
+
+#include "api/book_impl.h"
+#include "history/timeline.h"
+#include "service/history/gap_text.h"
+
+namespace casbook::service {
+
+namespace {
+
+// Without a daemon either, the cause to report is the one that keeps the files from being read.
+template <class T>
+Result<T> unless_unserved(Result<T> of_daemon, const Error& of_files) {
+  return of_daemon || of_daemon.error().code != Code::not_served ? of_daemon : of_files;
+}
+
+}  // namespace
+
+Result<void> PaymentFinder::open_past(bool awaits_tail) {
+  using Tail = past::Timeline::Tail;
+  auto timeline = std::make_unique<past::Timeline>(core_);
+  auto opened = timeline->open(awaits_tail ? Tail::awaited : Tail::omitted);
+  if (opened) past_.emplace(BookAccess::wrap(core_), std::move(timeline));
+  return opened;
+}
+
+Result<LogRecord> PaymentFinder::fetch(const PaymentId& id, Position position) {
+  if (past_)
+    if (auto record = past_->fetch(position)) return record;
+  if (auto opened = open_past(false); !opened)
+    return unless_unserved(
+        api::DaemonHistory(*core_, std::min(timeout_, Until{}.timeout)).fetch(id, position),
+        opened.error());
+  auto record = past_->fetch(position);
+  return record ? record : explain_past(*past_, record.error());
+}
+
+Result<api::FoundPayment> PaymentFinder::search(const PaymentId& id) {
+  const int64_t until_ns = base::monotonic_ns() + timeout_.count() * base::kNsPerMs;
+  if (auto opened = open_past(true); !opened)
+    return unless_unserved(
+        api::DaemonHistory(*core_, std::min(timeout_, Until{}.timeout)).search(id), opened.error());
+  auto found = past_->find_payment(id, [until_ns] { return base::monotonic_ns() > until_ns; });
+  if (found || found.error().code != Code::past_missing) return found;
+  return base::error_of(Code::past_missing,
+                        "payment " + base::quoted(id.value.text()) +
+                            " may be in a gap of the history: " + describe_gaps(*past_));
+}
+
+Result<api::FoundPayment> PaymentFinder::find(const api::PaymentSelector& selector,
+                                              const Result<PaymentInfo>& known) {
+  const auto core = BookAccess::core_of(book_);
+  if (std::exchange(core_, core) != core) past_.reset();
+  return api::find_payment(*core_, *this, selector, known);
+}
+
+Result<PaymentReport> PaymentFinder::report(api::PaymentSelector selector) {
+  selector.wants_guards = true;
+  auto found = find(selector);
+  if (!found) return found.error();
+  PaymentReport report{std::move(*found)};
+  for (const Lease& guard : report.found.guards)
+    report.lease_names.push_back(find_lease_name(guard));
+  const PaymentInfo& payment = report.found.payment;
+  if (!payment.record_held || !payment.executed || payment.kind > PaymentKind::capture)
+    return report;
+  const auto refunded = book_.refunded(payment);
+  if (!refunded && refunded.error().code != Code::payment_too_old) return refunded.error();
+  report.refunded = refunded ? std::optional(*refunded) : std::nullopt;
+  return report;
+}
+
+std::optional<std::string> PaymentFinder::find_lease_name(const Lease& guard) {
+  const auto grant = api::fetch_record(*core_, *this, {}, guard.token);
+  if (!grant || grant->name.empty()) return {};
+  for (const auto& [cell, name] : grant->granted)
+    if (cell == guard.place) return name;
+  // Of several leases `name` is only the first.
+  for (const WordChange& change : grant->changes)
+    if (grant->kind != RecordKind::lease_acquire && change.cell != grant->changes[0].cell)
+      return {};
+  return grant->name;
+}
+
+}  // namespace casbook::service

@@ -1,0 +1,34 @@
+#include "service/ledger_service.h"
+
+#include "book/accounts/payment_record.h"
+#include "service/requests/request_fields.h"
+
+namespace casbook::service {
+
+Error LedgerService::explain_conflict(const NamedRequest& request, Error error) {
+  if (error.code != Code::payment_conflict) return error;
+  const bool is_bare = error.detail.empty();
+  if (is_bare ? conflict_searches_left_ == 0 : error.reason != base::Reason::other_user_data)
+    return error;
+  conflict_searches_left_ -= is_bare;
+  const auto first = find_in_window(request.id());
+  if (!first || !first->payment.record_held) {
+    if (is_bare && (first || first.error().code != Code::no_permission))
+      error.detail =
+          "the accounts, amount, code, time or reference differ from the first payment, whose "
+          "record is no longer kept";
+    return error;
+  }
+  const Error difference =
+      is_bare ? book::describe_conflict({request.payment, 0, request.terms}, first->payment)
+              : error;
+  error.detail = difference.detail;
+  const auto now = format_order_time(request.payment.user_data());
+  const auto then = format_order_time(first->payment.user_data);
+  if (difference.reason == base::Reason::other_user_data && now && then)
+    error.detail = "differs in: time: first " + (then->empty() ? "none" : *then) + ", now " +
+                   (now->empty() ? "none" : *now);
+  return error;
+}
+
+}  // namespace casbook::service

@@ -1,0 +1,179 @@
+// The ledger as the command and `apply` use it. The book is on this host (local_service.h) or
+// behind a gateway (client/remote_service.h). Parsing and output are above this interface.
+//
+// A handle is valid only with the client that has returned it. Calls block. One thread.
+#pragma once
+
+#include "service/history/asked_past.h"
+#include "service/history/forgotten_payments.h"
+#include "service/history/known_ids.h"
+#include "service/history/payment_finder.h"
+#include "service/levels.h"
+#include "service/names.h"
+#include "service/requests/resolver.h"
+
+namespace casbook::service {
+
+enum class Access { read, write };
+
+struct BalanceQuery {
+  AskedMoment at;
+  bool is_linearizable = false;
+  std::chrono::milliseconds timeout = std::chrono::seconds(5);
+};
+
+struct BalanceReading {
+  Account account;
+  Balance balance;
+  std::optional<std::chrono::milliseconds> staleness{};
+};
+
+struct AccountReading {
+  AccountInfo info;
+  Balance balance;
+  bool has_moved = false;  // to another group
+};
+
+struct AccountQuery {
+  AskedMoment at;
+  std::function<bool(const AccountInfo&)> takes;
+};
+
+// Sinks return whether to continue.
+struct AccountSink {
+  std::function<void()> begin;
+  std::function<bool(const AccountReading&)> add;  // all balances have one position
+};
+
+struct StatementSink {
+  std::function<void(const AccountBalance& opening, bool is_behind_gap)> begin;
+  std::function<bool(const past::Movement&)> add;
+};
+
+struct PaymentQuery {
+  AskedPeriod period;
+  std::optional<PaymentId> id{};
+  std::optional<AccountId> account{};
+};
+
+struct PaymentSink {
+  std::function<void(std::optional<Account> account)> begin;
+  std::function<bool(const PaymentInfo&)> add;  // may get more than the query asks for
+};
+
+// What the book has stored under a payment ID.
+struct StoredAnswer {
+  bool executed = false;
+  Code refusal{};  // With neither of these two, the user may not read the payment.
+  Position position{};
+  int64_t time_ms = 0;
+  // Only a gateway tells the last two.
+  uint64_t content = 0;  // only for a user who may read everything
+  bool is_in_window = false;
+};
+
+// One request, or a linked list.
+using RequestStep = std::span<NamedRequest>;
+struct PipelineRules {
+  size_t steps_max = 1;
+  bool keeps_order = true;          // The steps are judged in their order.
+  bool needs_confirmation = false;  // An answer counts only after confirm().
+};
+
+inline bool is_change_of_leader(Code code) {
+  return code == Code::not_leader || code == Code::undone || code == Code::outcome_unknown;
+}
+
+// A gateway's user may pay into an account that it may not read.
+inline bool is_missing_or_hidden(const Error& error) {
+  return error.code == Code::account_missing || error.code == Code::no_permission;
+}
+
+// Calls that Book or Session also have mean the same here.
+class LedgerService {
+ public:
+  virtual ~LedgerService() = default;
+
+  // Returns null for a book behind a gateway.
+  virtual const Book* local() const { return nullptr; }
+  // The result must not outlive the client.
+  virtual Names names() = 0;
+
+  virtual std::vector<LedgerInfo> ledgers() = 0;
+  virtual Result<LedgerInfo> find_ledger(std::string_view name) = 0;
+  virtual Result<Account> find_account(const AccountId& id) = 0;
+  // Returns whether an account that was not found may exist in another group, or out of sight.
+  virtual bool may_exist_unseen(const AccountId& id) = 0;
+  virtual Result<AccountReading> read_account(const AccountId& id) = 0;
+  virtual Result<BalanceReading> read_balance(const AccountId& id, const BalanceQuery& query) = 0;
+  virtual Result<void> list_accounts(const AccountQuery& query, const AccountSink& sink) = 0;
+  virtual Result<HoldInfo> hold(const PaymentId& id) = 0;
+  virtual Result<std::vector<HoldInfo>> holds(std::optional<Account> account) = 0;
+  virtual Result<std::vector<LeaseInfo>> leases() = 0;
+  virtual Result<Settings> settings() = 0;
+
+  // Returns the ID's answer within the window, possibly without its record. Of a payment that the
+  // user may not read, it has only the ID.
+  virtual api::Lookup<PaymentInfo> lookup(const PaymentId& id) = 0;
+  // Returns an answer for each ID that is in use.
+  virtual Result<std::vector<std::optional<StoredAnswer>>> find_answers(
+      std::span<const PaymentId> ids) = 0;
+  virtual Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) = 0;
+  Result<api::FoundPayment> find_in_window(const PaymentId& id) {
+    return find_payment({.id = id, .is_recent = true});
+  }
+  virtual Result<PaymentReport> report_payment(const api::PaymentSelector& selector) = 0;
+  virtual Result<void> search_payments(const PaymentQuery& query, const PaymentSink& sink) = 0;
+  virtual Result<void> read_statement(const AccountId& id, const AskedPeriod& period,
+                                      const StatementSink& sink) = 0;
+
+  // The results of these two must not outlive the client.
+  virtual std::unique_ptr<PaidHistory> open_paid_history() = 0;
+  // Through a gateway, this one and the next three need a user who may read everything, and a
+  // deployment that is not sharded.
+  virtual std::unique_ptr<KnownIds> open_known_ids() = 0;
+  // Works like read_account(), but may return what find_account() has read.
+  virtual Result<AccountReading> recall_account(Account account) = 0;
+  // Returns the payment with the book's own handles, by which its content is hashed.
+  virtual Payment with_book_handles(const Payment& payment) const { return payment; }
+  // Returns the hash of the request that placed a hold, or 0 if the book does not tell it.
+  virtual Result<uint64_t> find_hold_content(const PaymentId&) { return uint64_t{0}; }
+
+  // Returns the first failure to get an answer, for callers that take any error of find_account()
+  // for "no".
+  virtual Result<void> check_answered() const = 0;
+  // Returns what to tell of an error that keeps the command from changing the book.
+  virtual Error explain_unwritable(const Error& error) const { return error; }
+
+  // The remaining calls need Access::write, and use the client's LevelOptions.
+  // Afterwards the requests have postings with this client's handles.
+  virtual Result<std::vector<Receipt>> submit(RequestStep requests, bool is_list) = 0;
+  virtual Result<HoldInfo> void_hold(const PaymentId& id) = 0;
+  // Works like LevelWait::finish(), for the position of the last answer.
+  virtual Result<std::string> finish_level(Position position) = 0;
+  virtual Result<LedgerInfo> open_ledger(std::string_view name, uint32_t scale) = 0;
+  virtual std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
+                                                  const AccountOptions& options) = 0;
+  virtual Result<void> change_account(const AccountReading& account,
+                                      const AccountChange& change) = 0;
+  virtual Result<void> close_account(const AccountId& id) = 0;
+  virtual Result<void> reopen_account(const AccountId& id) = 0;
+  // Works like finish_level(), for the five calls above.
+  virtual Result<std::string> finish_changes() = 0;
+
+  // Call this before the first pipeline, and again after a change of leader.
+  virtual PipelineRules begin_pipelines() = 0;
+  // Appends the first receipt of each step to `answers`. It may stop early, after an error.
+  virtual void submit_pipeline(std::span<const RequestStep> steps,
+                               std::vector<Result<Receipt>>& answers) = 0;
+  virtual Result<void> confirm(Position, std::chrono::milliseconds /*timeout*/) { return {}; }
+
+ protected:
+  // Says in which field a request differs from the first use of its ID, if the book has not.
+  Error explain_conflict(const NamedRequest& request, Error error);
+
+ private:
+  uint32_t conflict_searches_left_ = 10;  // Each reads the journal.
+};
+
+}  // namespace casbook::service

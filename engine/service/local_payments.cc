@@ -1,0 +1,165 @@
+// The calls of LocalService that move money.
+#include <thread>
+
+#include "api/forward/session_forwarding.h"
+#include "service/local_service.h"
+#include "service/requests/commit_request.h"
+
+namespace casbook::service {
+
+class LocalService::View final : public BookView {
+ public:
+  explicit View(LocalService& service) : service_(service) {}
+
+  const Book& book() const override { return service_.book_; }
+
+  Result<const LedgerInfo*> find_ledger(std::string_view name) override {
+    for (const LedgerInfo& ledger : service_.used_ledgers_)
+      if (ledger.name == name) return &ledger;
+    const auto found = book().find_ledger(name);
+    if (!found) return found.error();
+    return &service_.used_ledgers_.emplace_back(*found);
+  }
+
+  Result<Account> find_account(const NamedPosting& posting) override {
+    auto found = book().find_account(posting.account);
+    if (!found && found.error().code == Code::account_missing) found = Account{};
+    return found;
+  }
+
+  Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override {
+    return service_.find_payment(selector);
+  }
+
+ private:
+  LocalService& service_;
+};
+
+Result<void> LocalService::resolve_names(RequestStep requests, bool is_list) {
+  View view(*this);
+  for (NamedRequest& request : requests) {
+    auto resolved = resolve_postings(request, view);
+    if (resolved && !request.guards.empty()) resolved = resolve_guards(request, view);
+    if (!resolved)
+      return is_list ? at_member(resolved.error(), &request - requests.data()) : resolved;
+    name_remote_accounts(request, book_);
+  }
+  return {};
+}
+
+Result<void> LocalService::send(RequestStep requests, bool is_list, Until until,
+                                std::span<Receipt> receipts) {
+  View view(*this);
+  for (size_t i = 0; i < requests.size(); ++i)
+    if (auto resolved = resolve_terms(requests[i], view); !resolved)
+      return explain_unwritable(is_list ? at_member(resolved.error(), i) : resolved.error());
+  if (auto paid = CommitRequest(requests, is_list).submit(session(), until, receipts); !paid) {
+    const NamedRequest& refused = requests[paid.error().payment.value_or(0)];
+    return explain_conflict(refused, explain_refusal(refused, paid.error()));
+  }
+  for (size_t i = 0; i < requests.size(); ++i)
+    if (auto completed = complete_receipt(book_, requests[i], receipts[i]); !completed)
+      return is_list ? at_member(completed.error(), i) : completed;
+  return {};
+}
+
+Result<std::vector<Receipt>> LocalService::submit(RequestStep requests, bool is_list) {
+  std::vector<Receipt> receipts(requests.size());
+  auto done = resolve_names(requests, is_list);
+  if (done) done = send(requests, is_list, level_.to_send_in(book_), receipts);
+  if (!done) return done.error();
+  return receipts;
+}
+
+Result<HoldInfo> LocalService::void_hold(const PaymentId& id) {
+  auto hold = session().void_hold(id, level_.to_send_in(book_));
+  return hold ? hold : explain_refusal(NamedRequest(PaymentKind::hold_void, id), hold.error());
+}
+
+// In a cluster, an answer counts by default when a majority has it, because the next leader may
+// lack it otherwise.
+PipelineRules LocalService::begin_pipelines() {
+  constexpr size_t kPrefetchedStepsMax = 8;
+  const ClusterStatus cluster = book_.activity().cluster;
+  const bool is_forwarding = cluster.forwards && !cluster.leads;
+  confirming_level_ =
+      cluster.clustered && !level_.is_given() ? Level::quorum : level_.required().level;
+  // The leader sends without a timeout, so that a change of leader ends the pipeline.
+  if (cluster.forwards)
+    sending_level_ =
+        is_forwarding ? Until{Level::durable, level_.timeout} : Until{Level::memory, {}};
+  durable_before_ = book_.durable_position();
+  return {.steps_max = is_forwarding ? api::kPayCallPaymentsMax : kPrefetchedStepsMax,
+          .needs_confirmation = confirming_level_ != Level::memory};
+}
+
+// A replayed answer may be of a term that wait() no longer knows.
+Result<void> LocalService::confirm(Position position, std::chrono::milliseconds timeout) {
+  return position > durable_before_ ? book_.wait(position, confirming_level_, timeout)
+                                    : Result<void>();
+}
+
+Result<Receipt> LocalService::send_step(RequestStep step) {
+  if (!step[0].has_own_id()) {
+    const auto before = book_.hold(step[0].id());
+    const auto hold = session().void_hold(step[0].id(), sending_level_);
+    if (!hold) return explain_refusal(step[0], hold.error());
+    return Receipt{hold->ended, hold->ended_ms, before && before->state != HoldState::open};
+  }
+  boost::container::small_vector<Receipt, 1> receipts(step.size());
+  const auto sent = send(step, step.size() > 1, sending_level_, {receipts.data(), receipts.size()});
+  return sent ? Result(receipts[0]) : sent.error();
+}
+
+// Pays the plain payments at the front of `steps` by one call to the leader.
+void LocalService::forward_together(std::span<const RequestStep> steps,
+                                    std::vector<Result<Receipt>>& answers) {
+  std::vector<Payment> payments;
+  for (const RequestStep step : steps) {
+    if (step.size() > 1 || !book::is_plain(step[0].terms)) break;
+    payments.push_back(step[0].payment);
+  }
+  if (payments.size() < 2) return;
+  SessionAccess::Impl& impl = SessionAccess::impl_of(session());
+  const api::CallPtr call =
+      impl.caller().submit(api::PayCall{{payments}, true}, {api::deadline_after(level_.timeout)});
+  impl.await(*call);
+  std::vector<Result<Receipt>> read(payments.size(), Receipt{});
+  api::read_payment_answers(*call, read);
+  for (size_t i = 0; i < read.size() && (read[i] || read[i].error().code != Code::backpressure);
+       ++i)
+    answers.push_back(read[i] ? read[i] : explain_conflict(steps[i][0], read[i].error()));
+}
+
+void LocalService::submit_pipeline(std::span<const RequestStep> steps,
+                                   std::vector<Result<Receipt>>& answers) {
+  // A subscriber that holds the ring is waited for this long in all.
+  constexpr std::chrono::milliseconds kHeldUpMax{10'000};
+  constexpr std::chrono::milliseconds kPause{1};
+  CASBOOK_ASSERT(!steps.empty());
+  for (size_t i = 0; i < steps.size(); ++i) {
+    if (const auto resolved = resolve_names(steps[i], steps[i].size() > 1); !resolved) {
+      if (i == 0) answers.emplace_back(explain_unwritable(resolved.error()));
+      steps = steps.first(i);
+    } else if (steps[i][0].terms.kind == PaymentKind::payment) {
+      session().prefetch(steps[i][0].payment);
+    }
+  }
+  while (!steps.empty()) {
+    const size_t known = answers.size();
+    if (sending_level_.level == Level::durable) forward_together(steps, answers);
+    if (answers.size() == known) answers.push_back(send_step(steps[0]));
+    const Code last = answers.back() ? Code{} : answers.back().error().code;
+    if (last == Code::backpressure && held_up_ < kHeldUpMax) {
+      answers.pop_back();
+      std::this_thread::sleep_for(kPause);
+      held_up_ += kPause;
+      continue;
+    }
+    for (const Result<Receipt>& answer : std::span(answers).subspan(known))
+      if (!answer && base::proof_of(answer.error().code) == base::Proof::nothing) return;
+    steps = steps.subspan(answers.size() - known);
+  }
+}
+
+}  // namespace casbook::service

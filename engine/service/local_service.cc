@@ -1,0 +1,275 @@
+#include "service/local_service.h"
+
+#include "api/book_impl.h"
+#include "api/forward/current_host.h"
+#include "base/assert.h"
+#include "service/asked_to_write.h"
+
+namespace casbook::service {
+
+namespace {
+
+constexpr uint32_t kSnapshotTriesMax = 10;  // a ring that turns over meanwhile overruns a snapshot
+
+Result<Balance> read_ring_balance(const Book& book, Account account, Position at) {
+  if (at.value == 0) return book.balance(account);
+  auto balances = book.balances({&account, 1}, at);
+  if (!balances) return balances.error();
+  return balances->front();
+}
+
+Result<Balance> only_balance_of(const Result<BookSnapshot>& then) {
+  if (!then) return then.error();
+  if (then->accounts.empty()) return Balance{.position = then->position};  // opened later
+  return Balance{then->accounts[0].available, then->accounts[0].held, then->position};
+}
+
+}  // namespace
+
+LocalService::LocalService(Book book, std::string name, std::string directory,
+                           const LevelOptions& level)
+    : book_(std::move(book)),
+      name_(std::move(name)),
+      directory_(std::move(directory)),
+      level_(level) {}
+
+Result<std::shared_ptr<LocalService>> LocalService::open(const std::string& name,
+                                                         const std::string& directory,
+                                                         Access access, const LevelOptions& level) {
+  if (access == Access::read) {
+    auto book = Book::observe(name, directory);
+    if (!book) return book.error();
+    return std::shared_ptr<LocalService>(
+        new LocalService(std::move(*book), name, directory, level));
+  }
+  auto writer = open_writer(name, directory, level.timeout);
+  if (!writer) return writer.error();
+  std::shared_ptr<LocalService> client(
+      new LocalService(std::move(writer->book), name, directory, level));
+  client->session_.emplace(std::move(writer->session));
+  return client;
+}
+
+const Book* LocalService::local() const { return &book_; }
+
+Names LocalService::names() { return Names(book_); }
+
+std::vector<LedgerInfo> LocalService::ledgers() { return book_.ledgers(); }
+
+Result<LedgerInfo> LocalService::find_ledger(std::string_view name) {
+  return book_.find_ledger(name);
+}
+
+Result<Account> LocalService::find_account(const AccountId& id) {
+  auto account = book_.find_account(id);
+  if (!account && account.error().code != Code::account_missing && failure_)
+    failure_ = account.error();
+  return account;
+}
+
+bool LocalService::may_exist_unseen(const AccountId& id) {
+  const auto route = book_.route(id);
+  return route && !route->is_here;
+}
+
+Result<AccountReading> LocalService::read_account(const AccountId& id) {
+  const auto account = book_.find_account(id);
+  return account ? recall_account(*account) : account.error();
+}
+
+Result<AccountReading> LocalService::recall_account(Account account) {
+  const auto info = book_.account_info(account);
+  const auto balance = info ? book_.balance(info->account) : info.error();
+  if (!balance) return balance.error();
+  return AccountReading{*info, *balance};
+}
+
+Result<BalanceReading> LocalService::read_balance(const AccountId& id, const BalanceQuery& query) {
+  Position at = query.at.position;
+  if (query.is_linearizable) {
+    auto attached = Book::attach(name_, directory_);
+    if (!attached) return attached.error();
+    book_ = std::move(*attached);
+    const auto confirmed = book_.confirm_read(query.timeout);
+    if (!confirmed) return confirmed.error();
+    at = *confirmed;
+  }
+  const auto account = book_.find_account(id);
+  if (!account) return account.error();
+  auto balance = read_ring_balance(book_, *account, at);
+  const bool has_left_ring = !balance && balance.error().code == Code::overrun;
+  if (query.at.before_ms || (has_left_ring && !query.at.is_now())) {
+    if (const auto route = book_.route(id); route && route->group != 0)
+      if (auto served = check_served_at(name_, directory_, id, query.at); !served)
+        return served.error();
+    balance = only_balance_of(read_past_balances(name_, directory_, {&*account, 1}, query.at));
+  }
+  if (!balance) return balance.error();
+  const bool is_plain = !query.is_linearizable && query.at.is_now();
+  return BalanceReading{*account, *balance, is_plain ? book_.staleness() : std::nullopt};
+}
+
+Result<BookSnapshot> LocalService::take_snapshot(const AccountQuery& query) {
+  if (query.at.position.value != 0)
+    if (auto then = book_.snapshot(query.at.position); then || then.error().code != Code::overrun)
+      return then;
+  auto now = book_.snapshot();
+  for (uint32_t i = 1; i < kSnapshotTriesMax && !now; ++i) now = book_.snapshot();
+  if (!now || query.at.is_now()) return now;
+  std::vector<Account> accounts;
+  for (const AccountBalance& line : now->accounts)
+    if (const auto info = book_.account_info(line.account); !info || query.takes(*info))
+      accounts.push_back(line.account);
+  return read_past_balances(name_, directory_, accounts, query.at);
+}
+
+Result<void> LocalService::list_accounts(const AccountQuery& query, const AccountSink& sink) {
+  const auto taken = take_snapshot(query);
+  if (!taken) return taken.error();
+  sink.begin();
+  for (const AccountBalance& line : taken->accounts) {
+    auto info = book_.account_info(line.account);
+    if (!info) return info.error();
+    if (!query.takes(*info)) continue;
+    // What a slot has left behind is empty, and no balance.
+    const auto now = book_.balance(line.account);
+    const bool has_moved = !now && now.error().code == Code::slot_moved;
+    if (!sink.add({std::move(*info), {line.available, line.held, taken->position}, has_moved}))
+      break;
+  }
+  return {};
+}
+
+Result<HoldInfo> LocalService::hold(const PaymentId& id) { return book_.hold(id); }
+
+Result<std::vector<HoldInfo>> LocalService::holds(std::optional<Account> account) {
+  return book_.holds(account);
+}
+
+Result<std::vector<LeaseInfo>> LocalService::leases() { return book_.leases(); }
+
+Result<Settings> LocalService::settings() { return book_.settings(); }
+
+api::Lookup<PaymentInfo> LocalService::lookup(const PaymentId& id) {
+  return api::Lookup(book_.lookup(id));
+}
+
+Result<std::vector<std::optional<StoredAnswer>>> LocalService::find_answers(
+    std::span<const PaymentId> ids) {
+  std::vector<std::optional<StoredAnswer>> answers(ids.size());
+  for (size_t i = 0; i < ids.size(); ++i) {
+    const auto answer = lookup(ids[i]);
+    if (answer.is_unknown()) return answer.error();
+    if (answer.is_found())
+      answers[i] = {answer->executed, answer->refusal, answer->position, answer->time_ms};
+  }
+  return answers;
+}
+
+Result<api::FoundPayment> LocalService::find_payment(const api::PaymentSelector& selector) {
+  return finder_.find(selector);
+}
+
+std::unique_ptr<PaidHistory> LocalService::open_paid_history() {
+  return open_forgotten_payments(BookAccess::core_of(book_));
+}
+
+std::unique_ptr<KnownIds> LocalService::open_known_ids() {
+  return std::make_unique<LocalKnownIds>(BookAccess::core_of(book_));
+}
+
+Result<PaymentReport> LocalService::report_payment(const api::PaymentSelector& selector) {
+  auto report = finder_.report(selector);
+  if (report || report.error().code != Code::payment_missing || !book_.activity().cluster.clustered)
+    return report;
+  // A user who may only read cannot attach the book.
+  if (auto attached = Book::attach(name_, directory_)) book_ = std::move(*attached);
+  if (auto current = api::confirm_current(book_, level_.timeout); !current) return current.error();
+  return finder_.report(selector);
+}
+
+Result<void> LocalService::search_payments(const PaymentQuery& query, const PaymentSink& sink) {
+  auto past = past::Past::open(name_, directory_);
+  if (!past) return past.error();
+  std::optional<Account> account;
+  if (query.account) {
+    const auto found = past->book().find_account(*query.account);
+    if (!found) return found.error();
+    account = *found;
+  }
+  const auto period = find_period(*past, query.period);
+  if (!period) return period.error();
+  sink.begin(account);
+  const auto take = [&](const LogRecord& record) {
+    return std::ranges::all_of(api::payments_of(record), std::cref(sink.add));
+  };
+  const auto read = query.id  ? past->read_records_of(*query.id, *period, take)
+                    : account ? past->read_records_of(*account, *period, take)
+                              : past->read_records(*period, take);
+  return read ? read : explain_past(*past, read.error());
+}
+
+Result<void> LocalService::read_statement(const AccountId& id, const AskedPeriod& period,
+                                          const StatementSink& sink) {
+  auto past = past::Past::open(name_, directory_);
+  if (!past) return past.error();
+  const auto account = past->book().find_account(id);
+  if (!account) return account.error();
+  const auto records = find_period(*past, period);
+  if (!records) return records.error();
+  const auto before = past->read_balances({&*account, 1}, records->after);
+  if (!before) return explain_past(*past, before.error());
+  const auto opening = before->accounts.empty() ? AccountBalance{*account} : before->accounts[0];
+  sink.begin(opening, !period.from_ms && records->after != 0);
+  const auto read = past->read_movements(opening, *records, sink.add);
+  return read ? read : explain_past(*past, read.error());
+}
+
+Result<void> LocalService::check_answered() const { return failure_; }
+
+Error LocalService::explain_unwritable(const Error& error) const {
+  return asked_to_write(book_, error);
+}
+
+Session& LocalService::session() {
+  CASBOOK_ASSERT(session_.has_value());
+  return *session_;
+}
+
+Result<std::string> LocalService::finish_level(Position position) {
+  return wait_.finish(book_, position);
+}
+
+Result<LedgerInfo> LocalService::open_ledger(std::string_view name, uint32_t scale) {
+  return session().open_ledger(name, scale, level_.to_change_in(book_));
+}
+
+std::vector<Result<void>> LocalService::open_accounts(std::span<const AccountId> ids,
+                                                      const AccountOptions& options) {
+  std::vector<Result<void>> results;
+  for (const auto& account : session().open_accounts(ids, options, level_.to_change_in(book_)))
+    results.push_back(account ? Result<void>() : account.error());
+  return results;
+}
+
+Result<void> LocalService::change_account(const AccountReading& account,
+                                          const AccountChange& change) {
+  return session().change_account(account.info.account, change, level_.to_change_in(book_));
+}
+
+Result<void> LocalService::close_account(const AccountId& id) {
+  const auto account = book_.find_account(id);
+  return account ? session().close_account(*account, level_.to_change_in(book_)) : account.error();
+}
+
+Result<void> LocalService::reopen_account(const AccountId& id) {
+  const auto account = book_.find_account(id);
+  return account ? session().reopen_account(*account, level_.to_change_in(book_)) : account.error();
+}
+
+Result<std::string> LocalService::finish_changes() {
+  if (level_.to_change_in(book_).level == Level::durable) return name_of_level(Level::durable);
+  return finish_level(book_.position());
+}
+
+}  // namespace casbook::service

@@ -1,0 +1,87 @@
+// A book on this host. The calls that move money are in local_payments.cc.
+#pragma once
+
+#include "service/ledger_service.h"
+
+#include <deque>
+
+namespace casbook::service {
+
+class LocalService final : public LedgerService {
+ public:
+  // Fails as Book::observe() does, or as open_writer() for Access::write.
+  static Result<std::shared_ptr<LocalService>> open(const std::string& name,
+                                                    const std::string& directory, Access access,
+                                                    const LevelOptions& level = {});
+
+  const Book* local() const override;
+  Names names() override;
+  std::vector<LedgerInfo> ledgers() override;
+  Result<LedgerInfo> find_ledger(std::string_view name) override;
+  Result<Account> find_account(const AccountId& id) override;
+  bool may_exist_unseen(const AccountId& id) override;
+  Result<AccountReading> read_account(const AccountId& id) override;
+  Result<BalanceReading> read_balance(const AccountId& id, const BalanceQuery& query) override;
+  Result<void> list_accounts(const AccountQuery& query, const AccountSink& sink) override;
+  Result<HoldInfo> hold(const PaymentId& id) override;
+  Result<std::vector<HoldInfo>> holds(std::optional<Account> account) override;
+  Result<std::vector<LeaseInfo>> leases() override;
+  Result<Settings> settings() override;
+  api::Lookup<PaymentInfo> lookup(const PaymentId& id) override;
+  Result<std::vector<std::optional<StoredAnswer>>> find_answers(
+      std::span<const PaymentId> ids) override;
+  Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override;
+  Result<PaymentReport> report_payment(const api::PaymentSelector& selector) override;
+  std::unique_ptr<PaidHistory> open_paid_history() override;
+  std::unique_ptr<KnownIds> open_known_ids() override;
+  Result<AccountReading> recall_account(Account account) override;
+  Result<void> search_payments(const PaymentQuery& query, const PaymentSink& sink) override;
+  Result<void> read_statement(const AccountId& id, const AskedPeriod& period,
+                              const StatementSink& sink) override;
+  Result<void> check_answered() const override;
+  Error explain_unwritable(const Error& error) const override;
+  Result<std::vector<Receipt>> submit(RequestStep requests, bool is_list) override;
+  PipelineRules begin_pipelines() override;
+  void submit_pipeline(std::span<const RequestStep> steps,
+                       std::vector<Result<Receipt>>& answers) override;
+  Result<void> confirm(Position position, std::chrono::milliseconds timeout) override;
+  Result<HoldInfo> void_hold(const PaymentId& id) override;
+  Result<std::string> finish_level(Position position) override;
+  Result<LedgerInfo> open_ledger(std::string_view name, uint32_t scale) override;
+  std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
+                                          const AccountOptions& options) override;
+  Result<void> change_account(const AccountReading& account, const AccountChange& change) override;
+  Result<void> close_account(const AccountId& id) override;
+  Result<void> reopen_account(const AccountId& id) override;
+  Result<std::string> finish_changes() override;
+
+ private:
+  class View;
+
+  LocalService(Book book, std::string name, std::string directory, const LevelOptions& level);
+
+  Session& session();
+  Result<void> resolve_names(RequestStep requests, bool is_list);
+  Result<void> send(RequestStep requests, bool is_list, Until until, std::span<Receipt> receipts);
+  Result<Receipt> send_step(RequestStep step);
+  void forward_together(std::span<const RequestStep> steps, std::vector<Result<Receipt>>& answers);
+  Result<BookSnapshot> take_snapshot(const AccountQuery& query);
+
+  Book book_;
+  const std::string name_;
+  const std::string directory_;
+  const LevelOptions level_;
+  PaymentFinder finder_{book_};
+  const LevelWait wait_{book_, name_, directory_, level_};
+  std::optional<Session> session_;
+  Result<void> failure_;
+  std::deque<LedgerInfo> used_ledgers_;
+
+  // These are for pipelines.
+  Until sending_level_;
+  Level confirming_level_ = Level::memory;
+  Position durable_before_;
+  std::chrono::milliseconds held_up_{0};
+};
+
+}  // namespace casbook::service

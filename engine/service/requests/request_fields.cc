@@ -1,0 +1,327 @@
+#include "service/requests/request_fields.h"
+
+#include "base/assert.h"
+#include "base/duration.h"
+#include "book/accounts/slot_table.h"
+#include "support/time_text.h"
+
+namespace casbook::service {
+
+namespace {
+
+using Written = std::optional<WordList>;
+using Kind = PaymentKind;
+
+template <Kind... kKinds>
+constexpr uint32_t kOf = ((1U << static_cast<int>(kKinds)) | ...);
+constexpr uint32_t kWithPostings = kOf<Kind::payment, Kind::hold, Kind::capture, Kind::refund>;
+constexpr uint32_t kWithoutDebit = kOf<Kind::refund, Kind::hold_change, Kind::hold_void>;
+
+using MemberKeyword = std::pair<std::string_view, Kind>;
+constexpr MemberKeyword kMemberKeywords[] = {
+    {"payment", Kind::payment},        {"hold", Kind::hold},      {"capture", Kind::capture},
+    {"changehold", Kind::hold_change}, {"void", Kind::hold_void}, {"refund", Kind::refund}};
+
+std::string in_capitals(std::string_view keyword) {
+  std::string word(keyword);
+  for (char& letter : word) letter = static_cast<char>(letter - 'a' + 'A');
+  return word;
+}
+
+template <Side kSide>
+Result<void> take_posting(NamedRequest& into, Words values) {
+  return into.post(kSide, "account", values[0], values[1]);
+}
+
+template <auto kMember>
+Result<void> take_text(NamedRequest& into, Words values) {
+  into.*kMember = values[0];
+  return {};
+}
+
+Result<void> take_counter(NamedRequest& into, Words values) {
+  if (!parse_integer<int64_t>(values[1])) return bad_word("COUNTER", "a whole number", values[1]);
+  into.guards.push_back({.lease = std::string(values[0]), .counter = std::string(values[1])});
+  return {};
+}
+
+Result<void> take_guard(NamedRequest& into, Words values) {
+  NamedGuard& guard = into.guards.emplace_back(NamedGuard{std::string(values[0])});
+  const size_t colon = values[1].find(':');
+  if (colon != std::string_view::npos)
+    if (auto parsed =
+            parse_within("token", values[1].substr(0, colon), 1, book::kEpochMax, guard.epoch);
+        !parsed)
+      return parsed;
+  return parse_position("token", values[1].substr(colon + 1), guard.token);
+}
+
+Result<void> take_code(NamedRequest& into, Words values) {
+  uint32_t code = 0;
+  auto parsed = parse_within("CODE", values[0], 0, UINT32_MAX, code);
+  into.payment.code(code);
+  return parsed;
+}
+
+Result<void> parse_code(NamedRequest& into, std::string_view text) {
+  // A script writes 7.0 in a column that has empty cells.
+  const std::string_view whole = text.substr(0, text.size() - (text.ends_with(".0") ? 2 : 0));
+  if (take_code(into, {&whole, 1})) return {};
+  return bad_word("code", "a whole number below 2^32", text);
+}
+
+Result<void> parse_reference(NamedRequest& into, std::string_view text) {
+  into.payment.reference(text);
+  if (text.size() <= kReferenceBytesMax && text.find('\0') == text.npos) return {};
+  return bad_word("reference", "at most 140 bytes without a NUL byte", text);
+}
+
+Result<void> take_user_data(NamedRequest& into, Words values) {
+  const auto low = parse_integer<uint64_t>(values[0]);
+  const auto high = parse_integer<uint64_t>(values[1]);
+  if (!low || !high) return bad_word("USERDATA", "two numbers below 2^64", values[low ? 1 : 0]);
+  into.payment.user_data(*low, *high);
+  return {};
+}
+
+Result<void> parse_user_data(NamedRequest& into, std::string_view text) {
+  const size_t bar = text.find('_');
+  if (bar != text.npos &&
+      take_user_data(into, std::array{text.substr(0, bar), text.substr(bar + 1)}))
+    return {};
+  return bad_word("user data", "two whole numbers like 7_0", text);
+}
+
+Written write_user_data(const NamedRequest& of) {
+  const auto [low, high] = of.payment.user_data();
+  return (low | high) != 0 ? WordList{std::to_string(low), std::to_string(high)} : Written();
+}
+
+// The time of an order is the first word of its user data, in milliseconds since 1970.
+Result<void> parse_order_time(NamedRequest& into, std::string_view text) {
+  const auto time_ms = parse_time(text);
+  if (!time_ms)
+    return bad_word("time", "a date, or a date and time, like 2026-03-01T12:30:00Z", text);
+  into.payment.user_data(static_cast<uint64_t>(*time_ms));
+  return {};
+}
+
+Result<void> parse_hold_ttl(NamedRequest& into, std::string_view text) {
+  const auto ttl = text == "forever" ? kHoldForever : base::parse_duration(std::string(text));
+  if (!ttl || ttl->count() == 0)
+    return bad_word("hold ttl", "a time like 7d or 30m, or forever", text);
+  into.terms.ttl = *ttl;
+  return {};
+}
+
+Result<void> parse_original(NamedRequest& into, std::string_view text) {
+  const auto number = parse_integer<uint64_t>(text);
+  if (!number) return bad_word("--position", "a whole number", text);
+  if (*number != 0) into.original_at = Position{*number};
+  return {};
+}
+
+Result<void> take_balancing(NamedRequest& into, Words values) {
+  const bool is_debit = is_keyword(values[0], "debit");
+  if (!is_debit && !is_keyword(values[0], "credit"))
+    return bad_word("BALANCING", "DEBIT or CREDIT", values[0]);
+  into.terms.balanced = is_debit ? BalancedSide::debit : BalancedSide::credit;
+  return {};
+}
+
+Written text_if_any(std::string_view text) {
+  return text.empty() ? Written() : WordList{std::string(text)};
+}
+Written number_if_any(uint64_t number) { return text_if_any(number ? std::to_string(number) : ""); }
+Written id_if_any(const ExternalId& id) { return text_if_any(id.size() != 0 ? id.text() : ""); }
+
+// Completes the row of a flag, which gives a member of the terms that value.
+template <auto kMember, auto kValue = true>
+constexpr RequestField flag(RequestField row) {
+  constexpr auto kSet = [](NamedRequest& into, auto) {
+    into.terms.*kMember = kValue;
+    return Result<void>();
+  };
+  row.take = kSet;
+  row.parse = kSet;
+  row.is_set = [](const PaymentTerms& terms) { return terms.*kMember == kValue; };
+  row.write = [](auto& of) { return of.terms.*kMember == kValue ? WordList() : Written(); };
+  return row;
+}
+
+// write_command() writes the postings and guards after the first row, so that the first account
+// stands where cluster clients expect it.
+// clang-format off
+constexpr RequestField kRequestFields[] = {
+    {.kinds = kWithoutDebit | kOf<Kind::capture>, .keyword = "of", .value_count = 1,
+     .take = [](auto& into, Words values) { return parse_id("OF", values[0], into.terms.related); },
+     .write = [](auto& of) { return id_if_any(of.terms.related.value); },
+     .column = "related_id", .cell = &RequestText::related_id,
+     .parse = [](auto& into, auto id) { return parse_id("related id", id, into.terms.related); }},
+    {kWithPostings, "debit", 2, true, take_posting<Side::debit>},
+    {kWithPostings, "credit", 2, true, take_posting<Side::credit>},
+    {kWithPostings, "ledger", 1, true, take_text<&NamedRequest::ledger>},
+    {.keyword = "guard", .value_count = 2, .may_repeat = true, .take = take_guard},
+    {.keyword = "counter", .value_count = 2, .may_repeat = true, .take = take_counter},
+    {.kinds = kOf<Kind::refund, Kind::hold_change>, .keyword = "amount", .value_count = 1,
+     .take = take_text<&NamedRequest::amount>,
+     .write = [](auto& of) { return of.amount ? WordList{*of.amount} : Written(); }},
+    {.kinds = kWithoutDebit, .keyword = "account", .value_count = 1,
+     .take = [](auto& into, Words id) { return parse_id("ACCOUNT", id[0], into.account.emplace()); },
+     .write = [](auto& of) { return of.account ? id_if_any(of.account->value) : Written(); }},
+    {.kinds = kOf<Kind::refund>, .keyword = "position", .value_count = 1,
+     .take = [](auto& into, Words at) { return parse_position("POSITION", at[0], into.original_at); },
+     .write = [](auto& of) { return number_if_any(of.original_at.value_or(Position{}).value); },
+     .option = "--position", .value_name = "POSITION",
+     .help = "Position of the payment, if its ID was paid more than once",
+     .cell = &RequestText::position, .parse = parse_original},
+    {.kinds = kOf<Kind::hold, Kind::hold_change>, .keyword = "ttl", .value_count = 1,
+     .take = [](auto& into, Words ttl) { return parse_ttl(ttl[0], kHoldForever, into.terms.ttl); },
+     .write = [](auto& of) { return of.terms.ttl == kHoldForever ? text_if_any("forever")
+                                        : number_if_any(of.terms.ttl.count()); },
+     .option = "--ttl", .value_name = "TIME",
+     .help = "Time from now until the hold expires, such as 30m, 7d or forever",
+     .column = "hold_ttl", .cell = &RequestText::hold_ttl, .parse = parse_hold_ttl},
+    flag<&PaymentTerms::keeps_hold>(
+        {.kinds = kOf<Kind::capture>, .keyword = "partial", .option = "--partial",
+         .help = "Keep the rest held, for further captures", .column = "partial",
+         .reply_name = "partial", .recorded = &PaymentInfo::keeps_hold}),
+    {.kinds = kOf<Kind::payment>, .keyword = "balancing", .value_count = 1, .take = take_balancing,
+     .write = [](auto& of) {
+       return text_if_any(of.is_balancing() ? balanced_side_name(of.terms.balanced) : ""); }},
+    flag<&PaymentTerms::balanced, BalancedSide::debit>(
+        {.kinds = kOf<Kind::payment>, .option = "--balancing",
+         .help = "Move what the debited account has available, up to --amount",
+         .column = "balancing"}),
+    flag<&PaymentTerms::balanced, BalancedSide::credit>(
+        {.kinds = kOf<Kind::payment>, .option = "--balancing-credit",
+         .help = "Move what the credited account is below zero, up to --amount",
+         .column = "balancing_credit"}),
+    flag<&PaymentTerms::closes_account>(
+        {.kinds = kOf<Kind::payment>, .keyword = "close", .option = "--close",
+         .help = "Close the account that the payment has balanced", .column = "close",
+         .reply_name = "closes", .recorded = &PaymentInfo::closes_account}),
+    {.keyword = "code", .value_count = 1, .take = take_code,
+     .write = [](auto& of) { return number_if_any(of.payment.code()); },
+     .option = "--code", .value_name = "N",
+     .help = "Your own category number, stored for reconciliation",
+     .column = "code", .cell = &RequestText::code, .parse = parse_code},
+    {.option = "--time", .value_name = "TIME",
+     .help = "Time of the order, which must be the same in a retry",
+     .column = "time", .other_headings = "date, timestamp",
+     .cell = &RequestText::time, .parse = parse_order_time},
+    {.keyword = "userdata", .value_count = 2, .take = take_user_data, .write = write_user_data,
+     .option = "--user-data", .value_name = "LOW_HIGH",
+     .help = "Two whole numbers such as 7_0, stored for reconciliation",
+     .column = "user_data", .other_headings = "transfer key",
+     .cell = &RequestText::user_data, .parse = parse_user_data},
+    {.keyword = "reference", .value_count = 1,
+     .take = [](auto& into, Words values) { return parse_reference(into, values[0]); },
+     .write = [](auto& of) { return text_if_any(of.payment.reference()); },
+     .option = "--reference", .value_name = "TEXT", .help = "Remittance text, up to 140 bytes",
+     .column = "reference", .other_headings = "remittance, remittance information",
+     .cell = &RequestText::reference, .parse = parse_reference}};
+// clang-format on
+static_assert(std::size(kRequestFields) <= 32);
+
+void write_fields(std::span<const RequestField> fields, const NamedRequest& request,
+                  WordList& words) {
+  for (const RequestField& field : fields) {
+    const Written values = field.write && !field.keyword.empty() ? field.write(request) : Written();
+    if (!values) continue;
+    words.push_back(in_capitals(field.keyword));
+    words.insert(words.end(), values->begin(), values->end());
+  }
+}
+
+// The flags must stand in the order of the table, and none may undo another.
+Result<void> parse_flags(std::string_view text, NamedRequest& into) {
+  const std::string padded = " " + std::string(text) + " ";
+  std::string names;
+  for (const RequestField& field : kRequestFields) {
+    if (!field.is_set || !field.is_of(into.terms.kind)) continue;
+    const std::string name = " " + std::string(field.column);
+    names += (names.empty() ? "" : ",") + name;
+    if (padded.find(name + " ") != padded.npos) (void)field.parse(into, {});
+  }
+  if (format_flags(into.terms) == text) return {};
+  return bad_word(
+      "payment options",
+      (names.empty() ? "none" : "some of" + names) + " in a " + payment_kind_name(into.terms.kind),
+      text);
+}
+
+}  // namespace
+
+std::span<const RequestField> request_fields() { return kRequestFields; }
+
+std::optional<PaymentKind> find_member_kind(std::string_view keyword) {
+  for (const auto& [known, kind] : kMemberKeywords)
+    if (is_keyword(keyword, known)) return kind;
+  return std::nullopt;
+}
+
+WordList write_command(std::span<const NamedRequest> requests) {
+  CASBOOK_ASSERT(!requests.empty());
+  const NamedRequest& first = requests.front();
+  std::string ledger = first.postings.empty() ? first.ledger : first.postings[0].ledger;
+  WordList words;
+  words.reserve(16);
+  const auto add = [&](auto&&... more) { (words.emplace_back(more), ...); };
+  const auto use_ledger = [&](const std::string& next) {
+    if (next != ledger) add("LEDGER", ledger = next);
+  };
+  const bool is_list = requests.size() > 1;
+  if (is_list) add("CASBOOK.PAYLINKED", ledger);
+  for (const NamedRequest& request : requests) {
+    const Kind kind = request.terms.kind;
+    const auto* const member = std::ranges::find(kMemberKeywords, kind, &MemberKeyword::second);
+    CASBOOK_ASSERT(member != std::end(kMemberKeywords));
+    const std::string keyword = in_capitals(member->first);
+    add(is_list ? keyword : "CASBOOK." + (kind == Kind::payment ? "PAY" : keyword),
+        request.id().value.text());
+    if (!is_list && kind != Kind::hold_void) add(ledger);
+    write_fields(request_fields().first(1), request, words);
+    if (request.postings.empty()) use_ledger(request.ledger);
+    for (const NamedPosting& posting : request.postings) {
+      use_ledger(posting.ledger);
+      add(in_capitals(side_name(posting.side)), posting.account.value.text(), posting.amount);
+    }
+    for (const NamedGuard& guard : request.guards) {
+      CASBOOK_ASSERT(guard.token && guard.epoch == 0);
+      add("GUARD", guard.lease, std::to_string(guard.token->value));
+    }
+    write_fields(request_fields().subspan(1), request, words);
+  }
+  return words;
+}
+
+Result<void> parse_fields(const RequestText& text, NamedRequest& into) {
+  const Kind kind = into.terms.kind;
+  for (const RequestField& field : kRequestFields) {
+    if (!field.cell || (text.*field.cell).empty()) continue;
+    if (!field.is_of(kind))
+      return bad_word(field.column ? field.column : field.option,
+                      std::string("no value in a ") + payment_kind_name(kind), text.*field.cell);
+    if (auto parsed = field.parse(into, text.*field.cell); !parsed) return parsed;
+  }
+  if (!text.time.empty() && !text.user_data.empty())
+    return bad_word("user data", "no value in an order with a time", text.user_data);
+  return text.payment_options.empty() ? Result<void>() : parse_flags(text.payment_options, into);
+}
+
+std::string format_flags(const PaymentTerms& terms) {
+  std::string text;
+  for (const RequestField& field : kRequestFields)
+    if (field.is_set && field.is_set(terms))
+      text.append(text.empty() ? "" : " ").append(field.column);
+  return text;
+}
+
+std::optional<std::string> format_order_time(const std::array<uint64_t, 2>& user_data) {
+  constexpr uint64_t kYear10000Ms = 253'402'300'800'000;
+  if (user_data[1] != 0 || user_data[0] >= kYear10000Ms) return {};
+  return user_data[0] == 0 ? "" : format_time(static_cast<int64_t>(user_data[0]));
+}
+
+}  // namespace casbook::service

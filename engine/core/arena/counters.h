@@ -1,12 +1,12 @@
-// The counters of a book, each with its metric. From these lists the transport's fields are made,
-// and the code that publishes a counter, reads it into a status, and shows it as JSON and metric.
-// Only its place in the two fixed layouts is written out: the arena's and the public struct's.
+// The counters of a book and their metrics. These lists generate the transport's fields and the
+// code that publishes, reads and prints each counter. Only the fields of the arena and of the
+// public structs are written by hand, because their layouts are fixed.
 //
-// COUNTER(field and JSON key, metric behind "casbook_", help[, label `reason`]).
+// Each entry is COUNTER(field and JSON key, metric after "casbook_", help[, `reason` label]).
 #pragma once
 
 // clang-format off
-// SessionSlot, summed up in BookActivity.
+// Stored in each SessionSlot, and summed in BookActivity.
 #define CASBOOK_SESSION_COUNTERS(COUNTER) \
   COUNTER(commits, "commits_total", "Commits of every kind") \
   COUNTER(payments, "payments_total", "Payments executed") \
@@ -17,20 +17,20 @@
   COUNTER(slow_lane, "slow_lane_total", \
           "Payments that took the slower commit path for contended accounts")
 
-// JournalLines, JournalStatus.
+// Stored in JournalLines, and reported in JournalStatus.
 #define CASBOOK_JOURNAL_COUNTERS(COUNTER) \
   COUNTER(segments, "journal_segments", "Journal segment files on disk") \
   COUNTER(checkpoint_failures, "checkpoint_failures_total", "Checkpoints that failed") \
   COUNTER(files_lost, "files_lost_total", \
           "Times that the book's file was removed or replaced and the daemon rebuilt it")
 
-// ReplicationLines, ClusterStatus.
+// Stored in ReplicationLines, and reported in ClusterStatus.
 #define CASBOOK_NODE_COUNTERS(COUNTER) \
   COUNTER(digests, "digests_total", "Digests of the book that this node computed or compared") \
   COUNTER(elections, "elections_total", "Elections that this node won") \
   COUNTER(step_downs, "step_downs_total", "Times that this node stopped being the leader")
 
-// TransportCounts, ReplicationLines, ClusterStatus.
+// Counted in TransportCounts, stored in ReplicationLines, and reported in ClusterStatus.
 #define CASBOOK_NETWORK_COUNTERS(COUNTER) \
   COUNTER(datagrams_sent, "datagrams_sent_total", "Datagrams sent") \
   COUNTER(datagrams_received, "datagrams_received_total", "Datagrams received") \
@@ -50,7 +50,6 @@
           "Replies rejected because the node's disk is not the one that it had before")
 // clang-format on
 
-// Adds a counter of `lines` to that of `status`. Relaxed: statistics.
+// Adds a counter of `lines` to `status`. The load is relaxed because it is only a statistic.
 #define CASBOOK_READ_COUNTER(name, ...) status.name += lines.name.load_relaxed();
-// Makes an element of a JSON object of a counter of `status`.
 #define CASBOOK_COUNTER_JSON(name, ...) {#name, status.name},

@@ -1,4 +1,4 @@
-// Giving a file its room and its bytes, whatever signals come. Both return an errno, or 0.
+// Writes and allocates files despite signals. Both functions return an errno, or 0 on success.
 #pragma once
 
 #include <cstddef>
@@ -8,8 +8,8 @@
 namespace casbook::arena {
 
 int write_whole(int fd, uint64_t offset, std::span<const std::byte> bytes);
-// Allocates [from, to), which holds no data yet. Writes zeros where fallocate is missing, forbidden
-// or interrupted: a tmpfs undoes an interrupted call, so under a periodic signal none would end.
+// Allocates [from, to), which must hold no data. Writes zeros if fallocate is unavailable or is
+// interrupted, because tmpfs undoes an interrupted call and a periodic signal could starve retries.
 int allocate_range(int fd, uint64_t from, uint64_t to);
 
 }  // namespace casbook::arena

@@ -44,7 +44,7 @@ void request_huge_pages(std::byte* base, uint64_t bytes) {
   uint32_t refusals = 0;  // in a row
   for (uint64_t at = -reinterpret_cast<uintptr_t>(base) % kHugePageBytes;
        at + kHugePageBytes <= bytes && refusals < kHugeRefusalsMax; at += kHugePageBytes) {
-    // The kernel collapses only where there is a page. A store would be SIGBUS on a full tmpfs.
+    // Collapsing needs an existing page. Creating it by a store would raise SIGBUS on a full tmpfs.
     const bool is_given = madvise(base + at, kPageBytes, MADV_POPULATE_WRITE) == 0 &&
                           madvise(base + at, kHugePageBytes, kAdviceCollapse) == 0;
     refusals = is_given ? 0 : refusals + 1;

@@ -1,8 +1,8 @@
-// Pages of 2 MiB for a book on an ordinary tmpfs. A payment among a million accounts then walks no
-// page tables, and a process that attaches meets a GiB in 512 faults.
+// Backs a book on an ordinary tmpfs with 2 MiB pages. This avoids page-table walks in large books,
+// and a process that attaches needs only 512 page faults per GiB.
 //
-// Linux gives them on request (MADV_COLLAPSE, since 6.1), unless shmem_enabled says "deny" or the
-// process has switched them off (PR_SET_THP_DISABLE). Without them a book works the same, slower.
+// Linux 6.1 provides them through MADV_COLLAPSE, unless shmem_enabled is "deny" or the process has
+// set PR_SET_THP_DISABLE. A book also works without them, but more slowly.
 #pragma once
 
 #include <cstddef>
@@ -21,8 +21,8 @@ void allocate_huge_pages(const OsFile& file, uint64_t bytes);
 // Does the same for the whole huge pages within a mapped range, and keeps their contents.
 void request_huge_pages(std::byte* base, uint64_t bytes);
 
-// Reserves addresses at which the file's huge pages can be mapped whole; the caller maps the file
-// over them. Null: the kernel's own choice will do, or there are none.
+// Reserves an address range that is aligned for huge pages, over which the caller maps the file.
+// Returns null if the file is small or not on a tmpfs, or if the reservation fails.
 std::byte* reserve_aligned_addresses(const OsFile& file, uint64_t bytes);
 
 }  // namespace casbook::arena

@@ -5,7 +5,7 @@
 namespace casbook::arena {
 namespace {
 
-// Means nothing on a file that is only read, and tells this descriptor from others of the book.
+// O_APPEND has no effect on a read-only descriptor, so it can mark the descriptor as ours.
 constexpr int kWatchMark = O_APPEND;
 
 bool shows_life_lock(int fd, uint32_t slot) {

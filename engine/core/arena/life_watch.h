@@ -1,14 +1,14 @@
-// Asks whether attachments live, as is_attachment_alive() does, without opening a file each time.
+// Checks whether attachments are alive, like is_attachment_alive(), but keeps the file open.
 //
-// The descriptor that it keeps may be closed by the host program, and its number reused. So it is
-// believed only when it shows the life lock; a verdict of death is that of a fresh LifeProbe.
+// The application may close the descriptor and reuse its number. The watch therefore trusts it only
+// if it shows the life lock, and confirms every death with a fresh LifeProbe.
 #pragma once
 
 #include "arena/attachment.h"
 
 namespace casbook::arena {
 
-// Any thread. Opens the file at the first question.
+// Thread-safe. Opens the file on first use.
 class LifeWatch {
  public:
   explicit LifeWatch(const Mapping& mapping) : mapping_(mapping) {}
@@ -16,7 +16,7 @@ class LifeWatch {
   LifeWatch(const LifeWatch&) = delete;
   LifeWatch& operator=(const LifeWatch&) = delete;
 
-  // One system call for an attachment that lives.
+  // Costs one system call if the attachment is alive.
   bool is_alive(AttachmentRef ref) const;
 
  private:
@@ -24,7 +24,7 @@ class LifeWatch {
   void reopen(uint64_t fd_1) const;
 
   const Mapping& mapping_;
-  mutable base::AtomicU64 fd_1_{};  // the descriptor + 1; 0: none
+  mutable base::AtomicU64 fd_1_{};  // the descriptor + 1, or 0 if none is open
 };
 
 }  // namespace casbook::arena

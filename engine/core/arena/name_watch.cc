@@ -21,7 +21,7 @@ void NameWatch::begin(const std::string& path, const FileIdentity& file) {
   file_ = file;
   struct stat status;
   directory_ = ::open(directory_path_.c_str(), kDirectoryFlags);
-  // Without a descriptor each look opens the directory anew.
+  // If the directory could not be opened, each check tries again.
   if (directory_ >= 0 ? fstat(directory_, &status) == 0
                       : stat(directory_path_.c_str(), &status) == 0)
     directory_identity_ = identity_of(status);
@@ -50,12 +50,12 @@ bool NameWatch::is_there() const {
   return !is_own_directory(anew.fd()) || find(anew.fd()) != Found::another;
 }
 
-// Once it is gone each call looks again: the file may get its name back.
+// A negative result is not cached, because the file may get its name back.
 bool NameWatch::look(uint64_t clock_ms) const {
-  const int error_number = errno;  // of whom a signal handler interrupted
+  const int error_number = errno;  // preserved because this may run in a signal handler
   const bool is_found = is_there();
   errno = error_number;
-  // Relaxed: other threads look for themselves, or believe this look.
+  // Relaxed: another thread either uses this result or repeats the check.
   looked_ms_.store_relaxed(is_found ? clock_ms : kNever);
   if (is_found)
     lost_ns_.store_relaxed(0);

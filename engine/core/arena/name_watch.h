@@ -1,8 +1,8 @@
-// Whether a mapped file still has the name that it was attached by. What is committed in a file
-// that was removed, renamed or replaced is in no book that the next caller finds.
+// Checks that a mapped file still has the name under which it was attached. Commits to a file that
+// was removed, renamed or replaced are invisible to every process that attaches later.
 //
-// The name is looked up in the directory that was opened at attach, so a process that changes its
-// root, its mounts or its user sees what it saw before. What cannot be looked at counts as there.
+// The lookup uses the directory that was opened at attach, so a change of root, mounts or user does
+// not affect it. If the lookup is impossible, the file counts as present.
 #pragma once
 
 #include <string>
@@ -13,7 +13,7 @@
 
 namespace casbook::arena {
 
-// Any thread, and a signal handler. Costs nothing while no look is due, else a system call.
+// Thread-safe and async-signal-safe. Makes a system call only when a check is due.
 class NameWatch {
  public:
   NameWatch() = default;
@@ -21,19 +21,19 @@ class NameWatch {
   NameWatch(const NameWatch&) = delete;
   NameWatch& operator=(const NameWatch&) = delete;
 
-  // `path` is absolute, and named `file` just now.
+  // Precondition: `path` is absolute and has just been resolved to `file`.
   void begin(const std::string& path, const FileIdentity& file);
 
-  // False: the name is gone, or another file has it. Looks when the last look of this process is
-  // kNameLookMs old. `clock_ms`: of any clock; it may jump.
+  // Returns false if the name is gone or belongs to another file. A positive result is cached for
+  // kNameLookMs. `clock_ms` may come from any clock, even one that jumps.
   bool holds(int64_t clock_ms) const {
-    // Relaxed: an old value costs a look. Unsigned: a clock that was set back counts as passed.
+    // Relaxed: a stale value only causes a check. So does a clock that was set back.
     return static_cast<uint64_t>(clock_ms) - looked_ms_.load_relaxed() < kNameLookMs ||
            look(static_cast<uint64_t>(clock_ms));
   }
-  // The same, as of now.
+  // Checks now, without using the cached result.
   bool holds() const { return look(kNever); }
-  // CLOCK_MONOTONIC, of the first look that did not find it; 0: the last look did.
+  // Returns when the name was first found missing (CLOCK_MONOTONIC), or 0 if it is present.
   int64_t lost_since_ns() const { return static_cast<int64_t>(lost_ns_.load_relaxed()); }
 
  private:
@@ -46,7 +46,7 @@ class NameWatch {
   Found find(int directory) const;
 
   mutable base::AtomicU64 looked_ms_{}, lost_ns_{};
-  int directory_ = -1;  // closed by hand: the host may have closed it, and use its number
+  int directory_ = -1;  // not an OsFile, because the application may close it and reuse the number
   FileIdentity directory_identity_, file_;
   std::string directory_path_, name_;
 };

@@ -1,7 +1,7 @@
-// How often calls were refused, by code: without a record, and with one (denials).
+// Counts refused calls by code. A denial is a refusal that is recorded under the payment ID.
 //
-// One word per code, from byte 512 of the header page on, between FixedHeader and the control
-// lines. Statistics that begin at zero with each file, in all formats. Writer: sessions.
+// Each code has one word in the header page, between FixedHeader and the control lines. Sessions
+// write the counters, which exist in all formats and start at zero in each new file.
 #pragma once
 
 #include <iterator>

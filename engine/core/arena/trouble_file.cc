@@ -65,7 +65,7 @@ std::string read_trouble_file(const std::string& directory, const std::string& b
   const OsFile file = open_to_look(trouble_path(directory, book));
   struct stat own, of_book;
   if (!file.is_open() || !is_byte_locked(file, 0) || fstat(file.fd(), &own) != 0) return {};
-  // Any user can make a file in /dev/shm, and give advice in it.
+  // Any user can create a file in /dev/shm, so ignore one whose owner is unrelated to the book.
   if (stat_book(directory, book, of_book) && own.st_uid != 0 && own.st_uid != of_book.st_uid &&
       own.st_gid != of_book.st_gid)
     return {};

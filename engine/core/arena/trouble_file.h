@@ -1,10 +1,10 @@
-// The text in which a daemon says what is wrong: DIRECTORY/.casbook-troubles.BOOK. It lies beside
-// the arena, so it is there before the first arena, outlasts each exchange, and fits any format.
+// The file in which a daemon reports its troubles: DIRECTORY/.casbook-troubles.BOOK. It is separate
+// from the arena, so it works before an arena exists, across replacements, and with any format.
 //
-//   0  8 bytes   XXH3 of the rest: a reader that meets a write reads again
-//   8  the rest  text, filled up with zeros to kTroubleFileBytes
+//   0  8 bytes   XXH3 of the rest, by which a reader detects a concurrent write and retries
+//   8  the rest  text, padded with zeros to kTroubleFileBytes
 //
-// The daemon holds a lock on the first byte. Without that lock the file says nothing.
+// The daemon holds a lock on the first byte. Readers ignore a file without that lock.
 #pragma once
 
 #include <string>
@@ -16,7 +16,7 @@ namespace casbook::arena {
 
 constexpr size_t kTroubleFileBytes = 16 * 1024;
 
-// Not thread-safe. It keeps its descriptor and its room: both may be what is short later.
+// Not thread-safe. Keeps its descriptor and its space, so that it can report a shortage of either.
 class TroubleFile {
  public:
   TroubleFile(const std::string& directory, const std::string& book);
@@ -24,8 +24,8 @@ class TroubleFile {
   TroubleFile(const TroubleFile&) = delete;
   TroubleFile& operator=(const TroubleFile&) = delete;
 
-  // Replaces the text; what does not fit is cut off. Makes the file if it is missing, and lets the
-  // readers of the book read it. Does nothing while another daemon has it, or it cannot be made.
+  // Replaces the text, truncating it to fit. Creates the file if needed, readable by the book's
+  // readers. Does nothing if another daemon owns the file or it cannot be created.
   void write(std::string_view text);
 
  private:
@@ -35,7 +35,7 @@ class TroubleFile {
   OsFile file_;
 };
 
-// Returns the text of the living daemon of that book; else an empty one.
+// Returns the text of the book's running daemon, or an empty string if there is none.
 std::string read_trouble_file(const std::string& directory, const std::string& book);
 // Removes the file if a dead daemon left it. Returns false if its daemon lives.
 bool remove_stale_trouble_file(const std::string& directory, const std::string& book);

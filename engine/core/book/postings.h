@@ -1,4 +1,4 @@
-// What can be said of postings by themselves.
+// Checks of a payment that do not read the book.
 #pragma once
 
 #include <algorithm>
@@ -13,7 +13,7 @@
 
 namespace casbook::book {
 
-// Judges each posting and not their net: no money passes through a frozen account.
+// Checks each posting rather than the net amount, so no money passes through a frozen account.
 inline bool is_frozen_for(const Payment& payment, uint32_t account, uint64_t traits) {
   if (!(traits & (kDebitsFrozen | kCreditsFrozen))) return false;
   const auto postings = postings_of(payment);

@@ -1,5 +1,5 @@
-// Filling the cells of a store that nobody else sees yet, by one thread. Each word brings its
-// version along, and a cell is of the version of its newest word (I1).
+// Fills the cells of a store that is still private to one thread. Each word keeps its version, and
+// a cell gets the version of its newest word (I1).
 #pragma once
 
 #include <algorithm>
@@ -8,7 +8,7 @@
 
 namespace casbook::commit {
 
-// Of a word that is put several times the newest version stays.
+// A word that is written several times keeps the highest version.
 inline void put_word(const Store& store, Unit unit, uint32_t word, uint64_t value,
                      uint64_t version) {
   Cell& cell = store.cell(unit);

@@ -1,9 +1,9 @@
-// How payment ids stand in a cell of their table: the head of the bucket, in the cell's first cache
-// line, says which entries are in use and has a print of each id; an entry has a line of its own.
+// The layout of a bucket of payment IDs. Its first cache line shows which entries are in use, and
+// has a fingerprint ("print") of each ID. Each entry has a cache line of its own.
 //
 //   word 0   OVER     see book/ids/payment_ids.h
 //        1   GONE
-//        2   prints: one of each entry, the first lowest; 0 = free, all ones = goes on from another
+//        2   one print per entry, from the low bits up; 0 = free, all ones = rest of a long ID
 //        3   entries of 4 words: the id, the answer, a hash of the content
 //
 // Buckets have 7 entries; 3 in a book of release 0.1 until it is upgraded.
@@ -29,16 +29,15 @@ struct IdBucket {
     const uint32_t at = print_bits * entry;
     return (prints & ~(print_mask() << at)) | print << at;
   }
-  // Whether any entry has this print.
   constexpr bool has(uint64_t prints, uint64_t print) const { return zeros(prints ^ print * ones); }
-  // The first free entry; `entries`: none is.
+  // Returns the index of the first free entry, or `entries` if the bucket is full.
   constexpr uint32_t first_free(uint64_t prints) const {
     const uint64_t free = zeros(prints);
     return free == 0 ? entries : static_cast<uint32_t>(std::countr_zero(free)) * reciprocal >> 9;
   }
 
  private:
-  // The top bit of each print that is 0; above the lowest of them perhaps of others too.
+  // Returns the top bit of each zero print. Bits above the lowest one may be false positives.
   constexpr uint64_t zeros(uint64_t prints) const { return (prints - ones) & ~prints & tops; }
 };
 
@@ -57,7 +56,7 @@ constexpr bool is_first_free_exact(const IdBucket& bucket) {
 }
 static_assert(is_first_free_exact(kIdBuckets[0]) && is_first_free_exact(kIdBuckets[1]));
 
-// Words of a cell in each table.
+// Returns the number of words in a cell of the table.
 constexpr uint32_t table_words(const arena::Geometry& geometry, uint32_t table) {
   constexpr uint32_t kWords[arena::kCellTableCount] = {15, 7, 15, 3, 15, 0, 31, 15, 31, 31, 3};
   return table == static_cast<uint32_t>(arena::CellTable::payments)

@@ -1,9 +1,9 @@
-// What an arena of format 8 has at the end of three regions. It follows from the geometry, so a
-// book that is rebuilt from a journal of format 7 has it too, and all hosts of a group the same.
+// The space that format 8 adds at the end of three regions. It depends only on the geometry, so it
+// is the same on all hosts of a cluster, and in a book rebuilt from a journal of format 7.
 //
-//   behind the session slots   the lines in which sessions wait for leases: lease/lines.h
-//   behind the descriptors     a WideBody for each session
-//   behind the leases          holds, settings, slots and incarnations: arena::extent_of()
+//   after the session slots   the lines in which sessions wait for leases: lease/lines.h
+//   after the descriptors     a WideBody for each session
+//   after the leases          holds, settings, slots and incarnations: arena::extent_of()
 #pragma once
 
 #include <algorithm>

@@ -1,28 +1,27 @@
-// The owner's way through a payment that nobody is in the way of: the steps of Executor::advance(),
-// each once, on cells and words that are known from the start. All of it inline: it is most of what
-// a payment costs.
+// The owner's fast path for an uncontended payment. It runs each step of Executor::advance() once,
+// on cells that are known in advance. It is inline because it is most of a payment's cost.
 //
-// Whatever was not as expected, it stops where it is and the payment is run from its record, as a
-// helper would: that finds the locks that were taken, or that it was brought to its end meanwhile.
+// If anything unexpected happens, it stops, and the owner runs the payment from its record as a
+// helper would. That run finds the locks already taken, or finds that a helper has finished.
 //
-// It looks at no status. A helper may have decided the payment and released a cell to the version
-// that it had (a lease that is only checked; any cell, if the term has ended): the lock that the
-// owner then puts there is a leftover, which the release below or run() removes. Nor can it claim
-// what was aborted, though it does not ask:
-//   conflict   has a cell that left its version for good, so one of the locks fails
-//   refused    a lease has another token for good, so the owner finds it, too
-//   sealed     has a mark in the log that ends the term. It lies at `from` or above: an own claim
-//              below `from` is of this term or an earlier one, or `from` was the tail, and the gate
-//              was read after that. Slots fill contiguously, so the owner meets the mark first.
-// Nor what was claimed by a helper: the record was published when all slots below `from` were
-// filled, so its claim lies at `from` or above, and the owner meets it.
+// The fast path never reads the status. A helper may have decided the payment and released a cell
+// to its old version (a lease that is only checked, or any cell if the term has ended). The owner
+// may then lock it again, and the release below or run() removes that lock. The owner cannot claim
+// a log slot for a payment that a helper has decided:
+// - After a conflict, a cell has permanently left its version, so one of the locks fails.
+// - After a refusal, the lease permanently has another token, which the owner also sees.
+// - After a seal, the mark that ends the term is at `from` or above: either the owner's claim below
+//   `from` is of this term or an earlier one, or `from` was the tail and the gate was read after
+//   it. Slots fill contiguously, so the owner meets the mark first.
+// - A helper's claim is at `from` or above, where the owner meets it, because all slots below
+//   `from` were filled before the record was published.
 #pragma once
 
 #include "commit/executor.h"
 
 namespace casbook::commit {
 
-// Of a cell that the payment has locked. A CAS that fails: a helper has written the word.
+// Writes a word of a cell that the payment has locked. If the CAS fails, a helper has written it.
 [[gnu::always_inline]] inline void write_word(Word& word, uint64_t value, uint64_t position) {
   // [word] Acquire: version before value.
   const uint64_t version = word.hi.load_acquire();
@@ -38,14 +37,13 @@ namespace casbook::commit {
   static_assert(make_status(7, State::undecided) + 1 == make_status(7, State::committed));
 }
 
-// The slot that it took, or a helper for it; 0: it is not to be had this way.
+// Returns the LSN that the owner or a helper has claimed, or 0 if the slow path is needed.
 [[gnu::always_inline]] inline uint64_t Executor::claim_payment(uint64_t reference, uint64_t from) {
-  constexpr uint64_t kSlotsMax = 64;  // further behind the end it is quicker to ask for the tail
+  constexpr uint64_t kSlotsMax = 64;  // beyond this distance, reading the tail is faster
   const uint64_t ring = store_.ring_slots();
   for (uint64_t p = from; p - from < kSlotsMax;) {
     LogSlot& slot = store_.slot(p);
-    // Has its line gone to another payer meanwhile, it comes to be written, and not first to be
-    // read.
+    // Fetch the cache line for writing at once, in case another payer has taken it.
     base::prefetch_for_write(&slot);
     const uint64_t lsn = slot.lo.load_acquire();  // [claim]
     const uint64_t content = slot.hi.load_relaxed();
@@ -63,13 +61,13 @@ namespace casbook::commit {
   return 0;
 }
 
-// Locks are taken by ascending address. By index: a branch would go wrong every other time.
+// Locks in address order. It uses an index because a branch would be mispredicted half the time.
 [[gnu::always_inline]] inline bool lock_two_accounts(const PaymentRun& payment,
                                                      uint64_t reference) {
   const auto& account = payment.account;
   const auto& version = payment.words.version;
   const size_t lower = account[0] > account[1];
-  // [lock] The record was published before: whoever sees a lock can help.
+  // [lock] The record is already published, so any session that sees the lock can help.
   if (!account[lower]->state.cas_acq_rel(version[lower], reference)) return false;
   base::fault_point(base::FaultPoint::commit_after_first_lock);
   return account[lower ^ 1]->state.cas_acq_rel(version[lower ^ 1], reference);  // [lock]
@@ -89,7 +87,7 @@ namespace casbook::commit {
                                                    uint64_t reference, uint64_t position) {
   write_word(account.word(kPaidAvailable), after, position);
   base::fault_point(base::FaultPoint::commit_after_first_word);
-  // [release] The word above is visible to whoever sees the cell free.
+  // [release] A reader that sees the cell unlocked also sees the word written above.
   account.state.cas_acq_rel(reference, position);
   base::fault_point(base::FaultPoint::commit_after_first_release);
 }

@@ -1,4 +1,4 @@
-// The cells of a commit that involves several: a lease with its home, its seat, or other leases.
+// Collects the cells of a lease commit that has several, such as a lease, its home and its seat.
 #pragma once
 
 #include <algorithm>
@@ -23,16 +23,16 @@ class Draft {
     is_torn_ |= room_[index].version() != slot.version();
     return room_[index];
   }
-  // The same, and no other key of this draft gets the cell.
+  // Works like add(), and keeps other keys of this draft from taking the cell.
   Slot& claim(const Slot& slot) {
     claimed_ |= uint64_t{1} << index_of(slot.unit());
     return add(slot);
   }
   bool is_claimed(Unit unit) const { return claimed_ >> index_of(unit) & 1; }
-  // A cell was read at two versions: plan again.
+  // Returns whether a cell was read at two versions, in which case the caller must plan again.
   bool is_torn() const { return is_torn_; }
 
-  // In the order of the cells, which spares the set the sorting of its entries.
+  // Adds the cells in ascending order, so that the write set need not sort its entries.
   void add_to(commit::WriteSet& set) const {
     const Slot* sorted[kSlotsMax];
     for (uint32_t i = 0; i < count_; ++i) sorted[i] = &room_[i];

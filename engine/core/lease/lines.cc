@@ -18,11 +18,11 @@ int64_t line_time(int64_t ns) {
   return ns;
 }
 
-// Returns the new count. A lost CAS is another waiter's success.
+// Increments the word and returns its new value. Progress: a CAS fails only if another succeeds.
 uint64_t count_up(base::AtomicU64& word) {
   for (;;) {
     const uint64_t seen = word.load_relaxed();
-    if (word.cas_acq_rel(seen, seen + 1)) return seen + 1;  // [line] Release: behind the entry
+    if (word.cas_acq_rel(seen, seen + 1)) return seen + 1;  // [line] Release: publishes the entry
   }
 }
 
@@ -31,7 +31,7 @@ uint64_t count_up(base::AtomicU64& word) {
 int64_t pid_of(const arena::Mapping& mapping, arena::AttachmentRef ref) {
   if (ref.index() >= mapping.geometry().attachments) return 0;
   const auto& slot = mapping.region<arena::AttachmentSlot>(arena::Region::attachments)[ref.index()];
-  // Relaxed: for people.
+  // Relaxed: the result is only displayed.
   if (arena::slot_generation(slot.state.load_relaxed()) != ref.generation()) return 0;
   return static_cast<int64_t>(slot.pid.load_relaxed());
 }
@@ -100,7 +100,7 @@ Lines::Earlier Lines::find_first(uint64_t hash, Ticket before) const {
   }
 }
 
-// A waiter that the kernel finds asleep lives. Only if it finds none are the dead removed.
+// Checks for dead waiters only if the notification woke no thread, since a sleeper is alive.
 void Lines::call_first_slow(uint64_t hash) const {
   const Earlier oldest = scan(hash, kNoTicket);
   if (oldest.count == 0 || arena::notify(waiters_[oldest.session].event)) return;
@@ -113,7 +113,7 @@ std::vector<Lines::Waiting> Lines::list() const {
   for (uint32_t session = 0; board_ && session < store_.sessions(); ++session) {
     const Ticket ticket = entries_[session].lo.load_acquire();  // [line]
     if (ticket == 0) continue;
-    // Relaxed: for people.
+    // Relaxed: the values are only displayed.
     const WaiterLines& lines = waiters_[session];
     const arena::AttachmentRef owner{lines.attachment.load_relaxed()};
     if (!owners_.is_alive(owner)) continue;
@@ -144,9 +144,9 @@ Waiter::Waiter(const Lines& lines, uint32_t session, const AcquireOptions& optio
   own_.permits.store_relaxed(options.permits);
 }
 
-// Two rounds at most: others only clear it.
+// The loop runs at most twice, because other sessions only ever clear the entry.
 void Waiter::write_entry(base::Pair entry) {
-  // [line] LINEARIZATION POINT of joining and leaving. Release: behind the WaiterLines.
+  // [line] LINEARIZATION POINT of joining and leaving. Release: publishes the WaiterLines.
   while (!entry_.cas16_acq_rel({entry_.lo.load_relaxed(), entry_.hi.load_relaxed()}, entry)) {
   }
 }
@@ -154,9 +154,9 @@ void Waiter::write_entry(base::Pair entry) {
 void Waiter::stand_in(uint64_t hash) {
   if (hash_ != hash) leave();
   own_.due_ns.store_relaxed(static_cast<uint64_t>(base::monotonic_ns()));
-  if (entry_.lo.load_relaxed() == ticket_) return;  // if that is stale, the next look sees it
+  if (entry_.lo.load_relaxed() == ticket_) return;  // the next poll corrects a stale read
   hash_ = hash;
-  // An old ticket may come to stand before the one that took itself for the first.
+  // An old ticket can rejoin ahead of the waiter that the hint names as first.
   base::AtomicU64& first = lines_.bucket(hash).first;
   if (first.load_relaxed() >= ticket_) first.store_relaxed(0);
   write_entry({ticket_, hash});

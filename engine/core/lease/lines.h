@@ -1,18 +1,20 @@
 // The lines in which callers wait for leases: first come, first served.
 //
-// A line is no list. Each session has one entry {ticket, hash of the name}; the line of a name is
-// the entries with its hash, in the order of their tickets. So joining and leaving are one CAS
-// each, their linearization points, and a crash leaves no link broken. Lines are of this host and
-// this file, outside the log: they decide who tries next, never who holds a lease.
+// A line is not a linked list. Each session has one entry {ticket, hash of the name}, and a name's
+// line consists of the entries with its hash, ordered by ticket. Joining and leaving each take one
+// CAS, their linearization point, so a crash cannot break a line. Lines are local to this file and
+// are not logged. They decide who tries next, but never who holds a lease.
 //
 // Q1  A caller is granted a free lease only if it saw no earlier ticket in its line.
-// Q2  Each waiter sleeps on an event of its own. A release, and a waiter that leaves, wake the
-//     first alone. The first also looks every 10 ms, since an expiry or a death raises no event.
-// Q3  A caller that finds the first waiter dead, or kPatienceNs late for its next look, removes its
-//     entry. A stopped waiter that goes on joins again with the ticket that it had.
+// Q2  Each waiter sleeps on an event of its own. A release, and a waiter that leaves, wake only
+//     the first. The first also polls every 10 ms, since an expiry or a death raises no event.
+// Q3  A caller that finds the first waiter dead, or kPatienceNs late for its next poll, removes its
+//     entry. A stopped waiter that resumes joins again with its original ticket.
 //
-// Crash windows: N1 entry written, join not counted: unseen, or removed by Q3. N2 asleep, or
-// granted and still in line: Q3. N3 released or left, the next not woken: it looks by itself.
+// Crash windows:
+// - N1 The entry is written but the join is not counted. It is ignored, or removed by Q3.
+// - N2 The waiter is asleep, or has the lease and is still in line. Q3 removes it.
+// - N3 The next waiter was not woken after a release or departure. It polls by itself.
 #pragma once
 
 #include <vector>
@@ -25,20 +27,21 @@ namespace casbook::lease {
 using Ticket = uint64_t;
 constexpr Ticket kNoTicket = UINT64_MAX;  // behind every waiter
 
-constexpr int64_t kLookNs = 10'000'000;      // the nth in line looks every n times this,
-constexpr int64_t kLookNsMax = 500'000'000;  // in case the holder and all before it died together
+// The nth waiter polls every n * kLookNs, in case the holder and all earlier waiters have died.
+constexpr int64_t kLookNs = 10'000'000;
+constexpr int64_t kLookNsMax = 500'000'000;
 constexpr int64_t kPatienceNs = 50'000'000;
 #ifdef CASBOOK_INSTRUMENTED
-// Tests of order and of wake-ups stretch these three, so that nothing happens by a time-out.
+// Tests of order and wake-ups lengthen these durations, so that no timeout hides a fault.
 inline int64_t line_time_factor = 1;
 #endif
 
-// Behind the session slots, in format 8: a LineBoard, a WaiterLines for each session, an entry
-// (AtomicPair) for each session. All zero at first.
-struct LineBucket {          // of the names whose hashes end alike. Writers: waiters, releasers
+// From format 8, the session slots are followed by a LineBoard, a WaiterLines for each session, and
+// an entry (AtomicPair) for each session. All start as zeros.
+struct LineBucket {  // shared by names with the same low hash bits; waiters and releasers write it
   base::AtomicU64 joins;     // +0
   base::AtomicU64 empty_at;  // +8   `joins` before a scan that found no entry of this bucket
-  base::AtomicU64 first;     // +16  a ticket that found itself first: spares the scan
+  base::AtomicU64 first;     // +16  a hint of the first ticket, which saves a scan
   base::AtomicU64 reserved;
 };
 constexpr uint32_t kLineBuckets = 256;
@@ -46,11 +49,11 @@ struct LineBoard {
   base::AtomicU64 tickets, reserved[7];
   LineBucket buckets[kLineBuckets];  // +64
 };
-struct WaiterLines {  // writer: the waiter; the event also its wakers
+struct WaiterLines {  // written by the waiter, and `event` also by those that wake it
   arena::EventLine event;
   base::AtomicU64 attachment;                      // +64
-  base::AtomicU64 since_ns, due_ns;                // +72  CLOCK_MONOTONIC; due: its next look
-  base::AtomicU64 owner_id, permits, reserved[3];  // +88  for people
+  base::AtomicU64 since_ns, due_ns;                // +72  CLOCK_MONOTONIC; due_ns is its next poll
+  base::AtomicU64 owner_id, permits, reserved[3];  // +88  only displayed
 };
 static_assert(sizeof(LineBoard) == 8256 && std::has_unique_object_representations_v<LineBoard>);
 static_assert(sizeof(WaiterLines) == 128 && std::has_unique_object_representations_v<WaiterLines>);
@@ -65,7 +68,7 @@ class Lines {
 
   // False in format 7, where every line is empty.
   bool exist() const { return board_ != nullptr; }
-  // Q1. Two loads while the line is empty.
+  // Returns whether an earlier ticket is waiting (Q1). Costs two loads if the line is empty.
   bool has_earlier(uint64_t hash, Ticket ticket) const {
     return may_have_waiters(hash) && known_first(hash) != ticket &&
            find_first(hash, ticket).count != 0;
@@ -83,7 +86,7 @@ class Lines {
     Ticket ticket;
     LeaseWaiter waiter;
   };
-  // Returns the waiters that live, by hash and ticket. Writes nothing.
+  // Returns the live waiters, sorted by hash and ticket. Writes nothing.
   std::vector<Waiting> list() const;
 
  private:
@@ -101,7 +104,7 @@ class Lines {
   }
   Ticket known_first(uint64_t hash) const;
   Earlier scan(uint64_t hash, Ticket before) const;
-  // As scan(), after Q3.
+  // Works like scan(), but removes dead or overdue waiters from the head of the line (Q3).
   Earlier find_first(uint64_t hash, Ticket before) const;
   bool is_gone(uint32_t session) const;
   void call_first_slow(uint64_t hash) const;
@@ -123,9 +126,9 @@ class Waiter {
 
   Ticket ticket() const { return ticket_; }
   arena::EventLine& event() const { return own_.event; }
-  // Joins this line unless it stands there, and leaves any other.
+  // Joins this line unless the waiter is already in it, and leaves any other line.
   void stand_in(uint64_t hash);
-  // Returns when it has to look again, on CLOCK_MONOTONIC, and promises that to the others.
+  // Publishes and returns the time of the waiter's next poll, on CLOCK_MONOTONIC.
   int64_t plan_look(int64_t now_ns);
 
  private:
@@ -139,7 +142,7 @@ class Waiter {
   std::optional<uint64_t> hash_;
 };
 
-// Returns the pid of an attachment, for people; 0: its slot has been given on.
+// Returns an attachment's pid for display, or 0 if its slot has been reused.
 int64_t pid_of(const arena::Mapping& mapping, arena::AttachmentRef ref);
 
 }  // namespace casbook::lease

@@ -2,7 +2,7 @@
 
 namespace casbook::lease {
 
-// A follower has the deadlines of the leader's clock. There a lease has what a failover would give.
+// Deadlines use the leader's clock, so a follower reports the full TTL that a failover would give.
 int64_t Listing::deadline_here(const Slot& slot, int64_t now_ns) const {
   const bool follows = store_.replication().role.load_relaxed() ==
                        static_cast<uint64_t>(arena::ReplicaRole::following);
@@ -14,7 +14,7 @@ std::vector<Lines::Waiting> Listing::list_waiters() const {
   if (lines_.exist()) return lines_.list();
   std::vector<Lines::Waiting> list;
   for (uint32_t s = 0; s < store_.sessions(); ++s) {
-    // Relaxed: for people. The mark of a dead session stays, so its owner is looked at as well.
+    // Relaxed: only displayed. A dead session leaves its mark behind, so check its owner too.
     const arena::SessionSlot& session = store_.session(s);
     const Unit unit = session.waiting_on.load_relaxed() - 1;
     const arena::AttachmentRef owner{session.owner.hi.load_relaxed()};
@@ -85,7 +85,7 @@ LeaseStatus Listing::status(std::string_view name, Position token) const {
   const int64_t now = base::boot_clock_ns();
   LeaseStatus status{.state = LeaseState::released, .lease = {.token = token}};
   Slot slot;
-  // Free seats above the counted ones may still know of a revocation.
+  // A free seat beyond the counted ones may still record a revocation.
   for (uint32_t seat = 0, seats = 0; seat <= kSharedLease; ++seat) {
     const bool exists = table_.find(key.at_seat(seat), nullptr, slot);
     if (!exists && seat > seats) break;

@@ -1,5 +1,5 @@
-// Who holds leases and who waits for them. Writes nothing, so observers may ask. Each holder is
-// read at one moment, a list of them is not.
+// Lists the holders and waiters of leases. It writes nothing, so it works on a read-only book. Each
+// holder is read atomically, but a list is not a snapshot.
 #pragma once
 
 #include <vector>

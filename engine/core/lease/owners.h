@@ -1,4 +1,4 @@
-// Who holds a slot, and whether another owner may take it.
+// Identifies the holder of a lease slot, and decides whether another owner may take it.
 #pragma once
 
 #include "arena/life_watch.h"
@@ -8,7 +8,7 @@ namespace casbook::lease {
 
 class Owners {
  public:
-  // `self`: {} for an observer. Without a watch each question about a life opens the book's file.
+  // `self` is {} for an observer. Without a watch, each liveness check opens the book's file.
   Owners(const commit::Store& store, arena::AttachmentRef self, const arena::LifeWatch* watch)
       : mapping_(store.mapping()),
         self_(self),
@@ -16,7 +16,7 @@ class Owners {
         holder_{self.value, mapping_.header().incarnation} {}
 
   arena::AttachmentRef self() const { return self_; }
-  // From now on it acquires for that holder, whose calls may come from any host.
+  // Makes later acquisitions on behalf of `holder`, whose calls may come from any host.
   void act_as(const arena::HolderName& holder) {
     holder_ = holder;
     spans_hosts_ = true;
@@ -30,7 +30,7 @@ class Owners {
     if (ref == self_ && ref.value != 0) return true;
     return watch_ ? watch_->is_alive(ref) : arena::is_attachment_alive(mapping_, ref);
   }
-  // The rest is asked of slots that have a holder.
+  // The remaining functions require a slot that has a holder.
   bool is_attached_here(const Slot& slot) const {
     return slot[kHolder] != kDetached && slot[kIncarnation] == mapping_.header().incarnation;
   }
@@ -42,12 +42,12 @@ class Owners {
   bool has_lapsed(const Slot& slot, int64_t now_ns) const {
     return slot.deadline() <= now_ns || is_dead(slot);
   }
-  // Holds it under these options: same attachment or detached, same owner id.
+  // Returns whether a caller with these options is the slot's holder.
   bool is_owner(const Slot& slot, const AcquireOptions& options) const {
     return slot[kHolder] == holder_for(options) && slot[kOwnerId] == options.owner_id &&
            (slot[kIncarnation] == incarnation() || (options.detached && spans_hosts_));
   }
-  // The operation id alone is none: another owner may have chosen the same number.
+  // Detects a retry. It also compares the owner, since two owners may use the same operation ID.
   bool is_repeat(const Slot& slot, const AcquireOptions& options) const {
     return options.operation_id != 0 && !slot.is_revoking() &&
            slot[kAcquireOperation] == options.operation_id && is_owner(slot, options);

@@ -1,6 +1,6 @@
-// CLOCK_BOOTTIME costs five times the date, and an acquire and release would read it three times.
-// Two of those only report whether a deadline has passed. While the date has not ticked since the
-// last reading, that reading answers for a deadline that is far. It never decides a takeover.
+// Caches CLOCK_BOOTTIME, which costs five times as much to read as the date. Two of the three reads
+// in an acquire and release only report whether a deadline has passed. The cached value answers
+// that if the deadline is distant and the date has not ticked. It never decides a takeover.
 #pragma once
 
 #include "base/clock.h"
@@ -9,7 +9,7 @@ namespace casbook::lease {
 
 class RecentClock {
  public:
-  // `date_ms` was read just before.
+  // Reads the clock. The caller must have read `date_ms` immediately before.
   int64_t read(int64_t date_ms) {
     tick_ = tick_of(date_ms);
     return now_ns_ = base::boot_clock_ns();

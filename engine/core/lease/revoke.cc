@@ -1,8 +1,9 @@
-// Taking a lease from its holders, by two commits for each: one asks it and bounds its deadline by
-// the grace time, one evicts it.
+// Revokes a lease with two commits for each holder. The first asks the holder to release it, and
+// limits its deadline to the grace period. The second evicts the holder.
 //
-// Crash windows: V1 some holders of a shared lease are asked: revoke again. V2 asked, not evicted:
-// the lease expires with the grace time, and the next grant ends the token.
+// Crash windows:
+// - V1 Only some holders of a shared lease were asked. The caller must revoke again.
+// - V2 A holder was asked but not evicted. Its lease expires, and the next grant ends its token.
 #include <time.h>
 
 #include "base/error.h"
@@ -68,7 +69,7 @@ Result<Revoked> Leases::revoke(log::LogWriter& writer, std::string_view name,
                                const RevokeOptions& options) {
   auto revoked = request_release(writer, name, options);
   if (!revoked) return revoked;
-  // Ends: no deadline of theirs is later than the grace time.
+  // Progress: every holder's deadline is within the grace period.
   for (size_t next = 0; next < revoked->asked.size();) {
     const Lease& lease = revoked->asked[next];
     const Moment at{writer};

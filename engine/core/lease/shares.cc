@@ -23,7 +23,7 @@ namespace casbook::lease {
     if (is_ours && slot.deadline() > at.now_ns) return meet_holder(at, request, slot);
   }
   const bool has_room = options.permits == shares.asked && shares.count < shares.permits;
-  // A holder's life costs a system call, so it is asked about only when that may change the answer.
+  // A liveness check costs a system call, so make it only if it can change the result.
   if (!has_room || first_deadline <= at.now_ns)
     if (auto evicted = evict_lapsed_shares(at, request.key); !evicted) return evicted.error();
   if (has_room && !lines_.has_earlier(request.key.hash, request.ticket))
@@ -44,8 +44,8 @@ Result<void> Leases::evict_lapsed_shares(const Moment& at, const Key& key) {
   return answer;
 }
 
-// `request` names the seat; `own` is seat 0, or its home unless it `exists`. At most 45 entries:
-// 29 of the seat, 14 of seat 0, two homes.
+// Grants the seat that `request` names. `own` is seat 0 if that `exists`, and otherwise its home.
+// The write set has at most 45 entries: 29 for the seat, 14 for seat 0, and two for the homes.
 [[gnu::noinline]] Result<Grant> Leases::grant_share(const Moment& at, const Request& request,
                                                     const Slot& own, bool exists) {
   const Key& key = request.key;

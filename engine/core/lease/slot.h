@@ -12,10 +12,10 @@
 
 namespace casbook::lease {
 
-// Uninitialised until read(). The questions are answered as it was read, without the changes.
+// Uninitialised until read(). The accessors return the values read, without the planned changes.
 class Slot {
  public:
-  // With an executor: a helping read, for a commit. Without: read-only.
+  // With an executor, it helps any commit that has locked the cell. Without one, it writes nothing.
   void read(const commit::Store& store, commit::Executor* executor, Unit unit);
 
   uint64_t operator[](uint32_t word) const { return words_[word]; }
@@ -52,9 +52,9 @@ class Slot {
   void put(uint32_t word, uint64_t value) {
     if (words_[word] != value || changed_ >> word & 1) rewrite(word, value);
   }
-  // Plans it also where the value stays: the word's version is what counts.
+  // Plans a write even if the value is unchanged, so that the word gets a new version.
   void rewrite(uint32_t word, uint64_t value) { next_[word] = value, changed_ |= 1u << word; }
-  // Ends the present token, if there is one.
+  // Sets the holder, which invalidates the current token.
   void put_holder(uint64_t holder) {
     rewrite(kHolder, holder);
     if (!is_revoking()) return;
@@ -69,7 +69,7 @@ class Slot {
   void put_text(std::string_view name, std::string_view value);
   void put_shares(Shares shares);
 
-  // Adds the planned writes; without any, a guard of the version.
+  // Adds the planned writes, or a guard on the cell's version if there are none.
   void add_to(commit::WriteSet& set) const {
     if (changed_ == 0) set.guard(unit_, version_);
     for (uint32_t left = changed_; left != 0; left &= left - 1) {

@@ -154,7 +154,7 @@ Result<void> Step::plan(Draft& draft) {
   return draft.is_torn() ? kConflict : Result<void>();
 }
 
-// Notes their names in the order of their cells, as far as the record has room.
+// Records the names of the granted leases in cell order, as many as fit in the record.
 void Step::note_grants(commit::WriteSet& set) {
   for (const commit::EntryValue& entry : set.entries()) {
     if (entry.word() != kHolder) continue;

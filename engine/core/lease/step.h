@@ -1,8 +1,8 @@
-// One run of a caller's work on several leases.
+// One attempt at a transaction over several leases.
 //
-// A name is read once: its slot, or the home that proves its absence. After each further name the
-// earlier cells are looked at again, so the work never sees two moments. The one commit expects all
-// these versions and is the linearization point; that of a step without writes is its last read.
+// Each name is read once, from its slot or from the home that proves its absence. After each read
+// the earlier cells are validated, so the callback sees a consistent state. The commit expects all
+// these versions and is the linearization point. A step without writes linearizes at its last read.
 #pragma once
 
 #include <functional>
@@ -28,7 +28,7 @@ class Step final : public LeaseStep {
   void set_deadline(std::string_view name, std::chrono::milliseconds ttl) override;
   void release(std::string_view name) override;
 
-  // Has each name judged before it is read, and the commit expect a cell of another table.
+  // `admit` checks each name before it is read, and the commit requires `unit` to have `version`.
   struct Condition {
     std::function<Result<void>(std::string_view name)> admit;
     commit::Unit unit;
@@ -43,20 +43,19 @@ class Step final : public LeaseStep {
   // Returns the most that set_deadline() can give a name that has been read.
   std::chrono::nanoseconds remaining_max(std::string_view name);
 
-  // Commits the writes unless the step or its work has failed. {}: there were none. Also kConflict.
+  // Commits unless the step or `work` failed. Returns {} without writes, and kConflict on a race.
   Result<Position> finish(const Result<void>& work = {});
-  // A whole step: grants all of these names, which are checked and differ, or none.
+  // Runs a whole step that grants all of the names or none. They must be valid and distinct.
   Result<std::vector<Grant>> acquire_all(std::span<const std::string_view> names,
                                          const AcquireOptions& options, Ticket ticket);
 
  private:
   enum class Write { none, deadline, grant, release };
-  // Filled by open().
   struct Name {
     char text[kLeaseNameBytesMax];
     Key key;
     Slot slot;
-    bool exists, is_held;  // held: with the writes of this step
+    bool exists, is_held;  // is_held reflects this step's writes
     Write write;
     std::optional<AcquireOptions> granted;
     int64_t deadline_ns;
@@ -66,7 +65,7 @@ class Step final : public LeaseStep {
   };
 
   std::span<Name> names() { return {names_, count_}; }
-  // Returns whether the step goes on.
+  // Keeps the first error, and returns whether the step is still free of errors.
   bool accept(const Result<void>& result);
   // Both return null when the step has failed.
   Name* open(std::string_view name);

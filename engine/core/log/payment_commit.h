@@ -1,5 +1,4 @@
-// LogWriter's part in a payment that has a record of its own: inline, for the one place that pays
-// so.
+// The LogWriter functions for a PaymentRecord. They are inline because they are on the hot path.
 #pragma once
 
 #include "base/trace.h"
@@ -45,7 +44,7 @@ namespace casbook::log {
   }
   is_payment_open_ = false;
   base::fault_point(base::FaultPoint::commit_after_release);
-  // The next one's lines are on their way while the caller goes on.
+  // Prefetch the cache lines of the next record.
   const auto* const next = reinterpret_cast<const std::byte*>(&record + 1);
   const uint64_t lines = (extension ? 2 : 1) * commit::kPaymentLines;
 #pragma GCC unroll 6

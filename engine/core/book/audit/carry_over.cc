@@ -30,7 +30,6 @@ class CarryOver {
   Result<CarryTime> run(const std::optional<CarryTime>& time);
 
  private:
-  // An id with what stands under it.
   struct StoredId {
     IdForm form;
     uint64_t answer, content, position;
@@ -58,7 +57,7 @@ class CarryOver {
   const PaymentIds ids_;  // of `to`
   commit::Executor executor_;
   const SpillState spill_ = read_spill_state(from_, old_);
-  // Of the new book, whose window may be another.
+  // These use the new book's window, which may differ from the old one.
   int64_t date_ms_ = 0, horizon_date_ms_ = 0;
   uint64_t horizon_ = 0;
   // As in Age::was_expired(): release 0.1 evicted by date, and left no ticks.
@@ -69,7 +68,7 @@ class CarryOver {
 
 Result<CarryTime> CarryOver::run(const std::optional<CarryTime>& time) {
   copy(old_.book(), new_.book(), CellTable::book);
-  // With the last tick goes when this host has seen it.
+  // Also copy the time at which this host saw the last tick.
   const base::AtomicPair& seen = from_.control().tick_seen;
   to_.control().tick_seen.lo.initialise(seen.lo.load_relaxed());
   to_.control().tick_seen.hi.initialise(seen.hi.load_relaxed());
@@ -131,7 +130,7 @@ Result<void> CarryOver::carry_directory() {
   return {};
 }
 
-// As Accounts::locate() looks for it: the hash is the same in both books.
+// Inserts an account where Accounts::locate() will search. Its hash is the same in both books.
 bool CarryOver::enter_account(uint64_t hash, uint64_t account_1, uint64_t version) {
   const uint64_t buckets = new_.directory_buckets(), home = base::reduce(hash, buckets);
   for (uint64_t k = 0; k < std::min<uint64_t>(kDirectoryChainMax, buckets); ++k) {
@@ -186,7 +185,7 @@ Result<void> CarryOver::note_gone(const CellImage& bucket) {
   uint64_t gone = bucket.value[kGone];
   if (gone == 0) return {};
   const uint64_t version = bucket.word_version[kGone];
-  // Of a time when the clock was far ahead; judged as PaymentIds does.
+  // The date was recorded while the clock was far ahead. Treat it as PaymentIds does.
   if (spill_.spilled == 0 && static_cast<int64_t>(gone) > date_ms_ + kFutureToleranceMs) {
     if (version > horizon_)
       return base::error_of(
@@ -208,8 +207,8 @@ bool CarryOver::has_expired(const StoredId& id) const {
   return id.position < first_tick_ && std::max(answer_time(id.answer), date) < former_horizon_ms_;
 }
 
-// Where PaymentIds::plan() looks for it: in the first bucket of its chain that has room, and OVER
-// is set in those before.
+// Inserts an ID where PaymentIds::plan() will search: in the first bucket of its chain that has
+// room. Sets OVER in the buckets before that one.
 bool CarryOver::enter_id(const StoredId& id) {
   const commit::IdBucket& shape = new_.id_bucket();
   PaymentIds::Key key;
@@ -225,7 +224,7 @@ bool CarryOver::enter_id(const StoredId& id) {
     for (uint32_t i = 0; i < shape.entries && found < needed; ++i)
       if (shape.print_at(prints, i) == 0) room[found++] = i;
     if (found < needed) {
-      if (has_expired(id)) return false;  // OVER would slow every payment of this home for a window
+      if (has_expired(id)) return false;  // OVER would slow this bucket for a whole window
       const uint64_t over = cell.word(kOver).lo.load_relaxed();
       put_word(to_, unit, kOver,
                std::max(over, static_cast<uint64_t>(std::max({date, date_ms_, int64_t{1}}))),

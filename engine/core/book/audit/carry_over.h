@@ -1,11 +1,10 @@
-// A book goes on in tables of another size, or of another format. What stands by its number keeps
-// it: ledgers and accounts. What stands where a hash says is entered anew: the directory, payment
-// ids, holds. Every word keeps its version, so receipts and tokens say what they said.
+// Copies a book into tables of another size or format. Ledgers and accounts keep their indexes. The
+// hash tables (the directory, payment IDs and holds) are filled again. Every word keeps its
+// version, so receipts and fencing tokens remain valid.
 //
-// Ids that are inside the window find room, or it fails; one that has left it is taken along
-// where its home has room. GONE (payment_ids.h) is of a bucket, and the ids of one come
-// into others: each gets the newest of all, which is as old as the window. What has been spilled
-// stays on disk, and is not entered.
+// The copy fails unless every ID within the window fits. An expired ID is copied only if its home
+// bucket has room, and spilled IDs stay on disk. Because IDs change buckets, every new bucket gets
+// the latest GONE date (payment_ids.h) of all the old ones.
 #pragma once
 
 #include <optional>
@@ -14,16 +13,16 @@
 
 namespace casbook::book {
 
-// All that carry_over() knows of time. Given the same, hosts with equal books make equal cells.
+// The only time input of carry_over(). With equal times, hosts with equal books make equal cells.
 struct CarryTime {
-  int64_t date_ms = 0;   // that the book expects
+  int64_t date_ms = 0;   // the date that the book expects from its age
   uint64_t horizon = 0;  // everything up to this position is older than the new window
 };
 
-// Copies the book as of `time`, or of now, and returns that time.
-// Nothing changes in `from`, and nobody else sees `to`, whose cells are formatted and whose log is
-// not. Errors: bad_argument: what does not fit; payment_window_full: ids dated ahead have left the
-// book while a clock was wrong, so where they stood has to be known until the window is over.
+// Copies the book as of `time`, by default now, and returns the time used. `from` must not change
+// meanwhile. `to` must be private to the caller, with its cells formatted but not its log.
+// Errors: bad_argument if a table is too small; payment_window_full if a wrong clock caused the
+// eviction of future-dated IDs, whose buckets must stay known for one more window.
 Result<CarryTime> carry_over(const commit::Store& from, const commit::Store& to,
                              const std::optional<CarryTime>& time = {});
 

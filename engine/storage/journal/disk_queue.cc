@@ -14,10 +14,10 @@
 namespace casbook::journal {
 
 namespace {
-// The user data of an entry is twice its job's slot, plus one for a sync; or:
+// An entry's user data is twice its job's slot, plus one for a sync, or else kWakeUp.
 constexpr uint64_t kWakeUp = UINT64_MAX - 1;  // UINT64_MAX is liburing's own
-constexpr uint32_t kWakeUps = 8;              // room for them beside the jobs
-// The kernel tries for some 30 ms before it cancels, and payments wait meanwhile.
+constexpr uint32_t kWakeUps = 8;              // ring entries reserved for wake-ups
+// How long to avoid the ring after a cancellation. Each one stalls payments for about 30 ms.
 constexpr int64_t kRingRetryNs = 2'000'000'000;
 constexpr const char* kRingRefused = "io_uring_refused";
 }  // namespace
@@ -40,7 +40,7 @@ DiskQueue::DiskQueue(uint32_t depth, Shortage shortage)
 int DiskQueue::open_ring(uint32_t entries) {
   auto ring = std::make_unique<io_uring>();
   if (const int failure = io_uring_queue_init(entries, ring.get(), 0)) return -failure;
-  // A filter may allow the setup and nothing else. Writes came with that feature, in Linux 5.6.
+  // A seccomp filter may allow only the setup. The feature flag implies writes (Linux 5.6).
   const int entered =
       ring->features & IORING_FEAT_RW_CUR_POS ? io_uring_get_events(ring.get()) : -ENOSYS;
   if (entered < 0) {
@@ -53,8 +53,8 @@ int DiskQueue::open_ring(uint32_t entries) {
   return 0;
 }
 
-// Waits for what is in the ring: the kernel may still read the memory of a write when the ring is
-// gone. What a short submission left behind is sent first, else it would never complete.
+// Waits for pending jobs, because the kernel may read a write's buffer even after the ring is
+// closed. Entries left by a short submission are submitted first, or they would never complete.
 DiskQueue::~DiskQueue() {
   if (!ring_) return;
   Lock lock(mutex_);
@@ -116,7 +116,7 @@ Result<void> DiskQueue::submit() {
   return {};
 }
 
-// Takes what the ring has completed. Sleeps for it unless there is plain work.
+// Processes the ring's completions. Blocks for one first, unless fallback jobs are waiting.
 void DiskQueue::await_ring(Lock& lock) {
   io_uring_cqe* entry = nullptr;
   if (plain_.empty()) {
@@ -132,9 +132,9 @@ void DiskQueue::await_ring(Lock& lock) {
   }
 }
 
-// Of a silent pair the kernel tells once: of the sync, or of the write if that failed.
+// A silent pair has one completion: the write's if that failed, and otherwise the sync's.
 void DiskQueue::note_result(size_t slot, bool is_of_sync, int result) {
-  if (!slots_[slot]) return;  // a pair that a short submission parted: the queue has failed
+  if (!slots_[slot]) return;  // a short submission split the pair, and the queue has failed
   Job& job = *slots_[slot];
   const bool is_short = !is_of_sync && static_cast<size_t>(result) != job.bytes.size();
   (is_of_sync ? job.sync : job.write)->error_number = result < 0 ? -result : is_short ? EAGAIN : 0;
@@ -188,7 +188,7 @@ size_t DiskQueue::wait(std::span<Completion> completions) {
       await_ring(lock);
     else
       woken_.wait(lock, [this] { return std::exchange(is_woken_, false) || !plain_.empty(); });
-    // Writes that wait go together, so that one sync covers them; callers hear of a sync at once.
+    // Run queued writes together so that one sync covers them, but report each sync at once.
     for (bool has_synced = !done_.empty(); !has_synced && !plain_.empty(); run_plainly(lock))
       has_synced = plain_.front().sync.has_value();
   }
@@ -209,7 +209,7 @@ void DiskQueue::wake_waiter() {
     return woken_.notify_one();
   }
   io_uring_sqe* const entry = io_uring_get_sqe(ring_.get());
-  if (!entry) return;  // so many are waiting to be submitted that something will complete
+  if (!entry) return;  // the submission queue is full, so a completion will wake the waiter
   io_uring_prep_nop(entry);
   entry->user_data = kWakeUp;
   (void)submit();

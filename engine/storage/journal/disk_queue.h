@@ -1,10 +1,10 @@
-// The queue of a real directory: io_uring, and where the kernel does not give that, pwrite and
-// fdatasync by the thread that calls wait(). So the fallback needs nothing that could be refused.
+// The I/O queue of a real directory. It uses io_uring if available. Otherwise the thread that calls
+// wait() runs pwrite and fdatasync, so the fallback needs no further resources.
 //
-//   Q1  A job is a write, a sync, or both. Its completions are told when all of it is over.
-//   Q2  A job that the ring cancelled (it got no thread), wrote in part, or refused for a shortage
-//       is done again by plain calls: the same bytes to the same place, none of them acknowledged.
-//   Q3  A sync that ran and failed is never repeated.
+// - Q1 A job is a write, a sync, or both. Its completions are reported once all of it has ended.
+// - Q2 The fallback repeats a job that the ring cancelled for lack of a thread, wrote in part, or
+//   refused for a shortage. It writes the same unacknowledged bytes to the same offset.
+// - Q3 A sync that ran and failed is never repeated.
 #pragma once
 
 #include <condition_variable>
@@ -22,7 +22,7 @@ namespace casbook::journal {
 
 class DiskQueue final : public IoQueue {
  public:
-  // At most `depth` jobs under way; more are refused with backpressure.
+  // Allows `depth` pending jobs, and refuses further ones with backpressure.
   DiskQueue(uint32_t depth, Shortage shortage);
   ~DiskQueue() override;
 
@@ -45,7 +45,7 @@ class DiskQueue final : public IoQueue {
 
   int open_ring(uint32_t entries);
   Result<void> begin(const Job& job);
-  // These under the mutex.
+  // These require the mutex.
   Result<void> submit();
   void wake_waiter();
   void await_ring(Lock& lock);
@@ -54,15 +54,15 @@ class DiskQueue final : public IoQueue {
   void finish(const Job& job);
 
   const Shortage shortage_;
-  std::unique_ptr<io_uring> ring_;  // null: refused
-  uint8_t silent_ = 0;  // the flag of an entry that tells only of its failure; 0: there is none
-  std::mutex mutex_;    // of all below, and of the submission side of the ring
-  std::vector<std::optional<Job>> slots_;  // of the jobs in the ring
+  std::unique_ptr<io_uring> ring_;  // null if io_uring is unavailable
+  uint8_t silent_ = 0;              // IOSQE_CQE_SKIP_SUCCESS if the kernel supports it, or 0
+  std::mutex mutex_;                // guards the members below, and the ring's submission side
+  std::vector<std::optional<Job>> slots_;  // the jobs in the ring
   size_t in_ring_ = 0;
   std::deque<Job> plain_;
   std::deque<Completion> done_;
-  int64_t plain_until_ns_ = 0;     // after a cancellation; 0: the ring works
-  std::condition_variable woken_;  // without a ring
+  int64_t plain_until_ns_ = 0;     // set after a cancellation; 0 while the ring works
+  std::condition_variable woken_;  // used only without a ring
   bool is_woken_ = false;
 };
 

@@ -11,8 +11,8 @@ namespace casbook::journal {
 
 void run_with_helpers(size_t threads_max, const std::function<void()>& work) {
   namespace tbb = oneapi::tbb;
-  // A helper takes tasks of the arena while it waits for its own, which never runs. Members end in
-  // reverse order: the task, and with it the wait; then the thread.
+  // A helper runs the arena's tasks while it waits for its own deferred task, which never runs.
+  // Destroying `task` ends that wait, so it must be declared after `thread`.
   struct Helper {
     tbb::task_group group;
     std::jthread thread;

@@ -1,8 +1,7 @@
-// Reads pieces of a file in order, takes them in parallel, and finishes them in order: a
-// checkpoint's chunks, a journal's entries.
+// Reads the pieces of a file in order, processes them in parallel, and finishes them in order. The
+// pieces are a checkpoint's chunks or a journal's entries.
 //
-// Any thread may call fail(). Of several faults the first in the order of the file is the answer,
-// of those that were seen.
+// Any thread may call fail(). Of the reported errors, run() returns the earliest in the file.
 #pragma once
 
 #include <functional>
@@ -18,15 +17,15 @@
 
 namespace casbook::journal {
 
-// Runs an algorithm of oneTBB on as many threads as the system gives, if need be on this one alone.
-// They are not oneTBB's own: it ends the process when one of those is refused, and keeps the others
-// for good, which a daemon under a limit on tasks needs for its journal.
+// Runs a oneTBB algorithm on as many threads as can be created, or else on this one alone. It
+// avoids oneTBB's own threads, because oneTBB aborts if it cannot create one and never releases
+// them. A daemon with a limit on tasks needs those tasks for its journal.
 void run_with_helpers(size_t threads_max, const std::function<void()>& work);
 
 template <class Piece>
 class Pipeline {
  public:
-  // `sequence`: of the piece, in the order of the file.
+  // `sequence` is the piece's number in the file.
   void fail(uint64_t sequence, Error error) {
     const std::lock_guard lock(mutex_);
     failed_.store_relaxed(1);
@@ -35,10 +34,9 @@ class Pipeline {
     error_ = std::move(error);
   }
 
-  // Blocks until all is taken, or something failed. `read` fills one piece after the other, never
-  // two at once, and returns false where there is none; it gets pieces that were filled before.
-  // `take` is called by all threads. `finish` gets one piece after the other, until either of the
-  // two has returned false for a piece. At most `pieces_max` are under way.
+  // Blocks until all pieces are done or one fails, with at most `pieces_max` in progress. `read`
+  // runs serially, fills a piece that may be recycled, and returns false at the end. `take` runs in
+  // parallel. `finish` runs in file order, until it or `take` has returned false for a piece.
   template <class Read, class Take, class Finish>
   Result<void> run(size_t pieces_max, const Read& read, const Take& take, const Finish& finish) {
     namespace tbb = oneapi::tbb;
@@ -67,7 +65,7 @@ class Pipeline {
   }
 
  private:
-  // Relaxed: on the way only to stop early, and at the end all threads are done.
+  // Relaxed: it is only a hint to stop early, until all threads have been joined.
   bool has_failed() const { return failed_.load_relaxed() != 0; }
   Piece* find_free() {
     const std::lock_guard lock(mutex_);
@@ -78,7 +76,7 @@ class Pipeline {
   }
 
   base::AtomicU64 failed_{};
-  std::mutex mutex_;  // what follows
+  std::mutex mutex_;  // guards the members below
   uint64_t failed_sequence_ = UINT64_MAX;
   Error error_{};
   std::vector<std::unique_ptr<Piece>> pieces_;

@@ -1,8 +1,8 @@
-// The record by which a group's log goes on in cells of another layout: records before it name the
-// cells of the old one, records behind it those of the new (node/PROTOCOL.md, section 22).
+// The record that switches a cluster's log to a new cell layout. Earlier records refer to the old
+// layout, and later ones to the new (node/PROTOCOL.md, section 22).
 //
-// It stands alone in its entry, and in no arena. Its one change names a cell that no book has, so a
-// release that does not know it can neither apply nor replay it. FORMAT.md has the bytes.
+// It is alone in its entry, and is never stored in an arena. Its only change names an impossible
+// cell, so that a release that does not know it cannot apply it. FORMAT.md has the encoding.
 #pragma once
 
 #include <optional>
@@ -12,23 +12,23 @@
 
 namespace casbook::journal {
 
-// Take another kind when a word changes its meaning, or book::carry_over() its result.
+// Use a new kind if the meaning of a field or the result of book::carry_over() changes.
 constexpr auto kResizeKind = static_cast<log::Kind>(66);
 
 // The notes of the record.
 struct ResizeOrder {
   uint64_t accounts, payments, leases, ledgers, window_ms;
-  uint64_t sessions, records;  // 0: each host keeps its own
-  int64_t date_ms;             // this and the next: book::CarryTime
+  uint64_t sessions, records;  // with 0, each host keeps its own value
+  int64_t date_ms;             // with `horizon`, the book::CarryTime
   uint64_t horizon;
   uint64_t layout_digest;  // digest_cell_layout() of the result
-  uint64_t holds;          // 0: as many as go with the payments
+  uint64_t holds;          // with 0, it is derived from `payments`
 };
 static_assert(sizeof(ResizeOrder) == 88 && std::has_unique_object_representations_v<ResizeOrder>);
 
-// Returns the body of its entry.
+// Returns the body of the order's log entry.
 std::vector<std::byte> encode_resize_order(const ResizeOrder& order, Position position);
-// Returns nothing for the body of any other entry; most are told by their size.
+// Returns nothing for any other entry. The size alone rules out most of them.
 std::optional<ResizeOrder> decode_resize_order(std::span<const std::byte> body);
 
 }  // namespace casbook::journal

@@ -1,4 +1,4 @@
-// Waiting for what the system refuses for now, where an error would close the book.
+// Waits out a temporary shortage of resources, in places where an error would close the book.
 #pragma once
 
 #include <functional>
@@ -12,14 +12,14 @@ namespace casbook::journal {
 struct Shortage {
   base::HostLimits limits{};
   std::string directory{};  // for messages
-  // The file system may need room to write over allocated blocks. Elsewhere ENOSPC of such a write
-  // comes from the device below, and is a failure of the disk.
+  // True if the file system may need space to overwrite allocated blocks. Otherwise ENOSPC from
+  // such a write comes from the underlying device, and counts as a disk failure.
   bool copies_on_write = false;
 
-  // Returns whether waiting may help a call that answered so: no descriptor, no room, `ulimit -f`.
+  // Returns whether the errno means a shortage of descriptors or space, or the file size limit.
   bool may_pass(int error_number) const;
-  // Repeats `call`, which returns an errno, while that may pass and the limits let it wait; reports
-  // it meanwhile. Never for a sync: after one has failed the next one succeeds without the data.
+  // Retries `call`, which returns an errno, and reports the shortage, for as long as `limits`
+  // allows. Never use it for a sync, because a retry can succeed although the data was lost.
   int wait_out(const std::function<int()>& call) const;
 };
 

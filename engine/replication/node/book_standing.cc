@@ -36,7 +36,7 @@ void BookStanding::note_applied(uint64_t index) {
 void BookStanding::note_promoted() {
   CASBOOK_ASSERT(standing_ == Standing::promoting);
   standing_ = Standing::leading;
-  // Deposed meanwhile, perhaps before the gate was open: it is sealed once more.
+  // If the node was deposed meanwhile, the seal may have preceded the opening, so seal again.
   if (consensus_.rules().role() != Role::leader || consensus_.rules().term() != led_term_)
     step_down();
 }
@@ -102,8 +102,8 @@ void BookStanding::publish_reached(uint64_t quorum_index) {
   publish_committed();
   if (standing_ == Standing::sealed) return;
   if (standing_ == Standing::quarantined) return log_.used(consensus_.settled_index());
-  // Deposed while it is promoted, it has nothing of the next leader's entries. Its gate may have
-  // opened since, and the task waits for room until the term is sealed.
+  // A node that was deposed during promotion has applied none of the next leader's entries. Its
+  // gate may have opened since, and the task waits for ring space until the term is sealed.
   if (is_open() && consensus_.rules().term() != led_term_) return step_down();
   const uint64_t index = is_open() ? consensus_.rules().commit_index() : applied_;
   const Position durable = log_.position_at(index);

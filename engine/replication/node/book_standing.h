@@ -1,13 +1,12 @@
-// Where a node's book stands, what its thread does next, and what its sessions were told. It
-// outlives roles.
+// Tracks a node's book across Raft roles: its state, its next task, and what sessions can see.
 //
 //   following --elected, all up to the barrier applied--> promoting --OPEN(term)--> leading
 //       ^                                                                             |
 //       |                                              deposed: SEAL(term), at once   |
 //       +-- the same arena if its SEAL is committed, else another -- sealed <---------+
 //
-//   following, leading --found to be another book, or by hand--> quarantined: the node votes and
-//   keeps the log; one that leads hands over first. It follows again only with a new arena.
+// A following or leading book is quarantined if it diverges, or by an operator. A leader first
+// hands over. The node still votes and keeps the log, but needs a new arena to follow again.
 #pragma once
 
 #include "node/hosted_book.h"
@@ -19,8 +18,8 @@ enum class Standing { following, promoting, leading, sealed, quarantined };
 
 // Why a node's book is not used any more.
 struct Quarantine {
-  std::optional<Divergence> divergence{};  // nothing: by hand, or as `error` says
-  bool is_of_majority = false;             // that found the divergence
+  std::optional<Divergence> divergence{};  // absent if an operator or `error` was the cause
+  bool is_of_majority = false;             // a majority confirmed the divergence
   std::optional<Error> error{};
 };
 
@@ -28,11 +27,11 @@ struct Quarantine {
 struct Task {
   enum class Kind {
     none,
-    apply,    // `entry` to the book
-    promote,  // OPEN(term) and what belongs to it
-    rebuild,  // a new arena, up to `committed` or to its checkpoint
-    digest,   // by `plan`, into `made`
-    compare,  // with `digest`, into `compared`
+    apply,    // applies `entry` to the book
+    promote,  // opens the book for `term`
+    rebuild,  // builds a new arena, up to `committed` or to its checkpoint
+    digest,   // computes `made` according to `plan`
+    compare,  // compares the book with `digest`, and sets `compared`
   };
   Kind kind = Kind::none;
   EntryPtr entry{};
@@ -51,7 +50,7 @@ class BookStanding {
       : book_(book), log_(log), consensus_(consensus) {}
 
   Standing get() const { return standing_; }
-  // Promoting too: the records that renew the leases need the room of the ring.
+  // Includes promotion, because the records that renew the leases need space in the ring.
   bool is_open() const {
     return standing_ == Standing::leading || standing_ == Standing::promoting;
   }
@@ -59,22 +58,22 @@ class BookStanding {
     return standing_ == Standing::following && applied_ < consensus_.settled_index();
   }
   bool needs_rebuild() const { return standing_ == Standing::sealed && !seal_index_; }
-  // Returns the term that the book was opened for last. Consensus may be ahead of it.
+  // Returns the last term for which the book was opened. The Raft term may be later.
   uint64_t led_term() const { return led_term_; }
   uint64_t applied_index() const { return applied_; }
   const std::optional<Quarantine>& quarantine() const { return quarantine_; }
 
-  // Returns what to apply or promote next, of a book that follows.
+  // Returns the next apply or promote task, if any. Precondition: the book is following.
   Task next_task();
   void note_applied(uint64_t index);
   void note_promoted();
   // Compares the leader's lease clock with this host's. A delay only makes leases longer.
   void note_lease_clock(const LeaseClock& clock);
-  // Follows with an arena that has the entries up to `applied`, and that was told nothing yet.
+  // Starts following with an arena that has the entries up to `applied`, and publishes all again.
   void follow_from(uint64_t applied);
   // Seals the term: no session claims a commit that a majority will never have.
   void step_down();
-  // Leaves a book alone that is being rebuilt, or promoted without an error.
+  // Does nothing during a rebuild, or during a promotion unless the quarantine has an error.
   void enter_quarantine(Quarantine quarantine);
   // As follow_from(), for a new arena that has replaced a quarantined one.
   void leave_quarantine(uint64_t applied);
@@ -92,8 +91,7 @@ class BookStanding {
   const raft::Consensus& consensus_;
   Standing standing_ = Standing::sealed;
   uint64_t led_term_ = 0, applied_ = 0;
-  std::optional<uint64_t>
-      seal_index_;  // of a sealed arena that is kept, until that entry is synced
+  std::optional<uint64_t> seal_index_;  // the arena can follow again once this entry is synced
   std::optional<Quarantine> quarantine_;
   bool is_behind_ = false;     // from the start of a rebuild until the next arena has caught up
   Position shifted_position_;  // the shift is valid for a book that ends here

@@ -1,5 +1,5 @@
-// A follower's side of comparing books (digest_judge.h): the digests of one leader that wait until
-// their entry is applied, and what differed in the last ones.
+// A follower's side of comparing books (digest_judge.h). It queues one leader's digests until their
+// entries are applied, and remembers the most recent differences.
 #pragma once
 
 #include <map>
@@ -18,7 +18,7 @@ class DigestCheck {
   bool is_due(uint64_t applied) const {
     return !waiting_.empty() && waiting_.begin()->second->index <= applied;
   }
-  // Returns the oldest digest that can be compared; null: none.
+  // Removes and returns the oldest digest that can be compared, or null.
   std::shared_ptr<const Digest> take_due(uint64_t applied) {
     return is_due(applied) ? waiting_.extract(waiting_.begin()).mapped() : nullptr;
   }
@@ -28,7 +28,7 @@ class DigestCheck {
     found_[comparison.answer.number] = comparison.divergence;
     if (found_.size() > kFoundMax) found_.erase(found_.begin());
   }
-  // Returns what differed in that digest; nothing: all was equal, or it was long ago.
+  // Returns the difference found for that digest, or nothing if it matched or is too old.
   std::optional<Divergence> find_divergence(uint64_t number) const {
     const auto found = found_.find(number);
     return found == found_.end() ? std::nullopt : std::optional(found->second);
@@ -37,7 +37,7 @@ class DigestCheck {
  private:
   static constexpr size_t kWaitingMax = 16, kFoundMax = 32;
 
-  std::map<uint64_t, std::shared_ptr<const Digest>> waiting_;  // by number, as the next
+  std::map<uint64_t, std::shared_ptr<const Digest>> waiting_;  // both maps are keyed by number
   std::map<uint64_t, Divergence> found_;
 };
 

@@ -60,8 +60,8 @@ void Followers::note_lag(uint64_t from, const Follower& follower) {
   laggards_.note_unapplied(from, node_.log.bytes_behind(applied), node_.now_ns);
 }
 
-// Repeats the follower's last answer to the Rules: one whose disk stands still answers no entries,
-// and they would take it for gone.
+// Repeats the follower's last result to the Rules. A follower with a stalled disk sends no new
+// results, and the Rules would otherwise consider it unreachable.
 void Followers::prove_contact(uint64_t from, Follower& follower) {
   if (follower.result.term == 0 || node_.now_ns - follower.heard_ns < node_.heartbeat_ns()) return;
   follower.heard_ns = node_.now_ns;

@@ -1,5 +1,5 @@
-// What each follower has, as its present run acknowledged it in this leader's term; majorities;
-// who lags (laggards.h), and who was removed and has to hear of it.
+// Tracks what each follower has acknowledged in this term since it last started, and computes
+// majorities. It also tracks lagging followers (laggards.h), and removed ones that must be told.
 #pragma once
 
 #include <map>
@@ -12,8 +12,8 @@ class Followers {
  public:
   explicit Followers(NodeParts& node) : node_(node), laggards_(node.options.lag) {}
 
-  // Follows the configuration and the peers' runs: a follower that started again counts for nothing
-  // until it acknowledges anew, since its disk may have gone back.
+  // Applies changes of membership and detects restarts. A restarted follower does not count until
+  // it acknowledges again, because its disk may have been rolled back.
   void refresh();
   void note_received(uint64_t from, const Received& received);
   void note_applied(uint64_t from, uint64_t index);
@@ -33,7 +33,7 @@ class Followers {
   Laggards& laggards() { return laggards_; }
   const Laggards& laggards() const { return laggards_; }
 
-  // Sends removed members the entry that says so, for a while; the Rules send them nothing.
+  // Resends the removal entry to removed members for a limited time, which the Rules do not do.
   void bid_farewell(uint64_t round);
   std::vector<uint64_t> leaving() const;
 
@@ -41,8 +41,8 @@ class Followers {
   struct Follower {
     uint64_t boot = 0, received = 0, round = 0;
     uint64_t applied = UINT64_MAX;  // Release 0.2 does not report it.
-    AppendResult result{};          // the last that was no rejection
-    int64_t heard_ns = 0;           // by the Rules
+    AppendResult result{};          // the last result that was not a rejection
+    int64_t heard_ns = 0;           // when the Rules last received a result
     bool is_voter = false;
   };
   struct Leaving {

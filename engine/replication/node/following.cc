@@ -4,7 +4,7 @@ namespace casbook::replicate {
 
 namespace {
 
-// Callers of `durable` need no acknowledgement of memory; one of `quorum` that comes gets it soon.
+// Acknowledgements of memory are delayed by this much while callers wait only for `durable`.
 constexpr int64_t kAnswerDelayNs = 2 * base::kNsPerMs;
 constexpr uint64_t kReportsInSoftLimit = 64;
 
@@ -36,11 +36,11 @@ void Following::receive(Message&& message) {
   }
 }
 
-// Acknowledges memory; the Rules acknowledge the disk.
+// Acknowledges that entries are in memory. The Rules acknowledge them again once they are synced.
 void Following::acknowledge(const AppendEntries& append) {
   round_ = std::max(round_, append.round);
   if (goal_ <= matched_ && node_.log.term_at(goal_) != term_) goal_ = append.commit;
-  // The Rules may have taken only the first ones.
+  // The Rules may have accepted only a prefix of the entries.
   uint64_t matched = append.prev_index + append.entries.size();
   while (matched > append.prev_index &&
          node_.log.term_at(matched) != append.entries[matched - append.prev_index - 1]->term)
@@ -98,7 +98,7 @@ uint64_t Following::missing_base() const {
 
 void Following::take_digest(Digest&& digest) {
   if (node_.standing.get() == Standing::following) return check_.add(std::move(digest));
-  // An entry that this book could not apply is perhaps one that no book can.
+  // Report an entry that this book could not apply, because the fault may be the leader's.
   const auto& quarantine = node_.standing.quarantine();
   if (quarantine && quarantine->error && quarantine->error->code == Code::damaged)
     node_.send({leader_, DigestAnswer{.term = term_,

@@ -1,6 +1,5 @@
-// One leader, followed in one term: what was received and acknowledged, its offer of a copy, its
-// digests. Made by the first AppendEntries that the Rules take from it, gone with another leader,
-// another term, or its silence.
+// A follower's state for one leader and term: its acknowledgements, the leader's offer of a copy,
+// and digests. It lasts from the first accepted AppendEntries until that leader or term is gone.
 #pragma once
 
 #include "node/digest_check.h"
@@ -15,20 +14,20 @@ class Following {
 
   bool is_of(uint64_t leader, uint64_t term) const { return leader == leader_ && term == term_; }
   uint64_t leader() const { return leader_; }
-  // Takes a message of that leader and term; an AppendEntries once the Rules have accepted it.
+  // Handles a message from the leader. The Rules must have accepted an AppendEntries first.
   void receive(Message&& message);
-  // Acknowledges memory where the disk takes too long, and drops that where the disk has answered.
+  // Sends a delayed acknowledgement of memory when it is due, unless the entries are synced.
   void tick();
   int64_t deadline_ns() const { return answer_due_ns_; }
 
-  // Takes the commit index of a forwarded call's answer.
+  // Notes the commit index that came with the answer to a forwarded call.
   void note_commit(uint64_t index);
-  // Returns when the book last had all that this leader had committed; 0: it never had.
+  // Returns when the book last had all that this leader had committed, or 0 if it never had.
   int64_t current_ns() const { return current_ns_; }
 
   // Returns whether the disk has all that this leader had committed, an entry of its term included.
   bool has_caught_up() const;
-  // Returns the base of the leader's log while this log lacks it; else 0.
+  // Returns the base index of the leader's log if this log lacks that entry, and otherwise 0.
   uint64_t missing_base() const;
 
   bool is_comparison_due() const { return check_.is_due(node_.standing.applied_index()); }
@@ -47,7 +46,7 @@ class Following {
   NodeParts& node_;
   const uint64_t leader_, term_;
   uint64_t round_ = 0, matched_ = 0;
-  uint64_t goal_ = 0;  // of catching up: a commit index of the leader
+  uint64_t goal_ = 0;  // the leader's commit index that this node must reach to be caught up
   uint64_t reported_applied_ = 0;
   uint64_t announced_commit_ = 0;
   // A commit index of the leader that the book has yet to apply, and when it was heard.

@@ -6,7 +6,7 @@ namespace {
 
 constexpr int64_t kNoticeEveryNs = 100 * base::kNsPerMs, kNoticeKeptNs = 20 * kNoticeEveryNs;
 
-// Returns whether two leaders of one term wrote these entries of one index.
+// Returns whether two entries with the same index come from different leaders of the same term.
 bool are_twins(const EntryMark& a, const EntryMark& b) {
   return a.term == b.term && a.chain != 0 && b.chain != 0 && a.chain != b.chain;
 }
@@ -35,7 +35,7 @@ bool HistoryCheck::admit(uint64_t from, const AppendEntries& append) {
 void HistoryCheck::answer(uint64_t from, const HistoryQuestion& question) const {
   const raft::Log& log = node_.log;
   const uint64_t shared = std::min(question.last.index, log.last_index_upto(question.last.term));
-  // Of compacted entries the book still knows where their terms ended.
+  // For compacted entries, ask the book, which still knows where their terms ended.
   const bool is_undone = question.committed_index < log.base_index() &&
                          question.committed.value != 0 && node_.standing.is_open() &&
                          node_.book.is_undone(question.committed);

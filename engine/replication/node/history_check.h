@@ -1,9 +1,9 @@
-// Keeps a node from following a leader whose log is another history (PROTOCOL.md, section 17).
+// Keeps a node from following a leader whose history has forked (PROTOCOL.md, section 17).
 //
-// Raft trusts a leader to have all that was committed. One that an older copy of a disk helped to
-// elect may not, and its term may have had another leader before. So a node holds back the first
-// AppendEntries of each leader, asks for two of its entries, and compares index, term and chain.
-// Where they differ it takes nothing of that leader, keeps its disk, and tells all peers.
+// Raft assumes that a leader has all committed entries. That can fail if a rolled-back disk voted
+// for it, and its term may even have had another leader. A node therefore holds back each leader's
+// first AppendEntries, and compares the index, term and chain of two entries. If they differ, it
+// rejects the leader, leaves its own disk unchanged, and tells all peers.
 #pragma once
 
 #include <map>
@@ -16,22 +16,22 @@ class HistoryCheck {
  public:
   explicit HistoryCheck(NodeParts& node) : node_(node) {}
 
-  // Returns whether the Rules may have that message. If not, it is held back and the leader asked.
+  // Returns whether the Rules may receive the message. Otherwise holds it and queries the leader.
   bool admit(uint64_t from, const AppendEntries& append);
   // Answers as the leader of the question's term.
   void answer(uint64_t from, const HistoryQuestion& question) const;
-  // Returns the message that was held back, where the leader's log continues this one.
+  // Returns the message that was held back, if the leader's log continues this node's log.
   std::optional<AppendEntries> judge(uint64_t from, const HistoryAnswer& answer);
-  // Returns whether a leader that this node refuses is still there.
+  // Returns whether this node rejects a leader that is still reachable.
   bool is_refusing() const { return own_.refused_leader && node_.is_there(own_.refused_leader); }
-  // Returns the leader whose answer is overdue, 0: none. It does not hear this node, whose sessions
-  // are sent there all the same.
+  // Returns the leader whose answer is overdue, or 0. That leader cannot hear this node, but
+  // sessions are still redirected to it.
   uint64_t deaf_leader() const;
 
-  // Tells the peers, again and again, what is wrong with this node's disk or leader.
+  // Periodically tells the peers about any problem with this node's disk or leader.
   void tick();
   void note(uint64_t from, const DiskNotice& notice) { heard_[from] = {notice, node_.now_ns}; }
-  // Returns what is wrong, by node: as this one and its peers have said it within two seconds.
+  // Returns the problems that each node, including this one, has reported in the last two seconds.
   std::map<uint64_t, DiskNotice> notices() const;
 
  private:

@@ -1,5 +1,5 @@
-// The book, as a node sees it: the daemon's arena, or the simulator's. Called under whatever keeps
-// the Node's callers apart; none of these blocks.
+// A node's interface to its book, which is the daemon's arena or the simulator's. The calls are
+// serialised like those of the Node, and none of them blocks.
 #pragma once
 
 #include "journal/record_body.h"
@@ -12,31 +12,31 @@ namespace casbook::replicate {
 class HostedBook {
  public:
   virtual ~HostedBook() = default;
-  // No commit of that term is claimed any more once this returns.
+  // After this returns, no further commit of the term can be claimed.
   virtual void seal(uint64_t term) = 0;
   // Lets the arena follow again. Precondition: its term is sealed, and all its records are
   // committed.
   virtual void resume_following() = 0;
-  // Whole records from `from_lsn` on, of one term, into `entry`: first_lsn, count, term, body.
-  // False: there is none.
+  // Fills the entry's first_lsn, count, term and body with whole records of one term, starting at
+  // `from_lsn`. Returns false if there are none.
   virtual Result<bool> take(uint64_t from_lsn, uint64_t bytes_max, journal::BodyForm form,
                             LogEntry& entry) = 0;
   // Returns how long to wait after taking so many records, so that background work keeps up.
   virtual int64_t find_pause_ns(uint64_t /*records*/) const { return 0; }
-  virtual uint64_t end_lsn() const = 0;  // one behind the last record
+  virtual uint64_t end_lsn() const = 0;  // the last record's LSN + 1
   virtual Waits waits() const = 0;
-  // Returns true where the book knows that the term of `position` ended before it.
+  // Returns whether the book knows that the term of `position` ended before that position.
   virtual bool is_undone(Position position) const = 0;
   virtual void tell_quorum(Position position) = 0;
   virtual void tell_durable(Position position) = 0;
   // As announce_committed() in rebuild_notice.h.
   virtual void tell_committed(const raft::Log& log, uint64_t index) = 0;
   virtual void tell_leader(const std::optional<Server>& leader, uint64_t term) = 0;
-  virtual void tell_leading_until(int64_t ns) = 0;  // 0: not leading
-  // Requests for proof that this node leads, counted; and those that were proven.
+  virtual void tell_leading_until(int64_t ns) = 0;  // 0 if the node is not leading
+  // These get the count of requests to confirm leadership, and publish how many are confirmed.
   virtual uint64_t confirm_asked() const = 0;
   virtual void tell_confirmed(uint64_t asked) = 0;
-  // Nothing is committed in it any more; where it diverged, nothing is read from it either.
+  // Stops all commits to the book, and also all reads if it has diverged.
   virtual void quarantine(const std::optional<Divergence>& divergence) = 0;
 };
 

@@ -6,7 +6,7 @@ namespace casbook::replicate {
 
 namespace {
 
-// While so many entries are on their way, few records wait for an answer and share the next entry.
+// With this many entries in flight, a small batch of records waits and shares the next entry.
 constexpr uint64_t kEntriesUnderWay = 2;
 constexpr uint64_t kRecordsWorthAnEntry = 64;
 constexpr size_t kRoundsKept = 256;
@@ -54,7 +54,7 @@ Result<bool> Leadership::collect() {
   if (!taken || !*taken) return taken;
   CASBOOK_ASSERT(entry->term == term_ && entry->first_lsn == next);
   entry->index = node_.log.last_index() + 1;
-  // A payer that waits for nothing has waited for the collector instead.
+  // Sync at once also if no payer is waiting, since it may be blocked on the collector instead.
   if (const Waits waits = find_waits(); waits != Waits::for_majority || is_alone())
     request_sync(entry->index, waits);
   if (const int64_t pause_ns = node_.book.find_pause_ns(entry->count); pause_ns != 0)
@@ -90,7 +90,7 @@ Waits Leadership::find_waits() const {
                                                                  : Waits::for_both;
 }
 
-// Has all nodes write what they have up to there, and what is still to come of it.
+// Asks all nodes to sync the entries up to `index` without delay, even those yet to arrive.
 void Leadership::request_sync(uint64_t index, Waits waits) {
   sync_requested_ = index;
   node_.consensus.write_delay().ask_up_to(index);
@@ -113,14 +113,14 @@ void Leadership::complete(std::vector<Outgoing>& messages) const {
   followers_.spare_laggards(messages);
 }
 
-// Counts entries of its own term only, as commits do (Raft's figure 8). The memory of a single
-// voter survives the loss of no host, so there the disk counts.
+// Counts only entries of its own term, as commits do (Raft's figure 8). With a single voter, memory
+// survives no host failure, so the entry must be on disk.
 uint64_t Leadership::quorum_index() const {
   const uint64_t commit = node_.rules().commit_index(), index = followers_.majority_in_memory();
   return index > commit && !is_alone() && node_.log.term_at(index) == term_ ? index : commit;
 }
 
-// --- proof that it leads ---
+// --- confirmation of leadership ---
 
 // Returns how many confirmations the readers of the leading book have asked for. Each arena counts
 // from zero, and a node can be elected while its former arena is still being replaced. The count of
@@ -153,8 +153,8 @@ void Leadership::note_rounds() {
   publish_lead();
 }
 
-// No follower votes for another within an election timeout of hearing this leader; less a part for
-// clocks that drift.
+// A follower votes for no other node within an election timeout of hearing this leader. An eighth
+// of that time is deducted for clock drift.
 void Leadership::publish_lead() {
   if (proven_.number == 0 || node_.standing.get() != Standing::leading || are_payments_stopped_ ||
       node_.membership.holds_payments() || node_.rules().is_transferring())
@@ -199,9 +199,9 @@ void Leadership::hand_over() {
       heir = voter;
   last_heir_ = heir;
   if (heir == 0) return;
-  node_.book.tell_leading_until(0);  // what sessions paid meanwhile might be undone
+  node_.book.tell_leading_until(0);  // payments made during the transfer might be undone
   send_lease_clock();
-  // Refused while another transfer is under way: that one will do.
+  // This fails if another transfer is in progress, which serves the same purpose.
   (void)node_.consensus.transfer(heir, node_.now_ns);
 }
 

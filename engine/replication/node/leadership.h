@@ -1,6 +1,6 @@
-// One term as leader: collects the book's records into entries, counts acknowledgements, proves by
-// rounds that it still leads, and judges digests. Made in the event that wins the election, gone in
-// the one that ends the lead; so nothing of one term is counted in another.
+// A leader's state for one term. It batches the book's records into entries, counts
+// acknowledgements, confirms its leadership in rounds, and evaluates digests. It exists only from
+// the election until the node steps down, so nothing from one term is counted in another.
 #pragma once
 
 #include "node/call_server.h"
@@ -23,29 +23,29 @@ class Leadership {
   const Followers& followers() const { return followers_; }
   CallServer& calls() { return calls_; }
   const CallServer& calls() const { return calls_; }
-  // Returns when a majority last confirmed this leader; 0: it never did.
+  // Returns when a majority last confirmed this leader, or 0 if none has yet.
   int64_t current_ns() const { return proven_.sent_ns; }
 
-  // Takes a message of this term, behind the Rules where it is one of theirs.
+  // Handles a message of this term. The Rules must have processed a Raft message first.
   void receive(uint64_t from, const Message& message);
   void tick();
   int64_t deadline_ns() const;
-  // Submits the next entry of records. False: there is none, or it has to wait.
+  // Submits the next entry of records. Returns false if there is none, or if it has to wait.
   Result<bool> collect();
-  // Adds the round to what the Rules send, and spares laggards.
+  // Adds the round number to outgoing Raft messages, and withholds entries from laggards.
   void complete(std::vector<Outgoing>& messages) const;
   // Returns the last entry that a majority has in memory.
   uint64_t quorum_index() const;
   // Lets sessions pay as long as the last proven round allows.
   void publish_lead();
-  // Lets no session pay any more in this term.
+  // Stops payments for the rest of this term.
   void stop_payments();
   // Claims the term's SEAL while this node still leads, so that the SEAL is replicated.
   void seal();
   bool is_sealed() const { return is_sealed_; }
-  // Hands the lead to the voter that has most; to another one each time, until one takes it.
+  // Transfers leadership to the most up-to-date voter, skipping the one that was tried last.
   void hand_over();
-  // Does what Membership asks for, and tells it what became of that.
+  // Executes a step for Membership, and reports the result to it.
   void carry_out(const MembershipStep& step);
 
   bool is_digest_due() const;
@@ -80,10 +80,10 @@ class Leadership {
   CallServer calls_;
   DigestJudge judge_;
   uint64_t sync_requested_ = 0;  // up to this index
-  Round sent_, proven_;          // the last one; the last one that a majority answered
-  std::deque<Round> rounds_;     // between them
+  Round sent_, proven_;          // the last round sent, and the last that a majority answered
+  std::deque<Round> rounds_;     // sent but not yet answered by a majority
   int64_t next_round_ns_ = 0, next_hand_over_ns_ = 0;
-  int64_t rest_until_ns_ = 0;  // for the background work of this host
+  int64_t rest_until_ns_ = 0;  // the end of a pause that lets background work keep up
   uint64_t last_heir_ = 0;
   bool are_payments_stopped_ = false;
   bool is_sealed_ = false;

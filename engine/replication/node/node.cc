@@ -12,10 +12,10 @@ using base::kNsPerMs;
 namespace {
 
 constexpr int64_t kRefusedNs = 300 * kNsPerMs;
-// After so many election timeouts without a leader a node hears removed members too.
+// After this many election timeouts without a leader, a node accepts removed members again.
 constexpr int64_t kLonely = 4;
-// The file `runs` lags the commit index by so much. While a voter is away, a single older disk is
-// enough to elect a leader without the latest entries.
+// The longest that the file `runs` may lag behind the commit index. It is shorter while a voter is
+// away, because one rolled-back disk can then elect a leader that lacks the latest entries.
 constexpr int64_t kProofLagNs = 1000 * kNsPerMs, kProofLagDegradedNs = 100 * kNsPerMs;
 
 }  // namespace
@@ -131,7 +131,7 @@ Result<bool> Node::compacted(uint64_t index, int64_t now_ns) {
 
 Result<void> Node::deliver_inbox() {
   auto done = check_own_disk();
-  // A handshake may have shown another run of a follower, or that this disk is an older one.
+  // A handshake may have revealed that a follower restarted, or that this disk was rolled back.
   if (done && refused_since_ns_ == 0 && parts_.transport->take_handshakes()) {
     history_.tick();
     done = settle();
@@ -168,7 +168,7 @@ Result<void> Node::deliver(uint64_t from, Message&& message) {
   return settle();
 }
 
-// Drops what a peer says against the rules; a fatal error comes out of settle().
+// Drops a message that violates the protocol. A fatal error is reported by settle().
 Result<void> Node::deliver_to_rules(uint64_t from, raft::Rpc&& rpc) {
   auto* const append = std::get_if<AppendEntries>(&rpc);
   if (append && !history_.admit(from, *append)) return {};
@@ -182,7 +182,7 @@ Result<void> Node::deliver_to_rules(uint64_t from, raft::Rpc&& rpc) {
   if (const auto* const result = std::get_if<AppendResult>(&rpc))
     if (leadership_ && leadership_->term() == result->term) leadership_->receive(from, *result);
   if (!append || !following_ || !following_->is_of(from, append->term)) return {};
-  // First what takes longest, where a caller waits for it; else behind the acknowledgement.
+  // Start the disk write first if a caller waits for it. Otherwise acknowledge first.
   if (consensus.write_delay().is_awaited())
     if (auto done = consensus.write_due(parts_.now_ns); !done) return done;
   following_->receive(std::move(*append));
@@ -191,7 +191,7 @@ Result<void> Node::deliver_to_rules(uint64_t from, raft::Rpc&& rpc) {
 
 // --- the end of each event ---
 
-// The only way out for a message of Raft. Term, vote and entries are where they have to be, and a
+// All Raft messages are sent from here. By now the term, vote and entries have been stored, and a
 // deposed leader seals its term before anything is sent (B3).
 Result<void> Node::settle() {
   if (!consensus().failure()) change_role();
@@ -209,7 +209,7 @@ Result<void> Node::settle() {
   parts_.standing.publish_leader(leader());
   parts_.standing.publish_reached(leadership_ ? leadership_->quorum_index() : 0);
   term_pace_.note(rules().term(), parts_.now_ns);
-  // The election that took the last token may be finished.
+  // An election that used the last pacing token is allowed to finish.
   const bool is_standing =
       rules().role() == Role::candidate &&
       parts_.now_ns - term_pace_.changed_ns() < rules().election_timeout_ms() * kNsPerMs;
@@ -218,7 +218,7 @@ Result<void> Node::settle() {
   return {};
 }
 
-// The disk comes last: followers write meanwhile.
+// Sends before it writes, so that the followers write in parallel with this node.
 Result<void> Node::end_event() {
   disk_watch_.note(consensus().synced_index(), parts_.log.last_index(), parts_.now_ns);
   // Only if the others commit without this disk does the cluster have a better leader.
@@ -280,8 +280,8 @@ void Node::tend_preferred_leader() {
 
 // --- disks ---
 
-// Under an id that another disk had, this node would vote twice and deny what it acknowledged. It
-// takes part in nothing any more, and ends when its peers have learned of it.
+// A node with a new disk under an old ID could vote twice and lose acknowledged entries. It stops
+// participating at once, and fails after a delay that lets its peers learn the reason.
 Result<void> Node::check_own_disk() {
   if (disks_.failure()) return *disks_.failure();
   const uint64_t by = transport().refused_by();
@@ -375,8 +375,8 @@ Result<void> Node::end_quarantine(int64_t now_ns) {
 
 // --- members ---
 
-// Names the members of the last configuration and, until it is committed, of the one before; a node
-// without any hears those that its file names. An id stands for one disk while it is a peer.
+// Sets the peers to the members of the latest and of the last committed configuration, or to those
+// of the configuration file if there are none. Each peer's ID stays pinned to one disk.
 Result<void> Node::name_peers() {
   decltype(named_) now{rules().configuration_version(), {}};
   if (leadership_) now.second = leadership_->followers().leaving();
@@ -394,7 +394,7 @@ Result<void> Node::name_peers() {
   return disks_.keep_only(peers);
 }
 
-// This node's log may end with the removal of one that was added again since, and leads now.
+// This node's log may end with the removal of a member that has since rejoined and now leads.
 void Node::forgive_removed() {
   const bool is_led = leadership_ || following_;
   if (is_led || leaderless_since_ns_ == 0) leaderless_since_ns_ = is_led ? 0 : parts_.now_ns;
@@ -410,7 +410,7 @@ Result<uint64_t> Node::ask(const MemberRequest& request, int64_t now_ns) {
 }
 
 Result<void> Node::tend_members() {
-  // Bounded by the requests that wait; each step is taken or refused.
+  // Progress: each step is executed or refused, and the number of waiting requests is bounded.
   while (leadership_ || !parts_.membership.is_idle()) {
     const MembershipStep step = parts_.membership.next(membership_view());
     if (step.kind == MembershipStep::Kind::none || !leadership_) break;
@@ -447,7 +447,7 @@ MembershipView Node::membership_view() const {
               }};
 }
 
-// --- what is known ---
+// --- status ---
 
 std::optional<Server> Node::leader() const {
   if (leadership_) return parts_.options.self;

@@ -1,5 +1,5 @@
-// This host in its group: passes events on to consensus and to the role that it has, a Leadership
-// or a Following. A candidate has no object; what it knows is the Rules'.
+// One host of a cluster. It passes events to consensus and to the object for its current role, a
+// Leadership or a Following. A candidate has no such object, because the Rules hold its state.
 //
 //   collect()    leader: records of the book -> an entry -> consensus -> network, disk
 //   receive()    datagrams -> consensus, acknowledgements -> what is reached
@@ -7,8 +7,8 @@
 //   tick()       heartbeats, elections, repairs, rounds of proof
 //   next_task()  what the book's own thread does: apply, promote, rebuild, compare
 //
-// A state machine: one caller at a time, no threads, no clock. After an error of an event the node
-// cannot go on (its disk, consensus out of memory, the last term). PROTOCOL.md has the rules.
+// It is a state machine for one caller at a time, with no threads or clock. An error from an event
+// is fatal, such as a failed disk or exhausted memory or terms. See PROTOCOL.md.
 #pragma once
 
 #include "node/call_relay.h"
@@ -22,16 +22,16 @@
 
 namespace casbook::replicate {
 
-// What a node begins with. All references must outlive it.
+// The initial state of a node. The referenced objects must outlive the node.
 struct NodeStart {
   journal::Storage& storage;
-  journal::JournalState state;  // as read from the storage, of this group and node
+  journal::JournalState state;  // read from the storage; must belong to this cluster and node
   raft::Log& log;
   transport::Network& network;
   transport::ClusterKeys keys;
   HostedBook& book;
   uint64_t applied = 0;        // the book has the entries up to this index
-  bool needs_rebuild = false;  // it may have more than the log, or there is none
+  bool needs_rebuild = false;  // the book is missing, or may be ahead of the log
 };
 
 class Node {
@@ -42,13 +42,13 @@ class Node {
   Result<void> receive(std::span<const std::byte> datagram, int64_t now_ns);
   Result<void> tick(int64_t now_ns);
   int64_t deadline_ns() const;
-  // Returns true where there may be more at once.
+  // Returns true if it submitted an entry, in which case more records may be ready.
   Result<bool> collect(int64_t now_ns);
   Result<void> disk_moved(int64_t now_ns);
   // Ends the write delay, for a node that is going to stop.
   Result<void> write_at_once(int64_t now_ns);
   void set_keys(const transport::ClusterKeys& keys) const { parts_.transport->set_keys(keys); }
-  // False: it has no room on its disk, or stops. It hands the lead over and does not stand.
+  // Pass false if the disk is full or the node is stopping. It then gives up and avoids leadership.
   Result<void> set_able(bool is_able, int64_t now_ns);
   // Seals the term of a leading book. Unless the node hands over or is no longer able to lead, it
   // stands for the next term once the SEAL is committed, and keeps its arena.
@@ -58,14 +58,14 @@ class Node {
   std::optional<Result<void>> take_answer(uint64_t ticket) {
     return parts_.membership.take_answer(ticket);
   }
-  // Lets the log lose its entries up to `index`. False: consensus still needs them.
+  // Allows the log to drop its entries up to `index`. Returns false if consensus still needs them.
   Result<bool> compacted(uint64_t index, int64_t now_ns);
 
-  // Returns whether next_task() may have another task than an entry to apply.
+  // Returns whether next_task() may return a task other than applying an entry.
   bool has_task() const;
-  // Returns the next task; the one before has to be finished, or was an entry that is due again.
+  // Returns the next task. Finish the previous one first. An unfinished apply is returned again.
   Task next_task();
-  // Quarantines a book that does not take what the group committed; returns any other error.
+  // Completes a task. Quarantines a book that rejects a committed entry, and returns other errors.
   Result<void> finish(const Task& task, const Result<void>& done, int64_t now_ns);
   // Notes that the book was found quarantined.
   Result<void> quarantine(int64_t now_ns);
@@ -83,10 +83,10 @@ class Node {
   bool has_calls() const;
   std::optional<base::CallBatch> take_calls();
   Result<void> finish_calls(base::CallBatch answers, int64_t now_ns);
-  // Returns when the book last had all that the cluster had committed; 0: not in this run.
+  // Returns when the book last had all that the cluster had committed, or 0 if not in this run.
   int64_t current_ns() const { return current_ns_; }
 
-  // The log of the leader begins behind what this node has: a copy has to come from there.
+  // The leader has compacted entries that this node lacks, so the node must fetch a copy from it.
   struct CatchUp {
     Server leader;
     uint64_t base_index = 0;
@@ -95,15 +95,15 @@ class Node {
   // Returns the leader as far as it is known; its address may be empty.
   std::optional<Server> leader() const;
   struct MemberState {
-    uint64_t id = 0, received_index = 0, synced_index = 0;  // of others only on the leader
+    uint64_t id = 0, received_index = 0, synced_index = 0;  // only the leader knows peers' indexes
     int64_t heard_ns = 0;
-    std::optional<ServerRole> role;  // nothing: no member
+    std::optional<ServerRole> role;  // absent if it is not a member
   };
   // Returns this node, then the other members.
   std::vector<MemberState> nodes() const;
   struct Counts {
     uint64_t elections = 0, step_downs = 0, digests = 0;
-    Position digest_position;  // of the last that was made, or in which nothing differed
+    Position digest_position;  // of the last digest that this node computed or matched
   };
   const Counts& counts() const { return counts_; }
   Standing standing() const { return parts_.standing.get(); }
@@ -122,7 +122,7 @@ class Node {
   bool is_pacing_elections() const { return !term_pace_.allows_election(parts_.now_ns); }
   const HistoryCheck& history() const { return history_; }
   const transport::PeerDisks& disks() const { return disks_; }
-  // Its owner calls sync() now and then, and at the end.
+  // The node's owner must call sync() on it periodically, and at shutdown.
   transport::DiskRuns& runs() { return parts_.runs; }
 
  private:
@@ -161,8 +161,8 @@ class Node {
   Counts counts_;
   bool is_able_ = true;
   std::pair<Role, uint64_t> traced_{};                                // role and term
-  std::pair<uint64_t, std::vector<uint64_t>> named_{UINT64_MAX, {}};  // configuration, who leaves
-  int64_t refused_since_ns_ = 0, leaderless_since_ns_ = 0;            // 0: not
+  std::pair<uint64_t, std::vector<uint64_t>> named_{UINT64_MAX, {}};  // version, leaving members
+  int64_t refused_since_ns_ = 0, leaderless_since_ns_ = 0;            // 0 if that is not the case
 };
 
 }  // namespace casbook::replicate

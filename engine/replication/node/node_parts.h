@@ -1,4 +1,4 @@
-// What outlives the roles of a node, and what each role works with. The Node owns it.
+// The parts of a Node that all of its roles use, and that outlive each role.
 #pragma once
 
 #include <algorithm>
@@ -14,18 +14,18 @@ namespace casbook::replicate {
 
 struct NodeOptions {
   Server self;
-  // Where the log's own is not known: of a journal whose base is older than the file that keeps it
-  // (journal/configuration_file.h); whom a node without a log hears first.
+  // The members to assume if the journal has not recorded any (journal/configuration_file.h). A
+  // node without a log starts with these as its peers.
   Configuration configuration;
   raft::ConsensusOptions consensus{};
   transport::TransportOptions transport{};
   uint64_t entry_bytes_max = 32 << 10;
-  // Not committed yet, at most; bounds what a deposed leader has to unlearn entry by entry (D4).
+  // Limits on uncommitted entries. They bound what a deposed leader must discard one by one (D4).
   uint64_t window_entries = 4096;
   uint64_t window_bytes = 4ull << 20;
   LagLimits lag{};
   raft::WriteDelayLimits write{};
-  uint64_t digest_bytes_per_second = 8ull << 20;  // of cells that are compared; 0: none are
+  uint64_t digest_bytes_per_second = 8ull << 20;  // the rate of comparing cells; 0 disables it
   uint64_t preferred_leader = 0;                  // 0: none
 };
 
@@ -62,7 +62,7 @@ struct NodeParts {
   BookStanding standing{book, log, consensus};
   Membership membership{};
   std::unique_ptr<transport::Transport> transport{};
-  int64_t now_ns = 0;  // of the event
+  int64_t now_ns = 0;  // the time of the current event
 };
 
 }  // namespace casbook::replicate

@@ -1,4 +1,4 @@
-// The messages and members of the two layers below, under their plain names.
+// Imports the message and membership types of the raft and transport layers.
 #pragma once
 
 #include "raft/rules.h"

@@ -127,9 +127,9 @@ Result<void> Consensus::write(const Update& update, int64_t now_ns) {
                             rules_->committed_configuration());
 }
 
-// The file has the configuration as of the log's base, or a later one that was committed. Where it
-// is older than what this node's book has applied, a crash came between: it is written now, before
-// a checkpoint can make the entry superfluous.
+// The file has the configuration at the log's base, or a later committed one. After a crash it can
+// be older than what the book has applied. It is updated here, before a checkpoint can allow the
+// entry to be compacted.
 Result<void> Consensus::recover_configuration(Recovered& recovered, uint64_t applied) {
   auto kept = journal::read_configuration(storage_);
   if (!kept && kept.error().code != Code::book_missing) return kept.error();

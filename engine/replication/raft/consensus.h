@@ -1,11 +1,11 @@
-// Raft for one node: decides by the Rules, and writes what they decided before it can be sent.
+// Raft for one node. It runs the Rules, and stores their decisions before any message is sent.
 //
 // An event syncs term and vote, appends to the log in memory, keeps a committed configuration on
 // disk, and only then queues its messages for take_messages(). write_due() hands entries to the
 // disk, so the caller sends first and followers write meanwhile.
 //
-// Events return the errors of the Rules and of the storage; after a fatal one failure() has it, and
-// the node has to stop. Not thread-safe.
+// Events return the errors of the Rules and of the storage. After a fatal error, failure() is set
+// and the node must stop. Not thread-safe.
 #pragma once
 
 #include <utility>
@@ -24,8 +24,8 @@ class Consensus {
   Consensus(journal::Storage& storage, const journal::JournalState& state, Log& log,
             const WriteDelayLimits& limits)
       : storage_(storage), state_(state), log_(log), write_delay_(limits) {}
-  // Recovers the Rules, before any event. `members`: as of the log's base, where no file keeps
-  // them. `applied`: the book has the entries up to there.
+  // Recovers the Rules, and must precede all events. `members` is used if no file has the
+  // configuration at the log's base. `applied` is the last entry that the book has.
   Result<void> recover(const ConsensusOptions& options, const Configuration& members,
                        uint64_t applied, int64_t now_ns);
 
@@ -60,7 +60,7 @@ class Consensus {
   void note_announced_commit(uint64_t index) {
     announced_commit_ = std::max(announced_commit_, index);
   }
-  // Encodes the file `configuration` for a copy of the journal; empty: there is none yet.
+  // Encodes the file `configuration` for a copy of the journal. Returns no bytes if there is none.
   std::vector<std::byte> encode_kept_configuration() const;
   // Returns the last configuration that is known to be committed. After a start, the Rules know
   // only an earlier one until they hear a leader.

@@ -1,4 +1,4 @@
-// Messages as libraft has them, and back. libraft's version of each travels along (D7).
+// Converts messages to and from libraft's form, preserving libraft's version field (D7).
 #pragma once
 
 #include "raft/raft_shim.h"
@@ -6,7 +6,7 @@
 
 namespace casbook::raft {
 
-// False: libraft knows no such message.
+// Returns whether libraft has a counterpart of this message.
 inline bool is_of_raft(const Rpc& message) {
   return std::visit(
       [](const auto& m) {
@@ -14,9 +14,9 @@ inline bool is_of_raft(const Rpc& message) {
       },
       message);
 }
-// Without the entries of AppendEntries. Precondition: is_of_raft().
+// Omits the entries of an AppendEntries. Precondition: is_of_raft().
 RaftShimMessage to_raft(uint64_t from, const Rpc& message);
-// Not for InstallSnapshot.
+// Precondition: the message is not an InstallSnapshot.
 OutgoingRpc from_raft(const RaftShimMessage& message);
 
 uint64_t term_of(const Rpc& message);

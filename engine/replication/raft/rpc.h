@@ -7,15 +7,15 @@
 
 namespace casbook::raft {
 
-// `version` is libraft's own and has to travel: without it a pre-vote's answer counts as a vote.
+// libraft's `version` must be sent too, or the answer to a pre-vote would count as a vote.
 struct AppendEntries {
   uint8_t version = 0;
   uint64_t term = 0, prev_index = 0, prev_term = 0, commit = 0;
-  // The entries behind prev_index: outgoing by number only, the transport has them from an
-  // EntrySource; incoming as many as are there, from the first on.
+  // The entries after prev_index. An outgoing message has only `count`, and the transport reads the
+  // entries from an EntrySource. An incoming message has the prefix that has arrived.
   uint32_t count = 0;
   std::vector<EntryPtr> entries;
-  uint64_t round = 0;  // of the leader: counts its requests for proof that it leads
+  uint64_t round = 0;  // the leader's latest round of confirming its leadership
 };
 
 struct AppendResult {
@@ -42,8 +42,8 @@ struct TimeoutNow {
   uint64_t term = 0, last_index = 0, last_term = 0;
 };
 
-// From the leader to a follower that lacks entries which the leader's log has no more: come and get
-// a copy (catch_up.h). Everything up to `base_index` is committed.
+// Tells a follower to fetch a copy (catch_up.h), because the leader has compacted entries that it
+// lacks. Everything up to `base_index` is committed.
 struct Offer {
   uint64_t term = 0, base_index = 0, base_term = 0;
 };

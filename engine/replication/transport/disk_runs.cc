@@ -13,7 +13,7 @@ constexpr journal::BlockFile kRunsFile{.name = "runs",
                                        .format = 1,
                                        .what = "list of runs",
                                        .keeps_room = true};
-// Beyond the starts that the disk forgot, so that a second witness of them finds nothing new.
+// After a rollback the start count jumps by this much, so that no second peer reports it again.
 constexpr uint64_t kStartsSkipped = 1024;
 
 }  // namespace

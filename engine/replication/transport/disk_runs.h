@@ -1,11 +1,11 @@
-// Recognises a disk that went back in time: a restored snapshot, a lost tail. Its node has
-// forgotten votes and acknowledgements that majorities rest on (../node/PROTOCOL.md, 17).
+// Detects a disk that was rolled back, as by a restored snapshot or a lost tail. Its node has
+// forgotten votes and acknowledgements that majorities rely on (../node/PROTOCOL.md, 17).
 //
-// The file `runs` counts the starts of this disk, keeps the boots of the last ones, how far its log
-// is committed, and the last run of each peer. Handshakes tell a node what the peer knows of its
-// disk; the node judges itself, and syncs the verdict before it answers.
+// The file `runs` stores this disk's start count, its recent boot IDs, its commit index, and the
+// last run of each peer. In a handshake, a peer sends what it knows about this disk. The node
+// compares that with the file, and syncs the result before it answers.
 //
-// Thread-safe. open(), judge() where it finds the disk older, and sync() wait for the disk.
+// Thread-safe. open() and sync() block on the disk, and so does judge() if it detects a rollback.
 #pragma once
 
 #include <mutex>
@@ -19,8 +19,8 @@ namespace casbook::transport {
 class DiskRuns {
  public:
   DiskRuns(journal::Storage& storage, const raft::Log& log) : storage_(storage), log_(log) {}
-  // Reads the file and counts this start, before any other call. A file of another disk or group
-  // says nothing. Errors: damaged, format_newer, those of the storage.
+  // Reads the file and counts this start. Call it first. A file from another disk or cluster is
+  // ignored. Errors: damaged, format_newer, and storage errors.
   Result<void> open(uint64_t cluster, uint64_t storage_id, uint64_t boot);
 
   // Returns the committed index in the file, or 0 if the file says nothing about this disk.
@@ -28,15 +28,15 @@ class DiskRuns {
                                        const journal::JournalState& state);
 
   uint64_t starts() const;
-  // Compares this disk with what a peer knows of it. False: the verdict cannot be synced yet, and
-  // the peer gets no answer.
+  // Compares this disk with what a peer knows about it. Returns false if a detected rollback could
+  // not be synced, in which case the caller must not answer the peer.
   bool judge(const KnownRun& known);
   bool is_older() const;
   void note_caught_up();
 
   // Returns the last entry of this log that is known to be committed, also from earlier runs.
   uint64_t committed_index() const;
-  // Notes that it is committed and synced here, for sync() to write by `due_ns`.
+  // Notes that `index` is committed and synced here. sync() writes it once `due_ns` has passed.
   void note_committed(uint64_t index, int64_t due_ns);
 
   KnownRun known(uint64_t node) const;
@@ -44,8 +44,8 @@ class DiskRuns {
   // Notes a committed entry that the peer has acknowledged as synced.
   void note_synced(uint64_t node, uint64_t index);
 
-  // Writes what was noted and is due; call it without the node's mutex. A file that lags proves
-  // less, never something wrong, so a failure is only tried again.
+  // Writes the file if that is due. Call it without the node's mutex. A failure is simply retried,
+  // because a stale file can only miss a rollback and never reports a false one.
   void sync(int64_t now_ns);
 
  private:
@@ -54,13 +54,13 @@ class DiskRuns {
     uint64_t node;
     KnownRun run;
   };
-  // One block; storage/journal/FORMAT.md has the table.
+  // The file's single block, which storage/journal/FORMAT.md describes.
   struct Block {
     uint64_t magic;
     uint32_t format, is_older;
     uint64_t cluster, storage_id, starts, committed_index;
-    std::array<uint64_t, kBootsKept> boots;  // of start n at n % kBootsKept; 0: not known
-    std::array<Peer, kPeersKept> peers;      // the one that was met last comes first
+    std::array<uint64_t, kBootsKept> boots;  // start n is at n % kBootsKept; 0 if unknown
+    std::array<Peer, kPeersKept> peers;      // most recently seen first
     uint64_t checksum;
   };
   static_assert(offsetof(Block, boots) == 48 && offsetof(Block, checksum) == 1584);
@@ -70,8 +70,8 @@ class DiskRuns {
 
   journal::Storage& storage_;
   const raft::Log& log_;
-  std::mutex saving_;         // of the file; taken before the next
-  mutable std::mutex mutex_;  // of what follows
+  std::mutex saving_;         // serialises writes of the file; lock it before mutex_
+  mutable std::mutex mutex_;  // guards the members below
   Block block_{};
   bool is_older_on_disk_ = false;
   int64_t due_ns_ = INT64_MAX;

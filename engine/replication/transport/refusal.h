@@ -1,5 +1,5 @@
-// Why a peer is not accepted, as far as its datagrams say. Reasons up to `key` come from a header
-// that any sender can forge: they explain a silence, and decide nothing.
+// The reason why a peer is not accepted. Reasons up to `key` come from an unauthenticated header,
+// so they are used only for diagnostics.
 #pragma once
 
 #include <cstdint>
@@ -8,15 +8,15 @@
 namespace casbook::transport {
 
 struct Refusal {
-  // A later one says more.
+  // Later values are more informative.
   enum class Reason {
     none,
-    version,  // of the wire: `number`
+    version,  // `number` is its wire version
     group,
-    key,      // its id: `number`
-    deaf,     // it greets, and answers no greeting
-    address,  // it was never met, and introduces itself at `text`
-    shape,    // its digest: `number`; its settings: `text`
+    key,      // `number` is its key ID
+    deaf,     // it sends HELLO but does not answer ours
+    address,  // it was never seen before, and claims the unexpected address in `text`
+    shape,    // its settings differ; `text` has them, and `number` their digest
     disk,
   };
   Reason reason = Reason::none;
@@ -24,7 +24,7 @@ struct Refusal {
   uint64_t number = 0;
   std::string text{};
 
-  // Keeps a reason that says more for a second.
+  // A less informative reason replaces the current one only after a second.
   void note(Refusal next) {
     if (next.reason >= reason || next.seen_ns - seen_ns > 1'000'000'000) *this = std::move(next);
   }

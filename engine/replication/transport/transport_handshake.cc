@@ -1,4 +1,4 @@
-// Handshakes: which run of a peer is accepted, with which disk, at which address.
+// Handshakes, which establish a peer's current run, its disk and its address.
 #include <algorithm>
 
 #include "transport/disk_runs.h"
@@ -9,7 +9,7 @@ namespace casbook::transport {
 
 namespace {
 
-// Ten pulses. A peer that was heard since keeps its address, whatever a recorded greeting says.
+// A peer that was heard within ten pulses keeps its address, even if an old greeting is replayed.
 bool is_heard(const PeerSession& session, int64_t now_ns) {
   return session.is_accepted() && now_ns - session.heard_ns() < 200'000'000;
 }
@@ -31,7 +31,7 @@ void Transport::Impl::send_hello(uint32_t peer, int64_t now_ns) {
   session.hello_sent(now_ns);
 }
 
-// Takes from a run that is not accepted yet its greeting and its answer to ours, nothing else.
+// Handles a datagram from a run that is not accepted yet. Only handshake frames are processed.
 void Transport::Impl::take_unknown(uint32_t peer, const DatagramHeader& header, int64_t now_ns) {
   PeerSession& session = sessions[peer];
   FrameReader frames({plain.data(), plain_bytes});
@@ -55,12 +55,12 @@ void Transport::Impl::take_unknown(uint32_t peer, const DatagramHeader& header, 
     return path_begins(peer, now_ns);
   }
   if (!is_handshake) ++counts.dropped_replayed;
-  // Two that refuse each other would answer greeting with greeting, a thousand times a second.
+  // Two nodes that refuse each other would otherwise exchange HELLOs a thousand times a second.
   if (session.is_accepted() || session.refusal.reason != Refusal::Reason::shape)
     session.want_hello(now_ns);
 }
 
-// What a recorded HELLO knows of this disk was true, and so still is.
+// A replayed HELLO is harmless, because what it says about this disk's past remains true.
 void Transport::Impl::take_hello(uint32_t peer, const HelloFrame& frame, int64_t now_ns) {
   PeerSession& session = sessions[peer];
   if (frame.shape != options.shape) {
@@ -82,7 +82,7 @@ void Transport::Impl::take_hello(uint32_t peer, const HelloFrame& frame, int64_t
   outbox.put(Outbox::lane_of(peer), welcome);
 }
 
-// Judges both disks, and pins the peer's, before anything else of that run is taken.
+// Checks both disks and pins the peer's, before any other frame of that run is accepted.
 bool Transport::Impl::may_accept(PeerSession& session, const WelcomeFrame& frame, int64_t now_ns) {
   if (frame.shape != options.shape) return ++counts.dropped_foreign, false;
   if (!options.disks) return true;

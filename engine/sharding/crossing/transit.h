@@ -1,6 +1,6 @@
-// Transit accounts. In each ledger one account of a group stands for all accounts of the other
-// groups: what leaves is credited to it, what arrives is debited. So each book sums to zero at
-// every position, and the transit accounts of all groups sum to minus what is under way.
+// Each group has one transit account per ledger, which represents all accounts of other groups. It
+// is credited for outgoing money and debited for incoming money. Each book therefore always sums to
+// zero, and the transit accounts of all groups sum to minus the money in flight.
 #pragma once
 
 #include <casbook/slots.h>
@@ -10,22 +10,21 @@
 
 namespace casbook::book {
 
-// A group takes no credit that brings its transit account below this. All of them sum to zero, so
-// none overflows when the payer's group captures: by then it could not refuse.
+// A group refuses incoming money that would take its transit account below this. That keeps every
+// transit account from overflowing at the capture, when the payer's group can no longer refuse.
 constexpr Amount kTransitMin = INT64_MIN / kGroupsMax;
 
 // Returns the ledger's transit account, and opens it if need be. Errors: those of Accounts::open().
 Result<Account> open_transit(log::LogWriter& writer, const Tables& tables, uint32_t ledger);
 
-// Adds to `set`: the transit account gains `change`, at whatever version it has. The commit is
-// refused unless can_take().
+// Adds `change` to the transit account in `set`, at any version. The commit requires can_take().
 void add_to_transit(commit::WriteSet& set, const Tables& tables, Account transit, Amount change);
 bool can_take(const commit::Store& store, const Tables& tables, Account transit, Amount change);
 
-// As note_payment(), for a caller that has not taken the payment's content.
+// Works like note_payment(), for a caller that has not computed the payment's content.
 void note_plainly(commit::WriteSet& set, const Payment& payment, Code answer,
                   const NoteContext& context);
-// Describes a commit as this payment, which gets no entry among the ids.
+// Records a commit as this payment, without entering its ID in the table of payment IDs.
 void describe_payment(commit::WriteSet& set, commit::Kind kind, const Payment& payment,
                       const NoteContext& context = {});
 

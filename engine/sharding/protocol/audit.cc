@@ -24,7 +24,7 @@ class Auditor {
   Auditor(const Auditor&) = delete;
   Auditor& operator=(const Auditor&) = delete;
 
-  // Nothing: a move or a crossing came in between.
+  // Returns nothing if a move or a crossing interfered, so that the audit must be retried.
   Result<std::optional<ClusterAudit>> try_audit();
   const std::string& stop_reason() const { return stop_reason_; }
 
@@ -109,7 +109,7 @@ Result<std::optional<Transits>> Auditor::read_one_moment() {
       return one.second.transit == other.second.transit;
     };
     if (!std::ranges::equal(*before, *after, is_same)) continue;
-    // The earlier marks: a later one may have passed a listed payment that has ended since.
+    // Use the earlier marks, since a later one may have passed a listed payment that has now ended.
     for (auto& [group, report] : *lists) report.settled = before->at(group).settled;
     return std::optional(*lists);
   }

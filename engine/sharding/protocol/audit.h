@@ -1,13 +1,13 @@
-// The audit over all groups, while payments flow. It proves:
+// Audits a sharded deployment while payments continue. It verifies two things:
 //
-//  1  each slot has one owner, each book sums to zero, and has money only in its own slots. This is
-//     read while no move is on: none was before or after, and none has begun in between
-//  2  at one moment, in each ledger, the transit accounts of all groups and the payments that are
-//     credited but not captured yet sum to zero. Each transit account is read before and after
-//     those payments; where no version has changed, all of it was so at once
+// - Each slot has one owner, and each book sums to zero and has money only in its own slots. The
+//   result counts only if no move was in progress at any time during the reads.
+// - In each ledger, the transit accounts of all groups and the payments that are credited but not
+//   yet captured sum to zero. The transit accounts are read before and after those payments. If no
+//   version has changed, the values form a consistent snapshot.
 //
-// So all accounts of all groups sum to zero at that moment, a payment counting from its decision.
-// For the readings to agree it asks the groups to pause moves, and for some milliseconds crossings.
+// All accounts of all groups thus sum to zero, if a payment counts from its decision. To get stable
+// reads, the audit pauses moves, and briefly pauses payments across groups.
 #pragma once
 
 #include <set>
@@ -18,7 +18,7 @@ namespace casbook::sharding {
 
 struct LedgerSum {
   uint32_t scale = 0;
-  std::map<uint32_t, Amount> transit;  // by group: what its own accounts sum to, negated
+  std::map<uint32_t, Amount> transit;  // by group: the negated sum of its own accounts
   book::WideAmount under_way = 0;
 };
 
@@ -26,13 +26,13 @@ struct ClusterAudit {
   uint64_t accounts = 0, crossings_open = 0;
   std::map<std::string, LedgerSum> ledgers;
   std::vector<std::string> problems;
-  std::set<std::string> differences;  // those problems with which the groups can go on safely
-  // What it was worked out from, by group.
+  std::set<std::string> differences;  // the problems despite which the groups can run safely
+  // The reports on which the audit is based, by group.
   std::map<uint32_t, Description> books;
   std::map<uint32_t, TransitReport> transits;
 };
 
-// Errors: those of the link; wait_timeout: no such moment was found in time.
+// Fails with an error of the link, or with wait_timeout if it gets no consistent snapshot in time.
 Result<ClusterAudit> audit_cluster(Link& link, const Layout& layout,
                                    std::chrono::milliseconds timeout);
 
@@ -41,15 +41,14 @@ Result<ClusterAudit> audit_cluster(Link& link, const Layout& layout,
 bool is_stranded(const ClusterAudit& audit, uint32_t source, const CrossingLine& open);
 bool is_redirected(const ClusterAudit& audit, uint32_t source, const CrossingLine& open);
 
-// Returns how the terms of `group` differ from those of the first lower group that has others.
+// Returns the differences between the terms of `group` and the first lower group that differs.
 std::vector<std::string> list_mismatches_with_earlier(
     uint32_t group, const std::map<uint32_t, Description>& groups);
 
-// Returns who has each slot by its own book; 0: none, or several. Between a move's decision and its
-// adoption that is the target.
+// Returns the group that claims each slot, or 0 if none or several do. Between a move's decision
+// and its adoption, the target counts as the owner.
 std::vector<uint32_t> find_owners(const std::map<uint32_t, Description>& groups);
 
-// Asks each group of the layout.
 template <class Question>
 Result<std::map<uint32_t, typename Question::Answer>> ask_all(Link& link, const Layout& layout,
                                                               const Question& question,

@@ -1,4 +1,4 @@
-// One group's part in the audit of a cluster. Both only read.
+// One group's part in the audit of a sharded deployment. Neither function writes to the book.
 #pragma once
 
 #include "api/core.h"
@@ -6,8 +6,8 @@
 
 namespace casbook::sharding {
 
-// Book::audit(), and that accounts of other groups' slots have no money here. The second holds
-// while the book is in no move.
+// Runs Book::audit(), and checks that accounts in other groups' slots have no money here. That
+// check is valid only while the book takes part in no move.
 Result<BookReport> audit_book(const api::Core& core);
 
 TransitReport read_transit(const api::Core& core, bool lists_crossings);

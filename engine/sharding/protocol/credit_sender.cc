@@ -8,10 +8,10 @@ namespace {
 
 constexpr size_t kCreditBytesPerMessage = 60 << 10;
 constexpr std::chrono::seconds kCourierPatience{2};
-// When no crossing has followed for so long, a message of its own frees the last decisions.
+// After this long without a crossing, an empty request lets the target free its last decisions.
 constexpr std::chrono::milliseconds kSettlePause{50};
 
-// Returns at least the number of bytes that the credit takes in a message.
+// Returns an upper bound for the credit's size in a message.
 size_t bound_size(const book::Credit& credit) {
   constexpr size_t kNumberBytes = 80;
   const auto bound_id = [](const ExternalId& id) { return size_t{16} + 2 * size_t{id.size()}; };
@@ -23,7 +23,7 @@ size_t bound_size(const book::Credit& credit) {
 
 }  // namespace
 
-// Oldest first: a payee sees them in the order in which they were sent.
+// Sorts the credits oldest first, so that a payee sees them in the order of sending.
 CreditSender::Backlog CreditSender::collect() {
   changes_.look();
   changes_.visit(arena::CellTable::holds, [this](uint64_t cell) { cells_.insert(cell); });
@@ -54,7 +54,7 @@ Result<size_t> CreditSender::deliver(const std::function<void()>& finished) {
   const auto now = std::chrono::steady_clock::now();
   if (credits.empty() && (is_settled_ || now < asked_at_ + kSettlePause)) return size_t{0};
   asked_at_ = now, is_settled_ = false;
-  // An attempt up to until() was seen, or has ended. Neither may be undone once the target is told.
+  // Every attempt up to until() was collected or has ended. Sync that before telling the target.
   Credits request{session_.slots().head().group, changes_.until().value + 1};
   request.level = read_terms(session_.core()).best_level;
   if (!credits.empty()) request.settled = std::min(request.settled, credits.front().attempt);
@@ -76,7 +76,7 @@ Result<size_t> CreditSender::deliver(const std::function<void()>& finished) {
 }
 
 Result<void> CreditSender::deliver_batch(const Credits& request, size_t& decided) {
-  // Before the request: the book that answers has at least this admission.
+  // Read the admission before the request, so the book that answers has at least this one.
   const book::PeerIdentity target{target_, session_.slots().admission_of(target_)};
   const auto answer = link_.ask(session_.core(), target_, request, kCourierPatience);
   if (!answer) return answer.error();

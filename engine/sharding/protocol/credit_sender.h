@@ -1,7 +1,6 @@
-// Takes the crossings of this book to one payee's group, and ends them by its decisions.
+// Sends this book's crossings to one payee group, and finishes them according to its decisions.
 //
-// It knows nothing that the book does not: a new one, on a new leader, goes on with what it finds.
-// Several at a time do no harm.
+// All its state comes from the book, so a new leader can resume. Concurrent senders are safe.
 #pragma once
 
 #include <set>
@@ -22,8 +21,7 @@ class CreditSender {
     uint64_t cells = 0;  // of the table of holds
     int64_t oldest_ms = INT64_MAX;
   };
-  // Finds the open crossings. deliver() does that itself unless this was called since its last
-  // call.
+  // Finds the open crossings for the next deliver(), which otherwise calls this itself.
   Backlog collect();
   // Asks once for each open crossing, and calls `finished` after each batch of decisions. Returns
   // how many were decided. An error leaves the rest to the next call.
@@ -36,7 +34,7 @@ class CreditSender {
   Link& link_;
   const uint32_t target_;
   book::CellChanges changes_;
-  std::set<uint32_t> cells_;  // of the table of holds: those that may have a crossing to the target
+  std::set<uint32_t> cells_;  // the hold cells that may have a crossing to the target
   std::vector<book::Credit> credits_;
   std::chrono::steady_clock::time_point asked_at_;
   // The target has settled the attempts up to this one. If a restore has brought such an attempt

@@ -35,7 +35,7 @@ Description describe(const api::Core& core, const Describe& request) {
   }
 }
 
-// Group 1 has all slots until it gives some away, so only that one brings accounts along.
+// Group 1 initially owns all slots, so it is the only group that may join with accounts.
 Result<void> join(PinnedSession& session, const Envelope& envelope, const Join& request) {
   if (envelope.cluster == 0 || !is_group(envelope.to))
     return base::bad_argument("group: expected 1 to 32");
@@ -61,7 +61,7 @@ Result<void> admit(PinnedSession& session, const Admit& request) {
   return learn_admissions(session, request.admissions);
 }
 
-// A book that is not admitted still answers what the audit and its admission ask.
+// A book that is not admitted still answers the requests needed to audit and admit it.
 Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
   const Request& request = envelope.request;
   if (!std::holds_alternative<Join>(request) && !std::holds_alternative<Credits>(request) &&
@@ -144,7 +144,7 @@ Result<void> mend(PinnedSession& session, const Mend& request) {
   return {};
 }
 
-// Hearsay neither gives this book a slot nor takes one: only a move does.
+// Another group's report never changes which slots this book owns. Only a move does that.
 bool plan_owner(const book::SlotTable& table, book::SlotEdit& edit, const SlotRun& run) {
   const uint32_t own = edit.head().group;
   bool has_news = false;

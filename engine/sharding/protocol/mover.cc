@@ -17,10 +17,10 @@ namespace {
 
 constexpr std::chrono::milliseconds kMoverPatience{2000};
 constexpr size_t kCargoBytesPerMessage = 40 << 10;
-// Before the fence it copies until so little has changed meanwhile, or so often.
+// Copying repeats before the fence until a pass has at most kFewChanges, up to kCopiesMax times.
 constexpr size_t kFewChanges = 200, kCopiesMax = 8;
 
-// Splits the contents into messages, in order; one at least.
+// Splits the contents into one or more messages, preserving their order.
 std::vector<SlotContents> split_cargo(const SlotContents& contents) {
   std::vector<SlotContents> pages(1);
   size_t bytes = 0;
@@ -90,7 +90,7 @@ Result<void> Mover::join() {
   });
 }
 
-// A slot moves once by each revision, and never by an older one than that by which it came.
+// A slot leaves only under a later revision of the layout than the one under which it arrived.
 bool Mover::is_leaving(const Layout& wanted, uint32_t slot, uint32_t group) const {
   if (wanted.owners[slot] == group) return false;
   const SlotState state = session_.slots().state(slot);
@@ -147,7 +147,7 @@ Result<bool> Mover::move_next(const Layout& wanted) {
   next_slot_ = slots.back() + 1, pages_ = 0;
   if (auto given = copy_and_give(slots); !given) {
     slots_per_move_ = std::max(slots_per_move_ / 2, 1u);
-    (void)enter(MovePhase::withdrawn);  // or the next call does
+    (void)enter(MovePhase::withdrawn);  // if this fails, the next advance() withdraws it
     return given.error();
   }
   slots_per_move_ = std::min(2 * slots_per_move_, kSlotsPerMoveMax);
@@ -174,8 +174,8 @@ Result<void> Mover::copy_and_give(const std::vector<uint32_t>& slots) {
   return enter(MovePhase::given, give);  // LINEARIZATION POINT of the move
 }
 
-// Only the crossings that were open at the fence still change these slots. One that ends during the
-// first look is in the second.
+// Only crossings that were open at the fence can still change these slots. If one ends during the
+// first load, the second load sees it.
 Result<void> Mover::copy_behind_fence(book::SlotLoader& loader, const book::SlotSet& slots) {
   SlotContents first;
   if (auto loaded = loader.load(first); !loaded) return loaded.error();
@@ -199,7 +199,7 @@ Result<void> Mover::copy_behind_fence(book::SlotLoader& loader, const book::Slot
   }
 }
 
-// Now, because the money of slots that have been given away can leave only through them.
+// Opens the transit accounts before the move is decided, since clearing the slots will need them.
 Result<void> Mover::open_transits(const SlotContents& contents) {
   const api::Core& core = session_.core();
   std::set<std::string> ledgers;

@@ -1,8 +1,8 @@
-// Gives slots of this book to the groups that shall have them, and brings to its end whatever move
-// the book says that it is in. ../PROTOCOL.md has the phases.
+// Moves this book's slots to the groups that the layout assigns them to, and completes any move
+// that the book has recorded. ../PROTOCOL.md describes the phases.
 //
-// It never goes on with a copy that another has begun: that move goes back. So two at a time are
-// safe, but may undo each other's work.
+// A mover withdraws a copy that another mover began, rather than continue it. Concurrent movers are
+// therefore safe, but may undo each other's work.
 #pragma once
 
 #include "protocol/messages.h"
@@ -14,8 +14,8 @@ constexpr uint32_t kSlotsPerMoveMax = 256;
 
 class Mover {
  public:
-  // A move goes back if it is not decided `fence_max` after its slots stopped taking payments.
-  // Without `records` it has only the ring's records.
+  // A move is withdrawn unless it is decided within `fence_max` after its slots stop accepting
+  // payments. Without `records`, the mover can read only the records in the ring.
   Mover(PinnedSession& session, Link& link, std::chrono::milliseconds fence_max,
         const book::RecordSource& records = {})
       : session_(session),
@@ -23,14 +23,14 @@ class Mover {
         fence_max_(fence_max),
         records_(records ? records : book::records_in_ring(session.core().store)) {}
 
-  // Does the next thing that is due; with `wanted` that may be a new move. Returns false where
-  // nothing was due. After an error the book is in a phase from which the next call goes on.
+  // Takes the next step, which may start a new move if `wanted` is given. Returns false if there
+  // was nothing to do. After an error, the next call continues from the recorded phase.
   Result<bool> advance(const Layout* wanted);
 
   // Returns how many slots this book still has to give away.
   uint32_t count_leaving(const Layout& wanted) const;
 
-  // Of the move that the last call has decided.
+  // Describes the move that the last advance() completed.
   struct CompletedMove {
     uint32_t group = 0, slots = 0;
     std::chrono::microseconds pause{};  // from the fence until the target served them
@@ -53,7 +53,7 @@ class Mover {
   Result<void> hand_over();
   Result<void> clear();
   Result<void> join();
-  // Goes from move_ to that phase, and lets `change` have each of the move's slots.
+  // Commits the move's transition to `phase`, and applies `change` to each of its slots.
   Result<void> enter(book::MovePhase phase,
                      void (*change)(book::SlotState&, const book::Move&) = nullptr);
   std::vector<uint32_t> list_moving() const;
@@ -64,10 +64,10 @@ class Mover {
   const std::chrono::milliseconds fence_max_;
   const book::RecordSource records_;
   bool is_target_current_ = false;  // It does not run release 0.2.
-  book::Move move_;                 // as the book has it
-  uint32_t pages_ = 0;              // sent in it
+  book::Move move_;                 // as recorded in the book
+  uint32_t pages_ = 0;              // pages sent in this move
   Clock::time_point fenced_at_;
-  uint32_t next_slot_ = 0;                      // slots that cannot move now hold up no others
+  uint32_t next_slot_ = 0;                      // rotates, so that blocked slots delay no others
   uint32_t slots_per_move_ = kSlotsPerMoveMax;  // fewer after a failure
   std::optional<CompletedMove> completed_move_;
 };

@@ -44,7 +44,7 @@ Result<bool> plan_receive(const book::SlotTable& table, book::SlotEdit& edit,
 Result<bool> plan_adopt(const book::SlotTable& table, book::SlotEdit& edit, const MoveStep& step) {
   book::SlotHead& head = edit.head();
   if (!is_receiving(head.move, step)) {
-    // Only the source ends a move in another way, and not after it has given the slots.
+    // This is a duplicate, since the source cannot withdraw a move after giving the slots away.
     if (step.attempt <= table.group_word(step.source, book::kLastAttempt)) return false;
     return base::error_of(Code::damaged,
                           "the target group has lost the slots that it received. Check whether it "
@@ -55,7 +55,7 @@ Result<bool> plan_adopt(const book::SlotTable& table, book::SlotEdit& edit, cons
   return true;
 }
 
-// Noted also where the move has not begun here: its first step may yet come.
+// Records the withdrawal even if the move has not begun here, since its first step may be delayed.
 Result<bool> plan_withdraw(const book::SlotTable& table, book::SlotEdit& edit,
                            const MoveStep& step) {
   if (is_receiving(edit.head().move, step)) {
@@ -98,7 +98,7 @@ Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32
       !std::ranges::all_of(step.contents.holds, is_hold) ||
       !std::ranges::all_of(step.contents.refunds, is_slot, &book::MovedSums::slot))
     return base::bad_argument("malformed step of a slot move");
-  // For each page too, because a resize may change the window while slots are copied.
+  // Check with every page too, because a resize may change the window during the copy.
   if (step.kind == MoveStep::Kind::receive || step.kind == MoveStep::Kind::write) {
     const uint32_t own = session.slots().head().group;
     auto same = check_same_terms(step.source, step.terms, own, read_terms(session.core()));

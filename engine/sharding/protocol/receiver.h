@@ -1,4 +1,4 @@
-// The target's side of a move. Each step may come twice, or after its move is over.
+// The target's side of a slot move. Each step may arrive twice, or after its move has ended.
 #pragma once
 
 #include "protocol/messages.h"
@@ -6,8 +6,8 @@
 
 namespace casbook::sharding {
 
-// Errors: slot_moving: this book is in another move; undone: that one is over; those of
-// SlotStore::write(); not_admitted: the source, which has that `admission`, has been replaced.
+// Fails with slot_moving if this book is in another move, undone if the step's move has ended,
+// not_admitted if the source with that `admission` was replaced, or an error of SlotStore::write().
 Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32_t admission);
 
 }  // namespace casbook::sharding

@@ -10,8 +10,8 @@ namespace {
 
 constexpr double kEvenPart = 0.1, kLoadTolerance = 0.05;
 
-// A slot that is more than a group's share has a group to itself, its present one if it can. Takes
-// those groups out of `open`, and returns the share of each of the others.
+// Gives each slot whose load exceeds a group's share its own group, preferably its current one.
+// Removes those groups from `open`, and returns the share of each remaining group.
 double place_hot_slots(std::vector<uint32_t>& owners, const std::vector<double>& loads,
                        std::set<uint32_t>& open, std::vector<bool>& is_hot) {
   std::vector<uint32_t> slots(kSlotCount), unassigned;
@@ -44,8 +44,8 @@ std::vector<double> share_load(const book::SlotWeights& weights) {
   return loads;
 }
 
-// From the highest slot down, and to one group until that has its share: so ranges stay whole. A
-// slot goes only where that brings the two groups nearer to their shares.
+// Assigns slots from the highest down, filling one group at a time, to keep ranges contiguous.
+// Between two groups that share the load, a slot moves only if that improves their balance.
 std::vector<uint32_t> balance_slots(std::vector<uint32_t> owners, const std::vector<double>& loads,
                                     const std::set<uint32_t>& groups) {
   std::set<uint32_t> open = groups;

@@ -1,4 +1,4 @@
-// A balanced map of slots, by few moves.
+// Computes a balanced assignment of slots that needs few moves.
 #pragma once
 
 #include <map>
@@ -9,13 +9,12 @@
 
 namespace casbook::sharding {
 
-// Returns each slot's part of the load; they sum to 1. Accounts and payments weigh alike. A tenth
-// is spread evenly, for the accounts that are yet to be opened.
+// Returns each slot's fraction of the total load. Accounts and payments have equal weight, and a
+// tenth is spread evenly to allow for future accounts.
 std::vector<double> share_load(const book::SlotWeights& weights);
 
-// Returns who shall have each slot, so that each of `groups` has about the same load and any other
-// none. Nothing moves where each is within a twentieth of its share. Precondition: there is a
-// group.
+// Returns new owners that give each of `groups` about the same load, and other groups none. Nothing
+// moves if each is within 5% of its share. Precondition: `groups` is not empty.
 std::vector<uint32_t> balance_slots(std::vector<uint32_t> owners, const std::vector<double>& loads,
                                     const std::set<uint32_t>& groups);
 

@@ -38,7 +38,7 @@ void CellChanges::visit(arena::CellTable table, const std::function<void(uint64_
       each((*unit - cells.first_unit) / step);
     return;
   }
-  // Relaxed: a commit that was claimed has left its version or its lock, and a lock is the larger.
+  // Relaxed: a claimed commit has left its version or its lock, and a lock exceeds any version.
   for (uint64_t i = 0; i < count; ++i)
     if (store_.cell(cells.first_unit + i * step).state.load_relaxed() > since_.value) each(i);
 }

@@ -1,5 +1,5 @@
-// Finds the cells that have changed since the last look, by the log; where the ring has moved on,
-// by their versions. Holds no record back and writes nothing.
+// Finds the cells that changed between two calls of look(). It reads the log, or scans the cells'
+// versions if the records have left the ring. It holds no records back and writes nothing.
 #pragma once
 
 #include <functional>
@@ -14,12 +14,12 @@ class CellChanges {
  public:
   explicit CellChanges(const commit::Store& store) : store_(store) {}
 
-  // Goes on to the end of the log. The first look has all cells that were ever written.
+  // Advances to the end of the log. The first call finds every cell that was ever written.
   void look();
   // Every commit up to `until()` is in this look or an earlier one; later ones may be too.
   Position since() const { return since_; }
   Position until() const { return until_; }
-  // Visits the indexes of a table's cells of this look, among its first `count`.
+  // Calls `each` with the index of every changed cell among the table's first `count`.
   void visit(arena::CellTable table, const std::function<void(uint64_t)>& each,
              uint64_t count = UINT64_MAX) const;
 
@@ -28,7 +28,7 @@ class CellChanges {
 
   const commit::Store& store_;
   Position since_, until_;
-  std::optional<std::vector<commit::Unit>> units_;  // ascending; none: go by the versions
+  std::optional<std::vector<commit::Unit>> units_;  // sorted; absent if versions must be scanned
 };
 
 }  // namespace casbook::book

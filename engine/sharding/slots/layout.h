@@ -1,5 +1,5 @@
-// The layout of a cluster: its groups, their gateways, and which shall have which slot. It is a
-// wish, kept in etcd; who has a slot stands in the books.
+// The desired layout of a sharded deployment, stored in etcd: its groups, their gateways and their
+// slots. The books record the actual owner of each slot.
 #pragma once
 
 #include <map>
@@ -12,7 +12,7 @@ namespace casbook::sharding {
 
 using Directory = std::map<uint32_t, book::GroupHosts>;
 
-// Slots that follow one another and have one state.
+// A range of consecutive slots with the same owner and epoch.
 struct SlotRun {
   uint32_t first = 0, last = 0, group = 0, epoch = 0;
 };
@@ -20,17 +20,17 @@ std::vector<SlotRun> runs_of(const std::vector<book::SlotState>& states);
 std::vector<SlotRun> runs_of(const std::vector<uint32_t>& groups);
 
 struct Layout {
-  uint64_t cluster = 0;   // drawn when the first group is added
+  uint64_t cluster = 0;   // the deployment's random ID, chosen when the first group is added
   uint32_t revision = 0;  // grows with each change
   Directory groups;
   std::vector<uint32_t> owners = std::vector<uint32_t>(kSlotCount, 1);
 
-  // As JSON. bad_argument says what is wrong with the text.
+  // These convert from and to JSON. Invalid text fails with bad_argument.
   static Result<Layout> parse(std::string_view text);
   std::string text() const;
 };
 
-// Returns the parts of GroupHosts::hosts.
+// Splits GroupHosts::hosts at its commas.
 std::vector<std::string> split_hosts(const std::string& hosts);
 
 }  // namespace casbook::sharding

@@ -29,7 +29,7 @@ int64_t read_grace_ms(PinnedSession& session, const std::string& name) {
   return (left_ns + base::kNsPerMs - 1) / base::kNsPerMs;
 }
 
-// Runs work(step, view) on a name of a slot that is not served here, as long as `move` is on.
+// Runs work(step, view) on a lease in a slot that is not served here, unless `move` has ended.
 template <class Work>
 Result<Position> change_moved_lease(PinnedSession& session, const book::Move& move,
                                     const std::string& name, Work work) {

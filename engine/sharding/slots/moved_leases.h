@@ -1,6 +1,5 @@
-// The leases that move with a slot: those granted by a step, which the gateway's clients know as
-// keys. One arrives with its value, the time that it had left and any revocation, and gets a new
-// token.
+// Moves the leases that a LeaseStep granted, which are the gateway's keys, with their slot. Each
+// keeps its value, its remaining time and any revocation, but gets a new token.
 #pragma once
 
 #include "slots/pinned_session.h"
@@ -8,10 +7,11 @@
 
 namespace casbook::sharding {
 
-// Behind the fence only: it does not look twice. Errors: lease_held: a lock there is shared.
+// Call it after the fence, since it reads only once. Fails with lease_held if a lock is shared.
 Result<std::vector<book::MovedLease>> load_leases(PinnedSession& session,
                                                   const book::SlotSet& slots);
-// Errors of both: undone: `move` is over. Of the first: lease_held: a process here holds that name.
+// Both fail with undone if `move` has ended. write_leases() fails with lease_held if a process in
+// this group holds a lease of the same name.
 Result<void> write_leases(PinnedSession& session, const book::Move& move,
                           const std::vector<book::MovedLease>& leases);
 Result<void> release_leases(PinnedSession& session, const book::Move& move,

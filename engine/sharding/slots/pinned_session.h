@@ -25,11 +25,11 @@ class PinnedSession {
   // As OrderPayer::pay(), with the payment's own guards.
   Result<OrderOutcome> pay(const Order& order, const AdmitCrossing& admit);
 
-  // Waits until all that the book has now has its best level. Nothing is told to another group
-  // before. Errors: those of Book::wait(); book_moved.
+  // Waits until the end of the log has reached the best level. Call it before telling another group
+  // about this book's state. Fails like Book::wait(), or with book_moved.
   Result<void> sync(std::chrono::milliseconds timeout) const;
-  // Commits what `change` puts into an edit of the table of slots; it runs anew after a conflict.
-  // It returns false where there is nothing to commit.
+  // Commits the edit that `change` makes to the table of slots, and reruns `change` after a
+  // conflict. `change` returns false if there is nothing to commit.
   Result<void> edit(const std::function<Result<bool>(book::SlotEdit&)>& change);
 
  private:

@@ -36,7 +36,7 @@ Result<bool> SlotLoader::load(SlotContents& contents) {
   changes_.look();
   const SlotHead head = SlotTable(store_).head();
   contents.date_floor_ms = head.date_floor_ms;
-  // Holds first: then the account of each is there when the accounts are read.
+  // Read holds first, so that the account of each hold exists when the accounts are read.
   changes_.visit(CellTable::holds, [&](uint64_t index) { load_hold(index, contents); });
   bool is_sound = true;
   changes_.visit(
@@ -66,7 +66,7 @@ bool SlotLoader::is_loaded(uint32_t account) const {
   return (traits & (kNamed | kTransit)) == kNamed && slots_[slot_in_traits(traits)];
 }
 
-// What changes after a read is loaded again, so the parts need not be of one moment.
+// The reads need not be atomic, because anything that changes afterwards is loaded again.
 bool SlotLoader::load_account(uint32_t index, SlotContents& contents) const {
   if (!is_loaded(index)) return true;
   const auto hot = commit::read_cell<3>(store_, writer_.executor(), tables_.account(index));
@@ -148,7 +148,7 @@ void SlotLoader::load_id(const MovedId& id, uint64_t placed, SlotContents& conte
   }
 }
 
-// Such ids never change, so only the first look needs them. They precede all others.
+// Loads IDs from before the book joined. They never change, so only the first load needs them.
 Result<bool> SlotLoader::load_unplaced(uint64_t placed, SlotContents& contents) const {
   if (changes_.since().value != 0 || unplaced_.count == 0) return true;
   std::vector<MovedId> ids;
@@ -171,7 +171,7 @@ bool SlotLoader::load_bucket(uint64_t index, uint64_t placed, SlotContents& cont
   commit::peek_cell(store_, tables_.payments(index), shape.words, bucket);
   const int64_t latest_ms = age_.date_ms() + kFutureToleranceMs;
   const auto own_gone_ms = static_cast<int64_t>(bucket.value[kGone]);
-  // Of a time when the clock was far ahead; judged as PaymentIds does, when a window has passed.
+  // GONE may date from a clock that was far ahead. After a window, treat it as PaymentIds does.
   const bool is_ahead = own_gone_ms > latest_ms;
   const uint64_t spilled = find_spilled_word(store_, tables_).load_relaxed();
   const bool knows_all = !is_ahead || spilled != 0 || bucket.word_version[kGone] <= age_.horizon();
@@ -201,7 +201,7 @@ Result<void> SlotLoader::load_spilled(uint64_t placed, int64_t gone_ms, SlotCont
   // In a book that spills, GONE also covers the ids on disk, which move with their slots.
   contents.date_floor_ms = std::max(
       {contents.date_floor_ms, spilled.date_floor_ms, has_spilled ? *forgotten_ms : gone_ms});
-  // They are older than what the tables have, and later contents overwrite earlier ones.
+  // Spilled items go first, because they are older and later items overwrite earlier ones.
   std::ranges::sort(spilled.ids, {}, [](const MovedId& id) { return id.answer.position; });
   for (const auto& [position, hold] : holds) spilled.holds.push_back(hold);
   for (const auto& [position, sums] : refunds)

@@ -1,5 +1,5 @@
-// What moves with a slot, in a form that means the same in every book: states, and no changes. So
-// later contents overwrite earlier ones, and the last may be written twice.
+// The data that moves with a slot, in a form that is valid in every book. It consists of states
+// rather than changes, so later contents overwrite earlier ones, and the last can be written twice.
 #pragma once
 
 #include <bitset>
@@ -19,7 +19,7 @@ struct MovedAccount {
   ExternalId id;
   std::string ledger;
   uint32_t scale = 0, code = 0;
-  uint64_t traits = 0;  // but the ledger
+  uint64_t traits = 0;  // without the ledger index
   Amount min_available = 0, max_available = 0, available = 0, held = 0;
   std::array<uint64_t, 2> user_data{};
   int64_t opened_ms = 0;
@@ -33,19 +33,19 @@ struct MovedHold {
   uint32_t code = 0;
   uint64_t content = 0;
   uint32_t user_tag = 0;
-  // Of an open hold. It is in neither `amount` nor `captured`, so that release 0.2 holds the rest.
+  // For an open hold. `amount` and `captured` exclude it, so that release 0.2 holds only the rest.
   Amount captured_in_parts = 0;
 };
 
 struct MovedId {
   IdForm form{};
-  IdAnswer answer;  // but its position
+  IdAnswer answer;  // its position is meaningless in the target
 };
 
 struct MovedLease {
   std::string name, value;
   int64_t remaining_ms = 0;
-  int64_t grace_ms = -1;  // what is left of a revocation's grace time; negative: it is not revoked
+  int64_t grace_ms = -1;  // the rest of a revocation's grace period, or negative without one
   uint32_t user_tag = 0;
 };
 
@@ -56,12 +56,12 @@ struct MovedSums {
   Refunded sums{};
 };
 
-// To be written in this order.
+// The members must be written in this order.
 struct SlotContents {
   std::vector<MovedAccount> accounts;
   std::vector<MovedHold> holds;
   std::vector<MovedId> ids;
-  std::vector<MovedLease> leases;  // of the layer above
+  std::vector<MovedLease> leases;  // handled by moved_leases.h
   int64_t date_floor_ms = 0;       // SlotHead::date_floor_ms
   std::vector<MovedSums> refunds{};
 
@@ -85,15 +85,15 @@ class SlotLoader {
         changes_(store_),
         records_(std::move(records)) {}
 
-  // Fills `contents`. Returns true if no crossing was open in these slots from the call's start to
-  // its end: if the last call was behind a fence too, nothing is left to load then. Errors:
-  // payment_window_full: the book remembers ids whose slots it cannot tell; overrun: the last call
-  // is a window ago.
+  // Fills `contents`. Returns true if no crossing was open in these slots during the call. The copy
+  // is then complete, provided that the previous call also came after the fence.
+  // Errors: payment_window_full if the book has IDs whose slots it cannot determine, overrun if the
+  // previous call was more than a window ago.
   Result<bool> load(SlotContents& contents);
 
  private:
   bool is_loaded(uint32_t account) const;
-  // False: it is damaged.
+  // Returns false if the account is damaged.
   bool load_account(uint32_t index, SlotContents& contents) const;
   void load_hold(uint32_t index, SlotContents& contents);
   MovedHold describe_hold(const HoldCell& cell) const;
@@ -103,7 +103,7 @@ class SlotLoader {
   void load_id(const MovedId& id, uint64_t placed, SlotContents& contents);
   // Precondition: the tables have been read, and `gone_ms` is the greatest GONE in them.
   Result<void> load_spilled(uint64_t placed, int64_t gone_ms, SlotContents& contents);
-  // These two return false if an id may be of these slots, and that cannot be found out.
+  // These two return false if they cannot determine whether some ID belongs to these slots.
   bool load_bucket(uint64_t index, uint64_t placed, SlotContents& contents, int64_t& gone_ms);
   Result<bool> load_unplaced(uint64_t placed, SlotContents& contents) const;
 
@@ -115,8 +115,8 @@ class SlotLoader {
   Age age_;
   CellChanges changes_;
   const RecordSource records_;
-  std::set<uint32_t> crossings_;  // their cells
-  UnplacedIds unplaced_;          // that the first look has met
+  std::set<uint32_t> crossings_;  // the hold cells of open crossings
+  UnplacedIds unplaced_;          // found by the first load
 };
 
 }  // namespace casbook::book

@@ -24,7 +24,7 @@ std::chrono::milliseconds ttl_of(const MovedHold& moved) {
   return std::chrono::milliseconds(std::max<int64_t>(moved.remaining_ms, -1));
 }
 
-// A record has no TTL of less than 1 ms.
+// A record cannot store a TTL of less than 1 ms.
 std::chrono::milliseconds noted_ttl_of(const MovedHold& moved) {
   return std::max(ttl_of(moved), std::chrono::milliseconds(1));
 }
@@ -129,7 +129,7 @@ SlotStore::Planned SlotStore::plan_terms(Account account, const MovedAccount& mo
   return Planned::last;
 }
 
-// Makes available and held together `total`.
+// Plans a payment that brings the sum of available and held to `total`.
 Result<SlotStore::Planned> SlotStore::plan_money(Account account, WideAmount total) {
   const Unit unit = tables_.account(account.index);
   const auto hot = commit::read_cell<2>(store_, writer_.executor(), unit);
@@ -217,7 +217,7 @@ Result<SlotStore::Planned> SlotStore::plan_open_hold(Account account, const Hold
 // The hold was copied before, and its group may have changed it or captured a part since.
 Result<SlotStore::Planned> SlotStore::plan_changed_hold(Account account, const HoldCell& cell,
                                                         const MovedHold& moved) {
-  // Each copy of an unchanged hold ends later by the time that it was under way.
+  // Each copy of an unchanged hold has a slightly different expiry, because of its time in transit.
   constexpr int64_t kDueToleranceMs = 1000;
   const HoldEffect effect = effect_of(account, moved, cell.held());
   const auto due_ms = static_cast<int64_t>(holds_.due_after(ttl_of(moved)));
@@ -339,7 +339,7 @@ Result<void> SlotStore::empty(const SlotSet& slots) {
   return {};
 }
 
-// At any version of the cell, as long as the traits are those that were read: payments go on.
+// Each write expects only the traits and not the cell's version, so payments do not conflict.
 Result<void> name_accounts(log::LogWriter& writer, const Tables& tables) {
   constexpr uint32_t kTogether = 32;
   const Accounts accounts(writer.store(), tables);

@@ -1,10 +1,9 @@
-// Writes to the accounts of slots that this book does not serve: stores those that arrive, and
-// empties those that have left. Money comes from the transit account and goes to it, by payments
-// with the id casbook:slot-move. No limit binds.
+// Writes to slots that this book does not serve: it stores arriving slots and empties departed
+// ones. Money moves from and to the transit account in payments with the ID casbook:slot-move,
+// which ignore the accounts' limits.
 //
-// Each commit guards the head of the table of slots, as read with the move that it belongs to: a
-// late one of a move that is over changes nothing. Crash windows: between any two commits; all of
-// it may be done again.
+// Each commit guards the head of the table of slots, so a late commit of a move that has ended
+// changes nothing. After a crash between any two commits, the whole operation can be repeated.
 #pragma once
 
 #include "book/accounts/slot_check.h"
@@ -25,13 +24,13 @@ class SlotStore {
         holds_(writer, tables, ids_.age()),
         slots_(store_, tables) {}
 
-  // Writes all but leases and date. Errors: undone: the move is over; book_full,
-  // payment_window_full; ledger_exists, account_exists, payment_conflict: this book has another.
+  // Writes all but the leases and the date floor. Errors: undone if the move has ended; book_full
+  // or payment_window_full; ledger_exists, account_exists or payment_conflict if a name collides.
   Result<void> write(const SlotContents& contents);
-  // Ends the holds of the accounts in these slots, and takes their money.
+  // Ends the holds of the accounts in these slots, and moves their money to the transit account.
   Result<void> empty(const SlotSet& slots);
-  // Removes the payment IDs, ended holds and refunded sums of these slots, of which a move that was
-  // withdrawn has left a copy. Precondition: there is a slot.
+  // Removes the payment IDs, ended holds and refunded sums that a withdrawn move has left behind.
+  // Precondition: `slots` is not empty.
   Result<void> discard_copy(const SlotSet& slots);
 
  private:
@@ -63,7 +62,7 @@ class SlotStore {
   commit::WriteSet set_;
 };
 
-// Gives each account of a book that is joining a cluster its name.
+// Stores each account's slot and ID hash in its traits, when the book joins a sharded deployment.
 Result<void> name_accounts(log::LogWriter& writer, const Tables& tables);
 
 }  // namespace casbook::book

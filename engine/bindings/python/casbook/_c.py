@@ -1,4 +1,4 @@
-"""<casbook/c.h> for ctypes. Pass all that comes from a caller through the checks of _arguments."""
+"""The ctypes declarations of <casbook/c.h>. Validate every caller's value with _arguments before passing it."""
 import ctypes
 import os
 from ctypes import POINTER, c_char, c_char_p, c_int, c_int32, c_int64, c_uint32, c_uint64, c_void_p

@@ -19,19 +19,19 @@ _NO_TOKEN = 2**63 - 1  # the last position of the last term
 
 class LeaseState(enum.IntEnum):
     HELD = 0
-    REVOKING = 1  # held, and asked to be released
+    REVOKING = 1  # still held, but the holder was asked to release it
     IN_DOUBT = 2  # no renewal has succeeded for half the TTL
-    EXPIRED = 3  # this one and the next are final
+    EXPIRED = 3  # this state and all later ones are final
     REVOKED = 4
     SUPERSEDED = 5
     RELEASED = 6
 
 
 class WaitingRoom:
-    """Bounds the sessions that one Book's waiters take, so that a holder finds one to pay with.
+    """Limits the sessions that one Book's waiters use, so that a holder can still get one to pay with.
 
-    Four wait in the book's lines. The others wait here, and try now and then: their lease may be
-    free, and the very one that the holder of those four needs next.
+    Four waiters queue in the book. The others poll from here rather than block, because one of them may
+    hold the lease that those four want, and need another lease that is free.
     """
 
     def __init__(self) -> None:
@@ -43,7 +43,7 @@ class WaitingRoom:
         while not self._in_line.acquire(timeout=pause):
             pause = min(deadline - time.monotonic(), 0.1)
             try:
-                with self._trying:  # the last try waits a moment, for the book's wait_timeout
+                with self._trying:  # the last attempt waits briefly, so that it fails with wait_timeout
                     return attempt(0 if pause > 0 else min(wait, 0.001))
             except Refused as refusal:
                 if refusal.code != "lease_held" or pause <= 0:
@@ -66,9 +66,9 @@ class Lease:
         self.name = name
         self._attach = attach
         self._book = attach()
-        self._acquire = [acquire]  # pop() lets one thread have it
+        self._acquire = [acquire]  # pop() is atomic, so only one thread can acquire
         self._handle: _c.Handle | None = _c.Handle(_c.lease_free, _c.lease_new)
-        self._last = _c.Grant(LeaseState.RELEASED)  # for when the handle is gone
+        self._last = _c.Grant(LeaseState.RELEASED)  # reported after the handle is freed
 
     @property
     def state(self) -> LeaseState:
@@ -126,13 +126,13 @@ class Lease:
 
     def _release(self) -> None:
         handle, self._handle = self._handle, None
-        with contextlib.suppress(Error):  # it is renewed no more, and ends with its TTL
+        with contextlib.suppress(Error):  # renewals stop anyway, so the lease expires
             _c.release(handle)
 
     @contextlib.contextmanager
     def _waiting(self) -> Iterator[Future[None]]:
-        """Waits in a thread, so that ^C and cancellation end the wait. Not in a pool's: waiters
-        would take all threads from the holder."""
+        """Waits in a thread, so that ^C and cancellation end the wait. It avoids a thread pool,
+        because waiters could occupy all its threads and starve the holder."""
         book = self._attach()
         try:
             acquire = self._acquire.pop()

@@ -70,7 +70,7 @@ class Balance(NamedTuple):
 
 class Route(NamedTuple):
     slot: int
-    group: int  # 0: the book is not part of a sharded deployment
+    group: int  # 0 if the book is not part of a sharded deployment
     is_here: bool
 
 
@@ -83,8 +83,8 @@ class Posting(NamedTuple):
 class _ReceiptFields(NamedTuple):
     position: int
     time_ms: int
-    replayed: bool  # the id was executed before: this is its first answer again
-    available: tuple[int, ...]  # after it, per posting; empty once its record has left the ring
+    replayed: bool  # the payment was executed earlier, and this repeats its result
+    available: tuple[int, ...]  # the new balance for each posting; empty once the record has left the ring
 
 
 class Receipt(_ShowsAttributes, _ReceiptFields):
@@ -99,10 +99,10 @@ class Receipt(_ShowsAttributes, _ReceiptFields):
 
 class _PaymentFields(NamedTuple):
     id: str
-    refusal: str | None  # its code; None: it was executed
+    refusal: str | None
     position: int
     time_ms: int
-    postings: tuple[Posting, ...]  # empty once its record has left the ring, as all below
+    postings: tuple[Posting, ...]
     kind: str | None  # payment, capture, refund, hold, hold_change, hold_void, hold_expiry, hold_move
     related: str  # the hold of a capture, change or void; the payment of a refund
     reference: str
@@ -144,7 +144,7 @@ class _HoldFields(NamedTuple):
     state: str  # open, captured, voided, expired
     amount: int
     captured: int
-    placed: int  # positions
+    placed: int  # this and `ended` are positions
     ended: int | None
 
 

@@ -81,7 +81,7 @@ bool lacks_descriptor(const Error& error) {
 Result<void> retry_for_descriptor(const std::function<Result<void>()>& step,
                                   const std::function<bool()>& must_stop) {
   Result<void> done = step();
-  // Progress: the operator's, who lifts the limit or stops the daemon.
+  // Retries until the operator raises the limit or stops the daemon.
   while (!done && lacks_descriptor(done.error())) {
     raise_trouble({.name = "no_descriptor_for_book",
                    .text = "this host needs a file descriptor to rebuild its book, and cannot lead "

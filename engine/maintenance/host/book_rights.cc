@@ -13,7 +13,7 @@ namespace casbook::daemon {
 
 namespace {
 
-// "0 (root)", as "root" and "0" may both stand in the configuration.
+// Returns a text such as "0 (root)", since the configuration may use either the number or the name.
 std::string text_of_group(gid_t id) {
   const group* const found = getgrgid(id);
   return std::to_string(id) + (found ? " (" + std::string(found->gr_name) + ")" : "");
@@ -30,7 +30,7 @@ std::string text_of_mode(mode_t mode) {
   return text;
 }
 
-// One more setting of `trial` was set; it is `key` that cannot be had.
+// Tries the permissions in `trial`, and blames a failure on `key`, which was added last.
 Result<void> attempt(const arena::CreateRequest& trial, const char* key,
                      const std::string& expected, const std::string& got) {
   const auto tried = arena::try_rights(trial);
@@ -82,7 +82,7 @@ Result<void> settle_rights(arena::CreateRequest& recorded, const arena::CreateRe
   auto tried = arena::try_rights(recorded);
   if (tried || lacks_descriptor(tried.error())) return tried;
   log_event(Severity::warn, "recorded_rights_not_given", {{"error", tried.error().message()}});
-  // Who pays is in the group: it is kept where only the owner cannot be had.
+  // Payers get access through the Unix group, so keep it if only the owner cannot be set.
   recorded.owner = configured.owner;
   tried = arena::try_rights(recorded);
   if (tried || lacks_descriptor(tried.error())) return tried;

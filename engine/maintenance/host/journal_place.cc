@@ -19,7 +19,7 @@ namespace casbook::daemon {
 
 namespace {
 
-constexpr int kOverlaysMax = 8;  // one on the other
+constexpr int kOverlaysMax = 8;  // the deepest nesting that is followed
 constexpr rlim_t kDescriptorsMin = 64;
 
 struct Mount {
@@ -56,7 +56,7 @@ bool is_ram_disk(const std::string& source) {
   return source.starts_with("/dev/ram") || source.starts_with("/dev/zram");
 }
 
-// In words for people; empty: nothing is known against it.
+// Describes the memory-backed storage under `path`, or returns "" if none is detected.
 std::string memory_under(std::string path) {
   for (int i = 0; i < kOverlaysMax; ++i) {
     struct statfs system;
@@ -75,7 +75,7 @@ std::string memory_under(std::string path) {
   return {};
 }
 
-// Whether a sync reaches a disk is up to a server there, and cannot be seen from here.
+// On a remote file system, this host cannot tell whether a sync reaches a disk.
 void warn_of_remote_disk(const std::string& directory) {
   struct stat status;
   const auto mount = stat(directory.c_str(), &status) == 0 ? mount_of(status) : std::nullopt;

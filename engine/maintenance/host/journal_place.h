@@ -1,5 +1,5 @@
-// Where a journal may lie: on what outlives the host. A sync of a file in memory succeeds and says
-// nothing, so such a directory would make `durable` a lie.
+// Checks that a journal is on persistent storage. Syncing a file in memory succeeds without making
+// it durable, so such a directory would break the promise of the level `durable`.
 #pragma once
 
 #include <string>
@@ -11,20 +11,19 @@
 
 namespace casbook::daemon {
 
-// `directory` exists, or its parent does. bad_argument: it is on tmpfs, ramfs or a RAM disk, or on
-// an overlay whose upper directory is. An upper directory that cannot be seen from here, as that of
-// a container's root, is taken for one on a disk.
+// Fails with bad_argument on tmpfs, ramfs or a RAM disk, or on an overlay whose upper directory is
+// on one. An invisible upper directory, as in a container, is assumed to be on a disk.
+// Precondition: the directory or its parent exists.
 Result<void> expect_disk(const std::string& directory);
 
 // Refuses a cold directory that is in memory or inside the journal's directory. A missing one
 // passes, because a disk that is not mounted must not stop payments. Errors: bad_argument.
 Result<void> check_cold_directory(const JournalConfig& config);
 
-// Checks `ulimit -n` and `ulimit -f` of this process. io_error: with both figures and the way out.
+// Fails with io_error if `ulimit -n` or `ulimit -f` is too low for the journal.
 Result<void> check_file_limits(const JournalConfig& config);
 
-// Opens the directory for a daemon: the limits that it meets there become troubles. Errors: those
-// of these checks and of DirectoryStorage::open().
+// Runs these checks and opens the directory. Resource limits that it meets later become troubles.
 Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
     const JournalConfig& config);
 

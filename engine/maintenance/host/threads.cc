@@ -16,7 +16,7 @@ namespace casbook::daemon {
 
 namespace {
 
-// As struct sched_attr of the kernel, which the C library does not have.
+// Mirrors the kernel's struct sched_attr, which the C library does not declare.
 struct SchedulingAttributes {
   uint32_t size, policy;
   uint64_t flags;
@@ -25,10 +25,10 @@ struct SchedulingAttributes {
   uint64_t runtime_ns, deadline_ns, period_ns;
 };
 
-// Asks for little processor time at once and soon, for threads that callers wait for on processors
-// that others keep busy. A kernel before 6.12 knows no slices, and then nothing changes.
+// Requests short time slices, so that the thread is scheduled promptly on busy processors. Kernels
+// before 6.12 ignore the slice. A background thread only gets a lower priority.
 void ask_for_short_slices(Haste haste) {
-  constexpr int kBackgroundNice = 10;  // of this thread alone, on Linux
+  constexpr int kBackgroundNice = 10;  // on Linux this affects only the calling thread
   if (haste == Haste::background) return (void)setpriority(PRIO_PROCESS, 0, kBackgroundNice);
   constexpr uint64_t kSliceNs = 100'000;
   const SchedulingAttributes wanted{
@@ -76,7 +76,7 @@ Result<std::vector<std::thread>> start_threads(const std::vector<ThreadPlan>& pl
   std::promise<bool> verdict;
   const std::shared_future<bool> are_all_there = verdict.get_future().share();
   std::vector<std::thread> threads;
-  // Progress: the operator's, who raises the limit or stops the daemon.
+  // Retries until the operator raises the limit or stops the daemon.
   while (threads.size() < plans.size()) {
     ThreadPlan plan = plans[threads.size()];
     plan.body = [are_all_there, body = plan.body] {

@@ -1,5 +1,5 @@
-// Starts the threads of a daemon: named, without signals, scheduled by their haste. A thread that
-// the system refuses is the trouble `thread_refused` until it is had; nothing here throws.
+// Starts a daemon's threads with a name, blocked signals and a scheduling class. If a thread cannot
+// be created, the daemon reports `thread_refused` until a later attempt succeeds.
 #pragma once
 
 #include <functional>
@@ -10,21 +10,21 @@
 
 namespace casbook::daemon {
 
-// answers: a caller waits for each thing it does. work: it lets those go first, and never takes the
-// processor from one that runs. background: payments and the journal come first.
+// Callers wait for an `answers` thread. A `work` thread never preempts a running thread, and a
+// `background` thread has a lower priority than payments and the journal.
 enum class Haste { answers, work, background };
 
 struct ThreadPlan {
-  const char* name;  // static, up to 15 bytes: top and perf show it
+  const char* name;  // a static string of up to 15 bytes, shown by top and perf
   Haste haste;
   std::function<void()> body;
 };
 
-// Starts a thread, or answers io_error (a limit: try again later) or no_permission.
+// Starts a thread. Fails with io_error at a limit, which is worth retrying, or with no_permission.
 Result<std::thread> try_start_thread(ThreadPlan plan);
 
-// Starts all or none: no body runs before all threads exist, so a node never leads with half of
-// them. Waits out a limit until the daemon is told to stop; errors as try_start_thread().
+// Starts all threads or none. No body runs until all exist, so a node never leads with some
+// missing. At a limit it retries until the daemon is told to stop. Fails like try_start_thread().
 Result<std::vector<std::thread>> start_threads(const std::vector<ThreadPlan>& plans);
 
 }  // namespace casbook::daemon

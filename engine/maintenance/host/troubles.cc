@@ -23,7 +23,7 @@ struct TroubleList {
   std::vector<Trouble> standing;
   std::optional<arena::TroubleFile> file;
 
-  // A line each: severity, name, subject and text, between tabs.
+  // Writes one line per trouble, with its severity, name, subject and text separated by tabs.
   void publish() {
     std::string text;
     for (const Trouble& trouble : standing)
@@ -44,7 +44,7 @@ struct TroubleList {
   }
 } trouble_list;
 
-// A path or a peer's word may hold bytes that break a line, a terminal or a scrape.
+// A path or a peer's text may contain bytes that would break a line, a terminal or a scrape.
 void make_printable(Trouble& trouble) {
   for (std::string* text : {&trouble.name, &trouble.subject, &trouble.text}) {
     text->resize(std::min(text->size(), kTroubleTextBytesMax));

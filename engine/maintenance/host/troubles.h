@@ -1,6 +1,5 @@
-// What is wrong with this daemon right now. A trouble stands from raise_trouble() to
-// clear_trouble(); its event, its metric, `casbook status` and `cluster status` have the same
-// words.
+// The daemon's current problems. A trouble is active from raise_trouble() until clear_trouble().
+// Its event, its metric, `casbook status` and `cluster status` all use the same wording.
 //
 // One list per process. All functions are thread-safe; a change writes an event (event_log.h).
 #pragma once
@@ -17,28 +16,27 @@ constexpr size_t kTroublesMax = 24;  // further ones are dropped until one is cl
 constexpr size_t kTroubleTextBytesMax = 600;
 
 struct Trouble {
-  std::string name;       // of its event
-  std::string subject{};  // tells troubles of one name apart: a node, a thread
+  std::string name;       // also the name of its event
+  std::string subject{};  // the node or thread concerned, if a name can apply to several
   Severity severity = Severity::error;
-  std::string text{};  // reason and way out, without running numbers: each new text is an event
+  std::string text{};  // cause and remedy; avoid changing numbers, as each new text is logged
   bool operator==(const Trouble&) const = default;
 };
 
-// Raises a trouble, or replaces that of the same name and subject. Does nothing if it stands as it
-// is. `fields` are for the event only.
+// Raises a trouble, or replaces the one with the same name and subject. Does nothing if it is
+// unchanged. `fields` appear only in the event.
 void raise_trouble(Trouble trouble, std::initializer_list<Field> fields = {});
-// Ends a trouble, and returns whether it stood.
+// Clears a trouble, and returns whether it was active.
 bool clear_trouble(std::string_view name, std::string_view subject = {});
 // Ends the troubles of that name, whatever their subjects.
 void clear_troubles(std::string_view name);
 std::vector<Trouble> standing_troubles();
 
-// Returns what makes troubles of the limits that lower layers meet. They wait for what was refused
-// until the daemon is told to stop.
+// Returns callbacks with which lower layers report resource limits as troubles, and wait for the
+// resource until the daemon is told to stop.
 base::HostLimits daemon_limits();
 
-// While it lives, other processes can read the troubles of this one; they end with it. One at a
-// time.
+// Lets other processes read the troubles, and clears them on destruction. Only one may exist.
 class PublishedTroubles {
  public:
   PublishedTroubles(const std::string& directory, const std::string& book);
@@ -46,11 +44,11 @@ class PublishedTroubles {
   PublishedTroubles(const PublishedTroubles&) = delete;
   PublishedTroubles& operator=(const PublishedTroubles&) = delete;
 
-  // Publishes them again: their file may have been removed, or the book have other readers.
+  // Rewrites the file, in case it was removed or the book's permissions have changed.
   static void refresh();
 };
 
-// Returns the troubles of that book's daemon, in any process; none of a dead daemon.
+// Returns the troubles of the book's daemon, or none if it is dead. Any process may call it.
 std::vector<Trouble> read_troubles(const std::string& directory, const std::string& book);
 
 // Returns whether that book's daemon has not refreshed its troubles for 10 seconds, although it

@@ -86,7 +86,7 @@ Result<ArenaSource> find_source(const Storage& storage, uint64_t journal_id,
                            : Result<journal::CheckpointInfo>(header.error());
     if (!verified) {
       if (verified.error().code == Code::format_newer) return verified.error();
-      // What could not be read may be sound: the next try tells.
+      // An unreadable checkpoint may be intact, so report the read error rather than its absence.
       if (verified.error().code == Code::io_error || arena::is_bad_block(verified.error()))
         lack = verified.error();
       log_event(Severity::error, "checkpoint_unsound",
@@ -100,7 +100,7 @@ Result<ArenaSource> find_source(const Storage& storage, uint64_t journal_id,
     source.checkpoint = name, source.header = *header;
     break;
   }
-  // What lies before the checkpoint may be missing or damaged: it is not needed.
+  // Segments before the checkpoint are not needed, so they may be missing or damaged.
   const uint64_t from = source.checkpoint.empty() ? 0 : Position{source.header.position}.lsn() + 1;
   auto segments = journal::list_segments(storage, journal_id, from);
   if (!segments) return segments.error();
@@ -128,7 +128,6 @@ Result<void> expect_recoverable(const Storage& storage, const ArenaSource& sourc
   auto segments = journal::list_segments(storage, source.journal_id, from);
   if (!segments) return segments.error();
   journal::EntryReader reader(storage, std::move(*segments));
-  // Bounded by the entries.
   for (;;) {
     auto entry = reader.next();
     if (!entry) return entry.error();
@@ -149,7 +148,7 @@ Result<Replayed> load_arena(const Storage& storage, const ArenaSource& source,
     if (auto settled = runs.settle(store, source.request); !settled) return settled.error();
   publish_journal_directory(mapping.journal(), storage.describe());
   const Position last = loaded->last;
-  // A group's empty book is of the first term, in which no host leads; a host alone opens that one.
+  // A cluster's empty book is in the first term, which has no leader. A single host opens it.
   if (last.value == 0 && source.to_lsn != kWholeJournal) {
     commit::Store::format_log(mapping, false, commit::kFirstPosition);
     return loaded;
@@ -168,7 +167,7 @@ Result<void> restart_clocks(const commit::Store& store, log::LogWriter& writer,
                             const std::function<Result<void>()>& make_room,
                             std::optional<int64_t> shift_ns) {
   lease::Leases leases(store, {});
-  // Bounded by the leases: each round renews some, or makes room in the ring.
+  // Progress: each round renews some leases or frees space in the ring.
   for (uint64_t at = 0;;) {
     const auto next = leases.restart_ttls(writer, at, base::wall_clock_ms(), shift_ns);
     if (next && *next == 0) break;
@@ -240,7 +239,7 @@ Result<Recovery> build_alone(Storage& storage, const ArenaSource& source,
 
 Result<void> journal_all_records(const commit::Store& store, journal::Appender& appender,
                                  log::Follower& follower) {
-  // Progress: the disk's.
+  // Progress: each round waits for the disk to complete a write.
   while (appender.next_lsn() < log::log_end(store) || !appender.is_settled()) {
     auto taken = appender.take(store);
     if (!taken) return taken.error();

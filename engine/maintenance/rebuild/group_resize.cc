@@ -100,7 +100,7 @@ Result<void> checkpoint_resized_book(const Config& config, const commit::Store& 
     const auto filled =
         fill_next_file(old, next, entry.last(), book::CarryTime{order.date_ms, order.horizon});
     if (!filled) return filled.error();
-    // A new file would not be quarantined, and its checkpoint would keep what is wrong.
+    // The new file would not be quarantined, and its checkpoint would preserve the damage.
     if (old.closed_code() == Code::quarantined) return Code::quarantined;
     auto shape = journal::shape_of(next);
     if (!shape) return shape.error();
@@ -113,7 +113,7 @@ Result<void> checkpoint_resized_book(const Config& config, const commit::Store& 
 void move_subscribers(const commit::Store& old, const commit::Store& next) {
   for (const log::FollowerInfo& subscriber : log::list_followers(old)) {
     if (subscriber.name == log::kJournalFollower) continue;
-    // Refused where it has come over by itself.
+    // This fails harmlessly if the subscriber has already moved to the new file.
     (void)!log::Follower::open(next, {}, subscriber.name, subscriber.policy,
                                log::Follower::Start::oldest);
     if (!subscriber.is_alive && !has_only_marks_and_ticks(old, subscriber.next_lsn))

@@ -1,9 +1,8 @@
-// Resizing the book of a group, by an order in its log (replication/node/PROTOCOL.md, section 22).
+// Resizes a cluster's book by an order in its log (replication/node/PROTOCOL.md, section 22).
 //
-//   the command  asks the daemon of its host, and watches the book for the outcome
-//   the leader   tries the copy --> SEAL --> tries it again --> logs the order --> hands over
-//   each host    applies the order: copies the cells --> checkpoint --> rebuilds its arena from
-//   that
+// - The command asks its host's daemon, and watches the book for the outcome.
+// - The leader tries the copy, seals the term, tries it again, logs the order and hands over.
+// - Each host copies the cells, writes a checkpoint, and rebuilds its arena from that.
 //
 // All functions block for as long as a copy of the book takes.
 #pragma once
@@ -15,8 +14,8 @@
 
 namespace casbook::daemon {
 
-// Copies the book into a file that is thrown away, and returns the order that makes the same. If
-// the book is sealed, that order fits on every host. Errors: those of resize().
+// Copies the book into a temporary file, and returns the order that reproduces the copy. If the
+// book is sealed, its contents then fit on every host. Fails like resize().
 Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Store& old,
                                         const NewLimits& limits);
 
@@ -25,14 +24,14 @@ Result<journal::ResizeOrder> try_resize(const Config& config, const commit::Stor
 // that is carried out again. Precondition: the journal has the records after `position`.
 Result<void> remove_damaged_checkpoints_after(journal::Storage& storage, Position position);
 
-// Carries out the order in `entry` as far as the checkpoint at its position. `old` ends right
-// before it. `request`: with the journal's id, and the founding digest in its shape.
+// Executes the order in `entry`, up to writing a checkpoint at its position. `old` must end just
+// before the order. `request` must have the journal's ID, and the founding digest in its shape.
 Result<void> checkpoint_resized_book(const Config& config, const commit::Store& old,
                                      const raft::LogEntry& entry, journal::Storage& storage,
                                      journal::CheckpointRequest request);
 
-// Registers the subscribers of `old` in `next`, at its first record. The order cannot wait for
-// them: an event names each one that misses records.
+// Registers the subscribers of `old` at the first record of `next`. The order cannot wait for them,
+// so an event reports each one that misses records.
 void move_subscribers(const commit::Store& old, const commit::Store& next);
 
 }  // namespace casbook::daemon

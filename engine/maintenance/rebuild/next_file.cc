@@ -13,7 +13,7 @@ namespace casbook::daemon {
 
 namespace {
 
-// What the ring was asked to hold: api/plan.cc, backwards. Rounded up, but never to a larger ring.
+// Inverts api/plan.cc to find the requested record count. Rounding never enlarges the ring.
 uint64_t records_of(const arena::Geometry& geometry) {
   constexpr uint64_t kRecordBytesPlanned = 512;
   const uint64_t in_block = kBlockBytesDefault / kRecordBytesPlanned;
@@ -47,7 +47,7 @@ Result<arena::CreateRequest> plan_next_file(const arena::Mapping& old, const std
   options.window = limits.window.value_or(std::chrono::milliseconds(now.window_ms));
   options.owner = shape->owner, options.group = shape->group, options.mode = shape->mode;
   auto request = api::plan_arena(book, options);
-  // Accounts are found by it.
+  // The seed must not change, because the directory stores the accounts' hashes.
   if (request) request->geometry.hash_seed = now.hash_seed;
   if (request && (now.grows_in_place || limits.grows_in_place)) api::reserve_for_growth(*request);
   return request;

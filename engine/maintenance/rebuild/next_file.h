@@ -1,5 +1,5 @@
-// The file in which a book goes on after a resize: its plan, its cells, its first checkpoint. The
-// steps that one host (resize.h) and a group (group_resize.h) have in common.
+// Plans, fills and checkpoints the new file of a resized book. A single host (resize.h) and a
+// cluster (group_resize.h) share these steps.
 #pragma once
 
 #include "book/audit/carry_over.h"
@@ -18,26 +18,25 @@ inline bool has_former_cells(const arena::Mapping& mapping) {
 Result<arena::CreateRequest> plan_next_file(const arena::Mapping& old, const std::string& directory,
                                             const std::string& book, const NewLimits& limits);
 
-// Copies all cells into `next`, whose log goes on behind `last`, with the gate shut in that term.
-// Time and errors: as book::carry_over().
+// Copies all cells into `next`, whose log continues after `last` with the gate shut in that term.
+// See book::carry_over() for `time` and the errors.
 Result<book::CarryTime> fill_next_file(const commit::Store& old, arena::Mapping& next,
                                        Position last,
                                        const std::optional<book::CarryTime>& time = {});
 
-// Does the same where the cells of `next` are formatted already.
+// Does the same for a file whose cells are already formatted.
 Result<book::CarryTime> fill_formatted_file(const commit::Store& old, arena::Mapping& next,
                                             Position last,
                                             const std::optional<book::CarryTime>& time = {});
 
-// Writes a checkpoint of a file that was just filled, and verifies it. `index`: of the journal's
-// entry that ends with `last`.
+// Writes and verifies a checkpoint of a newly filled file. Journal entry `index` ends with `last`.
 Result<void> checkpoint_next_file(const commit::Store& next, journal::Storage& storage,
                                   journal::CheckpointRequest request, Position last,
                                   uint64_t index);
 
-// Returns whether a subscriber at `from_lsn` misses only what every stop and start leaves.
+// Returns whether all records from `from_lsn` on are term marks or clock ticks.
 bool has_only_marks_and_ticks(const commit::Store& store, uint64_t from_lsn);
-// Refuses, with backpressure, where a subscriber would miss a record: the next ring begins empty.
+// Fails with backpressure if a subscriber has unread records, because the new ring starts empty.
 enum class Subscribers { all, absent };
 Result<void> expect_subscribers_caught_up(const commit::Store& old, Subscribers which);
 

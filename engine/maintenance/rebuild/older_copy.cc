@@ -23,17 +23,16 @@ bool is_older_copy(const commit::Store& store, const journal::Storage& storage) 
   const uint64_t from = log::durable_position(store).lsn() + 1;
   auto segments = journal::list_segments(storage, journal_id);
   if (!segments || segments->empty()) return false;
-  // A resize leaves no record, only another shape.
+  // A resize writes no record, but changes the shape.
   if (journal::digest_cell_layout(segments->back().header.shape.header) !=
       journal::digest_cell_layout(store.mapping().header()))
     return true;
-  // Segments are removed when all in them is durable.
+  // A segment is removed only after all its records are durable.
   if (from > commit::kFirstLsn && segments->front().header.next_lsn > from) return true;
   segments = journal::list_segments(storage, journal_id, from);
   if (!segments || segments->empty()) return false;
   journal::EntryReader reader(storage, std::move(*segments));
   bool is_same = true;
-  // Bounded by the entries.
   for (auto entry = reader.next(); is_same && entry && *entry; entry = reader.next())
     if ((*entry)->header.count != 0)
       journal::for_each_record(**entry, [&](std::span<const uint64_t> words) {

@@ -1,4 +1,4 @@
-// Telling a book's file from a copy of an earlier day, which may have been paid into since.
+// Detects a book file that is an old copy, even if payments were made in it since.
 #pragma once
 
 #include "commit/store.h"
@@ -6,9 +6,9 @@
 
 namespace casbook::daemon {
 
-// Returns whether the book's journal has records that the file has not, or other cells. All that is
-// journaled was taken from the arena, so behind its durable position the two have the same. What
-// cannot be read there was perhaps never synced, and is no record.
+// Returns whether the journal has another cell layout, or records that the file lacks. All
+// journaled records came from the arena, so those after its durable position must match. An
+// unreadable tail may never have been synced, and is ignored.
 bool is_older_copy(const commit::Store& store, const journal::Storage& storage);
 
 }  // namespace casbook::daemon

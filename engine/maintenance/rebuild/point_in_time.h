@@ -5,8 +5,8 @@
 
 namespace casbook::daemon {
 
-// Returns the headers of the checkpoints, newest first; and one of the empty book, at time 0, where
-// the segments begin with that.
+// Returns the checkpoints' headers, newest first. If the segments reach back to the first record,
+// it adds a header for the empty book, at time 0.
 Result<std::vector<journal::CheckpointHeader>> list_starts(const journal::Storage& from);
 // Plans a file of that shape which belongs to this process's user.
 Result<arena::CreateRequest> plan_scratch_book(const journal::BookShape& shape,

@@ -54,7 +54,7 @@ class Resize {
   }
 
  private:
-  // [gate] Only looked at.
+  // [gate] The value is only inspected.
   uint64_t gate() const { return old_.control().gate.load_acquire(); }
 
   // Archives what is durable, and all the rest if the book is shut.
@@ -75,12 +75,12 @@ class Resize {
     const bool was_retired = core_->has_retired();  // Z2
     if (!(gate() & 1) && !was_retired) return Code::quarantined;
     api::quarantine(old_);
-    // Where the quarantine is lifted already, retire() finds another gate than this.
+    // If the quarantine has already been lifted, the gate differs from this, and retire() fails.
     const uint64_t term = gate() >> 1, shut = term << 1;
     const auto make = [&](arena::Mapping& mapping) -> Result<void> {
       const auto filled = fill_next_file(old_, mapping, Position::of(term, log::log_end(old_) - 1));
       if (!filled) return filled.error();
-      // Once more: payments went on until the gate was shut.
+      // Check again, because payments continued until the gate was shut.
       if (auto read = expect_subscribers_caught_up(old_, Subscribers::all); !read) return read;
       if (adopter)
         if (auto kept = archive_history(adopter->describe()); !kept) return kept;
@@ -97,7 +97,7 @@ class Resize {
     return replaced;
   }
 
-  // They go on with the first record that is not in the old file.
+  // Registers the subscribers at the first record of the new file.
   Result<void> keep_followers(const commit::Store& store) const {
     for (const log::FollowerInfo& follower : log::list_followers(old_)) {
       auto kept = log::Follower::open(store, {}, follower.name, follower.policy,
@@ -107,12 +107,12 @@ class Resize {
     return {};
   }
 
-  // Nobody commits in the old file any more, whoever opens its gate: an operator may have lifted
-  // the quarantine while the book was copied, or be about to.
+  // Prevents all further commits to the old file, even if its gate is opened. An operator may lift
+  // the quarantine during the copy or after it.
   Result<void> retire(uint64_t shut) const {
     replicate::announce_leading_until(old_, 1);
-    // [gate] It writes what is there: whoever opens the gate later, or finds it open, sees the word
-    // above. It fails where somebody came first.
+    // [gate] The CAS keeps the value, but publishes the word above to any process that later opens
+    // the gate or finds it open. It fails if the gate has changed.
     if (!old_.control().gate.cas_acq_rel(shut, shut)) {
       unretire();
       return error_of(
@@ -180,13 +180,13 @@ class Resize {
     return end;
   }
 
-  // Does the same for a book that takes payments until now. Instead of fsck, the book gets the much
-  // faster check of every checkpoint, in a second thread.
+  // Does the same for a book that is still taking payments. Instead of fsck, a second thread runs
+  // the much faster comparison that each checkpoint uses.
   Result<journal::JournalEnd> copy_served_book(arena::Mapping& next,
                                                journal::Storage& storage) const {
     if (auto shut = service_->shut_book(); !shut) return shut.error();
     if (gate() & 1 || log::last_position(old_) != log::durable_position(old_))
-      return Code::quarantined;  // one was set and lifted meanwhile
+      return Code::quarantined;  // a quarantine was set and lifted meanwhile
     Result<void> equal;
     const auto compare = [&] {
       equal = MemoryCheck(old_, storage, log::journal_of(old_).id).compare_idle_book();
@@ -198,14 +198,14 @@ class Resize {
     if (!equal) return equal.error();
     if (!end) return end;
     if (auto read = await_subscribers(); !read) return read.error();
-    // The new file would lift it.
+    // Replacing the file would lift the quarantine.
     if (old_.closed_code() == Code::quarantined) return Code::quarantined;
     api::announce_resize(commit::Store(next));
     return end;
   }
 
   Result<void> resize_journaled(journal::Storage& storage) {
-    // Where the gate is opened again meanwhile, retire() finds another one than this.
+    // If the gate is reopened meanwhile, it differs from this, and retire() fails.
     const uint64_t shut = gate() & ~uint64_t{1};
     // A served book takes payments while most of its history is archived and the file is allocated.
     auto prepared =
@@ -254,14 +254,14 @@ class Resize {
   const commit::Store& old_;
   const arena::CreateRequest request_;
   const History history_;
-  const ServiceSteps* const service_;  // null: no daemon serves the book
+  const ServiceSteps* const service_;  // null if no daemon serves the book
 };
 
 Result<void> lock_and_resize(const std::shared_ptr<api::Core>& core,
                              const arena::CreateRequest& request, History history) {
   const auto book_lock = LockFile::hold(*core->mapping);
   if (!book_lock) return book_lock.error();
-  // The lock is taken by name. Another resize may have given that to its file since the attach.
+  // The lock is taken by name, and another resize may have replaced the file since the attach.
   if (!core->mapping->name().holds()) return Code::book_moved;
   if (!log::is_journaled(core->store)) return resize_locked(core, request, nullptr);
   const std::string directory = api::read_journal_status(*core, {}).directory;

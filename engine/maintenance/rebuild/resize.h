@@ -1,14 +1,12 @@
-// A book in a new file: with other limits, or in the format of this release.
+// Moves a book to a new file with other limits, or in this release's format. The book is shut and
+// copied. The remaining steps depend on how it is kept:
 //
-//   book shut --everything copied into a new file--> one of
-//
-//   kept in memory    the new file takes the name (arena::replace()), open in the next term
-//   kept by a journal a checkpoint of the new file stands beside the journal --> the old file
-//                     retires --> the checkpoint takes the journal's place (journal::install())
-//                     --> the new file takes the name, shut until the next daemon resumes it
-//   served            the same, by the daemon, which shuts the book only when the new file is
-//                     allocated, and then serves that file (lone_host.cc)
-//   kept by a group   group_resize.h
+// - Without a journal, the new file takes the name (arena::replace()), open in the next term.
+// - With a journal, a checkpoint of the new file is written beside it. The old file retires, the
+//   checkpoint replaces the journal (journal::install()), and the new file takes the name. It stays
+//   shut until a daemon resumes it.
+// - A running daemon does the same, but shuts the book only once the new file is allocated, and
+//   then serves that file (lone_host.cc). For a cluster, see group_resize.h.
 //
 // A process that has the book open never gets a receipt for a commit that comes after the copy. It
 // follows a served book to the new file (api/live_resize.h), and is answered book_moved otherwise.
@@ -41,7 +39,7 @@ class Storage;
 
 namespace casbook::daemon {
 
-// As in CreateOptions; what is not given stays.
+// The limits of CreateOptions. An absent one keeps its value.
 struct NewLimits {
   std::optional<uint64_t> accounts{}, payments{}, payments_per_day{}, leases{}, ledgers{};
   std::optional<uint64_t> sessions{}, records{};
@@ -51,21 +49,19 @@ struct NewLimits {
   bool operator==(const NewLimits&) const = default;
 };
 
-// What becomes of the records that the journal of a single host has. The new file needs a new
-// journal, so they are kept in the archive, which is made for them if there is none.
+// Whether to keep the records of a single host's journal, which a resize replaces. They are kept in
+// the archive, which is created if necessary.
 enum class History { keep, drop };
 
-// What came of it.
 struct Resized {
   uint32_t old_format = 0, format = 0;
 };
 
 using AskDaemon = std::function<Result<void>(bool is_replicated)>;
-// Memory for both files is needed at one time. The ring of records begins anew: what followers have
-// not read would be missing. Errors, each leaving the book as it was: bad_argument: a limit, and
-// what it has to hold; already_served: by an earlier release; quarantined; backpressure: a follower
-// is behind; book_closed: its daemon was killed; damaged; those of creating a book, of the journal
-// and of `ask`, which is called if a daemon has to do the work.
+// Resizes a book, which needs memory for both files at once. Calls `ask` if a daemon has to do the
+// work. These errors leave the book unchanged: bad_argument if a limit is too small, already_served
+// by an earlier release, backpressure if a subscriber has unread records, book_closed if the daemon
+// was killed, quarantined, damaged, and the errors of creating a book, of the journal and of `ask`.
 Result<Resized> resize_or_ask(const std::string& directory, const std::string& book,
                               const NewLimits& limits, History history, const AskDaemon& ask);
 // Resizes for a caller that holds the locks of the book and of `storage`. That is the book's
@@ -81,8 +77,8 @@ struct ServiceSteps {
   // Stops writing the journal, which is about to be replaced.
   std::function<void()> leave_journal;
 };
-// Resizes for the daemon that serves the book, and that takes no checkpoint meanwhile. After an
-// error the book is as the steps that were called have left it, or it has retired (Z4, Z5).
+// Resizes for the serving daemon, which must take no checkpoint meanwhile. An error does not undo
+// the steps that have run, and the file may have retired (Z4, Z5).
 Result<void> resize_served(const std::shared_ptr<api::Core>& core,
                            const arena::CreateRequest& request, journal::Storage& storage,
                            History history, const ServiceSteps& steps);

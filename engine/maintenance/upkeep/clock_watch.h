@@ -1,5 +1,5 @@
-// Keeps the age of a book in which nobody pays, and tells when the host's clock and the book's date
-// disagree: money does not depend on that clock, but dates in the log and ids from the future do.
+// Advances the age of an idle book, and warns if the host's clock disagrees with the book's date.
+// Money does not depend on that clock, but logged dates and the check for future IDs do.
 #pragma once
 
 #include "api/core.h"
@@ -7,7 +7,7 @@
 
 namespace casbook::daemon {
 
-// The wall clock, and whether the kernel is told that it is kept synchronised (adjtimex).
+// Returns the wall clock, and whether the kernel considers it synchronised (adjtimex).
 book::HostClock read_host_clock();
 
 class ClockWatch {
@@ -15,7 +15,7 @@ class ClockWatch {
   static constexpr int64_t kLookNs = 1'000'000'000;
   static constexpr int64_t kTickNs = 30'000'000'000;
 
-  // Called now and then. `may_commit`: this host leads the book, or keeps it alone.
+  // Call it periodically. `may_commit` is true on a leader or a single host.
   void look(const api::Core& core, bool may_commit);
 
  private:

@@ -12,7 +12,7 @@ void tell_kept_limits(const Config& config, const arena::Mapping& book) {
   kept.ledgers = book.capacity(arena::GrowingTable::ledgers);
   kept.leases = book.capacity(arena::GrowingTable::leases);
   const uint64_t kept_holds = book.capacity(arena::GrowingTable::holds);
-  // As a book created now would have them.
+  // Round the limits as the creation of a book would.
   const auto wanted = api::plan_arena(config.book, config.create, kept.hash_seed);
   const auto usual = api::plan_arena(config.book, {}, kept.hash_seed);
   if (!wanted || !usual) return;

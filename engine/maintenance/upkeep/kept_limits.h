@@ -1,5 +1,4 @@
-// A book keeps the limits that it was created with. A configuration that says others changes
-// nothing, which has to be said: it was changed for a reason.
+// Warns that editing a limit in the configuration does not change an existing book.
 #pragma once
 
 #include "arena/arena.h"
@@ -7,8 +6,7 @@
 
 namespace casbook::daemon {
 
-// An event for each limit below `arena` that was configured, is not the default, and is not the
-// book's.
+// Logs each configured `arena` limit that differs from both its default and the book's value.
 void tell_kept_limits(const Config& config, const arena::Mapping& book);
 
 }  // namespace casbook::daemon

@@ -67,7 +67,7 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
 }
 
 void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
-  // A node is rebuilt from its checkpoints after a quarantine: they keep what was right.
+  // A quarantined node is rebuilt from its checkpoints, so no new one may capture the damage.
   if (store().is_replicated() && is_quarantined()) end_checkpoints();
   {
     const std::lock_guard lock(mutex_);
@@ -134,12 +134,12 @@ void ServedArena::suspect_history(uint64_t lsn) {
 }
 
 void ServedArena::shut() const {
-  // Bounded by the operators who lift a quarantine meanwhile.
+  // Progress: the loop repeats only if an operator has lifted a quarantine meanwhile.
   for (uint64_t seen = gate(); seen & 1; seen = gate()) commit::Executor(store()).seal(seen >> 1);
 }
 
 void ServedArena::publish_state(arena::JournalState state, Code code) const {
-  // Relaxed: for people, and to end a wait early.
+  // Relaxed: the values are only displayed, or used to end a wait early.
   mapping().journal().error_code.store_relaxed(static_cast<uint64_t>(code));
   mapping().journal().state.store_relaxed(static_cast<uint64_t>(state));
   arena::notify(store().own_event(arena::kDurableEvent));

@@ -1,9 +1,9 @@
-// One file of a book, with what its daemon keeps beside it: the lock, the journal's hold on the
-// ring, checkpoints, the watches of clock and window. The same on one host and in a group.
+// One file of a book and the daemon's state for it: the lock, the journal's subscription,
+// checkpoints, and the clock and window watches. Single hosts and cluster nodes both use it.
 //
 //   lock_arena() --> hold_ring() --> begin_service() --> look_after(), every 20 ms
 //
-// Behind begin_service() any thread may call; look_after() one thread only.
+// After begin_service(), any thread may call it, but only one thread may call look_after().
 #pragma once
 
 #include <array>
@@ -37,7 +37,7 @@ class ServedArena {
 
   // Registers the journal as a subscriber, and gives the file the configured rights.
   Result<void> hold_ring(log::Follower::Start start, uint64_t founding_digest = 0);
-  // Names this daemon in the file. `equip` sets the rules of checkpoints before a segment may go.
+  // Records this daemon in the file. `equip` configures checkpoints before any segment is removed.
   void begin_service(journal::Storage& storage, uint64_t journal_id,
                      const std::function<void(Checkpoints&)>& equip);
   // Begins a checkpoint, an update of the index or a scrub when it is due, keeps the book's age,
@@ -47,12 +47,11 @@ class ServedArena {
   // from the last call's. Never blocks.
   void keep_segments(uint64_t segments_begun, uint64_t log_base = UINT64_MAX,
                      uint64_t held_from_lsn = UINT64_MAX);
-  // Returns the last entry that no checkpoint needs; 0: none.
+  // Returns the last entry that no checkpoint needs, or 0.
   uint64_t superfluous_index() const;
-  // Gives up the checkpoint that is being taken, and takes no other. Ends indexing, spilling and
-  // the scrub.
+  // Cancels the current checkpoint and all later ones, and stops indexing, spilling and the scrub.
   void end_checkpoints();
-  // As in Scrub.
+  // These forward to the Scrub, if there is one.
   void repair_from(PeerRepairs repairs);
   void hurry_scrub();
   void suspect_history(uint64_t lsn);
@@ -61,12 +60,12 @@ class ServedArena {
   void shut() const;
   // Publishes the journal's state, and wakes the callers that wait for a level.
   void publish_state(arena::JournalState state, Code code = {}) const;
-  // Sleeps until a caller has rung demand() since `ticket`, or for the flush interval. With
+  // Sleeps until demand() is notified after `ticket`, or for the flush interval. With
   // journal.spin_us it polls first, unless the book is idle. Only the collector calls it.
   void await_demand(uint64_t ticket);
   // Returns how long to wait after so many new records, so that the history keeps up with them.
   std::chrono::nanoseconds find_pause(uint64_t records) const;
-  // Lets the ring go on below `lsn`.
+  // Allows the ring to overwrite the records before `lsn`.
   void release_up_to(uint64_t lsn);
 
   const std::shared_ptr<api::Core>& core() const { return locked_.core; }
@@ -74,7 +73,7 @@ class ServedArena {
   const arena::Mapping& mapping() const { return *core()->mapping; }
   const journal::BookShape& shape() const { return shape_; }
   log::Follower& follower() { return *follower_; }
-  // Null before begin_service() and behind end_checkpoints(); for the thread that calls those.
+  // Null before begin_service() and after end_checkpoints(). Only their thread may call it.
   Checkpoints* checkpoints() { return checkpoints_.get(); }
   // Null before begin_service().
   Spilling* spilling() const { return spilling_.get(); }
@@ -85,7 +84,7 @@ class ServedArena {
   Position position() const;  // of its last record
 
  private:
-  // [gate] Only looked at.
+  // [gate] The value is only inspected.
   uint64_t gate() const { return store().control().gate.load_acquire(); }
 
   const Config& config_;
@@ -101,7 +100,7 @@ class ServedArena {
   base::PrivateAtomic<uint64_t> history_lag_{};  // Relaxed: it only paces the journal.
   std::mutex releasing_;
   std::optional<log::Follower> follower_;
-  mutable std::mutex mutex_;  // of what follows
+  mutable std::mutex mutex_;  // guards the members below
   std::unique_ptr<Checkpoints> checkpoints_;
   std::unique_ptr<ArchiveUpkeep> archive_upkeep_;
   std::unique_ptr<Indexing> indexing_;

@@ -1,4 +1,4 @@
-// Warns before the window of payment ids is full: payments are refused then until ids have left it.
+// Warns before the window of payment IDs fills up, which would make the book refuse new payments.
 #pragma once
 
 #include "commit/store.h"
@@ -8,11 +8,10 @@ namespace casbook::daemon {
 class WindowWatch {
  public:
   static constexpr int64_t kEveryNs = 10'000'000'000;
-  // A trouble from the first on, until it is below the second.
+  // The trouble is raised at the first share, and cleared below the second.
   static constexpr double kWarnFrom = 0.8, kCalmBelow = 0.7;
 
-  // May be called at any rate. Only where payments are accepted: the hosts of a group have one
-  // window.
+  // May be called at any rate. Followers do not warn, since they have the leader's window.
   void look(const commit::Store& store, int64_t now_ns);
 
  private:

@@ -36,7 +36,7 @@ void append_utf8(std::string& text, char32_t code) {
 std::string csv_cell(std::string_view text) {
   std::string cell = begins_like_formula(text) ? "'" : "";
   for (size_t i = 0; i < text.size(); ++i) {
-    // A spreadsheet that parts cells at ";" begins one there.
+    // A spreadsheet that splits cells at ";" would start a formula here.
     const bool may_act = text[i] == ';' && begins_like_formula(text.substr(i + 1));
     cell += may_act ? std::string_view("\\x3b") : text.substr(i, 1);
     if (text[i] == '"') cell += '"';

@@ -1,5 +1,4 @@
-// Text in the CSV files that casbook writes: a spreadsheet shows it and does not run it, and
-// `apply` gets every byte back.
+// Escapes text for CSV, so that a spreadsheet does not execute it and `apply` recovers every byte.
 #pragma once
 
 #include <string>
@@ -7,9 +6,9 @@
 
 namespace casbook {
 
-// Puts ' before what begins like a formula, escapes as base::visible(), and quotes.
+// Prefixes ' if the text looks like a formula, escapes like base::visible(), and quotes if needed.
 std::string csv_cell(std::string_view text);
-// Undoes the first two, of a field that was read.
+// Removes the prefix and the escapes from a field that is already unquoted.
 std::string unescape_cell(std::string_view field);
 
 }  // namespace casbook

@@ -39,7 +39,7 @@ Result<arena::OsFile> listen_at(const std::string& text) {
   if (!address) return base::bad_argument("expected an address like 127.0.0.1:9464, got " + text);
   arena::OsFile file(
       socket(address->is_v6 ? AF_INET6 : AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-  const int on = 1;  // else a connection that was closed a moment ago counts as in use
+  const int on = 1;  // SO_REUSEADDR, or a recently closed connection would block the port
   if (file.is_open() && setsockopt(file.fd(), SOL_SOCKET, SO_REUSEADDR, &on, sizeof on) == 0 &&
       bind(file.fd(), reinterpret_cast<const sockaddr*>(&address->v6), sizeof address->v6) == 0 &&
       listen(file.fd(), SOMAXCONN) == 0)

@@ -1,4 +1,4 @@
-// Where the metrics are served.
+// Parses TCP addresses and listens on them.
 #pragma once
 
 #include <cstdint>
@@ -20,11 +20,9 @@ struct ListenAddress {
   bool is_v6 = false, is_loopback = false;
 };
 
-// Parses "10.0.0.1:9464", "[::1]:9464" or "localhost:9464", which is 127.0.0.1. No name is looked
-// up.
+// Parses "10.0.0.1:9464", "[::1]:9464" or "localhost:9464" (127.0.0.1), without any name lookup.
 std::optional<ListenAddress> parse_listen_address(const std::string& text);
-// Returns a socket that listens there and does not block. Errors: bad_argument; io_error, with the
-// address and why not.
+// Returns a non-blocking listening socket. Errors: bad_argument, io_error.
 Result<arena::OsFile> listen_at(const std::string& text);
 // Returns whether `text` is an IP address with a port that no interface of this host has now.
 bool is_missing_address(const std::string& text);

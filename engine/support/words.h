@@ -39,7 +39,7 @@ inline Error bad_word(std::string_view field, std::string_view expected, std::st
                             base::quoted(word));
 }
 
-// Parses a whole number from `min` to `max` into what can be made of one.
+// Parses an integer from `min` to `max`, and converts it to `Into`.
 template <class Into>
 Result<void> parse_within(std::string_view field, std::string_view word, uint64_t min, uint64_t max,
                           Into& into) {

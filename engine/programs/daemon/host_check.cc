@@ -28,7 +28,7 @@ namespace casbook::daemon {
 
 namespace {
 
-// Only looks: a daemon that starts at this moment must get its lock.
+// Tests the lock without taking it, so that a daemon that is just starting can still get it.
 bool has_daemon(const std::string& directory) {
   const arena::OsFile file(open((directory + "/lock").c_str(), O_RDONLY | O_CLOEXEC));
   struct flock byte = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = 1};
@@ -62,7 +62,7 @@ Result<void> check_journal(const Config& config) {
   if (!state) return state.error().code == Code::book_missing ? Result<void>() : state.error();
   const auto segments = journal::list_segments(**storage, state->journal_id);
   if (!segments) return segments.error();
-  if (segments->empty() && state->cluster == 0)  // restored: it becomes what is configured
+  if (segments->empty() && state->cluster == 0)  // a restored journal takes the configured role
     return expect_founder_on_backup(config.cluster, **storage);
   if (auto current = expect_not_superseded(**storage); !current) return current;
   return expect_journal_of(config.cluster, **storage, *state);
@@ -99,15 +99,15 @@ uint64_t find_book_bytes(const Config& config) {
   return header ? header->file_bytes : 0;
 }
 
-// What a daemon maps at one time. Metrics map the book once more, and a node builds its next file
-// beside the old one. The heap holds the buffers of journal and recovery; a node's also the end of
-// its log and what it has received.
+// A daemon's peak use of address space. The metrics map the book a second time, and a node builds
+// its next file beside the old one. The heap holds the journal's and recovery's buffers, and on a
+// node also the tail of the log and received data.
 struct AddressUse {
   uint64_t books, threads, heap_bytes;
 };
 constexpr AddressUse kAddressUseAlone{2, 8, 96 << 20}, kAddressUseOfNode{3, 16, 384 << 20};
 constexpr unsigned kRecoveryThreadsMax = 16;
-constexpr uint64_t kThreadHeapBytes = 4 << 20;  // what the allocator reserves for each
+constexpr uint64_t kThreadHeapBytes = 4 << 20;  // reserved by the allocator per thread
 
 uint64_t estimate_address_bytes(const Config& config) {
   const AddressUse& use = config.cluster.is_set() ? kAddressUseOfNode : kAddressUseAlone;

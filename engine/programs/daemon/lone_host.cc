@@ -39,10 +39,10 @@ class LoneHost {
     else
       tell_ready();
     tell_resized();
-    // Nothing of a book of one host can be loaded anew.
+    // A single host has nothing to reload, so only a stop ends the loop.
     while (stop.wait(kLookNs) != Told::stop) {
       if (const auto failed = keeper_->failure()) return give_up(*failed);
-      // What is being adopted is in no journal yet: it is finished first.
+      // An adoption must finish first, because no journal has the book's contents yet.
       if (!opened_.is_adopted && !store_.mapping().name().holds()) return leave_lost_file(stop);
       if (auto kept = opened_.is_adopted ? keep_adopted() : keep_promise(); !kept)
         return give_up(kept.error());
@@ -66,7 +66,7 @@ class LoneHost {
     });
   }
 
-  // A failure is logged and no more: payments do not depend on it.
+  // A failure is only logged, because payments do not depend on the control socket.
   void open_control() {
     ControlCommands commands;
     for (const char* name : {"try_to_grow", "grow"})
@@ -86,7 +86,7 @@ class LoneHost {
       log_event(Severity::warn, "control_unavailable", {{"error", opened.error().message()}});
   }
 
-  // In a thread of the control socket.
+  // Runs in a thread of the control socket.
   Result<Json> handle_growth(const Json& request, const ControlCommands::MustStop& must_stop) {
     const Json file = request.value("config", Json());
     if (!file.is_string()) return base::bad_argument("config: expected the path of a file");
@@ -117,7 +117,7 @@ class LoneHost {
     return growth_;
   }
 
-  // After a failure the next life is a single host's again.
+  // After a failure, the daemon reopens the book as a single host.
   Left grow_into(const ClusterConfig& cluster, Grown& grown) {
     arena_.end_checkpoints();
     seal_for_growth(arena_);
@@ -132,8 +132,8 @@ class LoneHost {
     return Left::to_reopen;
   }
 
-  // Carries out a resize that was requested, or that a table needs. Returns whether the file has
-  // retired, which ends this life. Errors: the book cannot be served any more.
+  // Executes a resize that was requested or that a table needs. Returns true if the file has
+  // retired, so that the book must be reopened. After an error the book cannot be served.
   Result<bool> resize_if_due() {
     if (opened_.is_adopted || growing_.is_running()) return false;
     if (auto request = resizes_.take()) {
@@ -238,14 +238,14 @@ class LoneHost {
   }
 
   void ask_for_checkpoint() {
-    // [checkpoint] As a caller asks. A lost CAS: somebody else asked.
+    // [checkpoint] Request it as a client would. If the CAS fails, another process has done so.
     base::AtomicU64& asked = store_.mapping().journal().checkpoint_asked;
     const uint64_t seen = asked.load_relaxed();
     (void)asked.cas_acq_rel(seen, seen + 1);  // [checkpoint]
   }
 
-  // Durable from the first checkpoint on: it holds what was there before, the journal the rest.
-  // Until then the book is as it was found, and a failure leaves it so.
+  // Completes an adoption once the first checkpoint has made the book's earlier contents durable.
+  // Until then the book stays as it was found, even after a failure.
   Result<void> keep_adopted() {
     const auto taken = arena_.checkpoints()->take_result();
     if (!taken) return {};
@@ -258,8 +258,8 @@ class LoneHost {
     return {};
   }
 
-  // The next term is promised before anybody may want to open it. On a full disk later: until then
-  // no quarantine can be lifted.
+  // Reserves the next term on disk before it is needed. On a full disk this is postponed, and a
+  // quarantine cannot be lifted meanwhile.
   Result<void> keep_promise() {
     const uint64_t next = arena_.term() + 1;
     if (next <= opened_.state.reserved_term) return {};
@@ -270,8 +270,7 @@ class LoneHost {
     return {};
   }
 
-  // Nothing is acknowledged any more; what the ring holds is journaled when the book is served
-  // again.
+  // Stops acknowledging. The records in the ring are journaled when the book is next served.
   Error give_up(const Error& error) {
     keeper_.reset();
     arena_.publish_state(arena::JournalState::failed, error.code);
@@ -280,17 +279,16 @@ class LoneHost {
     return error;
   }
 
-  // Nobody finds this file any more, so nothing is committed in it, and the next one begins with
-  // all that was. Crash windows, each ended by the next start, which builds the book from the
-  // journal:
-  //   L1 shut, the rest not journaled    what was `memory` only is gone, as with any host
-  //   L2 journaled, not built anew       nothing is
+  // Shuts a file that has lost its name, and journals its remaining records for the next file.
+  // After a crash in either window, the next start rebuilds the book from the journal:
+  // - L1 Shut but not fully journaled: commits that had only the level `memory` are lost.
+  // - L2 Journaled but not rebuilt: nothing is lost.
   Result<Left> leave_lost_file(const StopSignal& stop) {
     count_lost_file(config_.book, store_.mapping());
     arena_.shut();
     base::fault_point(base::FaultPoint::lost_after_shut);
     auto drained = keeper_->drain();
-    // A full disk is waited for: what it has no room for is nowhere else.
+    // Wait for space on a full disk, because the remaining records exist nowhere else.
     while (!drained && drained.error().code == Code::no_space && stop.wait(kLookNs) != Told::stop)
       drained = keeper_->drain();
     if (!drained) return give_up(drained.error());
@@ -308,7 +306,7 @@ class LoneHost {
           {.code = Code::wait_cancelled,
            .detail =
                "the daemon was stopped before it finished the adoption of the existing book"});
-    // Once more where a quarantine was lifted meanwhile. Bounded by those who do that.
+    // Progress: the loop repeats only if an operator has lifted a quarantine meanwhile.
     do {
       arena_.shut();
       if (auto drained = keeper_->drain(); !drained) return give_up(drained.error());
@@ -327,12 +325,12 @@ class LoneHost {
   ServedArena& arena_ = *opened_.arena;
   const commit::Store& store_ = arena_.store();
   std::optional<Keeper> keeper_;
-  std::mutex mutex_;  // of the next
+  std::mutex mutex_;  // guards growth_
   std::optional<ClusterConfig> growth_;
   std::promise<Result<void>> founded_;
   ResizeMailbox resizes_;
   BackgroundJob growing_{"table-growth", Haste::work};
-  std::unique_ptr<ControlSocket> control_;  // ends before what its threads use
+  std::unique_ptr<ControlSocket> control_;  // last, because its threads use the other members
 };
 
 }  // namespace

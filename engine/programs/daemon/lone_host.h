@@ -1,4 +1,4 @@
-// One life of the daemon of a host alone: its main thread, around a Keeper.
+// The main loop of a single host's daemon, from opening the book until it stops or must reopen it.
 #pragma once
 
 #include "api/core.h"
@@ -10,13 +10,13 @@
 
 namespace casbook::daemon {
 
-// What a life that founded a group leaves to the next.
+// The state that is kept from founding a cluster until the book is reopened.
 struct Grown {
   ClusterConfig cluster;
-  std::shared_ptr<api::Core> core;  // while it is attached, sessions see that the daemon lives
+  std::shared_ptr<api::Core> core;  // keeps the daemon attached, so sessions see it as alive
 };
 
-// What a life that resized the book leaves to the next.
+// The state that is kept from a resize until the book is reopened.
 struct ResizedFile {
   uint64_t incarnation = 0;
   int64_t shut_ns = 0;  // when payments began to pause
@@ -25,7 +25,7 @@ struct ResizedFile {
   std::vector<std::unique_ptr<journal::File>> former_journal{};
 };
 
-// What outlasts the lives of a daemon.
+// The state that a daemon keeps when it reopens its book.
 struct Legacy {
   TableGrowth table_growth;
   HistoryService& history;
@@ -34,9 +34,8 @@ struct Legacy {
   bool has_sound_copy = false;  // as in Ground
 };
 
-// Opens the book and serves it until told to stop or to grow into a cluster, until it is resized,
-// or until its file is lost. The caller holds the journal's lock. Errors: those of open_alone(),
-// and what ended it.
+// Opens the book and serves it until a stop, a conversion to a cluster, a resize, or the loss of
+// its file. The caller holds the journal's lock. Returns any error of opening or serving.
 Result<Left> serve_alone(const Config& config, journal::DirectoryStorage& storage,
                          const StopSignal& stop, Legacy& legacy);
 

@@ -87,7 +87,7 @@ Result<Position> ClusterNode::order_resize(NewLimits limits) {
   if (auto room = reserve_on_peers({.copy_bytes = count_book_bytes(*next)});
       !room && room.error().code == Code::no_memory)
     return room.error();
-  // While payments go on: a refusal behind the SEAL costs an election.
+  // Try it while payments continue, because a failure after the SEAL costs an election.
   if (auto tried = try_resize(config_, core->store, limits); !tried) return tried.error();
   lock.lock();
   if (auto able = expect_able_to_resize(); !able) return able.error();

@@ -12,7 +12,7 @@ using transport::Refusal;
 namespace {
 
 constexpr int64_t kDiagnosisEveryNs = 250 * base::kNsPerMs;
-// A restart takes less. A peer that is refused greets six times a second.
+// A restart is shorter than kSilenceNs. A refused peer sends HELLO six times a second.
 constexpr int64_t kSilenceNs = 2000 * base::kNsPerMs, kRefusalKeptNs = 5000 * base::kNsPerMs;
 constexpr const char* kHowToEmpty =
     "move its journal directory away, run `casbook destroy` on its book";
@@ -57,7 +57,7 @@ void Diagnosis::look(const replicate::Node& node, const transport::ClusterKeys& 
   const auto members = node.nodes();
   for (const auto& member : std::span(members).subspan(1)) {
     Refusal& refusal = refusals[member.id];
-    // A host with another disk ends at once, and that stays the reason of its silence.
+    // A host with the wrong disk exits at once, so that remains the explanation of its silence.
     const bool is_of_disk = refusal.reason == Refusal::Reason::disk;
     if (!is_of_disk && now_ns - refusal.seen_ns > kRefusalKeptNs) refusal = {};
     const int64_t since_ns = member_since_ns_.try_emplace(member.id, now_ns).first->second;

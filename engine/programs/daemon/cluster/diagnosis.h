@@ -1,5 +1,5 @@
-// Puts into words why a member takes no part in its group: the likeliest reason and the way out, as
-// a standing trouble (troubles.h) for each such member.
+// Raises a trouble (troubles.h) for each member that is not participating in the cluster, with the
+// most likely cause and its remedy.
 #pragma once
 
 #include <set>
@@ -10,19 +10,19 @@
 
 namespace casbook::daemon {
 
-// Returns "book=demo,arena.accounts=64,...": what has to be equal on all hosts, for a handshake.
+// Returns the settings that must match on all hosts, as "book=demo,arena.accounts=64,...".
 std::string describe_settings(const journal::BookShape& shape);
 
 class Diagnosis {
  public:
-  // `settings`: this node's describe_settings().
+  // `settings` is this node's result of describe_settings().
   Diagnosis(const Config& config, std::string settings)
       : config_(config), settings_(std::move(settings)) {}
   ~Diagnosis();
   Diagnosis(const Diagnosis&) = delete;
   Diagnosis& operator=(const Diagnosis&) = delete;
 
-  // Raises and clears troubles, four times a second at most. Under the node's mutex.
+  // Raises and clears troubles, at most four times a second. Requires the node's mutex.
   void look(const replicate::Node& node, const transport::ClusterKeys& keys, int64_t now_ns);
 
  private:

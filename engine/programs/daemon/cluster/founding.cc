@@ -124,7 +124,7 @@ bool is_successor_digest(uint64_t digest, uint64_t former) {
 }
 
 Error mark_superseded(journal::Storage& storage) {
-  // Where the disk takes no mark, the next start hears the successor again.
+  // If the mark cannot be written, the node detects the successor again at its next start.
   if (storage.create(journal::kSupersededName)) (void)!storage.sync_directory();
   return superseded(storage);
 }

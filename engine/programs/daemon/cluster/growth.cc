@@ -40,7 +40,7 @@ Result<void> try_key_and_addresses(const ClusterConfig& cluster) {
   const auto keys = transport::read_keys(cluster.key_file);
   if (!keys) return keys.error();
   if (auto network = open_network(cluster); !network) return network.error();
-  // Under no cluster's number, so that it gives no copy.
+  // The trial server has no cluster number, so it serves no copies.
   const auto server =
       CatchUpServer::open({.address = find_bind_address(cluster)->text()}, *keys, {});
   return server ? Result<void>() : server.error();
@@ -72,8 +72,7 @@ Result<void> ask_daemon_to_grow(const Config& config, const std::string& file,
   std::error_code ignored;
   Json request{{"command", "try_to_grow"}, {"config", std::filesystem::absolute(file, ignored)}};
   if (auto able = ask_daemon(socket, request, kFoundingTimeout.count()); !able) return able.error();
-  // Payments pause while the node reads its log, which reaches back to the older of two
-  // checkpoints.
+  // Payments pause while the node reads its log back to the second-newest checkpoint, so take two.
   for (int i = 0; i < 2; ++i)
     if (auto taken = BookAccess::wrap(*core).request_checkpoint(kFoundingTimeout); !taken)
       return taken.error();
@@ -82,7 +81,7 @@ Result<void> ask_daemon_to_grow(const Config& config, const std::string& file,
   return founded ? Result<void>() : founded.error();
 }
 
-// Asks again while the daemon is between two lives, or not elected yet.
+// Retries while the daemon is reopening the book or has not been elected yet.
 Result<Json> await_vote(const std::string& socket, uint64_t node, int64_t until_ns) {
   for (;; std::this_thread::sleep_for(kAskAgain)) {
     const int64_t left_ms = std::max<int64_t>(until_ns - base::monotonic_ns(), 0) / base::kNsPerMs;
@@ -133,7 +132,7 @@ Result<void> expect_able_to_grow(const Config& next, const journal::Storage& sto
                     "the book has no complete journal yet. Start its daemon, and wait until it "
                     "logs event=serving");
   if (arena.is_quarantined()) return Code::quarantined;
-  if (arena.mapping().journal().state.load_relaxed() ==  // stale: the founding fails instead
+  if (arena.mapping().journal().state.load_relaxed() ==  // if stale, the founding fails later
       static_cast<uint64_t>(arena::JournalState::no_space))
     return error_of(Code::no_space, "free some disk space for " + storage.describe() + " first");
   if (arena.mapping().geometry().records < kGroupRecordsMin)
@@ -157,11 +156,11 @@ Result<void> found_on_own_book(journal::Storage& storage, const ClusterConfig& c
   ServedArena& arena = *opened.arena;
   if (auto synced = journal_all_records(arena.store(), *opened.appender, arena.follower()); !synced)
     return synced;
-  // A group could not lift it.
+  // A cluster could not lift the quarantine.
   if (arena.is_quarantined()) return Code::quarantined;
   Founding founding{.state = opened.state, .end = opened.appender->end(), .shape = arena.shape()};
   founding.shape.founding_digest = random_number();
-  // The journal has all that the arena has, so the node goes on with it.
+  // The journal has every record of the arena, so the node can keep using the arena.
   replicate::announce_role(arena.store(), arena::ReplicaRole::following);
   return found_group(storage, cluster, founding);
 }

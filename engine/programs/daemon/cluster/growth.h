@@ -1,12 +1,12 @@
-// From one host to a group, in the same arena and the same journal.
+// Turns a single host into a cluster, keeping its arena and its journal.
 //
-//   the command   has checkpoints taken --> asks the daemon --> waits until the other hosts vote
-//   the daemon    checks --> seals its term --> journals the rest --> founds (founding.h)
-//                 --> its next life is a node's, the only voter
+// The command requests checkpoints, asks the daemon, and waits until the other hosts are voters.
+// The daemon seals its term, journals the remaining records, and founds the cluster (founding.h).
+// It then reopens the book as a node that is the only voter.
 //
-// Sessions stay open. From the seal to the node's OPEN they answer not_leader, as in an election.
-// Crash windows: G1 sealed, not founded: the book is a single host's still, with all that its ring
-// holds. G2 founded: the journal has every record, and the next start is a node's.
+// Sessions stay open, and get not_leader from the seal until the node's OPEN. Crash windows:
+// - G1 Sealed but not founded: the book still belongs to a single host, and its ring is intact.
+// - G2 Founded: the journal has every record, and the daemon next starts as a node.
 #pragma once
 
 #include "daemon/runtime/control_socket.h"
@@ -14,17 +14,17 @@
 
 namespace casbook::daemon {
 
-// Grows the book of that configuration file. Returns the answer to a member command once all nodes
-// vote; null where no daemon runs: then the next start is the node's. May be repeated. Errors:
-// those of expect_able_to_grow(); wait_timeout: the book is a group's, and a host has not joined.
+// Converts the configured book, and is safe to repeat. Returns the daemon's answer once all nodes
+// are voters, or null if no daemon is running. Fails like expect_able_to_grow(), or with
+// wait_timeout if the cluster was founded but a host has not joined yet.
 Result<Json> grow(const std::string& config_file, std::chrono::milliseconds timeout);
 
-// Refuses, while nothing is changed, what would end the node at its start.
+// Checks that this host could start as a cluster node with the new configuration. Changes nothing.
 Result<void> expect_able_to_grow(const Config& next, const journal::Storage& storage,
                                  const ServedArena& arena);
 // Seals the term so that sessions answer not_leader.
 void seal_for_growth(const ServedArena& arena);
-// Journals what the sealed book has, and founds. No thread drives the appender any more.
+// Journals the rest of the sealed book and founds the cluster. The appender must be idle.
 Result<void> found_on_own_book(journal::Storage& storage, const ClusterConfig& cluster,
                                Opened& opened);
 

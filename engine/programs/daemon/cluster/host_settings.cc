@@ -9,7 +9,7 @@ namespace casbook::daemon {
 
 namespace {
 
-// Only the values are sent, so the order is part of the wire: add at the end only.
+// Only the values are sent, so their order is part of the protocol. Add new ones at the end.
 std::vector<std::pair<const char*, std::string>> list_host_settings(const Config& config) {
   const ClusterConfig& cluster = config.cluster;
   return {{"journal.in_memory", config.journal.in_memory ? "true" : "false"},

@@ -1,5 +1,5 @@
-// The keys of a host's own file that may differ within a group, and should not. Hosts tell each
-// other their values in the handshake.
+// The configuration keys that should be equal across a cluster, although a difference is tolerated.
+// Hosts exchange their values in the handshake.
 #pragma once
 
 #include <string>
@@ -8,9 +8,9 @@
 
 namespace casbook::daemon {
 
-// Returns the text for transport::HelloFrame: that of describe_settings(), and this host's values.
+// Appends this host's values to the result of describe_settings(), for transport::HelloFrame.
 std::string add_host_settings(std::string text, const Config& config);
-// Returns "cluster.heartbeat is 50ms there and 30ms here, ..."; empty: nothing differs.
+// Returns a text such as "cluster.heartbeat is 50ms there and 30ms here", or "" if all are equal.
 std::string compare_host_settings(const Config& config, const std::string& theirs);
 
 }  // namespace casbook::daemon

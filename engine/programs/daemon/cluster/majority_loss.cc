@@ -22,7 +22,7 @@ struct OwnDisk {
   journal::JournalState state;
   journal::BookShape shape{};
   journal::JournalEnd end;
-  raft::Configuration members;  // the last in its log
+  raft::Configuration members;  // the latest configuration in its log
   Position last;
   int64_t last_time_ms = 0;
 };
@@ -55,7 +55,6 @@ Result<OwnDisk> read_own_disk(const ClusterConfig& cluster, const journal::Stora
   if (const auto names = journal::list_checkpoints(storage); names && !names->empty())
     own.last = *journal::checkpoint_position(names->front());
   journal::EntryReader reader(storage, std::move(*segments));
-  // Bounded by the entries.
   for (;;) {
     const auto entry = reader.next();
     if (!entry) return entry.error();
@@ -69,7 +68,7 @@ Result<OwnDisk> read_own_disk(const ClusterConfig& cluster, const journal::Stora
 MemberLog ask_member(const raft::Server& server, const OwnDisk& own,
                      const transport::ClusterKeys& keys) {
   if (server.id == own.state.node) return {server, own.end.term, own.end.index};
-  // A daemon that stands still, or hangs up because it is busy, is not gone: it may have more.
+  // A daemon that is frozen, or too busy to answer, is not gone and may have a longer log.
   const ChannelOptions channel{.handshake_time = kMemberPatience};
   // Nor does a failure of the name service show that a host is gone.
   if (auto reached = CatchUpChannel::reach(server.address, channel); !reached)
@@ -117,8 +116,7 @@ Result<Survey> ask_members(const ClusterConfig& cluster, const OwnDisk& own) {
   return survey;
 }
 
-// Returns the end of the log once its tail, which a daemon may have left unsynced, is written
-// again.
+// Rewrites the log's tail, which a daemon may have left unsynced, and returns the end of the log.
 Result<journal::JournalEnd> sync_tail(const Config& config, journal::Storage& storage,
                                       const OwnDisk& own) {
   const auto log = raft::Log::open(storage, own.state.journal_id, own.shape, {},
@@ -151,8 +149,7 @@ Result<Survey> recover_group(const Config& config) {
   const auto end = sync_tail(config, storage, *own);
   if (!end) return end.error();
   Founding founding{.state = own->state, .end = *end, .shape = own->shape};
-  // The lost majority may have opened terms that this disk never saw: tokens have to rise past
-  // them.
+  // Fencing tokens must exceed those of any term that the lost majority opened without this disk.
   founding.state.reserved_term =
       journal::last_term_to_skip(own->last.term(), founding.state.reserved_term + kTermStarts / 2);
   founding.shape.mark_restored(own->last.value, founding.state.reserved_term);

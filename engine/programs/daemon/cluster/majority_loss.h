@@ -1,30 +1,30 @@
-// Going on when a majority of a group's disks is lost for good: `casbook cluster recover`.
+// Implements `casbook cluster recover`, for the permanent loss of a majority of a cluster's disks.
 #pragma once
 
 #include "maintenance/host/config.h"
 
 namespace casbook::daemon {
 
-// The end of a member's log. As with votes, the later term has more, then the higher index.
+// The end of a member's log. As in an election, logs are compared by term and then by index.
 struct MemberLog {
   raft::Server server;
   uint64_t term = 0, index = 0;
-  std::optional<Error> error{};  // why it did not tell
+  std::optional<Error> error{};  // why the member did not report its log
   bool is_gone = false;          // no process listens at its address
 };
 
 struct Survey {
   std::vector<MemberLog> members;
-  Position last;             // of the last record on this disk: what came later is lost
-  int64_t last_time_ms = 0;  // 0: not known
-  std::string objection;     // why this disk must not go on alone; empty: it may
+  Position last;             // of the last record on this disk; later records are lost
+  int64_t last_time_ms = 0;  // 0 if unknown
+  std::string objection;     // why recovery from this disk is refused, or empty
 };
 
-// Reads this host's journal, and asks the daemons of the other members for theirs. Changes nothing.
-// Blocks for some seconds per host that is gone. Errors: foreign_journal; those of the journal.
+// Reads this host's journal and asks the other members about theirs, without changing anything.
+// Blocks for a few seconds per missing host. Errors: foreign_journal, and journal errors.
 Result<Survey> survey_group(const Config& config);
-// Founds the group anew on this disk, with this host as its only voter. Errors: as survey_group();
-// already_served; bad_argument, with the survey's objection.
+// Founds the cluster again on this disk, with this host as its only voter. Fails like
+// survey_group(), with already_served, or with bad_argument if the survey has an objection.
 Result<Survey> recover_group(const Config& config);
 
 }  // namespace casbook::daemon

@@ -126,7 +126,7 @@ Look look_at_hosts(const ClusterStatus& cluster) {
   return hosts;
 }
 
-// Those that are waited for come first.
+// Lists the leases with the most waiters first.
 Look look_at_leases(const api::Core& core, bool shows_values) {
   constexpr size_t kLookedAtMax = 4096, kShownMax = 20;
   auto holders = lease::Listing(core.store, core.lives).all(kLookedAtMax);
@@ -146,7 +146,8 @@ Look look_at_book(const std::shared_ptr<api::Core>& core, const PageContext& con
                   const PageHistory& history) {
   const BookActivity activity = BookAccess::wrap(core).activity();
   const arena::Mapping& mapping = *core->mapping;
-  return {{"file", std::to_string(mapping.header().incarnation)},  // counters begin anew with each
+  // The page needs "file" because the counters restart with each file.
+  return {{"file", std::to_string(mapping.header().incarnation)},
           {"at_ms", base::monotonic_ns() / base::kNsPerMs},
           {"term", activity.position.term()},
           {"lsn", activity.position.lsn()},

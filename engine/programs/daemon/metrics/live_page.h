@@ -9,8 +9,8 @@ namespace casbook::daemon {
 
 // Returns live_page.html, which is compiled in.
 Page make_live_page();
-// Returns one look as JSON; without `core` only troubles and events. It has no id of an account or
-// a payment and no amount. For that page only: programs read /metrics.
+// Returns the current state as JSON, or only troubles and events without `core`. It contains no
+// account IDs, payment IDs or amounts. It is only for the page, and programs should use /metrics.
 Page make_live_state(const std::string& book, const std::shared_ptr<api::Core>& core,
                      const PageContext& context, const PageHistory& history,
                      const char* why_not_ready);

@@ -19,14 +19,14 @@ Result<void> PageServer::listen(const std::string& address) {
 }
 
 uint16_t PageServer::port() const {
-  sockaddr_in6 name{};  // the port of IPv4 stands in the same place
+  sockaddr_in6 name{};  // sockaddr_in has its port at the same offset
   socklen_t bytes = sizeof name;
   (void)getsockname(listener_.fd(), reinterpret_cast<sockaddr*>(&name), &bytes);
   return ntohs(name.sin6_port);
 }
 
 bool PageServer::serve_until(int64_t until_ns, const arena::OsFile& stop) {
-  bool can_accept = true;  // without a descriptor the listener stays readable
+  bool can_accept = true;  // avoids spinning on the listener when descriptors run out
   for (int64_t now = base::monotonic_ns(); now < until_ns; now = base::monotonic_ns()) {
     std::erase_if(clients_, [now](const Client& client) { return now >= client.until_ns; });
     std::vector<pollfd> ready{{stop.fd(), POLLIN, 0},

@@ -1,8 +1,8 @@
-// As much HTTP as a scraper and a health probe need: GET and HEAD, one request per connection.
+// A minimal HTTP server for scrapers and health probes: GET and HEAD, one request per connection.
 //
-// One thread serves all connections and blocks on none, so a client that sends or reads nothing
-// holds up no other, and a limit on threads does not take the metrics away. A connection ends after
-// kPatienceNs; when all slots are taken, the oldest makes room.
+// One thread serves all connections without blocking, so neither a stalled client nor a limit on
+// threads makes the metrics unavailable. A connection is closed after kPatienceNs, or earlier if it
+// is the oldest and a new one needs its slot.
 #pragma once
 
 #include <deque>
@@ -18,20 +18,19 @@ struct Page {
   const char* status = "200 OK";
   std::string text;
   const char* type = "text/plain; version=0.0.4";
-  const char* headers = "";  // further ones, each ending in CRLF
+  const char* headers = "";  // additional headers, each ending in CRLF
 };
 
 // Not thread-safe.
 class PageServer {
  public:
-  static constexpr size_t kConnectionsMax = 16;  // a quarter of the least descriptors of a daemon
+  static constexpr size_t kConnectionsMax = 16;  // a quarter of the minimum descriptor limit
   static constexpr size_t kRequestBytesMax = 16 * 1024;
   static constexpr int64_t kPatienceNs = 5'000'000'000;
 
   using Pages = std::function<Page(const PageRequest&)>;
   explicit PageServer(Pages pages) : pages_(std::move(pages)) {}
 
-  // Listens at `address` from now on. Errors: as listen_at().
   Result<void> listen(const std::string& address);
   // Returns the port that it listens at, or 0.
   uint16_t port() const;

@@ -23,7 +23,7 @@ namespace {
 constexpr int64_t kReportEveryNs = 1'000'000'000;
 constexpr uint32_t kStalledLooks = 5;
 
-// Relaxed: a stale value is right at the next look.
+// Relaxed: the next check corrects a stale value.
 bool is_served_here(const api::Core& core) {
   const arena::JournalLines& lines = core.mapping->journal();
   return lines.pid.load_relaxed() == static_cast<uint64_t>(getpid()) &&
@@ -31,11 +31,11 @@ bool is_served_here(const api::Core& core) {
          log::is_journaled(core.store) && api::is_daemon_alive(core);
 }
 
-// Returns null if a durable payment is answered, here or by the leader that this host follows.
+// Returns null if this host, or the leader that it follows, can acknowledge durable payments.
 const char* why_not_ready(const api::Core& core) {
   if (!is_served_here(core)) return "the journal is not being written";
   const ClusterStatus cluster = api::read_cluster_status(core);
-  if (!cluster.clustered)  // [gate] Only looked at.
+  if (!cluster.clustered)  // [gate] The value is only inspected.
     return core.store.control().gate.load_acquire() & 1 ? nullptr : "the book is closed";
   const bool follows =
       cluster.role == "following" && cluster.leader != 0 && cluster.leader != cluster.node;
@@ -157,7 +157,7 @@ void Reporter::watch_book() {
     history_.add_sample(**core, read_page_context(directory_, book_), now_ms);
 }
 
-// The net below all other troubles: whatever holds the journal up, `serving` does not stand alone.
+// Reports a stalled journal whatever the cause, in case no more specific trouble covers it.
 void Reporter::watch_journal(const api::Core& core) {
   const commit::Store& store = core.store;
   const Position before = std::exchange(durable_seen_, log::durable_position(store));

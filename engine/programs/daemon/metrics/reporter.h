@@ -1,6 +1,6 @@
-// What a daemon shows to the outside, from its start to its end: its troubles, /ui, /metrics,
-// /healthz and /readyz. One thread, which observes the book by its name as any other process would.
-// So it answers during a recovery, while an arena is exchanged, and when the disk hangs.
+// Publishes a daemon's troubles, and serves /ui, /metrics, /healthz and /readyz for its whole
+// lifetime. Its thread attaches the book by name like any other process, so it still answers during
+// a recovery, while the arena is replaced, and when the disk hangs.
 #pragma once
 
 #include <memory>
@@ -17,16 +17,15 @@ namespace casbook::daemon {
 
 class Reporter {
  public:
-  // An address that cannot be listened at is a trouble, and tried again each second. Errors: those
-  // of PageAccess::load() and start_threads().
-  // It also calls `each_second`, in its own thread.
+  // Starts the thread, which also calls `each_second`. If the address is unavailable, it raises a
+  // trouble and retries every second. Fails if PageAccess::load() or start_threads() does.
   static Result<std::unique_ptr<Reporter>> start(
       const Config& config, std::function<void()> each_second = [] {});
   ~Reporter();
   Reporter(const Reporter&) = delete;
   Reporter& operator=(const Reporter&) = delete;
 
-  // Returns the port that it listened at from the start, or 0.
+  // Returns the port that start() bound, or 0.
   uint16_t port() const { return port_; }
 
  private:

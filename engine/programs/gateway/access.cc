@@ -10,7 +10,7 @@ namespace casbook::gateway {
 
 namespace {
 
-// Leaves out a user whose text is wrong: it must not keep another's revocation from counting.
+// Skips an invalid user, so that it cannot block the revocation of another.
 Users users_among(const Settings& settings) {
   Users users;
   for (const Setting& setting : settings.in_force) {

@@ -7,7 +7,7 @@ namespace casbook::gateway {
 
 // Reads the file of users. Without one, the default user has every right and no password.
 Result<Users> read_users(const GatewayConfig& config);
-// bad_argument: other hosts could reach an address, and no user has a password or a certificate.
+// Fails with bad_argument if other hosts can connect and no user has a password or certificate.
 Result<void> check_exposure(const GatewayConfig& config, const Users& users);
 // New rights count from the next request. A connection whose user is gone, or has other
 // credentials, is dismissed.
@@ -16,7 +16,7 @@ void install_users(Service& service, Users users);
 // Follows the users among the book's settings (casbook config).
 class BookUsers {
  public:
-  // Installs them if they have changed, once the change has the book's best level.
+  // Installs changed users, once the change has reached the book's best level.
   void follow(Service& service);
 
  private:

@@ -12,7 +12,7 @@ namespace casbook::gateway {
 
 namespace {
 
-// After so much of one client's pipeline the others go first.
+// A pipeline yields to other clients after this much time, or this many bytes of answers.
 constexpr uint64_t kSliceMs = 5;
 constexpr size_t kSliceAnswerBytes = 128 << 10;
 constexpr uint64_t kDrainMs = 1000;
@@ -99,7 +99,7 @@ void Connection::wake() {
   join_agenda();
 }
 
-// Puts them back before the request that may be postponed, which then starts again.
+// Requeues the void requests ahead of any postponed request, which then starts again.
 void Connection::repeat_void_requests() {
   const auto [requests, began_ms] = answers_.take_void_requests();
   if (requests.empty()) return;
@@ -124,7 +124,7 @@ void Connection::check_standing() {
 }
 
 void Connection::evict() {
-  // An error in place of a lost answer would pass for the refusal of a request that was run.
+  // With answers pending, the client could mistake an error for the refusal of a request that ran.
   if (!answers_.is_empty() || client_.is_dismissed) return close();
   input_.clear();
   client_.transaction = {};
@@ -351,7 +351,7 @@ void Connection::refuse(std::string_view error) {
   client_.is_dismissed = true;
 }
 
-// It reads on while answers pile up: clients send a whole pipeline before they read any.
+// Keeps reading while answers accumulate, because clients send a whole pipeline before reading.
 void Connection::update_poll() {
   const bool reads = !resume_ms_ && !has_hung_up_;
   const bool writes = !answers_.sendable().empty() || (reads && channel_.must_write_to_read());
@@ -383,7 +383,7 @@ void Connection::join_agenda() {
   if (!std::exchange(is_pending_, true)) buffers_.pending.push_back(this);
 }
 
-// The end of the turn destroys it.
+// The server destroys the connection at the end of this turn.
 void Connection::close() {
   state_ = State::closed;
   uv_poll_stop(poll_.get());

@@ -1,4 +1,4 @@
-// One client: reads its requests, runs them in order, and sends their answers when they may leave.
+// One client's connection. It runs requests in order, and sends each answer once it is safe.
 //
 //   serving -> dismissed: its answers are still sent -> draining -> closed
 //
@@ -14,13 +14,13 @@ namespace casbook::gateway {
 
 class Connection;
 
-// What the connections share beside the service. One runs at a time, so one set of buffers does.
+// The buffers of all connections. One set is enough, because only one connection runs at a time.
 struct SharedBuffers {
   std::vector<RequestReader> readers;  // one for each request that is read before the first is run
   std::function<void()> shed_memory;
   Reply reply{};
   std::vector<char> received = std::vector<char>(32 << 10);
-  std::vector<Connection*> pending{};  // those that the end of this turn has to look at
+  std::vector<Connection*> pending{};  // the connections to process at the end of this turn
   int64_t turn_began_ns = 0;           // when this turn ran its first request, or 0
 };
 
@@ -33,7 +33,7 @@ class Connection {
   size_t memory_bytes() const { return memory_bytes_; }
   bool is_closed() const { return state_ == State::closed; }
   const Condition* awaited() const { return answers_.awaited(); }
-  // Returns when resume() has work: a request is postponed, or others were let go first.
+  // Returns when resume() should run, if a request is postponed or the pipeline has yielded.
   std::optional<uint64_t> resume_ms() const {
     return resume_ms_ && client_.has_news() ? 0 : resume_ms_;
   }
@@ -43,7 +43,7 @@ class Connection {
   // Returns whether it is no longer pending, because only its socket, its timer or Client::wake()
   // can give it work again.
   bool try_leave_agenda();
-  // Ends it if it was dismissed, or idle for too long. Called a few times a second.
+  // Ends the connection after a dismissal or a login or idle timeout. Call it periodically.
   void check_standing();
   // Frees its memory at once. Its unsent answers are lost, as when the network fails.
   void evict();

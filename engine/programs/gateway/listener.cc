@@ -57,7 +57,7 @@ Result<arena::OsFile> listen_at_path(const std::string& path, const std::string&
                                                     " is in use, possibly by another gateway. Give "
                                                     "--socket another path, or pass --socket none")
                                : arena::os_error(errno, "bind", path);
-  // No client gets in before listen(). A group that is not the book's gets no rights.
+  // No client can connect before listen(). Only the book's Unix group may get group permissions.
   const bool has_group = lchown(path.c_str(), rights.st_uid, rights.st_gid) == 0 ||
                          lchown(path.c_str(), -1, rights.st_gid) == 0;
   if (chmod(path.c_str(), rights.st_mode & (has_group ? 0666 : 0606)) != 0 ||

@@ -9,8 +9,8 @@
 
 namespace casbook::gateway {
 
-// Returns a socket that listens at `path`, for those who may write the file `book`. Takes the place
-// of one that a killed gateway left. Errors: bad_argument, file_exists, io_error, no_permission.
+// Listens at `path`, with the permissions of the file `book`. Replaces a socket that a killed
+// gateway left behind. Errors: bad_argument, file_exists, io_error, no_permission.
 Result<arena::OsFile> listen_at_path(const std::string& path, const std::string& book);
 
 // Both return port 0 for a Unix socket.
@@ -21,11 +21,11 @@ class Listener {
  public:
   using Admit = std::function<void(arena::OsFile socket)>;
 
-  // `path`, of a Unix socket, is removed at the end.
+  // The destructor removes `path`, which is empty for TCP.
   Listener(Loop& loop, arena::OsFile socket, std::string path, Admit admit);
   ~Listener();
 
-  // Goes on accepting: it pauses when descriptors or memory run out.
+  // Resumes accepting after a pause for lack of descriptors or memory.
   void resume();
 
  private:

@@ -1,4 +1,4 @@
-// What `casbook gateway` becomes, with the arguments that it has parsed:
+// The program that `casbook gateway` executes, passing the arguments that it has parsed:
 //
 //   casbook-gateway serve BOOK|CONFIG DIR [KEY VALUE]...
 //   casbook-gateway hash

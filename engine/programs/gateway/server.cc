@@ -1,5 +1,5 @@
-// One turn of the loop: libuv polls, and each readable connection runs its requests. Then
-// end_turn() sends the answers that may leave, and asks the daemon once on behalf of the others.
+// In each turn of the loop, libuv polls and each readable connection runs its requests. Then
+// end_turn() sends the answers that are ready, and notifies the daemon once for all the others.
 #include "gateway/server.h"
 
 #include <list>
@@ -32,7 +32,7 @@ constexpr uint64_t kTickMs = 100;
 constexpr uint64_t kAttachPauseMs = 10;
 constexpr rlim_t kOwnDescriptors = 64;
 
-// Returns how many clients there are descriptors for, at most `wanted`.
+// Raises the limit on descriptors, and returns how many clients it allows, at most `wanted`.
 size_t make_room_for_clients(size_t wanted) {
   rlimit limit{};
   getrlimit(RLIMIT_NOFILE, &limit);
@@ -87,7 +87,7 @@ class GatewayServer {
   Handle<uv_timer_t> ticker_{loop_, this, uv_timer_init}, alarm_{loop_, this, uv_timer_init};
   daemon::GatewayStatusFile status_file_{config().directory, config().book};
   Endpoint first_address_{"localhost"};  // told to clients of the Unix socket
-  uint64_t attach_ms_ = 0;               // of the next try
+  uint64_t attach_ms_ = 0;               // the time of the next attempt to attach
   std::optional<uint64_t> stop_ms_;      // when the last clients are cut off
 };
 
@@ -123,7 +123,7 @@ void GatewayServer::run() {
   log_event(Severity::info, "gateway_stopped");
 }
 
-// Takes all files or none.
+// Loads the users and the TLS files. If any file is invalid, nothing changes.
 Result<void> GatewayServer::load_access() {
   auto tls = load_tls(config().tls);
   if (!tls) return tls.error();
@@ -213,7 +213,7 @@ void GatewayServer::attach() {
   log_event(Severity::info, "book_attached", {{"book", config().book}});
 }
 
-// Also when no client asks: a host may need the old file's memory to build the next.
+// Runs even without requests, because the host may need the old file's memory to build the next.
 void GatewayServer::follow_book() {
   if (service_.file() && service_.file()->is_abandoned()) {
     send_answers(true);
@@ -242,8 +242,8 @@ void GatewayServer::end_turn() {
   if (has_finished()) uv_stop(loop_.get());
 }
 
-// The last client first, as Redis does: the other order wakes clients while the gateway still has
-// work for their processor. Returns the watermarks by which the answers were judged.
+// Sends to the last client first, as Redis does. The opposite order wakes clients while the gateway
+// still needs their processor. Returns the watermarks that it used.
 Watermarks GatewayServer::send_answers(bool is_leaving_file) {
   if (buffers_.pending.empty()) return {};
   Watermarks watermarks = service_.file() ? service_.file()->read_watermarks() : Watermarks{};

@@ -5,8 +5,8 @@
 
 namespace casbook::gateway {
 
-// Serves until SIGTERM or SIGINT; SIGHUP has users and certificates read again. Errors, all before
-// the first client: those of Book::attach(), of the files, and of listening.
+// Serves until SIGTERM or SIGINT, and reloads users and certificates on SIGHUP. It fails only at
+// startup, if it cannot attach the book, read its files, or listen.
 Result<void> serve(GatewayConfig config);
 
 }  // namespace casbook::gateway

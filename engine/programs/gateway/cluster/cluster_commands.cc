@@ -1,5 +1,4 @@
-// CLUSTER: the same topology in the three forms that clients read. A shard's first peer is its
-// master.
+// Implements CLUSTER, which shows the topology in three forms. A shard's first peer is its master.
 #include <algorithm>
 #include <functional>
 
@@ -18,8 +17,8 @@ constexpr std::string_view kClusterDownInfo =
     "cluster_state:fail\r\ncluster_slots_assigned:0\r\ncluster_size:0\r\n"
     "cluster_current_epoch:0\r\n";
 
-// Clients expect 40 hexadecimal digits. In a cluster groups know each other's hosts by address
-// only.
+// Clients expect 40 hexadecimal digits. In a sharded deployment the ID is derived from the address,
+// because that is all that other groups know about a host.
 std::string redis_node_id(const Call& call, const Peer& peer) {
   const std::string address = peer.gateway.text();
   const std::string digits = std::to_string(
@@ -86,9 +85,9 @@ std::string describe_cluster(const Topology& topology, size_t shard_count) {
          "\r\ncluster_current_epoch:" + std::to_string(topology.term()) + "\r\n";
 }
 
-// Clients ask for the topology when the leader has failed them, and give up after a few quick
-// tries: sooner than a follower misses the leader. So a follower answers when it has heard a leader
-// since the question came, or just before the clients' own time-out of a second.
+// Clients ask for the topology after the leader fails, and give up before a follower would notice
+// the failure. A follower therefore delays its answer until it has heard from a leader, or until
+// shortly before the clients' timeout of one second.
 bool try_await_leader(Call& call, const Topology& topology) {
   const uint64_t now_ms = call.service.loop.now_ms();
   call.wait_policy.timeout = std::chrono::milliseconds(700);

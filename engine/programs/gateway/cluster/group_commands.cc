@@ -1,4 +1,4 @@
-// CASBOOK.GROUP: a message of another group, or of `casbook groups`. And ASKING.
+// Implements ASKING, and CASBOOK.GROUP for messages from other groups and from `casbook groups`.
 #include "gateway/commands/commands.h"
 #include "gateway/peers/stored_answers.h"
 #include "protocol/member.h"
@@ -53,7 +53,7 @@ Result<void> run_group(Call& call) {
   const auto envelope = sharding::decode_request(call.words[1]);
   if (!envelope) return answered(call.reply.text(sharding::encode(envelope.error())));
   call.is_between_groups = true;
-  call.wait_policy.level.reset();  // whatever the connection has asked for
+  call.wait_policy.level.reset();  // always use the best level
   if (sharding::is_slow(envelope->request)) call.wait_policy.timeout = kAnswerTimeoutMax;
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
   const auto answer = answer_group(call, *envelope);

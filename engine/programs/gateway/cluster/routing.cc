@@ -4,7 +4,7 @@ namespace casbook::gateway {
 
 namespace {
 
-// Before a group's first slots clients do not know its hosts, and some cannot follow an ASK there.
+// Clients do not know a new group's hosts, and some cannot follow an ASK there, so wait briefly.
 constexpr uint64_t kHandOverPatienceMs = 100;
 
 // `casbook groups add 1` writes the first layout, and only then tells the book in use to join.
@@ -21,7 +21,7 @@ Result<void> check_book_admitted(const Service& service) {
                                           admitted.error().detail + ")");
 }
 
-// Its leader as far as known, then its other gateways.
+// Returns the group's leader, if known, followed by its other gateways.
 std::vector<Peer> list_gateways(Service& service, const book::SlotTable& table, uint32_t group) {
   std::vector<Peer> peers;
   if (auto leader = service.peer_state.with([&](auto& state) { return state.leaders[group]; }))
@@ -110,7 +110,7 @@ Error reroute(Call& call, const Error& refusal) {
     const auto leader = call.service.observe_topology().find_leader(call.client.here);
     return leader ? send_to(call, leader, is_lasting) : explain_missing_leader(call.service);
   }
-  call.file = nullptr;  // nothing was done, and a redirect promises nothing
+  call.file = nullptr;  // nothing was done, so the redirect need not wait for a level
   if (refusal.code == Code::slot_moving) return call.postpone(refusal);
   if (!table || !(call.slot || call.group)) return refusal;
   // A redirect would send the clients of a restore drill to the live groups.

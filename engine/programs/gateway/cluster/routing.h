@@ -1,16 +1,15 @@
-// Where a request belongs when this gateway cannot run it: to the group's leader, or to another
-// group.
+// Redirects a request that this gateway cannot run, to its cluster's leader or to another group.
 //
-// A client finds a key's group by the slot of the word that COMMAND names. MOVED corrects its map,
-// and is said only where that word leads to the right group. Else ASK sends this one request there:
-// the word is a payment id, or an account in another form than its canonical one.
+// A client routes by the slot of the key that COMMAND names. MOVED updates the client's map, so it
+// is used only if that key leads to the right group. Otherwise ASK redirects this one request, as
+// when the key is a payment ID or a non-canonical form of an account ID.
 #pragma once
 
 #include "gateway/commands/call.h"
 
 namespace casbook::gateway {
 
-// Returns the table of slots if the book belongs to a cluster.
+// Returns the table of slots if the book belongs to a sharded deployment.
 std::optional<book::SlotTable> slots_of(const Service& service);
 
 // Fails with CLUSTERDOWN unless this gateway may serve slots. It may not if it is configured with
@@ -19,9 +18,9 @@ std::optional<book::SlotTable> slots_of(const Service& service);
 // A restored book that is not admitted serves only `is_reading` calls, and a replaced book none.
 Result<void> check_membership(Call& call, bool is_reading);
 
-// Sets the call's slot, in a cluster. Errors: bad_argument: there is no account to go by.
+// In a sharded deployment, sets the call's slot, or fails with bad_argument without an account.
 Result<void> route_by(Call& call, const std::optional<AccountId>& account);
-// Errors: slot_moved: the call names a slot or a group that is not this book's.
+// Fails with slot_moved if the call's slot or group is not this book's.
 Result<void> check_route(const Call& call);
 // Returns the answer to a call that was refused as not_leader, slot_moved or slot_moving, or
 // postpones it while its slot is between two groups.
@@ -38,8 +37,8 @@ struct Shard {
 };
 std::vector<Shard> list_shards(Service& service, const Endpoint& here);
 
-// A token is a position of the group that has the key. Once its slot has moved it is
-// EPOCH:POSITION, so that a later one is still the larger pair.
+// Returns the epoch of the key's slot. A token is a position in the owning group, so after a move
+// it takes the form EPOCH:POSITION to keep later tokens greater.
 uint32_t epoch_of_key(const Service& service, std::string_view key);
 
 }  // namespace casbook::gateway

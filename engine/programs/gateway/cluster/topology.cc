@@ -15,7 +15,7 @@ void Topology::observe(const BookFile* file, uint64_t now_ms) {
   leader_ = is_current ? status_.leader : 0;
   if (leader_ != 0) {
     last_led_ms_ = now_ms;
-    // The arena has the newest address, but cuts a long one.
+    // The arena has the newest address, but truncates a long one.
     const size_t bytes = status_.leader_address.size();
     if (bytes != 0 && bytes < sizeof(arena::ReplicationLines::leader_address))
       daemons_[leader_] = status_.leader_address;
@@ -23,7 +23,7 @@ void Topology::observe(const BookFile* file, uint64_t now_ms) {
   is_cut_off_ = !has_daemon || now_ms - last_led_ms_ > kElectionMs;
 }
 
-// What the daemon lists wins over cluster.nodes. Without its file, the last addresses stay.
+// The daemon's list of members overrides cluster.nodes. If it is missing, nothing changes.
 void Topology::learn_addresses(uint64_t now_ms) {
   constexpr uint64_t kLearningPauseMs = 100;
   if (now_ms < next_learning_ms_) return;

@@ -1,5 +1,5 @@
-// The group as Redis Cluster clients see it: the leader has its slots, the other hosts are
-// its replicas. A host alone is a cluster of one, node 0.
+// The cluster as Redis Cluster clients see it: the leader is the master of its slots, and the other
+// hosts are replicas. A single host appears as a cluster with only node 0.
 #pragma once
 
 #include "gateway/commands/book_file.h"
@@ -22,7 +22,7 @@ class Topology {
         peers_(config.peers),
         daemons_(config.daemons) {}
 
-  // Reads who leads, and now and then the members' addresses. Null: the book is between two files.
+  // Refreshes the leader, and periodically the addresses. `file` is null while it is replaced.
   void observe(const BookFile* file, uint64_t now_ms);
   bool is_group() const { return status_.clustered; }
   bool has_leader() const { return !is_group() || leader_ != 0; }
@@ -32,17 +32,17 @@ class Topology {
   uint64_t own_node() const { return status_.node; }
   uint64_t term() const { return status_.leader_term; }
 
-  // Returns whether who leads may be about to change: an election is on, or the leader is another
-  // host and was not heard within the last `span_ms`.
+  // Returns whether the leader may be about to change, because an election is in progress or the
+  // leader is another host that was not heard within the last `span_ms`.
   bool is_in_doubt(uint64_t span_ms) const;
   // Returns nothing unless another host is known to lead.
   std::optional<Endpoint> find_leader(const Endpoint& here) const;
   Peer own_peer(const Endpoint& here) const {
     return {own_node(), *find_gateway(own_node(), here), true};
   }
-  // Returns the members whose gateways are known, first the one that clients shall ask. During an
-  // election that is this one, which is sure to answer. A host that has lost its daemon or its
-  // group would keep clients for good that way, so it names the others in turn.
+  // Returns the members with known gateways, starting with the one that clients should use. During
+  // an election that is this one, which is sure to answer. A host that has lost its daemon or its
+  // cluster names the others in turn instead, so that it does not trap its clients.
   std::vector<Peer> list_peers(const Endpoint& here);
 
  private:

@@ -11,7 +11,7 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr size_t kSpareBytesMax = 4096;  // that an empty buffer keeps
+constexpr size_t kSpareBytesMax = 4096;  // the capacity that an empty buffer may keep
 
 // With less time left, a repeat would only turn a plain refusal into outcome_unknown.
 constexpr uint64_t kRepeatTimeMsMin = 150;

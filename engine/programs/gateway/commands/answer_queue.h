@@ -22,15 +22,16 @@
 
 namespace casbook::gateway {
 
-// What a request does to the book, which decides what is said in place of a lost answer.
+// A request's effect on the book, which selects the error if its answer cannot be confirmed.
 enum class Effect : uint8_t {
-  reads,          // wait_timeout
-  pays,           // outcome_unknown
-  changes_leases  // the same; but in a group the connection ends, as with a Redis that died,
-                  // for that is the only "outcome unknown" that lock clients go on from
+  reads,  // wait_timeout
+  pays,   // outcome_unknown
+  // Also outcome_unknown, but a cluster closes the connection instead. That looks like a crashed
+  // Redis server, which is the only unknown outcome that lock clients recover from.
+  changes_leases
 };
 
-// An answer that is not known when its request has run. It is asked for at each turn of the loop.
+// An answer that becomes known only after its request has run. The loop polls for it on each turn.
 struct LateAnswer {
   std::string bytes;
   uint64_t lsn = 0;
@@ -50,9 +51,9 @@ struct Condition {
   uint64_t lsn = 0;
   uint64_t deadline_ms = 0;
   std::shared_ptr<Promise> promise{};  // gives the answer and its LSN
-  uint64_t round = 0;                  // that has to confirm this host as the leader; 0: none
-  bool is_forwarded = false;           // the promise is kept in time, whatever becomes of the file
-  bool is_lasting = false;  // once it is durable, it is true even if its round gets no answer
+  uint64_t round = 0;                  // the round that must confirm this host as the leader, or 0
+  bool is_forwarded = false;           // the promise resolves in time, even if the file is replaced
+  bool is_lasting = false;             // once durable, the answer holds even without its round
   int64_t began_ns = 0;     // when the request was run, if its wait is to be measured
   RepeatSpan repeat{};
 
@@ -61,7 +62,7 @@ struct Condition {
 
 struct Watermarks {
   uint64_t quorum_lsn = 0, durable_lsn = 0;
-  bool are_final = false;  // nothing more is to be expected of this file
+  bool are_final = false;  // this file's watermarks will not advance
   bool are_of_group = false;
   bool is_file_left = false;
   uint64_t confirmed_round = 0;
@@ -92,8 +93,8 @@ class AnswerQueue {
   VoidRequests take_void_requests();
   // Has all void answers that are held now sent as errors.
   void forbid_repeats();
-  // Makes sendable what the watermarks allow, and gives up what is overdue. False: the rest was
-  // dropped, and the connection has to end after what is sendable.
+  // Releases the answers that the watermarks allow, and fails overdue ones. Returns false if the
+  // rest were dropped, in which case the connection must close after the sendable bytes.
   //
   // It tells `observer` of each measured wait that has reached its level. Consecutive answers that
   // begin and end together are one wait, like the payments of a batch in the library.
@@ -103,7 +104,7 @@ class AnswerQueue {
   // Returns the first piece of what may be sent. More may follow after note_sent().
   std::string_view sendable() const { return sendable_.view(); }
   void note_sent(size_t bytes) { sendable_.drop(bytes); }
-  // Returns the condition of the first answer that is held back; null: none is.
+  // Returns the condition of the first answer that is held back, or null.
   const Condition* awaited() const { return held_.empty() ? nullptr : &held_.front().condition; }
   bool is_empty() const { return held_.empty() && sendable().empty(); }
   // Returns what is allocated for the answers, which is more than their size.

@@ -42,8 +42,8 @@ uint64_t BookFile::last_lsn() const { return log::log_end(core_->store) - 1; }
 
 Watermarks BookFile::read_watermarks() const {
   if (best_level() == Level::memory) return {.are_final = true};
-  // A lone host's next daemon goes on in this file; a group's builds another. Judged before the
-  // positions are read, so that what was published before the end counts.
+  // A single host's next daemon resumes this file, but a cluster's builds another. Check this
+  // before reading the positions, so that they include everything published before the end.
   const bool are_final = api::is_over(*core_) || (is_of_group() && !has_daemon());
   const bool has_lost_lead = !leads();
   return {.quorum_lsn = log::quorum_position(core_->store).lsn(),

@@ -1,7 +1,7 @@
 // The gateway's attachment to one file of its book. No call waits.
 //
-// In a group, book() and session() go to the next file by themselves; core() never does. So what
-// they answered is of this file only if core().has_moved() is still false afterwards.
+// In a cluster, book() and session() follow the book to its next file, but core() does not. Their
+// results belong to this file only if core().has_moved() is still false afterwards.
 #pragma once
 
 #include <deque>
@@ -30,21 +30,21 @@ class BookFile {
   Session& session() { return session_; }
   AccountCache& accounts() { return accounts_; }
   const book::SlotTable& slots() const { return slots_; }
-  // Opens it at the first call. Errors: those of PinnedSession::open().
+  // Opens the session on first use, and fails like PinnedSession::open().
   Result<sharding::PinnedSession*> pinned_session();
 
   bool is_of_group() const { return core_->store.is_replicated(); }
   bool has_daemon() const { return static_cast<bool>(api::check_level(*core_, Level::durable)); }
-  // Returns whether this host takes commits, as a host alone always does.
+  // Returns whether this host accepts commits, which a single host always does.
   bool leads() const { return !is_of_group() || (api::check_leading(*core_) && has_daemon()); }
-  // Returns whether nothing more is published here, and the name no longer leads here.
+  // Returns whether this file will publish nothing more, and no longer has the book's name.
   bool is_abandoned() const { return api::is_over(*core_) && !core_->mapping->name().holds(); }
 
   Level best_level() const;
   uint64_t last_lsn() const;
   Watermarks read_watermarks() const;
-  // Tells the daemon that a client waits for `lsn`, and has the loop woken when it may have
-  // `level`, or within 10 ms. To be repeated before each sleep of the loop.
+  // Tells the daemon that a client waits for `lsn`. The loop is woken when that may have reached
+  // `level`, or within 10 ms. Call it again before each sleep of the loop.
   void demand(Level level, uint64_t lsn);
 
   // Adds a wait that ends now to the book's histogram for `level`, which must not be `memory`.
@@ -62,7 +62,7 @@ class BookFile {
 
   // The pointer is valid as long as this object. Errors: ledger_missing.
   Result<const LedgerInfo*> find_ledger(std::string_view name);
-  // Returns whether the handle means this account in every later file of a group too.
+  // Returns whether the handle will also be valid in every later file of a cluster's book.
   bool is_handle_stable(Account account) const;
 
  private:
@@ -77,7 +77,7 @@ class BookFile {
   const book::SlotTable slots_{core_->store};
   std::unique_ptr<sharding::PinnedSession> pinned_session_;
   uv_async_t* const wake_;
-  std::deque<LedgerInfo> ledgers_;  // those that were asked for; a ledger never changes
+  std::deque<LedgerInfo> ledgers_;  // a cache, which is safe because ledgers never change
   uint64_t reserved_round_ = 0;
   std::optional<EventRelay> quorum_relay_, durable_relay_;
 };

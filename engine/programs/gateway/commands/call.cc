@@ -77,7 +77,7 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
 
 Result<void> Call::await_position(Position position) {
   const commit::Store& store = file->core().store;
-  // Before the standing: an LSN that was there while the position was held is that commit's.
+  // Read this before checking that the position was not undone, since a later term can reuse LSNs.
   const Position last = log::last_position(store);
   // A deposed leader may have records of its own at that LSN, and cannot judge a later term.
   const bool can_judge = !file->is_of_group() || position.term() <= last.term();

@@ -1,9 +1,9 @@
-// One try at one request.
+// One attempt at one request.
 //
-// A command gets at the book by enter_*() only. From then on its answer, a refusal too, is held
-// back until all that the book had when the command ended has reached the level (dispatch.cc).
-// In a group, an answer that only the leader may give also waits for a confirmation round, unless
-// the command clears `needs_confirmation`.
+// A command accesses the book only through enter_*(). Its answer, even a refusal, is then held
+// until everything that the book had at the command's end has reached the level (dispatch.cc). In a
+// cluster, an answer that only the leader may give also waits for a confirmation round, unless the
+// command clears `needs_confirmation`.
 #pragma once
 
 #include "gateway/commands/service.h"
@@ -18,19 +18,19 @@ struct Call {
   Reply& reply;
   std::string_view routing_key{};  // whose slot MOVED names
   WaitPolicy wait_policy = client.wait_policy;
-  // In a cluster, before the book is entered: the slot that it is about, or else the group.
+  // In a sharded deployment, set the request's slot, or else its group, before entering the book.
   std::optional<uint32_t> slot{}, group{};
-  bool is_between_groups = false;  // CASBOOK.GROUP, which also a book that serves no slots answers
+  bool is_between_groups = false;  // CASBOOK.GROUP, which even a book without slots answers
 
   BookFile* file = nullptr;        // once entered
   KeyStep* step = nullptr;         // within a step
   StepChanges* changes = nullptr;  // within a step
-  // Of a command in a script or transaction: the request's call, which notes the keys seen free.
+  // Within a script or transaction, the enclosing call, which records the keys that were seen free.
   Call* request = nullptr;
   std::vector<std::string> free_leases{};
-  Condition condition{};  // its LSN may be set by a command that shows less than all
+  Condition condition{};  // a command that shows only older state may set its LSN
   bool is_postponed = false;
-  // Set on entering a group's leader. A command clears it if its answer reports its own commit: a
+  // Set on entering a cluster's leader. A command clears it if its answer reports its own commit. A
   // deposed leader's commit reaches no majority, so the level already gives the proof.
   bool needs_confirmation = false;
   // Set on entering a follower that serves the request in the leader's place (forwarding.h).
@@ -48,10 +48,10 @@ struct Call {
 
   // Errors: not_leader, slot_moved, book_moved; level_unavailable, before anything is done.
   Result<void> enter_to_change(Effect effect);
-  // Enters on the leader; on any host after READONLY, or once it has the position `after`.
+  // Requires the leader, except after READONLY, or with `after`, for which any host can wait.
   Result<void> enter_to_read(std::optional<Position> after);
-  // Has the request, which must have changed nothing, tried again soon; the later requests of its
-  // connection wait. Returns `if_overdue`, which is the answer when the time-out has passed.
+  // Schedules another attempt, and holds up the connection's later requests. This attempt must have
+  // changed nothing. Returns `if_overdue`, which becomes the answer once the timeout has passed.
   Error postpone(Error if_overdue);
   // Postpones the request until that time or Client::wake(). It costs the loop nothing meanwhile,
   // and has its whole timeout afterwards.

@@ -1,4 +1,4 @@
-// What commands know of one connection.
+// The state of one connection that commands can access.
 #pragma once
 
 #include <set>
@@ -14,16 +14,16 @@
 
 namespace casbook::gateway {
 
-// A connection that has no user by then is closed.
+// A connection that has not authenticated within this time is closed.
 constexpr std::chrono::milliseconds kLoginTimeMax = std::chrono::seconds(30);
 
-// How safe an answer has to be, and how long it may wait for that.
+// The level that an answer must reach, and how long it may wait for that.
 struct WaitPolicy {
-  std::optional<Level> level;  // none: the best that the book has
+  std::optional<Level> level;  // if absent, the book's best level
   std::chrono::milliseconds timeout{};
 };
 
-// From WATCH or MULTI to EXEC.
+// The state from WATCH or MULTI until EXEC.
 struct Transaction {
   struct Watch {
     uint64_t file_number;
@@ -37,7 +37,7 @@ struct Transaction {
   std::vector<std::vector<std::string>> queue;
   size_t queue_bytes = 0;
   bool is_open = false;    // MULTI was sent
-  bool is_spoilt = false;  // a command was refused since
+  bool is_spoilt = false;  // a command was refused after MULTI
 };
 
 class FetchedPayments;
@@ -54,8 +54,8 @@ struct ForwardedPayments {
 struct Client {
   uint64_t id = 0;
   Endpoint here{}, there{};
-  bool is_local = false;               // came by a listener that other hosts cannot reach
-  std::shared_ptr<const User> user{};  // null: not authenticated
+  bool is_local = false;               // its listener is unreachable from other hosts
+  std::shared_ptr<const User> user{};  // null until authenticated
   std::string name{};
   Protocol protocol = Protocol::resp2;
   WaitPolicy wait_policy{};
@@ -70,8 +70,7 @@ struct Client {
   uint32_t database = 0;
   std::set<std::string, std::less<>> channels{};  // set by Channels
   std::function<void(std::string_view message)> deliver{};
-  std::function<void()>
-      wake{};  // has its postponed request run in this turn of the loop or the next
+  std::function<void()> wake{};  // runs its postponed request in this or the next loop turn
   // When an outage began to hold up the requests that it has sent. They share one timeout.
   std::optional<uint64_t> held_up_since_ms{};
 
@@ -86,7 +85,7 @@ struct Client {
   api::CallPtr read_since_input{};
   Position unseen_write{};  // of a payment that was answered before this host's book had it
 
-  // Of a request that was postponed: when it was first tried, and what is being done for it.
+  // The state of a postponed request, starting with the time of its first attempt.
   std::optional<uint64_t> postponed_ms{};
   bool is_admitted = false;  // see admission.h
   bool is_asleep = false;    // see Call::sleep_until()
@@ -105,7 +104,7 @@ struct Client {
   api::CallPtr share_call{};
   std::shared_ptr<Wait> wait{};
   std::optional<Position> followed_to{};
-  std::optional<uint64_t> retry_ms{};  // when it wants to be tried again; none: soon
+  std::optional<uint64_t> retry_ms{};  // the time of the next attempt; soon if absent
   // When the first measured wait of the current slice of requests began, or 0. The requests of a
   // slice share it, so that a pipeline reads the clock only once.
   int64_t waits_began_ns = 0;

@@ -1,4 +1,4 @@
-// Commands about the connection: AUTH, HELLO, CLIENT, PING and their like.
+// Commands that concern the connection, such as AUTH, HELLO, CLIENT and PING.
 #include "gateway/cluster/forwarding.h"
 #include "gateway/commands/commands.h"
 #include "support/event_log.h"
@@ -144,7 +144,7 @@ Result<void> run_select(Call& call) {
     return redis_error("ERR SELECT after WATCH is not supported: send UNWATCH first");
   if (parse_within("database", call.words[1], 0, kDatabaseCount - 1, call.client.database))
     return answered(call.reply.ok());
-  // Clients ignore the error, and would then release the locks of another database.
+  // Disconnect, because clients ignore the error and would release another database's locks.
   call.client.is_dismissed = true;
   return redis_error("ERR DB index is out of range: casbook has the databases 0 to 15");
 }

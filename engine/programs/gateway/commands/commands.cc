@@ -8,7 +8,7 @@ bool has_arity(Words words, int arity) {
   return arity < 0 ? std::ssize(words) >= -arity : std::ssize(words) == arity;
 }
 
-// In the quotes that Redis uses: clients match them.
+// Uses the same quotes as Redis, because clients match the text.
 std::string in_single_quotes(std::string_view word) {
   std::string text = base::quoted(word);
   std::replace(text.begin(), text.end(), '"', '\'');
@@ -41,7 +41,7 @@ Commands all_commands() {
   return all;
 }
 
-// The frequent ones come first, and most others differ in length.
+// A linear search is enough, because frequent commands come first and most names differ in length.
 const Command* find_command(std::string_view name) {
   for (const Command& command : all_commands())
     if (is_keyword(name, command.name)) return &command;

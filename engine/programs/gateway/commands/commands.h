@@ -1,19 +1,19 @@
-// The table of commands. Each file of commands brings its part.
+// The table of commands. Each file that implements commands contributes a part.
 #pragma once
 
 #include "gateway/commands/call.h"
 
 namespace casbook::gateway {
 
-// Clients choose their commands by it.
+// Clients decide by this version which commands to use.
 constexpr std::string_view kRedisVersion = "7.0.0";
 
 enum Trait : uint32_t {
   kInStep = 1 << 0,           // needs Call::step
-  kScriptable = 1 << 1,       // for redis.call
-  kQueueable = 1 << 2,        // between MULTI and EXEC it is queued,
-  kImmediate = 1 << 3,        // or run at once; all others are refused there
-  kEndsTransaction = 1 << 4,  // whatever it answers
+  kScriptable = 1 << 1,       // allowed in redis.call
+  kQueueable = 1 << 2,        // queued between MULTI and EXEC
+  kImmediate = 1 << 3,        // run at once within MULTI, which refuses all other commands
+  kEndsTransaction = 1 << 4,  // even if it fails
   kBeforeLogin = 1 << 5,
   kCountsKeys = 1 << 6,       // as EVAL: the third word says how many keys follow
   kWrites = 1 << 7,           // for COMMAND: clients send it to the leader
@@ -21,7 +21,7 @@ enum Trait : uint32_t {
   kWhileSubscribed = 1 << 9,  // in RESP2, a subscriber may send only these
 };
 
-// Which words are keys, as COMMAND says it. `last` -1: up to the end.
+// The indexes of the keys, as COMMAND reports them. A `last` of -1 means the final word.
 struct KeyRange {
   int first = 0, last = 0, stride = 0;
 };
@@ -29,7 +29,7 @@ constexpr KeyRange kOneKey{1, 1, 1}, kAllKeys{1, -1, 1};
 
 struct Command {
   std::string_view name;
-  int arity;  // words with the name; negative: at least so many
+  int arity;  // the number of words including the name; if negative, the minimum
   // Writes the answer, or returns the error that replaces what it has written.
   Result<void> (*run)(Call&);
   uint32_t traits = 0;
@@ -67,7 +67,7 @@ std::string describe_server(Service& service);
 Commands all_commands();
 // Returns null for an unknown name.
 const Command* find_command(std::string_view name);
-// Returns the command of a request with the right number of words. Precondition: it has one.
+// Finds a request's command and checks its arity. Precondition: `words` is not empty.
 Result<const Command*> resolve_command(Words words);
 
 // Returns whether the second word is `name`, and the request has that arity.

@@ -21,8 +21,7 @@ Result<void> run_command(Call& call, const Command& command) {
   if (call.client.is_only_subscriber() && !command.is(kWhileSubscribed))
     return redis_error("ERR Can't execute '" + std::string(command.name) +
                        "': only SUBSCRIBE / UNSUBSCRIBE / PING / QUIT are allowed in this context");
-  // The other commands are admitted when they enter the book, and have parsed their TIMEOUT by
-  // then.
+  // CASBOOK.* commands are admitted when they enter the book, after they have parsed TIMEOUT.
   if (call.client.has_rate() && !call.client.is_admitted && !command.name.starts_with("casbook.")) {
     auto admitted = command.is(kInStep) ? admit(call) : admit_without_refusal(call);
     if (!admitted) return admitted;
@@ -59,8 +58,8 @@ bool is_repeatable(const Call& call, const Command& command, const Result<void>&
   return call.condition.effect == Effect::reads || command.is(kInStep);
 }
 
-// Returns what the answer has to wait for. All that a command can have seen or done stands at or
-// before the end of the log as read here, after it.
+// Returns the condition that the answer must wait for. The end of the log is read after the command
+// has run, so it covers everything that the command saw or did.
 //
 // A confirmed answer is linearized at the command's read of the book. The round begins after that
 // read, and proves that no later leader had been elected by then (replication/node/PROTOCOL.md, 8).
@@ -74,7 +73,7 @@ Condition condition_of(const Call& call) {
   // A record that this leader wrote during the request proves its leadership once it is durable.
   if (call.lsn_before)
     condition.is_lasting = condition.lsn > *call.lsn_before && call.file->leads();
-  // The answer may be of the next file, of which the watermarks here say nothing: it is lost.
+  // The answer may come from the next file, which these watermarks cannot confirm, so fail it.
   if (call.file->is_of_group() && call.file->core().has_moved()) {
     condition.lsn = UINT64_MAX;
     if (call.needs_confirmation) condition.round = UINT64_MAX;

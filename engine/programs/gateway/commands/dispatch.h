@@ -1,4 +1,4 @@
-// From the words of a request to its answer, and the condition under which that may be sent.
+// Runs a request, and determines when its answer may be sent.
 #pragma once
 
 #include "gateway/commands/service.h"

@@ -38,8 +38,8 @@ void EventRelay::run() {
   while (wait_until_asked()) {
     const int64_t until_ns = base::monotonic_ns() + kPeriodNs;
     do {
-      // [event] Acquire, and before the wake: the loop sees what each notification up to this one
-      // published, and a later one ends the sleep.
+      // [event] Acquire, before waking the loop: the loop then sees what all notifications so far
+      // have published, and a later one ends the sleep.
       const uint64_t ticket = event_.sequence.load_acquire();
       uv_async_send(wake_);
       arena::wait(event_, ticket, until_ns);

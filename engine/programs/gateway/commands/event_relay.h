@@ -16,11 +16,11 @@ namespace casbook::gateway {
 
 class EventRelay {
  public:
-  // Both must outlive it. The destructor waits for up to one period.
+  // The arguments must outlive the relay. The destructor waits for up to one period.
   EventRelay(arena::EventLine& event, uv_async_t* wake);
   ~EventRelay();
 
-  // Has the loop woken at the next notification, and after one period (10 ms) in any case.
+  // Wakes the loop at the next notification, or after one period (10 ms) at the latest.
   void ask();
 
  private:

@@ -5,7 +5,7 @@
 namespace casbook::gateway {
 
 void JobQueue::add(const std::shared_ptr<Job>& job) {
-  // Keeps the line as short as the number of clients, however long one job takes.
+  // Dropping abandoned jobs bounds the queue by the number of clients, even behind a slow job.
   std::erase_if(waiting_, [](const std::weak_ptr<Job>& other) { return other.expired(); });
   waiting_.push_back(job);
   if (is_idle()) start_next();

@@ -13,11 +13,11 @@
 namespace casbook::gateway {
 
 struct Job {
-  std::string key;                 // what the result depends on
-  std::function<std::any()> work;  // owns all that it uses
-  std::any result{};               // the pool's until is_done
+  std::string key;                 // identifies the inputs of the result
+  std::function<std::any()> work;  // must own everything that it uses
+  std::any result{};               // only the pool may access it until is_done
   bool is_done = false;
-  // From then on it yields to later jobs. In a strict line, an overload would make every job start
+  // After this time, later jobs go first. In strict order, an overload would make every job start
   // just before its request times out.
   uint64_t stale_ms = UINT64_MAX;
 };

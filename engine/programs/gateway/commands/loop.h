@@ -1,4 +1,4 @@
-// libuv's loop and handles, with the lives of C++ objects.
+// Ties the lifetimes of libuv's loop and handles to C++ objects.
 #pragma once
 
 #include <uv.h>
@@ -22,18 +22,18 @@ class Loop {
   }
 
   uv_loop_t* get() { return &loop_; }
-  // Monotonic; as of the start of this turn.
+  // Returns the monotonic time at the start of this turn of the loop.
   uint64_t now_ms() const { return uv_now(&loop_); }
 
  private:
   uv_loop_t loop_;
 };
 
-// No callback comes after the destructor. On the heap, for libuv needs it a turn longer.
+// No callback runs after the destructor. The handle is on the heap because libuv closes it later.
 template <class Raw>
 class Handle {
  public:
-  // `init` is uv_timer_init or its like.
+  // `init` is a function such as uv_timer_init.
   template <class Init, class... Arguments>
   Handle(Loop& loop, void* owner, Init init, Arguments... arguments) : raw_(new Raw) {
     const int failure = init(loop.get(), raw_, arguments...);

@@ -18,7 +18,7 @@ Result<void> parse_level(std::string_view word, WaitPolicy& into);
 Result<void> parse_timeout(std::string_view word, WaitPolicy& into);
 Error missing_ttl();
 
-// For what has a member `call`.
+// Each of these options requires that `Into` has the member that it sets.
 template <class Into>
 constexpr Option<Into> kLevelOption{"level", 1, [](Into& into, Words values) {
                                       return parse_level(values[0], into.call.wait_policy);
@@ -32,7 +32,6 @@ template <class Into>
 constexpr Option<Into> kPositionOption{
     "position", 1,
     [](Into& into, Words values) { return parse_position("POSITION", values[0], into.position); }};
-// For what has a member `account`.
 template <class Into>
 constexpr Option<Into> kAccountOption{"account", 1, [](Into& into, Words values) {
                                         return parse_id("ACCOUNT", values[0],

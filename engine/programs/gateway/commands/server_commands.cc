@@ -1,4 +1,4 @@
-// What clients ask about the server: INFO, COMMAND, CONFIG GET, TIME.
+// Commands that describe the server: INFO, COMMAND, CONFIG GET and TIME.
 #include <sstream>
 
 #include <unistd.h>
@@ -62,7 +62,7 @@ std::string describe_server(Service& service) {
 
 namespace {
 
-// All sections, whichever were asked for.
+// Returns all sections, regardless of the arguments.
 Result<void> run_info(Call& call) {
   return answered(call.reply.text(describe_server(call.service)));
 }

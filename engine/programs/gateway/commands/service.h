@@ -1,4 +1,4 @@
-// What all commands share. Used by the loop's thread only.
+// The state that all commands share. Only the loop's thread uses it.
 #pragma once
 
 #include <algorithm>
@@ -17,7 +17,7 @@
 
 namespace casbook::gateway {
 
-// Since the start; shown by INFO.
+// Totals since the gateway started, which INFO shows.
 struct Counters {
   uint64_t connections = 0, connections_refused = 0, connections_evicted = 0;
   uint64_t requests = 0, errors = 0, logins_refused = 0;
@@ -35,7 +35,7 @@ struct Service {
   uint64_t file_number = 0;                 // counts the files that were attached
   std::optional<uint64_t> down_since_ms{};  // since when the book is closed or lacks its daemon
   uint64_t turn_ms = 0;                     // how long this turn of the loop has run requests
-  uint64_t crossing_begun_ms = 0;           // the last one
+  uint64_t crossing_begun_ms = 0;           // when the latest crossing began
   Topology topology{config};
   SharedPeerState peer_state{};
   Forwarder forwarder{loop};

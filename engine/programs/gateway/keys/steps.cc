@@ -11,7 +11,7 @@ namespace casbook::gateway {
 namespace {
 
 constexpr size_t kQueueBytesMax = 1 << 20;
-constexpr uint32_t kStepTriesMax = 1000;  // the other clients wait meanwhile
+constexpr uint32_t kStepTriesMax = 1000;  // bounded because other clients wait meanwhile
 
 // Runs a command of a script or a transaction, in the step of `outer`.
 Result<void> run_inner(Call& outer, Trait needed, Words words, Reply& reply) {
@@ -28,7 +28,7 @@ Result<void> run_inner(Call& outer, Trait needed, Words words, Reply& reply) {
   return (*command)->run(inner);
 }
 
-// A script that fails commits nothing, and its error may yet tell what it saw.
+// A failed script commits nothing, but its error may show that a key was free, so commit that.
 Error keep_free_after_failure(Call& call, const Error& failure) {
   const auto kept = call.file->session().change_leases([&](LeaseStep& step) {
     for (const std::string& lease : call.free_leases)
@@ -66,7 +66,7 @@ Result<void> run_watch(Call& call) {
 }
 
 Result<void> run_unwatch(Call& call) {
-  // Within EXEC they are needed for another try, and end with it anyway.
+  // Within EXEC, a retry still needs the watches, and EXEC clears them anyway.
   if (!call.client.transaction.is_open) call.client.transaction.watches.clear();
   return answered(call.reply.ok());
 }

@@ -1,4 +1,4 @@
-// Redis's commands on strings with a time to live, on leases.
+// Implements Redis's commands for strings and their TTLs on top of leases.
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/options.h"
 #include "gateway/keys/key_access.h"
@@ -35,7 +35,7 @@ Reply& write_value(Reply& reply, const KeyView& view) {
 
 struct Assignment {
   std::string_view key, value;
-  std::optional<milliseconds> ttl = kNoEnd;  // none: KEEPTTL
+  std::optional<milliseconds> ttl = kNoEnd;  // absent for KEEPTTL
   enum { always, if_free, if_held, if_equal } when = always;
   std::string_view expected{};
   enum { ok, former_value, count, token } answer = ok;
@@ -46,7 +46,7 @@ struct Assignment {
   }
 };
 
-// The holder's own value renews, and keeps the token. Another is a takeover with a new token.
+// Setting the same value renews the lease and keeps its token. Another value gets a new token.
 Result<void> put_value(Call& call, const Assignment& set, const KeyView& view) {
   if (view.native) return held_natively(set.key);
   if (is_string(view) && view.value == set.value)

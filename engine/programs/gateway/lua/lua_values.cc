@@ -7,7 +7,7 @@ namespace casbook::gateway {
 
 namespace {
 
-// Tables may hold themselves, or one another many times.
+// These limits are needed because a table may contain itself, or another table many times.
 constexpr size_t kResultDepthMax = 8;
 constexpr size_t kResultBytesMax = 1 << 20;
 
@@ -15,7 +15,7 @@ void push_text(lua_State* lua, std::string_view text) {
   lua_pushlstring(lua, text.data(), text.size());
 }
 
-// Takes a line, and returns it without its type.
+// Consumes a line, and returns it without its type byte.
 std::string_view take_head(std::string_view& answer) {
   const std::string_view head = answer.substr(1, answer.find('\r') - 1);
   answer.remove_prefix(head.size() + 3);
@@ -81,7 +81,7 @@ void refuse_other_resp3_types(lua_State* lua) {
   }
 }
 
-// Writes the value on top, of a list only the head. Returns how many elements have to follow.
+// Writes the top value, or only the header of a list. Returns how many elements must follow.
 int write_top(lua_State* lua, Reply& reply) {
   const int type = lua_type(lua, -1);
   if (type == LUA_TSTRING) {
@@ -158,7 +158,7 @@ void push_answer(lua_State* lua, const Reply& reply) {
 }
 
 void pop_result(lua_State* lua, Reply& reply) {
-  // One for each value on Lua's stack that is not written whole yet.
+  // One entry for each value on Lua's stack that is only partly written.
   struct {
     int count, written;
   } open[kResultDepthMax];

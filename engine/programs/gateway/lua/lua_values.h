@@ -1,5 +1,5 @@
-// Between Lua's values and the protocol's, by the rules of Redis. All may raise Lua errors, which
-// are C++ exceptions in the build of Lua that is linked.
+// Converts between Lua values and protocol values by the rules of Redis. Every function may raise a
+// Lua error, which the linked build of Lua throws as a C++ exception.
 #pragma once
 
 #include <lua.hpp>

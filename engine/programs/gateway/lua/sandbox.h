@@ -1,15 +1,15 @@
-// The Lua that makes the environment of scripts.
+// The Lua source that builds the environment for scripts.
 #pragma once
 
 #include <string_view>
 
 namespace casbook::gateway {
 
-// Gets the table `redis`. Returns the environment, and the table behind it for KEYS and ARGV.
+// It receives the table `redis`, and returns the environment and the table for KEYS and ARGV.
 //
-// Nothing in it can be changed, so no script leaves anything to the next. Instructions are counted
-// in Lua only: a function of the C library whose time its arguments' size does not bound is left
-// out (patterns, sort) or written here (rep, insert, remove). xpcall's handler is not counted.
+// The environment is read-only, so scripts share no state. Only Lua instructions are counted, so C
+// functions whose time is not bounded by their input's size are omitted (patterns, sort) or
+// rewritten here (rep, insert, remove). xpcall is omitted because its handler is not counted.
 constexpr std::string_view kSandboxSource = R"lua(
 local redis = ...
 

@@ -14,17 +14,17 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr size_t kScriptsMax = 1000, kSourceBytesMax = 256 << 10;  // of all together
+constexpr size_t kScriptsMax = 1000, kSourceBytesMax = 256 << 10;  // for all cached scripts
 constexpr size_t kHeapBytesMax = 64 << 20;
-// Of one string or table, which bounds the time of one instruction. Lua's index of all strings is
-// one block too, with 8 bytes for each: the constants of the scripts that are kept must fit.
+// The largest string or table, which bounds the time of one instruction. Lua's string index is also
+// one block, with 8 bytes per string, and must fit the constants of all cached scripts.
 constexpr size_t kBlockBytesMax = 4 * kSourceBytesMax;
 constexpr uint32_t kInstructionsMax = 1'000'000, kInstructionsPerCharge = 100;
 // One instruction on a larger string or table can take milliseconds. While the heap has such a
 // block, the budget is charged at every instruction.
 constexpr size_t kSmallBlockBytesMax = 16 << 10;
 constexpr int kCallWordsMax = 256;
-constexpr int64_t kCpuNsMax = 100'000'000;  // not of a clock: a busy host fails no script
+constexpr int64_t kCpuNsMax = 100'000'000;  // processor time, so a busy host fails no script
 
 std::string sha1_of(std::string_view text) {
   unsigned char digest[SHA_DIGEST_LENGTH];
@@ -50,7 +50,7 @@ int64_t thread_cpu_ns() {
   return base::to_ns(time);
 }
 
-// Words the error on top of the stack. Allocates nothing in Lua: the sandbox keeps "err" interned.
+// Converts the error on the stack. It allocates nothing in Lua, since the sandbox interns "err".
 Error explain_failure(lua_State* lua, int status) {
   if (status == LUA_ERRMEM)
     return redis_error(
@@ -121,7 +121,7 @@ Result<void> Scripts::run(std::string_view sha, const Invocation& invocation) {
   invocation_ = &invocation;
   return protect([&] {
     lua_sethook(lua_, charge, LUA_MASKCOUNT, large_blocks_ == 0 ? kInstructionsPerCharge : 1);
-    // Many scripts that are each too short for the hook count too.
+    // Charge for each further script, since it may be too short to trigger the hook.
     if (std::exchange(budget_.is_in_use, true)) charge(lua_, nullptr);
     lua_rawgeti(lua_, LUA_REGISTRYINDEX, globals_);
     push_words(lua_, invocation.keys);
@@ -171,7 +171,7 @@ void Scripts::charge(lua_State* lua, lua_Debug*) {
   }
   budget.instructions += lua_gethookcount(lua);
   if (budget.instructions <= kInstructionsMax && budget.used_cpu_ns <= kCpuNsMax) return;
-  // From now on at each instruction, so that a script that catches the error gets no further.
+  // Check at every instruction from now on, so that a script that catches the error cannot go on.
   lua_sethook(lua, charge, LUA_MASKCOUNT, 1);
   luaL_error(lua, "exceeded the limit of 1000000 instructions or 100ms of processor time");
 }
@@ -209,10 +209,10 @@ void Scripts::build_sandbox() {
   environment_ = luaL_ref(lua_, LUA_REGISTRYINDEX);
 }
 
-// Pushes the function.
+// Compiles the source and pushes the resulting function.
 void Scripts::compile(std::string_view source) {
   constexpr const char* kChunkName = "@user_script";
-  lua_pushstring(lua_, kChunkName);  // the parser of 5.1 does not keep it from the collector
+  lua_pushstring(lua_, kChunkName);  // the 5.1 parser does not protect it from the collector
   if (luaL_loadbuffer(lua_, source.data(), source.size(), kChunkName) != 0) lua_error(lua_);
 }
 

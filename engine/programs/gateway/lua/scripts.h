@@ -1,5 +1,4 @@
-// Compiles, keeps and runs Lua 5.1 scripts, within limits of time and memory. Knows nothing of the
-// book. One thread.
+// Compiles, caches and runs Lua 5.1 scripts within limits of time and memory. Not thread-safe.
 #pragma once
 
 #include <deque>
@@ -27,15 +26,15 @@ class Scripts {
   Scripts& operator=(const Scripts&) = delete;
   ~Scripts();
 
-  // Returns the script's SHA-1. Evicts the oldest beyond the limits: clients send a script again
-  // when they are told NOSCRIPT.
+  // Caches a script and returns its SHA-1. It evicts the oldest scripts if the cache is full, which
+  // is safe because clients resend a script after NOSCRIPT.
   Result<std::string> load(std::string_view source);
   bool has(std::string_view sha) const;
   Result<void> flush();
 
-  // Begins a request: all its scripts, and all their tries, share one budget of time.
+  // Starts a request. All its scripts and their retries share one time budget.
   void renew_budget() { budget_ = {}; }
-  // Errors: NOSCRIPT; what the script raised; a limit.
+  // Fails with NOSCRIPT, with the script's own error, or because a limit was exceeded.
   Result<void> run(std::string_view sha, const Invocation& invocation);
 
  private:

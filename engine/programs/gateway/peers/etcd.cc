@@ -135,7 +135,7 @@ Result<void> Etcd::log_in() try {
   return not_etcd(failure);
 }
 
-// etcd forgets a token after some minutes, and when its users change. It has then done nothing.
+// Logs in again if the token has expired or the users changed. etcd has then executed nothing.
 Result<std::string> Etcd::post(const char* path, const std::string& body, bool is_watch) {
   if (user_.empty() || !token_.empty()) {
     auto answer = post_to_any(path, body, is_watch);

@@ -1,4 +1,4 @@
-// The layout of a cluster under one key of etcd, by its JSON gateway. Blocking; one thread.
+// Stores the layout of a sharded deployment in etcd, through its JSON API. Blocks; not thread-safe.
 //
 // For https it takes ETCDCTL_CACERT, ETCDCTL_CERT and ETCDCTL_KEY, as etcdctl does. It reads
 // those files for each request, and the password for each login.
@@ -13,8 +13,8 @@
 namespace casbook::gateway {
 
 struct StoredLayout {
-  std::optional<sharding::Layout> layout;  // none: the key is not there
-  uint64_t changed = 0, seen = 0;  // etcd's revisions: of the key, and of all when it was read
+  std::optional<sharding::Layout> layout;  // absent if the key does not exist
+  uint64_t changed = 0, seen = 0;          // the etcd revisions of the key and of the whole store
 };
 
 class Etcd {
@@ -22,10 +22,10 @@ class Etcd {
   // `is_cancelled` is asked about once a second while a request is under way.
   explicit Etcd(const GatewayConfig& config, std::function<bool()> is_cancelled = {});
 
-  // Errors of all: io_error: no member answered; no_permission: etcd has refused the user.
-  // Also bad_argument: the key holds no layout.
+  // All three fail with io_error if no member answers, and no_permission if etcd refuses the user.
+  // read() fails with bad_argument if the value is not a layout.
   Result<StoredLayout> read();
-  // Also settings_changed: the key is no longer as it was read.
+  // Fails with settings_changed if the key has changed since it was read.
   Result<void> write(const sharding::Layout& layout, const StoredLayout& read);
   // Returns when the key has changed since it was read, or after half a minute.
   Result<void> wait_for_change(const StoredLayout& read);

@@ -54,7 +54,7 @@ Result<arena::OsFile> connect_to(const Endpoint& endpoint, PeerClock::time_point
   return peer_error(std::strerror(failure));
 }
 
-// Returns nothing while the answer is not whole.
+// Returns nothing while the answer is incomplete.
 std::optional<Result<std::string>> take_answer(std::string_view input) {
   const size_t end = input.find("\r\n");
   if (input.size() > kPeerAnswerBytesMax) return peer_error("the reply is larger than 64MiB");
@@ -146,7 +146,7 @@ Result<std::string> PeerLink::exchange(uint32_t group, const std::string& reques
     if (answer && answer->starts_with('$')) return answer->substr(1);
     peer.channel.reset();
     const std::string said = answer ? answer->substr(!answer->empty()) : answer.error().detail;
-    // A try that the deadline has cut short says less than the one before it.
+    // If the deadline cut this attempt short, the previous error is more informative.
     if (answer || why.empty() || PeerClock::now() < deadline)
       why = peer.endpoint->text() + ": " + said;
     if (said.starts_with("NOAUTH") || said.starts_with("NOPERM") || said.starts_with("WRONGPASS"))

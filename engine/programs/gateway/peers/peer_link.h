@@ -1,5 +1,5 @@
-// The way to the other groups: CASBOOK.GROUP at their gateways, as any client would send it. Finds
-// each leader by redirects, and tries the hosts in turn. Blocking; one thread.
+// Sends CASBOOK.GROUP to the gateways of other groups, as an ordinary client. It finds each leader
+// by following redirects and trying the hosts in turn. Calls block, and are not thread-safe.
 #pragma once
 
 #include "gateway/protocol/channel.h"
@@ -37,7 +37,7 @@ class PeerLink final : public sharding::Link {
 
   Result<std::string> exchange(uint32_t group, const std::string& request,
                                std::chrono::milliseconds timeout) override;
-  // Returns the answer as RESP2 has it, with its first byte and without its length.
+  // Returns the RESP2 answer with its type byte, but without its length.
   Result<std::string> try_exchange(PeerConnection& peer, const std::string& request,
                                    Deadline deadline);
   void take_next_host(uint32_t group, PeerConnection& peer);

@@ -1,10 +1,10 @@
-// The threads of a gateway whose book belongs to a cluster. They wait for disks and for other
-// groups, which the loop must not.
+// The background threads of a gateway in a sharded deployment. They wait for disks and for other
+// groups, which the loop must not do.
 //
-//   a thread for each group   on every host finds that group's leader; on the leader learns its map
-//                             and runs the CreditSender to it
-//   the mover                 on the leader; of several gateways of one host in one
-//   the watcher               keeps the layout that etcd has, also for a book that has not joined
+// - One thread per group finds that group's leader. If this host leads, it also learns that group's
+//   slot map and runs the CreditSender for it.
+// - The mover runs on the leader, in only one of that host's gateways.
+// - The watcher follows the layout in etcd, even if the book has not joined.
 #pragma once
 
 #include <thread>
@@ -20,12 +20,12 @@ class PeerThreads {
   PeerThreads(const GatewayConfig& config, SharedPeerState& peer_state,
               std::function<void()> wake_loop)
       : config_(config), peer_state_(peer_state), wake_loop_(std::move(wake_loop)) {}
-  // Waits for the requests that are under way, some seconds at most.
+  // Waits for pending requests, which takes a few seconds at most.
   ~PeerThreads();
   PeerThreads(const PeerThreads&) = delete;
   PeerThreads& operator=(const PeerThreads&) = delete;
 
-  // Starts the threads that the book asks for by now.
+  // Starts any threads that the book's current state requires.
   void start_missing(const api::Core& core);
 
  private:

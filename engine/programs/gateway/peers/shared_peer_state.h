@@ -1,4 +1,4 @@
-// What the loop of a gateway and the threads that deal with other groups share. Thread-safe.
+// The state that a gateway's loop shares with its peer threads. Thread-safe.
 #pragma once
 
 #include <array>
@@ -16,13 +16,13 @@ namespace casbook::gateway {
 class SharedPeerState {
  public:
   using Clock = std::chrono::steady_clock;
-  // A thread is called by the number of the group that it deals with; the mover by this one.
+  // The mover's thread number. Every other thread has the number of its group.
   static constexpr uint32_t kMover = 0;
 
   // The payments to one other group that are under way.
   struct Destination {
-    sharding::CreditSender::Backlog backlog;  // as its thread has found it last
-    uint64_t begun_cells = 0;                 // of those that the loop has begun since
+    sharding::CreditSender::Backlog backlog;  // as last counted by its thread
+    uint64_t begun_cells = 0;  // the cells of crossings that the loop has begun since
   };
 
   struct State {
@@ -31,8 +31,8 @@ class SharedPeerState {
     std::array<Destination, kGroupsMax + 1> destinations;
     uint32_t other_groups = 0;
     uint64_t slots_to_move = 0;
-    std::shared_ptr<api::Core> core;                 // null: the book is between two files
-    std::shared_ptr<const sharding::Layout> wanted;  // as etcd had it last
+    std::shared_ptr<api::Core> core;                 // null while the book's file is being replaced
+    std::shared_ptr<const sharding::Layout> wanted;  // as last read from etcd
     bool has_read_etcd = false;
     std::optional<Clock::time_point> founded_at;  // when this gateway saw the first layout appear
     Clock::time_point moves_paused_until, crossings_paused_until;
@@ -41,7 +41,7 @@ class SharedPeerState {
     bool is_stopping = false;
   };
 
-  // Returns what `use` makes of the state.
+  // Calls `use` with the state under the mutex, and returns its result.
   template <class Use>
   auto with(Use use) {
     const std::lock_guard lock(mutex_);

@@ -36,7 +36,7 @@ bool is_tls_over(int status) {
 Result<void> set_up_tls(SSL_CTX* tls, const TlsFiles& files) {
   ERR_clear_error();
   SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
-  // Without resumption each connection shows its certificate to the authorities of that moment.
+  // Resumption is off, so that each connection is verified against the current authorities.
   SSL_CTX_set_options(tls,
                       SSL_OP_NO_RENEGOTIATION | SSL_OP_NO_TICKET | SSL_OP_IGNORE_UNEXPECTED_EOF);
   SSL_CTX_set_session_cache_mode(tls, SSL_SESS_CACHE_OFF);
@@ -118,7 +118,8 @@ Result<TlsContext> load_client_tls(const TlsFiles& files, const std::string& aut
 Channel::Channel(arena::OsFile socket, SSL_CTX* tls, const std::string& host)
     : Channel(std::move(socket), tls) {
   if (!tls) return;
-  const bool is_set_up = SSL_set1_host(tls_.get(), host.c_str()) == 1;  // an address too
+  // SSL_set1_host() also accepts an IP address.
+  const bool is_set_up = SSL_set1_host(tls_.get(), host.c_str()) == 1;
   CASBOOK_ASSERT(is_set_up);
   SSL_set_connect_state(tls_.get());
 }

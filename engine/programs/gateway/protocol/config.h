@@ -1,4 +1,4 @@
-// What a gateway is started with; config_keys.h says what each means.
+// The configuration of a gateway. config_keys.h describes the keys.
 #pragma once
 
 #include <chrono>
@@ -28,7 +28,7 @@ struct GatewayConfig {
   std::string book, directory;
   std::string log_level = "info";
   std::vector<std::string> listen;
-  std::string socket;                       // empty: none
+  std::string socket;                       // empty if there is no Unix socket
   std::map<uint64_t, Endpoint> peers;       // by node
   std::map<uint64_t, std::string> daemons;  // cluster.nodes
   std::string users_file;
@@ -36,7 +36,7 @@ struct GatewayConfig {
   std::chrono::milliseconds timeout{5000}, idle_max = std::chrono::hours(1);
   RequestLimits request;
   size_t clients_max = 10'000, memory_bytes_max = 256 << 20;
-  // In a cluster.
+  // These apply to a sharded deployment.
   std::vector<std::string> etcd;
   std::string etcd_key = "/casbook/layout";
   std::string etcd_user, etcd_password_file;

@@ -32,7 +32,7 @@ bool VerifiedPasswords::contains(const std::string& hash, std::string_view passw
 
 VerifiedPasswords::Digest VerifiedPasswords::digest_of(const std::string& hash,
                                                        std::string_view password) const {
-  std::string both = hash + ' ';  // a hash has no blank
+  std::string both = hash + ' ';  // unambiguous, because a hash contains no space
   both += password;
   Digest digest;
   crypto_generichash(digest.data(), digest.size(), reinterpret_cast<unsigned char*>(both.data()),

@@ -1,4 +1,4 @@
-// Passwords, hashed by Argon2id. Precondition of all: sodium_init() has succeeded.
+// Hashes passwords with Argon2id. Everything here requires that sodium_init() has succeeded.
 #pragma once
 
 #include <array>
@@ -10,8 +10,8 @@
 
 namespace casbook::gateway {
 
-// Both take 19 MiB and tens of milliseconds: not for the loop's thread. An empty hash matches no
-// password and takes as long, so that the time does not tell which users exist.
+// Both need 19 MiB and tens of milliseconds, so do not call them in the loop's thread. An empty
+// hash matches nothing but takes equally long, so that timing does not reveal which users exist.
 Result<std::string> hash_password(std::string_view password);
 bool matches_hash(const std::string& hash, std::string_view password);
 

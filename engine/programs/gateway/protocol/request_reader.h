@@ -21,14 +21,14 @@ class RequestReader {
 
   explicit RequestReader(RequestLimits limits) : limits_(limits) {}
 
-  // Reads the first request of `input`. One that announces more than the limits is malformed at
-  // once, and `limits.bytes` of input are never incomplete.
+  // Reads the first request of `input`. A request is malformed as soon as it announces more than
+  // the limits allow, or if it is still incomplete after `limits.bytes`.
   Status read(std::string_view input);
 
-  // Of a complete request; valid until the input changes or the next read(). It may have no words.
+  // Returns a complete request's words, if any. They last until the input changes or read() runs.
   Words words() const { return words_; }
   size_t bytes() const { return at_; }
-  // Of a malformed one.
+  // Returns the reason why the request is malformed.
   const std::string& fault() const { return fault_; }
 
  private:

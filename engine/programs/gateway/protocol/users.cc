@@ -17,7 +17,7 @@ constexpr std::array<std::string_view, 7> kRightNames = {"read",     "lease",   
 constexpr size_t kHashBytesMax = 127;
 constexpr uint32_t kQuotaMax = 100'000'000;
 
-// Takes what stands before the first of `separators`, and that separator.
+// Consumes the text through the first separator, and returns the part before it.
 std::string_view take_until(std::string_view& text, std::string_view separators) {
   const std::string_view taken = text.substr(0, text.find_first_of(separators));
   text.remove_prefix(std::min(text.size(), taken.size() + 1));
@@ -51,7 +51,7 @@ std::optional<Permission> parse_permission(std::string_view word) {
   return permission;
 }
 
-// Returns what was expected, or null if the number is taken.
+// Returns null on success, or a description of what was expected.
 const char* set_quota(std::string_view word, uint32_t& quota) {
   take_until(word, "=");
   if (quota == 0 && parse_within("quota", word, 1, kQuotaMax, quota)) return nullptr;
@@ -64,7 +64,7 @@ bool is_digest_of_long_id(std::string_view text) {
   return text.size() == kIdBytesMax && text.starts_with("long:");
 }
 
-// Returns what was expected; null: the word is taken.
+// Returns null on success, or a description of what was expected.
 const char* add_user_word(std::string_view word, User& user) {
   Credentials& credentials = user.credentials;
   if (word == "nopass") {
@@ -115,13 +115,13 @@ bool User::has_everywhere(Right right) const {
   });
 }
 
-// By the canonical form, so that no spelling of an id has more rights than another.
 bool User::has_over_ledger(Right right, std::string_view ledger) const {
   return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
     return one.right == right && (one.ledger.empty() || one.ledger == ledger) && one.prefix.empty();
   });
 }
 
+// Uses the canonical form, so that no spelling of an ID has more rights than another.
 bool User::has_over_account(Right right, std::string_view ledger, const AccountId& id) const {
   return std::any_of(permissions.begin(), permissions.end(), [&](const Permission& one) {
     return one.right == right && (one.ledger.empty() || one.ledger == ledger) &&

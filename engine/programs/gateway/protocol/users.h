@@ -1,4 +1,4 @@
-// Who may do what. A user is a name and one text, whose words docs/gateway.md explains:
+// Users and their permissions. A user is a name and a line of these words (docs/gateway.md):
 //
 //   password=HASH certificate nopass rate=N connections=N locks=N holds=N ids=PREFIX
 //   read[:LEDGER[:PREFIX]] pay[:LEDGER[:PREFIX]] lease[:PREFIX] operate cluster
@@ -18,20 +18,20 @@ namespace casbook::gateway {
 // The user of a connection that has not authenticated, and of AUTH without a name.
 constexpr std::string_view kDefaultUser = "default";
 
-// Among the settings of a book, a user's name follows this.
+// The key of a user's setting is this prefix followed by the name.
 constexpr std::string_view kUserSettingPrefix = "gateway.user.";
 
 enum class Right { read, lease, pay, manage, settings, operate, cluster };
 
 struct Permission {
   Right right;
-  std::string ledger{}, prefix{};  // empty: any
+  std::string ledger{}, prefix{};  // an empty one matches everything
 };
 
 struct Credentials {
   std::string password_hash;
-  bool by_certificate = false;  // one whose common name is the user's
-  bool is_open = false;         // nopass: counts on the loopback interface and the Unix socket only
+  bool by_certificate = false;  // accepts a certificate whose common name is the user's name
+  bool is_open = false;         // nopass, which applies only to loopback and the Unix socket
   bool operator==(const Credentials&) const = default;
 };
 
@@ -75,7 +75,7 @@ struct User {
 
 using Users = std::map<std::string, std::shared_ptr<const User>, std::less<>>;
 
-// bad_argument says which word is wrong, and does not quote it: it may be a password.
+// A bad_argument error gives the number of the wrong word, since its text may be a password.
 Result<User> parse_user(std::string_view name, std::string_view text);
 // Parses lines of "NAME TEXT"; a word that begins with # begins a comment. Errors name the line.
 Result<Users> parse_users(std::string_view lines);

@@ -17,9 +17,9 @@ namespace casbook::feed {
 
 namespace {
 
-constexpr uint64_t kBatchCountMax = 1000;  // records of a batch; rows of a snapshot's one write
+constexpr uint64_t kBatchCountMax = 1000;  // records per batch, or snapshot rows per write
 constexpr std::chrono::seconds kLevelWait{5};
-// An empty batch shows readers that the feed lives, and the feed that the target is as it was.
+// An empty batch shows readers that the feed is alive, and verifies that the target is unchanged.
 constexpr int64_t kHeartbeatNs = 1'000'000'000;
 
 // A hold that may be forgotten can have lost the text of a long ID, by which its row is found.
@@ -54,7 +54,7 @@ void Feed::wait_for_commits() const {
 }
 
 Result<void> Feed::advance() {
-  const bool is_over = api::is_over(*core_);  // before the end is read: nothing comes behind that
+  const bool is_over = api::is_over(*core_);  // read first, so that no record can follow last_lsn
   for (const uint64_t last_lsn = last_sendable_lsn(*core_); next_lsn() <= last_lsn;) {
     auto taken = log::fetch(core_->store, next_lsn(), *record_) == log::Fetch::got ? take(*record_)
                  : target_.is_cache()                                              ? refill_cache()
@@ -66,7 +66,7 @@ Result<void> Feed::advance() {
   return is_over ? Result<void>(Code::book_moved) : Result<void>();
 }
 
-// The hash seed alone would not do: a group that is founded anew under its name has the same.
+// The hash seed is not enough, because a new cluster with the same name has the same seed.
 Result<std::string> Feed::identify() const {
   const auto opened = commit::peek_word(core_->store, core_->tables.profile(0), book::kOpenedMs);
   if (opened.version == 0)
@@ -97,7 +97,7 @@ Result<void> Feed::check_cursor() const {
   if (log::fetch(store, sent_.lsn(), *record_) == log::Fetch::got)
     compare(*record_);
   else if (past::Timeline timeline(core_); is_held && timeline.open())
-    (void)!timeline.read({sent_.lsn(), sent_.lsn()}, compare);  // else its term has to do
+    (void)!timeline.read({sent_.lsn(), sent_.lsn()}, compare);  // if it fails, rely on the term
   if (is_held && cursor_.history.incarnation == 0 &&
       ancestry.incarnation_of(sent_) != ancestry.incarnation_of({}))
     cli::print_error(
@@ -118,7 +118,7 @@ Result<void> Feed::await_level(Position position) const {
 Result<void> Feed::take(const log::Record& record) {
   rows_.add_record(record);
   cursor_ = {record.position, record.time_ms};
-  // A batch that has begun has a snapshot, and lacked only a position.
+  // An open batch contains a snapshot, and was only waiting for a position to commit at.
   const bool is_full = is_in_batch_ || record.position.lsn() - sent_.lsn() >= kBatchCountMax;
   return is_full ? commit() : Result<void>();
 }
@@ -136,7 +136,7 @@ Result<void> Feed::take_from_journal(uint64_t last_lsn) {
     cursor_ = {*last};
     return commit();
   }
-  // The ring may lose the run's first record during a snapshot, so that is read before.
+  // Read the run's first record before the snapshot, during which the ring could overwrite it.
   Result<void> taken;
   const past::Range range{std::max(run.first, next_lsn()),
                           std::clamp(last_lsn, run.first, run.last)};

@@ -1,11 +1,11 @@
-// Sends one file of a book to one connection of a target, from where the target is.
+// Sends the records of one book file over one connection, starting at the target's position.
 //
-// 1. It maps the book read-only, and so holds nothing back.
+// 1. It maps the book read-only, and so never delays payments.
 // 2. No row is written before all that it shows has the book's best level.
 // 3. Records are sent in order, each once. Those that this host lacks are named by a gap, which is
 //    committed together with a snapshot.
 //
-// It has no state that the target lacks: after any error it is destroyed, and another begins.
+// All its progress is stored in the target, so after any error it is replaced by a new Feed.
 #pragma once
 
 #include "feed/progress.h"
@@ -18,14 +18,13 @@ class Feed {
  public:
   Feed(std::shared_ptr<api::Core> core, Target& target, cli::Gaps gaps, Progress& progress);
 
-  // Opens the target. Errors, beside its own: account_missing: the book has none yet; undone: the
-  // target has records that the book has given up; wait_timeout: this host is behind the target.
+  // Opens the target. Fails with its errors, account_missing if the book has no accounts, undone if
+  // the target has records that the book has lost, or wait_timeout if this host is behind it.
   Result<void> resume();
-  // Waits some seconds for all that is committed by now to reach the level.
+  // Waits for a few seconds at most until all current commits have reached the best level.
   void wait_for_commits() const;
-  // Sends all that has the level by now, or from time to time an empty batch. Errors, beside those
-  // of target and journal: book_moved: all of this file is sent; outcome_unknown, overrun,
-  // past_missing: not now.
+  // Sends all records that have reached the level, or a periodic empty batch. book_moved means that
+  // the whole file has been sent. outcome_unknown, overrun and past_missing are worth retrying.
   Result<void> advance();
   Position position() const { return sent_; }
 

@@ -1,4 +1,4 @@
-// Standard output as a target: an object a line, and a line with the position behind each batch.
+// Writes one JSON object per line to standard output, and a position line after each batch.
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -41,7 +41,7 @@ class JsonLines final : public Target {
                               {"position", std::to_string(cursor.position.value)},
                               {"incarnation", cursor.history.text()},
                               {"book_id", book_id_}});
-    // No io_error: part of it may be out, and must not be written again.
+    // An io_error would cause a retry, which could duplicate the part that was already written.
     if (std::fwrite(batch_.data(), batch_.size(), 1, stdout) != 1 || std::fflush(stdout) != 0)
       return base::error_of(
           Code::no_space, std::string("cannot write to standard output: ") + std::strerror(errno));

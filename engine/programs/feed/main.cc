@@ -1,5 +1,5 @@
-// The program that `casbook feed` becomes: it chooses the target, and begins anew after each error
-// that may pass. Signals just end it, which is as safe as any crash.
+// The program that `casbook feed` executes. It chooses the target, and restarts the feed after each
+// transient error. It needs no signal handlers, because it is safe to kill at any point.
 #include <csignal>
 #include <thread>
 
@@ -28,7 +28,7 @@ Result<std::unique_ptr<Target>> choose_target(const FeedOptions& options,
     return base::bad_argument(
         "--to: expected rediss://..., because CASBOOK_FEED_TLS_CA or CASBOOK_FEED_TLS_CERT is set");
   if (to == "-") {
-    std::signal(SIGPIPE, SIG_DFL);  // as any filter
+    std::signal(SIGPIPE, SIG_DFL);  // exit silently on a closed pipe, like other filters
     return make_json_lines({.position = {options.after}, .history = options.history});
   }
   if (options.after != 0)
@@ -55,7 +55,7 @@ bool may_pass(Code code) {
   return std::ranges::count(kPassing, code) != 0;
 }
 
-// The sentence of a code is about books and payments; the detail is about the feed.
+// Prefers the detail, because a code's generic text describes payments rather than the feed.
 std::string explain(const Error& error) {
   if (error.code == Code::outcome_unknown) return "the book's last commits are not durable yet";
   if (error.detail.empty()) return error.message();
@@ -87,7 +87,7 @@ class Runner {
     if (!core) return core.error();
     has_seen_book_ = true;
     auto done = options_.once ? send_once(*core) : take_turns(*core);
-    // Journal and target may be of the next file by now, and look wrong from this one.
+    // The journal and the target may already belong to the book's next file, and only seem wrong.
     const bool is_outdated =
         !done && done.error().code != Code::no_space && (*core)->has_moved_by_now();
     return is_outdated ? Result<void>(Code::book_moved) : done;
@@ -148,7 +148,7 @@ class Runner {
     }
   }
 
-  // Returns whether there were any.
+  // Resets the count of failures, and returns whether there were any.
   bool forget_failures() {
     told_.clear();
     return std::exchange(failures_, 0) != 0;
@@ -157,7 +157,7 @@ class Runner {
   const FeedOptions& options_;
   Target& target_;
   Progress& progress_;
-  bool has_seen_book_ = false;  // else its name is mistyped
+  bool has_seen_book_ = false;  // until then errors are fatal, as the name may be mistyped
   uint32_t failures_ = 0;       // in a row
   std::string told_;
 };

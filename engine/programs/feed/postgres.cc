@@ -1,6 +1,6 @@
-// PostgreSQL as a target. A batch is one transaction, which locks the row of the position first,
-// and only where that is the position which the batch goes on from. So neither a second feed, nor a
-// commit whose answer was lost, nor a server that lost its last commits doubles or skips a payment.
+// The PostgreSQL target. Each batch is a transaction that first locks the position row, and
+// proceeds only if that has the expected position. A second feed, a lost reply to a commit, or a
+// server that lost its last commits therefore cannot duplicate or skip a payment.
 #include "base/error.h"
 #include "feed/postgres_connection.h"
 #include "feed/schema.h"
@@ -97,7 +97,7 @@ Result<std::optional<Activity>> Postgres::read_activity() {
   return done ? Result(activity) : done.error();
 }
 
-// Makes the schema only where it is missing: that takes a right on the whole database.
+// Creates the schema only if it is missing, because that needs a privilege on the whole database.
 Result<size_t> Postgres::read_version() {
   auto done = run("SELECT pg_advisory_xact_lock(hashtext('casbook feed @'))");
   if (done) done = run("SELECT to_regnamespace('@')::oid, to_regclass('@.feed')::oid");

@@ -20,8 +20,8 @@ constexpr const char* kOpenScript = R"(
   end
   return redis.call('HMGET', KEYS[1], 'book_id', 'position', 'time_ms', 'life', 'incarnation'))";
 
-// ARGV[2] tells this hash from one that was made anew after a flush, ARGV[3] is the position that
-// the batch goes on from. A position has more digits than a number of Lua.
+// ARGV[2] detects a hash that was recreated after a flush, and ARGV[3] is the batch's starting
+// position. Positions are compared as strings, because they exceed the precision of Lua numbers.
 constexpr const char* kBatchPrelude = R"(
   local function is_before(a, b) return #a < #b or (#a == #b and a < b) end
   local feed = redis.call('HMGET', KEYS[1], 'life', 'position')
@@ -77,7 +77,7 @@ class Redis final : public Target {
   using Words = std::vector<std::string>;
   Result<void> connect();
   Result<void> run_in_batch(const char* script, const Words& keys, const Words& arguments);
-  // Keeps the reply for the next.
+  // Runs a command, and keeps its reply for field().
   Result<void> run(const Words& words);
   std::string field(size_t index) const {
     return index < reply_->elements && reply_->element[index]->str ? reply_->element[index]->str

@@ -11,7 +11,7 @@ namespace casbook::feed {
 
 namespace {
 
-// Writes a byte that is no UTF-8 as \xe4, and so a backslash before an x: two ids never become one.
+// Escapes invalid UTF-8 bytes as in \xe4, and also a literal \x, so distinct IDs stay distinct.
 std::string as_utf8(std::string_view bytes) {
   std::string text;
   while (!bytes.empty()) {
@@ -92,7 +92,7 @@ void RowMaker::add_record(const log::Record& record) {
 
 void RowMaker::add_change(uint32_t account, const log::Change& change, const log::Record& record) {
   Funds& funds = funds_[account];
-  if (record.position < funds.position) return;  // a snapshot has it
+  if (record.position < funds.position) return;  // already covered by a snapshot
   if (change.word() > book::kHeld) {
     changed_.insert(account);
     if (record.kind != log::Kind::open_account) return;

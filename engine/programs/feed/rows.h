@@ -1,7 +1,7 @@
 // Turns records and snapshots into rows, and gathers them until they are taken. Of each account
 // only the last row is kept.
 //
-// An account that a record names and the book lacks is damage: it throws BadResultAccess.
+// It throws BadResultAccess if a record names an account that the book lacks, which means damage.
 #pragma once
 
 #include <set>
@@ -15,7 +15,7 @@ namespace casbook::feed {
 
 struct Rows {  // NOLINT(bugprone-exception-escape): the constructor of an empty Json throws nothing
   std::array<Json, kRowKindNames.size()> by_kind;
-  // The newest commit that they show: accounts are read as they are today.
+  // The newest commit that the rows reflect. Accounts are read in their current state.
   Position shown{};
 };
 
@@ -24,7 +24,7 @@ class RowMaker {
   RowMaker(const api::Core& core, bool only_balances)
       : core_(core), only_balances_(only_balances) {}
 
-  // Precondition: it follows the last one, or a snapshot that is not older.
+  // Precondition: the record follows the previous one, or a snapshot covers the gap before it.
   void add_record(const log::Record& record);
   void add_gap(uint64_t first_lsn, uint64_t last_lsn, Position snapshot);
   void add_account(const AccountBalance& balance, Position snapshot);
@@ -51,7 +51,7 @@ class RowMaker {
   const bool only_balances_;
   Rows rows_;
   std::unordered_map<uint32_t, Funds> funds_;
-  std::set<uint32_t> moved_, changed_;  // accounts whose balance, whose terms are to be sent
+  std::set<uint32_t> moved_, changed_;  // accounts with an unsent balance, and with unsent terms
 };
 
 }  // namespace casbook::feed

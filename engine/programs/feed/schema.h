@@ -5,7 +5,7 @@
 
 namespace casbook::feed {
 
-// A schema of version N has had the first N. Add at the end only; never change one.
+// A schema of version N has had the first N migrations. Append new ones, and never edit old ones.
 constexpr std::array kMigrations{
     R"(
   CREATE TABLE @.feed (
@@ -58,8 +58,8 @@ constexpr std::array kMigrations{
       counterparty
     FROM @.postings JOIN @.payments USING (position, item))"};
 
-// By RowKind; $1 is an array of rows. A payment has no ON CONFLICT: one that came twice would be a
-// defect, and shall be an error. All others may be behind a snapshot, and then change nothing.
+// One statement per RowKind, with an array of rows as $1. Payments have no ON CONFLICT, because a
+// duplicate is a defect. Other rows may be older than a snapshot, and then change nothing.
 //
 // Users may add columns, so each statement names the ones that it reads and writes.
 constexpr std::array kRowStatements{// The snapshot that follows has each hold that is still open.

@@ -1,7 +1,7 @@
 // What a feed writes to. A batch is begin(), any number of write(), and commit().
 //
-// Errors: io_error is what may pass, and has the feed begin anew with open(); any other ends it.
-// Blocking. One thread.
+// Calls block, and are not thread-safe. After an io_error the feed starts again with open(). Any
+// other error except kOvertaken ends it.
 #pragma once
 
 #include <memory>
@@ -25,8 +25,8 @@ constexpr std::array kRowKindNames{"gap",         "account",  "payment", "hold",
 
 // The last record that a target has.
 struct Cursor {
-  Position position{};  // {}: none
-  // The next two tell it from a restored book's record at that position; 0: not known.
+  Position position{};  // {} if the target is empty
+  // These distinguish it from a restored book's record at the same position. They are 0 if unknown.
   int64_t time_ms = 0;
   cli::FeedHistory history{};
 };
@@ -44,11 +44,11 @@ class Target {
  public:
   virtual ~Target() = default;
 
-  // A cache takes balances only, and begins each time with all of them.
+  // A cache receives only balances, and gets all of them again after each open().
   virtual bool is_cache() const { return false; }
-  // Connects, and gives up a batch that was begun. foreign_journal: it has another book.
+  // Connects, and discards any open batch. Fails with foreign_journal if it holds another book.
   virtual Result<Cursor> open(const std::string& book_id) = 0;
-  // Errors: kOvertaken, unless the batch goes on from what the target has.
+  // Fails with kOvertaken if the target is no longer at the position `after`.
   virtual Result<void> begin(Position after) = 0;
   virtual Result<void> write(RowKind kind, const Json& rows) = 0;
   virtual Result<void> commit(const Cursor& cursor) = 0;
@@ -57,7 +57,7 @@ class Target {
   virtual Result<std::optional<Activity>> read_activity() { return std::optional<Activity>(); }
 };
 
-// None connects yet. Errors: bad_argument, without the URL, which may have a password.
+// These do not connect yet. A bad_argument error omits the URL, which may contain a password.
 Result<std::unique_ptr<Target>> make_postgres(const std::string& url, const std::string& schema,
                                               const Settings& settings);
 Result<std::unique_ptr<Target>> make_redis(const std::string& url, const std::string& prefix,

@@ -1,7 +1,5 @@
-// What the demo's processes tell one another beside the book, in memory that is made before the
-// first fork: it outlives a killed process, so what that one had been answered stays known.
-//
-// Every word has one writer, named with it.
+// The memory that the demo's processes share outside the book. It is mapped before the first fork,
+// so the results of a killed process survive. Each word has one writer, which its comment names.
 #pragma once
 
 #include <cstdint>
@@ -28,27 +26,27 @@ constexpr int64_t kSecond = 1'000 * kMs;
 constexpr uint32_t kWorkers = 2;
 constexpr uint32_t kDesks = 8;  // each settles every eighth merchant, under a lease
 
-// One payout of a worker: noted before it is sent, answered after.
+// A worker records a payout before sending it, and adds the answer afterwards.
 struct Payout {
   Word merchant, amount;
   Word answer;  // an Answer
 };
 
-// Counts of one process. `pulse` moves while it is not blocked.
+// The counters of one process. `pulse` advances as long as the process is not blocked.
 struct alignas(64) Vitals {
   Word pulse;
   Word executed, refused, duplicates, wrong_duplicates;
-  workload::Histogram latency;  // of every answer, but those during which the process was stopped
+  workload::Histogram latency;  // excludes calls during which the process was stopped
 };
 
-// Writer: the worker, but for `stops`; of a dead worker the supervisor.
+// The worker writes everything except `stops`. The supervisor takes over when the worker is dead.
 struct alignas(64) WorkerBoard {
   Vitals vitals;
   Word desk_1;                         // index of the desk held + 1; 0 = none
   Word token;                          // of the lease of that desk
   Word to_pay;                         // payouts planned under that lease and not sent yet
   Word payouts;                        // in the journal
-  Word superseded, missing;            // stale payments refused, by the answer
+  Word superseded, missing;            // refused stale payments, by error code
   Word settled_before, settled_again;  // unfinished payouts of a predecessor
   alignas(64) Word stops;              // by the supervisor, before each SIGSTOP
 };
@@ -63,14 +61,14 @@ struct alignas(64) RiskBoard {
 struct Board {
   Word started, stopping;  // by the supervisor
   Vitals gateway;
-  Word orders;    // by the gateway: answered
-  Word paced_ns;  // by the gateway: waited, so that the orders last
-  Word ended_ns;  // by the gateway: from the start to its end
+  Word orders;    // by the gateway: the number of orders answered
+  Word paced_ns;  // by the gateway: the time spent waiting to pace the orders
+  Word ended_ns;  // by the gateway: its total running time
   WorkerBoard workers[kWorkers];
   RiskBoard risk;
 };
 
-// The board and the journals: what everybody was answered.
+// The board, and the journals of the answers that each process received.
 struct Records {
   Records(uint64_t orders_max, uint64_t payouts_max)
       : orders(orders_max),
@@ -82,7 +80,7 @@ struct Records {
   SharedArray<Payout> payouts[kWorkers];
 };
 
-// What a child needs to know; the same in all of them.
+// The parameters that all child processes share.
 struct Setting {
   std::string book, directory;
   uint64_t seed = 0;
@@ -90,14 +88,13 @@ struct Setting {
   const Records& records;
 };
 
-// Said by a process that cannot go on. Returns its exit status.
+// Prints a fatal error and returns the process's exit status.
 inline int fail(const std::string& who, const Error& error) {
   std::fprintf(stderr, "%s: %s\n", who.c_str(), error.message().c_str());
   return 1;
 }
 
-// A process that is attached says so and waits for the others. Bounded by the supervisor: it starts
-// all or ends all.
+// Signals that this process is ready, and waits until the supervisor starts or stops the run.
 inline void wait_for_start(const Board& board, Word& pulse) {
   do {
     pulse.add();

@@ -6,7 +6,7 @@
 
 namespace casbook::demo {
 
-// Pays it, and compares the customer's balance after each step. No other process pays meanwhile.
+// Runs the steps and checks the customer's balance after each. No other process may pay meanwhile.
 Claim pay_by_card(Book& book, const Economy& economy);
 
 }  // namespace casbook::demo

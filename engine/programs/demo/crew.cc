@@ -8,8 +8,8 @@ namespace casbook::demo {
 
 namespace {
 
-// How long the process has waited for a processor so far; 0 where the kernel does not tell. What it
-// is waiting for at this moment is counted when it gets one.
+// Returns the total time that the process has waited for a processor, or 0 if the kernel does not
+// report it. A wait that is still in progress is not included.
 int64_t queued_ns_of(pid_t pid) {
   std::ifstream file("/proc/" + std::to_string(pid) + "/schedstat");
   int64_t ran_ns = 0, queued_ns = 0;
@@ -34,7 +34,7 @@ uint32_t Crew::add(std::string name, const Word& pulse, Role role) {
 
 void Crew::respawn(uint32_t index) {
   Member& member = members_[index];
-  std::fflush(nullptr);  // else the child would print it again
+  std::fflush(nullptr);  // otherwise the child would print the buffered output again
   member.child.emplace([&member] {
     for (const int number : {SIGINT, SIGTERM, SIGHUP}) signal(number, SIG_IGN);
     _exit(member.role());
@@ -85,7 +85,7 @@ void Crew::listen(Member& member, int64_t now) {
     member.silent_ns = now;
     return;
   }
-  // Up to the last look that saw no pulse: the supervisor's own waiting is nobody's silence.
+  // Measure only up to the last poll without a pulse, to exclude the supervisor's own delays.
   if (member.silent_ns != 0 && member.pulse_ns != 0) {
     const int64_t queued = queued_ns_of(member.child->pid()) - member.queued_ns;
     const int64_t silence = member.silent_ns - member.pulse_ns - queued;

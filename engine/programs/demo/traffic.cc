@@ -13,13 +13,13 @@ namespace {
 constexpr uint64_t kCardsOf1000 = 971, kSalariesOf1000 = 20;
 constexpr uint64_t kFirstId = 100'000'000'000;  // ids of one length
 
-// 2.00 to 19.99 in two of three cases, else 20.00 to 199.99: 44 on average.
+// Returns 2.00 to 19.99 in two of three cases, and otherwise 20.00 to 199.99. The mean is 44.
 Amount card_amount(Random& random) {
   return static_cast<Amount>(random.below32(3) < 2 ? 2'00 + random.below32(18'00)
                                                    : 20'00 + random.below32(180'00));
 }
 
-// The smaller of two draws: the first merchants get most of the payments.
+// Takes the smaller of two random indexes, so that the first merchants get most of the payments.
 const Merchant& popular(const std::vector<Merchant>& merchants, Random& random) {
   const auto count = static_cast<uint32_t>(merchants.size());
   return merchants[std::min(random.below32(count), random.below32(count))];

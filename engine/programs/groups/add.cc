@@ -1,4 +1,4 @@
-// casbook groups add. It may be run again at any step, and for books whose layout etcd has lost.
+// Implements `casbook groups add`. It can be rerun after an interruption, or if etcd lost its data.
 #include <thread>
 
 #include "base/random_word.h"
@@ -10,7 +10,7 @@ namespace casbook::groups {
 
 namespace {
 
-// Before etcd is told: a group that is in the layout stays there.
+// Checks that the book may join. It runs before the write to etcd, which a failure would not undo.
 Result<void> check_book(const CommandContext& context, uint32_t group,
                         const sharding::Description& book) {
   const bool is_listed = context.stored.layout && context.stored.layout->groups.contains(group);
@@ -30,8 +30,8 @@ Result<void> check_book(const CommandContext& context, uint32_t group,
   if (group != 1 && book.accounts != 0)
     return base::bad_argument(
         "the book at these gateways has accounts. Only group 1 may have accounts when it joins");
-  // An empty book must not stand in for one that has, or had, money. An add that was interrupted
-  // has left its group as the last change, at these gateways, and without slots but for the first.
+  // An empty book must not replace one that has or had money. Allow only an interrupted add: its
+  // group is the last change, has the same gateways, and has no slots unless it is the first group.
   if (!is_listed) return {};
   const sharding::Layout& before = *context.stored.layout;
   const book::GroupHosts same{context.layout.groups.at(group).hosts, before.revision};
@@ -55,7 +55,7 @@ void warn_of_differences(uint32_t group, const sharding::Terms& terms, uint32_t 
                      "offer the level quorum");
 }
 
-// Compares a book that is to join with each group that answers. One has to.
+// Compares a joining book with each group that answers. At least one group must answer.
 Result<void> check_against_groups(CommandContext& context, uint32_t group,
                                   const sharding::Description& book) {
   if (book.membership != book::Membership::none || !context.stored.layout) return {};
@@ -87,7 +87,7 @@ Result<void> check_against_groups(CommandContext& context, uint32_t group,
   return {};
 }
 
-// A book that was cut off while its replacement was admitted does not know of that yet.
+// Asks the other groups, because a book that was unreachable may not know that it was replaced.
 Result<void> check_not_replaced(CommandContext& context, uint32_t group,
                                 const sharding::Description& book) {
   if (book.membership == book::Membership::none || !context.stored.layout) return {};

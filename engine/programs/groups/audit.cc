@@ -1,4 +1,4 @@
-// casbook groups audit.
+// Implements `casbook groups audit`.
 #include "protocol/audit.h"
 
 #include "groups/command_context.h"
@@ -8,7 +8,7 @@
 namespace casbook::groups {
 
 Result<sharding::ClusterAudit> take_audit(CommandContext& context) {
-  // A group that is away is said in seconds, not after the whole time.
+  // Report an unreachable group within seconds, rather than after the audit's whole timeout.
   if (auto there =
           sharding::ask_all(context.link, context.layout, sharding::Describe{}, kAnswerTimeout);
       !there)

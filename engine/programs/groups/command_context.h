@@ -1,4 +1,4 @@
-// What each command of `casbook groups` works with, and those commands.
+// The subcommands of `casbook groups` and their shared context.
 #pragma once
 
 #include <set>
@@ -10,15 +10,15 @@
 
 namespace casbook::groups {
 
-// For a group's leader to be found, and to answer.
+// The time allowed for finding a group's leader and getting its answer.
 constexpr std::chrono::seconds kAnswerTimeout{5};
-// For a question that only guards against a mistake, to a group that may well be away.
+// The timeout of a precautionary check with a group that may well be unreachable.
 constexpr std::chrono::seconds kShortAnswerTimeout{1};
 
 struct CommandContext {
   gateway::Etcd& etcd;
-  gateway::StoredLayout stored;  // as it was read
-  sharding::Layout& layout;      // the same, or a new one; the link goes by it
+  gateway::StoredLayout stored;  // as read from etcd
+  sharding::Layout& layout;      // the working copy, by which `link` finds the groups
   gateway::PeerLink& link;
   std::vector<std::string> operands;
   std::set<uint32_t> drained;
@@ -36,11 +36,10 @@ void restore_layout(sharding::Layout& layout, uint32_t group, const sharding::De
 using Books = std::map<uint32_t, sharding::Description>;
 // Returns the books of the layout's groups that answer soon.
 Books describe_reachable(CommandContext& context);
-// Takes into the layout what the books know and etcd has lost, as after a restore of etcd.
+// Adds to the layout any changes that the books have and etcd lacks, as after a restore of etcd.
 void catch_up(sharding::Layout& layout, const Books& books);
 // Returns each slot's owner by the latest report of any book.
 std::vector<uint32_t> merge_owners(const Books& books);
-// Audits the groups of the context's layout.
 Result<sharding::ClusterAudit> take_audit(CommandContext& context);
 
 Result<cli::ExitCode> add_group(CommandContext& context);

@@ -1,4 +1,4 @@
-// What `casbook groups` becomes, with the arguments that it has parsed:
+// The program that `casbook groups` executes, passing the arguments that it has parsed:
 //
 //   casbook-groups COMMAND json|text [KEY VALUE]...
 #include <csignal>

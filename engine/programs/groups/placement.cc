@@ -1,4 +1,4 @@
-// casbook groups show, plan, apply, cancel and where.
+// Implements `casbook groups show`, `plan`, `apply`, `cancel` and `where`.
 #include <cmath>
 #include <thread>
 
@@ -38,7 +38,7 @@ std::vector<std::string> ranges_of(uint32_t group, const Owners& owners) {
   return ranges;
 }
 
-// Of `group`'s, or of all.
+// Counts the slots that must leave `group`, or any group if it is 0.
 size_t count_leaving(const Owners& now, const Owners& wanted, uint32_t group = 0) {
   size_t count = 0;
   for (uint32_t slot = 0; slot < kSlotCount; ++slot)
@@ -105,7 +105,7 @@ Result<MovePlan> make_plan(CommandContext& context) {
     if (!context.drained.contains(group)) groups.insert(group);
   if (groups.empty())
     return base::bad_argument("--drain: at least one group must remain to take the slots");
-  // One that has moved between the answers of two groups is where the layout wants it.
+  // A slot that moved between two groups' answers seems to have no owner, so use the layout's.
   for (uint32_t slot = 0; slot < kSlotCount; ++slot)
     if (found.owners[slot] == 0) found.owners[slot] = context.layout.owners[slot];
   const std::vector<double> loads = sharding::share_load(found.weights);
@@ -148,7 +148,7 @@ Result<MovePlan> make_plan(CommandContext& context) {
   return MovePlan{std::move(found), is_possible};
 }
 
-// A group that fails over, or a move that goes back, is said and waited out.
+// Waits for all moves. It reports a failover or a withdrawn move, and keeps waiting.
 Result<cli::ExitCode> wait_for_moves(CommandContext& context) {
   const auto deadline = std::chrono::steady_clock::now() + context.timeout;
   for (std::set<std::string> told;; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {

@@ -1,5 +1,4 @@
-// The options of `casbook demo`, and the words by which the command hands them to the program that
-// does it.
+// The options of `casbook demo`, and their encoding as arguments for the demo program.
 #pragma once
 
 #include <cstdint>
@@ -23,7 +22,7 @@ struct DemoOptions {
     return {json ? "json" : "text", std::to_string(seconds), std::to_string(seed),
             std::to_string(payments), directory};
   }
-  // Nothing: these are not such words.
+  // Returns nothing if the arguments do not have the form that words() produces.
   static std::optional<DemoOptions> of_words(std::span<const char* const> words) {
     const std::string_view form = words.empty() ? "" : words[0];
     if (words.size() != 5 || (form != "json" && form != "text")) return std::nullopt;

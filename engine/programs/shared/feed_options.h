@@ -1,4 +1,4 @@
-// The options of `casbook feed`, and the words by which the command hands them to its program.
+// The options of `casbook feed`, and their encoding as arguments for the feed program.
 #pragma once
 
 #include <cstdint>
@@ -12,7 +12,7 @@
 
 namespace casbook::cli {
 
-// by_book: refused where another host may have the payments, and the target has begun.
+// With by_book, a gap is refused only in a cluster, and only if the target already has records.
 enum class Gaps { by_book, refused, accepted };
 
 // The line of history that a target has. Its text is the id of the incarnation, followed by "@" and
@@ -40,7 +40,7 @@ struct FeedOptions {
   bool once = false;
   Gaps gaps = Gaps::by_book;
 
-  // The URL goes by the environment: other users can read the words, and it may have a password.
+  // The URL may contain a password, so it is passed in the environment, which others cannot read.
   static constexpr const char* kTargetVariable = "CASBOOK_FEED_TO";
 
   std::vector<std::string> words() const {

@@ -21,7 +21,7 @@ std::vector<AccountId> numbered_accounts(uint64_t first, uint32_t count) {
 
 namespace {
 
-// A daemon that has ended makes no room: then it is backpressure after all.
+// Retries on backpressure for up to 5 s. The limit matters if the daemon has stopped.
 template <class Commit>
 auto patiently(Commit&& commit) {
   auto result = commit();

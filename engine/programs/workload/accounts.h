@@ -1,5 +1,5 @@
-// Opening many accounts of a kind, finding them again from another process, and filling them. What
-// commits waits up to 5 s while the record ring is full: a disk may be slower than this.
+// Opens, finds and funds many similar accounts. Payments wait for up to 5 s while the record ring
+// is full, because the disk may not keep up.
 #pragma once
 
 #include <span>
@@ -10,19 +10,17 @@
 
 namespace casbook::workload {
 
-// PREFIX1, PREFIX2, ...
+// Returns the IDs PREFIX1, PREFIX2 and so on.
 std::vector<AccountId> named_accounts(const std::string& prefix, uint32_t count);
-// The numbers from `first` on.
 std::vector<AccountId> numbered_accounts(uint64_t first, uint32_t count);
 
-// In the order of the ids. Idempotent. Errors: the first that Session::open_account answers.
+// Returns the handles in the order of the IDs, or the first error. It is safe to repeat.
 Result<std::vector<Account>> open_accounts(Session& session, std::span<const AccountId> ids,
                                            const AccountOptions& options);
 Result<std::vector<Account>> find_accounts(const Book& book, std::span<const AccountId> ids);
 
-// Payments by which each of the accounts gets `amount` from `source`, several together, under the
-// ids
-// (`series`, `first`), (`series`, `first` + 1), ...
+// Returns payments that move `amount` from `source` to each account, several accounts per payment.
+// Their IDs are (`series`, `first`), (`series`, `first` + 1) and so on.
 std::vector<Payment> fundings(Account source, std::span<const Account> accounts, Amount amount,
                               uint64_t series, uint64_t first = 1);
 Result<void> pay_all(Session& session, std::span<const Payment> payments);

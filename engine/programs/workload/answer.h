@@ -1,4 +1,4 @@
-// What a payer was told of a payment, in one word: written at once, it outlives its payer.
+// The result of a payment, packed into one word so that a killed payer cannot leave half of it.
 #pragma once
 
 #include <casbook/payment.h>
@@ -7,7 +7,7 @@ namespace casbook::workload {
 
 class Answer {
  public:
-  // None yet, or none that says what became of the payment.
+  // The outcome is not known.
   constexpr Answer() = default;
   constexpr explicit Answer(uint64_t word) : word_(word) {}
   static constexpr Answer executed_at(Position position) { return Answer(position.value); }
@@ -15,9 +15,9 @@ class Answer {
   static constexpr Answer refused_at(Position position) {
     return Answer(kRefusedBit | position.value);
   }
-  // Refused for the sake of its lease: nothing is in the book.
+  // A refusal because of a stale lease, which the book does not record.
   static constexpr Answer stale() { return Answer(~uint64_t{0}); }
-  // None for an error that leaves it open, or that a payer may not get.
+  // Any other error than a recorded refusal or a stale lease gives an unknown outcome.
   static Answer of(const Result<Receipt>& result) {
     if (result) return executed_at(result->position);
     const Error& error = result.error();
@@ -29,7 +29,6 @@ class Answer {
   constexpr bool is_none() const { return word_ == 0; }
   constexpr bool is_stale() const { return *this == stale(); }
   constexpr bool is_executed() const { return word_ != 0 && !(word_ & kRefusedBit); }
-  // Of the receipt or the recorded refusal.
   constexpr Position position() const { return {word_ & ~kRefusedBit}; }
   constexpr uint64_t word() const { return word_; }
   constexpr bool operator==(const Answer&) const = default;

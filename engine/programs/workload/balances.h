@@ -1,5 +1,4 @@
-// What accounts have to have: the sum of all postings of the payments that were executed. The book
-// is not asked for it.
+// The expected balances, computed from the executed payments without reading the book.
 #pragma once
 
 #include <string>
@@ -15,16 +14,15 @@ class Balances {
   Amount of(Account account) const {
     return account.index < by_index_.size() ? by_index_[account.index] : 0;
   }
-  size_t accounts() const { return by_index_.size(); }  // that the book has at the least
-  // What is otherwise in the accounts shown, a text for each; none: nothing.
+  size_t accounts() const { return by_index_.size(); }  // a lower bound for the book's accounts
+  // Returns a message for each account in the snapshot whose balance is not as expected.
   std::vector<std::string> differences_from(const BookSnapshot& snapshot) const;
 
  private:
   std::vector<Amount> by_index_;
 };
 
-// What is wrong with a book by itself; empty: nothing. Payments make no money and lose none, so all
-// accounts together have 0.
+// Returns a message if the balances do not sum to zero, and otherwise an empty string.
 std::string find_money_made(const BookSnapshot& snapshot);
 
 }  // namespace casbook::workload

@@ -8,7 +8,6 @@ namespace {
 
 constexpr const char* kLedger = "CZK";
 
-// From 1 on, each account under its number.
 std::vector<AccountId> ids_of(uint32_t count) { return numbered_accounts(1, count); }
 
 }  // namespace

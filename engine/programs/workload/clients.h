@@ -1,7 +1,6 @@
-// The plainest traffic. Client c moves 1 from the world to its own account, again and again, by the
-// payments (c, 1), (c, 2), ... It goes on to the next when it was told that the one before has
-// reached the level that it pays for, and until then sends the same one again: so any process may
-// go on for it where another was killed, on another host too, and what it was told is known to all.
+// A minimal workload. Client c repeatedly moves 1 from the world account to its own, with the
+// payments (c, 1), (c, 2) and so on. It retries each payment until it has reached its level. The
+// results are in shared memory, so any process can take over from a client that was killed.
 #pragma once
 
 #include <array>
@@ -18,7 +17,7 @@ class Clients {
     return {ExternalId::of_number(client + 1, number)};
   }
 
-  // Ledger and accounts. Idempotent; errors: those of the session.
+  // Opens the ledger and the accounts. It is safe to repeat.
   static Result<void> open(Session& session, uint32_t count);
   static Result<Clients> find(const Book& book, uint32_t count);
 
@@ -35,19 +34,19 @@ class Clients {
   std::vector<Account> accounts_;
 };
 
-// What one client was told. In shared memory: a Shared<> or a part of one.
+// The results that one client has received. Place it in shared memory, with Shared<>.
 class ClientJournal {
  public:
   static constexpr uint64_t kPaymentsMax = uint64_t{1} << 21;
 
-  // The payment to be sent now; 0: the journal is full.
+  // Returns the number of the payment to send, or 0 if the journal is full.
   uint64_t begin() {
     const uint64_t number = reached() + 1;
     if (number >= kPaymentsMax) return 0;
     begun_.raise(number);
     return number;
   }
-  // It has reached its level. False: that was told before, of another position.
+  // Records an acknowledgement. Returns false if an earlier one had a different position.
   bool end(uint64_t number, Position position) {
     const bool is_same = answers_[number].set_once(position.value) == position.value;
     reached_.raise(number);
@@ -63,12 +62,12 @@ class ClientJournal {
   std::array<Word, kPaymentsMax> answers_;
 };
 
-// Takes all payments of a client, and its balance. Where its level was not `promised` for good,
-// what it was told may be lost since.
+// Checks a client's payments and balance. Pass false for `is_promised` if the client's level allows
+// acknowledged payments to be lost.
 void reconcile(Reconciler& reconciler, const Clients& clients, uint32_t client,
                const ClientJournal& journal, bool is_promised = true);
 
-// Whether a payer may be told so while daemons come and go. It sends the same payment again.
+// Returns whether the error is expected while daemons restart, so that the payer should retry.
 bool is_passing(Code code);
 
 }  // namespace casbook::workload

@@ -1,4 +1,4 @@
-// Processes that are forked to be killed and stopped, and what they share with who does it.
+// Child processes that a supervisor can stop and kill, and the memory that they share with it.
 #pragma once
 
 #include <cstdio>
@@ -27,7 +27,7 @@ inline void sleep_us(int64_t us) {
   nanosleep(&t, nullptr);
 }
 
-// Looks every 0.2 ms for at most `seconds`. The default is generous: machines are busy.
+// Polls every 0.2 ms for at most `seconds`. The default is generous to allow for busy machines.
 inline bool await(const std::function<bool()>& condition, int seconds = 20) {
   const int64_t end_ns = monotonic_ns() + seconds * int64_t{1'000'000'000};
   while (!condition()) {
@@ -56,14 +56,12 @@ inline void require(bool condition, const char* what) {
   _exit(1);
 }
 
-// Never to a group and never to everybody, which is what kill() makes of a pid that is none: after
-// a failed fork, or of a child waited for.
+// Ignores an invalid pid, which kill() would take for a process group or for all processes.
 inline void signal_process(pid_t pid, int number) {
   if (pid > 1) ::kill(pid, number);
 }
 
-// In a fork of `parent`, first of all: it dies with the thread that forked it, also with one that
-// has died already.
+// Call this first in a child. It ends the child if the forking thread dies, or has already died.
 inline void die_with(pid_t parent) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
   if (getppid() != parent) _exit(1);
@@ -71,8 +69,8 @@ inline void die_with(pid_t parent) {
 
 class Child {
  public:
-  // Runs `body` in a fork, then exits with 0. It dies with the thread that forked it. Where it
-  // cannot be forked it has ended, neither by itself nor by a signal.
+  // Runs `body` in a child, which then exits with 0. The child dies with the thread that forked it.
+  // If the fork fails, the child counts as ended, with neither an exit status nor a signal.
   explicit Child(const std::function<void()>& body) {
     const pid_t parent = getpid();
     pid_ = fork();
@@ -102,14 +100,13 @@ class Child {
     if (pid_ >= 0) waitpid(std::exchange(pid_, -1), &status_, 0);
     return status_;
   }
-  // Without waiting.
   bool has_ended() {
     if (pid_ < 0) return true;
     if (waitpid(pid_, &status_, WNOHANG) != pid_) return false;
     pid_ = -1;
     return true;
   }
-  // Until a SIGSTOP has taken effect, sent by itself or by others. False: it ended.
+  // Waits until the child is stopped by a signal. Returns false if it ended instead.
   bool await_stopped() {
     int status = 0;
     if (waitpid(pid_, &status, WUNTRACED) != pid_) return false;
@@ -126,7 +123,6 @@ class Child {
   int status_ = -1;
 };
 
-// For the body of a child that is to be killed or to be ended by the test.
 [[noreturn]] inline void sleep_forever() {
   for (;;) pause();
 }

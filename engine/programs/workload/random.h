@@ -15,7 +15,7 @@ class Random {
     return z ^ z >> 31;
   }
   uint64_t below(uint64_t limit) { return next() % limit; }
-  // The same without a division, where traffic is made while the book is timed.
+  // Works like below() without a division, for traffic that is generated during a measurement.
   uint64_t below32(uint32_t limit) { return (next() >> 32) * limit >> 32; }
   bool one_in(uint64_t n) { return below(n) == 0; }
 

@@ -1,5 +1,5 @@
-// Does the book hold what payers were told, each payment once? Two independent ways: every payment
-// is looked up by its id, and every balance has to be what the executed payments come to.
+// Checks that the book has each acknowledged payment exactly once. It looks up every payment by its
+// ID, and independently compares every balance with the sum of the executed payments.
 #pragma once
 
 #include "workload/answer.h"
@@ -8,23 +8,23 @@
 namespace casbook::workload {
 
 struct Reconciliation {
-  uint64_t executed = 0, in_book = 0;  // payments, by what payers were told and what the book says
-  // Told, and not in the book; there with another answer, or elsewhere in the log; refused as
-  // stale, and there; accounts that have something else than their payments come to.
+  uint64_t executed = 0, in_book = 0;  // executed payments according to the payers and to the book
+  // These count acknowledged payments that the book lacks, payments with another result or
+  // position, payments that are present although refused as stale, and wrong balances.
   uint64_t missing = 0, different = 0, stale_in_book = 0, wrong_balances = 0;
-  std::vector<std::string> problems;  // in words, the first of them
+  std::vector<std::string> problems;  // descriptions of the first few
 
   uint64_t wrong() const { return missing + different + stale_in_book + wrong_balances; }
 };
 
-// While nobody writes to the book, which must outlive it.
+// The book must outlive the reconciler, and must not change while it is checked.
 class Reconciler {
  public:
   explicit Reconciler(const Book& book) : book_(book) {}
 
-  // Where nothing was told, the book says what became of it.
+  // Checks one payment. If the payer got no answer, the book's result is accepted.
   void take(const Payment& payment, Answer told);
-  // After all payments: of the whole book, or of an account all of whose payments were taken.
+  // Call these after take() has seen all payments of the book, or of the account.
   void check_balances();
   void check_balance(Account account);
 

@@ -1,9 +1,8 @@
-// A word in memory that the processes of a run share. Zero where that memory is new.
+// An atomic word that the processes of a run share. It is zero in newly mapped memory.
 //
-// Not base::AtomicU64: in an instrumented engine a test strikes at each access to one of those, and
-// the traffic is no part of the engine: it is compiled once for both. Every load acquires and every
-// store releases, which costs nothing on x86-64: whoever sees a word sees what its writer did
-// before.
+// It is not a base::AtomicU64, because tests inject faults at each access to one of those, and the
+// workload is compiled only once for the normal and the instrumented engine. Every load acquires
+// and every store releases, which costs nothing on x86-64.
 #pragma once
 
 #include <cstdint>
@@ -14,15 +13,15 @@ class Word {
  public:
   uint64_t load() const { return __atomic_load_n(&value_, __ATOMIC_ACQUIRE); }
   void store(uint64_t value) { __atomic_store_n(&value_, value, __ATOMIC_RELEASE); }
-  // For the only process that writes it.
+  // Requires that only one process writes the word.
   void add(uint64_t amount = 1) { store(load() + amount); }
 
-  // For several. It only grows.
+  // Raises the word to at least `value`. Several processes may call this concurrently.
   void raise(uint64_t value) {
     for (uint64_t seen = load(); seen < value && !replace(seen, value);) {
     }
   }
-  // Sets it if it is 0. Returns what it is then.
+  // Sets the word if it is 0, and returns its resulting value.
   uint64_t set_once(uint64_t value) {
     uint64_t seen = 0;
     return replace(seen, value) ? value : seen;

@@ -9,7 +9,7 @@ namespace {
 using namespace test_support;
 using namespace std::chrono_literals;
 
-// F62, F66
+// Durable leases must survive the loss of both the daemon and the shared memory.
 TEST(LeaseRecovery, EachKindComesBackFromTheJournalAndFromACheckpoint) {
   ServedBook served;
   LeaseKinds kinds;

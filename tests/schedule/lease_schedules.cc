@@ -82,7 +82,7 @@ TEST_F(LeaseSchedules, NoMoreTokensPayThanThereArePermits) {
   });
 }
 
-// F53, F73: each step adds a letter to both values, and its token tells which it was.
+// Each step appends a letter to both values, and no two steps may replace the same version.
 TEST_F(LeaseSchedules, StepsSeeOneMomentAndLoseNoUpdate) {
   std::set<std::pair<std::string, Position>> replaced;
   const auto body = [&](Session& session, test::Random&) {
@@ -102,8 +102,8 @@ TEST_F(LeaseSchedules, StepsSeeOneMomentAndLoseNoUpdate) {
   });
 }
 
-// F40: the release comes before each access of the wait in turn, and the waiter has to be granted
-// without a look of its own.
+// The release is placed before each memory access of the wait in turn. The waiter must always get
+// the lease without relying on its own polling.
 TEST_F(LeaseSchedules, NoWakeUpIsLost) {
   Session waiter = must(book_.open_session());
   bool is_asleep = false;

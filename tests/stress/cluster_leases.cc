@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 
 using ClusterLeases = ClusterFaults;
 
-// F04, F23, F61, F62, F65, F67, F68
+// The new leader must keep and renew leases, and the former leader's host must not grant any.
 TEST_F(ClusterLeases, EachKindGuardsPaymentsAfterAFailover) {
   begin(3);
   if (IsSkipped() || HasFatalFailure()) return;

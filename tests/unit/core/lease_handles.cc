@@ -23,7 +23,7 @@ class LeaseHandles : public LeaseBook {
   std::vector<LeaseState> told_;
 };
 
-// F27, F32
+// Only a handle renews its lease. A lease that was acquired without one still expires.
 TEST_F(LeaseHandles, RenewsWithoutAThreadAndReleasesAtItsEnd) {
   const auto threads = [] {
     return std::distance(std::filesystem::directory_iterator("/proc/self/task"), {});
@@ -44,7 +44,7 @@ TEST_F(LeaseHandles, RenewsWithoutAThreadAndReleasesAtItsEnd) {
   EXPECT_EQ(state_of("plain", plain), LeaseState::expired);
 }
 
-// F08, F10, F13, F22
+// A holder must learn of each kind of loss, and its late release must not free another's lease.
 TEST_F(LeaseHandles, SaysWhyItIsLostAndLeavesTheNextHolderAlone) {
   LeaseHandle revoked = hold("a"), superseded = hold("b"), expired = hold("c");
   must(session_.request_release("a", {.grace = 10min}));
@@ -61,7 +61,7 @@ TEST_F(LeaseHandles, SaysWhyItIsLostAndLeavesTheNextHolderAlone) {
   EXPECT_EQ(try_take("b"), Code::lease_held);
 }
 
-// F31
+// Failed renewals put the lease in doubt after half its TTL, and a successful one restores it.
 TEST_F(LeaseHandles, RetriesRenewalsThatFail) {
   LeaseHandle handle = hold("a");
   must(book_.set_quarantine(true));
@@ -74,7 +74,7 @@ TEST_F(LeaseHandles, RetriesRenewalsThatFail) {
   EXPECT_EQ(told_, (std::vector{LeaseState::in_doubt, LeaseState::held}));
 }
 
-// F06, F07
+// A holder must notice the expiry by its own clock, even if a failover has extended the lease.
 TEST_F(LeaseHandles, EndsByItsOwnClockAndRenewsNothingThen) {
   LeaseHandle handle = hold("a");
   must(session_.renew(handle.lease(), 5h));  // as a failover does
@@ -98,7 +98,7 @@ TEST_F(LeaseHandles, ThreadsRenewAndTell) {
   EXPECT_EQ(answer_of(news), LeaseState::revoking);
 }
 
-// F24, F30
+// A renewal that races with the release must not revive the lease.
 TEST_F(LeaseHandles, ThreadsBringNothingBackAfterTheRelease) {
   for (int i = 0; i < 100; ++i) {
     auto handle = LeaseHandle::acquire(session_, "a", {.ttl = 2ms}, {.thread = true});
@@ -110,7 +110,7 @@ TEST_F(LeaseHandles, ThreadsBringNothingBackAfterTheRelease) {
   }
 }
 
-// F29
+// Holding many leases must not require a thread or a session for each.
 TEST_F(LeaseHandles, OneSessionTendsThousands) {
   CreateOptions large = options();
   large.leases = 3000;

@@ -27,7 +27,7 @@ class LeaseLines : public LeaseBook {
   Lease held_ = take("a");
 };
 
-// F40
+// The order of arrival decides who is next, regardless of the waiters' session slots.
 TEST_F(LeaseLines, ThreadsAreWokenAndServedInTheOrderInWhichTheyCame) {
   std::vector<Waiting> line;
   std::vector<Session> lower;  // later waiters get lower session slots
@@ -59,7 +59,7 @@ TEST_F(LeaseLines, ANewcomerDoesNotPassAWaiter) {
   EXPECT_TRUE(first.succeeded());
 }
 
-// F03, F21, F25, F41
+// A wait that timed out or was cancelled must leave nothing that delays later waiters.
 TEST_F(LeaseLines, ThreadsThatGiveUpLeaveAtOnce) {
   std::stop_source stop;
   Waiting first = queue("a", {.stop = stop.get_token()}), second = queue("a");
@@ -72,7 +72,7 @@ TEST_F(LeaseLines, ThreadsThatGiveUpLeaveAtOnce) {
   granted(second);
 }
 
-// F20, F36, F37, F38, F39, F50
+// Neither killed waiters nor a jump of the wall clock may keep a live waiter from the lease.
 TEST_F(LeaseLines, TheReleaseSkipsTheDeadWhateverTheWallClockSays) {
   std::vector<Child> dead;
   while (dead.size() < 4) dead.push_back(queue_process());
@@ -113,7 +113,7 @@ TEST_F(LeaseLines, AShorterTimeWakesTheFirst) {
   granted(first);
 }
 
-// F42, F44, F55
+// Timeouts that race with grants must neither exceed the permits nor leak one.
 TEST_F(LeaseLines, ThreadsNeverHoldMoreThanThePermits) {
   for (const uint32_t permits : {1u, 3u}) {
     base::AtomicU64 inside{};

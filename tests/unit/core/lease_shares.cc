@@ -9,7 +9,7 @@ using namespace std::chrono_literals;
 
 class LeaseShares : public LeaseBook {};
 
-// F74
+// Each share has its own fencing token, which guards payments until that share is released.
 TEST_F(LeaseShares, ReadersShareAndKeepAWriterOut) {
   const Lease one = take("a", kSharedLease), two = take("a", kSharedLease);
   EXPECT_GT(two.token, one.token);
@@ -38,7 +38,7 @@ TEST_F(LeaseShares, PermitsAreCountedAndAllAskWithOneNumber) {
   EXPECT_EQ(try_take("b", kSharedLease + 1), Code::bad_argument);
 }
 
-// F27, F28, F48
+// Renewing one share must not extend another.
 TEST_F(LeaseShares, EachHasItsOwnDeadlineAndPaysNothingOnceItIsReplaced) {
   const Lease renewed = take("a", 2, 10min), forgotten = take("a", 2, 10min);
   must(session_.renew(renewed, kLong));
@@ -65,7 +65,7 @@ TEST_F(LeaseShares, ThoseOfAnOwnerThatIsGoneAreFree) {
   EXPECT_EQ(try_take("a"), kDone);
 }
 
-// F17, F52
+// An owner that asks for its own lease in the other mode must get an error rather than wait.
 TEST_F(LeaseShares, AnOwnerRepeatsReEntersAndIsToldOfADeadlock) {
   const AcquireOptions share{.ttl = kLong, .owner_id = 7, .operation_id = 1, .permits = 2};
   const Lease lease = must(session_.try_acquire("a", share)).lease;
@@ -78,7 +78,7 @@ TEST_F(LeaseShares, AnOwnerRepeatsReEntersAndIsToldOfADeadlock) {
   EXPECT_EQ(code_of(session_.wait_acquire("b", share, kPatient)), Code::lease_deadlock);
 }
 
-// F51
+// New readers must not starve a writer that is already waiting.
 TEST_F(LeaseShares, AWaitingWriterIsNotPassedAndTheReadersBehindItEnterTogether) {
   const Lease reader = take("a", kSharedLease);
   Waiting writer = queue("a");
@@ -90,7 +90,7 @@ TEST_F(LeaseShares, AWaitingWriterIsNotPassedAndTheReadersBehindItEnterTogether)
   EXPECT_EQ(pay_under(granted(one)), kDone);
 }
 
-// F46, F47
+// A downgrade admits the reader at the head of the line, and invalidates the exclusive token.
 TEST_F(LeaseShares, ADowngradeLetsNoWaitingWriterIn) {
   const Lease exclusive = take("a");
   Waiting reader = queue("a", {.permits = kSharedLease}), writer = queue("a");
@@ -104,7 +104,7 @@ TEST_F(LeaseShares, ADowngradeLetsNoWaitingWriterIn) {
   EXPECT_GT(granted(writer).token, released);
 }
 
-// F43
+// A lower number of permits applies only to later acquisitions.
 TEST_F(LeaseShares, MorePermitsWakeWaitersAndFewerEvictNone) {
   EXPECT_EQ(code_of(session_.set_permits("a", 3)), Code::lease_missing);
   const Lease one = take("a", 2), two = take("a", 2);
@@ -117,7 +117,7 @@ TEST_F(LeaseShares, MorePermitsWakeWaitersAndFewerEvictNone) {
   EXPECT_EQ(try_take("a", 2), Code::lease_held);
 }
 
-// F63, F71
+// Shares that are never released must not occupy the table of leases forever.
 TEST_F(LeaseShares, ExpiredOnesMakeRoomInAFullTable) {
   size_t shares = 0;
   while (try_take("a", kSharedLease) == kDone) ++shares;

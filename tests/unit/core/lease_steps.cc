@@ -66,7 +66,7 @@ TEST_F(LeaseSteps, ReadsSeeTheWritesAndTimeStandsStill) {
             })));
 }
 
-// F53, F57
+// Any error or exception in a step must also discard the step's earlier writes.
 TEST_F(LeaseSteps, OneThatFailsChangesNothing) {
   take("shared", 2);
   const auto after_a_grant = [&](const std::function<void(LeaseStep&)>& more) {
@@ -107,7 +107,7 @@ TEST_F(LeaseSteps, RunsAgainWhenANameThatItOnlyReadIsGranted) {
   EXPECT_EQ(code_of(book_.lease("b")), Code::lease_missing);
 }
 
-// F33, F35, F56, F58
+// A waiter for several leases must leave the free ones available, and then get all at once.
 TEST_F(LeaseSteps, AllOrNoneWaitsWithoutHoldingAny) {
   take("b");
   EXPECT_EQ(code_of(session_.wait_acquire_all(kBoth)), Code::lease_held);
@@ -140,7 +140,7 @@ TEST_F(LeaseSteps, AHandleFitsNoSiblingWithTheSameToken) {
   EXPECT_EQ(code_of(session_.release(stale)), Code::lease_missing);
 }
 
-// F54, F55
+// Acquiring the same leases in different orders must neither deadlock nor break mutual exclusion.
 TEST_F(LeaseSteps, ThreadsThatAskInOppositeOrdersAllGetOn) {
   uint64_t turns = 0;
   std::vector<std::future<void>> threads;

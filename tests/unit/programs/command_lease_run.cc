@@ -92,7 +92,7 @@ TEST_F(CommandLeaseRun, AKilledRunnerTakesItsJobAlongAndLeavesTheLeaseToItsTtl) 
   EXPECT_EQ(run_job({"true"}).exit_code, 125);
 }
 
-// F06
+// A stopped runner cannot renew its lease, so its job must end before another job can start.
 TEST_F(CommandLeaseRun, TheJobOfAStoppedRunnerIsGoneBeforeTheLeaseIsFree) {
   with_some_ttl([&](const std::string& ttl) {
     if (!start(ttl, ":")) return false;

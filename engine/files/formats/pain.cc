@@ -275,9 +275,9 @@ class PainReader {
     OrderText transfer{.debit_account = batch_.debtor,
                        .credit_account = transfer_.creditor,
                        .amount = transfer_.amount,
-                       .reference = remittance.older_text(),
                        .execution_date = batch_.date,
                        .credit_bank = transfer_.agent.code()};
+    transfer.reference = remittance.older_text();
     auto key = keys_.take(message_.id, end_to_end_id, transfer);
     if (!key) return key.error();
     const std::string& older =

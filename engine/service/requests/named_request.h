@@ -8,6 +8,8 @@
 #include "support/amount_text.h"
 #include "support/words.h"
 
+#include <casbook/account.h>
+
 namespace casbook::service {
 
 struct NamedPosting {

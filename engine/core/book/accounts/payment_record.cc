@@ -147,7 +147,7 @@ class PaymentReader {
     if ((head >> 20 & 7) == kKindInTerms) {
       if (!take_terms(info)) return false;
     } else {
-      if (is_related(info.kind)) info.related = take_id(take());
+      if (is_related(info.kind)) take_related(info);
       if (info.executed && concerns_hold(info)) derive_hold_effect(info);
     }
     if (head & kNoteHasReference) take_reference(info);
@@ -168,6 +168,12 @@ class PaymentReader {
     return {ExternalId::of_words(static_cast<ExternalId::Kind>(head & 15), size, words)};
   }
 
+  void take_related(PaymentInfo& info) {
+    const uint64_t head = take();
+    info.related = take_id(head);
+    info.original_lsn = head >> 16;
+  }
+
   PaymentId take_long_id(uint8_t size) {
     uint64_t words[count_id_words(UINT8_MAX)];
     for (uint32_t i = 0; i < count_id_words(size); ++i) words[i] = take();
@@ -185,7 +191,7 @@ class PaymentReader {
     hold.account.index = static_cast<uint32_t>(word >> 32);
     for (Amount* amount : {&hold.held_change, &hold.amount, &hold.captured, &info.asked})
       *amount = static_cast<Amount>(take());
-    if (word & kHasRelated) info.related = take_id(take());
+    if (word & kHasRelated) take_related(info);
     if (word & kIsAcrossGroups) take_crossing(info);
     const bool lacks_account =
         info.executed && concerns_hold(info) && hold.account.index >= tables_.account_count();
@@ -340,7 +346,7 @@ void note_payment(commit::WriteSet& set, const Payment& payment, const PaymentCo
   if (has_terms) note_terms(set, context);
   CASBOOK_ASSERT(is_given(terms.related) || !is_related(terms.kind));
   if (is_given(terms.related)) {
-    set.note(id_head(terms.related.value));
+    set.note(id_head(terms.related.value) | context.original_lsn << 16);
     note_id_words(set, terms.related.value);
   }
   if (context.crossing) note_crossing(set, *context.crossing);

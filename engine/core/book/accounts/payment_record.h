@@ -12,7 +12,7 @@
 //             the hold's amount afterwards, and what was captured of it
 //             PaymentInfo::asked
 //        .. of a capture and a refund, or as the terms say, the related id:
-//           kind | bytes << 8, and its words
+//           kind | bytes << 8 | PaymentInfo::original_lsn << 16, and its words
 //        .. of a payment across groups, its counterparty: kind | bytes << 8 | group << 16, and its
 //           words; then the other three fields of CrossingNote
 //        .. the reference, with 1 to 8 zeros that fill its last word
@@ -84,6 +84,7 @@ struct NoteContext {
   bool is_in_list = false;
   const Payment* previous = nullptr;  // in that list
   const CrossingNote* crossing = nullptr;
+  uint64_t original_lsn = 0;
 };
 // Returns whether release 0.2 lacks such a request, so that its record needs the words of terms.
 bool needs_terms(const PaymentTerms& terms, bool is_in_list);

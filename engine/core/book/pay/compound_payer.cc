@@ -189,7 +189,8 @@ void CompoundPayer::add_notes(const Attempt& now) {
                   .hold = is_refused ? HoldEffect{} : planned.hold,
                   .asked = planned.asked(),
                   .is_in_list = request.is_list,
-                  .previous = p == 0 ? nullptr : &request.payments[p - 1]});
+                  .previous = p == 0 ? nullptr : &request.payments[p - 1],
+                  .original_lsn = planned.original_lsn});
   }
 }
 

@@ -75,6 +75,7 @@ struct PlannedPayment {
   const PaymentTerms* terms;
   std::optional<Payment> made;  // if the book has chosen its postings or its amount
   HoldEffect hold{};
+  uint64_t original_lsn = 0;  // of a refund
 
   const Payment& payment() const { return made ? *made : *sent; }
   bool is_balancing() const { return terms->balanced != BalancedSide::none; }

@@ -95,6 +95,7 @@ Result<void> RequestPlan::plan_refund(PlannedPayment& planned, PlanSource& sourc
   Payment payment = *planned.sent;
   if (auto added = add_refund(*original, refund, payment, refunds->sums); !added) return added;
   planned.made = payment;
+  planned.original_lsn = original->position.lsn();
   return {};
 }
 

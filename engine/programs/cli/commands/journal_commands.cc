@@ -299,7 +299,7 @@ ExitCode list_lost_records(const JournalArguments& arguments, const Common& comm
     ++counts[record_kind_name(record.kind)];
     last = record.position;
     if (!csv) {
-      print(common.json ? json_line(record_json(record, *names)) : record_text(record, *names));
+      print(common.json ? json_line(cli::record_json(record, *names)) : record_text(record, *names));
       return;
     }
     for (const PaymentInfo& payment : api::payments_of(record)) csv->add(payment);

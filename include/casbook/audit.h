@@ -26,6 +26,7 @@ struct HistoryLine {
   Amount change = 0;           // of what is available in this account, netted
   Amount available_after = 0;  // of this account
   Amount held_change = 0;      // by a hold and its end; `change` and this is what it gained
+  std::optional<Amount> held_after{};  // absent only if this host cannot read that balance
 };
 
 struct AuditReport {

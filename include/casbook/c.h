@@ -124,6 +124,9 @@ typedef struct {
   char user[72];                           // the gateway's user who made it, or empty
   uint32_t flags, unused;  // as in casbook_request
   int64_t ttl_ms, asked;   // asked: a balancing payment's maximum, or a hold's new amount, or 0
+  char counterparty[136];  // the account in another group of a sharded deployment, or empty
+  // A history or statement sets these for its account. `held` is -1 if this host cannot tell it.
+  int64_t change, held_change, available, held;
 } casbook_payment_info;
 typedef struct {  // Any operation that has a payment ID. See <casbook/payment_request.h>.
   uint32_t size, kind, flags, unused;
@@ -160,6 +163,10 @@ typedef struct { uint32_t size, state; casbook_guard guard; int64_t remaining_ms
 const char* casbook_code_name(int code);
 // Returns the CASBOOK_RETRY_* value that says when to send the same request again after `code`.
 int casbook_code_retry(int code);
+// Returns 1 if a retry loop should continue, as during a restart or an election, and otherwise 0.
+int casbook_code_is_transient(int code);
+// Returns 1 if `code` proves that no attempt of the request was or will be executed, and otherwise 0.
+int casbook_code_settles(int code);
 // Returns the message of this thread's last failed call, or "". Its next failure overwrites it.
 const char* casbook_message(void);
 // Gets the details of this thread's last failed call. A successful call does not clear them.

@@ -88,6 +88,12 @@ CASBOOK_EXPORT int casbook_code_retry(int code) {
   return static_cast<int>(code == 0 ? Retry::never : code_retry(code_from(code)));
 }
 
+CASBOOK_EXPORT int casbook_code_is_transient(int code) {
+  return code != 0 && code_is_transient(code_from(code));
+}
+
+CASBOOK_EXPORT int casbook_code_settles(int code) { return code_settles(code_from(code)); }
+
 CASBOOK_EXPORT const char* casbook_message() { return last_failure.message; }
 
 CASBOOK_EXPORT int casbook_last_error(casbook_error* error) {

@@ -80,6 +80,7 @@ casbook_payment_info info_for_c(HandleTable& handles, const PaymentInfo& info) {
   put_id(ours.related, ours.whole_related, info.related.value);
   put_text(ours.reference, info.reference());
   put_text(ours.user, info.user());
+  put_text(ours.counterparty, info.counterparty.account.value.text());
   return ours;
 }
 

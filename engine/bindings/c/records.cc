@@ -23,6 +23,15 @@ casbook_hold_info hold_for_c(HandleTable& handles, const HoldInfo& hold) {
   return ours;
 }
 
+casbook_payment_info line_for_c(HandleTable& handles, const HistoryLine& line) {
+  casbook_payment_info ours = info_for_c(handles, line.payment);
+  ours.change = line.change;
+  ours.held_change = line.held_change;
+  ours.available = line.available_after;
+  ours.held = line.held_after.value_or(-1);
+  return ours;
+}
+
 }  // namespace
 
 extern "C" {
@@ -58,7 +67,7 @@ CASBOOK_EXPORT int casbook_history(casbook_book* book, casbook_account account, 
     given(each, "each");
     const auto lines = book_of(book).history(handles_of(book).from_c(account), {from}, limit);
     for (const HistoryLine& line : *lines) {
-      const casbook_payment_info info = info_for_c(handles_of(book), line.payment);
+      const casbook_payment_info info = line_for_c(handles_of(book), line);
       each(&info, context);
     }
   });
@@ -71,7 +80,7 @@ CASBOOK_EXPORT int casbook_history_array(casbook_book* book, casbook_account acc
   return answer([&] {
     const OutList out(payments, capacity, total, "payments");
     out.put(*book_of(book).history(handles_of(book).from_c(account), {from}, limit),
-            [&](const HistoryLine& line) { return info_for_c(handles_of(book), line.payment); });
+            [&](const HistoryLine& line) { return line_for_c(handles_of(book), line); });
   });
 }
 
@@ -105,8 +114,7 @@ CASBOOK_EXPORT int casbook_statement(casbook_book* book, casbook_account account
     const Out out(given(payments, "payments"), "payments");
     const StatementPage page = *book_of(book).statement(handles_of(book).from_c(account), options);
     *count = static_cast<uint32_t>(std::min<size_t>(page.lines.size(), capacity));
-    for (uint32_t i = 0; i < *count; ++i)
-      out.put(info_for_c(handles_of(book), page.lines[i].payment), i);
+    for (uint32_t i = 0; i < *count; ++i) out.put(line_for_c(handles_of(book), page.lines[i]), i);
     *next = page.next.value;
   });
 }

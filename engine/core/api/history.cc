@@ -3,6 +3,7 @@
 
 #include "api/book_impl.h"
 #include "api/forward/current_host.h"
+#include "api/held_balances.h"
 #include "api/history_client.h"
 #include "api/payment_search.h"
 #include "api/refusal.h"
@@ -16,7 +17,17 @@ namespace api {
 
 namespace {
 
-void complete_lines(const Core& core, std::vector<HistoryLine>& lines) {
+void complete_lines(const Core& core, Account account, std::vector<HistoryLine>& lines) {
+  add_held_balances(core, account, lines, [&](Position at) -> std::optional<Amount> {
+    if (at.lsn() >= log::log_floor(core.store))
+      if (const auto then = book::read_balances(core.store, core.tables, {&account, 1}, at))
+        return then->front().held;
+    const auto reply =
+        ask_history(core, {.kind = HistoryKind::held, .position = at, .account = account.index},
+                    StatementOptions{}.timeout);
+    if (!reply || reply->records.size() != 1) return std::nullopt;
+    return static_cast<Amount>(reply->records[0]);
+  });
   for (HistoryLine& line : lines) {
     book::add_ledgers(core.store, core.tables, line.payment);
     line.payment.incarnation = log::incarnation_if_settled(core.store, line.payment.position);
@@ -113,7 +124,7 @@ Result<std::vector<HistoryLine>> read_whole_history(const Core& core, Account ac
     const Position last = asked->page.next != Position{} ? asked->page.next : asked->end;
     next_lsn = std::max(next_lsn, last.lsn() + 1);
   }
-  complete_lines(core, lines);
+  complete_lines(core, account, lines);
   return lines;
 }
 
@@ -139,7 +150,9 @@ Result<StatementPage> Book::statement(Account account, const StatementOptions& o
   if (auto known = api::read_in(*core, core->accounts.info(account)); !known) return known.error();
   auto asked = api::read_in(*core, api::ask_page(*core, account, options));
   if (!asked) return asked.error();
-  api::complete_lines(*core, asked->page.lines);
+  if (options.newest_first) std::ranges::reverse(asked->page.lines);
+  api::complete_lines(*core, account, asked->page.lines);
+  if (options.newest_first) std::ranges::reverse(asked->page.lines);
   core->handles.stamp(asked->page.lines);
   return std::move(asked->page);
 }

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <span>
 
+#include <casbook/audit.h>
 #include <casbook/payment.h>
 
 #include "book/payment_kinds.h"
@@ -59,6 +60,16 @@ inline WideAmount available_change_of(const PaymentInfo& payment, uint32_t accou
 }
 inline Amount held_change_of(const PaymentInfo& payment, uint32_t account) {
   return payment.hold.account.index == account ? payment.hold.held_change : 0;
+}
+
+// Returns the view of an executed payment that statements, histories and subscriptions share, or
+// nothing if it has no posting to the account. api::add_held_balances() completes it.
+inline std::optional<HistoryLine> line_of(const PaymentInfo& payment, uint32_t account) {
+  for (uint32_t i = 0; i < payment.posting_count; ++i)
+    if (payment.postings[i].account.index == account)
+      return HistoryLine{payment, static_cast<Amount>(available_change_of(payment, account)),
+                         payment.available[i], held_change_of(payment, account)};
+  return std::nullopt;
 }
 
 }  // namespace casbook::book

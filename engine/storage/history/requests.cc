@@ -61,6 +61,14 @@ Result<HistoryReply> answer_page(Past& past, const HistoryRequest& request,
                                  const std::function<bool()>& must_stop) {
   if (request.account >= past.timeline().core().tables.account_count())
     return Code::account_missing;
+  if (request.kind == HistoryKind::held) {
+    const Account account{static_cast<uint32_t>(request.account), 0};
+    if (request.position.lsn() > past.end().lsn()) return Code::past_missing;
+    const auto then = past.read_balances({&account, 1}, request.position.lsn());
+    if (!then) return then.error();
+    return HistoryReply{
+        {then->accounts.empty() ? 0 : static_cast<uint64_t>(then->accounts[0].held)}};
+  }
   if (request.count_max == 0 || request.count_max > kStatementLinesMax)
     return base::bad_argument("count_max: expected 1 to " + std::to_string(kStatementLinesMax));
   const auto records = find_page_records(past, request);
@@ -97,8 +105,8 @@ Result<HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog,
     return HistoryReply{std::move(*words)};
   }
   if (request.book != api::BookMark::of(*catalog->core())) return Code::book_moved;
-  if (request.kind < HistoryKind::payment || request.kind > HistoryKind::catalog)
-    return base::bad_argument("kind: expected 1 to 4");
+  if (request.kind < HistoryKind::payment || request.kind > HistoryKind::held)
+    return base::bad_argument("kind: expected 1 to 5");
   const bool is_payment = request.kind == HistoryKind::payment;
   const bool needs_tail = !is_payment || request.position == Position{};
   auto timeline = std::make_unique<Timeline>(catalog);

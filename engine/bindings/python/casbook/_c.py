@@ -86,7 +86,8 @@ class PaymentInfo(Sized):
                        (c_uint64 * 2, "user_data"), (c_int64, "time_ms"), (Posting * 8, "postings"),
                        (c_char * 48, "id related"), (c_char * 144, "reference"), (c_uint64, "incarnation"),
                        (c_char * 136, "whole_id whole_related"), (c_char * 72, "user"),
-                       (c_uint32, "flags unused"), (c_int64, "ttl_ms asked"))
+                       (c_uint32, "flags unused"), (c_int64, "ttl_ms asked"), (c_char * 136, "counterparty"),
+                       (c_int64, "change held_change available held"))
 
 
 class Request(Sized):
@@ -136,6 +137,8 @@ def _declare(name: str, result: Any, *arguments: Any) -> Any:
 
 code_name = _declare("code_name", c_char_p, c_int)
 _code_retry = _declare("code_retry", c_int, c_int)
+_code_is_transient = _declare("code_is_transient", c_int, c_int)
+code_settles = _declare("code_settles", c_int, c_int)
 _message = _declare("message", c_char_p)
 _last_error = _declare("last_error", c_int, POINTER(LastError))
 
@@ -148,7 +151,8 @@ def make_error(number: int, message: bytes, details: LastError | Result) -> Erro
     code = code_name(number).decode()
     accounts_missed += code == "account_missing"
     retry = Retry(_code_retry(number))
-    error = class_of(code, number, retry)(message.decode(errors="replace"))
+    kind = class_of(code, number, _code_is_transient(number), code_settles(number))
+    error = kind(message.decode(errors="replace"))
     error.code, error.number, error.retry = code, number, retry
     error.position = details.position
     error.recorded, error.replayed = bool(details.recorded), bool(details.replayed)

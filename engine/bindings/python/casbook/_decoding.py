@@ -54,7 +54,17 @@ def decode_payment(book: Attachment, info: _c.PaymentInfo) -> PaymentInfo:
     decoded.closes_account = bool(info.flags & _c.CLOSES_ACCOUNT)
     decoded.asked = info.asked or None
     decoded.ttl = _seconds(info.ttl_ms) or None
+    decoded.counterparty = _c.decoded(info.counterparty) or None
     return decoded
+
+
+def decode_line(book: Attachment, info: _c.PaymentInfo) -> PaymentInfo:
+    line = decode_payment(book, info)
+    line.amount = info.change + info.held_change
+    line.held_change = info.held_change
+    line.available = info.available
+    line.held = info.held if info.held >= 0 else None
+    return line
 
 
 def _id_of(book: Attachment, account: _c.Account) -> str:

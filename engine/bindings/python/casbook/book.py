@@ -10,7 +10,7 @@ from typing import Any, Callable, Iterable, Sequence
 from . import _c
 from ._arguments import INT64, POSITIVE, UINT32, UINT64, Amount, Duration, Id, identifier, milliseconds, text, whole
 from ._attachment import Attachment, account_text
-from ._decoding import decode_account, decode_hold, decode_payment, decode_receipt, decode_result
+from ._decoding import decode_account, decode_hold, decode_line, decode_payment, decode_receipt, decode_result
 from ._encoding import Until, encode_limits, encode_payment, encode_request, encode_until
 from .errors import BadArgument, Error, Refused
 from .lease import Lease, WaitingRoom
@@ -290,7 +290,7 @@ class Book:
         book = self._attached()
         query = book.find(account), whole(start, "start", UINT64), whole(limit, "limit", UINT32)
         found = _fetch_list(_c.PaymentInfo, _c.history_array, book, *query, expected=min(limit, _LIST_CAPACITY))
-        return [decode_payment(book, info) for info in found]
+        return [decode_line(book, info) for info in found]
 
     def statement(self, account: AccountId, *, from_ms: int = 0, to_ms: int = 0, newest_first: bool = False,
                   cursor: int | None = None, limit: int = 100, timeout: Duration = 5) -> StatementPage:
@@ -306,7 +306,7 @@ class Book:
         found = _make_array(_c.PaymentInfo, limit + _LINKED_MAX)
         count, following = ctypes.c_uint32(), ctypes.c_uint64()
         _c.statement(book.handle, book.find(account), query, found, len(found), count, following)
-        return StatementPage([decode_payment(book, info) for info in found[:count.value]], following.value or None)
+        return StatementPage([decode_line(book, info) for info in found[:count.value]], following.value or None)
 
     def find_payment(self, id: Id, *, position: int | None = None, timeout: Duration = 5) -> PaymentInfo:
         """Returns a payment of any age, from the daemon's history if the record ring has lost it.

@@ -86,25 +86,21 @@ class LeaseLost(Error):
     code, number, retry = "lease_expired", 121, Retry.AFTER_CHANGE
 
 
-# Something has to change before these clear, but a daemon, an election or the passing of time usually does that.
-_CLEARED_BY_WAITING = {"not_leader", "payment_window_full", "book_missing", "book_moved", "not_served"}
-# These are final, but do not mean that nothing was paid under the ID.
-_INCONCLUSIVE = {"payment_conflict", "payment_too_old"}
 _FIRST_FAILURE_NUMBER = 200
 
 
-def class_of(code: str, number: int, retry: Retry) -> type[Error]:
+def class_of(code: str, number: int, is_transient: bool, settles: bool) -> type[Error]:
     """Returns the class of the exception for an error code."""
     if code == "bad_argument":
         return BadArgument
     if code == "outcome_unknown":
         return OutcomeUnknown
-    is_transient = retry is Retry.NOW or code in _CLEARED_BY_WAITING
     if number >= _FIRST_FAILURE_NUMBER:
         return Unreachable if is_transient else Failure
     if is_transient:
         return Unavailable
-    return Declined if retry is Retry.NEVER and code not in _INCONCLUSIVE else Refused
+    # After a conflict, a different payment may have been paid under the ID.
+    return Declined if settles and code != "payment_conflict" else Refused
 
 
 if not TYPE_CHECKING:

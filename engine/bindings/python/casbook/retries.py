@@ -10,7 +10,8 @@ from contextvars import ContextVar
 from typing import Awaitable, Callable, Hashable, Iterator, TypeVar, cast
 
 from ._arguments import Duration, milliseconds
-from .errors import BadArgument, Error, OutcomeUnknown, Refused, Retry, Transient
+from ._c import code_settles
+from .errors import BadArgument, Error, OutcomeUnknown, Retry, Transient
 
 T = TypeVar("T")
 
@@ -102,7 +103,7 @@ class _Attempts:
             self._unknown = error
         is_transient = isinstance(error, Transient) or error.retry is Retry.NOW
         if not is_transient or time.monotonic() >= self._deadline:
-            if self._unknown is None or self._unknown is error or _settles_outcome(error):
+            if self._unknown is None or self._unknown is error or code_settles(error.number):
                 raise error
             raise self._unknown from error
         if error.code == "book_moved":
@@ -110,8 +111,3 @@ class _Attempts:
         pause = self._pause
         self._pause = min(2 * pause, 0.5)
         return random.uniform(pause / 2, pause)
-
-
-def _settles_outcome(error: Error) -> bool:
-    """Returns whether the error shows that no earlier attempt has executed the same request."""
-    return isinstance(error, Refused) and error.retry is Retry.NEVER and error.code != "payment_too_old"

@@ -120,6 +120,10 @@ class PaymentInfo(_PaymentFields):
     `user` is the gateway's user who made the payment, or an empty string.
     `keeps_hold`, `balanced`, `closes_account` and `ttl` (in seconds) are as in Request.
     `asked` is the maximum of a balancing payment, or the new amount of a changed hold.
+    `counterparty` is the account in another group of a sharded deployment.
+
+    In a history or a statement, `amount` is what the account has gained, and `held_change` is the change of its
+    held money. `available` and `held` are its balances afterwards. `held` is None if this host cannot tell it.
 
     A refund needs these attributes, and pickle keeps them. If you store the fields yourself, store
     vars(info) too, and assign the attributes afterwards.
@@ -132,6 +136,11 @@ class PaymentInfo(_PaymentFields):
     closes_account: bool = False
     asked: int | None = None
     ttl: float | None = None
+    counterparty: str | None = None
+    amount: int | None = None
+    held_change: int | None = None
+    available: int | None = None
+    held: int | None = None
 
 
 class StatementPage(NamedTuple):

@@ -194,19 +194,9 @@ Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, co
 
 void append_history(const Tables& tables, const log::Record& record, Account account,
                     std::vector<HistoryLine>& lines) {
-  const Unit unit = tables.account(account.index);
-  const log::Change* const available = find_change(record, unit, kAvailable);
-  if (!available) return;
-  uint64_t before = available->old_value;
-  for (const PaymentInfo& payment : read_payments(tables, record)) {
-    uint32_t i = 0;
-    while (i < payment.posting_count && payment.postings[i].account.index != account.index) ++i;
-    if (i == payment.posting_count) continue;
-    const auto after = static_cast<uint64_t>(payment.available[i]);
-    lines.push_back({payment, static_cast<Amount>(after - before), payment.available[i],
-                     held_change_of(payment, account.index)});
-    before = after;
-  }
+  if (!find_change(record, tables.account(account.index), kAvailable)) return;
+  for (const PaymentInfo& payment : read_payments(tables, record))
+    if (const auto line = line_of(payment, account.index)) lines.push_back(*line);
 }
 
 Result<std::vector<HistoryLine>> read_history(const commit::Store& store, const Tables& tables,

@@ -54,7 +54,7 @@ struct Condition {
   uint64_t round = 0;                  // the round that must confirm this host as the leader, or 0
   bool is_forwarded = false;           // the promise resolves in time, even if the file is replaced
   bool is_lasting = false;             // once durable, the answer holds even without its round
-  int64_t began_ns = 0;     // when the request was run, if its wait is to be measured
+  int64_t began_ns = 0;                // when the request was run, if its wait is to be measured
   RepeatSpan repeat{};
 
   bool is_immediate() const { return level == Level::memory && !promise && round == 0; }

@@ -1,5 +1,6 @@
 // The searches of RemoteService for payments.
 #include "client/remote_service.h"
+#include "support/notices.h"
 
 namespace casbook::client {
 
@@ -161,14 +162,9 @@ Result<void> RemoteService::search_payments(const service::PaymentQuery& query,
                                             const service::PaymentSink& sink) {
   if (auto single = refuse_if_sharded("casbook payment search"); !single) return single;
   GatewayRequest request{{"CASBOOK.SEARCH"}};
-  std::optional<Account> account;
   if (query.id) request.words.insert(request.words.end(), {"ID", query.id->value.text()});
-  if (query.account) {
-    const auto found = find_account(*query.account);
-    if (!found) return found.error();
-    account = *found;
+  if (query.account)
     request.words.insert(request.words.end(), {"ACCOUNT", query.account->value.text()});
-  }
   const auto read = [this](const ReplyPart& page) {
     std::vector<PaymentInfo> payments;
     for (const ReplyPart& payment : page["payments"].items()) {
@@ -178,7 +174,7 @@ Result<void> RemoteService::search_payments(const service::PaymentQuery& query,
     return payments;
   };
   const auto take = [&](const std::vector<PaymentInfo>& payments, bool is_first, bool) {
-    if (is_first) sink.begin(account);
+    if (is_first) sink.begin();
     return std::ranges::all_of(payments, std::cref(sink.add));
   };
   return read_period(client_, request, query.period, read, take);
@@ -206,6 +202,59 @@ Result<void> RemoteService::read_statement(const AccountId& id, const service::A
   };
   return read_period(client_, {{"CASBOOK.MOVEMENTS", id.value.text()}, slot_of(id)}, period, read,
                      take);
+}
+
+Result<std::vector<HistoryLine>> RemoteService::read_history(Account account, Position from,
+                                                             uint32_t count_max) {
+  const AccountId id = directory_.entry(account).id;
+  std::vector<HistoryLine> lines;
+  for (bool has_more = count_max != 0; has_more;) {
+    const size_t count = std::min<size_t>(count_max - lines.size(), kStatementLinesMax);
+    const GatewayRequest request{
+        .words = {"CASBOOK.HISTORY", id.value.text(), "COUNT", std::to_string(count), "DETAILS",
+                  std::to_string(from.lsn())},
+        .slot = slot_of(id),
+        .is_search = true};
+    const auto read = read_reply(client_.call(request), [&](ReplyPart page) {
+      if (!page["gaps"].text().empty()) notify_user("warning: " + page["gaps"].text());
+      for (const ReplyPart& part : page["payments"].items())
+        if (const auto line = book::line_of(directory_.read_payment_details(part), account.index);
+            part.expect(line.has_value()))
+          lines.push_back(*line);
+      return page["payments"].items().size();
+    });
+    if (!read) return read.error();
+    has_more = *read >= count && lines.size() < count_max;
+    if (has_more) from = {lines.back().payment.position.value + 1};
+  }
+  return lines;
+}
+
+Result<BookSnapshot> RemoteService::read_past_balances(
+    std::span<const service::AccountReading> accounts, service::AskedMoment at) {
+  std::vector<std::string> ids;
+  for (const auto& account : accounts) ids.push_back(account.info.id.value.text());
+  BookSnapshot then;
+  for (const std::string& list : join_lists(ids)) {
+    const uint64_t moment = at.before_ms ? std::max<int64_t>(*at.before_ms, 1) : at.position.value;
+    const GatewayRequest request{
+        .words = {"CASBOOK.BALANCESAT", list, at.before_ms ? "TO" : "POSITION",
+                  std::to_string(moment)},
+        .slot = slot_of(accounts[0].info.id),
+        .is_search = true};
+    const auto position = read_reply(client_.call(request), [&](ReplyPart reply) {
+      for (const ReplyPart& one : reply["balances"].items()) {
+        const uint32_t scale = one.at(1).scale();
+        then.accounts.push_back({directory_.handle_of(one.at(0).id<AccountId>()),
+                                 one.at(1).amount(scale), one.at(2).amount(scale)});
+      }
+      return reply["position"].position();
+    });
+    if (!position) return position.error();
+    then.position = *position;
+    if (*position != Position{}) at = {*position};
+  }
+  return then;
 }
 
 }  // namespace casbook::client

@@ -156,7 +156,10 @@ Result<std::vector<Receipt>> RemoteService::submit(service::RequestStep requests
   if (!reply) {
     Error error = read_refusal(reply.error(), requests);
     add_looked_up_facts(error, requests[error.payment.value_or(0)]);
-    return is_list && requests.size() == 1 && error.posting ? service::at_member(error, 0) : error;
+    const bool is_of_member = base::proof_of(error.code) != base::Proof::nothing ||
+                              error.code == Code::payment_missing ||
+                              error.code == Code::past_missing || error.code == Code::overrun;
+    return is_list && requests.size() == 1 && is_of_member ? service::at_member(error, 0) : error;
   }
   return read_receipts(reply, [&](ReplyPart all) {
     std::vector<Receipt> receipts;

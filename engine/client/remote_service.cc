@@ -254,9 +254,12 @@ Payment RemoteService::with_book_handles(const Payment& payment) const {
 
 Result<service::BalanceReading> RemoteService::read_balance(const AccountId& id,
                                                             const service::BalanceQuery& query) {
-  CASBOOK_ASSERT(query.at.is_now());
   const auto account = read_account(id);
   if (!account) return account.error();
+  if (!query.at.is_now()) {
+    const auto then = service::only_balance_of(read_past_balances({&*account, 1}, query.at));
+    return then ? Result(service::BalanceReading{account->info.account, *then}) : then.error();
+  }
   if (!query.is_linearizable)
     return service::BalanceReading{account->info.account, account->balance};
   const auto reply =
@@ -295,13 +298,22 @@ Result<std::vector<service::AccountReading>> RemoteService::read_all_accounts(
 
 Result<void> RemoteService::list_accounts(const service::AccountQuery& query,
                                           const service::AccountSink& sink) {
-  CASBOOK_ASSERT(query.at.is_now());
   if (auto single = refuse_if_sharded("casbook account list"); !single) return single;
   auto accounts = read_all_accounts(query);
   for (uint32_t i = 1; i < kListingTriesMax && !accounts && accounts.error().code == Code::overrun;
        ++i)
     accounts = read_all_accounts(query);
   if (!accounts) return accounts.error();
+  if (!query.at.is_now()) {
+    const auto then = read_past_balances(*accounts, query.at);
+    if (!then) return then.error();
+    std::map<uint32_t, Balance> open;
+    for (const AccountBalance& one : then->accounts)
+      open[one.account.index] = {one.available, one.held, then->position};
+    std::erase_if(*accounts,
+                  [&](const auto& one) { return !open.contains(one.info.account.index); });
+    for (auto& account : *accounts) account.balance = open[account.info.account.index];
+  }
   sink.begin();
   for (const service::AccountReading& account : *accounts)
     if (!sink.add(account)) break;

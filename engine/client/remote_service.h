@@ -42,6 +42,8 @@ class RemoteService final : public service::LedgerService {
   Result<uint64_t> find_hold_content(const PaymentId& id) override;
   Result<void> search_payments(const service::PaymentQuery& query,
                                const service::PaymentSink& sink) override;
+  Result<std::vector<HistoryLine>> read_history(Account account, Position from,
+                                                uint32_t count_max) override;
   Result<void> read_statement(const AccountId& id, const service::AskedPeriod& period,
                               const service::StatementSink& sink) override;
   Result<void> check_answered() const override;
@@ -128,6 +130,8 @@ class RemoteService final : public service::LedgerService {
 
   service::AccountReading remember_account(const ReplyPart& reply);
   void read_ahead();
+  Result<BookSnapshot> read_past_balances(std::span<const service::AccountReading> accounts,
+                                          service::AskedMoment at);
   Result<std::vector<service::AccountReading>> read_all_accounts(
       const service::AccountQuery& query);
 

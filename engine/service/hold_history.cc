@@ -32,7 +32,7 @@ std::optional<HoldInfo> find_hold_of(LedgerService& book, const PaymentInfo& pla
     return false;
   };
   // The payment is shown without the state if the history cannot be read.
-  (void)book.search_payments({.id = placing.id}, {[](std::optional<Account>) {}, take});
+  (void)book.search_payments({.id = placing.id}, {[] {}, take});
   return ended;
 }
 

@@ -57,8 +57,8 @@ struct PaymentQuery {
 };
 
 struct PaymentSink {
-  std::function<void(std::optional<Account> account)> begin;
-  std::function<bool(const PaymentInfo&)> add;  // may get more than the query asks for
+  std::function<void()> begin;
+  std::function<bool(const PaymentInfo&)> add;
 };
 
 // What the book has stored under a payment ID.
@@ -124,6 +124,9 @@ class LedgerService {
   }
   virtual Result<PaymentReport> report_payment(const api::PaymentSelector& selector) = 0;
   virtual Result<void> search_payments(const PaymentQuery& query, const PaymentSink& sink) = 0;
+  // Works like read_account_history(), and warns of gaps.
+  virtual Result<std::vector<HistoryLine>> read_history(Account account, Position from,
+                                                        uint32_t count_max) = 0;
   virtual Result<void> read_statement(const AccountId& id, const AskedPeriod& period,
                                       const StatementSink& sink) = 0;
 

@@ -4,6 +4,8 @@
 #include "api/forward/current_host.h"
 #include "base/assert.h"
 #include "service/asked_to_write.h"
+#include "service/history/account_history.h"
+#include "support/notices.h"
 
 namespace casbook::service {
 
@@ -16,12 +18,6 @@ Result<Balance> read_ring_balance(const Book& book, Account account, Position at
   auto balances = book.balances({&account, 1}, at);
   if (!balances) return balances.error();
   return balances->front();
-}
-
-Result<Balance> only_balance_of(const Result<BookSnapshot>& then) {
-  if (!then) return then.error();
-  if (then->accounts.empty()) return Balance{.position = then->position};  // opened later
-  return Balance{then->accounts[0].available, then->accounts[0].held, then->position};
 }
 
 }  // namespace
@@ -99,10 +95,9 @@ Result<BalanceReading> LocalService::read_balance(const AccountId& id, const Bal
   auto balance = read_ring_balance(book_, *account, at);
   const bool has_left_ring = !balance && balance.error().code == Code::overrun;
   if (query.at.before_ms || (has_left_ring && !query.at.is_now())) {
-    if (const auto route = book_.route(id); route && route->group != 0)
-      if (auto served = check_served_at(name_, directory_, id, query.at); !served)
-        return served.error();
-    balance = only_balance_of(read_past_balances(name_, directory_, {&*account, 1}, query.at));
+    const auto route = book_.route(id);
+    balance = only_balance_of(read_past_balances(name_, directory_, {&*account, 1}, query.at,
+                                                 route && route->group != 0 ? &id : nullptr));
   }
   if (!balance) return balance.error();
   const bool is_plain = !query.is_linearizable && query.at.is_now();
@@ -199,14 +194,13 @@ Result<void> LocalService::search_payments(const PaymentQuery& query, const Paym
   }
   const auto period = find_period(*past, query.period);
   if (!period) return period.error();
-  sink.begin(account);
-  const auto take = [&](const LogRecord& record) {
-    return std::ranges::all_of(api::payments_of(record), std::cref(sink.add));
-  };
-  const auto read = query.id  ? past->read_records_of(*query.id, *period, take)
-                    : account ? past->read_records_of(*account, *period, take)
-                              : past->read_records(*period, take);
-  return read ? read : explain_past(*past, read.error());
+  sink.begin();
+  const PaymentSearch search{query.id, account};
+  return search.read(*past, period->period, [&](const LogRecord& record) {
+    return std::ranges::all_of(api::payments_of(record), [&](const PaymentInfo& payment) {
+      return !search.takes(payment) || sink.add(payment);
+    });
+  });
 }
 
 Result<void> LocalService::read_statement(const AccountId& id, const AskedPeriod& period,
@@ -217,12 +211,19 @@ Result<void> LocalService::read_statement(const AccountId& id, const AskedPeriod
   if (!account) return account.error();
   const auto records = find_period(*past, period);
   if (!records) return records.error();
-  const auto before = past->read_balances({&*account, 1}, records->after);
-  if (!before) return explain_past(*past, before.error());
-  const auto opening = before->accounts.empty() ? AccountBalance{*account} : before->accounts[0];
-  sink.begin(opening, !period.from_ms && records->after != 0);
-  const auto read = past->read_movements(opening, *records, sink.add);
+  const auto opening = read_opening(*past, *account, records->period);
+  if (!opening) return opening.error();
+  sink.begin(*opening, !period.from_ms && records->period.after != 0);
+  const auto read = past->read_movements(*opening, records->period, sink.add);
   return read ? read : explain_past(*past, read.error());
+}
+
+Result<std::vector<HistoryLine>> LocalService::read_history(Account account, Position from,
+                                                            uint32_t count_max) {
+  auto history = read_account_history(book_, account, from, count_max);
+  if (!history) return history.error();
+  if (!history->gaps.empty()) notify_user("warning: " + describe_omissions(*history));
+  return std::move(history->lines);
 }
 
 Result<void> LocalService::check_answered() const { return failure_; }

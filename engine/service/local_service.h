@@ -36,6 +36,8 @@ class LocalService final : public LedgerService {
   std::unique_ptr<KnownIds> open_known_ids() override;
   Result<AccountReading> recall_account(Account account) override;
   Result<void> search_payments(const PaymentQuery& query, const PaymentSink& sink) override;
+  Result<std::vector<HistoryLine>> read_history(Account account, Position from,
+                                                uint32_t count_max) override;
   Result<void> read_statement(const AccountId& id, const AskedPeriod& period,
                               const StatementSink& sink) override;
   Result<void> check_answered() const override;

@@ -12,6 +12,7 @@
 
 #include "base/error.h"
 #include "base/quote.h"
+#include "base/visible_text.h"
 
 namespace casbook {
 
@@ -23,6 +24,23 @@ constexpr char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char
 constexpr bool is_keyword(std::string_view word, std::string_view keyword) {
   return std::equal(word.begin(), word.end(), keyword.begin(), keyword.end(),
                     [](char sent, char known) { return to_lower(sent) == known; });
+}
+
+// Writes a byte that is not UTF-8 as \xe4, and likewise a backslash before an x, so that different
+// texts stay different.
+inline std::string as_utf8(std::string_view bytes) {
+  std::string text;
+  while (!bytes.empty()) {
+    const size_t length = base::first_character(bytes).bytes;
+    if (bytes.starts_with("\\x"))
+      text += "\\x5c";
+    else if (length == 0)
+      text += base::visible(bytes.substr(0, 1));
+    else
+      text += bytes.substr(0, length);
+    bytes.remove_prefix(std::max<size_t>(length, 1));
+  }
+  return text;
 }
 
 template <class Integer>

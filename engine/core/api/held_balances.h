@@ -16,15 +16,18 @@ inline std::optional<Amount> peek_held(const Core& core, Account account, Positi
   return now.version <= at.value ? std::optional(static_cast<Amount>(now.value)) : std::nullopt;
 }
 
+// The holds that arrive with a slot change a held balance without a payment.
+inline Position find_last_move(const Core& core, Account account) {
+  const book::SlotTable slots(core.store);
+  if (!slots.head().is_placed()) return {};
+  return slots.changed_at(slot_of(AccountId{core.accounts.id_at(account.index)}));
+}
+
 // Sets `held_after` of consecutive lines of the account, which are oldest first. It calls `read`
 // only for the last position, unless the account's slot has moved since the first.
 inline void add_held_balances(const Core& core, Account account, std::span<HistoryLine> lines,
                               const std::function<std::optional<Amount>(Position)>& read) {
-  const book::SlotTable slots(core.store);
-  const Position moved =
-      slots.head().is_placed()
-          ? slots.changed_at(slot_of(AccountId{core.accounts.id_at(account.index)}))
-          : Position{};
+  const Position moved = find_last_move(core, account);
   std::optional<Amount> held;
   Position later;
   for (auto line = lines.rbegin(); line != lines.rend(); ++line) {

@@ -7,46 +7,15 @@ namespace casbook::cli {
 
 namespace {
 
-struct UrlCommand {
-  std::string_view name;
-  const char* local_option = nullptr;  // needs a book of this host
-};
-
-constexpr UrlCommand kUrlCommands[] = {{"pay"},
-                                       {"refund"},
-                                       {"apply"},
-                                       {"balance", "--at"},
-                                       {"statement"},
-                                       {"payment link"},
-                                       {"payment show"},
-                                       {"payment search"},
-                                       {"hold place"},
-                                       {"hold capture"},
-                                       {"hold change"},
-                                       {"hold void"},
-                                       {"hold show"},
-                                       {"hold list"},
-                                       {"account open"},
-                                       {"account show"},
-                                       {"account list", "--at"},
-                                       {"account set"},
-                                       {"account freeze"},
-                                       {"account unfreeze"},
-                                       {"account close"},
-                                       {"account reopen"},
-                                       {"ledger open"},
-                                       {"ledger list"},
-                                       {"lease list"},
-                                       {"config show"},
-                                       {"config get"},
-                                       {"config history", "--all"}};
-
-const UrlCommand* find_url_command(const CLI::App& command) {
-  const std::string name = full_name(command);
-  for (const UrlCommand& known : kUrlCommands)
-    if (name == "casbook " + std::string(known.name)) return &known;
-  return nullptr;
-}
+// clang-format off
+constexpr std::string_view kUrlCommands[] = {
+    "pay", "refund", "apply", "balance", "statement", "history",
+    "payment link", "payment show", "payment search",
+    "hold place", "hold capture", "hold change", "hold void", "hold show", "hold list",
+    "account open", "account show", "account list", "account set",
+    "account freeze", "account unfreeze", "account close", "account reopen",
+    "ledger open", "ledger list", "lease list", "config show", "config get", "config history"};
+// clang-format on
 
 // Returns where the login or host of a gateway's URL begins in the text, or npos.
 size_t find_gateway_url(std::string_view text) {
@@ -68,11 +37,11 @@ bool is_option_given(const CLI::App& command, const char* name) {
 }  // namespace
 
 void describe_gateway_urls(CLI::App& root) {
-  for (const UrlCommand& known : kUrlCommands) {
-    const size_t space = known.name.find(' ');
-    CLI::App* command = root.get_subcommand(std::string(known.name.substr(0, space)));
-    if (space != known.name.npos)
-      command = command->get_subcommand(std::string(known.name.substr(space + 1)));
+  for (const std::string_view known : kUrlCommands) {
+    const size_t space = known.find(' ');
+    CLI::App* command = root.get_subcommand(std::string(known.substr(0, space)));
+    if (space != known.npos)
+      command = command->get_subcommand(std::string(known.substr(space + 1)));
     command->get_option("BOOK")->description("Name of the book, or URL of a gateway");
   }
 }
@@ -84,12 +53,12 @@ Result<void> check_gateway_url(const CLI::App& command) {
   const std::string& first = positionals[0]->results()[0];
   const bool is_book = positionals[0]->get_name() == "BOOK";
   if (is_book ? !is_url(first) : find_gateway_url(first) == first.npos) return {};
-  const UrlCommand* const known = find_url_command(command);
-  if (!known)
+  const std::string name = full_name(command).substr(std::strlen("casbook "));
+  if (std::ranges::count(kUrlCommands, name) == 0)
     return base::bad_argument(positionals[0]->get_name() + ": expected no URL, because " +
                               full_name(command) +
                               " does not work through a gateway. Run it on a host of the book");
-  for (const char* const option : {"--dir", known->local_option})
+  for (const char* const option : {"--dir", name == "config history" ? "--all" : nullptr})
     if (option && is_option_given(command, option))
       return base::bad_argument(
           std::string(option) +

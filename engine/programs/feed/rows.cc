@@ -3,29 +3,13 @@
 #include <cinttypes>
 #include <utility>
 
-#include "base/visible_text.h"
 #include "book/accounts/payment_record.h"
 #include "support/time_text.h"
+#include "support/words.h"
 
 namespace casbook::feed {
 
 namespace {
-
-// Escapes invalid UTF-8 bytes as in \xe4, and also a literal \x, so distinct IDs stay distinct.
-std::string as_utf8(std::string_view bytes) {
-  std::string text;
-  while (!bytes.empty()) {
-    const size_t length = base::first_character(bytes).bytes;
-    if (bytes.starts_with("\\x"))
-      text += "\\x5c";
-    else if (length == 0)
-      text += base::visible(bytes.substr(0, 1));
-    else
-      text += bytes.substr(0, length);
-    bytes.remove_prefix(std::max<size_t>(length, 1));
-  }
-  return text;
-}
 
 Json cell_of(const ExternalId& id) {
   return id.kind() == ExternalId::Kind::none ? Json() : Json(as_utf8(id.text()));

@@ -1,11 +1,13 @@
 #include "service/history/account_history.h"
 
 #include "api/book_impl.h"
+#include "api/held_balances.h"
 #include "api/history_client.h"
 #include "api/refusal.h"
 #include "base/assert.h"
 #include "book/accounts/reading.h"
 #include "history/account_page.h"
+#include "history/balances.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 
@@ -54,7 +56,43 @@ Result<AccountHistory> read_from_disk(const std::shared_ptr<api::Core>& core, Ac
   return history;
 }
 
+using HeldBalances = std::map<uint32_t, std::optional<Amount>>;
+
+// Leaves out what it cannot read.
+HeldBalances read_held(const std::shared_ptr<api::Core>& core, std::span<const Account> accounts,
+                       Position at) {
+  HeldBalances held;
+  if (accounts.empty()) return held;
+  const auto recent = at.lsn() < log::log_floor(core->store)
+                          ? Code::overrun
+                          : book::read_balances(core->store, core->tables, accounts, at);
+  for (size_t i = 0; recent && i < accounts.size(); ++i)
+    held[accounts[i].index] = (*recent)[i].held;
+  if (past::Timeline timeline(core); !recent && timeline.open(past::Timeline::Tail::omitted))
+    if (const auto then = past::find_balances(timeline, accounts, at.lsn()))
+      for (const AccountBalance& one : then->accounts) held[one.account.index] = one.held;
+  return held;
+}
+
 }  // namespace
+
+void add_held_balances(const std::shared_ptr<api::Core>& core, LinesOfAccounts& accounts,
+                       Position last) {
+  std::vector<Account> changed;
+  for (const auto& [index, lines] : accounts)
+    if (!api::peek_held(*core, {index, 0}, last) &&
+        api::find_last_move(*core, {index, 0}) < lines.back().payment.position)
+      changed.push_back({index, 0});
+  HeldBalances at_last = read_held(core, changed, last);
+  for (auto& entry : accounts) {
+    const Account account{entry.first, 0};
+    api::add_held_balances(*core, account, entry.second, [&](Position at) {
+      const auto known =
+          at == entry.second.back().payment.position ? at_last[account.index] : std::nullopt;
+      return known ? known : read_held(core, {&account, 1}, at)[account.index];
+    });
+  }
+}
 
 Result<AccountHistory> read_account_history(const Book& book, Account account, Position from,
                                             uint32_t count_max) {
@@ -63,12 +101,16 @@ Result<AccountHistory> read_account_history(const Book& book, Account account, P
       past::intersect(past::find_account_records(*core, account.index), {from.lsn(), UINT64_MAX});
   const bool is_journaled = log::is_journaled(core->store);
   if (records.is_empty()) return api::read_in(*core, Result(AccountHistory{}));
-  if (!is_journaled || records.first >= log::log_floor(core->store)) {
-    auto recent = read_from_ring(*core, account, records, count_max);
-    if (!is_journaled || (recent && recent->gaps.empty()))
-      return api::read_in(*core, std::move(recent));
-  }
-  return api::read_in(*core, read_from_disk(core, account, records, count_max));
+  const bool may_be_in_ring = !is_journaled || records.first >= log::log_floor(core->store);
+  auto history =
+      may_be_in_ring ? read_from_ring(*core, account, records, count_max) : Code::overrun;
+  if (is_journaled && !(history && history->gaps.empty()))
+    history = read_from_disk(core, account, records, count_max);
+  if (history && history->gaps.empty())
+    api::add_held_balances(*core, account, history->lines, [&](Position at) {
+      return read_held(core, {&account, 1}, at)[account.index];
+    });
+  return api::read_in(*core, std::move(history));
 }
 
 std::string describe_omissions(const AccountHistory& history) {

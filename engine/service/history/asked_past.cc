@@ -1,6 +1,7 @@
 #include "service/history/asked_past.h"
 
 #include "base/error.h"
+#include "book/posting_sums.h"
 #include "support/notices.h"
 
 namespace casbook::service {
@@ -33,32 +34,47 @@ void warn_of_omissions(const std::string& gaps, Position durable_end) {
                 " are omitted because they are not durable yet");
 }
 
-Result<past::Period> find_period(past::Past& past, const AskedPeriod& asked) {
+Result<PeriodBounds> find_period(past::Past& past, const AskedPeriod& asked) {
   if (auto checked = check_period(asked); !checked) return checked.error();
   auto period = past.find_period(asked.from_ms, asked.to_ms);
   if (!period) return explain_past(past, period.error());
   const bool is_behind_gap = !asked.from_ms && period->after != 0;
-  warn_of_omissions(is_behind_gap ? describe_gaps(past) : "",
-                    find_omitted_tail(past, period->until));
-  return period;
+  PeriodBounds bounds{*period, is_behind_gap ? describe_gaps(past) : "",
+                      find_omitted_tail(past, period->until)};
+  warn_of_omissions(bounds.gaps, bounds.durable_end);
+  return bounds;
 }
 
-Result<void> check_served_at(const std::string& book, const std::string& directory,
-                             const AccountId& account, const AskedMoment& at) {
-  auto past = past::Past::open(book, directory);
-  if (!past) return past.error();
-  const auto lsn = find_lsn(*past, at);
-  const auto served = lsn ? past->check_served(account, *lsn) : lsn.error();
-  return served ? served : explain_past(*past, served.error());
+bool PaymentSearch::takes(const PaymentInfo& payment) const {
+  return payment.executed && (!id || payment.id == *id || payment.related == *id) &&
+         (!account || book::line_of(payment, account->index));
+}
+
+Result<void> PaymentSearch::read(past::Past& past, past::Period period,
+                                 const past::Past::RecordSink& sink) const {
+  const auto done = id        ? past.read_records_of(*id, period, sink)
+                    : account ? past.read_records_of(*account, period, sink)
+                              : past.read_records(period, sink);
+  return done ? done : explain_past(past, done.error());
+}
+
+Result<AccountBalance> read_opening(past::Past& past, Account account, past::Period period) {
+  const auto before = past.read_balances({&account, 1}, period.after);
+  if (!before) return explain_past(past, before.error());
+  return before->accounts.empty() ? AccountBalance{account} : before->accounts[0];
 }
 
 Result<BookSnapshot> read_past_balances(const std::string& book, const std::string& directory,
-                                        std::span<const Account> accounts, const AskedMoment& at) {
+                                        std::span<const Account> accounts, const AskedMoment& at,
+                                        const AccountId* served) {
   auto past = past::Past::open(book, directory);
   // A caller that may not read the journal learns of a position what the ring says.
   if (!past && !at.before_ms) return base::error_of(Code::overrun, base::cause_of(past.error()));
   if (!past) return past.error();
   const auto lsn = find_lsn(*past, at);
+  if (lsn && served)
+    if (auto here = past->check_served(*served, *lsn); !here)
+      return explain_past(*past, here.error());
   if (lsn && at.before_ms) warn_of_omissions("", find_omitted_tail(*past, *lsn));
   auto balances = lsn ? past->read_balances(accounts, *lsn) : lsn.error();
   if (balances) return balances;

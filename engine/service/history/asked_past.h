@@ -12,8 +12,28 @@ struct AskedPeriod {
 Result<void> check_period(const AskedPeriod& asked);
 // Warns of gaps before the output, and of records after `durable_end`. Each may be empty.
 void warn_of_omissions(const std::string& gaps, Position durable_end);
-// Says on stderr where it begins behind a gap because no --from was given.
-Result<past::Period> find_period(past::Past& past, const AskedPeriod& asked);
+struct PeriodBounds {
+  past::Period period;
+  std::string gaps{};      // before a period that has no start
+  Position durable_end{};  // if later records of the period are not durable yet
+};
+// Also warns of what the period omits.
+Result<PeriodBounds> find_period(past::Past& past, const AskedPeriod& asked);
+
+// Selects executed payments. It takes those that have or relate to `id`, and that post to
+// `account`.
+struct PaymentSearch {
+  std::optional<PaymentId> id{};
+  std::optional<Account> account{};
+
+  bool takes(const PaymentInfo& payment) const;
+  // Passes on the records of such payments, and possibly others.
+  Result<void> read(past::Past& past, past::Period period,
+                    const past::Past::RecordSink& sink) const;
+};
+
+// Returns the balance with which a statement for the period opens.
+Result<AccountBalance> read_opening(past::Past& past, Account account, past::Period period);
 
 struct AskedMoment {
   Position position;
@@ -21,12 +41,17 @@ struct AskedMoment {
 
   bool is_now() const { return position.value == 0 && !before_ms; }
 };
-// Returns what those of the accounts held that were open then.
+// Returns what those of the accounts held that were open then. Fails with slot_moved, naming
+// the group, if another group had the account `served` at that moment.
 Result<BookSnapshot> read_past_balances(const std::string& book, const std::string& directory,
-                                        std::span<const Account> accounts, const AskedMoment& at);
+                                        std::span<const Account> accounts, const AskedMoment& at,
+                                        const AccountId* served = nullptr);
 
-// Fails with slot_moved, naming the group, if another group had the account at that moment.
-Result<void> check_served_at(const std::string& book, const std::string& directory,
-                             const AccountId& account, const AskedMoment& at);
+// Returns the balance of the only account that was asked for.
+inline Result<Balance> only_balance_of(const Result<BookSnapshot>& then) {
+  if (!then) return then.error();
+  if (then->accounts.empty()) return Balance{.position = then->position};  // opened later
+  return Balance{then->accounts[0].available, then->accounts[0].held, then->position};
+}
 
 }  // namespace casbook::service

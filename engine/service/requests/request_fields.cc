@@ -289,7 +289,8 @@ WordList write_command(std::span<const NamedRequest> requests) {
     }
     for (const NamedGuard& guard : request.guards) {
       CASBOOK_ASSERT(guard.token && guard.epoch == 0);
-      add("GUARD", guard.lease, std::to_string(guard.token->value));
+      // The gateway would take a number without a term for a mistake. No lease has the token 0.
+      add("GUARD", guard.lease, std::to_string(guard.token->term() ? guard.token->value : 0));
     }
     write_fields(request_fields().subspan(1), request, words);
   }

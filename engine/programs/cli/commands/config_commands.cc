@@ -124,7 +124,7 @@ Result<void> add_past_settings(const ConfigArguments& arguments, const Common& c
   std::erase_if(history, [&](const Setting& each) {
     return each.position.lsn() > period->after && each.position.lsn() <= period->until;
   });
-  auto read = past->read_records(*period, [&](const LogRecord& record) {
+  auto read = past->read_records(period->period, [&](const LogRecord& record) {
     for (Setting& each : book::settings_in(record)) history.push_back(std::move(each));
     return true;
   });

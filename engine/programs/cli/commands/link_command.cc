@@ -105,7 +105,9 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
   std::vector<Draft> drafts;
   for (const LinkMember& member : arguments.members) {
     const auto draft = make_link_draft(member, parsed.emplace_back(), book, drafts);
-    if (!draft) return refuse(common, draft.error());
+    if (!draft)
+      return refuse(common, draft.error(),
+                    parsed.back().id.empty() ? Json::object() : Json{{"id", parsed.back().id}});
     drafts.push_back(*draft);
   }
   std::vector<service::NamedGuard>& first_guards = drafts.front().request.guards;

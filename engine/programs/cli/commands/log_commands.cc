@@ -3,11 +3,11 @@
 
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "cli/open_book.h"
 #include "cli/payment_export.h"
 #include "cli/payment_json.h"
 #include "cli/record_json.h"
 #include "cli/stop_signals.h"
-#include "service/history/account_history.h"
 #include "service/history/payment_finder.h"
 #include "support/time_text.h"
 
@@ -172,15 +172,14 @@ Json history_json(const HistoryLine& line, Account account, service::Names& name
 }
 
 ExitCode print_history(const HistoryArguments& arguments, const Common& common) {
-  auto book = Book::observe(arguments.book, common.directory);
+  auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
-  auto account = book->find_account(account_id(arguments.account));
+  auto account = (*book)->find_account(account_id(arguments.account));
   if (!account) return refuse(common, account.error());
   const auto limit = static_cast<uint32_t>(std::min<uint64_t>(arguments.limit, UINT32_MAX));
-  const auto history = service::read_account_history(*book, *account, arguments.from, limit);
+  const auto history = (*book)->read_history(*account, arguments.from, limit);
   if (!history) return refuse(common, history.error());
-  if (!history->gaps.empty()) print_error("warning: " + service::describe_omissions(*history));
-  const std::vector<HistoryLine>& lines = history->lines;
+  const std::vector<HistoryLine>& lines = *history;
   Table table({{"position", Align::right},
                {"time"},
                {"payment"},
@@ -192,9 +191,9 @@ ExitCode print_history(const HistoryArguments& arguments, const Common& common) 
                {"reference", Align::left, ""},
                {"user", Align::left, ""}},
               common.json);
-  service::Names names(*book);
+  service::Names names = (*book)->names();
   std::optional<PaymentExport> csv;
-  if (arguments.as_csv) csv.emplace(*book, PaymentExport::Rows::chosen);
+  if (arguments.as_csv) csv.emplace(names, PaymentExport::Rows::chosen);
   for (const HistoryLine& line : lines)
     if (!(csv ? csv->add(line.payment) : table.add(history_json(line, *account, names)))) break;
   table.finish();

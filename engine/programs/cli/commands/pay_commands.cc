@@ -74,6 +74,7 @@ Result<std::string> find_refund_ledger(Draft& draft) {
 
 Result<void> complete_refund(Draft& draft) {
   const PayArguments& arguments = draft.arguments;
+  draft.request.ledger = draft.ledger;
   if (!arguments.debits.empty() || arguments.amount.empty())
     return draft.post_all(arguments.amount);
   return draft.take_amount(find_refund_ledger(draft));

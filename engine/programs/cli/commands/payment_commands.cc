@@ -121,44 +121,27 @@ std::u32string fold_case(std::string_view text) {
   return folded;
 }
 
-struct PaymentFilter {
-  std::u32string reference;
-  std::optional<uint64_t> code;
-  std::optional<PaymentId> id{};
-  std::optional<Account> account{};
-
-  bool takes(const PaymentInfo& payment) const {
-    const auto is_of_account = [&](const Posting& one) {
-      return one.account.index == account->index;
-    };
-    return payment.executed && (!code || payment.code == *code) &&
-           (!id || payment.id == *id || payment.related == *id) &&
-           (!account || std::ranges::any_of(postings_of(payment), is_of_account)) &&
-           (reference.empty() || fold_case(payment.reference()).find(reference) != reference.npos);
-  }
-};
-
 ExitCode search_payments(const SearchArguments& arguments, const Common& common) {
   const auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
   service::PaymentQuery query{arguments.period};
   if (!arguments.id.empty()) query.id = payment_id(arguments.id);
   if (!arguments.account.empty()) query.account = account_id(arguments.account);
-  PaymentFilter filter{fold_case(arguments.reference), arguments.code, query.id};
+  const std::u32string reference = fold_case(arguments.reference);
   service::Names names = (*book)->names();
   std::optional<PaymentExport> csv;
   bool has_begun = false;
-  const auto begin = [&](std::optional<Account> account) {
+  const auto begin = [&] {
     has_begun = true;
-    filter.account = account;
-    const bool is_filtered = filter.code || filter.id || account || !filter.reference.empty();
+    const bool is_filtered = arguments.code || query.id || query.account || !reference.empty();
     if (arguments.as_csv)
       csv.emplace(names, is_filtered ? PaymentExport::Rows::chosen : PaymentExport::Rows::all);
   };
   Table table({{"position", Align::right}, {"time"}, {"id"}, {"kind"}, {"postings"}, {"reference"}, {"user", Align::left, ""}},
               common.json);
   const auto put = [&](const PaymentInfo& payment) {
-    if (!filter.takes(payment)) return true;
+    if (arguments.code.value_or(payment.code) != payment.code) return true;
+    if (!reference.empty() && fold_case(payment.reference()).find(reference) == reference.npos) return true;
     if (csv) return csv->add(payment);
     Json object = payment_json(payment, names);
     object["kind"] = payment_kind_name(payment.kind);

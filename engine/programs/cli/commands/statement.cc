@@ -62,7 +62,10 @@ class StatementPrinter {
     const LogRecord& record = movement.record;
     bool is_read = true;
     for (const PaymentInfo& payment : record.linked)
-      if (const auto after = apply_postings(payment)) is_read = add_line(record, payment, *after);
+      if (const auto line = book::line_of(payment, now_.account.index))
+        is_read =
+            add_line(record, payment,
+                     {now_.account, now_.available + line->change, now_.held + line->held_change});
     // The words have the last say, whatever the kind of record.
     const bool is_told = !record.linked.empty() && now_.available == movement.after.available &&
                          now_.held == movement.after.held;
@@ -79,16 +82,6 @@ class StatementPrinter {
   }
 
  private:
-  std::optional<AccountBalance> apply_postings(const PaymentInfo& payment) const {
-    const uint32_t index = now_.account.index;
-    const auto is_own = [index](const Posting& posting) { return posting.account.index == index; };
-    if (std::ranges::none_of(postings_of(payment), is_own)) return {};
-    return AccountBalance{
-        now_.account,
-        static_cast<Amount>(now_.available + book::available_change_of(payment, index)),
-        now_.held + book::held_change_of(payment, index)};
-  }
-
   Json describe(const char* kind, std::optional<int64_t> time_ms) const {
     return {{"kind", kind},
             {"account", account_.id},
@@ -101,12 +94,14 @@ class StatementPrinter {
 
   bool add_line(const LogRecord& record, const PaymentInfo& payment, const AccountBalance& after) {
     const Sum amount = Sum{after.available} + after.held - now_.available - now_.held;
-    now_ = after;
+    const AccountBalance before = std::exchange(now_, after);
     ++lines_;
     (amount < 0 ? debits_ : credits_) += amount < 0 ? -amount : amount;
     Json line =
         describe(payment.record_held ? "payment" : record_kind_name(record.kind), record.time_ms);
     line["amount"] = format_sum(amount, account_.scale);
+    line["change"] = format_sum(Sum{after.available} - before.available, account_.scale);
+    line["held_change"] = format_amount(after.held - before.held, account_.scale);
     line["position"] = std::to_string(record.position.value);
     if (payment.record_held) {
       line["payment"] = payment.id.value.text();

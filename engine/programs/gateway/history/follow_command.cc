@@ -3,10 +3,12 @@
 // The client keeps the cursor, and the gateway keeps nothing between two requests. So any host can
 // continue after a failover, and a client that is slow holds back neither memory nor records.
 #include "base/incarnation_text.h"
+#include "book/posting_sums.h"
 #include "gateway/commands/options.h"
 #include "gateway/history/payment_reply.h"
 #include "gateway/history/payment_scan.h"
 #include "gateway/locks/waiting.h"
+#include "gateway/payments/lookups.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -63,7 +65,8 @@ bool is_cursor_undone(const commit::Store& store, Position cursor, uint64_t inca
   return cursor.lsn() > log::last_position(store).lsn();
 }
 
-Result<void> write_followed_page(Call& call, std::span<const PaymentInfo> payments, Position next) {
+Result<void> write_followed_page(Call& call, const ScannedPayments& page) {
+  const auto& [payments, lines, next] = page;
   const api::Core& core = call.file->core();
   const auto staleness = call.file->book().staleness();
   std::string cursor = std::to_string(next.value);
@@ -71,8 +74,15 @@ Result<void> write_followed_page(Call& call, std::span<const PaymentInfo> paymen
     cursor += ":" + base::format_incarnation(log::Ancestry(core.store).incarnation_of(next));
   Reply& reply = call.reply.map(2 + staleness.has_value());
   reply.text("next").text(cursor).text("payments").array(payments.size());
-  for (const PaymentInfo& payment : payments)
-    if (auto written = write_whole_payment(call, payment); !written) return written;
+  std::map<uint32_t, size_t> lines_written;
+  for (const auto& [payment, item] : payments) {
+    PaymentForm form{.item = item};
+    for (const Posting& posting : book::postings_of(payment))
+      if (const uint32_t index = posting.account.index;
+          lines.contains(index) && !form.followed.contains(index))
+        form.followed[index] = &lines.at(index).at(lines_written[index]++);
+    if (auto written = write_payment(call, payment, form); !written) return written;
+  }
   if (staleness) reply.text("stale_ms").integer(staleness->count());
   return {};
 }
@@ -89,6 +99,18 @@ void subscribe(const Following& following) {
     client.retry_ms = std::min(client.wait->until_ms, service.loop.now_ms() + kLaggingLookMs);
 }
 
+// A subscriber of a sharded deployment names the same accounts to each group.
+Result<void> check_followed_accounts(const Following& following) {
+  for (const AccountId& id : following.accounts) {
+    const auto account = find_account(following.call, id, Right::read);
+    if (account) continue;
+    const auto route = following.call.file->book().route(id);
+    if (account.error().code != Code::account_missing || !route || route->is_here)
+      return account.error();
+  }
+  return {};
+}
+
 // Answers nil if there is nothing to show and nothing more to read.
 Result<void> look_for_payments(Following& following) {
   Call& call = following.call;
@@ -99,6 +121,8 @@ Result<void> look_for_payments(Following& following) {
   if (is_cursor_undone(store, after, after == following.cursor ? following.incarnation : 0, end))
     return base::error_of(Code::undone, "the cursor is not in this book's history");
   if (after.lsn() > end.lsn()) return answered(call.reply.nil());
+  if (!call.client.followed_to)
+    if (auto known = check_followed_accounts(following); !known) return known;
   call.client.followed_to = after;
   following.is_cursor_checked = true;
   if (after.lsn() == end.lsn()) return answered(call.reply.nil());
@@ -116,7 +140,7 @@ Result<void> look_for_payments(Following& following) {
   if (found->payments.empty() && is_in_ring && following.wait.count() != 0 &&
       end.lsn() - found->last.lsn() < kRecordsInScanMax)
     return answered(call.reply.nil());
-  return write_followed_page(call, found->payments, found->last);
+  return write_followed_page(call, *found);
 }
 
 Result<void> run_follow(Call& call) {
@@ -137,7 +161,7 @@ Result<void> run_follow(Call& call) {
   if (call.client.is_asleep && call.client.wait) subscribe(following);
   if (!done || !call.reply.is_nil()) return done;
   call.reply.clear();
-  if (call.client.followed_to) return write_followed_page(call, {}, *call.client.followed_to);
+  if (call.client.followed_to) return write_followed_page(call, {.last = *call.client.followed_to});
   return base::error_of(Code::wait_timeout, "this host has not reached the cursor yet");
 }
 

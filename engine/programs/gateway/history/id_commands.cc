@@ -1,13 +1,11 @@
 // CASBOOK.USED, .PAIDBEFORE, .IDS, .TAGGED and .APPLYING: what `casbook apply` asks before it pays.
-//
-// A list is one word with an item on each line, so that `max_arguments` does not limit it.
 #include <map>
 #include <set>
 
 #include "book/ids/payment_ids.h"
 #include "book/spill/spill_view.h"
 #include "gateway/commands/query.h"
-#include "gateway/history/payment_details.h"
+#include "gateway/history/payment_reply.h"
 #include "gateway/payments/disclosure.h"
 #include "service/history/forgotten_payments.h"
 #include "service/history/known_ids.h"
@@ -17,29 +15,8 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr size_t kListItemsMax = 8192;
 constexpr size_t kIdsInPageMax = 4096;
 constexpr size_t kTaggedInPageMax = 1000;
-
-Result<std::vector<std::string>> split_list(std::string_view list) {
-  std::vector<std::string> items;
-  while (!list.empty()) {
-    if (items.size() == kListItemsMax) return base::bad_argument("expected at most 8192 lines");
-    items.emplace_back(list.substr(0, list.find('\n')));
-    list.remove_prefix(std::min(list.size(), items.back().size() + 1));
-  }
-  return items;
-}
-
-Result<std::vector<PaymentId>> parse_id_list(std::string_view list) {
-  const auto items = split_list(list);
-  if (!items) return items.error();
-  std::vector<PaymentId> ids;
-  for (const std::string& item : *items)
-    if (auto parsed = parse_id("payment id", item, ids.emplace_back()); !parsed)
-      return parsed.error();
-  return ids;
-}
 
 Result<std::set<uint64_t>> parse_number_list(std::string_view field, std::string_view list) {
   const auto items = split_list(list);
@@ -77,7 +54,7 @@ struct IdUse {
 
 Result<std::vector<std::optional<IdUse>>> find_uses(const api::Core& core, const Book& book,
                                                     const User& user, std::string_view list) {
-  const auto ids = parse_id_list(list);
+  const auto ids = parse_id_list<PaymentId>("payment id", list);
   if (!ids) return ids.error();
   std::vector<std::optional<IdUse>> uses;
   for (const PaymentId& id : *ids) {
@@ -130,7 +107,7 @@ struct PaidBeforeReport {
 
 Result<PaidBeforeReport> find_paid_before(const std::shared_ptr<api::Core>& core, const User& user,
                                           std::string_view list, bool has_journal) {
-  const auto ids = parse_id_list(list);
+  const auto ids = parse_id_list<PaymentId>("payment id", list);
   if (!ids) return ids.error();
   const auto forgotten = service::open_forgotten_payments(core);
   if (!forgotten) return PaidBeforeReport{};

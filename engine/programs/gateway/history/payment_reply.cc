@@ -1,53 +1,156 @@
 #include "gateway/history/payment_reply.h"
 
-#include "book/postings.h"
+#include "gateway/commands/commands.h"
+#include "gateway/payments/lookups.h"
+#include "service/requests/request_fields.h"
 
 namespace casbook::gateway {
 
-void write_payment(Reply& reply, const PaymentInfo& payment, uint32_t more) {
-  reply.map(payment.record_held ? 10 + more + (payment.counterparty.group != 0 ? 2 : 0) : 4);
-  reply.text("id").text(payment.id.value.text());
-  reply.text("outcome").text(payment.executed ? "executed" : code_name(payment.refusal));
-  reply.text("position").position(payment.position);
-  reply.text("time_ms").integer(payment.time_ms);
-  if (!payment.record_held) return;
-  reply.text("kind").text(payment_kind_name(payment.kind));
-  reply.text("related").text(payment.related == PaymentId{} ? "" : payment.related.value.text());
-  reply.text("code").integer(payment.code);
-  reply.text("reference").text(payment.reference());
+namespace {
+
+// A statement has the released fields in their places, so the later ones are written apart.
+void write_changes(Reply& reply, const HistoryLine& line, uint32_t scale) {
+  reply.text("change").text(format_amount(line.change, scale));
+  reply.text("held_change").text(format_amount(line.held_change, scale));
+  reply.text("available").text(format_amount(line.available_after, scale));
 }
 
-void end_payment(Reply& reply, const PaymentInfo& payment) {
-  if (!payment.record_held) return;
-  reply.text("user_data").array(payment.user_data.size());
-  for (const uint64_t word : payment.user_data) reply.text(std::to_string(word));
-  reply.text("user").text(payment.user());
-  if (payment.counterparty.group == 0) return;
-  reply.text("counterparty").text(payment.counterparty.account.value.text());
-  reply.text("counterparty_group").integer(payment.counterparty.group);
+void write_amount_and_held(Reply& reply, const HistoryLine& line, uint32_t scale) {
+  reply.text("amount").text(format_sum(Sum{line.change} + line.held_change, scale)).text("held");
+  line.held_after ? reply.text(format_amount(*line.held_after, scale)) : reply.nil();
 }
 
-Result<void> write_whole_payment(Call& call, const PaymentInfo& payment, bool wants_refunded) {
-  write_payment(call.reply, payment, 1 + wants_refunded);
-  if (!payment.record_held) return {};
-  call.reply.text("postings").array(payment.posting_count);
-  std::vector<uint32_t> scales;
+struct PaymentWriter {
+  Reply& reply;
+  const PaymentInfo& payment;
+  std::map<uint32_t, AccountInfo> accounts{};
+  bool is_escaped = false;
+
+  Reply& text(std::string_view bytes) {
+    return is_escaped ? reply.text(as_utf8(bytes)) : reply.text(bytes);
+  }
+
+  bool is_all_utf8() const {
+    const auto is_sound = [](const auto& id) { return base::is_utf8(id.value.text()); };
+    return base::is_utf8(payment.reference()) && is_sound(payment.id) &&
+           is_sound(payment.related) && is_sound(payment.counterparty.account) &&
+           std::ranges::all_of(accounts, [&](const auto& one) { return is_sound(one.second.id); });
+  }
+
+  void write_postings() {
+    reply.text("postings").array(payment.posting_count);
+    for (const Posting& posting : book::postings_of(payment)) {
+      const AccountInfo& account = accounts[posting.account.index];
+      reply.array(4).text(side_name(posting.side));
+      text(account.id.value.text())
+          .text(format_amount(posting.amount, account.scale))
+          .text(account.ledger);
+    }
+  }
+
+  void write_record(const PaymentForm& form, std::span<const Amount> refunded) {
+    reply.text("kind").text(payment_kind_name(payment.kind)).text("related");
+    text(payment.related.value.text()).text("code").integer(payment.code).text("reference");
+    text(payment.reference());
+    form.line ? write_changes(reply, *form.line, form.scale) : write_postings();
+    if (form.wants_refunded) reply.text("refunded").array(payment.posting_count);
+    for (size_t i = 0; form.wants_refunded && i < payment.posting_count; ++i)
+      reply.text(format_amount(refunded[i], accounts[payment.postings[i].account.index].scale));
+    reply.text("user_data").array(payment.user_data.size());
+    for (const uint64_t word : payment.user_data) reply.text(std::to_string(word));
+    reply.text("user").text(payment.user());
+    if (payment.counterparty.group != 0) {
+      reply.text("counterparty");
+      text(payment.counterparty.account.value.text())
+          .text("counterparty_group")
+          .integer(payment.counterparty.group);
+    }
+    if (form.line) {
+      write_amount_and_held(reply, *form.line, form.scale);
+      write_postings();
+    }
+    if (form.item)
+      reply.text("item").integer(*form.item).text("accounts").map(form.followed.size());
+    for (const auto& [index, line] : form.followed) {
+      write_changes(text(accounts[index].id.value.text()).map(5), *line, accounts[index].scale);
+      write_amount_and_held(reply, *line, accounts[index].scale);
+    }
+  }
+};
+
+// Amounts have the scale of the hold's account, or else of the first posting's.
+Result<void> write_terms(Call& call, const PaymentInfo& payment) {
+  const bool has_hold = payment.hold.account != Account{};
+  const Account of = has_hold ? payment.hold.account : payment.postings[0].account;
+  const auto account = payment.record_held ? call.file->core().accounts.info(of) : AccountInfo{};
+  if (!account) return account.error();
+  const auto amount_text = [&](Amount amount) { return format_amount(amount, account->scale); };
+  Reply& reply = call.reply;
+  for (const service::RequestField& field : service::request_fields()) {
+    if (field.recorded) reply.text(field.reply_name).integer(payment.*field.recorded);
+    if (field.keyword == "balancing")
+      reply.text("balancing").text(balanced_side_name(payment.balanced));
+  }
+  reply.text("asked").text(amount_text(payment.asked));
+  reply.text("hold");
+  // A payee sees its capture, but not how much else the payer has authorised.
+  if (!has_hold || !check_account(call, of, Right::read)) return answered(reply.nil());
+  reply.map(4).text("account").text(account->id.value.text());
+  reply.text("held_change").text(amount_text(payment.hold.held_change));
+  reply.text("amount").text(amount_text(payment.hold.amount));
+  reply.text("captured").text(amount_text(payment.hold.captured));
+  return {};
+}
+
+}  // namespace
+
+Result<void> write_payment(Call& call, const PaymentInfo& payment, const PaymentForm& form) {
+  PaymentWriter writer{call.reply, payment};
   for (const Posting& posting : book::postings_of(payment)) {
     const auto account = call.file->core().accounts.info(posting.account);
     if (!account) return account.error();
-    scales.push_back(account->scale);
-    call.reply.array(4).text(posting.side == Side::debit ? "debit" : "credit");
-    call.reply.text(account->id.value.text()).text(format_amount(posting.amount, account->scale));
-    call.reply.text(account->ledger);
+    writer.accounts.emplace(posting.account.index, *account);
   }
-  if (wants_refunded) {
-    const auto refunded = call.file->book().refunded(payment);
-    if (!refunded) return refunded.error();
-    call.reply.text("refunded").array(scales.size());
-    for (size_t i = 0; i < scales.size(); ++i)
-      call.reply.text(format_amount((*refunded)[i], scales[i]));
+  const auto refunded = form.wants_refunded && payment.record_held
+                            ? call.file->book().refunded(payment)
+                            : std::array<Amount, kPaymentPostingsMax>{};
+  if (!refunded) return refunded.error();
+  writer.is_escaped = !form.keeps_bytes && !writer.is_all_utf8();
+  const uint32_t of_record = 7 + (form.line ? 5 : 0) + (form.item ? 2 : 0) + form.wants_refunded +
+                             (payment.counterparty.group != 0 ? 2 : 0);
+  Reply& reply =
+      call.reply.map(4 + (payment.record_held ? of_record : 0) + writer.is_escaped).text("id");
+  writer.text(payment.id.value.text());
+  reply.text("outcome").text(payment.executed ? "executed" : code_name(payment.refusal));
+  reply.text("position").position(payment.position);
+  reply.text("time_ms").integer(payment.time_ms);
+  if (payment.record_held) writer.write_record(form, *refunded);
+  if (writer.is_escaped) reply.text("escaped").integer(1);
+  return {};
+}
+
+Result<void> write_payment_details(Call& call, const PaymentInfo& payment) {
+  CASBOOK_ASSERT(call.file);
+  const auto flags =
+      std::ranges::count_if(service::request_fields(), &service::RequestField::reply_name);
+  Reply& reply = call.reply.map(7 + static_cast<uint32_t>(flags)).text("payment");
+  if (auto written = write_payment(call, payment, {.keeps_bytes = true}); !written) return written;
+  reply.text("linked").integer(payment.linked);
+  reply.text("ttl_ms").integer(payment.ttl == kHoldForever ? -1 : payment.ttl.count());
+  reply.text("available").array(payment.posting_count);
+  for (uint32_t i = 0; i < payment.posting_count; ++i) {
+    if (const auto account = check_account(call, payment.postings[i].account, Right::read))
+      reply.text(format_amount(payment.available[i], account->scale));
+    else
+      reply.nil();
   }
-  end_payment(call.reply, payment);
+  return write_terms(call, payment);
+}
+
+Result<void> write_payment_details(Call& call, std::span<const PaymentInfo> payments) {
+  call.reply.array(payments.size());
+  for (const PaymentInfo& payment : payments)
+    if (auto written = write_payment_details(call, payment); !written) return written;
   return {};
 }
 

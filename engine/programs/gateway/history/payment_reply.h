@@ -1,16 +1,26 @@
-// A payment as the reading commands show it.
+// A recorded payment as the reading commands show it.
 #pragma once
 
 #include "gateway/commands/call.h"
 
 namespace casbook::gateway {
 
-// Begins the map of a payment, with room for `more` pairs if its record is held.
-void write_payment(Reply& reply, const PaymentInfo& payment, uint32_t more);
-// Writes the pairs that follow those.
-void end_payment(Reply& reply, const PaymentInfo& payment);
-// Writes it with its postings. Precondition: the user may read it.
-Result<void> write_whole_payment(Call& call, const PaymentInfo& payment,
-                                 bool wants_refunded = false);
+struct PaymentForm {
+  const HistoryLine* line = nullptr;  // of a statement or a history
+  // Of an event: its place in its commit, and its effect on each followed account.
+  std::optional<uint32_t> item{};
+  std::map<uint32_t, const HistoryLine*> followed{};
+  bool wants_refunded = false;
+  bool keeps_bytes = false;  // Otherwise texts are escaped if one of them is not UTF-8.
+  uint32_t scale = 0;        // of `line`
+};
+
+// Precondition: the user may read the payment.
+Result<void> write_payment(Call& call, const PaymentInfo& payment, const PaymentForm& form);
+// Writes a map that has the form of CASBOOK.PAYMENT as its field `payment`. It shows only the
+// balances that the user may read. Precondition: the user may read the payment.
+Result<void> write_payment_details(Call& call, const PaymentInfo& payment);
+// Writes a list of those maps.
+Result<void> write_payment_details(Call& call, std::span<const PaymentInfo> payments);
 
 }  // namespace casbook::gateway

@@ -1,6 +1,7 @@
 #include "gateway/history/payment_scan.h"
 
 #include <algorithm>
+#include <set>
 #include <unordered_map>
 
 #include "base/assert.h"
@@ -31,15 +32,22 @@ class PaymentSieve {
 
   // Returns whether it wants the next record.
   bool take(const log::Record& record) {
-    for (const PaymentInfo& payment : book::read_payments(scan_.core->tables, record)) {
-      const auto is_shown = [this](const Posting& posting) { return is_wanted(posting.account); };
-      if (payment.executed && std::ranges::any_of(book::postings_of(payment), is_shown))
-        found_.payments.push_back(payment);
+    const std::vector<PaymentInfo> payments = book::read_payments(scan_.core->tables, record);
+    for (uint32_t item = 0; item < payments.size() && payments[item].executed; ++item) {
+      std::set<uint32_t> followed;
+      for (const Posting& posting : book::postings_of(payments[item]))
+        if (is_wanted(posting.account)) followed.insert(posting.account.index);
+      for (const uint32_t index : followed)
+        found_.lines[index].push_back(*book::line_of(payments[item], index));
+      if (!followed.empty()) found_.payments.emplace_back(payments[item], item);
     }
     found_.last = record.position;
     return found_.payments.size() < scan_.count_max;
   }
-  ScannedPayments finish() { return std::move(found_); }
+  ScannedPayments finish() {
+    service::add_held_balances(scan_.core, found_.lines, found_.last);
+    return std::move(found_);
+  }
 
  private:
   bool is_wanted(Account account) {

@@ -11,6 +11,7 @@
 #include "api/core.h"
 #include "base/older_ids.h"
 #include "gateway/protocol/users.h"
+#include "service/history/account_history.h"
 
 namespace casbook::gateway {
 
@@ -33,8 +34,9 @@ struct PaymentScan {
 };
 
 struct ScannedPayments {
-  std::vector<PaymentInfo> payments;
-  Position last;  // of the last record that was read
+  std::vector<std::pair<PaymentInfo, uint32_t>> payments{};  // each with its place in its record
+  service::LinesOfAccounts lines{};                          // of the followed accounts
+  Position last;                                             // of the last record that was read
 };
 
 // Returns the last record that this host has and that no crash undoes. It does not block.

@@ -18,6 +18,10 @@ Result<void> take_since(Query& into, Words values) {
   return parse_position("SINCE", values[0], into.since);
 }
 
+Result<void> take_first_lsn(Query& into, Words values) {
+  return parse_within("DETAILS", values[0], 0, UINT64_MAX, into.position.emplace().value);
+}
+
 Result<void> take_newest(Query& into, Words) {
   into.is_newest_first = true;
   return {};
@@ -29,7 +33,8 @@ Result<void> take_refunded(Query& into, Words) {
 }
 
 constexpr auto kHistoryOptions =
-    read_options_and(Option<Query>{"since", 1, take_since}, kCountOption);
+    read_options_and(Option<Query>{"since", 1, take_since}, kCountOption,
+                     Option<Query>{"details", 1, take_first_lsn});
 constexpr std::span<const Option<Query>> kWaitOptions{kReadOptions.data(), 3};
 constexpr auto kStatementOptions = read_options_and(
     kCountOption, kFromOption, kToOption, kCursorOption, Option<Query>{"newest", 0, take_newest});
@@ -56,15 +61,12 @@ Result<void> run_balance(Call& call) {
   return {};
 }
 
-void write_lines(Reply& reply, std::span<const HistoryLine> lines, uint32_t scale) {
-  reply.array(lines.size());
-  for (const HistoryLine& line : lines) {
-    write_payment(reply, line.payment, 3);
-    reply.text("change").text(format_amount(line.change, scale));
-    reply.text("held_change").text(format_amount(line.held_change, scale));
-    reply.text("available").text(format_amount(line.available_after, scale));
-    end_payment(reply, line.payment);
-  }
+Result<void> write_lines(Call& call, std::span<const HistoryLine> lines, uint32_t scale) {
+  call.reply.array(lines.size());
+  for (const HistoryLine& line : lines)
+    if (auto written = write_payment(call, line.payment, {.line = &line, .scale = scale}); !written)
+      return written;
+  return {};
 }
 
 // May read the disk, so it runs as a job. The reply has no place for a warning, so a gap fails.
@@ -88,18 +90,35 @@ Result<std::vector<HistoryLine>> read_history_page(const Book& book, Account acc
                                            std::to_string(next.value));
 }
 
+// This is for `casbook history`, which warns of gaps.
+Result<void> write_detailed_history(const Query& query, Account account) {
+  Call& call = query.call;
+  const auto read = [book = call.file->share_book(), account, from = *query.position,
+                     count = query.count] {
+    return service::read_account_history(*book, account, from, count);
+  };
+  const auto history =
+      call.offload(call.service.journal_jobs, std::to_string(call.service.file_number), read);
+  if (!history) return history.error();
+  call.reply.map(2).text("gaps").text(history->gaps.empty() ? "" : describe_omissions(*history));
+  call.reply.text("payments").array(history->lines.size());
+  for (const HistoryLine& line : history->lines)
+    if (auto written = write_payment_details(call, line.payment); !written) return written;
+  return {};
+}
+
 Result<void> run_history(Call& call) {
   Query query{call};
   const auto account = begin_reading_account(query, kHistoryOptions);
   if (!account) return account.error();
+  if (query.position) return write_detailed_history(query, account->account);
   const auto lines =
       call.offload(call.service.journal_jobs, std::to_string(call.service.file_number),
                    [book = call.file->share_book(), of = account->account,
                     since = query.since.value_or(Position{}),
                     count = query.count] { return read_history_page(*book, of, since, count); });
   if (!lines) return lines.error();
-  write_lines(call.reply, *lines, account->scale);
-  return {};
+  return write_lines(call, *lines, account->scale);
 }
 
 Result<void> run_statement(Call& call) {
@@ -119,8 +138,7 @@ Result<void> run_statement(Call& call) {
                    });
   if (!page) return page.error();
   call.reply.map(2).text("next").position(page->next).text("payments");
-  write_lines(call.reply, page->lines, account->scale);
-  return {};
+  return write_lines(call, page->lines, account->scale);
 }
 
 Result<void> run_payment(Call& call) {
@@ -134,7 +152,7 @@ Result<void> run_payment(Call& call) {
   const bool is_own = !found->payment.record_held && call.slot && query.account &&
                       find_account(call, *query.account, Right::read);
   if (!is_own && !may_read_payment(call, found->payment)) return call.user().lacks(Right::read);
-  return write_whole_payment(call, found->payment, query.wants_refunded);
+  return write_payment(call, found->payment, {.wants_refunded = query.wants_refunded});
 }
 
 // Waits for the best level also where the connection has asked for less: that is what it is for.

@@ -1,9 +1,10 @@
-// CASBOOK.FINDPAYMENT, .SEARCH and .MOVEMENTS. They read the journal and its archive in a job.
+// CASBOOK.FINDPAYMENT, .SEARCH, .MOVEMENTS and .BALANCESAT. They read the history in a job.
+#include "gateway/cluster/routing.h"
 #include "gateway/commands/query.h"
-#include "gateway/history/payment_details.h"
+#include "gateway/history/payment_reply.h"
 #include "gateway/payments/disclosure.h"
 #include "gateway/payments/lookups.h"
-#include "service/history/gap_text.h"
+#include "service/history/asked_past.h"
 #include "service/history/payment_finder.h"
 
 namespace casbook::gateway {
@@ -77,12 +78,7 @@ Result<void> run_find_payment(Call& call) {
   return write_payment_details(call, *found.refused_later);
 }
 
-// What a page of either search says about its period.
-struct PageBounds {
-  past::Period period;     // what is left of it after the page
-  std::string gaps{};      // before a period that has no FROM
-  Position durable_end{};  // if later records of the period are not durable yet
-};
+using PageBounds = service::PeriodBounds;  // with what is left of the period after the page
 
 // A request for one page. A cursor is "AFTER:UNTIL", so the period is found only once.
 struct PastRequest {
@@ -94,14 +90,7 @@ struct PastRequest {
   std::optional<past::Period> rest{};
 
   Result<PageBounds> find_bounds(past::Past& past) const {
-    if (rest) return PageBounds{*rest};
-    const auto period = past.find_period(from_ms, to_ms);
-    if (!period) return service::explain_past(past, period.error());
-    PageBounds bounds{*period};
-    if (!from_ms && period->after != 0) bounds.gaps = service::describe_gaps(past);
-    if (past.has_undurable_tail() && period->until >= past.end().lsn())
-      bounds.durable_end = past.end();
-    return bounds;
+    return rest ? PageBounds{*rest} : service::find_period(past, {from_ms, to_ms});
   }
 };
 
@@ -134,22 +123,11 @@ struct SearchPage {
   std::vector<PaymentInfo> payments{};
 };
 
-struct PaymentSearch {
+struct SearchJob {
   PastRequest request;
   std::shared_ptr<const api::Core> core;
   std::shared_ptr<const User> user;
-  std::optional<PaymentId> id;
-  std::optional<Account> account{};
-
-  bool takes(const PaymentInfo& payment) const {
-    const auto postings = std::span(payment.postings).first(payment.posting_count);
-    const auto is_of_account = [&](const Posting& one) {
-      return one.account.index == account->index;
-    };
-    return payment.executed && (!id || payment.id == *id || payment.related == *id) &&
-           (!account || std::ranges::any_of(postings, is_of_account)) &&
-           may_read_payment(*core, *user, payment);
-  }
+  service::PaymentSearch wanted;
 
   Result<SearchPage> operator()() const {
     auto past = past::Past::open(request.book, request.directory);
@@ -162,15 +140,13 @@ struct PaymentSearch {
     uint64_t records = 0;
     const auto take = [&](const LogRecord& record) {
       for (const PaymentInfo& payment : api::payments_of(record))
-        if (takes(payment)) page.payments.push_back(payment);
+        if (wanted.takes(payment) && may_read_payment(*core, *user, payment))
+          page.payments.push_back(payment);
       if (page.payments.size() < request.count && ++records < kRecordsInSearchPageMax) return true;
       page.bounds.period.after = record.position.lsn();
       return false;
     };
-    const auto read = id        ? past->read_records_of(*id, period, take)
-                      : account ? past->read_records_of(*account, period, take)
-                                : past->read_records(period, take);
-    if (!read) return service::explain_past(*past, read.error());
+    if (auto read = wanted.read(*past, period, take); !read) return read.error();
     return page;
   }
 };
@@ -188,11 +164,11 @@ Result<void> run_search(Call& call) {
   if (auto begun = begin_reading_here(query, 1, kOptions, allowed); !begun) return begun;
   const auto request = make_past_request(query);
   if (!request) return request.error();
-  PaymentSearch search{*request, call.file->share_core(), call.client.user, query.payment};
+  SearchJob search{*request, call.file->share_core(), call.client.user, {query.payment}};
   if (query.account) {
     const auto account = find_account(call, *query.account, Right::read);
     if (!account) return account.error();
-    search.account = account->account;
+    search.wanted.account = account->account;
   }
   const auto page =
       call.offload(call.service.search_jobs, std::to_string(call.service.file_number), search);
@@ -213,10 +189,9 @@ Result<MovementPage> read_movement_page(const PastRequest& request, Account acco
   if (!past) return past.error();
   const auto bounds = request.find_bounds(*past);
   if (!bounds) return bounds.error();
-  const auto before = past->read_balances({&account, 1}, bounds->period.after);
-  if (!before) return service::explain_past(*past, before.error());
-  MovementPage page{*bounds,
-                    before->accounts.empty() ? AccountBalance{account} : before->accounts[0]};
+  const auto opening = service::read_opening(*past, account, bounds->period);
+  if (!opening) return opening.error();
+  MovementPage page{*bounds, *opening};
   page.bounds.period.after = bounds->period.until;
   const auto read =
       past->read_movements(page.opening, bounds->period, [&](const past::Movement& movement) {
@@ -264,8 +239,48 @@ Result<void> run_movements(Call& call) {
   return {};
 }
 
+// Omits the accounts that were opened later.
+Result<void> run_balances_at(Call& call) {
+  const auto ids = parse_id_list<AccountId>("account", call.words[1]);
+  if (!ids) return ids.error();
+  if (ids->empty() || (ids->size() > 1 && slots_of(call.service)))
+    return base::bad_argument(
+        "accounts: expected at least one, and no more in a sharded deployment");
+  Query query{.call = call, .account = ids->front()};
+  if (auto begun = begin_reading(query, level_options_and(kToOption, kPositionOption<Query>));
+      !begun)
+    return begun;
+  if (query.to_ms.has_value() == query.position.has_value())
+    return base::bad_argument("TO, POSITION: expected one of them");
+  std::vector<Account> accounts;
+  for (const AccountId& id : *ids) {
+    const auto account = find_account(call, id, Right::read);
+    if (!account) return account.error();
+    accounts.push_back(account->account);
+  }
+  const service::AskedMoment at{query.position.value_or(Position{}), query.to_ms};
+  const auto read = [&config = call.service.config, accounts, at, slot = call.slot,
+                     id = ids->front()] {
+    return read_past_balances(config.book, config.directory, accounts, at, slot ? &id : nullptr);
+  };
+  const auto then =
+      call.offload(call.service.search_jobs, std::to_string(call.service.file_number), read);
+  if (!then) return then.error();
+  Reply& reply = call.reply.map(2).text("position").position(then->position);
+  reply.text("balances").array(then->accounts.size());
+  for (const AccountBalance& one : then->accounts) {
+    const auto account = call.file->core().accounts.info(one.account);
+    if (!account) return account.error();
+    reply.array(3).text(account->id.value.text());
+    for (const Amount amount : {one.available, one.held})
+      reply.text(format_amount(amount, account->scale));
+  }
+  return {};
+}
+
 constexpr Command kSearchCommands[] = {
     {"casbook.findpayment", -2, run_find_payment},
+    {"casbook.balancesat", -4, run_balances_at},
     {"casbook.search", -1, run_search},
     {"casbook.movements", -2, run_movements, 0, kOneKey},
 };

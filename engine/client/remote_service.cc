@@ -96,6 +96,7 @@ Result<void> RemoteService::describe_book() {
         level_.is_given() ? service::name_of_level(level_.required().level) : best_level_;
     if (!client_.expected_book()) client_.expect_book(reply["book"].number());
     is_sharded_ = reply["sharded"].flag();
+    is_single_host_ = !is_sharded_ && reply.has("cluster") && !reply["cluster"].flag();
     reads_all_ = reply["reads_all"].flag();
     request_bytes_max_ = static_cast<size_t>(reply["max_request"].integer(1024, 1 << 30));
     const auto words = reply["ledgers"].items(2 * size_t{UINT16_MAX});

@@ -159,6 +159,7 @@ class RemoteService final : public service::LedgerService {
   std::string best_level_;
   std::string reached_level_;
   bool is_sharded_ = false;
+  bool is_single_host_ = false;
   bool reads_all_ = false;
   size_t request_bytes_max_ = 0;
 

@@ -184,6 +184,10 @@ static int run_statement(const char* id) {
     error = casbook_statement(book, account, &query, lines, kPageLines + 31, &count, &query.cursor);
     for (uint32_t i = 0; !error && i < count; ++i) {
       put_payment(&lines[i]);
+      put_number("change", lines[i].change);
+      put_number("held_change", lines[i].held_change);
+      put_number("available", lines[i].available);
+      put_number("held", lines[i].held);
       puts("");
     }
     if (query.cursor == 0) break;

@@ -160,6 +160,7 @@ class Driver {
         put("change", line.change);
         put("held_change", line.held_change);
         put("available", line.available_after);
+        put("held", line.held_after.value_or(-1));
         std::cout << '\n';
       }
       options.cursor = page.next;

@@ -225,7 +225,7 @@ class Python(Library):
         lines, cursor = [], 0
         while cursor is not None:
             page, cursor = self.book.statement(account, from_ms=from_ms, cursor=cursor, limit=7, timeout=PATIENCE)
-            lines += [{**self._payment(info), **{name: getattr(info, name, None) for name in LINE_FACTS}} for info in page]
+            lines += [{**self._payment(info), **{name: getattr(info, name) for name in LINE_FACTS}} for info in page]
         return columns(lines)
 
     @staticmethod

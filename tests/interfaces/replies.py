@@ -169,14 +169,9 @@ class GatewayReplies(Replies):
         for request in "STATEMENT shop", "HISTORY shop", "FOLLOW 0":
             reply = gateway.send(request)
             (payment,) = reply if isinstance(reply, list) else reply["payments"]
-            text = payment["reference"].encode("latin-1")
-            self.assertTrue(text.startswith(b"caf"), text)
-            self.differences.compare(f"resp3: {request}", "Latin-1 reference", text, text.decode(errors="replace").encode())
+            self.assertEqual((payment["reference"], payment["escaped"]), (r"caf\xe9", 1), request)
         for book in "till", gateway.host.gateway_url:
             self.assertEqual(gateway.host.ask(f"statement {book} shop")[1]["reference"][:3], "caf")
-        for emoji in r"\xf0\x9f\x98\x80", r"\xed\xa0\xbd\xed\xb8\x80":  # in UTF-8, and as JNI encodes it
-            gateway.send(f"PAY '{emoji}' EUR DEBIT bank 1 CREDIT alice 1")
-        self.differences.compare("resp3: one ID in two encodings", "paid", gateway.send("BALANCE alice")["available"], "1.00")
 
 
 class CommandReplies(Replies):

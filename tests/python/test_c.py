@@ -48,7 +48,7 @@ class C(Scene):
             self.assertIn(f"{name} {ctypes.sizeof(mirror)}: {' '.join(fields)}\n", ABI.read_text())
 
     def test_the_header_is_short_and_has_each_code(self) -> None:
-        self.assertLessEqual(len(HEADER.splitlines()), 210)
+        self.assertLessEqual(len(re.findall(r"(?m)^.*\S", CODE)), 200, "lines besides the comments")
         for number in range(300):
             if (name := _c.code_name(number).decode()) != "unknown":
                 self.assertTrue(re.search(rf"CASBOOK_{name.upper()}={number}\b", CODE), f"c.h lacks {name}")

@@ -133,10 +133,10 @@ Result<void> Session::Impl::submit(book::Compound request, Until until,
                                 ? api::find_payment(*core, id, receipt.position, until.timeout)
                                 : book::look_up(core->store, core->tables, core->ids, id));
     if (first.has_failed()) return api::amount_unknown(first.error());
-    if (!first.is_found()) continue;
+    const PaymentInfo made = first.is_found() ? *first : PaymentInfo{.position = receipt.position};
     if (lacks_amount)
-      receipt.moved = book::moved_by(*first);
-    else if (auto same = api::expect_refund_of(BookAccess::wrap(core), *sent[p].original, *first);
+      receipt.moved = book::moved_by(made);
+    else if (auto same = api::expect_refund_of(BookAccess::wrap(core), *sent[p].original, made);
              !same)
       return request.at_payment(same.error(), p);
   }

@@ -43,7 +43,7 @@ Result<FoundPayment> select_use(const Core& core, HistorySource& source,
   Result<FoundPayment> last = FoundPayment{*known};
   if ((!known->record_held || wants_guards) && known->position != Position{})
     add_record(core, source, *last);
-  if (position && last->has_failed_read()) return *last->record_error;
+  if (position && last->record_error) return *last->record_error;
   if (position || is_recent || !may_be_late_duplicate(*known)) return last;
 
   const Lookup paid(source.search(id));

@@ -61,6 +61,7 @@ def decode_payment(book: Attachment, info: _c.PaymentInfo) -> PaymentInfo:
 def decode_line(book: Attachment, info: _c.PaymentInfo) -> PaymentInfo:
     line = decode_payment(book, info)
     line.amount = info.change + info.held_change
+    line.change = info.change
     line.held_change = info.held_change
     line.available = info.available
     line.held = info.held if info.held >= 0 else None

@@ -122,8 +122,9 @@ class PaymentInfo(_PaymentFields):
     `asked` is the maximum of a balancing payment, or the new amount of a changed hold.
     `counterparty` is the account in another group of a sharded deployment.
 
-    In a history or a statement, `amount` is what the account has gained, and `held_change` is the change of its
-    held money. `available` and `held` are its balances afterwards. `held` is None if this host cannot tell it.
+    In a history or a statement, `amount` is what the account has gained. It is the sum of `change`, which is that
+    of its available money, and `held_change`.
+    `available` and `held` are its balances afterwards. `held` is None if this host cannot tell it.
 
     A refund needs these attributes, and pickle keeps them. If you store the fields yourself, store
     vars(info) too, and assign the attributes afterwards.
@@ -138,6 +139,7 @@ class PaymentInfo(_PaymentFields):
     ttl: float | None = None
     counterparty: str | None = None
     amount: int | None = None
+    change: int | None = None
     held_change: int | None = None
     available: int | None = None
     held: int | None = None

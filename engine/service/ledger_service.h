@@ -1,7 +1,7 @@
 // The ledger as the command and `apply` use it. The book is on this host (local_service.h) or
 // behind a gateway (client/remote_service.h). Parsing and output are above this interface.
 //
-// A handle is valid only with the client that has returned it. Calls block. One thread.
+// A handle is valid only with the service that has returned it. Calls block. One thread.
 #pragma once
 
 #include "service/history/asked_past.h"
@@ -96,7 +96,7 @@ class LedgerService {
 
   // Returns null for a book behind a gateway.
   virtual const Book* local() const { return nullptr; }
-  // The result must not outlive the client.
+  // The result must not outlive the service.
   virtual Names names() = 0;
 
   virtual std::vector<LedgerInfo> ledgers() = 0;
@@ -130,7 +130,7 @@ class LedgerService {
   virtual Result<void> read_statement(const AccountId& id, const AskedPeriod& period,
                                       const StatementSink& sink) = 0;
 
-  // The results of these two must not outlive the client.
+  // The results of these two must not outlive the service.
   virtual std::unique_ptr<PaidHistory> open_paid_history() = 0;
   // Through a gateway, this one and the next three need a user who may read everything, and a
   // deployment that is not sharded.
@@ -148,8 +148,8 @@ class LedgerService {
   // Returns what to tell of an error that keeps the command from changing the book.
   virtual Error explain_unwritable(const Error& error) const { return error; }
 
-  // The remaining calls need Access::write, and use the client's LevelOptions.
-  // Afterwards the requests have postings with this client's handles.
+  // The remaining calls need Access::write, and use the service's LevelOptions.
+  // Afterwards the requests have postings with this service's handles.
   virtual Result<std::vector<Receipt>> submit(RequestStep requests, bool is_list) = 0;
   virtual Result<HoldInfo> void_hold(const PaymentId& id) = 0;
   // Works like LevelWait::finish(), for the position of the last answer.

@@ -1,8 +1,6 @@
-// Book::destroy(): no session commits behind a name that is gone.
-//
-//   shut under a quarantine --> the name removed
-//
-// Crash window: D1 shut, the name still there: destroy it again, or lift the quarantine.
+// Book::destroy() shuts the book before it removes the name, so that no session commits to a
+// removed book. A crash between the two steps (window D1) leaves a shut book. Destroy it again, or
+// lift the quarantine.
 #include "api/book_impl.h"
 #include "commit/executor.h"
 
@@ -10,7 +8,6 @@ namespace casbook {
 
 namespace {
 
-// Errors: of a file that is no book which this program can open.
 Result<std::shared_ptr<api::Core>> open_briefly(const std::string& directory,
                                                 const std::string& name) {
   auto mapping = arena::attach(directory, name, arena::Access::read_write);
@@ -24,8 +21,7 @@ bool is_open(const commit::Store& store) {
   return store.control().gate.load_acquire() & 1;  // [gate] Only looked at.
 }
 
-// A cluster's book is built anew by the next start of its daemon, if its gate was open: a
-// quarantine would keep it.
+// A cluster's book is only sealed, because a quarantine would keep its daemon from rebuilding it.
 void shut(const commit::Store& store) {
   if (!store.is_replicated()) return api::quarantine(store);
   if (is_open(store))
@@ -44,7 +40,7 @@ Result<void> Book::destroy(std::string_view name, const std::string& directory) 
   auto core = open_briefly(directory, book);
   const bool was_open = core && is_open((*core)->store);
   if (was_open) shut((*core)->store);
-  // What cannot be opened is removed all the same; who has it open learns it from its name.
+  // A damaged book is removed too. Processes that have it open notice that its name is gone.
   if (!core && core.error().code == Code::damaged) (void)arena::shut_damaged(directory, book);
   base::fault_point(base::FaultPoint::destroy_before_remove);
   if (core && !(*core)->mapping->name().holds()) return Code::book_missing;

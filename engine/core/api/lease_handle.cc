@@ -19,8 +19,8 @@
 
 namespace casbook {
 
-// All times are of CLOCK_BOOTTIME, and read before the call whose answer they are added to: the
-// handle never takes the lease for longer than the book does.
+// All times use CLOCK_BOOTTIME. The clock is read before each call to the book, so the handle's
+// deadline is never later than the book's.
 class LeaseHandle::Impl {
  public:
   Impl(Book book, Session& session, std::string_view name, RenewalOptions renewal)
@@ -33,7 +33,7 @@ class LeaseHandle::Impl {
   Impl& operator=(const Impl&) = delete;
 
   Result<void> acquire(AcquireOptions options);
-  // Looks at the book, renews if it may and that is due, and tells of a change.
+  // Reads the lease's status, renews it if that is allowed and due, and reports any change.
   LeaseStatus update(bool may_renew);
   Result<Released> release();
 
@@ -64,7 +64,7 @@ class LeaseHandle::Impl {
   Result<Grant> acquire_safely(const AcquireOptions& options);
   Result<void> start_thread();
   void run();
-  // Under the mutex.
+  // The caller of these holds the mutex.
   void renew(int64_t now_ns);
   bool is_renewal_due(int64_t now_ns) const;
   void advance_forwarded_renewal();
@@ -103,8 +103,8 @@ Result<void> LeaseHandle::Impl::wait_for_majority(Position position,
   return is_alone ? Result<void>() : reached;
 }
 
-// A recovery that lacks the grant would make a second holder. One that lacks a renewal gives the
-// lease its whole TTL.
+// Waits until the grant is safe, because a recovery that loses it would allow a second holder. A
+// lost renewal is harmless, because recovery gives the lease its whole TTL.
 Result<Grant> LeaseHandle::Impl::acquire_safely(const AcquireOptions& options) {
   const api::SessionEntry entry(session_->impl_->user);
   if (!entry) return Code::session_busy;
@@ -137,7 +137,7 @@ Result<void> LeaseHandle::Impl::start_thread() {
   auto opened = book_.open_session();  // only now: a waiter takes one session, not two
   if (!opened) return opened.error();
   session_ = &own_session_.emplace(std::move(*opened));
-  // The signals of the host program are not for this thread.
+  // This thread must not receive the application's signals.
   sigset_t all, before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);

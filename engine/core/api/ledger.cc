@@ -1,4 +1,4 @@
-// Holds, refunds and linked payments, as Session and Book promise them.
+// Implements the holds, refunds and linked payments of Session and Book.
 #include "api/forward/session_forwarding.h"
 #include "api/payment_search.h"
 #include "book/accounts/reading.h"

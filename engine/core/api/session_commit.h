@@ -1,4 +1,4 @@
-// How every call of a session gets to its place, and its answer to a level.
+// Runs a session's call on the book's current file, and waits for the requested level.
 #pragma once
 
 #include "api/refusal.h"
@@ -32,7 +32,7 @@ auto Session::Impl::commit(Work work) -> decltype(work(std::declval<Place&>())) 
   return api::judged(*place->core, std::move(answer));
 }
 
-// Nothing is done at a level that the book cannot give.
+// Refuses a level that the book cannot reach, before anything is committed.
 inline Result<void> Session::Impl::expect_level(Level level) {
   if (is_forked()) return Code::forked;
   if (auto arrived = arrive(); !arrived) return arrived;
@@ -55,7 +55,7 @@ Result<Answer> Session::Impl::at_level(Until until, Position Answer::*shown, Wor
   const int64_t began = base::monotonic_ns();
   auto reached = api::wait_held(*place->core, {position}, level, timeout);
   const bool has_moved = !reached && reached.error().code == Code::book_moved;
-  // Its daemon may have journaled it before it died: the next file knows.
+  // The daemon may have journaled the commit before it died, so check the next file.
   if (has_moved && place->core->is_lost())
     return Error{
         .code = Code::outcome_unknown,

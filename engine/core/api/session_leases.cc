@@ -85,8 +85,8 @@ class RemainingWait {
 
 }  // namespace
 
-// As commit(), for the calls that count nanoseconds: `work` gets the date, which is read once, and
-// its answer is never moved.
+// A faster form of commit(). It reads the date once, passes it to `work`, and never moves the
+// result.
 template <class Work>
 auto Session::Impl::commit_dated(Work work) {
   const int64_t date_ms = base::wall_clock_ms();
@@ -138,7 +138,7 @@ template <class Local>
   }));
 }
 
-// For the calls that answer with a grant of a lease that is held.
+// Runs a call that changes a held lease and returns its grant.
 template <class Local>
 Result<Grant> change_grant(SessionAccess::Impl& session, Local local, const auto& call) {
   return session.anywhere(api::kForwardTimeout, local, [&](const api::CallOptions& options) {

@@ -1,4 +1,4 @@
-// Settings, as Session and Book promise them: which keys there are, and what their values say.
+// Implements the settings of Session and Book, and validates their keys and values.
 #include "book/accounts/settings.h"
 
 #include <algorithm>
@@ -42,7 +42,7 @@ constexpr SettingRule kSettingRules[] = {
     {"gateway.user.", "UTF-8 without control characters", is_line_of_text},
     {"app.", "UTF-8 without control characters", is_line_of_text}};
 
-// A message never has the value: it may be a password in the wrong place.
+// Errors never quote the value, because it may be a misplaced password.
 Result<void> check_setting(const SettingChange& change) {
   constexpr std::string_view kKeyLetters =
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-:/";

@@ -14,7 +14,7 @@ struct Forecast {
   std::vector<Sum> to_pay;  // by place in Plan::ledgers
 };
 
-// `opening`: the options of new accounts by ledger; empty: none are opened.
+// `opening` has the options of new accounts by ledger. If it is empty, no account is opened.
 Result<Forecast> forecast(const Plan& plan, service::LedgerService& book,
                           std::span<const AccountOptions> opening, RejectsFile& rejects,
                           const UnpaidSink& sink);

@@ -16,7 +16,7 @@ class DryBook final : book::PlanSource {
   DryBook(const Plan& plan, service::LedgerService& book, DrySource& source,
           std::span<const AccountOptions> opening);
 
-  // Also those that would be opened.
+  // Also finds the accounts that the run would open.
   Result<Account> find_account(const AccountId& id) const;
   // Executes all or none. Precondition: the request is sound, and its ids are new.
   // Errors: the refusal, with Error::payment, posting and recorded; io_error.

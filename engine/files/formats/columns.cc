@@ -19,7 +19,7 @@ struct KnownColumn {
   const char* option = nullptr;  // that stands in for the column
 };
 
-// The needed ones first.
+// The required columns come first.
 constexpr KnownColumn kOwnColumns[] = {
     {"payment_id", &OrderText::payment_id,
      "id, payment, transaction id, transfer id, idempotency key", "--batch NAME"},
@@ -59,7 +59,7 @@ std::vector<size_t> find_headings(std::span<const std::string> headings,
   return places;
 }
 
-// A column's own name goes before its others.
+// Prefers a column's own name to its aliases.
 std::vector<size_t> find_column(std::span<const std::string> headings, const KnownColumn& column) {
   auto places = find_headings(headings, {column.name});
   if (!places.empty()) return places;

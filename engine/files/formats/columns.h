@@ -1,4 +1,4 @@
-// Which column of a file is which part of an order.
+// Maps the columns of a file to the fields of an order.
 #pragma once
 
 #include "files/formats/order.h"
@@ -7,7 +7,7 @@ namespace casbook::files {
 
 using OrderPart = std::string_view OrderText::*;
 
-// What a rejects file begins with.
+// The first columns of a rejects file.
 constexpr std::string_view kRejectColumns[] = {"line", "payment_id", "reason", "detail", "final"};
 
 // Ends the heading of a column that the caller chose not to read.
@@ -32,7 +32,7 @@ struct FileHeader {
   bool is_export = false;   // or the rejects of one
   bool is_escaped = false;  // casbook wrote it: support/csv_cell.h
 
-  // Returns the number of columns if there is no such.
+  // Returns the index of the part's column, or the number of columns if it has none.
   size_t find(OrderPart part) const;
   bool has(OrderPart part) const { return find(part) < columns.size(); }
   bool has_transfer_keys() const {
@@ -49,19 +49,19 @@ struct FileHeader {
   OrderText text_of(std::span<const std::string> fields) const;
 };
 
-// `chosen`: each COLUMN=HEADING of --column. bad_argument: a column is missing, or two may be it.
+// `chosen` has the values of --column. Errors: bad_argument for a missing or ambiguous column.
 Result<FileHeader> parse_header(std::span<const std::string> headings,
                                 std::span<const std::string> chosen);
 // Counts the needed columns that these headings name.
 size_t count_needed_columns(std::span<const std::string> headings,
                             std::span<const std::string> chosen);
-// Returns the heading that would be read as `column`, which is one's own name such as "ledger".
+// Returns the heading that would be read as `column`, which is a standard name such as "ledger".
 std::optional<std::string> find_heading(std::span<const std::string> headings,
                                         std::span<const std::string> chosen,
                                         std::string_view column);
 bool begins_as_rejects(std::span<const std::string> headings);
 constexpr size_t kNeededColumns = 5;
-// Returns the lines of the help: each column, and its other names.
+// Returns help text that lists each column with its aliases.
 std::string describe_columns();
 
 }  // namespace casbook::files

@@ -16,7 +16,7 @@ std::string_view take_bare(std::string_view& rest, CsvDialect dialect) {
   return field;
 }
 
-// From behind the opening quote.
+// `rest` begins after the opening quote.
 void take_quoted(std::string_view& rest, std::string& field, CsvRecord& record) {
   for (field.clear();; field += '"', rest.remove_prefix(1)) {
     const size_t quote = rest.find('"');

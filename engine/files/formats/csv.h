@@ -1,5 +1,4 @@
-// Separated text as RFC 4180 has it: quoted fields may hold separators, line ends and, doubled,
-// quotes.
+// Reads CSV as in RFC 4180. Quoted fields may contain separators, line ends and doubled quotes.
 #pragma once
 
 #include <cstdint>
@@ -34,8 +33,8 @@ struct CsvDialect {
   char line_end = '\n';  // with or without CR before it; or CR alone
 };
 
-// Reads the record that the text begins with, and returns its bytes. A stray quote spoils its
-// record only; one that is opened and never closed swallows all that follows.
+// Reads the first record of `text` and returns its length in bytes. A stray quote spoils only its
+// record, but an unclosed quote consumes the rest of the text.
 size_t read_record(std::string_view text, CsvDialect dialect, CsvRecord& record);
 CsvRecord split_line(std::string_view line, char separator);
 

@@ -1,4 +1,4 @@
-// Files that people take for payment files, by their first bytes.
+// Recognises, by their first bytes, formats that are mistaken for payment files.
 #pragma once
 
 #include <string>
@@ -6,9 +6,9 @@
 
 namespace casbook::files {
 
-// Says what the file is, and what to do; empty: none that is known.
+// Returns the file's format and what to do about it, or "" if the format is unknown.
 std::string explain_foreign_file(std::string_view head);
-// The same of XML that is no pain.001.
+// Does the same for XML that is not a pain.001.
 std::string explain_foreign_xml(std::string_view head);
 
 }  // namespace casbook::files

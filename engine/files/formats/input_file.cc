@@ -22,7 +22,7 @@ Error cannot_read(const std::string& path, const char* why) {
   return base::error_of(Code::io_error, "FILE: cannot read " + path + ": " + why);
 }
 
-// The kernel grants no lease on such a file. False also where it does not say.
+// The kernel refuses a read lease on a file that has a writer. Returns false if it cannot tell.
 bool is_open_for_writing(int fd) {
   fcntl(fd, F_SETSIG, SIGURG);  // ignored, should a writer come during the lease
   if (fcntl(fd, F_SETLEASE, F_RDLCK) != 0) return errno == EAGAIN;
@@ -30,7 +30,7 @@ bool is_open_for_writing(int fd) {
   return false;
 }
 
-// Returns the time from its creation to its last write; 0 where the file system does not say.
+// Returns the time from the file's creation to its last write, or 0 if that is unknown.
 std::chrono::nanoseconds time_of_writing(int fd) {
   struct statx times {};
   if (statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME, &times) != 0 ||
@@ -41,7 +41,7 @@ std::chrono::nanoseconds time_of_writing(int fd) {
          std::chrono::nanoseconds(int64_t{times.stx_mtime.tv_nsec} - times.stx_btime.tv_nsec);
 }
 
-// A file that was written a moment ago may not be finished: gives its writer time to go on.
+// Waits briefly if the file was just modified, because its writer may not have finished.
 void wait_for_writer(int fd, const timespec& written) {
   using std::chrono::nanoseconds;
   constexpr nanoseconds kLeast = std::chrono::milliseconds(30), kMost = 20 * kLeast;

@@ -1,5 +1,5 @@
-// The bytes of a file or a pipe, piece by piece: unpacked where it is gzip, and as UTF-8 where it
-// is UTF-16, UTF-32 or of an encoding that was named.
+// Reads a file or pipe in pieces. It unpacks gzip, and converts UTF-16, UTF-32 or a named encoding
+// to UTF-8.
 #pragma once
 
 #include <optional>
@@ -15,10 +15,10 @@ namespace casbook::files {
 
 class InputFile {
  public:
-  // "-" is standard input. Reads the first piece. Errors: io_error; bad_argument: the encoding.
+  // Reads the first piece. "-" is standard input. Errors: io_error; bad_argument for the encoding.
   static Result<InputFile> open(const std::string& path, const std::string& encoding);
 
-  // What was read and not taken yet; valid until read_more().
+  // Returns the text that has not been consumed. It is valid until read_more().
   std::string_view text() const { return std::string_view(text_).substr(taken_); }
   void take(size_t bytes) { taken_ += bytes; }
   bool is_at_end() const { return is_at_end_; }

@@ -24,7 +24,7 @@ bool try_take_prefix(std::string_view& text, std::string_view prefix) {
   return true;
 }
 
-// Appends the further groups of the whole part: threes, or as in India twos and a last three.
+// Appends the remaining digit groups of the integer part. Also accepts Indian groups of two.
 bool try_take_groups(std::string_view& text, char mark, std::string& whole) {
   for (const std::string_view gap : {".", ",", " ", "'", "’", "\u00a0", "\u202f", "\u2009"}) {
     if (gap[0] == mark || !text.starts_with(gap)) continue;

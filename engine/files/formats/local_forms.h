@@ -1,5 +1,5 @@
-// Amounts and dates as countries write them, into the one form that orders take. A text that is
-// neither comes back as it is, for the order's own message. Nothing is guessed.
+// Converts regional amounts and dates to the standard form, without guessing. Unrecognised text is
+// returned unchanged, so that the order's parser reports the error.
 #pragma once
 
 #include <string>
@@ -9,11 +9,11 @@
 
 namespace casbook::files {
 
-// Returns whether it may be a whole number or have three decimals, as 1.234 and 1,234.
+// Returns whether the amount could be an integer or have three decimals, like 1.234 and 1,234.
 bool has_two_readings(std::string_view amount);
-// Names both, and the option that chooses.
+// Describes both readings and the option that selects one.
 std::string explain_two_readings(std::string_view amount);
-// Returns the mark before its decimals, '.' or ','; 0: it has none.
+// Returns the amount's decimal mark, '.' or ',', or 0 if it has none.
 char find_decimal_mark(std::string_view amount);
 // "1.480,2500" with the mark ',' becomes "1480.25": zeros beyond the scale are dropped.
 std::string to_plain_amount(std::string_view amount, char mark, uint32_t scale);

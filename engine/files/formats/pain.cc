@@ -42,7 +42,7 @@ struct PainAgent {
   }
 };
 
-// A message or a batch: what it says of itself, and what it has.
+// The declared and the actual contents of a message or batch.
 struct PainPart {
   std::string id, said_count, said_sum, debtor, date;
   PainAgent agent;
@@ -377,7 +377,7 @@ std::string make_transfer_id(const PainBatch& batch, uint64_t number) {
     return id;
   id = batch.message_id + '\0' + batch.id + '\0' + std::to_string(number);
   const XXH128_hash_t hash = XXH3_128bits(id.data(), id.size());
-  // Version 8: one of version 7 would carry a time.
+  // Use UUID version 8, because version 7 would be read as containing a time.
   return ExternalId::of_uuid((hash.high64 & ~uint64_t{0xf000}) | 0x8000,
                              hash.low64 >> 2 | uint64_t{1} << 63)
       .text();

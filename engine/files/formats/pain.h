@@ -1,4 +1,4 @@
-// ISO 20022 pain.001, credit transfers, as rows. By Expat, as a stream.
+// Streams the credit transfers of an ISO 20022 pain.001 as rows, using Expat.
 //
 // The payment id is MsgId/PmtInfId/N, N counting the transfers of the batch; where that has more
 // than 40 bytes or a part holds "/", a UUID that is a hash of the three. EndToEndId cannot be the
@@ -45,8 +45,8 @@ Result<void> add_key_fields(const FileHeader& header, TransferKeys& keys, CsvRec
 // transfer gets from its pain.001 today.
 void add_other_form(const FileHeader& header, CsvRecord& row);
 
-// bad_argument: other XML; a DOCTYPE, and so any entity; beyond a limit of size or depth; NbOfTxs
-// or CtrlSum that do not fit; two batches under one id.
+// Fails with bad_argument for other XML, a DOCTYPE (and so any entity), excessive size or depth, a
+// wrong NbOfTxs or CtrlSum, or two batches with the same ID.
 Result<void> read_pain(InputFile& input, const FileOptions& options, FileForm& form,
                        const RowSink& sink);
 

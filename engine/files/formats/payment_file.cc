@@ -81,14 +81,14 @@ class TableReader {
     input_.take(bytes);
   }
 
-  // Of files that were put together.
+  // Concatenated files repeat their header.
   bool is_header_again(const CsvRecord& record) const {
     return record.fields.size() == header_.fields.size() &&
            record.fields[0].ends_with(header_.fields[0]) &&
            std::equal(header_.fields.begin() + 1, header_.fields.end(), record.fields.begin() + 1);
   }
 
-  // The rows below it may have payer and payee the other way round.
+  // Detects a different header, below which payer and payee might be swapped.
   bool is_other_header(const CsvRecord& record) const {
     const size_t amount = form_.header.find(&OrderText::amount) - form_.header.supplied;
     if (amount < record.fields.size() &&

@@ -1,5 +1,4 @@
-// A file of payments, whatever its form, as a header and rows of UTF-8. Memory does not grow with
-// it.
+// Streams a payment file of any supported format as a header and rows of UTF-8.
 #pragma once
 
 #include "files/formats/columns.h"
@@ -9,7 +8,7 @@
 
 namespace casbook::files {
 
-// What the caller says of the file. Empty: found out, or refused as ambiguous.
+// An empty option is detected from the file, which is refused if it is ambiguous.
 struct FileOptions {
   std::vector<std::string> columns;
   std::string encoding, decimal, dates;

@@ -17,7 +17,7 @@ namespace {
 
 constexpr uint64_t kSmallBytes = 1 << 20;
 
-// Not /tmp, which often is memory.
+// Avoids /tmp, which is often kept in memory.
 std::string scratch_directory() {
   const char* const named = std::getenv("TMPDIR");
   return named && *named ? named : access("/var/tmp", W_OK) == 0 ? "/var/tmp" : "/tmp";
@@ -107,7 +107,7 @@ Result<SpoolMap::Place> SpoolMap::locate(std::string_view key) {
   const Slot wanted{hash.low64, hash.high64 | 1};
   uint64_t index = 0;
   for (Table& table : tables_) {
-    // Ends: a table has free slots.
+    // The loop ends because a table always has free slots.
     for (index = base::reduce(wanted.low, table.slots);; index = (index + 1) % table.slots) {
       Slot slot;
       const auto read =

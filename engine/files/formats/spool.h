@@ -1,5 +1,5 @@
-// What grows with a file, kept out of memory: in files without a name, in TMPDIR or /var/tmp. What
-// is small needs no disk. Errors are io_error, and name the directory.
+// Keeps data that grows with the input in unnamed files in TMPDIR or /var/tmp. Small amounts stay
+// in memory. All errors are io_error and name the directory.
 #pragma once
 
 #include <array>
@@ -12,7 +12,7 @@
 
 namespace casbook::files {
 
-// Processes that are forked share it.
+// Forked processes share the file.
 class ScratchFile {
  public:
   Result<void> open(bool is_small);
@@ -25,7 +25,7 @@ class ScratchFile {
   arena::OsFile file_;
 };
 
-// Items of bytes, each behind its length.
+// A sequence of byte strings, each prefixed by its length.
 class Spool {
  public:
   static void frame(std::string_view item, std::string& into);
@@ -50,7 +50,7 @@ class SpoolReader {
 
   uint64_t offset() const { return offset_; }
   bool is_at_end() const { return offset_ >= end_; }
-  // Valid until the next call. Precondition: not at the end.
+  // The result is valid until the next call. Precondition: an item remains.
   Result<std::string_view> next();
 
  private:
@@ -61,12 +61,12 @@ class SpoolReader {
   std::string buffer_;
 };
 
-// From texts, known by a hash of 128 bits, to three words.
+// Maps strings, identified by a 128-bit hash, to three words.
 class SpoolMap {
  public:
   using Value = std::array<uint64_t, 3>;
 
-  // `expected`: so many keys need one table.
+  // The first table is sized for `expected` keys.
   explicit SpoolMap(uint64_t expected = 0) : expected_(expected) {}
   Result<std::optional<Value>> find(std::string_view key);
   Result<void> put(std::string_view key, const Value& value);
@@ -78,7 +78,7 @@ class SpoolMap {
     uint64_t low = 0, high = 0;  // high 0: free
     Value value{};
   };
-  // Open addressing. When one is half full, one of 16 times its size is added.
+  // Uses open addressing. When a table is half full, another of 16 times its size is added.
   struct Table {
     ScratchFile file;
     uint64_t slots = 0, used = 0;

@@ -63,9 +63,9 @@ RowEnd RowJudge::judge_end(const CsvRecord& record) {
   return end;
 }
 
-// Empty fields may follow, as many as in the header or the first row. A separator too many may
-// also stand inside the row, as in 1,480.25, and push an empty last field out: so the last named
-// one must not be a column that may be empty.
+// Accepts trailing empty fields up to the width of the header or the first row. A stray separator,
+// as in 1,480.25, can also push an empty last field out, so the last named column must not be one
+// that may be empty.
 bool RowJudge::has_right_width(const CsvRecord& record) {
   const size_t width = record.fields.size(), named = header_.count_named();
   if (first_width_ == 0) first_width_ = width;
@@ -75,7 +75,7 @@ bool RowJudge::has_right_width(const CsvRecord& record) {
   if (width == header_.columns.size()) return true;
   const size_t ledger = header_.find(&OrderText::ledger);
   if (ledger + 1 == named) return true;
-  // The ledger, which has to be one, vouches for the columns before it.
+  // A valid ledger name shows that the columns before it have not shifted.
   const auto is_safe = [&](OrderPart part) {
     return header_.find(part) < ledger || header_.find(part) + 1 == named;
   };
@@ -122,7 +122,7 @@ void RowJudge::take_stored_readings(PlannedRow& row) {
     if (std::ranges::all_of(field, [](unsigned char c) { return c < 0x80; }) || is_stored(field))
       continue;
     auto readings = plan_.form.code_page->list_other_readings(field);
-    // The caller has said what the name is: another reading of it is another's account.
+    // With an explicit encoding, another decoding of the name would be a different account.
     if (part != &OrderText::payment_id && !options_.encoding.empty()) readings.resize(1);
     if (const auto stored = std::ranges::find_if(readings, is_stored); stored != readings.end())
       field = *stored;
@@ -152,7 +152,7 @@ void RowJudge::settle_amount(PlannedRow& row) {
   }
 }
 
-// Between commas a point is a decimal point, unless another amount of the file says otherwise.
+// A comma-separated file is assumed to use decimal points, unless an amount contradicts that.
 Result<void> RowJudge::check_file() const {
   if (!lookups_) return lookups_;
   const bool is_point = plan_.form.decimal_mark == '.';
@@ -194,7 +194,7 @@ Result<void> RowJudge::read_amount(const OrderText& text, PlannedRow& row) {
   return {};
 }
 
-// A date that needed --dates stands in the rejects file as it was understood.
+// A date that needed --dates is written to the rejects file in its parsed form.
 Result<std::string> RowJudge::read_time(OrderPart part, PlannedRow& row) const {
   if (!header_.has(part)) return std::string();
   std::string& field = row.fields[header_.find(part)];

@@ -1,4 +1,4 @@
-// Whether a row of a file can be sent, and what it says.
+// Parses the rows of a file and decides whether each can be sent.
 #pragma once
 
 #include "files/plan/apply_plan.h"
@@ -19,17 +19,17 @@ class RowJudge {
         due_rows_(plan, options),
         last_row_(plan) {}
 
-  // Returns what keeps its fields from being told apart, or from being whole.
+  // Fails if the record's fields cannot be separated or may be truncated.
   Result<void> check_fields(const CsvRecord& record);
   // Rewrites ids that the book has under another reading of the file's code page.
   void take_stored_readings(PlannedRow& row);
-  // Fills ledger, amount and time of the row, and its ID in a batch. The order points into it.
-  // io_error refuses the whole file.
+  // Fills in the row's ledger, amount, time and batch ID. `order` points into the row. An io_error
+  // refuses the whole file.
   Result<uint32_t> read(PlannedRow& row, service::NamedRequest& order);
-  // Rewrites the amount of a row where a rejects file would read it otherwise.
+  // Rewrites the row's amount if it would be parsed differently in a rejects file.
   void settle_amount(PlannedRow& row);
-  // bad_argument, which refuses the whole file: an amount so far has two readings, and nothing
-  // decides between them, or another amount contradicts what does.
+  // Refuses the whole file with bad_argument if an amount is ambiguous and the decimal mark is
+  // unknown or contradicted by another amount.
   Result<void> check_file() const;
 
  private:

@@ -1,5 +1,5 @@
-// A step of `apply`: the rows that are one commit. Most often one; else the postings of a payment,
-// or a list of linked payments.
+// A step of `apply` is the rows of one commit: a single row, the postings of a payment, or a list
+// of linked payments.
 #pragma once
 
 #include "files/formats/columns.h"
@@ -30,14 +30,14 @@ struct Step {
 
   // Keeps all its rows from being sent.
   void reject(const Error& why);
-  // For a spool, which only this run reads.
+  // The encoding is for this run's spool only, so it need not be stable.
   void encode(std::string& bytes) const;
   void decode(std::string_view bytes);
   static uint32_t worker_of(std::string_view bytes);
 };
 
-// Makes the payments of a step. bad_argument: postings that are missing, differ or do not balance;
-// too many of them.
+// Builds the requests of a step. Fails with bad_argument if postings are missing, inconsistent,
+// unbalanced or too many.
 Result<void> make_requests(const Step& step, const FileHeader& header,
                            std::span<const LedgerInfo> ledgers,
                            std::vector<service::NamedRequest>& requests);
@@ -53,7 +53,7 @@ Payment in_other_form(Payment payment, const OtherForm& form);
 // has paid the same transfer. Its ID is in use, so sending it moves no money.
 std::optional<service::NamedRequest> make_other_request(
     const Step& step, std::span<const service::NamedRequest> requests);
-// Words a refusal for the rejects file: of which payment of a list, of which account.
+// Describes a refusal for the rejects file, naming the linked payment and the account concerned.
 std::string describe_refusal(const Error& error, std::span<const service::NamedRequest> requests);
 
 }  // namespace casbook::files

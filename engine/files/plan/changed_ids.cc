@@ -12,7 +12,7 @@ namespace {
 constexpr std::string_view kDigits = "0123456789";
 constexpr size_t kDigitsKept = 15;  // of a number, by spreadsheets
 
-// What an id looks like; the first four in the order in which they are told.
+// The appearance of an ID. The first four values are in the order in which they are reported.
 enum class Look {
   error_value,
   shortened,
@@ -40,7 +40,7 @@ std::string_view take_digits(std::string_view& text) {
 
 bool is_zeros(std::string_view digits) { return digits.find_first_not_of('0') == digits.npos; }
 
-// #NAME?, #DIV/0!, #N/A and those of other languages, like #BEZUG! and #NV; ### of a narrow column.
+// Recognises spreadsheet errors such as #NAME?, #DIV/0!, #N/A, #BEZUG! and a narrow column's ###.
 bool is_error_value(std::string_view text) {
   constexpr std::string_view kNotAvailable[] = {"#N/A", "#N/D", "#N/B", "#I/T", "#NV"};
   if (text.size() < 3 || text[0] != '#') return false;
@@ -54,8 +54,8 @@ bool is_error_value(std::string_view text) {
   return is_upper && !is_numbered && (text.back() == '!' || text.back() == '?');
 }
 
-// What follows the first digit and its decimals: "E+14", of a script "e+17" or, in Java, "E7". With
-// few decimals the last is an ordinary id, like 1.2E3.
+// Recognises the exponents "E+14", "e+17" and Java's "E7". The last form needs four decimals,
+// because 1.2E3 may be an ordinary ID.
 bool is_exponent(std::string_view text, size_t decimals) {
   if (!text.starts_with('E') && !text.starts_with('e')) return false;
   text.remove_prefix(1);
@@ -102,10 +102,10 @@ Error changed(uint64_t line, const char* column, const ExternalId& id, Look look
 
 }  // namespace
 
-// The ids of one kind: payments, or accounts.
+// Collects either the payment IDs or the account IDs of a file.
 class ChangedIds::IdColumn {
  public:
-  // Each id counts for so many of its zeros. Six of them, in all, are no chance: one in a million.
+  // Counts up to `zeros_per_id` zeros of each ID. Six in total occur by chance once in a million.
   explicit IdColumn(size_t zeros_per_id) : zeros_per_id_(zeros_per_id) {}
 
   void add(uint64_t line, const char* column, const ExternalId& id, Look look) {
@@ -130,7 +130,7 @@ class ChangedIds::IdColumn {
     ExternalId id;
   };
 
-  // How the ids were changed; Look::ordinary: they were not.
+  // Returns how the IDs were changed, or Look::ordinary if they were not.
   Look judge() const {
     if (has(Look::error_value)) return Look::error_value;
     if (has(Look::shortened)) return Look::shortened;

@@ -1,5 +1,5 @@
-// Ids that a spreadsheet or a script took for numbers and wrote back as others. Paid under such an
-// id, a payment is paid again when its file comes with the right ones.
+// Detects IDs that a spreadsheet or script has altered by treating them as numbers. A payment made
+// under such an ID would be made again when the file arrives with the correct IDs.
 #pragma once
 
 #include "files/formats/order.h"
@@ -7,14 +7,14 @@
 
 namespace casbook::files {
 
-// bad_argument, naming line, column and cause, for the first payment id or account that is
+// Reports bad_argument, with line, column and cause, for the first payment or account ID like
 //
 //  #NAME?              what a spreadsheet writes for a value that it could not work out
 //  7.30048E+14         a number shown short, also with a comma
 //  7300481.0           where no id of the kind has other decimals, as numbers of versions have
 //  730048123456789000  where all long numbers end in zeros behind the 15th digit
 //
-// Only rows that would be sent are looked at. An account that `book` has under that name is meant.
+// Only rows that would be sent are checked. An account that exists in `book` is accepted.
 class ChangedIds {
  public:
   explicit ChangedIds(service::LedgerService& book);

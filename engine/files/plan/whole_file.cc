@@ -58,7 +58,7 @@ class Totals {
     if (const auto place = plan_.find_ledger(name)) return size_t{*place};
     return bad_expectation("--expect-total", "the book has no ledger " + base::quoted(name));
   }
-  // That of all rows; of a file without rows any will do.
+  // Returns the ledger that all rows share. Any ledger will do for a file without rows.
   Result<size_t> find_only_ledger() const {
     std::optional<size_t> only;
     for (size_t place = 0; place < plan_.ledgers.size(); ++place) {

@@ -11,9 +11,8 @@ namespace casbook::files {
 Result<std::vector<AccountOptions>> options_by_ledger(const Plan& plan, const service::LimitsText& text);
 
 // Opens each in the ledger of the first row that names it, with the limits given; accounts that are
-// open stay as they are, whatever their limits. Attaches for itself, and is detached when it
-// returns: workers are forked afterwards. Returns those that it opened.
-// Errors: those of attaching; bad_argument for limits finer than a ledger; book_full.
+// open stay as they are, whatever their limits. Returns those that it opened.
+// Errors: bad_argument for limits finer than a ledger; book_full.
 Result<std::vector<PlannedAccount>> open_missing_accounts(service::LedgerService& book,
                                                           const Plan& plan,
                                                           const service::LimitsText& limits);

@@ -1,4 +1,4 @@
-// How large a book is and what it takes, for people.
+// Formats a book's size and capacity for display.
 #pragma once
 
 #include <string>

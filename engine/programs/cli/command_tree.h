@@ -1,5 +1,4 @@
-// The subcommands and their options as help shows them, for what is made from them: manual page and
-// completion.
+// Lists the visible subcommands and options for the manual page and shell completion.
 #pragma once
 
 #include <string>
@@ -9,7 +8,7 @@
 
 namespace casbook::cli {
 
-// `root` first, each command before its subcommands. Without hidden ones.
+// Returns the visible commands, beginning with `root`. Each precedes its subcommands.
 std::vector<const CLI::App*> list_commands(const CLI::App& root);
 std::vector<const CLI::App*> list_subcommands(const CLI::App& command);
 std::vector<const CLI::Option*> list_options(const CLI::App& command);
@@ -23,7 +22,7 @@ struct TaskGroup {
 // Returns the top-level commands by task, in the order in which help and the manual page list them.
 std::vector<TaskGroup> list_task_groups(const CLI::App& root);
 
-// "casbook account open".
+// Returns a name such as "casbook account open".
 std::string full_name(const CLI::App& command);
 
 }  // namespace casbook::cli

@@ -14,7 +14,7 @@ std::string replace_all(std::string text, std::string_view from, std::string_vie
   return text;
 }
 
-// All three shells know '...'; fish escapes a quote in it, the others leave the text for it.
+// All three shells accept '...'. Only fish can escape a quote without closing the string.
 std::string quote(const std::string& text) { return "'" + replace_all(text, "'", "'\\''") + "'"; }
 std::string quote_for_fish(const std::string& text) {
   return "'" + replace_all(replace_all(text, "\\", "\\\\"), "'", "\\'") + "'";
@@ -39,7 +39,7 @@ std::vector<std::string> dashed_names(const CLI::Option& option) {
   return names;
 }
 
-// For each command what `format` makes of it.
+// Concatenates the results of `format` for all commands.
 std::string for_each_command(const CLI::App& root,
                              const std::function<std::string(const CLI::App&)>& format) {
   std::string text;

@@ -1,4 +1,4 @@
-// What a shell needs to complete the command's words, made from what help prints.
+// Generates shell completion scripts from the command definitions.
 #pragma once
 
 #include <string>

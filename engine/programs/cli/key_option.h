@@ -1,4 +1,4 @@
-// An option that is handed on to a program of its own, as a key and its value.
+// An option that is passed to a separate program as a key and a value.
 #pragma once
 
 #include <CLI/CLI.hpp>

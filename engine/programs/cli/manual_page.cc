@@ -18,7 +18,7 @@ constexpr const char* kFiles =
     ".TP\n.I /var/lib/casbook\nThe journals and checkpoints that the service writes.\n"
     ".SH SEE ALSO\n.BR casbook.toml (5)\n";
 
-// Text of one line: nothing in it is a macro or an escape.
+// Escapes one line so that roff reads nothing in it as a macro or an escape.
 std::string escape(std::string_view text) {
   std::string out = text.starts_with('.') || text.starts_with('\'') ? "\\&" : "";
   for (const char c : text) {
@@ -32,7 +32,7 @@ std::string escape(std::string_view text) {
   return out;
 }
 
-// Of help's free text: paragraphs are filled anew, lines that are set in stay as they are.
+// Formats help text. Paragraphs are refilled, and indented lines are kept as they are.
 std::string format_text(std::string_view text) {
   std::string page;
   bool is_literal = false;

@@ -1,4 +1,4 @@
-// casbook(1), made from what help prints.
+// Generates casbook(1) from the help texts.
 #pragma once
 
 #include <string>

@@ -1,4 +1,4 @@
-// What is said about a word that is no subcommand or option.
+// Explains an unknown subcommand or option.
 #pragma once
 
 #include <string>
@@ -7,7 +7,7 @@
 
 namespace casbook::cli {
 
-// Names the word, and the nearest one that `command` takes, if one is near.
+// Returns a message that names the word and suggests a similar valid one, if there is any.
 std::string explain_unknown_word(const CLI::App& command, const std::string& word);
 
 }  // namespace casbook::cli

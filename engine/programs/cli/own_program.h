@@ -1,4 +1,4 @@
-// Subcommands that are programs of their own, so that the command does not load what they need.
+// Some subcommands are separate programs, so that casbook need not load their libraries.
 #pragma once
 
 #include <string>
@@ -8,8 +8,7 @@
 
 namespace casbook::cli {
 
-// Becomes casbook-NAME, which has this process's id, terminal and signals. Returns only where it
-// cannot, and has said why.
+// Replaces this process with casbook-NAME. Returns only on failure, after printing the cause.
 ExitCode become_program(const std::string& name, std::vector<std::string> words);
 
 }  // namespace casbook::cli

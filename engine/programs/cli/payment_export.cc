@@ -60,7 +60,7 @@ bool PaymentExport::add(const PaymentInfo& payment) {
   const auto column_of = [](const Posting& posting) {
     return posting.side == Side::debit ? "debit_account" : "credit_account";
   };
-  // The order of postings is content, unless the book has made them.
+  // The order of postings is part of a payment's content, unless the book generated them.
   const bool is_transfer =
       postings.size() == 2 &&
       (postings[0].side == Side::debit || payment.kind == PaymentKind::refund) &&

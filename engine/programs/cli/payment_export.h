@@ -1,5 +1,4 @@
-// Payments as CSV, in the columns that `apply` reads, with position and time of booking beside
-// them.
+// Exports payments as CSV in the columns that `apply` reads, plus position and booking time.
 #pragma once
 
 #include "service/names.h"
@@ -13,7 +12,7 @@ class PaymentExport {
   // Prints the header.
   PaymentExport(service::Names names, Rows rows);
   PaymentExport(const Book& book, Rows rows) : PaymentExport(service::Names(book), rows) {}
-  // Prints one row, or one for each posting; none for a refusal. False: the reader has gone.
+  // Prints a row per payment or posting, and skips refusals. Returns false if the output is closed.
   bool add(const PaymentInfo& payment);
 
  private:

@@ -7,9 +7,9 @@
 
 namespace casbook::cli {
 
-// Adds the list "troubles" with --json; else a line for each. Adds nothing if none stands.
+// Adds any current troubles, as the list "troubles" with --json and otherwise as one line each.
 void add_troubles(const std::string& book, const Common& common, Json& object);
-// As refuse(), of a book that cannot be observed: its daemon may know why it is not there yet.
+// Like refuse(), but adds the daemon's troubles, which may explain why the book cannot be opened.
 ExitCode refuse_with_troubles(const std::string& book, const Common& common, const Error& error);
 
 }  // namespace casbook::cli

@@ -68,7 +68,7 @@ Result<BookSnapshot> read_past_balances(const std::string& book, const std::stri
                                         std::span<const Account> accounts, const AskedMoment& at,
                                         const AccountId* served) {
   auto past = past::Past::open(book, directory);
-  // A caller that may not read the journal learns of a position what the ring says.
+  // A caller that cannot read the journal gets the ring's error for a position.
   if (!past && !at.before_ms) return base::error_of(Code::overrun, base::cause_of(past.error()));
   if (!past) return past.error();
   const auto lsn = find_lsn(*past, at);

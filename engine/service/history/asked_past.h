@@ -41,8 +41,8 @@ struct AskedMoment {
 
   bool is_now() const { return position.value == 0 && !before_ms; }
 };
-// Returns what those of the accounts held that were open then. Fails with slot_moved, naming
-// the group, if another group had the account `served` at that moment.
+// Returns the balances of the accounts that were open at that moment. Fails with slot_moved, naming
+// the group, if another group had the account `served` then.
 Result<BookSnapshot> read_past_balances(const std::string& book, const std::string& directory,
                                         std::span<const Account> accounts, const AskedMoment& at,
                                         const AccountId* served = nullptr);

@@ -154,7 +154,7 @@ std::string to_bytes(const json& message) {
   return bytes;
 }
 
-// The library's reader is recursive.
+// Limits the nesting depth, because the library's reader is recursive.
 class ShallowReader : public nlohmann::detail::json_sax_dom_parser<json> {
  public:
   using json_sax_dom_parser::json_sax_dom_parser;

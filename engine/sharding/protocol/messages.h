@@ -1,4 +1,4 @@
-// What groups ask each other, and the command asks them: ../PROTOCOL.md. On the wire a message is
+// The requests that groups receive are described in ../PROTOCOL.md. On the wire a message is
 // CBOR of {format, cluster, to, type, body}, from a group with {incarnation, admission,
 // to_admission}; an answer is {body} or {error, detail}.
 //
@@ -38,7 +38,7 @@ struct Description {
   Terms terms{};        // with the scales, unless the asker knows as many ledgers
   AdmissionState admission{};
 };
-// Any book answers it, whatever cluster and group were meant.
+// Any book answers this request, whichever cluster and group it was addressed to.
 struct Describe {
   using Answer = Description;
   uint64_t known_changes = 0, known_ledgers = 0;
@@ -57,8 +57,8 @@ struct Admit {
   uint64_t incarnation = 0;
 };
 
-// In order, up to the first that cannot be decided. Later ones would be kept until that one has
-// ended, and might take the room that its own decision needs.
+// The decisions are in order, and stop at the first credit that cannot be decided. Later ones would
+// be kept until it has ended, and might take the room that its decision needs.
 struct Decisions {
   std::vector<book::Decision> decided;
   Code stop_reason{};
@@ -71,7 +71,7 @@ struct Credits {
   Level level = Level::memory;  // the source's best level, which its receipts promise
 };
 
-// The steps of a move, from its source.
+// A step of a slot move, sent by the source group.
 struct MoveStep {
   using Answer = Done;
   enum class Kind { receive, write, adopt, withdraw } kind = Kind::receive;
@@ -83,7 +83,7 @@ struct MoveStep {
   Terms terms{};  // of the source, without the scales
 };
 
-// Asks for no further move, or no further crossing, for so long. A favour: no proof rests on it.
+// Asks a group to start no moves, or no crossings, for a time. Correctness does not depend on it.
 struct Pause {
   using Answer = Done;
   uint32_t moves_ms = 0, crossings_ms = 0;
@@ -222,7 +222,7 @@ struct Envelope {
   uint64_t cluster = 0;
   uint32_t to = 0;
   Request request;
-  // Of the sender; 0 from the command, and from a group that runs release 0.2.
+  // Identifies the sender. It is 0 from the command and from a group that runs release 0.2.
   uint64_t incarnation = 0;
   uint32_t admission = 0;
   uint32_t to_admission = 0;  // the addressed group's newest admission, as far as the sender knows
@@ -237,12 +237,12 @@ Result<Envelope> decode_request(std::string_view bytes);
 std::string encode(const Result<Answer>& answer);
 Result<Answer> decode_answer(std::string_view bytes);
 
-// The way to the leaders of a cluster's groups, for one thread.
+// Sends requests to the leaders of the groups. It is not thread-safe.
 class Link {
  public:
   virtual ~Link() = default;
 
-  // Any error may mean that it was done, or will be.
+  // After any error, the request may have been executed or may still be.
   template <class Question>
   Result<typename Question::Answer> ask(uint64_t cluster, uint32_t group, Question question,
                                         std::chrono::milliseconds timeout) {

@@ -38,7 +38,7 @@ class ArchiveFiller {
 
   Result<void> fill(uint64_t last_lsn, std::span<const ArchiveHeader> pending = {}) {
     const bool is_own = from_.archive() && from_.archive()->describe() == to_.describe();
-    // Bounded by the stretches.
+    // Progress: each round passes a stretch.
     for (uint64_t next = from_.dropped_lsn() + 1; next <= last_lsn;) {
       const Stretch* const stretch = from_.find(next);
       if (!stretch || stretch->range.first > last_lsn) break;
@@ -51,7 +51,7 @@ class ArchiveFiller {
       if (stretch->fault) return *stretch->fault;
       if (auto written = write_or_rename(*stretch, range, pending); !written) return written;
     }
-    // Also for a file whose writer died between its rename and this.
+    // This also covers a file whose writer died after renaming it and before syncing.
     return to_.sync_directory();
   }
 

@@ -44,7 +44,7 @@ struct ArchiveReport {
   uint64_t dropped_lsn = 0;
   std::vector<Range> gaps{};  // that neither archive nor journal has
 };
-// Reads and checks all of it. `last`: where the journal ends.
+// Reads and checks the whole archive. `last` is the end of the journal.
 Result<ArchiveReport> verify_archive(const std::string& journal_directory, Position last);
 
 }  // namespace casbook::past

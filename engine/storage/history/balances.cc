@@ -78,7 +78,7 @@ class BalanceSearch {
     });
   }
 
-  // Finds the position too.
+  // Also finds the record's position.
   Result<void> look_back() {
     if (!run_.has(lsn_)) return {};
     const Range back{wanted_.empty() ? lsn_ : run_.first, lsn_};

@@ -1,4 +1,4 @@
-// What accounts held behind a record of the past, from words alone, whatever kinds of record wrote
+// Finds the balances after a past record from changed words alone, whatever kinds of record wrote
 // them. The value of a word is the first of these that is known:
 //
 //  1. today's, if its version is not later;

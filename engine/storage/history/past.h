@@ -1,4 +1,4 @@
-// Questions about the past of a book: what an account held, what moved it, what a payment was.
+// Reads the past balances, account movements and payments of a book.
 //
 // An answer is whole or it is `past_missing`, which names the records that this host lacks. Reads
 // only, beside a daemon or without one, up to what was durable at open(). Blocks. One thread.
@@ -15,12 +15,12 @@ namespace casbook::past {
 
 class Timeline;
 
-// The records behind the LSN `after`, up to and with `until`.
+// The records after the LSN `after`, up to and including `until`.
 struct Period {
   uint64_t after = 0, until = 0;
 };
 
-// Records that this host lacks, and the dates of their neighbours; 0: there is none.
+// Records that this host lacks, with the dates of their neighbours, or 0 without a neighbour.
 struct Gap {
   uint64_t first_lsn = 0, last_lsn = 0;
   int64_t before_ms = 0, behind_ms = 0;
@@ -47,24 +47,21 @@ class Past {
   Position end() const;
   bool has_undurable_tail() const;
   std::vector<Gap> list_gaps();
-  // Returns the period behind the last gap.
+  // Returns the period after the last gap.
   Period unbroken() const;
 
-  // Returns the LSN of the last record before that time, which is the first moment not included.
-  // Dates do not always grow along the log: the cut is where the fewest records are on its wrong
-  // side. So periods that meet have each record once, and a clock that was wrong for a moment
-  // moves no other record.
+  // Returns the LSN of the last record before that time. Dates do not always increase along the
+  // log, so the cut is placed where the fewest records are on the wrong side. Adjacent periods thus
+  // have each record once, and a briefly wrong clock displaces no other record.
   Result<uint64_t> find_cut(int64_t time_ms);
-  // Returns the period from one time to before the other; where one is missing, as far as there is
-  // no gap.
+  // Returns the period [from_ms, to_ms). An omitted bound extends as far as there is no gap.
   Result<Period> find_period(std::optional<int64_t> from_ms, std::optional<int64_t> to_ms);
 
-  // Appends the record to `encoded` too.
-  // Errors also: undone; bad_argument: behind the end.
+  // Also appends the record to `encoded`. Further errors: undone; bad_argument beyond the end.
   Result<LogRecord> fetch(Position position, std::vector<uint64_t>* encoded = nullptr);
-  // Returns what the accounts held behind that record, without those that were opened later.
+  // Returns the balances after that record, omitting accounts that were opened later.
   Result<BookSnapshot> read_balances(std::span<const Account> accounts, uint64_t lsn);
-  // Fails with slot_moved, naming the group, if another group had the account behind that record.
+  // Fails with slot_moved, naming the group, if another group had the account after that record.
   Result<void> check_served(const AccountId& account, uint64_t lsn);
   // Sinks return whether to go on.
   using RecordSink = std::function<bool(const LogRecord&)>;
@@ -73,7 +70,7 @@ class Past {
   // account, and possibly others.
   Result<void> read_records_of(const PaymentId& id, Period period, const RecordSink& sink);
   Result<void> read_records_of(Account account, Period period, const RecordSink& sink);
-  // `opening`: from read_balances(). damaged: a record does not go on from the balance before it.
+  // `opening` comes from read_balances(). Fails with damaged if the balances are not continuous.
   Result<void> read_movements(const AccountBalance& opening, Period period,
                               const std::function<bool(const Movement&)>& sink);
   // Returns the newest record that `is_wanted`, among those that name the ID and possibly others.

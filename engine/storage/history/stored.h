@@ -1,5 +1,5 @@
-// The records that a journal's directory has, in its archive and in its segments, each with the
-// layout of the cells that it names. Only reads; the daemon may write and remove meanwhile.
+// Reads the records in a journal's archive and segments, each with the layout of its cells. The
+// daemon may write and remove files at the same time.
 #pragma once
 
 #include <map>
@@ -66,7 +66,7 @@ class Stored {
   std::span<const Stretch> files() const {
     return std::span(stretches_).first(file_reaches_.size());
   }
-  // Returns the first LSN from `lsn` on that none of those has.
+  // Returns the first LSN from `lsn` on that is in none of files().
   uint64_t find_unarchived(uint64_t lsn) const;
   // Returns the records up to `last_lsn` that are neither in a stretch nor dropped.
   std::vector<Range> list_gaps(uint64_t last_lsn) const;

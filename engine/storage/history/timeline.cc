@@ -21,8 +21,8 @@ constexpr std::chrono::milliseconds kReadPause{20};
 // A paused daemon delays a reader that can see the files by no more than this.
 constexpr std::chrono::seconds kDaemonPatience{2};
 
-// Ledgers and accounts keep their numbers over a resize. A cell that stands where a hash says is
-// only moved into its table.
+// Ledgers and accounts keep their numbers across a resize. A cell of a hashed table is mapped to
+// the right table, but not to its actual place.
 uint64_t move_unit(uint64_t unit, const arena::FixedHeader& from, const arena::FixedHeader& to) {
   for (uint32_t table = 0; table < arena::kCellTableCount; ++table) {
     const auto old = arena::extent_of(from, static_cast<arena::CellTable>(table));
@@ -106,7 +106,7 @@ bool Timeline::has(Range range) const {
   return range.is_empty() || std::ranges::any_of(runs_, has_all);
 }
 
-// Takes what it has passed on out of `wanted`; all of it when the sink has had enough.
+// Removes the delivered records from `wanted`, and empties it if the sink stops.
 Result<void> Timeline::read_stored(Selection& wanted, bool moves, const UnmovedSink& sink) const {
   const std::shared_ptr<const Source> source = source_;
   const arena::FixedHeader& today = core_->mapping->header();

@@ -1,5 +1,5 @@
-// The records of a book from its first to its last, wherever this host has them: in the ring, the
-// journal or the archive. Holds nothing back and writes nothing. One thread.
+// Reads a book's records from the ring, the journal or the archive, wherever this host has them. It
+// writes nothing, does not keep records from being removed, and is not thread-safe.
 #pragma once
 
 #include "api/core.h"

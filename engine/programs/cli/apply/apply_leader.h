@@ -1,4 +1,4 @@
-// `apply` on a host of a group: it pays only while that host leads, or forwards to a leader.
+// In a cluster, `apply` pays only while its host leads or forwards to a leader.
 #pragma once
 
 #include <chrono>

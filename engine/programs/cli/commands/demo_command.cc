@@ -1,4 +1,4 @@
-// demo: a program of its own does it. Its machinery is no part of the command.
+// demo: runs the separate program in engine/programs/demo.
 #include "cli/arguments.h"
 #include "cli/menu.h"
 #include "cli/own_program.h"

@@ -1,4 +1,4 @@
-// completion; and manual, with which the package makes its manual page.
+// The commands completion and manual. Packaging uses the latter to generate the manual page.
 #include "cli/completion.h"
 #include "cli/manual_page.h"
 #include "cli/menu.h"
@@ -20,7 +20,7 @@ constexpr CommandText kCompletionText{
 
 constexpr CommandText kManualText{"manual", "Print the manual page", ""};
 
-// The text is one document: there is no --json.
+// Adds a command that prints one document and has no --json.
 CLI::App& add_document(Menu& menu, const CommandText& text, std::function<std::string()> make) {
   CLI::App& command =
       menu.plain_command(menu.root(), text, [make = std::move(make)](const Common&) {
@@ -46,7 +46,7 @@ void add_document_commands(Menu& menu) {
       ->required()
       ->type_name("")
       ->check(CLI::IsMember({"bash", "zsh", "fish"}).description(""));
-  // Not in help: `man casbook` shows it.
+  // The command is hidden, because users read the page with `man casbook`.
   add_document(menu, kManualText, [&root] { return make_manual_page(root); }).group("");
 }
 

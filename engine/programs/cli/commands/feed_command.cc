@@ -1,4 +1,4 @@
-// feed: a program of its own does it, engine/programs/feed.
+// feed: runs the separate program in engine/programs/feed.
 #include "base/quote.h"
 #include "cli/arguments.h"
 #include "cli/own_program.h"

@@ -1,4 +1,4 @@
-// cluster grow, recover: a group founded on the book that this host has.
+// cluster grow, recover: found a cluster from this host's book.
 #include <filesystem>
 
 #include "cli/answers.h"

@@ -114,7 +114,7 @@ struct GroupsArguments {
   std::vector<std::string> keys_and_values, operands;
 };
 
-// One of `own_keys` without a type is a flag.
+// A key in `own_keys` that has no type is a flag.
 void add_groups_command(Menu& menu, CLI::App& group, const CommandText& text,
                         std::initializer_list<gateway::ConfigKey> own_keys,
                         const char* operands = nullptr, const char* operands_purpose = nullptr) {

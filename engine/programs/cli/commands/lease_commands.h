@@ -1,4 +1,4 @@
-// What the subcommands of `casbook lease` have in common.
+// Code that the subcommands of `casbook lease` share.
 #pragma once
 
 #include "cli/answers.h"
@@ -27,16 +27,16 @@ struct LeaseCommand {
   CLI::Option* add_token(const std::string& purpose) const;
   CLI::Option* add_ttl(const std::string& purpose) const;
   CLI::Option* add_permits() const;
-  // --wait, --value, --permits, --shared.
+  // Adds --wait, --value, --permits and --shared.
   void add_request() const;
 
   const std::shared_ptr<LeaseArguments> arguments = std::make_shared<LeaseArguments>();
   CLI::App& app;
 };
 
-// "2 minutes 5 seconds", for scripts "125000ms"; "forever".
+// Returns text such as "2 minutes 5 seconds", "125000ms" for scripts, or "forever".
 std::string remaining_text(std::chrono::nanoseconds remaining, bool is_for_scripts);
-// Null for no end.
+// Returns null for a lease that never expires.
 Json remaining_seconds(std::chrono::nanoseconds remaining);
 
 void add_lease_run_command(Menu& menu, CLI::App& group);

@@ -47,7 +47,7 @@ Result<void> LeaseJob::start(std::vector<std::string> command, std::chrono::nano
   inherited_ = list_inherited();
   timer_ = arena::OsFile(timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC));
   int ends[2];
-  // A subreaper too: if the guard is killed, the job's processes become this one's children.
+  // Become a subreaper too, to inherit the job's processes if the guard is killed.
   if (!timer_.is_open() || prctl(PR_SET_CHILD_SUBREAPER, 1) != 0 ||
       socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, ends) != 0)
     return arena::os_error(errno, "prepare", setting.command[0]);

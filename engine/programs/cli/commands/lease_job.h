@@ -1,6 +1,5 @@
-// The command of `lease run`, as its runner sees it: all its processes end with the runner, and by
-// a deadline. A runner that is killed or stopped cannot see to that, so a guard does
-// (lease_guard.h).
+// Runs the command of `lease run`. All its processes must end with the runner, and by a deadline. A
+// guard process (lease_guard.h) enforces that even if the runner is killed or stopped.
 #pragma once
 
 #include <chrono>
@@ -14,7 +13,7 @@
 
 namespace casbook::cli {
 
-// One in a process, which has one thread. The signals that it forwards stay blocked for good.
+// Use only one instance, in a single-threaded process. Forwarded signals stay blocked afterwards.
 class LeaseJob {
  public:
   LeaseJob() = default;
@@ -27,7 +26,7 @@ class LeaseJob {
 
   // A command that cannot be executed ends with 126 or 127. Errors: io_error, no_memory.
   Result<void> start(std::vector<std::string> command, std::chrono::nanoseconds deadline);
-  // Returns false, and leaves it, if the former deadline has passed.
+  // Returns false and changes nothing if the previous deadline has passed.
   bool move_deadline(std::chrono::nanoseconds deadline);
   // Send SIGTERM and SIGKILL to the command and all its descendants.
   void terminate() const;
@@ -35,7 +34,7 @@ class LeaseJob {
   // Sleeps, and forwards a signal if one comes. Returns the command's exit code, as a shell gives
   // it, once the command and its descendants have ended.
   std::optional<int> wait(std::chrono::nanoseconds at_most);
-  // Kills what is left, and waits for its end.
+  // Kills the remaining processes and waits for them.
   void end();
 
  private:

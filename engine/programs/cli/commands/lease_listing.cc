@@ -36,7 +36,7 @@ std::string hex_of_value(std::string_view bytes) {
   return hex;
 }
 
-// A value may hold control characters, which are not for a terminal.
+// Escapes control characters, which must not reach a terminal.
 std::string printable_value(const std::string& value) {
   const std::string line = json_line(value);
   return line.substr(1, line.rfind('"') - 1);

@@ -36,7 +36,7 @@ constexpr CommandText kLeaseRunText{
 std::string describe_runner(const LeaseArguments& arguments, const std::string& program) {
   char host[HOST_NAME_MAX + 1] = {};
   gethostname(host, sizeof host - 1);
-  // Without the command's arguments, which may hold secrets.
+  // Omit the command's arguments, which may contain secrets.
   const std::string text = host + (" pid " + std::to_string(getpid())) + " " + program;
   return text.substr(0, kLeaseTextBytesMax - arguments.name.size());
 }
@@ -50,7 +50,7 @@ Result<LeaseHandle> acquire_for_job(Session& session, const LeaseArguments& argu
   return LeaseHandle::acquire(session, arguments.name, arguments.options);  // format 7 has no value
 }
 
-// Says when the job is killed: a tenth of the TTL before the lease ends, or of the grace time.
+// The job is killed before the lease ends, by a margin of a tenth of the TTL or grace time.
 class KillTime {
  public:
   explicit KillTime(const LeaseHandle& lease) : lease_(lease) {}
@@ -71,8 +71,8 @@ class KillTime {
 
 ExitCode supervise(LeaseHandle& lease, LeaseJob& job, KillTime& kill_time) {
   bool is_lost = false;
-  // Ends with the child. Once the lease is lost it is not renewed, so that is within the TTL or the
-  // grace time.
+  // The loop ends with the child. After the lease is lost, that takes at most the TTL or the grace
+  // time.
   for (std::chrono::nanoseconds pause{};;) {
     const std::optional<int> exit_code = job.wait(pause);
     if (!exit_code && (!is_lost || lease.state() == LeaseState::revoking)) pause = lease.tend();

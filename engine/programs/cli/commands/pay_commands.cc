@@ -48,7 +48,7 @@ constexpr CommandText kRefundText{
     "  casbook refund demo 4710 --id r2\n"
     "  casbook refund demo 4711 --id r3 --debit shop=9.70 --debit fees=0.30 --credit alice=10"};
 
-// A retry has to reach the book also when the records of refund and original are gone.
+// A retry must reach the book even if the records of the refund and its original are gone.
 Result<std::string> find_refund_ledger(Draft& draft) {
   if (!draft.ledger.empty()) return draft.ledger;
   service::LedgerService& book = draft.book;

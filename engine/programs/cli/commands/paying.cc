@@ -119,7 +119,7 @@ void add_payment_options(CLI::App& command, PayArguments& arguments, PaymentKind
 
 CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::string>& postings,
                       const char* purpose) {
-  // Not as a vector, of which CLI11 takes "[a,b]" apart: that is an account's id.
+  // CLI11 would split "[a,b]" for a vector option, but that is a valid account ID.
   const auto store = [&postings](const CLI::results_t& all) {
     postings = all;
     return true;
@@ -167,7 +167,7 @@ Result<void> Draft::post_all(const std::string& amount) {
       if (auto posted = post(side, text.substr(0, sign), own); !posted) return posted;
     }
   }
-  // In this short form it is a typing mistake. With an amount for each posting it is accepted.
+  // The same account on both sides is a typing mistake, unless each posting has its own amount.
   if (has_amount && request.postings.size() == 2 &&
       request.postings[0].account == request.postings[1].account)
     return base::bad_argument(

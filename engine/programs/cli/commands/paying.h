@@ -1,4 +1,4 @@
-// What the commands that move money have in common: their options, their postings, their answer.
+// The options, postings and output that the commands that move money share.
 #pragma once
 
 #include "cli/answers.h"
@@ -18,25 +18,25 @@ struct PayArguments {
   service::LevelOptions level;
 };
 
-// --lease and --token.
+// Adds --lease and --token.
 void add_guard_options(CLI::App& command, PayArguments& arguments);
 // Errors: bad_argument.
 Result<std::vector<service::NamedGuard>> read_guards(const PayArguments& arguments);
-// Those, --id, and the options that request_fields() has for the kind.
+// Adds the guard options, --id, and the options that request_fields() has for the kind.
 void add_payment_options(CLI::App& command, PayArguments& arguments, PaymentKind kind);
-// --debit or --credit, once or several times.
+// Adds --debit or --credit, which may be repeated.
 CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::string>& postings,
                       const char* purpose);
 
 // Returns whether the book has ledgers, all with the same number of decimals.
 bool has_one_scale(service::LedgerService& book);
 
-// A request in the making.
+// A request that is being built from the command line.
 struct Draft {
   const PayArguments& arguments;
   service::LedgerService& book;
   service::NamedRequest request;
-  // Of all postings: --ledger, or the one that the accounts of --amount determine. May be empty.
+  // The ledger of all postings, from --ledger or the accounts of --amount. It may be empty.
   std::string ledger = arguments.ledger;
   bool follows_step_of_its_hold = false;  // in a linked list
   // The request retries a capture whose record is unavailable, so a conflict proves nothing.
@@ -44,7 +44,7 @@ struct Draft {
 
   // Adds a posting in `ledger`, or in the account's own.
   Result<void> post(Side side, const std::string& account, const std::string& amount);
-  // Adds those of --debit and --credit: each ACCOUNT=AMOUNT, or one ACCOUNT each with `amount`.
+  // Adds the postings of --debit and --credit: ACCOUNT=AMOUNT, or one ACCOUNT each with `amount`.
   Result<void> post_all(const std::string& amount);
   // Takes --amount for a request without postings.
   Result<void> take_amount(const Result<std::string>& in_ledger);
@@ -54,7 +54,7 @@ struct Draft {
 struct RequestForm {
   const char* command;  // its words after "casbook"
   PaymentKind kind;
-  // Adds all but the book and the level.
+  // Adds all options except the book and the level.
   void (*add_options)(CLI::App&, PayArguments&);
   // Adds the postings or the amount.
   Result<void> (*complete)(Draft&);
@@ -65,7 +65,7 @@ extern const RequestForm kPlaceForm, kCaptureForm, kChangeForm, kVoidForm;
 // Reports a refusal when what it depends on has reached its level, and names that level.
 ExitCode refuse_at_level(const Common& common, service::LedgerService& book, const Error& error,
                          Json subject = Json::object());
-// The same for the refusal of a draft, which it explains first.
+// Explains the refusal of a draft, and reports it like refuse_at_level().
 ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& error);
 
 // `earlier` are the drafts before it in a linked list.
@@ -75,7 +75,7 @@ Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::str
 
 // Makes the request, sends it, and prints the answer.
 ExitCode run_payment(const RequestForm& form, const PayArguments& arguments, const Common& common);
-// Adds the command that does so.
+// Adds a command that calls run_payment().
 void add_payment_command(Menu& menu, CLI::App& parent, const CommandText& text,
                          const RequestForm& form);
 void add_link_command(Menu& menu, CLI::App& payment_group);

@@ -1,4 +1,4 @@
-// resize, upgrade: a book goes on in a new file.
+// resize, upgrade: move a book to a new file.
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/book_size.h"

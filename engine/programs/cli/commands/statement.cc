@@ -66,7 +66,7 @@ class StatementPrinter {
         is_read =
             add_line(record, payment,
                      {now_.account, now_.available + line->change, now_.held + line->held_change});
-    // The words have the last say, whatever the kind of record.
+    // The recorded balance is authoritative, so add a line if the earlier lines do not reach it.
     const bool is_told = !record.linked.empty() && now_.available == movement.after.available &&
                          now_.held == movement.after.held;
     return is_told ? is_read : add_line(record, record.payment, movement.after);

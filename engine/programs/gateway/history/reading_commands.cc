@@ -45,7 +45,7 @@ Result<void> run_balance(Call& call) {
   Query query{call};
   const auto account = begin_reading_account(query, kReadOptions);
   if (!account) return account.error();
-  // An account that has not changed since held the same then.
+  // If the account has not changed since then, its current balance is the answer.
   const Position before = log::last_position(call.file->core().store);
   const auto balance = call.file->book().balance(account->account);
   if (!balance) return balance.error();
@@ -155,7 +155,7 @@ Result<void> run_payment(Call& call) {
   return write_payment(call, found->payment, {.wants_refunded = query.wants_refunded});
 }
 
-// Waits for the best level also where the connection has asked for less: that is what it is for.
+// Defaults to the best level, even if the connection has selected a lower one.
 Result<void> run_wait(Call& call) {
   Query query{call};
   call.wait_policy.level.reset();

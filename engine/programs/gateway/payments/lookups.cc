@@ -91,7 +91,7 @@ Error postpone_for_opening(Call& call, std::string_view account) {
 
 Result<api::FoundPayment> find_payment(Call& call, const api::PaymentSelector& selector) {
   const api::Core& core = call.file->core();
-  // The payer of what is refunded may be of any slot.
+  // The payer of the refunded payment may be in any slot.
   auto known = call.slot && selector.is_recent
                    ? book::look_up(core.store, core.tables, core.ids, selector.id, call.slot)
                    : call.file->book().lookup(selector.id);

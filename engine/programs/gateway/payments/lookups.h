@@ -1,4 +1,4 @@
-// Finding what a request names, for a call that has entered the book.
+// Looks up the accounts, ledgers and payments of a request. The call must have entered the book.
 #pragma once
 
 #include "gateway/commands/call.h"

@@ -34,7 +34,7 @@ Result<void> send_single(Submission& sent) {
   return sent.send();
 }
 
-// The map may change between the look at it and the commit, which then does nothing.
+// The slot map may change between the check and the commit, which then has no effect.
 Result<void> send_in_slot(Submission& sent) {
   Call& call = sent.call;
   NamedRequest& request = sent.members[0];
@@ -168,7 +168,7 @@ Result<void> run_pay_linked(Call& call) {
   return list.reword(done.error());
 }
 
-// The key is the payer, where the postings begin with its debit.
+// The routing key is the payer, if the postings begin with its debit.
 constexpr Command kPaymentCommands[] = {
     {"casbook.pay", -3, run_kind<PaymentKind::payment>, kWrites, {4, 4, 1}},
     {"casbook.hold", -3, run_kind<PaymentKind::hold>, kWrites, {4, 4, 1}},

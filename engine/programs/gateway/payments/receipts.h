@@ -1,4 +1,4 @@
-// The answer to a payment.
+// Writes the reply to a payment.
 #pragma once
 
 #include "gateway/commands/call.h"

@@ -15,7 +15,7 @@ constexpr size_t kDigitsMax = 20;  // of 64 bits, with the sign
 constexpr size_t kPlaceholderBytes = 32;
 
 const char* retry_name(const Error& error) {
-  // The change that it asks for, opening the book again, is the gateway's to make.
+  // A client can retry book_moved at once, because the gateway reopens the book itself.
   if (error.code == Code::book_moved || error.retry() == Retry::now) return "now";
   return error.retry() == Retry::never ? "never" : "after_change";
 }

@@ -1,4 +1,4 @@
-// Writes one answer in RESP2 or RESP3, and words errors.
+// Writes one reply in RESP2 or RESP3, and formats errors.
 #pragma once
 
 #include <optional>
@@ -38,12 +38,12 @@ class Reply {
   Reply& text(std::string_view text) {
     return head('$', std::ssize(text)).append(text).append("\r\n");
   }
-  // As text: the numbers of JavaScript and Lua have 53 bits.
+  // Writes the position as text, because numbers in JavaScript and Lua have only 53 bits.
   Reply& position(Position position);
   Reply& real(std::string_view digits) { return is_resp3() ? line(',', digits) : text(digits); }
   Reply& nil() { return append(is_resp3() ? "_\r\n" : "$-1\r\n"); }
   Reply& nil_array() { return append(is_resp3() ? "_\r\n" : "*-1\r\n"); }
-  // The elements follow; of a map, key and value in turn.
+  // The caller writes the elements next. In a map, keys and values alternate.
   Reply& array(size_t count) { return head('*', static_cast<int64_t>(count)); }
   Reply& push(uint32_t count) { return is_resp3() ? head('>', count) : array(count); }
   Reply& map(uint32_t pairs) { return is_resp3() ? head('%', pairs) : array(2 * pairs); }

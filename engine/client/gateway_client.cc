@@ -6,7 +6,6 @@
 
 #include "base/assert.h"
 #include "base/duration.h"
-#include "base/error.h"
 #include "client/reply_reader.h"
 #include "support/redis_url.h"
 #include "support/words.h"

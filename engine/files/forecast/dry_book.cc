@@ -2,7 +2,6 @@
 
 #include <map>
 
-#include "api/lookup.h"
 #include "book/pay/pay.h"
 
 namespace casbook::files {

@@ -1,12 +1,11 @@
 #include "files/forecast/dry_source.h"
 
 #include "files/forecast/dry_payments.h"
+#include "files/plan/id_uses.h"
 
 namespace casbook::files {
 
 namespace {
-
-constexpr size_t kIdsInLookup = 8192;
 
 bool is_hold_due(const HoldInfo& hold) { return hold.remaining && hold.remaining->count() <= 0; }
 
@@ -29,7 +28,7 @@ Result<void> DrySource::read_answers(const Plan& plan) {
     for (const PlannedRow& row : step.rows)
       if (step.worker != Step::kRejected)
         ids.push_back(*PaymentId::parse(row.text(plan.form.header).payment_id));
-    return ids.size() < kIdsInLookup ? Result<void>() : keep_answers(std::exchange(ids, {}));
+    return ids.size() < kIdsInQuery ? Result<void>() : keep_answers(std::exchange(ids, {}));
   });
   return read ? keep_answers(ids) : read;
 }

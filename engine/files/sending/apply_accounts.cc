@@ -25,28 +25,6 @@ std::vector<Result<void>> open_by_ledger(service::LedgerService& book, std::span
   return results;
 }
 
-// The wait for the file's payments also covers the openings.
-Result<std::vector<PlannedAccount>> open_planned_accounts(service::LedgerService& book, const Plan& plan,
-                                                          std::span<const AccountOptions> options) {
-  std::vector<PlannedAccount> missing;
-  std::vector<bool> are_unseen;
-  for (const PlannedAccount& account : plan.new_accounts) {
-    if (book.local() && book.find_account(account.id)) continue;
-    missing.push_back(account);
-    are_unseen.push_back(book.may_exist_unseen(account.id));
-  }
-  const auto results = open_by_ledger(book, missing, options);
-  std::vector<PlannedAccount> opened;
-  for (size_t i = 0; i < missing.size(); ++i) {
-    if (results[i]) opened.push_back(missing[i]);
-    if (results[i] || is_left_to_rows(results[i].error())) continue;
-    // A payee that the user can neither read nor manage probably exists.
-    if (!are_unseen[i] || results[i].error().code != Code::no_permission) return results[i].error();
-  }
-  if (auto answered = book.check_answered(); !answered) return answered.error();
-  return opened;
-}
-
 }  // namespace
 
 // Read for every ledger before anything is opened: the text may be too fine for one of them.
@@ -60,12 +38,29 @@ Result<std::vector<AccountOptions>> options_by_ledger(const Plan& plan, const se
   return options;
 }
 
+// The wait for the file's payments also covers the openings.
 Result<std::vector<PlannedAccount>> open_missing_accounts(service::LedgerService& book,
                                                           const Plan& plan,
                                                           const service::LimitsText& limits) {
   auto options = options_by_ledger(plan, limits);
   if (!options) return options.error();
-  return open_planned_accounts(book, plan, *options);
+  std::vector<PlannedAccount> missing;
+  std::vector<bool> are_unseen;
+  for (const PlannedAccount& account : plan.new_accounts) {
+    if (book.local() && book.find_account(account.id)) continue;
+    missing.push_back(account);
+    are_unseen.push_back(book.may_exist_unseen(account.id));
+  }
+  const auto results = open_by_ledger(book, missing, *options);
+  std::vector<PlannedAccount> opened;
+  for (size_t i = 0; i < missing.size(); ++i) {
+    if (results[i]) opened.push_back(missing[i]);
+    if (results[i] || is_left_to_rows(results[i].error())) continue;
+    // A payee that the user can neither read nor manage probably exists.
+    if (!are_unseen[i] || results[i].error().code != Code::no_permission) return results[i].error();
+  }
+  if (auto answered = book.check_answered(); !answered) return answered.error();
+  return opened;
 }
 
 }  // namespace casbook::files

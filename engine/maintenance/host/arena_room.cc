@@ -6,7 +6,6 @@
 #include "api/plan.h"
 #include "arena/available_memory.h"
 #include "arena/header.h"
-#include "arena/os_file.h"
 #include "arena/sparse_file.h"
 #include "maintenance/host/stop_signal.h"
 #include "maintenance/host/troubles.h"

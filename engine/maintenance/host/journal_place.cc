@@ -99,10 +99,9 @@ Result<void> expect_disk(const std::string& directory) {
   const std::string memory =
       memory_under(fs::exists(path, error) ? path.string() : path.parent_path().string());
   if (memory.empty()) return {};
-  return Error{
-      .code = Code::bad_argument,
-      .detail = "journal directory " + directory + " is on " + memory +
-                ", which loses its contents when the host restarts. Use a directory on a disk"};
+  return base::bad_argument(
+      "journal directory " + directory + " is on " + memory +
+      ", which loses its contents when the host restarts. Use a directory on a disk");
 }
 
 Result<void> check_cold_directory(const JournalConfig& config) {

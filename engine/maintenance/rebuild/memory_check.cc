@@ -4,7 +4,6 @@
 #include "base/error.h"
 #include "journal/checkpoint.h"
 #include "journal/segment_records.h"
-#include "journal/value_sum.h"
 #include "log/divergence_advice.h"
 #include "log/log_reader.h"
 #include "node/announce.h"

@@ -3,8 +3,6 @@
 #include <algorithm>
 
 #include "base/clock.h"
-#include "maintenance/host/troubles.h"
-#include "maintenance/upkeep/scrub_pass.h"
 
 namespace casbook::daemon {
 

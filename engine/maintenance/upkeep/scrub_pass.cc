@@ -2,7 +2,6 @@
 
 #include <casbook/book.h>
 
-#include "base/hash.h"
 #include "book/spill/filter_file.h"
 #include "journal/block_file.h"
 #include "journal/checkpoint.h"

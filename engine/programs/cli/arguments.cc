@@ -1,23 +1,15 @@
 #include "cli/arguments.h"
 
-#include <charconv>
 #include <optional>
 
 #include "base/duration.h"
 #include "base/quote.h"
 #include "base/window.h"
+#include "support/words.h"
 
 namespace casbook::cli {
 
 namespace {
-
-std::optional<uint64_t> parse_whole_number(const std::string& text) {
-  uint64_t number = 0;
-  const char* const end = text.data() + text.size();
-  const auto [rest, failure] = std::from_chars(text.data(), end, number);
-  if (text.empty() || failure != std::errc() || rest != end) return std::nullopt;
-  return number;
-}
 
 std::string expected(const char* what, const std::string& text) {
   return std::string("expected ") + what + ", got " + base::quoted(text);
@@ -30,7 +22,7 @@ std::string check_id(const std::string& text) {
 }
 
 std::string check_whole_number(const std::string& text) {
-  return parse_whole_number(text) ? "" : expected("a whole number below 2^64", text);
+  return parse_integer<uint64_t>(text) ? "" : expected("a whole number below 2^64", text);
 }
 
 std::string check_duration(const std::string& text) {
@@ -48,7 +40,7 @@ std::string check_amount(const std::string& text) {
 template <class Number>
 CLI::Option* add_number(CLI::App& command, const std::string& name, Number& number,
                         const std::string& purpose) {
-  const auto store = [&number](const std::string& text) { number = *parse_whole_number(text); };
+  const auto store = [&number](const std::string& text) { number = *parse_integer<uint64_t>(text); };
   return command.add_option_function<std::string>(name, store, purpose)
       ->type_name("N")
       ->check(check_whole_number, "", "");
@@ -101,7 +93,7 @@ CLI::Option* add_whole_number(CLI::App& command, const std::string& name,
 CLI::Option* add_whole_numbers(CLI::App& command, const std::string& name,
                                std::vector<uint64_t>& numbers, const std::string& purpose) {
   const auto store = [&numbers](const std::string& text) {
-    numbers.push_back(*parse_whole_number(text));
+    numbers.push_back(*parse_integer<uint64_t>(text));
   };
   return command.add_option_function<std::string>(name, store, purpose)
       ->type_name("N")

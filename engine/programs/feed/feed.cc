@@ -7,7 +7,6 @@
 #include "book/accounts/hold_table.h"
 #include "book/accounts/reading.h"
 #include "history/timeline.h"
-#include "log/durable.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 #include "log/terms.h"

@@ -1,13 +1,13 @@
 // Redis as a target: a hash for each balance, and one for the feed. Each write is a script, which
 // compares positions inside the server: any number of feeds may write, in any order.
 #include <algorithm>
-#include <charconv>
 #include <utility>
 
 #include "base/error.h"
 #include "base/random_word.h"
 #include "feed/redis_connection.h"
 #include "feed/target.h"
+#include "support/words.h"
 
 namespace casbook::feed {
 
@@ -41,12 +41,6 @@ constexpr const char* kCommitScript = R"(
     redis.call('HSET', KEYS[1], 'position', ARGV[4], 'time_ms', ARGV[5], 'incarnation', ARGV[6],
                'seen_at', redis.call('TIME')[1])
   end)";
-
-template <class Number>
-bool parse_whole(std::string_view text, Number& number) {
-  const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), number);
-  return error == std::errc() && end == text.data() + text.size();
-}
 
 class Redis final : public Target {
  public:
@@ -97,16 +91,15 @@ Result<Cursor> Redis::open(const std::string& book_id) {
   auto done = connect();
   if (done) done = run({"EVAL", kOpenScript, "1", prefix_ + ":feed", book_id, life});
   if (!done) return done.error();
-  Cursor cursor;
-  if (field(0) != book_id || !parse_whole(field(1), cursor.position.value) ||
-      !parse_whole(field(2), cursor.time_ms))
+  const auto position = parse_integer<uint64_t>(field(1));
+  const auto time_ms = parse_integer<int64_t>(field(2));
+  if (field(0) != book_id || !position || !time_ms)
     return base::error_of(
         Code::foreign_journal,
         "the keys " + prefix_ +
             ":* belong to another book. Delete them, or choose another prefix with --schema");
-  cursor.history = cli::FeedHistory::parse(field(4));
   book_id_ = book_id, life_ = field(3);
-  return cursor;
+  return Cursor{Position{*position}, *time_ms, cli::FeedHistory::parse(field(4))};
 }
 
 Result<void> Redis::connect() {

@@ -1,6 +1,5 @@
 #include "service/history/known_ids.h"
 
-#include "api/core.h"
 #include "api/lookup.h"
 #include "api/refusal.h"
 #include "book/accounts/payment_record.h"

@@ -1,7 +1,6 @@
 // In a cluster, `apply` pays only while its host leads or forwards to a leader.
 #pragma once
 
-#include <chrono>
 #include <string>
 
 #include <casbook/book.h>

@@ -3,7 +3,6 @@
 
 #include <thread>
 
-#include "cli/arguments.h"
 #include "cli/book_options.h"
 #include "files/plan/whole_file.h"
 #include "service/limits_text.h"

@@ -5,7 +5,6 @@
 #include "base/quote.h"
 #include "book/accounts/settings.h"
 #include "cli/answers.h"
-#include "cli/book_options.h"
 #include "cli/open_book.h"
 #include "gateway/protocol/users.h"
 #include "support/time_text.h"

@@ -1,7 +1,6 @@
 // hold place, capture, change, void, show, list, expire.
 #include <map>
 
-#include "base/error.h"
 #include "cli/commands/paying.h"
 #include "cli/hold_json.h"
 #include "service/names.h"

@@ -1,13 +1,12 @@
 // lease acquire, renew, release, revoke, permits.
 #include "cli/commands/lease_commands.h"
 
-#include <charconv>
-
 #include "base/duration.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "service/requests/resolver.h"
 #include "support/time_text.h"
+#include "support/words.h"
 
 namespace casbook::cli {
 
@@ -254,10 +253,10 @@ CLI::Option* LeaseCommand::add_ttl(const std::string& purpose) const {
 
 CLI::Option* LeaseCommand::add_permits() const {
   const auto store = [given = arguments](const std::string& text) {
-    const char* const end = text.data() + text.size();
-    const auto [rest, failure] = std::from_chars(text.data(), end, given->options.permits);
-    if (failure != std::errc() || rest != end)
+    const auto permits = parse_integer<uint32_t>(text);
+    if (!permits)
       throw CLI::ValidationError("--permits", "expected 1 to 1024, got " + base::quoted(text));
+    given->options.permits = *permits;
   };
   return app
       .add_option_function<std::string>(

@@ -2,7 +2,6 @@
 #pragma once
 
 #include "cli/answers.h"
-#include "cli/arguments.h"
 #include "cli/open_book.h"
 #include "service/requests/request_fields.h"
 

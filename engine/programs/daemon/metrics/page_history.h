@@ -2,7 +2,6 @@
 // in the daemon's memory, so it is there when the page is opened and is lost at a restart.
 #pragma once
 
-#include <chrono>
 #include <deque>
 #include <optional>
 

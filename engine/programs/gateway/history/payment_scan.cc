@@ -7,7 +7,6 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "book/accounts/payment_record.h"
-#include "book/postings.h"
 #include "history/timeline.h"
 #include "log/durable.h"
 #include "log/log_reader.h"

@@ -1,6 +1,5 @@
 #include "gateway/payments/disclosure.h"
 
-#include "book/postings.h"
 #include "gateway/payments/lookups.h"
 
 namespace casbook::gateway {

@@ -9,7 +9,6 @@
 
 #include <thread>
 
-#include "gateway/peers/peer_link.h"
 #include "gateway/peers/shared_peer_state.h"
 
 namespace casbook::gateway {

@@ -81,8 +81,9 @@ class Comparison:
             self._compare(first, case, facts, self.expected.send(requests, answer, entries))
             answer, entries = self.model.execute_linked(list(requests))
         for client in clients:
-            self._compare(client, f"retry of {case}" if entries else case, client.send(calls),
-                          self.expected.send(requests, answer, entries))
+            facts = client.send(calls)
+            if entries or isinstance(client, Library) or not self._blames_member_without_original(requests, facts):
+                self._compare(client, f"retry of {case}" if entries else case, facts, self.expected.send(requests, answer, entries))
         return entries
 
     def read(self, call: str, *arguments: object) -> None:
@@ -102,15 +103,19 @@ class Comparison:
         return self._chance.sample(clients, len(clients))
 
     def _circumstances(self, requests: tuple[Request, ...]) -> Iterator[str]:
-        """Describes what is unusual about a request, so that a known difference can be limited to that."""
+        """Describes what is unusual about a request."""
         model = self.model
         changed = {entry.request.related for entry in model.log if entry.request.kind == "hold_change"}
         if any(request.id in changed and not model.find(request.id) for request in requests):
             yield "changed hold"
         if any(request.position and model.search(request.related, request.position) == "past_missing" for request in requests):
             yield "position in a gap"
-        if any(map(self._lacks_original, requests[1:])):
-            yield "later member without its original"
+
+    def _blames_member_without_original(self, requests: tuple[Request, ...], facts: Facts) -> bool:
+        """If several members of a list are wrong, a program may name the one whose hold or payment it cannot find."""
+        member = facts.get("member")
+        is_missing = facts["outcome"] in ("hold_missing", "payment_missing", "past_missing", "overrun")
+        return is_missing and bool(member) and self._lacks_original(requests[member])
 
     def _lacks_original(self, request: Request) -> bool:
         if request.kind != "refund":

@@ -50,8 +50,9 @@ Result<FoundPayment> select_use(const Core& core, HistorySource& source,
   if (paid.is_found() && paid->payment.executed && book::is_transfer(paid->payment.kind))
     return FoundPayment{paid->payment, paid->guards, {}, last->payment};
   if (!paid.has_failed()) return last;
+  const Code code = paid.error().code;
   const bool has_no_access =
-      paid.error().code == Code::no_permission || paid.error().code == Code::not_served;
+      code == Code::no_permission || code == Code::not_served || code == Code::io_error;
   return has_no_access && core.ids.age().peek_forgotten_horizon() == 0 ? last : paid.error();
 }
 

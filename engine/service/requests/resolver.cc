@@ -22,7 +22,9 @@ Result<std::string> find_ledger_among(std::span<const Posting> postings,
                                       const NamedRequest& request, const Book& book) {
   std::string ledger;
   for (const Posting& posting : postings) {
-    if (ledger == request.ledger || (posting.amount == 0 && postings.size() > 1)) continue;
+    const bool has_no_effect =
+        postings.size() > 1 && book::net_of(postings, posting.account.index) == 0;
+    if (ledger == request.ledger || has_no_effect) continue;
     const auto account = book.account_info(posting.account);
     if (!account) return account.error();
     ledger = account->ledger;
@@ -35,7 +37,7 @@ Result<void> check_ledger(std::span<const Posting> related, NamedRequest& reques
   if (!request.amount || !request.postings.empty()) return {};
   const auto ledger = find_ledger_among(related, request, view.book());
   if (!ledger) return ledger.error();
-  if (*ledger == request.ledger) return {};
+  if (ledger->empty() || *ledger == request.ledger) return {};
   // Since the first attempt of a retry, the related ID may have been used in another ledger.
   const api::Lookup first(view.find_payment({.id = request.id(), .is_recent = true}));
   if (first.is_unknown()) return first.error();

@@ -95,8 +95,7 @@ Result<void> complete_payment(Draft& draft) {
 void add_pay_options(CLI::App& command, PayArguments& arguments) {
   add_side(command, "--debit", arguments.debits, "Account to take the money from")->required();
   add_side(command, "--credit", arguments.credits, "Account that receives the money")->required();
-  add_amount(command, "--amount", arguments.amount,
-             "Decimal amount, with no more decimal places than the ledger has");
+  add_amount(command, "--amount", arguments.amount, "Decimal amount, which is never rounded");
   command.add_option("--ledger", arguments.ledger, "Fail unless all accounts are in this ledger")
       ->type_name("LEDGER");
   add_payment_options(command, arguments, PaymentKind::payment);

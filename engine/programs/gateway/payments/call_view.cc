@@ -114,10 +114,12 @@ Result<bool> CallView::check_hold(const HoldInfo& hold) {
 // A retry gets its first answer, even if another payer's payment has the original's ID by now.
 Result<bool> CallView::check_original(const NamedRequest& request, const PaymentInfo& original,
                                       bool is_retry) {
-  if (!original.record_held) return true;
   const bool is_foreign = !may_ask_for_refund(call_, original);
-  if (is_foreign && !is_retry) return call_.user().lacks(Right::pay);
-  if (!request.postings.empty()) return true;
+  if (is_foreign && !is_retry)
+    return original.record_held
+               ? call_.user().lacks(Right::pay)
+               : base::error_of(Code::overrun, "the record of the payment to refund");
+  if (!request.postings.empty() || !original.record_held) return true;
   // A refund without postings takes money from the accounts that the original credited.
   const auto is_debited = [this](const Posting& posting) {
     return posting.side == Side::credit && is_of_slot(call_, posting.account);

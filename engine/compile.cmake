@@ -38,11 +38,12 @@ endif()
 # These sources of release 0.1 have file-local names that a neighbour has too. They get a unit of their own.
 set(casbook_apart_sources journal/format.cc journal/segment_records.cc journal/state_file.cc
     transport/key_file.cc transport/sealed_stream.cc
-    support/history.cc support/strike.cc sim/support/sim_catch_up.cc stress/support/cluster_chaos.cc)
+    support/history.cc support/strike.cc sim/support/sim_catch_up.cc stress/support/cluster_chaos.cc
+    unit/programs/gateway_parts.cc)
 
 # Sources whose paths begin with the same one of these prefixes share a unit, and the first match counts. The
 # other sources of a target share one more. Add a prefix when a unit takes much more than a minute.
-set(casbook_unit_prefixes api/ book/pay/ book/ lease/ journal/ history/ node/ daemon/cluster/
+set(casbook_unit_prefixes api/ book/pay/ book/ lease/ journal/ history/ node/ daemon/cluster/ daemon/serving/
     support/ledger/ unit/core/book unit/core/ unit/programs/command unit/programs/ unit/replication/)
 
 # Adds to `target` the sources, which are named relative to `root`, one of its include directories.

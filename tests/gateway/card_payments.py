@@ -100,11 +100,11 @@ class OneHost(BookCase):
     def test_options_of_another_kind_are_refused_by_name(self) -> None:
         pay = "DEBIT bank 1 CREDIT alice 1"
         for request, words in ((f"PAYLINKED EUR PAYMENT p {pay} TTL 5", "ttl: expected none in a payment"),
-                               (f"PAYLINKED EUR PAYMENT p {pay} AMOUNT 5", "AMOUNT: expected only"),
+                               (f"PAYLINKED EUR PAYMENT p {pay} AMOUNT 5", "amount: expected none"),
                                (f"PAY p EUR {pay} CLOSE", "only a balancing payment"),
                                (f"PAY p EUR {pay} BALANCING both", "DEBIT or CREDIT"),
                                ("PAY p EUR DEBIT bank ALL CREDIT alice ALL", "amount"),
-                               ("CHANGEHOLD c EUR AMOUNT 1", "OF: expected"),
+                               ("CHANGEHOLD c EUR AMOUNT 1", "the ID of the hold is missing"),
                                ("VOID h CODE 1", "without OF")):
             with self.subTest(request):
                 self.assert_refused(self.redis("CASBOOK." + request), "bad_argument.*" + words)

@@ -66,7 +66,7 @@ def check_linked_payments(case: Case, wire: Wire) -> None:
     case.assert_refused(wire(linked(member("l3", "1", "bank", "alice"), member("l4", "9", "alice", "shop"))),
                         'insufficient_available .* payment=1 posting=0 .*debit account "alice"')
     case.assert_refused(wire(linked(member("l5", "1", "bank", "alice"), member("l6", "1", "bank", "shop"),
-                                    "GUARD job 281474976710657")), 'lease_missing.*GUARD "job"')
+                                    "GUARD job 281474976710657")), 'lease_missing.*lease "job"')
     case.assertEqual(fields(wire("CASBOOK.BALANCE alice"))["available"], "2.00")
 
 
@@ -81,8 +81,8 @@ def check_foreign_holds_and_refunds(case: Case, admin: Wire, till: Wire) -> None
     replies |= {till(f"CASBOOK.CAPTURE x EUR OF {hold} DEBIT shop 1 CREDIT alice 1") for hold in ("open", "voided")}
     case.assertEqual([reply.split()[0] for reply in replies], ["NOPERM"], replies)
     for request, code, secret in (
-            ("CASBOOK.REFUND r EUR OF sale AMOUNT 99", "refund_exceeded", "5555"),
-            ("CASBOOK.CAPTURE x EUR OF own DEBIT shop 99 CREDIT alice 99", "hold_exceeded", "4444"),
+            ("CASBOOK.REFUND r EUR OF sale AMOUNT 99", "refund_exceeded", "55.?55"),
+            ("CASBOOK.CAPTURE x EUR OF own DEBIT shop 99 CREDIT alice 99", "hold_exceeded", "44.?44"),
             (payment("big", payer="shop"), "payment_conflict", "differs"),
             (linked(member("big", "1", "shop", "alice")), "payment_conflict", "differs"),
             ("CASBOOK.PAYBATCH EUR 1 big shop alice 1", "payment_conflict", "differs")):

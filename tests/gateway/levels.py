@@ -104,7 +104,7 @@ class Moving(BookCase):
         self.redis(payment("p"))
         self.host.casbook("destroy b")
         self.gateway.expect("book_left")
-        self.assert_refused(self.redis(payment("p") + " TIMEOUT 20"), "retry=now.*book_missing")
+        self.assert_refused(self.redis(payment("p") + " TIMEOUT 20"), "retry=now.*the book does not exist")
         self.host.start()
         self.host.casbook("ledger open b JPY --scale 0")
         self.host.casbook("account open b first --ledger JPY")

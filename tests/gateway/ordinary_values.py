@@ -47,8 +47,9 @@ class GrowingHost(Host):
 class OneHost(Case):
     def setUp(self):
         super().setUp()
-        self.host = GrowingHost(self).start()
-        sell(self.host)
+        self.host = GrowingHost(self)
+        self.host.configure_table("journal", archive=True)
+        sell(self.host.start())
 
     def test_they_outlast_a_reboot_growth_a_resize_and_a_restore(self):
         host = self.host

@@ -125,6 +125,14 @@ payment search B --account shop --reference fee
 payment search B --id 1
 payment search B --to 2020-01-01
 statement B alice
+history B alice
+history B shop --limit 2
+history B nobody
+balance B alice --at 281474976710670
+balance B alice --at 2020-01-01
+balance B shop --at 2200-01-01
+account list B --at 281474976710660
+account list B --at 2200-01-01
 statement B shop --from 2020-01-01
 statement B alice --from 2021-01-01 --to 2020-01-01
 config show B
@@ -176,7 +184,8 @@ class SameResults(Case):
         for value in 1, 2:
             casbook(f"config set B rate.X={value} gateway.user.x=nopass", remote, 0)
         casbook("config unset B gateway.user.x", remote, 0)
-        for line in READS + [line + " --json" for line in READS] + ["payment search B --csv", "statement B shop --csv"]:
+        for line in READS + [line + " --json" for line in READS] + ["payment search B --csv", "statement B shop --csv",
+                                                                    "history B alice --csv"]:
             with self.subTest(line):
                 self.assertEqual(self.outcome(line, remote), self.outcome(line, url))
         for line in CHANGES:
@@ -231,7 +240,7 @@ class Rights(BookCase):
         self.assertIn("REDISCLI_AUTH", casbook("balance B alice", url_of(gateway), 3).stderr)
         wrong = url_of(gateway, user="ops:s3cret-not")
         for line, status, words in (("balance B alice", 3, "WRONGPASS"), ("status B", 2, "status does not work"),
-                                    ("balance B alice --at 2026-01-01", 2, "--at"),
+                                    ("config history B --all", 2, "--all"),
                                     ("balance B alice --dir /x", 2, "--dir"),
                                     ("config set B app.x=1", 2, "config set"), ("ledger list B B", 2, "URL"),
                                     ("hold expire B", 2, "hold expire"), ("lease run B job -- true", 125, "lease run")):

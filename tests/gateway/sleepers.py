@@ -35,14 +35,14 @@ class Sleepers(BookCase):
             self.assertRegex(lockers[n].read(), r"^\d+$")
             self.assertEqual(poppers[n].read(), [f"list{n}", "x"])
 
-    def test_a_subscriber_sleeps_through_the_ring_a_restart_and_the_opening_of_its_account(self):
+    def test_a_subscriber_sleeps_through_the_ring_and_a_restart(self):
+        self.host.casbook("account open b carol --ledger EUR")
         wire = self.gateway.connect().send("CASBOOK.FOLLOW 0 ACCOUNT carol WAIT forever")
         for part in range(30):
             pay_many(self.redis, range(500 * part, 500 * part + 500))
             time.sleep(0.02)
         self.host.daemon.stop()
         self.host.start()
-        self.host.casbook("account open b carol --ledger EUR")
         fields(self.redis(payment("wanted", payee="carol")))
         while not (page := read_page(wire.read()))[1]:
             wire.send(f"CASBOOK.FOLLOW {page[0]} ACCOUNT carol WAIT forever")

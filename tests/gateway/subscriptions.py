@@ -45,8 +45,22 @@ class OneHost(BookCase):
         self.assertEqual(ids, ["paid", "one", "two"])
         self.assertEqual(follow(self.redis, cursor, 3)[1], ["held", "taken", "back"])
         (first,) = fields(self.redis("CASBOOK.FOLLOW 0 COUNT 1"))["payments"]
-        self.assertEqual(first, self.redis("CASBOOK.PAYMENT paid"))
-        self.assertEqual(follow(self.redis, fields(first)["position"], 2, "ACCOUNT shop ACCOUNT x")[1], ["one", "two"])
+        self.assertEqual(first[:first.index("item")], self.redis("CASBOOK.PAYMENT paid"))
+        self.assertEqual(follow(self.redis, fields(first)["position"], 2, "ACCOUNT shop")[1], ["one", "two"])
+        self.assert_refused(self.redis("CASBOOK.FOLLOW 0 ACCOUNT shop ACCOUNT x"), "account_missing")
+
+    def test_events_under_one_id_or_position_can_be_told_apart(self):
+        self.redis("CASBOOK.PAYLINKED EUR PAYMENT other DEBIT bank 9 CREDIT shop 9 PAYMENT own DEBIT bank 7 CREDIT alice 7 "
+                   "HOLD stay DEBIT alice 5 TTL forever")
+        self.redis("CASBOOK.VOID stay")
+        events = [fields(event) for event in fields(self.redis("CASBOOK.FOLLOW 0 ACCOUNT alice"))["payments"]]
+        first = int(events[0]["position"])
+        self.assertEqual([(event["id"], int(event["position"]) > first, event["item"]) for event in events],
+                         [("own", False, 1), ("stay", False, 2), ("stay", True, 0)])
+        self.assertEqual([fields(event["accounts"]).keys() for event in events], 3 * [{"alice"}])
+        funds = [fields(fields(event["accounts"])["alice"]) for event in events]
+        self.assertEqual([(each["amount"], each["available"], each["held"]) for each in funds],
+                         [("7.00", "7.00", "0.00"), ("0.00", "2.00", "5.00"), ("0.00", "7.00", "0.00")])
 
     def test_it_waits_for_a_payment_that_is_durable_and_readable(self):
         users = self.folder / "users"
@@ -55,7 +69,8 @@ class OneHost(BookCase):
         till("AUTH till pw")
         cursor, ids = read_page(till("CASBOOK.FOLLOW now WAIT 1"))
         self.redis(payment("foreign"))
-        later, ids = read_page(till(f"CASBOOK.FOLLOW {cursor} ACCOUNT alice WAIT 30"))
+        self.assert_refused(till(f"CASBOOK.FOLLOW {cursor} ACCOUNT alice WAIT 30"), "NOPERM")
+        later, ids = read_page(till(f"CASBOOK.FOLLOW {cursor} WAIT 30"))
         self.assertEqual((ids, later != cursor), ([], True))
         self.host.daemon.pause()
         till.send(f"CASBOOK.FOLLOW {cursor} WAIT forever")

@@ -25,7 +25,7 @@ class Tokens(BookCase):
         second = until(lambda: successor("CASBOOK.ACQUIRE k 1 TTL 600000"))
         self.assertGreater(int(second), int(first))
         self.assertIn(self.redis("TTL k"), range(400, 601))
-        self.assert_refused(self.redis(f"{payment('late')} GUARD k {first}"), 'lease_superseded.*GUARD "k"')
+        self.assert_refused(self.redis(f"{payment('late')} GUARD k {first}"), 'lease_superseded.*lease "k"')
         self.assert_holds("k", second)
 
     def test_acquire_refuses_bad_options_and_takes_nothing(self) -> None:

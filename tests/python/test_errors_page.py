@@ -25,6 +25,15 @@ class ErrorsPage(Scene):
                   for row in read_rows("engine/docs/errors.md", "Code")]
         self.assertEqual(listed, [code for code in codes if code[0] != "unknown"])
 
+    def test_transient_and_settling_codes_are_those_that_the_page_names(self) -> None:
+        library = ctypes.CDLL(LIBRARY)
+        passing = "not_leader", "payment_window_full", "book_missing", "book_moved", "not_served"
+        for name, row in ROWS.items():
+            self.assertEqual(library.casbook_code_is_transient(int(row["Number"])),
+                             row["Retry"] == "`now`" or name in passing, name)
+            self.assertEqual(library.casbook_code_settles(int(row["Number"])),
+                             row["Retry"] == "`never`" and name not in ("bad_argument", "payment_too_old"), name)
+
     def test_exit_statuses_are_those_of_the_source(self) -> None:
         program = self.make_folder("/var/tmp") / "statuses"
         run(need("g++"), "-std=c++20", f"-I{ROOT}/include", f"-I{ROOT}/engine/programs", "-xc++", "-", "-o", program,

@@ -133,6 +133,9 @@ Result<void> Session::Impl::submit(book::Compound request, Until until,
                                 ? api::find_payment(*core, id, receipt.position, until.timeout)
                                 : book::look_up(core->store, core->tables, core->ids, id));
     if (first.has_failed()) return api::amount_unknown(first.error());
+    // An ID that has moved here has no record, and its original has a position of another group.
+    const bool has_record = first.is_found() && first->record_held;
+    if (!has_record && book::SlotTable(core->store).head().is_placed()) continue;
     const PaymentInfo made = first.is_found() ? *first : PaymentInfo{.position = receipt.position};
     if (lacks_amount)
       receipt.moved = book::moved_by(made);

@@ -33,8 +33,8 @@ struct NamedGuard {
 
 // What resolving has found out, for the answer.
 struct Findings {
-  uint32_t scale = 0;  // of the last amount
-  bool has_stale_guard = false;
+  uint32_t scale = 0;                     // of the last amount
+  std::optional<Code> stale_guard;        // what the first guard that is not current will fail with
   std::optional<Error> objection;         // See object_to().
   std::optional<Error> missing_original;  // more exact than what the book can say
   // Of the first attempt, if the request retries a balancing payment.

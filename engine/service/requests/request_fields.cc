@@ -108,7 +108,7 @@ Result<void> parse_order_time(NamedRequest& into, std::string_view text) {
 
 Result<void> parse_hold_ttl(NamedRequest& into, std::string_view text) {
   const auto ttl = text == "forever" ? kHoldForever : base::parse_duration(std::string(text));
-  if (!ttl || ttl->count() == 0)
+  if (!ttl || (ttl->count() == 0 && into.terms.kind == Kind::hold_change))
     return bad_word("hold ttl", "a time like 7d or 30m, or forever", text);
   into.terms.ttl = *ttl;
   return {};
@@ -289,8 +289,10 @@ WordList write_command(std::span<const NamedRequest> requests) {
     }
     for (const NamedGuard& guard : request.guards) {
       CASBOOK_ASSERT(guard.token && guard.epoch == 0);
-      // The gateway would take a number without a term for a mistake. No lease has the token 0.
-      add("GUARD", guard.lease, std::to_string(guard.token->term() ? guard.token->value : 0));
+      // The gateway would take a number without a term for a mistake. No commit has the LSN 0.
+      const bool lacks_term = guard.token->term() == 0 && guard.token->value != 0;
+      add("GUARD", guard.lease,
+          std::to_string((lacks_term ? Position::of(1, 0) : *guard.token).value));
     }
     write_fields(request_fields().subspan(1), request, words);
   }

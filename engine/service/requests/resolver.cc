@@ -49,9 +49,10 @@ Result<void> check_ledger(std::span<const Posting> related, NamedRequest& reques
   return {};
 }
 
-// A stale guard comes first in the book's order of precedence, and it fails just as surely.
+// A stale guard comes first in the book's order of precedence.
 void refuse_unless_retry(NamedRequest& request, const Error& refusal) {
-  if (!request.findings.has_stale_guard) object_to(request, refusal);
+  const std::optional<Code> stale = request.findings.stale_guard;
+  object_to(request, stale ? explain_refusal(request, {.code = *stale}) : refusal);
 }
 
 // Returns whether the record of the first attempt shows that it refunded the chosen payment.
@@ -93,7 +94,7 @@ Result<void> resolve_refund(NamedRequest& request, BookView& view) {
     missing.detail += ": " + base::cause_of(*found->record_error);
   request.findings.missing_original = missing;
   if (!request.original_at && !view.must_see_related(request)) return {};
-  if (!is_retry && !request.findings.has_stale_guard) return missing;
+  if (!is_retry && !request.findings.stale_guard) return missing;
   refuse_unless_retry(request, missing);
   return {};
 }
@@ -140,22 +141,17 @@ std::string describe_rest(const NamedRequest& request, const Error& refusal) {
 
 }  // namespace
 
-Lease lease_by_name(const Book& book, std::string_view name, Position token) {
-  Lease lease{.token = token};
+FoundGuard lease_by_name(const Book& book, std::string_view name, Position token) {
+  Lease stale{.token = token};
   for (const LeaseInfo& holder : book.lease_holders(name)) {
-    lease.place = holder.lease.place;
-    if (holder.lease.token == token) break;
-  }
-  return lease;
-}
-
-Result<Lease> BookView::find_guard(const NamedGuard& guard) {
-  Lease stale{.token = kTokenOfNoLease};
-  for (const LeaseInfo& holder : book().lease_holders(guard.lease)) {
-    if (holder.lease.token == guard.token) return holder.lease;
+    if (holder.lease.token == token) return {holder.lease, true};
     stale.place = holder.lease.place;
   }
-  return stale;
+  return {stale};
+}
+
+Result<FoundGuard> BookView::find_guard(const NamedGuard& guard) {
+  return lease_by_name(book(), guard.lease, guard.token.value_or(kTokenOfNoLease));
 }
 
 Result<void> resolve_postings(NamedRequest& request, NameView& view) {
@@ -182,10 +178,12 @@ Result<void> resolve_postings(NamedRequest& request, NameView& view) {
 
 Result<void> resolve_guards(NamedRequest& request, BookView& view) {
   for (const NamedGuard& guard : request.guards) {
-    const auto lease = view.find_guard(guard);
-    if (!lease) return lease.error();
-    request.payment.guard(*lease);
-    request.findings.has_stale_guard |= lease->token == kTokenOfNoLease;
+    const auto found = view.find_guard(guard);
+    if (!found) return found.error();
+    request.payment.guard(found->lease);
+    const bool is_held = found->lease.place != Lease{}.place && found->lease.token != Position{};
+    if (!found->is_current && !request.findings.stale_guard)
+      request.findings.stale_guard = is_held ? Code::lease_superseded : Code::lease_missing;
   }
   return {};
 }

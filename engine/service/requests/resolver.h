@@ -11,6 +11,11 @@ namespace casbook::service {
 
 constexpr Position kTokenOfNoLease{1};
 
+struct FoundGuard {
+  Lease lease;
+  bool is_current = false;
+};
+
 class NameView {
  public:
   virtual ~NameView() = default;
@@ -28,8 +33,7 @@ class BookView : public NameView {
   virtual const Book& book() const = 0;
   virtual Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) = 0;
   virtual bool is_postponed() const { return false; }
-  // Returns a lease with kTokenOfNoLease if the token is not current.
-  virtual Result<Lease> find_guard(const NamedGuard& guard);
+  virtual Result<FoundGuard> find_guard(const NamedGuard& guard);
 
   // These two return false for what the request cannot mean, although it has the ID.
   virtual Result<bool> check_hold(const HoldInfo&) { return true; }
@@ -43,7 +47,7 @@ class BookView : public NameView {
 };
 
 // Returns the lease with that name and token, whether or not it is held.
-Lease lease_by_name(const Book& book, std::string_view name, Position token);
+FoundGuard lease_by_name(const Book& book, std::string_view name, Position token);
 
 // A request is resolved in these three steps. The first discards what an earlier attempt has added.
 Result<void> resolve_postings(NamedRequest& request, NameView& view);

@@ -50,8 +50,9 @@ Result<void> compare_history(Site& site) {
     require(found != executions->end() && found->second == payment.position,
             "the history lacks the payment " + text);
     if (!scheduler().random().one_in(executions->size() / kIndexedLookups + 1)) continue;
-    require(must(history->find_payment(id, {}), "find_payment").position == payment.position,
-            "the index finds another payment " + text);
+    require(
+        must(history->find_payment(id, {}), "find_payment").payment.position == payment.position,
+        "the index finds another payment " + text);
   }
   const auto audit = spill::audit_ids(history->book());
   if (!audit) return audit.error();

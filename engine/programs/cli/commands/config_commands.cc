@@ -121,7 +121,8 @@ Result<void> add_past_settings(const ConfigArguments& arguments, const Common& c
   const auto period = service::find_period(*past, {});
   if (!period) return period.error();
   std::erase_if(history, [&](const Setting& each) {
-    return each.position.lsn() > period->period.after && each.position.lsn() <= period->period.until;
+    return each.position.lsn() > period->period.after &&
+           each.position.lsn() <= period->period.until;
   });
   auto read = past->read_records(period->period, [&](const LogRecord& record) {
     for (Setting& each : book::settings_in(record)) history.push_back(std::move(each));

@@ -119,7 +119,7 @@ ExitCode acquire(const LeaseArguments& arguments, const Common& common) {
 ExitCode renew(const LeaseArguments& arguments, const Common& common) {
   auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
-  const Lease lease = service::lease_by_name(writer->book, arguments.name, arguments.token);
+  const Lease lease = service::lease_by_name(writer->book, arguments.name, arguments.token).lease;
   auto grant = arguments.may_shorten ? writer->session.set_ttl(lease, arguments.options.ttl)
                                      : writer->session.renew(lease, arguments.options.ttl);
   if (!grant) return refuse_about(common, grant.error(), "lease", arguments.name);
@@ -133,7 +133,7 @@ ExitCode release(const LeaseArguments& arguments, const Common& common) {
   auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
   auto released =
-      writer->session.release(service::lease_by_name(writer->book, arguments.name, arguments.token));
+      writer->session.release(service::lease_by_name(writer->book, arguments.name, arguments.token).lease);
   if (!released) return refuse_about(common, released.error(), "lease", arguments.name);
   const Json object = {
       {"name", arguments.name}, {"count", released->count}, {"was_expired", released->was_expired}};

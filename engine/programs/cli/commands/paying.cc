@@ -177,9 +177,10 @@ Result<void> Draft::post_all(const std::string& amount) {
 }
 
 Result<void> Draft::take_amount(const Result<std::string>& in_ledger) {
-  const auto known = in_ledger ? book.find_ledger(*in_ledger) : in_ledger.error();
-  if (!known) return known.error();
-  request.ledger = known->name;
+  if (!in_ledger) return in_ledger.error();
+  if (const auto known = book.find_ledger(*in_ledger); !known)
+    return base::error_of(Code::ledger_mismatch, "--ledger: " + base::cause_of(known.error()));
+  request.ledger = *in_ledger;
   request.amount = arguments.amount;
   return {};
 }
@@ -265,7 +266,10 @@ ExitCode run_payment(const RequestForm& form, const PayArguments& arguments, con
   if (!opened) return refuse(common, opened.error());
   service::LedgerService& book = **opened;
   auto draft = make_draft(form, arguments, book);
-  if (!draft) return refuse(common, draft.error());
+  if (!draft)
+    return refuse(
+        common, draft.error(),
+        draft.error().code == Code::bad_argument ? Json{{"id", arguments.id}} : Json::object());
   const auto receipt = book.submit({&draft->request, 1}, false);
   if (!receipt) return refuse_draft(common, *draft, receipt.error());
   const auto level = book.finish_level(receipt->front().position);

@@ -154,7 +154,7 @@ Result<Resized> upgrade(const std::string& directory, const std::string& book, H
   auto format = format_of(directory, book);
   if (!format || format->old_format == format->format) return format;
   if (has_earlier_cluster_daemon(directory, book))
-    return error_of(
+    return base::error_of(
         Code::format_older,
         "this host's daemon is from an earlier release. Restart the daemons of all hosts "
         "with this release first");

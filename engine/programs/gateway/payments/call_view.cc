@@ -89,20 +89,20 @@ Result<Account> CallView::find_account(const NamedPosting& posting) {
   return Account{};
 }
 
-Result<Lease> CallView::find_guard(const service::NamedGuard& guard) {
+Result<service::FoundGuard> CallView::find_guard(const service::NamedGuard& guard) {
   if (!has_right_over_key(call_.user(), Right::read, guard.lease))
     return call_.user().lacks(Right::lease, guard.lease);
   // A position of another group is no token here, though it may be the same number.
   const bool is_of_this_group = guard.epoch == epoch_of_key(call_.service, guard.lease);
-  Lease stale{.token = service::kTokenOfNoLease};
+  Lease stale{.token = guard.token && is_of_this_group ? *guard.token : service::kTokenOfNoLease};
   for (const LeaseInfo& holder : book().lease_holders(call_.client.lease_of(guard.lease))) {
     if (guard.token ? holder.lease.token == guard.token && is_of_this_group
                     : has_counter_value(holder, guard.counter))
-      return holder.lease;
+      return service::FoundGuard{holder.lease, true};
     stale.place = holder.lease.place;
   }
   if (auto current = catch_up(call_); !current) return current.error();
-  return stale;
+  return service::FoundGuard{stale};
 }
 
 Result<bool> CallView::check_hold(const HoldInfo& hold) {

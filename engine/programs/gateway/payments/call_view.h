@@ -28,7 +28,7 @@ class CallView final : public service::BookView {
   bool must_see_related(const NamedRequest& request) const override;
   Result<const LedgerInfo*> find_ledger(std::string_view name) override;
   Result<Account> find_account(const NamedPosting& posting) override;
-  Result<Lease> find_guard(const service::NamedGuard& guard) override;
+  Result<service::FoundGuard> find_guard(const service::NamedGuard& guard) override;
   Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override;
   Result<void> check_posting(const NamedPosting& posting) override;
   Result<bool> check_original(const NamedRequest& request, const PaymentInfo& original,

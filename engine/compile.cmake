@@ -38,8 +38,7 @@ endif()
 # These sources of release 0.1 have file-local names that a neighbour has too. They get a unit of their own.
 set(casbook_apart_sources journal/format.cc journal/segment_records.cc journal/state_file.cc
     transport/key_file.cc transport/sealed_stream.cc
-    support/history.cc support/strike.cc sim/support/sim_catch_up.cc stress/support/cluster_chaos.cc
-    unit/programs/gateway_parts.cc)
+    support/history.cc support/strike.cc sim/support/sim_catch_up.cc stress/support/cluster_chaos.cc)
 
 # Sources whose paths begin with the same one of these prefixes share a unit, and the first match counts. The
 # other sources of a target share one more. Add a prefix when a unit takes much more than a minute.

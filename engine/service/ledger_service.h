@@ -166,7 +166,8 @@ class LedgerService {
 
   // Call this before the first pipeline, and again after a change of leader.
   virtual PipelineRules begin_pipelines() = 0;
-  // Appends the first receipt of each step to `answers`. It may stop early, after an error.
+  // Appends the first receipt of each step to `answers`. It may stop after any step, and the
+  // caller then submits the rest again.
   virtual void submit_pipeline(std::span<const RequestStep> steps,
                                std::vector<Result<Receipt>>& answers) = 0;
   virtual Result<void> confirm(Position, std::chrono::milliseconds /*timeout*/) { return {}; }

@@ -131,34 +131,32 @@ void LocalService::forward_together(std::span<const RequestStep> steps,
     answers.push_back(read[i] ? read[i] : explain_conflict(steps[i][0], read[i].error()));
 }
 
+// All steps are resolved, so that their cache misses overlap. A leader then sends only the first,
+// so that its caller can record each answer before the next payment.
 void LocalService::submit_pipeline(std::span<const RequestStep> steps,
                                    std::vector<Result<Receipt>>& answers) {
   // A subscriber that holds the ring is waited for this long in all.
   constexpr std::chrono::milliseconds kHeldUpMax{10'000};
   constexpr std::chrono::milliseconds kPause{1};
   CASBOOK_ASSERT(!steps.empty());
+  const bool is_forwarding = sending_level_.level == Level::durable;
   for (size_t i = 0; i < steps.size(); ++i) {
+    const NamedRequest& last = steps[i].back();
+    if (!last.postings.empty() && last.payment.posting_count() == last.postings.size()) continue;
     if (const auto resolved = resolve_names(steps[i], steps[i].size() > 1); !resolved) {
-      if (i == 0) answers.emplace_back(explain_unwritable(resolved.error()));
+      if (i == 0) return answers.push_back(explain_unwritable(resolved.error()));
       steps = steps.first(i);
-    } else if (steps[i][0].terms.kind == PaymentKind::payment) {
-      session().prefetch(steps[i][0].payment);
+    } else if (last.terms.kind == PaymentKind::payment) {
+      session().prefetch(last.payment);
     }
   }
-  while (!steps.empty()) {
-    const size_t known = answers.size();
-    if (sending_level_.level == Level::durable) forward_together(steps, answers);
+  for (const size_t known = answers.size();; held_up_ += kPause) {
+    if (is_forwarding) forward_together(steps, answers);
     if (answers.size() == known) answers.push_back(send_step(steps[0]));
-    const Code last = answers.back() ? Code{} : answers.back().error().code;
-    if (last == Code::backpressure && held_up_ < kHeldUpMax) {
-      answers.pop_back();
-      std::this_thread::sleep_for(kPause);
-      held_up_ += kPause;
-      continue;
-    }
-    for (const Result<Receipt>& answer : std::span(answers).subspan(known))
-      if (!answer && base::proof_of(answer.error().code) == base::Proof::nothing) return;
-    steps = steps.subspan(answers.size() - known);
+    const bool is_held_up = !answers.back() && answers.back().error().code == Code::backpressure;
+    if (!is_held_up || held_up_ >= kHeldUpMax) return;
+    answers.pop_back();
+    std::this_thread::sleep_for(kPause);
   }
 }
 

@@ -1,10 +1,9 @@
-// The words of a request: the command's name, then its arguments.
+// Reads keywords, numbers and IDs from the words of a request.
 #pragma once
 
 #include <algorithm>
 #include <charconv>
 #include <optional>
-#include <span>
 #include <string>
 #include <string_view>
 
@@ -15,8 +14,6 @@
 #include "base/visible_text.h"
 
 namespace casbook {
-
-using Words = std::span<const std::string_view>;
 
 constexpr char to_lower(char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c; }
 

@@ -75,10 +75,12 @@ class Run {
     const uint64_t unexplained_before = count_unexplained_commits();
     const uint64_t slow_before = made_slow(book_.book);
     ensure_clean(ledger_.send(book_.book, session, request));
-    // A payment may also record the book's age, and once the first use of a later stored format.
+    // A payment may also record the book's age, and once the first use of each later stored format.
     const uint64_t extra = count_unexplained_commits() - unexplained_before;
-    ensure(extra <= (request->transfers.empty() ? 0U : 2U));
-    ensure(extra < 2 || !std::exchange(has_noted_format_, true));
+    const uint64_t format_notes = extra - (extra != 0 && !request->transfers.empty());
+    ensure(format_notes <= (!request->transfers.empty() || request->call == test::LedgerCall::open_account));
+    noted_formats_ += format_notes;
+    ensure(noted_formats_ <= 2);
     const test::LedgerAnswer& answer = ledger_.last_answer();
     for (const test::TransferReceipt& receipt : answer.receipts) ensure(!receipt.available.empty());
     const bool commits = answer.is_recorded && !answer.is_replayed;
@@ -119,7 +121,7 @@ class Run {
   }
 
   const uint32_t slow_;
-  bool has_noted_format_ = false;
+  uint64_t noted_formats_ = 0;
   EmptyBook book_{{.accounts = 64, .payments = 1000, .leases = 16, .sessions = 8, .records = 1024}};
   Book other_book_ = must(Book::attach("book", book_.directory.path()));
   Session other_ = must(other_book_.open_session());

@@ -6,6 +6,7 @@
 
 namespace casbook::service {
 
+using Words = std::span<const std::string_view>;
 using WordList = std::vector<std::string>;
 
 // The fields as a file or the command has them. An empty text is not given.

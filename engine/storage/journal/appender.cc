@@ -7,7 +7,6 @@
 
 #include "base/assert.h"
 #include "base/clock.h"
-#include "base/error.h"
 #include "base/trace.h"
 #include "journal/directory_storage.h"
 #include "journal/ring_records.h"
@@ -335,12 +334,14 @@ Result<void> Appender::submit(Buffer& buffer, uint64_t blocking_bytes_max) {
 
 // The queue has nothing meanwhile, so the completer sleeps on.
 Result<void> Appender::write_and_sync_here(uint64_t offset, std::span<const std::byte> blocks) {
-  auto synced = file_->write(offset, blocks);
-  if (synced) synced = file_->sync();
+  const auto written = file_->write(offset, blocks);
+  const auto synced = written ? file_->sync() : written;
   if (!synced) {
     // The file still has the name under which it was created.
     const Error& error = synced.error();
-    return fail(base::reword(error, segment_name(end_.segment) + ": " + error.detail));
+    if (error.error_number == 0) return fail(error);
+    return fail(disk_error(error.error_number, written ? "sync" : "write",
+                           storage_.describe() + "/" + segment_name(end_.segment)));
   }
   const Completion done[] = {{end_.index}, {end_.index | kSyncToken}};
   return take_completions(done);

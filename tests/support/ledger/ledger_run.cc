@@ -32,6 +32,7 @@ bool needs_expiry_of(const std::string& id, const ModelHold& hold, const LedgerR
                      const ModelVerdict& verdict) {
   if (request.call == LedgerCall::expire_holds || verdict.holds.contains(id)) return true;
   if (request.call != LedgerCall::submit || !verdict.commits()) return false;
+  if (hold.amount == 0) return false;  // Its end would make no money available.
   const LedgerTransfer& transfer = request.transfers[0];
   const bool is_short =
       verdict.answer.code == Code::insufficient_available ||

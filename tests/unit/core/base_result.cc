@@ -227,7 +227,7 @@ TEST(Error, MessageNamesThePosting) {
   EXPECT_EQ((Error{.code = Code::account_closed, .detail = {}, .posting = 1}.message()),
             "account_closed: the account is closed (postings[1])");
   EXPECT_EQ((Error{.code = Code::bad_argument, .detail = "amount: x", .posting = 0}.message()),
-            "bad_argument: invalid argument (amount: x, postings[0])");
+            "bad_argument: amount: x (postings[0])");
 }
 
 // As programs of earlier releases write it.
@@ -290,7 +290,7 @@ void expect_named(Read read) {
     read();
     FAIL() << "it was read";
   } catch (const std::bad_variant_access& thrown) {
-    EXPECT_STREQ(thrown.what(), "damaged: the data is damaged or inconsistent (page 7)");
+    EXPECT_STREQ(thrown.what(), "damaged: page 7");
     const auto* named = dynamic_cast<const BadResultAccess*>(&thrown);
     ASSERT_NE(named, nullptr);
     EXPECT_EQ(named->error().code, Code::damaged);

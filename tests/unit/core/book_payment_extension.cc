@@ -114,7 +114,7 @@ TEST_F(Extension, AndLongIdsAreNotUsedInFormat8) {
   const Payment payment =
       Payment(payment_id(std::string(41, 'x'))).debit(world, 1).credit(shop_, 1);
   EXPECT_THAT(other.pay(payment).error().message(),
-              testing::EndsWith("need a book of format 9: run casbook upgrade)"));
+              testing::EndsWith("need a book of format 9: run casbook upgrade"));
   EXPECT_EQ(code_of(other.pay_linked({&payment, 1})), Code::format_older);
   EXPECT_EQ(available(shop_), 2);
   const Payment named = Payment(fresh_id()).debit(world, 1).credit(shop_, 1).user("till");

@@ -137,7 +137,8 @@ TEST(WindowFull, NamesWhatItTakes) {
   while (answer);
   ASSERT_EQ(answer.error().code, Code::payment_window_full);
   EXPECT_EQ(answer.error().detail,
-            "the book was sized for 10 payments in 24h, or 2 with IDs of more than 16 bytes");
+            std::string(code_text(Code::payment_window_full)) +
+                ". It was sized for 10 payments in 24h, or 2 with IDs of more than 16 bytes");
 }
 
 }  // namespace

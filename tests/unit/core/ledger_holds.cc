@@ -79,7 +79,7 @@ TEST_F(Holds, AreJudgedAsPaymentsAre) {
 }
 
 TEST_F(Holds, NameWhatIsWrong) {
-  EXPECT_THAT(place("h", 0).error().detail, HasSubstr("amount"));
+  EXPECT_THAT(place("h", -1).error().detail, HasSubstr("amount"));
   EXPECT_THAT(place("h", 1, 0ms).error().detail, HasSubstr("ttl"));
   EXPECT_THAT(place("h", 1, kHoldForever - 1ms).error().detail, HasSubstr("ttl"));
   EXPECT_THAT(session.hold(transfer("h", card_, shop_, 1), 1h).error().detail,

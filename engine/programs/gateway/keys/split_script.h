@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "gateway/protocol/reply.h"
-#include "support/words.h"
+#include "gateway/protocol/request_words.h"
 
 namespace casbook::gateway {
 

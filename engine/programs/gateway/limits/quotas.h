@@ -6,7 +6,7 @@
 #include <string>
 
 #include "gateway/commands/client.h"
-#include "support/words.h"
+#include "gateway/protocol/request_words.h"
 
 namespace casbook::gateway {
 

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/hash.h"
-#include "support/words.h"
+#include "gateway/protocol/request_words.h"
 
 namespace casbook::gateway {
 

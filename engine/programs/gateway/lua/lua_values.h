@@ -5,7 +5,7 @@
 #include <lua.hpp>
 
 #include "gateway/protocol/reply.h"
-#include "support/words.h"
+#include "gateway/protocol/request_words.h"
 
 namespace casbook::gateway {
 

@@ -23,10 +23,12 @@ Result<void> take_balances(Submission& into, Words) {
 constexpr Option<Submission> kSubmissionOptions[] = {
     {"balances", 0, take_balances}, kLevelOption<Submission>, kTimeoutOption<Submission>};
 
-Error refuse_keyword(std::string_view word, PaymentKind kind) {
+Error refuse_keyword(std::string_view word, const Submission& sent) {
   std::string expected = "one of ";
   for (const RequestField& field : service::request_fields())
-    if (!field.keyword.empty() && field.is_of(kind)) expected.append(field.keyword).append(", ");
+    if (!field.keyword.empty() && (sent.is_list || field.is_of(sent.members[0].terms.kind)))
+      expected.append(field.keyword).append(", ");
+  if (sent.is_list) expected += "payment, hold, capture, changehold, void, refund, ";
   return bad_word("option", expected + "balances, level, timeout", word);
 }
 
@@ -161,7 +163,7 @@ Result<void> Submission::parse(Words words) {
       words = words.subspan(2);
       seen_fields = 0;
     } else {
-      return refuse_keyword(words[0], last.terms.kind);
+      return refuse_keyword(words[0], *this);
     }
   }
   for (const NamedRequest& member : members) {

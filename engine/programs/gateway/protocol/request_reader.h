@@ -6,7 +6,7 @@
 
 #include <vector>
 
-#include "support/words.h"
+#include "gateway/protocol/request_words.h"
 
 namespace casbook::gateway {
 

@@ -6,7 +6,7 @@
 
 #include "base/limits.h"
 #include "base/older_ids.h"
-#include "support/words.h"
+#include "gateway/protocol/request_words.h"
 
 namespace casbook::gateway {
 

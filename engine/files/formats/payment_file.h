@@ -6,6 +6,8 @@
 #include "files/formats/encoding.h"
 #include "files/formats/spool.h"
 
+#include <functional>
+
 namespace casbook::files {
 
 // An empty option is detected from the file, which is refused if it is ambiguous.

@@ -1,5 +1,7 @@
 #include "service/history/payment_finder.h"
 
+#include <casbook/session.h>
+
 #include "api/book_impl.h"
 #include "history/timeline.h"
 #include "service/history/gap_text.h"

@@ -42,6 +42,7 @@ struct Findings {
   std::optional<Amount> first_moved;
 };
 
+// NOLINTNEXTLINE(bugprone-exception-escape): moving a small_vector does not allocate
 struct NamedRequest {
   explicit NamedRequest(PaymentKind kind = PaymentKind::payment, const PaymentId& id = {})
       : payment(id) {

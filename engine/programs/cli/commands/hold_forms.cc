@@ -47,7 +47,7 @@ Result<void> post_credits(Draft& draft, const service::Names::Known& payer,
     total += *parse_posted_amount(posting.amount, payer.scale);
   if (auto posted = draft.post(Side::debit, payer.id, format_sum(total, payer.scale)); !posted)
     return posted;
-  std::ranges::rotate(postings, postings.end() - 1);
+  std::rotate(postings.begin(), postings.end() - 1, postings.end());
   return {};
 }
 

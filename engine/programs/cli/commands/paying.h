@@ -31,6 +31,7 @@ CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::stri
 bool has_one_scale(service::LedgerService& book);
 
 // A request that is being built from the command line.
+// NOLINTNEXTLINE(bugprone-exception-escape): moving a small_vector does not allocate
 struct Draft {
   const PayArguments& arguments;
   service::LedgerService& book;

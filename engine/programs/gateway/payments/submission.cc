@@ -54,6 +54,7 @@ Result<Receipts> receipt_of_void(const Result<HoldInfo>& hold, bool was_open) {
 }
 
 // What the reply needs besides the requests and their receipts.
+// NOLINTNEXTLINE(bugprone-exception-escape): moving a small_vector does not allocate
 struct ReplyForm {
   explicit ReplyForm(const Submission& sent)
       : is_list(sent.is_list),
@@ -93,6 +94,7 @@ Result<void> forward_submission(Submission& sent, const api::AnyCall& request, R
                (member.terms.kind == PaymentKind::capture && !may_know_all_holds(call.user()));
       });
   auto write =
+      // NOLINTNEXTLINE(bugprone-exception-escape): moving a small_vector does not allocate
       [done = forward_payments(call, request, sent.members.size()), read, form = ReplyForm(sent),
        members = std::vector(sent.members.begin(), sent.members.end()),
        book = call.file->share_book(), user = call.client.user](Reply& reply) -> Result<void> {

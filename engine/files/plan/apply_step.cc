@@ -60,7 +60,8 @@ class PlanView final : public service::NameView {
   std::span<const LedgerInfo> ledgers_;
 };
 
-bool is_balanced(service::NamedRequest& request, std::span<const LedgerInfo> ledgers) {
+// It works on a copy, because a pipeline would take these handles for those of its book.
+bool is_balanced(service::NamedRequest request, std::span<const LedgerInfo> ledgers) {
   if (!resolve_with([](const AccountId&) { return Account{}; }, ledgers, {&request, 1}))
     return false;
   std::map<uint32_t, Sum> sums;

@@ -270,7 +270,8 @@ void GatewayClient::take_reply(Pending& pending, const GatewayAddress& from, Res
     return;
   }
   const auto [error, is_transient] = parse_gateway_error(reply.text);
-  if (is_transient) {
+  // For a search, `undone` is about the position that it names, and stays so.
+  if (is_transient && !(pending.request->is_search && error.code == Code::undone)) {
     pending.is_in_doubt |= pending.request->is_change;
     note_problem(pending, from, error.code == Code::io_error ? error.detail : error.message());
     must_repeat = true;

@@ -14,6 +14,8 @@ Position find_omitted_tail(const past::Past& past, uint64_t last_lsn) {
 
 Result<uint64_t> find_lsn(past::Past& past, const AskedMoment& at) {
   if (at.before_ms) return past.find_cut(*at.before_ms);
+  if (at.position > past.book().position())
+    return base::bad_argument("the position is after the end of the log");
   const auto record = past.fetch(at.position);
   if (!record) return record.error();
   return at.position.lsn();

@@ -130,7 +130,6 @@ history B shop --limit 2
 history B nobody
 balance B alice --at 281474976710670
 balance B alice --at 562949953421320
-balance B alice --at 8
 balance B alice --at 2020-01-01
 balance B shop --at 2200-01-01
 account list B --at 281474976710660
@@ -174,6 +173,16 @@ class SameResults(Case):
         if '"recorded":false' in text and "payment_conflict" not in text:
             text = re.sub(r'"level":"durable",|,"recorded":false[^}]*', "", text)
         return done.returncode, re.sub(varying, "", text), re.sub(varying, "", done.stderr)
+
+    def test_a_position_of_another_history_is_undone(self) -> None:
+        host = Host(self).start()
+        casbook("ledger open B EUR --scale 2", host, 0)
+        casbook("account open B alice bob --ledger EUR", host, 0)
+        url = url_of(start_with_users(host.reboot()))
+        position = int(ask("pay B --id late --debit alice --credit bob --amount 1", host)["position"])
+        in_first_term = 1 << 48 | position % (1 << 48)
+        for book in host, url:
+            self.assertIn("undone", casbook(f"balance B alice --at {in_first_term}", book, 1).stderr)
 
     def test_changes_and_reads_print_the_same_by_name_and_by_url(self) -> None:
         local, remote = Host(self).start(), Host(self).start()

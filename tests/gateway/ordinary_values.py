@@ -1,11 +1,13 @@
 """Trailing zeros, fees and holds of zero, and long account IDs, through the life of a book."""
+import os
 import shutil
 from decimal import Decimal
+from pathlib import Path
 
-from cases import Case, Host, payment
+from cases import CASBOOK, Case, Host, payment
 from forwarding import ForwardingCase
 from group_sales import SaleCase
-from groups import BOB
+from groups import ALICE, BOB, SHOP, ClusterCase
 from harness.wire import fields
 from holding_quotas import log_in
 from payment_files import HEADER
@@ -107,3 +109,29 @@ class InGroups(SaleCase):
         expect_sold(self, self.two)
         self.pay(f"CASBOOK.REFUND refund EUR OF sale ACCOUNT {MERCHANT}")
         self.assertEqual(self.funds(CUSTOMER), "-2.00/0.00")
+
+
+class DuringUpgrade(ClusterCase):
+    def test_a_group_of_release_03_gets_none_of_them(self):
+        if not os.environ.get("CASBOOK_RELEASE_03"):
+            self.skipTest("scripts/test-upgrade builds the earlier releases")
+        self.lose_disk(self.two)
+        self.two.program = Path(os.environ["CASBOOK_RELEASE_03"])
+        self.two.start()
+        self.found()
+        sell(self.one)
+        sales = [payment("long", "2", CUSTOMER, BOB), payment("free", "1", SHOP, ALICE) + f" CREDIT {BOB} 0"]
+        for request in *sales, payment("nobody", "1", SHOP, UUID + "-is-not-{bob}"):
+            self.assert_refused(self.ask(request + " TIMEOUT 5000"), "format_older .* group 2 runs an earlier release")
+        fields(self.ask(payment("plain", "4", SHOP, BOB)))
+        self.assertEqual([self.funds(id) for id in (CUSTOMER, SHOP, BOB)], ["-1.50/0.00", "-4.00/0.00", "4.00/0.00"])
+        self.want_slots((0, 8190, 1), (8191, 16383, 2))
+        self.one.gateway.expect("event=move_failed .*format_older")
+        self.two.kill()
+        self.two.program = CASBOOK
+        self.start_gateway(self.two.start())
+        for request in sales:
+            until(lambda: isinstance(self.ask(request), list))
+        self.assertEqual(self.funds(BOB), "6.00/0.00")
+        until(lambda: all((row["leaving"], row["move"]) == (0, "none") for row in self.rows("show")))
+        self.assertEqual(self.rows("audit")[0]["problems"], [])

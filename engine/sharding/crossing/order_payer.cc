@@ -56,6 +56,15 @@ std::optional<book::LaterFeature> find_later_feature(const Order& order) {
   return order.payment.id().value.has_digest() ? std::optional(book::kLongIds) : std::nullopt;
 }
 
+// Release 0.3 refuses a whole batch of credits for one of these, which would leave all of them
+// held.
+std::optional<book::LaterFeature> find_feature_to_cross(const Order& order) {
+  if (book::has_zero_posting(order.payment)) return book::kZeroAmounts;
+  const auto is_long = [](const AccountId& id) { return id.value.has_digest(); };
+  if (std::ranges::any_of(order.accounts, is_long)) return book::kLongAccountIds;
+  return std::nullopt;
+}
+
 }  // namespace
 
 Result<OrderOutcome> OrderPayer::pay(const Order& order, std::span<const book::Guard> guards,
@@ -112,7 +121,8 @@ OrderPayer::Tried OrderPayer::try_pay(Attempt& now, const AdmitCrossing& admit) 
   slots_.add_to(set_);
   book::add_guards(set_, now.guards);
   if (now.verdict.code != Code{} || !now.remote) return commit_here(now);
-  if (auto admitted = admit(now.payee.group); !admitted) return admitted.error();
+  const auto feature = find_feature_to_cross(now.refund ? now.refund->made : now.order);
+  if (auto admitted = admit(now.payee.group, feature); !admitted) return admitted.error();
   return commit_crossing(now);
 }
 

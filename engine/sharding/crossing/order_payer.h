@@ -9,6 +9,7 @@
 #pragma once
 
 #include "book/accounts/slot_check.h"
+#include "book/ids/long_ids.h"
 #include "book/pay/pay.h"
 #include "book/pay/running_balances.h"
 #include "crossing/order_refund.h"
@@ -22,8 +23,9 @@ struct OrderOutcome {
   uint32_t cells = 0;  // of the table of holds
 };
 
-// Returns why no further crossing to a group may begin now.
-using AdmitCrossing = std::function<Result<void>(uint32_t group)>;
+// Returns why no further crossing to a group may begin now. The group must know the feature.
+using AdmitCrossing =
+    std::function<Result<void>(uint32_t group, std::optional<book::LaterFeature>)>;
 
 class OrderPayer {
  public:

@@ -118,6 +118,11 @@ Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
   const auto theirs = link_.ask(session_.core(), target, Describe{}, kMoverPatience);
   if (!theirs) return theirs.error();
   is_target_current_ = theirs->terms.is_known();
+  // Such a target would refuse the retry of a payment that was made here.
+  constexpr book::LaterFeature kValues{"this group's amounts of zero or long account IDs",
+                                       book::kZeroAmounts.format};
+  if (book::has_admitted(session_.core().store, session_.core().tables, kValues))
+    if (auto known = check_group_knows(target, theirs->terms.format, kValues); !known) return known;
   Terms own = read_terms(session_.core());
   own.scales = read_scales(session_.core());
   return check_same_terms(head.group, own, target, theirs->terms);

@@ -23,7 +23,8 @@ std::string describe_level(const Terms& terms) {
 Terms read_terms(const api::Core& core) {
   return {.window_ms = core.mapping->geometry().window_ms,
           .best_level = api::best_level(core),
-          .is_replicated = core.store.is_replicated()};
+          .is_replicated = core.store.is_replicated(),
+          .format = arena::kFormatVersion};
 }
 
 std::map<std::string, uint32_t> read_scales(const api::Core& core) {
@@ -59,6 +60,14 @@ Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other
     text += (text.empty() ? "" : ", and ") + mismatch;
   if (text.empty()) return {};
   return base::bad_argument("all groups must have the same settings, but " + text);
+}
+
+Result<void> check_group_knows(uint32_t group, uint32_t format, book::LaterFeature feature) {
+  CASBOOK_ASSERT(feature.format > arena::kFormatVersionExtended);
+  if (format >= feature.format) return {};
+  return base::error_of(Code::format_older, "group " + std::to_string(group) +
+                                                " runs an earlier release, which refuses " +
+                                                feature.name + ". Upgrade that group first");
 }
 
 Result<bool> learn_ledgers(PinnedSession& session, const Terms& other) {

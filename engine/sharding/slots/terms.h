@@ -15,6 +15,7 @@ struct Terms {
   Level best_level = Level::memory;
   bool is_replicated = false;
   std::map<std::string, uint32_t> scales{};  // by ledger; empty if they were not asked for
+  uint32_t format = 0;  // the newest arena format that its gateway knows; 0 until release 0.3
 
   bool is_known() const { return window_ms != 0; }
 };
@@ -30,6 +31,9 @@ std::vector<std::string> list_mismatches(uint32_t group, const Terms& terms, uin
 // Fails with bad_argument, naming each mismatch.
 Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other_group,
                               const Terms& other);
+
+// Fails with format_older unless a group with that Terms::format understands the feature.
+Result<void> check_group_knows(uint32_t group, uint32_t format, book::LaterFeature feature);
 
 // Opens the ledgers that another group has, so that a later attempt to open one of them with
 // another scale fails. Leaves half of the ledger table to the book's own users, and asks for a

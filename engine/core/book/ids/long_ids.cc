@@ -10,12 +10,16 @@ namespace casbook::book {
 // Returns the least value of kHasLongIds or of are_members_current that allows the feature.
 static uint64_t level_of(LaterFeature what) { return what.format - arena::kFormatVersionPrevious; }
 
+bool has_admitted(const commit::Store& store, const Tables& tables, LaterFeature what) {
+  return commit::peek_word(store, tables.hold(0), kHasLongIds).value >= level_of(what);
+}
+
 Result<void> check_long_ids(const commit::Store& store, const Tables& tables, LaterFeature what) {
   if (!store.has_payment_extensions() || store.format() < what.format)
     return needs_upgrade(what.name, what.format);
   if (!store.is_replicated() ||
       store.replication().are_members_current.load_relaxed() >= level_of(what) ||
-      commit::peek_word(store, tables.hold(0), kHasLongIds).value >= level_of(what))
+      has_admitted(store, tables, what))
     return {};
   return base::error_of(Code::format_older,
                         std::string("the first use of ") + what.name +

@@ -21,6 +21,9 @@ constexpr LaterFeature kLongIds{"payment IDs of more than 40 bytes"};
 constexpr LaterFeature kLongAccountIds{"account IDs of more than 40 bytes", 10};
 constexpr LaterFeature kZeroAmounts{"amounts of zero", 10};
 
+// Returns whether the book has the note for this feature, or for another of its format.
+bool has_admitted(const commit::Store& store, const Tables& tables, LaterFeature what);
+
 // Writes nothing. Errors: format_older.
 Result<void> check_long_ids(const commit::Store& store, const Tables& tables,
                             LaterFeature what = kLongIds);

@@ -89,9 +89,15 @@ Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& orde
   const api::Core& core = call.file->core();
   const auto session = call.file->pinned_session();
   if (!session) return session.error();
-  auto outcome = (*session)->pay(order, [&](uint32_t group) {
-    return service.peer_state.admit_crossing(group,
-                                             core.mapping->capacity(arena::GrowingTable::holds));
+  bool awaits_first_poll = false;
+  auto outcome = (*session)->pay(order, [&](uint32_t group, auto feature) -> Result<void> {
+    auto admitted = service.peer_state.admit_crossing(
+        group, core.mapping->capacity(arena::GrowingTable::holds));
+    if (!admitted || !feature) return admitted;
+    const auto format = service.peer_state.with([&](auto& state) { return state.formats[group]; });
+    awaits_first_poll = !format;
+    return format ? sharding::check_group_knows(group, *format, *feature)
+                  : group_unavailable(group);
   });
   if (outcome && outcome->group != 0) {
     service.peer_state.note_crossing(outcome->group, outcome->cells);
@@ -102,7 +108,7 @@ Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& orde
   if (api::is_shut(error)) return api::why_shut(core, error);
   const bool may_get_room = error.code == Code::book_full &&
                             service.loop.now_ms() < service.crossing_begun_ms + kRoomPatienceMs;
-  return may_get_room ? call.postpone(error) : error;
+  return may_get_room || awaits_first_poll ? call.postpone(error) : error;
 }
 
 // Looks in this group's history, and then asks the others. It runs as a job.

@@ -130,6 +130,7 @@ history B shop --limit 2
 history B nobody
 balance B alice --at 281474976710670
 balance B alice --at 562949953421320
+balance B alice --at 8
 balance B alice --at 2020-01-01
 balance B shop --at 2200-01-01
 account list B --at 281474976710660

@@ -37,7 +37,8 @@ Result<FoundPayment> select_use(const Core& core, HistorySource& source,
     auto older = is_recent ? Code::payment_missing : source.search(id);
     if (older || older.error().code != Code::payment_missing) return older;
     Error missing = known.error();
-    missing.detail = "payment " + base::quoted(id.value.text());
+    missing.detail = "the book has no payment " + base::quoted(id.value.text()) +
+                     (is_recent ? " in its window" : "");
     return missing;
   }
   Result<FoundPayment> last = FoundPayment{*known};

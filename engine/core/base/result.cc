@@ -69,10 +69,11 @@ unsigned traits_of(Code code) {
       return kLookedUp;
     case bad_argument: case payment_too_old: case book_full: case past_missing: case damaged:
     case format_older: case format_newer: case no_permission: case io_error: case foreign_journal:
+    case payment_missing:
       return kCategory;
     case quarantined: case slot_moved: case not_admitted: case lease_expired: case lease_deadlock:
     case ledger_missing: case account_not_empty: case setting_missing: case settings_changed:
-    case quota_exceeded: case payment_missing: case overrun: case book_exists: case foreign_file:
+    case quota_exceeded: case overrun: case book_exists: case foreign_file:
     case truncated: case no_memory: case attachments_full: case sessions_full: case forked:
     case read_only: case followers_full: case no_space: case already_served: case file_exists:
     case session_busy:

@@ -215,7 +215,7 @@ Result<api::FoundPayment> Past::find_payment(const PaymentId& id,
     };
     const auto record = find_last(id, is_wanted, must_stop);
     if (!record) return record.error();
-    if (!*record) return base::error_of(Code::payment_missing, name);
+    if (!*record) return base::error_of(Code::payment_missing, "the book has no " + name);
     return api::FoundPayment{*api::find_use(**record, id), (*record)->guards};
   };
   auto last = search(false);

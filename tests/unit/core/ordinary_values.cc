@@ -59,6 +59,24 @@ TEST_F(OrdinaryValues, ARefundReturnsNothingOfAFeeOfZero) {
   EXPECT_EQ(available(alice), 100);
 }
 
+TEST_F(OrdinaryValues, ARefundInAnotherFormIsNotCalledAnotherAmount) {
+  must(session.pay(sale("sale")));
+  const auto explain = [&](const Payment& payment, std::optional<Amount> amount) {
+    return session.refund({payment_id("sale"), amount}, payment).error().message();
+  };
+  const auto back = [&](const char* id) {
+    return Payment(payment_id(id)).credit(alice, 3).debit(shop, 3);
+  };
+  ASSERT_EQ(refund(Payment(payment_id("by-amount")), 3), kDone);
+  ASSERT_EQ(refund(back("by-postings")), kDone);
+  EXPECT_THAT(explain(back("by-amount"), {}), testing::HasSubstr("in: form"));
+  EXPECT_THAT(explain(Payment(payment_id("by-amount")).debit(shop, 3).credit(alice, 3), {}),
+              testing::HasSubstr("in: form"));
+  EXPECT_THAT(explain(Payment(payment_id("by-postings")), 3), testing::HasSubstr("in: form"));
+  EXPECT_THAT(explain(Payment(payment_id("by-postings")), 4), testing::HasSubstr("in: amount"));
+  EXPECT_EQ(available(alice), 96);
+}
+
 TEST_F(OrdinaryValues, ARefundsAmountIsNotReadInTheLedgerOfAFeeOfZero) {
   must(session.pay(
       Payment(payment_id("sale")).credit(world_usd, 0).debit(alice, 5).credit(shop, 5)));
@@ -79,6 +97,9 @@ TEST_F(OrdinaryValues, AHoldOfZeroVerifiesItsAccount) {
 TEST_F(OrdinaryValues, AHoldOfZeroIsExtendedRaisedAndCaptured) {
   ASSERT_EQ(verify("h", alice), kDone);
   EXPECT_EQ(code_of(session.capture(payment_id("h"), sale("sale"))), Code::hold_exceeded);
+  const Payment nothing = Payment(fresh_id()).debit(alice, 0).credit(shop, 0);
+  EXPECT_THAT(session.capture(payment_id("h"), nothing).error().message(),
+              testing::HasSubstr("void it"));
   EXPECT_EQ(change({.ttl = 1h}), kDone);
   EXPECT_EQ(change({.amount = 101}), Code::insufficient_available);
   EXPECT_EQ(change({.amount = 30}), kDone);

@@ -431,7 +431,15 @@ static std::string first_difference(const SentPayment& sent, const PaymentInfo& 
   // A refund may be sent without any.
   if (payment.posting_count() != 0 && payment.posting_count() != recorded.posting_count)
     return "number of postings";
-  for (uint32_t i = 0; i < payment.posting_count(); ++i) {
+  // The book chooses the order of the postings that it adds to a refund.
+  const bool has_same_effect =
+      terms.kind == PaymentKind::refund &&
+      ((recorded.posting_count == 2 && terms.amount == recorded.postings[0].amount) ||
+       std::ranges::is_permutation(postings_of(payment), postings_of(recorded),
+                                   [](const Posting& a, const Posting& b) {
+                                     return posting_word(a) == posting_word(b) && a.amount == b.amount;
+                                   }));
+  for (uint32_t i = 0; !has_same_effect && i < payment.posting_count(); ++i) {
     const Posting& a = payment.postings()[i];
     const Posting& b = recorded.postings[i];
     const std::string which = " of " + base::name_posting(i);
@@ -442,6 +450,9 @@ static std::string first_difference(const SentPayment& sent, const PaymentInfo& 
   if (payment.code() != recorded.code) return "code";
   if (payment.user_data() != recorded.user_data) return "user data";
   if (payment.reference() != recorded.reference()) return "reference";
+  if (has_same_effect)
+    return "form only: the same refund was sent before. To get its result, send the same "
+           "postings, amount or neither as then";
   return terms.ttl != recorded.ttl ? "ttl" : "amount";
 }
 

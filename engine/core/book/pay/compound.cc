@@ -24,6 +24,10 @@ constexpr size_t kHoldRingEntries = 3;
 
 constexpr const char* kNegativeAmount = "amount: expected 0 to 2^63-1 minor units";
 
+bool moves_nothing(const Payment& payment) {
+  return std::ranges::count(postings_of(payment), 0, &Posting::amount) == payment.posting_count();
+}
+
 Result<void> check_amount(Amount amount) {
   return amount > 0 ? Result<void>() : bad_argument("amount: expected 1 to 2^63-1 minor units");
 }
@@ -111,6 +115,10 @@ Result<void> check_payment(const Payment& payment, const PaymentTerms& terms) {
     case PaymentKind::hold:
       return check_hold(payment, terms);
     case PaymentKind::capture:
+      if (payment.posting_count() != 0 && moves_nothing(payment))
+        return at_posting(bad_argument("amount: expected more than zero. To end a hold without "
+                                       "paying, void it"),
+                          payment, 0);
       return check_postings(payment);
     case PaymentKind::refund:
       return check_refund(payment, terms);
@@ -174,7 +182,7 @@ Result<void> check_postings(const Payment& payment) {
   const auto postings = postings_of(payment);
   for (uint32_t i = 0; i < postings.size(); ++i)
     if (postings[i].amount < 0) return at_posting(bad_argument(kNegativeAmount), payment, i);
-  if (std::ranges::count(postings, 0, &Posting::amount) == std::ssize(postings))
+  if (moves_nothing(payment))
     return at_posting(bad_argument("amount: expected more than zero in some posting"), payment, 0);
   if (has_remote_account(payment)) return {};
   for (const Posting& one : postings) {

@@ -246,9 +246,13 @@ Result<void> run_balances_at(Call& call) {
   if (ids->empty() || (ids->size() > 1 && slots_of(call.service)))
     return base::bad_argument(
         "accounts: expected at least one, and no more in a sharded deployment");
+  // Any number is taken, so that the command gets the same refusal as from a local book.
+  constexpr Option<Query> kAnyPosition{"position", 1, [](Query& into, Words values) {
+                                         return parse_within("POSITION", values[0], 0, UINT64_MAX,
+                                                             into.position.emplace().value);
+                                       }};
   Query query{.call = call, .account = ids->front()};
-  if (auto begun = begin_reading(query, level_options_and(kToOption, kPositionOption<Query>));
-      !begun)
+  if (auto begun = begin_reading(query, level_options_and(kToOption, kAnyPosition)); !begun)
     return begun;
   if (query.to_ms.has_value() == query.position.has_value())
     return base::bad_argument("TO, POSITION: expected one of them");

@@ -87,7 +87,7 @@ service::AccountReading AccountDirectory::read_account(const ReplyPart& reply) {
       .code = reply["code"].count(),
       .opened_ms = reply["opened_ms"].time_ms(),
       .closed = reply["closed"].flag(),
-      .frozen = reply["frozen"].named(frozen_word, Frozen::no, Frozen::both)};
+      .frozen = reply["frozen"].named(frozen_name, Frozen::no, Frozen::both)};
   return {info,
           {reply["available"].amount(scale), reply["held"].amount(scale),
            reply["position"].position()}};
@@ -169,11 +169,6 @@ void AccountDirectory::read_terms(const ReplyPart& reply, PaymentInfo& into) {
   const Account account = handle_of(hold["account"].id<AccountId>());
   into.hold = {account, hold["held_change"].amount(scale), hold["amount"].amount(scale),
                hold["captured"].amount(scale)};
-}
-
-const char* frozen_word(Frozen frozen) {
-  constexpr const char* kWords[] = {"no", "debits", "credits", "both"};
-  return kWords[static_cast<size_t>(frozen)];
 }
 
 Code read_outcome(const ReplyPart& outcome) {

@@ -48,7 +48,6 @@ class AccountDirectory {
   std::unordered_map<std::string, uint32_t> indexes_;
 };
 
-const char* frozen_word(Frozen frozen);
 // Reads the name of a refusal, or returns Code{} for `executed`.
 Code read_outcome(const ReplyPart& outcome);
 

@@ -92,8 +92,7 @@ Result<std::shared_ptr<RemoteService>> RemoteService::open(const std::string& ur
 Result<void> RemoteService::describe_book() {
   const auto read = read_reply(client_.call({{"CASBOOK.BOOK"}}), [this](ReplyPart reply) {
     best_level_ = reply["level"].text(16);
-    reached_level_ =
-        level_.is_given() ? service::name_of_level(level_.required().level) : best_level_;
+    reached_level_ = level_.is_given() ? level_name(level_.required().level) : best_level_;
     if (!client_.expected_book()) client_.expect_book(reply["book"].number());
     is_sharded_ = reply["sharded"].flag();
     is_single_host_ = !is_sharded_ && reply.has("cluster") && !reply["cluster"].flag();
@@ -378,7 +377,7 @@ Result<Settings> RemoteService::settings() {
 GatewayRequest RemoteService::make_change(std::vector<std::string> words,
                                           std::optional<uint32_t> slot) const {
   words.emplace_back("LEVEL");
-  words.push_back(level_.is_given() ? service::name_of_level(level_.required().level) : "best");
+  words.push_back(level_.is_given() ? level_name(level_.required().level) : "best");
   return {.words = std::move(words), .slot = slot, .is_change = true};
 }
 
@@ -435,7 +434,7 @@ Result<void> RemoteService::change_account(const service::AccountReading& accoun
   std::vector<std::string> words{"CASBOOK.CHANGEACCOUNT", account.info.id.value.text()};
   if (change.limits) add_limit_words(*change.limits, account.info.scale, words);
   if (change.code) words.insert(words.end(), {"CODE", std::to_string(*change.code)});
-  if (change.frozen) words.insert(words.end(), {"FROZEN", frozen_word(*change.frozen)});
+  if (change.frozen) words.insert(words.end(), {"FROZEN", frozen_name(*change.frozen)});
   return change_once(std::move(words), account.info.id, account);
 }
 

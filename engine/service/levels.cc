@@ -8,11 +8,6 @@
 
 namespace casbook::service {
 
-std::string name_of_level(Level level) {
-  if (level == Level::memory) return "memory";
-  return level == Level::quorum ? "quorum" : "durable";
-}
-
 Until LevelOptions::to_send_in(const Book& book) const {
   if (is_given() || !BookAccess::core_of(book)->forwards()) return required();
   return {Level::durable, timeout};
@@ -52,11 +47,11 @@ Result<void> LevelWait::wait_while_available(const Book& book, Position position
 }
 
 Result<std::string> LevelWait::finish(const Book& book, Position position) const {
-  if (options_.is_given()) return name_of_level(options_.required().level);
+  if (options_.is_given()) return std::string(level_name(options_.required().level));
   const Level best = book.best_level();
-  if (best == Level::memory || position <= durable_before_) return name_of_level(best);
+  if (best == Level::memory || position <= durable_before_) return std::string(level_name(best));
   const auto reached = wait_while_available(book, position, best);
-  if (reached) return name_of_level(best);
+  if (reached) return std::string(level_name(best));
   const Error& why = reached.error();
   if (why.code == Code::undone)
     return Error{
@@ -65,10 +60,10 @@ Result<std::string> LevelWait::finish(const Book& book, Position position) const
         .detail = "a recovery or failover dropped the result. Retry with the same payment ID"};
   const Level level = book.wait(position, Level::quorum, {}) ? Level::quorum : Level::memory;
   notify_user(
-      "warning: the level reached is " + name_of_level(level) + ", not " + name_of_level(best) +
-      " (" + (why.detail.empty() ? code_text(why.code) : why.detail) +
+      "warning: the level reached is " + std::string(level_name(level)) + ", not " +
+      level_name(best) + " (" + (why.detail.empty() ? code_text(why.code) : why.detail) +
       "). A crash can still undo this result. To confirm it, repeat the command with --durable");
-  return name_of_level(level);
+  return std::string(level_name(level));
 }
 
 }  // namespace casbook::service

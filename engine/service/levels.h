@@ -10,6 +10,8 @@
 #include <casbook/book.h>
 #include <casbook/session.h>
 
+#include "support/amount_text.h"
+
 namespace casbook::service {
 
 struct LevelOptions {
@@ -28,8 +30,6 @@ struct LevelOptions {
   // can drop some openings of a list and keep later ones.
   ChangeOptions to_change_in(const Book& book) const;
 };
-
-std::string name_of_level(Level level);
 
 // Returns level_unavailable, with the reason, if the book cannot reach `level` at present.
 Result<void> check_level(const std::string& book, const std::string& directory, Level level);

@@ -141,14 +141,15 @@ void LocalService::submit_pipeline(std::span<const RequestStep> steps,
   CASBOOK_ASSERT(!steps.empty());
   const bool is_forwarding = sending_level_.level == Level::durable;
   for (size_t i = 0; i < steps.size(); ++i) {
-    const NamedRequest& last = steps[i].back();
-    if (!last.postings.empty() && last.payment.posting_count() == last.postings.size()) continue;
+    NamedRequest& last = steps[i].back();
+    if (last.findings.is_prepared) continue;
     if (const auto resolved = resolve_names(steps[i], steps[i].size() > 1); !resolved) {
       if (i == 0) return answers.push_back(explain_unwritable(resolved.error()));
       steps = steps.first(i);
-    } else if (last.terms.kind == PaymentKind::payment) {
-      session().prefetch(last.payment);
+      break;
     }
+    last.findings.is_prepared = true;
+    if (last.terms.kind == PaymentKind::payment) session().prefetch(last.payment);
   }
   for (const size_t known = answers.size();; held_up_ += kPause) {
     if (is_forwarding) forward_together(steps, answers);

@@ -269,7 +269,8 @@ Result<void> LocalService::reopen_account(const AccountId& id) {
 }
 
 Result<std::string> LocalService::finish_changes() {
-  if (level_.to_change_in(book_).level == Level::durable) return name_of_level(Level::durable);
+  if (level_.to_change_in(book_).level == Level::durable)
+    return std::string(level_name(Level::durable));
   return finish_level(book_.position());
 }
 

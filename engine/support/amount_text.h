@@ -1,8 +1,9 @@
-// Amounts, sums and sides as text.
+// Amounts, sums, sides and levels as text.
 #pragma once
 
 #include <string>
 
+#include <casbook/account.h>
 #include <casbook/payment_request.h>
 
 namespace casbook {
@@ -12,6 +13,15 @@ inline const char* side_name(Side side) { return side == Side::debit ? "debit" :
 inline const char* balanced_side_name(BalancedSide side) {
   if (side == BalancedSide::none) return "none";
   return side == BalancedSide::debit ? "debit" : "credit";
+}
+
+inline const char* frozen_name(Frozen frozen) {
+  return std::array{"no", "debits", "credits", "both"}.at(static_cast<size_t>(frozen));
+}
+
+inline const char* level_name(Level level) {
+  if (level == Level::memory) return "memory";
+  return level == Level::quorum ? "quorum" : "durable";
 }
 
 inline std::string format_maximum(Amount maximum, uint32_t scale) {

@@ -60,7 +60,7 @@ class PlanView final : public service::NameView {
   std::span<const LedgerInfo> ledgers_;
 };
 
-// It works on a copy, because a pipeline would take these handles for those of its book.
+// It works on a copy, because these handles stand for no account.
 bool is_balanced(service::NamedRequest request, std::span<const LedgerInfo> ledgers) {
   if (!resolve_with([](const AccountId&) { return Account{}; }, ledgers, {&request, 1}))
     return false;

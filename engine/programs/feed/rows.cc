@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "book/accounts/payment_record.h"
+#include "support/amount_text.h"
 #include "support/time_text.h"
 #include "support/words.h"
 
@@ -30,7 +31,6 @@ Json cell_of(const std::array<uint64_t, 2>& user_data) {
 }
 
 Json account_row(const AccountInfo& account) {
-  constexpr const char* kFrozen[] = {"no", "debits", "credits", "both"};
   return {{"id", cell_of(account.id.value)},
           {"ledger", account.ledger},
           {"scale", account.scale},
@@ -38,7 +38,7 @@ Json account_row(const AccountInfo& account) {
           {"max_available", cell_of(account.limits.max_available, account)},
           {"code", account.code},
           {"user_data", cell_of(account.user_data)},
-          {"frozen", kFrozen[static_cast<size_t>(account.frozen)]},
+          {"frozen", frozen_name(account.frozen)},
           {"closed", account.closed},
           {"opened_at", format_time(account.opened_ms)},
           {"position", cell_of(account.position)}};

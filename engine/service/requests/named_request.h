@@ -33,6 +33,7 @@ struct NamedGuard {
 
 // What resolving has found out, for the answer.
 struct Findings {
+  bool is_prepared = false;               // A local pipeline has resolved its names in advance.
   uint32_t scale = 0;                     // of the last amount
   std::optional<Code> stale_guard;        // what the first guard that is not current will fail with
   std::optional<Error> objection;         // See object_to().

@@ -45,7 +45,7 @@ Error other_host_leads(const ApplyArguments& arguments, const Common& common) {
 
 struct MessageLock {
   arena::OsFile of_host;
-  std::unique_ptr<ClusterTurn> of_cluster;
+  std::optional<LeaseHandle> of_cluster;
   std::unique_ptr<RemoteTurn> of_gateway;
 };
 
@@ -84,10 +84,10 @@ Result<MessageLock> lock_on_host(const ApplyArguments& arguments, const Common& 
   };
   // Returns whether it has taken the turn now.
   const auto take_turn = [&]() -> Result<bool> {
-    if (lock.of_cluster || !ClusterTurn::is_needed(book)) return false;
+    if (lock.of_cluster || !needs_cluster_turn(book)) return false;
     // A run through a gateway keeps its turn while it waits for the file's lock to be free.
     lock.of_host.close();
-    auto turn = ClusterTurn::take(arguments.book, common.directory);
+    auto turn = take_cluster_turn(arguments.book, common.directory);
     if (!turn) return turn.error();
     lock.of_cluster = std::move(*turn);
     return true;
@@ -325,10 +325,10 @@ Result<std::string> finish_level(const ApplyTarget& target, const std::optional<
 
 // Returns whether answers at this result of finish_level() are as safe as the book can make them.
 bool is_best_level(const ApplyTarget& target, const std::string& level) {
-  if (level == "none" || level == service::name_of_level(Level::durable)) return true;
+  if (level == "none" || level == level_name(Level::durable)) return true;
   if (target.remote()) return level == target.remote()->best_level();
   const auto book = Book::observe(target.book(), target.directory());
-  return book && level == service::name_of_level(book->best_level());
+  return book && level == level_name(book->best_level());
 }
 
 // Returns nothing for a gateway, which does the waiting itself.

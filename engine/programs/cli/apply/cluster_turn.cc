@@ -5,8 +5,7 @@
 
 namespace casbook::cli {
 
-Result<std::unique_ptr<ClusterTurn>> ClusterTurn::take(const std::string& name,
-                                                       const std::string& directory) {
+Result<LeaseHandle> take_cluster_turn(const std::string& name, const std::string& directory) {
   auto book = Book::attach(name, directory);
   auto session = book ? book->open_session() : book.error();
   if (!session) return session.error();
@@ -17,11 +16,10 @@ Result<std::unique_ptr<ClusterTurn>> ClusterTurn::take(const std::string& name,
     options.wait = kLeaseTtlMax;
     lease = LeaseHandle::acquire(*session, service::kMessageLease, options, {.thread = true});
   }
-  if (!lease) return lease.error();
-  return std::unique_ptr<ClusterTurn>(new ClusterTurn(std::move(*lease)));
+  return lease;
 }
 
-bool ClusterTurn::is_needed(const Book& observed) {
+bool needs_cluster_turn(const Book& observed) {
   const ClusterStatus cluster = observed.activity().cluster;
   if (cluster.forwards) return true;
   // An expired lease counts too, because its token guards payments until it is taken over.

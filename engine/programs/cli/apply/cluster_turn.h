@@ -2,25 +2,14 @@
 // also takes its turn in the whole cluster.
 #pragma once
 
-#include <memory>
-
 #include <casbook/book.h>
 #include <casbook/lease_handle.h>
 
 namespace casbook::cli {
 
-class ClusterTurn {
- public:
-  // Returns whether this host forwards, or a run through a gateway has the turn.
-  static bool is_needed(const Book& observed);
-  // Waits for the turn.
-  static Result<std::unique_ptr<ClusterTurn>> take(const std::string& name,
-                                                   const std::string& directory);
-
- private:
-  explicit ClusterTurn(LeaseHandle lease) : lease_(std::move(lease)) {}
-
-  LeaseHandle lease_;
-};
+// Returns whether this host forwards, or a run through a gateway has the turn.
+bool needs_cluster_turn(const Book& observed);
+// Waits for the turn.
+Result<LeaseHandle> take_cluster_turn(const std::string& name, const std::string& directory);
 
 }  // namespace casbook::cli

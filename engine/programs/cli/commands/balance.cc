@@ -55,8 +55,7 @@ Json balance_json(const service::Names::Known& account, const Balance& balance) 
 }
 
 Json frozen_json(Frozen frozen) {
-  if (frozen == Frozen::no) return {};
-  return frozen == Frozen::both ? "both" : frozen == Frozen::debits ? "debits" : "credits";
+  return frozen == Frozen::no ? Json() : Json(frozen_name(frozen));
 }
 
 void add_balance_command(Menu& menu) {

@@ -36,8 +36,8 @@ Result<void> take_account_code(AccountRequest& into, Words values) {
 }
 
 Result<void> take_frozen(AccountRequest& into, Words values) {
-  for (size_t i = 0; i < kFrozenNames.size(); ++i)
-    if (is_keyword(values[0], kFrozenNames[i])) into.change.frozen = static_cast<Frozen>(i);
+  for (const Frozen sides : {Frozen::no, Frozen::debits, Frozen::credits, Frozen::both})
+    if (is_keyword(values[0], frozen_name(sides))) into.change.frozen = sides;
   if (into.change.frozen) return {};
   return bad_word("FROZEN", "no, debits, credits or both", values[0]);
 }

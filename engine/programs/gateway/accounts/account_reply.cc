@@ -1,5 +1,7 @@
 #include "gateway/accounts/account_reply.h"
 
+#include "support/amount_text.h"
+
 namespace casbook::gateway {
 
 void write_account(Call& call, const AccountInfo& account, const Balance& balance) {
@@ -12,7 +14,7 @@ void write_account(Call& call, const AccountInfo& account, const Balance& balanc
   reply.text("scale").integer(account.scale);
   reply.text("min").text(text_of(account.limits.min_available));
   reply.text("max").text(text_of(account.limits.max_available));
-  reply.text("frozen").text(kFrozenNames[static_cast<size_t>(account.frozen)]);
+  reply.text("frozen").text(frozen_name(account.frozen));
   reply.text("closed").integer(account.closed);
   reply.text("code").integer(account.code);
   reply.text("opened_ms").integer(account.opened_ms);

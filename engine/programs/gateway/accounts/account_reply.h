@@ -7,8 +7,6 @@
 
 namespace casbook::gateway {
 
-constexpr std::array<std::string_view, 4> kFrozenNames = {"no", "debits", "credits", "both"};
-
 // Precondition: the user may read the account.
 void write_account(Call& call, const AccountInfo& account, const Balance& balance);
 

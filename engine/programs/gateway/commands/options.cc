@@ -2,11 +2,6 @@
 
 namespace casbook::gateway {
 
-const char* level_name(Level level) {
-  if (level == Level::memory) return "memory";
-  return level == Level::quorum ? "quorum" : "durable";
-}
-
 Result<void> parse_level(std::string_view word, WaitPolicy& into) {
   into.level.reset();
   for (const Level level : {Level::memory, Level::quorum, Level::durable})

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "gateway/commands/commands.h"
+#include "support/amount_text.h"
 
 namespace casbook::gateway {
 
@@ -13,7 +14,6 @@ struct Option {
   bool may_repeat = false;
 };
 
-const char* level_name(Level level);
 Result<void> parse_level(std::string_view word, WaitPolicy& into);
 Result<void> parse_timeout(std::string_view word, WaitPolicy& into);
 Error missing_ttl();

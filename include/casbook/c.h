@@ -166,6 +166,7 @@ int casbook_code_retry(int code);
 // Returns 1 if a retry loop should continue, as during a restart or an election, and otherwise 0.
 int casbook_code_is_transient(int code);
 // Returns 1 if `code` proves that no attempt of the request was or will be executed, and otherwise 0.
+// With payment_conflict, a different request may have been executed under the same ID.
 int casbook_code_settles(int code);
 // Returns the message of this thread's last failed call, or "". Its next failure overwrites it.
 const char* casbook_message(void);

@@ -1,6 +1,6 @@
 // Book::destroy() shuts the book before it removes the name, so that no session commits to a
-// removed book. A crash between the two steps (window D1) leaves a shut book. Destroy it again, or
-// lift the quarantine.
+// removed book. A crash between the two steps (window D1) leaves a closed book. Destroy it again,
+// or lift the quarantine.
 #include "api/book_impl.h"
 #include "commit/executor.h"
 

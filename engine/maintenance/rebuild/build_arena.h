@@ -1,5 +1,5 @@
 // Builds an arena from the newest valid checkpoint and the journal's later records. Its gate is
-// shut in the last record's term.
+// closed in the last record's term.
 //
 // A single host then reserves and opens the next term, restarts the leases, journals that, and
 // names the file. A cluster node retires the old file, names the new one, and follows.
@@ -69,7 +69,7 @@ struct Recovery {
   std::unique_ptr<journal::Appender> appender;  // idle, and positioned after the arena's records
 };
 // Builds a single host's arena in a new term, with all its records synced. An error leaves no book.
-// With `seals_former_format`, a book of an earlier format stays shut for its upgrade.
+// With `seals_former_format`, a book of an earlier format stays closed for its upgrade.
 Result<Recovery> build_alone(journal::Storage& storage, const ArenaSource& source,
                              journal::JournalState& state, const journal::AppenderOptions& options,
                              bool seals_former_format);

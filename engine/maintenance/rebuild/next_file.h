@@ -18,7 +18,7 @@ inline bool has_former_cells(const arena::Mapping& mapping) {
 Result<arena::CreateRequest> plan_next_file(const arena::Mapping& old, const std::string& directory,
                                             const std::string& book, const NewLimits& limits);
 
-// Copies all cells into `next`, whose log continues after `last` with the gate shut in that term.
+// Copies all cells into `next`, whose log continues after `last` with the gate closed in that term.
 // See book::carry_over() for `time` and the errors.
 Result<book::CarryTime> fill_next_file(const commit::Store& old, arena::Mapping& next,
                                        Position last,

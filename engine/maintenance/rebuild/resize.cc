@@ -30,7 +30,7 @@ using base::error_of;
 
 namespace {
 
-// How long a served book stays shut for attached subscribers to read its last records.
+// How long a served book stays closed for attached subscribers to read its last records.
 constexpr std::chrono::milliseconds kSubscriberWait{1000};
 
 // The caller holds the lock of the book, and that of its journal.
@@ -57,7 +57,7 @@ class Resize {
   // [gate] The value is only inspected.
   uint64_t gate() const { return old_.control().gate.load_acquire(); }
 
-  // Archives what is durable, and all the rest if the book is shut.
+  // Archives what is durable, and all the rest if the book is closed.
   Result<void> archive_history(const std::string& directory) const {
     if (history_ == History::drop && !past::is_archive_active(directory)) return {};
     auto kept = past::ensure_archive(directory);
@@ -80,7 +80,7 @@ class Resize {
     const auto make = [&](arena::Mapping& mapping) -> Result<void> {
       const auto filled = fill_next_file(old_, mapping, Position::of(term, log::log_end(old_) - 1));
       if (!filled) return filled.error();
-      // Check again, because payments continued until the gate was shut.
+      // Check again, because payments continued until the gate was closed.
       if (auto read = expect_subscribers_caught_up(old_, Subscribers::all); !read) return read;
       if (adopter)
         if (auto kept = archive_history(adopter->describe()); !kept) return kept;
@@ -153,8 +153,8 @@ class Resize {
     }
   }
 
-  // Fills the formatted file `next` from the shut book, and writes a journal for it beside the old
-  // one. Returns the end of the old journal.
+  // Fills the formatted file `next` from the closed book, and writes a journal for it beside the
+  // old one. Returns the end of the old journal.
   Result<journal::JournalEnd> copy_shut_book(arena::Mapping& next,
                                              journal::Storage& storage) const {
     const Position last = log::durable_position(old_);

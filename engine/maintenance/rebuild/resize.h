@@ -1,10 +1,10 @@
-// Moves a book to a new file with other limits, or in this release's format. The book is shut and
+// Moves a book to a new file with other limits, or in this release's format. The book is closed and
 // copied. The remaining steps depend on how it is kept:
 //
 // - Without a journal, the new file takes the name (arena::replace()), open in the next term.
 // - With a journal, a checkpoint of the new file is written beside it. The old file retires, the
 //   checkpoint replaces the journal (journal::install()), and the new file takes the name. It stays
-//   shut until a daemon resumes it.
+//   closed until a daemon resumes it.
 // - A running daemon does the same, but shuts the book only once the new file is allocated, and
 //   then serves that file (lone_host.cc). For a cluster, see group_resize.h.
 //

@@ -159,7 +159,7 @@ class LoneHost {
     if (!growing_.begin(grow)) grow();
   }
 
-  // A failure may leave the book shut and without checkpoints.
+  // A failure may leave the book closed and without checkpoints.
   Result<void> resize(const HostResize& wanted) {
     if (arena_.is_quarantined()) return Code::quarantined;
     const auto request =
@@ -210,7 +210,7 @@ class LoneHost {
     return files;
   }
 
-  // The next term was promised in advance (keep_promise()), so a full disk does not keep it shut.
+  // The next term was promised in advance (keep_promise()), so a full disk does not keep it closed.
   Result<void> reopen_gate() {
     if (arena_.is_open() || arena_.is_quarantined()) return {};
     if (opened_.state.reserved_term <= arena_.term()) return open_gate(storage_, opened_);

@@ -126,6 +126,23 @@ class Sales(SaleCase):
 
 
 class AfterMoves(SaleCase):
+    def test_a_retried_refund_must_choose_the_same_original(self):
+        self.pay(payment("near", "10", ALICE, SHOP))
+        self.pay(payment("far", "10", ALICE, BOB))
+        refunds = [(f"CASBOOK.REFUND {id}-back EUR OF {id} AMOUNT 1 ACCOUNT {payee} POSITION",
+                    int(host.ask(f"payment search b --id {id}")[0]["position"]))
+                   for id, payee, host in (("near", SHOP, self.one), ("far", BOB, self.two))]
+        for words, position in refunds:
+            self.assertEqual([self.pay(f"{words} {position}")["replayed"] for _ in range(2)], [0, 1])
+            self.assert_refused(self.ask(f"{words} {position - 1}"), "payment_conflict .* another payment")
+        self.swap_groups()
+        for words, position in refunds:
+            self.assertEqual(self.pay(f"{words} {position}")["replayed"], 1)
+            words = words.replace("-back", "-more")
+            self.assertEqual([self.pay(f"{words} {position}")["replayed"] for _ in range(2)], [0, 1])
+            self.assert_refused(self.ask(f"{words} {position - 1}"), "payment_conflict .* another payment")
+        self.assertEqual(self.all_funds(), "84.00/0.00 8.00/0.00 8.00/0.00")
+
     def test_a_payment_is_refunded_no_more_than_once_wherever_its_accounts_go(self):
         self.pay(payment("sale", "50", ALICE, SHOP))
         maps = [((0, 999, 1), (1000, 16383, 2)), ((0, 16383, 2),), ((0, 16383, 1),), ((0, 999, 2), (1000, 16383, 1))]

@@ -1,5 +1,6 @@
 """After the window an ID can be paid again. The history still tells its payments apart."""
 import itertools
+import shutil
 import signal
 import time
 
@@ -226,6 +227,23 @@ class RepeatedIds(Scene):
         host.run("resize till --payments 50000 --window forever")
         host.start().run(f"refund till sale --position {first} --id r")
         self.assertEqual(host.ask("balance till alice")[0]["available"], "4.00")
+
+    def test_a_restored_book_knows_which_payment_a_refund_concerned(self):
+        host = self.serve()
+        positions = self.pay_twice(host)
+        host.run("resize till --payments 50000 --window forever")
+        for position in positions:
+            host.run(f"refund till sale --position {position} --amount 1 --id r{position}")
+        host.run(f"backup till {self.folder}/backup")
+        host.daemon.stop()
+        host.clear_shm()
+        shutil.rmtree(host.journal)
+        host.run(f"restore {self.folder}/backup --dir {host.journal}")
+        host.start()
+        for made, asked in itertools.product(positions, repeat=2):
+            answer, = host.ask(f"refund till sale --position {asked} --amount 1 --id r{made}", None)
+            self.assertEqual(answer["outcome"], "executed" if made == asked else "payment_conflict")
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "12.00")
 
     def test_apply_warns_if_a_book_without_an_archive_has_forgotten_payments(self):
         host = ForgetfulHost(self)

@@ -55,17 +55,6 @@ void refuse_unless_retry(NamedRequest& request, const Error& refusal) {
   object_to(request, stale ? explain_refusal(request, {.code = *stale}) : refusal);
 }
 
-// Returns whether the record of the first attempt shows that it refunded the chosen payment.
-Result<bool> check_first_refund(const NamedRequest& request, BookView& view) {
-  const api::Lookup first(view.find_payment({.id = request.id(), .is_recent = true}));
-  if (first.is_unknown()) return first.error();
-  if (first.is_found() && first->has_failed_read() && first->payment.executed)
-    return api::amount_unknown(*first->record_error);
-  if (first.is_absent() || first->payment.original_lsn == 0) return false;
-  if (first->payment.original_lsn == request.original_at->lsn()) return true;
-  return api::refund_of_another(*request.original_at);
-}
-
 Result<void> resolve_refund(NamedRequest& request, BookView& view) {
   const api::Lookup own(view.book().lookup(request.id()));
   if (own.is_unknown()) return own.error();
@@ -219,6 +208,17 @@ Result<void> resolve_terms(NamedRequest& request, BookView& view) {
   if (is_refund) return resolve_refund(request, view);
   return request.is_balancing() ? resolve_balancing(request, view)
                                 : resolve_hold_step(request, view);
+}
+
+Result<bool> check_first_refund(const NamedRequest& request, BookView& view) {
+  CASBOOK_ASSERT(request.original_at);
+  const api::Lookup first(view.find_payment({.id = request.id(), .is_recent = true}));
+  if (first.is_unknown()) return first.error();
+  if (first.is_found() && first->has_failed_read() && first->payment.executed)
+    return api::amount_unknown(*first->record_error);
+  if (first.is_absent() || first->payment.original_lsn == 0) return false;
+  if (first->payment.original_lsn == request.original_at->lsn()) return true;
+  return api::refund_of_another(*request.original_at);
 }
 
 Error refuse_ledger_of_amount(const NamedRequest& request, const std::string& right_ledger) {

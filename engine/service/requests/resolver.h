@@ -57,6 +57,9 @@ Result<void> resolve_terms(NamedRequest& request, BookView& view);
 bool needs_lookup(const NamedRequest& request);
 // The part of the last step that needs no book.
 Result<void> resolve_amount(NamedRequest& request, NameView& view);
+// Returns whether the record of a refund's first attempt shows that it refunded the payment at
+// `original_at`. Errors: payment_conflict if it shows another.
+Result<bool> check_first_refund(const NamedRequest& request, BookView& view);
 Error refuse_ledger_of_amount(const NamedRequest& request, const std::string& right_ledger);
 
 // In a sharded deployment, gives the missing accounts the handles of remote_account(). The book can

@@ -46,6 +46,7 @@ struct Order {
   const RecordedPayment* original = nullptr;
   Position asked_at{};
 
+  uint64_t original_lsn() const { return original ? Position{original->position}.lsn() : 0; }
   // Returns what is stored for its ID, if it is this payment: book/accounts/slot_check.h.
   uint64_t content() const;
 };

@@ -36,8 +36,8 @@ class OrderCursor {
   uint32_t at() const { return at_; }
   uint64_t& next() { return at_ < words_.size() ? words_[at_++] : beyond_; }
 
-  void put_id(const ExternalId& id) {
-    next() = static_cast<uint64_t>(id.kind()) | uint64_t{id.size()} << 8;
+  void put_id(const ExternalId& id, uint64_t lsn = 0) {
+    next() = static_cast<uint64_t>(id.kind()) | uint64_t{id.size()} << 8 | lsn << 16;
     uint64_t text[kIdWordsMax] = {};
     std::ranges::copy(id.words(), text);
     if (id.has_digest()) {
@@ -72,7 +72,7 @@ void put_extension(OrderCursor& cursor, const CrossingOrder& order) {
                   uint64_t{payment.code()} << 32;
   cursor.next() = order.content;
   cursor.put_id(payment.id().value);
-  cursor.put_id(order.related.value);
+  cursor.put_id(order.related.value, order.original_lsn);
   for (const Posting& posting : postings_of(payment)) {
     cursor.next() = uint64_t{posting.account.index} << 32 | posting.account.ledger << 1 |
                     static_cast<uint64_t>(posting.side);
@@ -87,12 +87,15 @@ void put_extension(OrderCursor& cursor, const CrossingOrder& order) {
 CrossingOrder take_extension(OrderCursor& cursor) {
   const uint64_t head = cursor.next();
   const uint64_t content = cursor.next();
-  CrossingOrder order{.payment = Payment(cursor.take_id()),
+  const PaymentId id = cursor.take_id();
+  const uint64_t original_lsn = OrderCursor(cursor).next() >> 16;
+  CrossingOrder order{.payment = Payment(id),
                       .kind = static_cast<PaymentKind>(head),
                       .related = cursor.take_id(),
                       .keeps_hold = (head >> 8 & 1) != 0,
                       .remote = static_cast<uint32_t>(head >> 24) % kPaymentPostingsMax,
-                      .content = content};
+                      .content = content,
+                      .original_lsn = original_lsn};
   order.payment.code(static_cast<uint32_t>(head >> 32));
   const uint32_t count = std::min<uint32_t>(head >> 16 & 0xff, kPaymentPostingsMax);
   for (uint32_t i = 0; i < count; ++i) {

@@ -10,7 +10,7 @@
 //   ..     the whole payee, if it has more than 40 bytes
 //   ..     the extension, unless the payment has one debit and one credit, as in release 0.2:
 //            PaymentKind | keeps the hold << 8 | postings << 16 | remote posting << 24 | code << 32
-//            the content, the payment's ID and the related ID
+//            the content, the payment's ID, and the related ID with the original's LSN << 16
 //            for each posting, account << 32 | ledger << 1 | side, and the amount
 //            of a refund, for each posting the three words of a SumsEntry
 #pragma once
@@ -35,6 +35,7 @@ struct CrossingOrder {
   uint32_t remote = 1;  // the posting that credits the payee; only its ledger is known here
   AccountId payee{};
   uint64_t content = 0;
+  uint64_t original_lsn = 0;  // of a refund, in the group that has recorded its original
   std::array<SumsEntry, kPaymentPostingsMax> sums{};
 
   bool has_extension() const {

@@ -247,9 +247,10 @@ OrderPayer::Tried OrderPayer::commit_here(Attempt& now) {
   ids_.insert(set_, static_cast<uint8_t>(code), now.content, now.date_ms);
   set_.describe(is_refused ? commit::Kind::refusal : commit::Kind::payment, now.date_ms);
   const book::CrossingNote note{now.payee, 0, now.content};
-  book::note_plainly(
-      set_, now.payment, code,
-      {.terms = now.terms, .crossing = now.remote && now.may_note_names ? &note : nullptr});
+  book::note_plainly(set_, now.payment, code,
+                     {.terms = now.terms,
+                      .crossing = now.remote && now.may_note_names ? &note : nullptr,
+                      .original_lsn = now.order.original_lsn()});
   if (is_refused) {
     balances_.add_refusal(set_, code);
     if (now.captured.index != 0) guard(now.captured);
@@ -273,8 +274,9 @@ OrderPayer::Tried OrderPayer::commit_here(Attempt& now) {
 }
 
 OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now) {
-  book::CrossingOrder order{now.payment, now.terms.kind,    now.terms.related, now.terms.keeps_hold,
-                            *now.remote, now.payee.account, now.content};
+  book::CrossingOrder order{
+      now.payment, now.terms.kind,    now.terms.related, now.terms.keeps_hold,
+      *now.remote, now.payee.account, now.content,       now.order.original_lsn()};
   if (order.list_debited().empty()) return cannot_cross("a payment that changes no balance");
   if (now.refund) order.sums = now.refund->entries;
   ids_.insert(set_, book::kCrossing, now.content, now.date_ms);

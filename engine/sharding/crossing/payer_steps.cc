@@ -197,7 +197,11 @@ Result<void> Crossings::add_payment(const HoldCell& hold, const CrossingOrder& o
   }
   const PaymentTerms terms = recorded_terms_of(order);
   note_plainly(set_, payment, {},
-               {.terms = terms, .hold = effect, .is_in_list = is_list, .crossing = note});
+               {.terms = terms,
+                .hold = effect,
+                .is_in_list = is_list,
+                .crossing = note,
+                .original_lsn = order.original_lsn});
   if (hold.is_being_captured()) {
     add_captured_state(hold, effect, hold_state_after(order.kind, order.keeps_hold, effect));
     return {};

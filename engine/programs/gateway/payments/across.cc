@@ -239,8 +239,13 @@ std::optional<Result<void>> try_refund_across(Submission& sent) {
     return std::nullopt;
   sharding::Order order = order_of(call, request);
   const api::Core& core = call.file->core();
-  if (sharding::find_answer(core, order.payment.id(), order.content()) ||
-      book::HoldTable(core.store, core.tables).has_crossing(order.payment.id()))
+  const auto first = sharding::find_answer(core, order.payment.id(), order.content());
+  if (first && request.original_at) {
+    // Only the record of a finished refund tells which original it had.
+    if (is_crossing(*first)) return first->error();
+    if (auto same = service::check_first_refund(request, sent.view); !same) return same.error();
+  }
+  if (first || book::HoldTable(core.store, core.tables).has_crossing(order.payment.id()))
     return answer_across(call, order, sent.make_details(request));
   const auto sought = seek_original(call, request);
   if (!sought) return sought.error();

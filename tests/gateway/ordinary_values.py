@@ -122,7 +122,7 @@ class DuringUpgrade(ClusterCase):
         sell(self.one)
         sales = [payment("long", "2", CUSTOMER, BOB), payment("free", "1", SHOP, ALICE) + f" CREDIT {BOB} 0"]
         for request in *sales, payment("nobody", "1", SHOP, UUID + "-is-not-{bob}"):
-            self.assert_refused(self.ask(request + " TIMEOUT 5000"), "format_older .* group 2 runs an earlier release")
+            self.assert_refused(self.ask(request + " TIMEOUT 5000"), "format_older .* group 2 does not accept")
         fields(self.ask(payment("plain", "4", SHOP, BOB)))
         self.assertEqual([self.funds(id) for id in (CUSTOMER, SHOP, BOB)], ["-1.50/0.00", "-4.00/0.00", "4.00/0.00"])
         self.want_slots((0, 8190, 1), (8191, 16383, 2))
@@ -130,6 +130,8 @@ class DuringUpgrade(ClusterCase):
         self.two.kill()
         self.two.program = CASBOOK
         self.start_gateway(self.two.start())
+        self.assert_refused(self.ask(sales[0]), "format_older")
+        self.two.casbook("upgrade b")
         for request in sales:
             until(lambda: isinstance(self.ask(request), list))
         self.assertEqual(self.funds(BOB), "6.00/0.00")

@@ -56,12 +56,13 @@ std::optional<book::LaterFeature> find_later_feature(const Order& order) {
   return order.payment.id().value.has_digest() ? std::optional(book::kLongIds) : std::nullopt;
 }
 
-// Release 0.3 refuses a whole batch of credits for one of these, which would leave all of them
-// held.
-std::optional<book::LaterFeature> find_feature_to_cross(const Order& order) {
-  if (book::has_zero_posting(order.payment)) return book::kZeroAmounts;
-  const auto is_long = [](const AccountId& id) { return id.value.has_digest(); };
-  if (std::ranges::any_of(order.accounts, is_long)) return book::kLongAccountIds;
+// Release 0.3 refuses a whole batch of credits for one of these, so all of them would stay held.
+std::optional<book::LaterFeature> find_feature_to_cross(const Order& order, uint32_t remote) {
+  const auto postings = book::postings_of(order.payment);
+  if (postings[remote].amount == 0) return book::kZeroAmounts;
+  for (uint32_t i = 0; i < postings.size(); ++i)
+    if (order.accounts[i].value.has_digest() && (i == remote || postings[i].side == Side::debit))
+      return book::kLongAccountIds;
   return std::nullopt;
 }
 
@@ -121,7 +122,8 @@ OrderPayer::Tried OrderPayer::try_pay(Attempt& now, const AdmitCrossing& admit) 
   slots_.add_to(set_);
   book::add_guards(set_, now.guards);
   if (now.verdict.code != Code{} || !now.remote) return commit_here(now);
-  const auto feature = find_feature_to_cross(now.refund ? now.refund->made : now.order);
+  const auto feature =
+      find_feature_to_cross(now.refund ? now.refund->made : now.order, *now.remote);
   if (auto admitted = admit(now.payee.group, feature); !admitted) return admitted.error();
   return commit_crossing(now);
 }

@@ -2,6 +2,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/ids/long_ids.h"
 #include "crossing/crossings.h"
 #include "crossing/transit.h"
 
@@ -16,6 +17,9 @@ Result<Decision> Crossings::decide(const PeerIdentity& identity, Credit credit, 
   const auto note = admit_note(about);
   if (!note) return note.error();
   if (!*note) credit.user.clear();
+  // With this note, the group goes on accepting such credits while one of its hosts is down.
+  if (credit.payer && (credit.amount == 0 || credit.payer->has_digest()))
+    (void)admit_long_ids(writer_, tables_, kZeroAmounts);
   const SlotTable table(store_);
   // Progress: another round follows a commit on the payee, or on one of the two tables.
   for (;;) {

@@ -21,10 +21,11 @@ std::string describe_level(const Terms& terms) {
 }  // namespace
 
 Terms read_terms(const api::Core& core) {
+  const auto accepted = book::check_long_ids(core.store, core.tables, book::kZeroAmounts);
   return {.window_ms = core.mapping->geometry().window_ms,
           .best_level = api::best_level(core),
           .is_replicated = core.store.is_replicated(),
-          .format = arena::kFormatVersion};
+          .format = accepted ? book::kZeroAmounts.format : 0};
 }
 
 std::map<std::string, uint32_t> read_scales(const api::Core& core) {
@@ -65,9 +66,9 @@ Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other
 Result<void> check_group_knows(uint32_t group, uint32_t format, book::LaterFeature feature) {
   CASBOOK_ASSERT(feature.format > arena::kFormatVersionExtended);
   if (format >= feature.format) return {};
-  return base::error_of(Code::format_older, "group " + std::to_string(group) +
-                                                " runs an earlier release, which refuses " +
-                                                feature.name + ". Upgrade that group first");
+  return base::error_of(Code::format_older,
+                        "group " + std::to_string(group) + " does not accept " + feature.name +
+                            " yet. Upgrade its book, and start all its hosts with this release");
 }
 
 Result<bool> learn_ledgers(PinnedSession& session, const Terms& other) {

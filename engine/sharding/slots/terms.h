@@ -15,7 +15,7 @@ struct Terms {
   Level best_level = Level::memory;
   bool is_replicated = false;
   std::map<std::string, uint32_t> scales{};  // by ledger; empty if they were not asked for
-  uint32_t format = 0;  // the newest arena format that its gateway knows; 0 until release 0.3
+  uint32_t format = 0;  // 10 if all its hosts accept the values of that format, and otherwise 0
 
   bool is_known() const { return window_ms != 0; }
 };

@@ -242,7 +242,8 @@ std::optional<Result<void>> try_refund_across(Submission& sent) {
   const auto first = sharding::find_answer(core, order.payment.id(), order.content());
   if (first && request.original_at) {
     // Only the record of a finished refund tells which original it had.
-    if (is_crossing(*first)) return first->error();
+    if (is_crossing(*first))
+      return call.service.peer_state.is_any_down() ? first->error() : call.postpone(first->error());
     if (auto same = service::check_first_refund(request, sent.view); !same) return same.error();
   }
   if (first || book::HoldTable(core.store, core.tables).has_crossing(order.payment.id()))

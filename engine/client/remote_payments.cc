@@ -1,6 +1,7 @@
 // The calls of RemoteService that move money.
 #include "client/remote_service.h"
 #include "service/requests/request_fields.h"
+#include "service/requests/resolver.h"
 
 namespace casbook::client {
 
@@ -37,13 +38,14 @@ class RemoteService::View final : public service::NameView {
 };
 
 // Returns the account that the book will debit, from the hold, the original or the first attempt.
-Result<AccountId> RemoteService::find_routing_account(const service::NamedRequest& request) {
+Result<Account> RemoteService::find_routing_account(const service::NamedRequest& request) {
   const bool is_refund = request.terms.kind == PaymentKind::refund;
   const auto find_party = [&](const Result<api::FoundPayment>& found,
                               Side side) -> Result<Account> {
     if (!found) return found.error();
     for (const Posting& posting : book::postings_of(found->payment))
-      if (!is_refund || posting.side == side)
+      if (!is_refund || (side == Side::debit ? posting.side == side
+                                             : service::is_payee_of(found->payment, posting)))
         return directory_.party_of(found->payment, posting.account);
     return base::error_of(Code::overrun, "the record of the payment to refund");
   };
@@ -61,7 +63,7 @@ Result<AccountId> RemoteService::find_routing_account(const service::NamedReques
   }
   if (auto answered = check_answered(); !answered) return answered.error();
   if (!account) return account.error();
-  if (!directory_.is_transit(*account)) return directory_.entry(*account).id;
+  if (!directory_.is_transit(*account)) return account;
   return base::bad_argument(
       "the record of this payment across groups does not name its payee, as under release 0.2. "
       "Return the money with casbook pay");
@@ -70,12 +72,15 @@ Result<AccountId> RemoteService::find_routing_account(const service::NamedReques
 Result<GatewayRequest> RemoteService::make_step(service::RequestStep requests) {
   if (ledgers_.empty()) return Code::ledger_missing;
   for (service::NamedRequest& request : requests) {
-    // The gateway wants a ledger even where no amount has one.
-    if (request.ledger.empty()) request.ledger = ledgers_.front().name;
-    if (!is_sharded_ || !request.postings.empty()) continue;
-    const auto account = find_routing_account(request);
-    if (!account) return service::at_member(account.error(), &request - requests.data());
-    request.account = *account;
+    const LedgerInfo* ledger = &ledgers_.front();
+    if (is_sharded_ && request.postings.empty()) {
+      const auto account = find_routing_account(request);
+      if (!account) return service::at_member(account.error(), &request - requests.data());
+      request.account = directory_.entry(*account).id;
+      ledger = &directory_.ledger(account->ledger);
+    }
+    // The gateway wants a ledger in which the user may pay, even where no amount has one.
+    if (request.ledger.empty()) request.ledger = ledger->name;
   }
   const AccountId* const payer = requests.front().find_payer();
   return make_change(service::write_command(requests),
@@ -136,10 +141,12 @@ void RemoteService::add_looked_up_facts(Error& error, const service::NamedReques
     if (const auto held = hold(refused.terms.related)) error.account = held->account;
     return;
   }
-  // A refund has the postings of its original, with the sides exchanged.
+  // A refund has the postings of its original that moved money, with the sides exchanged.
   const auto original = find_payment({refused.terms.related, refused.original_at});
-  if (original && *error.posting < original->payment.posting_count)
-    error.account = original->payment.postings[*error.posting].account;
+  if (!original) return;
+  uint32_t place = 0;
+  for (const Posting& posting : book::postings_of(original->payment))
+    if (posting.amount != 0 && place++ == *error.posting) error.account = posting.account;
 }
 
 // A list of one request is the same as that request.

@@ -140,7 +140,7 @@ class RemoteService final : public service::LedgerService {
   // read.
   Result<void> change_once(std::vector<std::string> words, const AccountId& id,
                            const Result<service::AccountReading>& before);
-  Result<AccountId> find_routing_account(const service::NamedRequest& request);
+  Result<Account> find_routing_account(const service::NamedRequest& request);
   Result<GatewayRequest> make_step(service::RequestStep requests);
   Receipt read_receipt(const ReplyPart& reply, const service::NamedRequest& request);
   void read_balances(const ReplyPart& balances, const service::NamedRequest& request,

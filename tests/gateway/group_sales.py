@@ -217,6 +217,16 @@ class SharedLocks(ClusterCase):
 
 
 class Owners(ClusterCase):
+    def test_a_full_refund_by_url_needs_only_the_permission_for_its_own_ledger(self):
+        users = self.folder / "users"
+        users.write_text("default nopass pay:EUR read operate cluster\n")
+        for host in self.hosts:
+            host.casbook("ledger open b AUD --scale 2")
+        self.found("--users", users)
+        fields(self.ask(payment("sale", "5", SHOP, BOB)))
+        self.one.run(f"refund redis://{self.one.gateway.endpoint} sale --id back")
+        self.assertEqual(self.funds(BOB), "0.00/0.00")
+
     def test_a_payer_looks_up_its_payment_after_a_move_and_a_stranger_refunds_nothing(self):
         users = self.folder / "users"
         users.write_text(f"default nopass pay read operate cluster\nann {hashed('a')} pay:EUR:alice read:EUR:alice\n")

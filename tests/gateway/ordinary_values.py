@@ -78,6 +78,13 @@ class OneHost(Case):
         self.assertEqual(sorted((row["state"], row["account"], row["amount"]) for row in rows if "state" in row),
                          [(state, CUSTOMER, "0.00") for state in ("open", "open", "voided")])
 
+    def test_a_merchant_refunds_without_a_permission_for_a_fee_of_zero(self):
+        users = self.folder / "users"
+        users.write_text(f"till nopass pay:EUR:{MERCHANT}\nfees nopass pay:EUR:{FEES}\n")
+        gateway = self.host.start_gateway("--users", users)
+        self.assert_refused(log_in(gateway, "fees")("CASBOOK.REFUND back EUR OF sale AMOUNT 1"), "^NOPERM")
+        self.assertEqual(fields(log_in(gateway)("CASBOOK.REFUND back EUR OF sale AMOUNT 1"))["replayed"], 0)
+
     def test_a_prefix_a_batch_and_a_file_take_long_ids(self):
         users, file = self.folder / "users", self.folder / "payments.csv"
         users.write_text("till nopass pay:EUR:customer- pay:EUR:long: read\n")
@@ -109,6 +116,18 @@ class InGroups(SaleCase):
         expect_sold(self, self.two)
         self.pay(f"CASBOOK.REFUND refund EUR OF sale ACCOUNT {MERCHANT}")
         self.assertEqual(self.funds(CUSTOMER), "-2.00/0.00")
+
+    def test_a_fee_of_zero_plays_no_part_in_a_refund(self):
+        for host in self.hosts:
+            host.casbook("ledger open b JPY --scale 0")
+        self.one.casbook("account open b yen{alice} --ledger JPY")
+        self.pay(f"CASBOOK.PAY near EUR DEBIT {ALICE} 10 CREDIT {BOB} 0 CREDIT {SHOP} 10 LEDGER JPY CREDIT yen{{alice}} 0")
+        self.pay(f"CASBOOK.PAY far EUR DEBIT {ALICE} 10 CREDIT {SHOP} 0 CREDIT {BOB} 10")
+        for sale, fees in ("near", BOB), ("far", SHOP):
+            for _ in range(2):
+                self.one.run(f"refund redis://{self.one.gateway.endpoint} {sale} --id {sale}-back --amount 1")
+            self.assert_refused(self.ask(f"CASBOOK.REFUND wrong EUR OF {sale} ACCOUNT {fees}"), "ACCOUNT: expected")
+        self.assertEqual(self.all_funds(), "82.00/0.00 9.00/0.00 9.00/0.00")
 
 
 class DuringUpgrade(ClusterCase):

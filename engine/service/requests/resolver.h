@@ -46,6 +46,13 @@ class BookView : public NameView {
   virtual bool is_routed_by_slot() const { return false; }
 };
 
+// Returns whether the posting's account is a payee, which a fee of zero does not make it. A
+// balancing payment has a payee even if it has moved nothing.
+inline bool is_payee_of(const PaymentInfo& payment, const Posting& posting) {
+  return posting.side == Side::credit &&
+         (posting.amount != 0 || payment.balanced != BalancedSide::none);
+}
+
 // Returns the lease with that name and token, whether or not it is held.
 FoundGuard lease_by_name(const Book& book, std::string_view name, Position token);
 

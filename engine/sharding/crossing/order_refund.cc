@@ -131,7 +131,8 @@ class RefundPlanner {
   // A debit counts in the cell of its account, and a credit in the cell of the first debit.
   Result<void> add_to_cells(const Payment& refund) {
     const auto postings = book::postings_of(refund);
-    const auto first_debit = std::ranges::find(postings, Side::debit, &Posting::side);
+    const auto first_debit = std::ranges::find_if(
+        postings, [](const Posting& one) { return one.side == Side::debit && one.amount != 0; });
     CASBOOK_ASSERT(first_debit != postings.end());
     for (uint32_t i = 0; i < postings.size(); ++i) {
       const Posting& owner = postings[i].side == Side::debit ? postings[i] : *first_debit;

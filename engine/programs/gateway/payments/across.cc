@@ -172,7 +172,7 @@ Result<void> check_returning_accounts(Call& call, const NamedRequest& request,
                                       const sharding::RecordedPayment& original) {
   const User& user = call.user();
   for (const auto& line : original.lines) {
-    if (line.side != Side::credit || line.is_remote) continue;
+    if (line.side != Side::credit || line.amount == 0 || line.is_remote) continue;
     if (!user.has_over_account(Right::pay, line.ledger, {line.account}))
       return user.lacks(Right::pay);
     if (request.amount && line.ledger != request.ledger)

@@ -121,8 +121,8 @@ Result<bool> CallView::check_original(const NamedRequest& request, const Payment
                : base::error_of(Code::overrun, "the record of the payment to refund");
   if (!request.postings.empty() || !original.record_held) return true;
   // A refund without postings takes money from the accounts that the original credited.
-  const auto is_debited = [this](const Posting& posting) {
-    return posting.side == Side::credit && is_of_slot(call_, posting.account);
+  const auto is_debited = [&](const Posting& posting) {
+    return service::is_payee_of(original, posting) && is_of_slot(call_, posting.account);
   };
   if (call_.slot && std::ranges::none_of(book::postings_of(original), is_debited)) {
     const sharding::Order order{.payment = request.payment,
@@ -135,7 +135,7 @@ Result<bool> CallView::check_original(const NamedRequest& request, const Payment
                               base::quoted(original.id.value.text()) + " credited in this group");
   }
   for (const Posting& posting : book::postings_of(original))
-    if (posting.side == Side::credit)
+    if (service::is_payee_of(original, posting))
       if (auto own = check_account(call_, posting.account, Right::pay); !own) return own.error();
   return true;
 }

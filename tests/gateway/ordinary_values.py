@@ -84,6 +84,9 @@ class OneHost(Case):
         gateway = self.host.start_gateway("--users", users)
         self.assert_refused(log_in(gateway, "fees")("CASBOOK.REFUND back EUR OF sale AMOUNT 1"), "^NOPERM")
         self.assertEqual(fields(log_in(gateway)("CASBOOK.REFUND back EUR OF sale AMOUNT 1"))["replayed"], 0)
+        for head in "REFUND back EUR", "PAYLINKED EUR REFUND back":
+            refusal = log_in(gateway, "fees")(f"CASBOOK.{head} OF sale AMOUNT 1 POSITION {1 << 48 | 1}")
+            self.assert_refused(refusal, "payment_conflict(?!.*another payment than)")
 
     def test_a_prefix_a_batch_and_a_file_take_long_ids(self):
         users, file = self.folder / "users", self.folder / "payments.csv"

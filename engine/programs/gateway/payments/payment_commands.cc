@@ -2,6 +2,7 @@
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/commands.h"
 #include "gateway/payments/across.h"
+#include "gateway/payments/disclosure.h"
 #include "gateway/payments/lookups.h"
 #include "service/requests/request_fields.h"
 
@@ -159,7 +160,8 @@ Result<void> run_pay_linked(Call& call) {
   if (auto routed = route_by_payer(call, find_routing_account(list)); !routed) return routed;
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
   const bool is_across = is_across_slots(list);
-  if (auto resolved = resolve_list(list, is_across); !resolved) return resolved;
+  if (auto resolved = resolve_list(list, is_across); !resolved)
+    return redact(resolved.error(), call.user());
   const auto done = list.send();
   if (done) return {};
   // The payer's slot is served here, so a redirect would only lead back.

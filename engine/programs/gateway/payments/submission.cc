@@ -99,8 +99,8 @@ Result<void> forward_submission(Submission& sent, const api::AnyCall& request, R
        members = std::vector(sent.members.begin(), sent.members.end()),
        book = call.file->share_book(), user = call.client.user](Reply& reply) -> Result<void> {
     Result<Receipts> receipts = read(*done);
-    if (!receipts) return word_for_user(receipts.error(), members, book.get(), *user);
-    return form.write(reply, *book, members, *receipts);
+    const auto written = receipts ? form.write(reply, *book, members, *receipts) : receipts.error();
+    return written ? written : word_for_user(written.error(), members, book.get(), *user);
   };
   answer_when_forwarded(call, std::move(write));
   return {};

@@ -29,10 +29,13 @@ class CommitRequest {
   // Fills a receipt for each request. Unlike Session::submit(), it never searches the history.
   Result<void> submit(Session& session, Until until, std::span<Receipt> receipts) const {
     CASBOOK_ASSERT(receipts.size() == compound_.payments.size());
-    const auto first =
-        is_single_payment()
-            ? session.pay(compound_.payments[0], until.level, until.timeout)
-            : SessionAccess::impl_of(session).pay_compound(compound_, until, receipts);
+    const auto pay = [&](const Payment& payment) {
+      const bool is_immediate = until.level == Level::memory && until.timeout.count() == 0;
+      return is_immediate ? session.pay(payment) : session.pay(payment, until.level, until.timeout);
+    };
+    const auto first = is_single_payment() ? pay(compound_.payments[0])
+                                           : SessionAccess::impl_of(session).pay_compound(
+                                                 compound_, until, receipts);
     if (!first) return first.error();
     receipts[0] = *first;
     return {};

@@ -79,9 +79,9 @@ struct NamedRequest {
       return base::bad_argument("postings: expected at most 8 postings");
     NamedPosting& posting = postings.emplace_back();
     posting.side = side;
-    posting.spelling = name;
-    posting.amount = decimal;
-    posting.ledger = ledger;
+    posting.spelling.append(name);  // That is cheaper than assigning.
+    posting.amount.append(decimal);
+    posting.ledger.append(ledger);
     return parse_id(field, name, posting.account);
   }
 

@@ -29,17 +29,6 @@ Error socket_failure(int error_number) {
                         std::strerror(error_number));
 }
 
-// Returns the events that have occurred, or 0 at the deadline.
-int await_socket(int fd, int events, SocketClock::time_point deadline) {
-  for (;;) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - SocketClock::now());
-    if (left.count() <= 0) return 0;
-    pollfd awaited{fd, static_cast<short>(events), 0};
-    if (poll(&awaited, 1, static_cast<int>(std::min<int64_t>(left.count(), 60'000))) > 0)
-      return awaited.revents;
-  }
-}
-
 Result<arena::OsFile> connect_socket(const sockaddr* address, socklen_t size,
                                      std::chrono::milliseconds timeout) {
   arena::OsFile file(socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
@@ -63,6 +52,18 @@ Result<arena::OsFile> connect_to_path(const std::string& path, std::chrono::mill
   return connect_socket(reinterpret_cast<const sockaddr*>(&address), sizeof address, timeout);
 }
 
+}  // namespace
+
+int await_socket(int fd, int events, SocketClock::time_point deadline) {
+  for (;;) {
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - SocketClock::now());
+    if (left.count() <= 0) return 0;
+    pollfd awaited{fd, static_cast<short>(events), 0};
+    if (poll(&awaited, 1, static_cast<int>(std::min<int64_t>(left.count(), 60'000))) > 0)
+      return awaited.revents;
+  }
+}
+
 Result<arena::OsFile> connect_to_host(const GatewayAddress& address,
                                       std::chrono::milliseconds timeout) {
   const addrinfo hints{.ai_flags = AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
@@ -78,8 +79,6 @@ Result<arena::OsFile> connect_to_host(const GatewayAddress& address,
   if (connected) setsockopt(connected->fd(), IPPROTO_TCP, TCP_NODELAY, &is_on, sizeof is_on);
   return connected;
 }
-
-}  // namespace
 
 Result<std::unique_ptr<GatewayConnection>> GatewayConnection::open(
     const GatewayAddress& address, bool has_tls, std::chrono::milliseconds timeout) {

@@ -12,6 +12,12 @@
 
 namespace casbook::client {
 
+// Returns a TCP socket that does not block.
+Result<arena::OsFile> connect_to_host(const GatewayAddress& address,
+                                      std::chrono::milliseconds timeout);
+// Returns the events that have occurred, or 0 at the deadline.
+int await_socket(int fd, int events, std::chrono::steady_clock::time_point deadline);
+
 class GatewayConnection {
  public:
   // Errors: io_error; bad_argument or no_permission if no retry can help.

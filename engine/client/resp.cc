@@ -7,7 +7,6 @@ namespace casbook::client {
 
 namespace {
 
-constexpr size_t kRespTextBytesMax = 64 << 10;
 constexpr size_t kRespDepthMax = 8;
 // A statement's page of 1,000 linked lists needs about a third of this.
 constexpr size_t kRespReplyBytesMax = 384 << 20;
@@ -41,7 +40,7 @@ Result<bool> RespParser::take_next(std::string_view& rest, std::vector<RespValue
   const char type = rest[0];
   if (std::string_view("+-:$*").find(type) == rest.npos) return not_resp();
   const size_t line_end = rest.find("\r\n");
-  if (std::min(line_end, rest.size()) > kRespTextBytesMax) return not_resp();
+  if (std::min(line_end, rest.size()) > text_bytes_max_) return not_resp();
   if (line_end == rest.npos) return false;
   const std::string_view line = rest.substr(1, line_end - 1);
   const auto number = parse_integer<int64_t>(line);
@@ -55,7 +54,7 @@ Result<bool> RespParser::take_next(std::string_view& rest, std::vector<RespValue
     value = {.type = RespValue::Type::integer, .integer = *number};
   } else if (type == '$' && *number >= 0) {
     const auto length = static_cast<size_t>(*number);
-    if (length > kRespTextBytesMax) return not_resp();
+    if (length > text_bytes_max_) return not_resp();
     if (rest.size() < size + length + 2) return false;
     if (rest.substr(size + length, 2) != "\r\n") return not_resp();
     value = {RespValue::Type::text, std::string(rest.substr(size, length))};

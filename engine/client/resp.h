@@ -23,6 +23,8 @@ void encode_request(std::span<const std::string> words, std::string& into);
 
 class RespParser {
  public:
+  explicit RespParser(size_t text_bytes_max = 64 << 10) : text_bytes_max_(text_bytes_max) {}
+
   // Appends the replies that `bytes` complete. Errors: io_error, after which it must not be used.
   Result<void> feed(std::string_view bytes, std::vector<RespValue>& replies);
 
@@ -36,6 +38,7 @@ class RespParser {
   Result<bool> take_next(std::string_view& rest, std::vector<RespValue>& replies);
   void complete(RespValue value, std::vector<RespValue>& replies);
 
+  size_t text_bytes_max_;
   std::string buffer_;
   std::vector<OpenList> open_lists_;
   size_t reply_bytes_ = 0;  // the memory that the incomplete reply takes

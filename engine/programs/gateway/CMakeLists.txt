@@ -23,13 +23,13 @@ add_library(casbook_gateway_peers STATIC)
 casbook_add_sources(casbook_gateway_peers ${programs} ${peer_sources})
 casbook_share_precompiled(casbook_gateway_peers)
 target_link_libraries(casbook_gateway_peers
-  PUBLIC casbook_gateway_core casbook_sharding casbook_daemon
+  PUBLIC casbook_gateway_core casbook_client casbook_sharding casbook_daemon
   PRIVATE PkgConfig::peer_libraries tomlplusplus::tomlplusplus)
 
 list(REMOVE_ITEM sources ${core_sources} ${peer_sources})
 add_executable(casbook_gateway)
 casbook_add_sources(casbook_gateway ${programs} ${sources})
-target_link_libraries(casbook_gateway PRIVATE casbook_gateway_peers casbook_service PkgConfig::gateway_libraries)
+target_link_libraries(casbook_gateway PRIVATE casbook_gateway_peers PkgConfig::gateway_libraries)
 # g++ clears IDs, payments and results with `rep stos`, which takes longer to start than memset takes in all.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   target_compile_options(casbook_gateway PRIVATE -mstringop-strategy=libcall)

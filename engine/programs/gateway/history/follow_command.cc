@@ -9,6 +9,7 @@
 #include "gateway/history/payment_scan.h"
 #include "gateway/locks/waiting.h"
 #include "gateway/payments/lookups.h"
+#include "history/timeline.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -116,7 +117,7 @@ Result<void> look_for_payments(Following& following) {
   Call& call = following.call;
   if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
   const commit::Store& store = call.file->core().store;
-  const Position end = find_settled_end(store);
+  const Position end = past::find_history_end(store);
   const Position after = call.client.followed_to.value_or(following.cursor.value_or(end));
   if (is_cursor_undone(store, after, after == following.cursor ? following.incarnation : 0, end))
     return base::error_of(Code::undone, "the cursor is not in this book's history");

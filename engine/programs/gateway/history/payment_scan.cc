@@ -8,7 +8,6 @@
 #include "base/error.h"
 #include "book/accounts/payment_record.h"
 #include "history/timeline.h"
-#include "log/durable.h"
 #include "log/log_reader.h"
 
 namespace casbook::gateway {
@@ -75,13 +74,6 @@ void collect_paid_accounts(const api::Core& core, const log::Record& record,
 bool PaymentFilter::accepts(const AccountInfo& account) const {
   return user->has_over_account(Right::read, account.ledger, account.id) &&
          (accounts.empty() || std::ranges::count(accounts, account.id) != 0);
-}
-
-Position find_settled_end(const commit::Store& store) {
-  const Position last = log::last_position(store);
-  if (!log::is_journaled(store)) return last;
-  const Position durable = log::durable_position(store);
-  return durable.lsn() < last.lsn() ? durable : last;
 }
 
 Result<ScannedPayments> scan_ring(const PaymentScan& scan) {

@@ -39,9 +39,6 @@ struct ScannedPayments {
   Position last;                                             // of the last record that was read
 };
 
-// Returns the last record that this host has and that no crash undoes. It does not block.
-Position find_settled_end(const commit::Store& store);
-
 // Both stop after a bounded number of records, and never within a linked list. The first also stops
 // where the ring lacks a record.
 Result<ScannedPayments> scan_ring(const PaymentScan& scan);

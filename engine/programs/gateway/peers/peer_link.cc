@@ -1,12 +1,10 @@
 #include "gateway/peers/peer_link.h"
 
-#include <cstring>
 #include <thread>
 
-#include <netdb.h>
-#include <netinet/tcp.h>
 #include <poll.h>
 
+#include "client/gateway_connection.h"
 #include "gateway/protocol/reply.h"
 
 namespace casbook::gateway {
@@ -20,54 +18,8 @@ constexpr size_t kPeerAnswerBytesMax = 64 << 20;
 
 Error peer_error(std::string why) { return base::error_of(Code::io_error, std::move(why)); }
 
-bool wait_until_ready(int fd, short events, PeerClock::time_point deadline) {
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - PeerClock::now());
-  pollfd asked{fd, events};
-  return left.count() > 0 && poll(&asked, 1, static_cast<int>(left.count())) != 0;
-}
-
-Result<arena::OsFile> connect_to(const Endpoint& endpoint, PeerClock::time_point deadline) {
-  const addrinfo hints{.ai_socktype = SOCK_STREAM};
-  addrinfo* found = nullptr;
-  if (const int failure =
-          getaddrinfo(endpoint.host.c_str(), std::to_string(endpoint.port).c_str(), &hints, &found))
-    return peer_error(gai_strerror(failure));
-  const std::unique_ptr<addrinfo, void (*)(addrinfo*)> list(found, freeaddrinfo);
-  int failure = 0;
-  for (const addrinfo* address = found; address; address = address->ai_next) {
-    arena::OsFile opened(socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
-    failure = opened.is_open() && connect(opened.fd(), address->ai_addr, address->ai_addrlen) == 0
-                  ? 0
-                  : errno;
-    socklen_t bytes = sizeof failure;
-    if (failure == EINPROGRESS) {
-      failure = ETIMEDOUT;
-      if (wait_until_ready(opened.fd(), POLLOUT,
-                           std::min(deadline, PeerClock::now() + kConnectTimeMax)))
-        getsockopt(opened.fd(), SOL_SOCKET, SO_ERROR, &failure, &bytes);
-    }
-    if (failure != 0) continue;
-    const int on = 1;
-    setsockopt(opened.fd(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-    return opened;
-  }
-  return peer_error(std::strerror(failure));
-}
-
-// Returns nothing while the answer is incomplete.
-std::optional<Result<std::string>> take_answer(std::string_view input) {
-  const size_t end = input.find("\r\n");
-  if (input.size() > kPeerAnswerBytesMax) return peer_error("the reply is larger than 64MiB");
-  if (end == input.npos) return std::nullopt;
-  if (input[0] != '$') return std::string(input.substr(0, end));
-  const auto bytes = parse_integer<uint32_t>(input.substr(1, end - 1));
-  if (!bytes) return peer_error("the server is not a casbook gateway");
-  if (input.size() < end + 4 + *bytes) return std::nullopt;
-  return std::string("$").append(input.substr(end + 2, *bytes));
-}
-
-Result<std::string> send_and_receive(Channel& channel, std::string_view request,
-                                     PeerClock::time_point deadline) {
+Result<client::RespValue> send_and_receive(Channel& channel, std::string_view request,
+                                           PeerClock::time_point deadline) {
   const auto broken = [&] {
     return peer_error("the connection was closed" + channel.describe_failure());
   };
@@ -76,16 +28,20 @@ Result<std::string> send_and_receive(Channel& channel, std::string_view request,
     if (sent.has_ended) return broken();
     request.remove_prefix(sent.bytes);
     if (sent.bytes == 0 &&
-        !wait_until_ready(channel.fd(), channel.must_read_to_write() ? POLLIN : POLLOUT, deadline))
+        !client::await_socket(channel.fd(), channel.must_read_to_write() ? POLLIN : POLLOUT,
+                              deadline))
       return peer_error("timed out while sending the request");
   }
-  std::string input;
+  client::RespParser parser(kPeerAnswerBytesMax);
+  std::vector<client::RespValue> replies;
   for (std::array<char, 32 << 10> buffer;;) {
-    if (!wait_until_ready(channel.fd(), channel.must_write_to_read() ? POLLOUT : POLLIN, deadline))
+    if (!client::await_socket(channel.fd(), channel.must_write_to_read() ? POLLOUT : POLLIN,
+                              deadline))
       return peer_error("timed out while waiting for the reply");
     const auto got = channel.read(buffer);
     if (got.has_ended) return broken();
-    if (auto answer = take_answer(input.append(buffer.data(), got.bytes))) return *answer;
+    if (auto fed = parser.feed({buffer.data(), got.bytes}, replies); !fed) return fed.error();
+    if (!replies.empty()) return std::move(replies[0]);
   }
 }
 
@@ -107,17 +63,19 @@ void PeerLink::renew(PeerAccess access) {
   for (auto& [group, peer] : peers_) peer.channel.reset();
 }
 
-Result<std::string> PeerLink::try_exchange(PeerConnection& peer, const std::string& request,
-                                           Deadline deadline) {
+Result<client::RespValue> PeerLink::try_exchange(PeerConnection& peer, const std::string& request,
+                                                 Deadline deadline) {
   if (!peer.channel) {
-    auto socket = connect_to(*peer.endpoint, deadline);
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - PeerClock::now());
+    auto socket = client::connect_to_host({peer.endpoint->host, peer.endpoint->port},
+                                          std::min(left, kConnectTimeMax));
     if (!socket) return socket.error();
     peer.channel.emplace(std::move(*socket), access_.tls.get(), peer.endpoint->host);
     if (!access_.password.empty()) {
       Reply login;
       login.array(3).text("AUTH").text(access_.user).text(access_.password);
       auto answer = send_and_receive(*peer.channel, login.bytes(), deadline);
-      if (!answer || *answer != "+OK") return answer;
+      if (!answer || answer->text != "OK") return answer;
     }
   }
   return send_and_receive(*peer.channel,
@@ -143,9 +101,9 @@ Result<std::string> PeerLink::exchange(uint32_t group, const std::string& reques
   std::string why;
   for (uint32_t tries = 0; peer.endpoint; ++tries) {
     const auto answer = try_exchange(peer, request, deadline);
-    if (answer && answer->starts_with('$')) return answer->substr(1);
+    if (answer && answer->type == client::RespValue::Type::text) return answer->text;
     peer.channel.reset();
-    const std::string said = answer ? answer->substr(!answer->empty()) : answer.error().detail;
+    const std::string said = answer ? answer->text : answer.error().detail;
     // If the deadline cut this attempt short, the previous error is more informative.
     if (answer || why.empty() || PeerClock::now() < deadline)
       why = peer.endpoint->text() + ": " + said;

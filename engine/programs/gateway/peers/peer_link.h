@@ -2,6 +2,7 @@
 // by following redirects and trying the hosts in turn. Calls block, and are not thread-safe.
 #pragma once
 
+#include "client/resp.h"
 #include "gateway/protocol/channel.h"
 #include "protocol/messages.h"
 
@@ -37,9 +38,8 @@ class PeerLink final : public sharding::Link {
 
   Result<std::string> exchange(uint32_t group, const std::string& request,
                                std::chrono::milliseconds timeout) override;
-  // Returns the RESP2 answer with its type byte, but without its length.
-  Result<std::string> try_exchange(PeerConnection& peer, const std::string& request,
-                                   Deadline deadline);
+  Result<client::RespValue> try_exchange(PeerConnection& peer, const std::string& request,
+                                         Deadline deadline);
   void take_next_host(uint32_t group, PeerConnection& peer);
 
   PeerAccess access_;

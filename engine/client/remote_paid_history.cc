@@ -1,4 +1,5 @@
 // PaidHistory through the gateways of all groups.
+#include "book/ids/payment_ids.h"
 #include "client/remote_service.h"
 
 namespace casbook::client {
@@ -19,9 +20,10 @@ class RemotePaidHistory final : public service::PaidHistory {
     for (const std::string& list : book_.join_lists(std::exchange(ids_, {}))) {
       const GatewayRequest request{.words = {"CASBOOK.PAIDBEFORE", list}, .is_search = true};
       for (const auto& reply : book_.ask_groups(request)) {
-        const auto found = read_reply(reply, [this](ReplyPart part) { return read_found(part); });
+        auto found = read_reply(reply, [this](ReplyPart part) { return read_found(part); });
         if (!found) return found.error();
         if (!found->comparable) return found->comparable.error();
+        if (auto omitted = omit_protected(found->payments); !omitted) return omitted.error();
         if (!std::ranges::all_of(found->payments, std::cref(visit))) return coverage_;
       }
     }
@@ -39,6 +41,32 @@ class RemotePaidHistory final : public service::PaidHistory {
   static Error refuse_uncomparable(Code code, const PaymentId& id, const char* why) {
     return base::error_of(code, "the ID " + base::quoted(id.value.text()) +
                                     " was paid before the window, and " + why);
+  }
+
+  // A group has records without their IDs, because an ID is kept only in its payer's group.
+  Result<void> omit_protected(std::vector<PaymentInfo>& payments) {
+    if (!book_.is_sharded() || payments.empty()) return {};
+    std::vector<PaymentId> ids;
+    std::ranges::transform(payments, std::back_inserter(ids), &PaymentInfo::id);
+    const auto answers = book_.find_answers(ids);
+    if (!answers) return answers.error();
+    size_t kept = 0;
+    for (size_t i = 0; i < ids.size(); ++i)
+      if (!is_protected(payments[i], (*answers)[i].value_or(service::StoredAnswer{})))
+        payments[kept++] = payments[i];
+    payments.resize(kept);
+    return {};
+  }
+
+  // The same ID of a payer in another slot does not protect it.
+  bool is_protected(const PaymentInfo& paid, const service::StoredAnswer& answer) {
+    const auto postings = book::postings_of(paid);
+    const auto debit = std::ranges::find(postings, Side::debit, &Posting::side);
+    const bool is_replayed = answer.executed || answer.refusal == Code::outcome_unknown;
+    if (!is_replayed || !answer.is_in_window || answer.content == 0 || debit == postings.end())
+      return false;
+    const Account payer = book_.directory().party_of(paid, debit->account);
+    return book::slot_in_content(answer.content) == slot_of(book_.directory().entry(payer).id);
   }
 
   Found read_found(const ReplyPart& reply) {

@@ -269,6 +269,15 @@ class AcrossGroups(ClusterCase):
                                      "PAYMENT new DEBIT bank 1 CREDIT alice 1"), "^CROSSSLOT|payment_conflict")
 
 
+class RecentCrossings(ClusterCase):
+    def test_a_row_that_was_paid_across_groups_is_replayed(self) -> None:
+        self.found()
+        url, path = url_of(self.one.gateway), self.folder / "rows"
+        path.write_text(HEADER + "\nthere,bank,alice,5,EUR\nback,shop,bob,2,EUR\n")
+        self.assertEqual([ask(f"apply B {path}", url)["replayed"] for _ in range(2)], [0, 2])
+        self.assertEqual([self.funds(id) for id in ("alice", "bob")], ["5.00/0.00", "2.00/0.00"])
+
+
 class OldCrossings(ClusterCase):
     host_class = ForgetfulHost
 
@@ -278,6 +287,8 @@ class OldCrossings(ClusterCase):
         path.write_text(HEADER + "\nold,bank,alice,5,EUR\n")
         casbook(f"apply B {path}", url, 0)
         pay_until_forgotten(self.two.gateway, "old", "bank", "bob")
+        self.assertIn("--paid-before pay", casbook(f"apply B {path}", url, 2).stderr)
+        casbook("pay B --id old --debit shop --credit bob --amount 1", url, 0)  # The other group now has the ID.
         self.assertIn("--paid-before pay", casbook(f"apply B {path}", url, 2).stderr)
         self.assertEqual(ask("balance B alice", url)["available"], "5.00")
 

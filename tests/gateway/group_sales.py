@@ -126,6 +126,17 @@ class Sales(SaleCase):
 
 
 class AfterMoves(SaleCase):
+    def test_the_command_refunds_after_the_accounts_have_left_and_returned(self):
+        url = f"redis://{self.one.gateway.endpoint}"
+        self.pay(payment("near", "10", ALICE, SHOP))
+        self.pay(payment("far", "10", ALICE, BOB))
+        for moves in range(3):
+            for sale in "near", "far":
+                answers = [self.one.ask(f"refund {url} {sale} --id {sale}-{n} --amount 1")[0] for n in range(moves + 1)]
+                self.assertEqual([answer["replayed"] for answer in answers], [True] * moves + [False])
+            self.swap_groups()
+        self.assertEqual(self.all_funds(), "86.00/0.00 7.00/0.00 7.00/0.00")
+
     def test_a_retried_refund_must_choose_the_same_original(self):
         self.pay(payment("near", "10", ALICE, SHOP))
         self.pay(payment("far", "10", ALICE, BOB))

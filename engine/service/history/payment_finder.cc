@@ -3,6 +3,7 @@
 #include <casbook/session.h>
 
 #include "api/book_impl.h"
+#include "book/accounts/reading.h"
 #include "history/timeline.h"
 #include "service/history/gap_text.h"
 
@@ -60,6 +61,16 @@ Result<PaymentReport> PaymentFinder::report(api::PaymentSelector selector) {
   selector.wants_guards = true;
   auto found = find(selector);
   if (!found) return found.error();
+  // The ID has come with its slot. If that was here before, the record is at an earlier position.
+  if (found->record_error && found->record_error->code == Code::payment_missing) {
+    const api::Lookup earlier(search(selector.id));
+    if (earlier.has_failed()) return earlier.error();
+    if (earlier.is_found() && earlier->payment.time_ms == found->payment.time_ms &&
+        earlier->payment.executed == found->payment.executed) {
+      found = *earlier;
+      book::add_ledgers(core_->store, core_->tables, found->payment);
+    }
+  }
   PaymentReport report{std::move(*found)};
   for (const Lease& guard : report.found.guards)
     report.lease_names.push_back(find_lease_name(guard));

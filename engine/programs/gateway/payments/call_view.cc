@@ -132,7 +132,8 @@ Result<bool> CallView::check_original(const NamedRequest& request, const Payment
     if (first_answer_) return false;
     if (is_foreign) return call_.user().lacks(Right::pay);
     return base::bad_argument("ACCOUNT: expected an account that payment " +
-                              base::quoted(original.id.value.text()) + " credited in this group");
+                              base::quoted(original.id.value.text()) +
+                              " credited in this group, with more than zero");
   }
   for (const Posting& posting : book::postings_of(original))
     if (service::is_payee_of(original, posting))

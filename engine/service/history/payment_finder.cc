@@ -64,7 +64,6 @@ Result<PaymentReport> PaymentFinder::report(api::PaymentSelector selector) {
   // The ID has come with its slot. If that was here before, the record is at an earlier position.
   if (found->record_error && found->record_error->code == Code::payment_missing) {
     const api::Lookup earlier(search(selector.id));
-    if (earlier.has_failed()) return earlier.error();
     if (earlier.is_found() && earlier->payment.time_ms == found->payment.time_ms &&
         earlier->payment.executed == found->payment.executed) {
       found = *earlier;

@@ -1,27 +1,16 @@
 #include "gateway/cluster/forwarder.h"
 
-#include <netdb.h>
 #include <sys/epoll.h>
+
+#include "client/gateway_connection.h"
 
 namespace casbook::gateway {
 
 namespace {
 
 bool accepts_connection(const Endpoint& gateway) {
-  constexpr timeval kConnectTime{0, 200'000};
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
-  if (getaddrinfo(gateway.host.c_str(), std::to_string(gateway.port).c_str(), &hints, &found) != 0)
-    return false;
-  bool is_accepted = false;
-  for (const addrinfo* address = found; address && !is_accepted; address = address->ai_next) {
-    const arena::OsFile probe(socket(address->ai_family, SOCK_STREAM | SOCK_CLOEXEC, 0));
-    setsockopt(probe.fd(), SOL_SOCKET, SO_SNDTIMEO, &kConnectTime, sizeof kConnectTime);
-    is_accepted = connect(probe.fd(), address->ai_addr, address->ai_addrlen) == 0;
-  }
-  freeaddrinfo(found);
-  return is_accepted;
+  constexpr std::chrono::milliseconds kConnectTime{200};
+  return static_cast<bool>(client::connect_to_host({gateway.host, gateway.port}, kConnectTime));
 }
 
 }  // namespace

@@ -17,7 +17,7 @@ Result<Decision> Crossings::decide(const PeerIdentity& identity, Credit credit, 
   const auto note = admit_note(about);
   if (!note) return note.error();
   if (!*note) credit.user.clear();
-  // With this note, the group goes on accepting such credits while one of its hosts is down.
+  // With this note, the group still accepts such credits while one of its hosts is down.
   if (credit.payer && (credit.amount == 0 || credit.payer->has_digest()))
     (void)admit_long_ids(writer_, tables_, kZeroAmounts);
   const SlotTable table(store_);

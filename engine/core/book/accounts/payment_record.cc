@@ -451,8 +451,8 @@ static std::string first_difference(const SentPayment& sent, const PaymentInfo& 
   if (payment.user_data() != recorded.user_data) return "user data";
   if (payment.reference() != recorded.reference()) return "reference";
   if (has_same_effect)
-    return "form only: the same refund was sent before. To get its result, send the same "
-           "postings, amount or neither as then";
+    return "form only: the same refund was sent before. To get its result, repeat the first "
+           "request exactly";
   return terms.ttl != recorded.ttl ? "ttl" : "amount";
 }
 

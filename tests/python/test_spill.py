@@ -358,13 +358,21 @@ class Spill(Scene):
         if self.ran_in_namespaces():
             return
         host = self.serve()
-        host.run(payment("old", to="bob"))
+        old_ids = [f"old{n}" for n in range(8)]
+        for old_id in old_ids:
+            host.run(payment(old_id, to="bob"))
         self.pay_more(host, 10 * TABLE)
-        line = f"mount -t tmpfs none {host.journal} && casbook {payment('old', '', to='bob')} --json"
-        hidden = [need("unshare"), "--mount", "sh", "-c", line]
-        self.assertIn('"replayed":true', run(*hidden, env=host.env).stdout)
+
+        def retry_without_runs(old_id):
+            line = f"mount -t tmpfs none {host.journal} && casbook {payment(old_id, '', to='bob')} --json"
+            answer = json.loads(run(need("unshare"), "--mount", "sh", "-c", line, env=host.env, code=None).stdout)
+            return "replayed" if answer.get("replayed") else answer["outcome"]
+
+        self.assertEqual(set(map(retry_without_runs, old_ids)), {"replayed"})
         host.daemon.end()
-        self.assertIn("backpressure", run(*hidden, env=host.env, code=None).stdout)
+        # A payer evicts any spilled entry of a bucket, so one in a thousand such IDs is still in the table.
+        self.assertEqual(set(map(retry_without_runs, old_ids)) - {"replayed"}, {"backpressure"})
+        self.assertEqual(self.attach(host).balance("bob").available, 100 * len(old_ids))
 
     def hand_over(self, group, host):
         until(lambda: host.leads() or not group.leader().run(f"cluster transfer till {host.node}", None))

@@ -124,6 +124,19 @@ class Sales(SaleCase):
             self.assertEqual(self.all_funds(), "74.00/0.00 25.00/0.00 1.00/0.00")
             self.swap_groups()
 
+    def test_a_refund_by_position_outlasts_a_reboot_while_it_crosses(self):
+        self.pay(payment("sale", "10", ALICE, BOB))
+        position = int(self.two.ask("payment search b --id sale")[0]["position"])
+        refund = f"CASBOOK.REFUND back EUR OF sale AMOUNT 1 ACCOUNT {BOB} POSITION"
+        self.one.gateway.pause()
+        self.two.gateway.connect().send(f"{refund} {position}")
+        until(lambda: fields(self.two.gateway.connect()(f"CASBOOK.BALANCE {BOB}"))["held"] == "1.00")
+        self.two.reboot()
+        self.one.gateway.send_signal(signal.SIGCONT)
+        until(lambda: self.all_funds() == "91.00/0.00 9.00/0.00 0.00/0.00")
+        self.assertEqual(self.pay(f"{refund} {position}")["replayed"], 1)
+        self.assert_refused(self.ask(f"{refund} {position - 1}"), "payment_conflict .* another payment")
+
 
 class AfterMoves(SaleCase):
     def test_the_command_refunds_after_the_accounts_have_left_and_returned(self):

@@ -63,8 +63,7 @@ Result<Receipt> GroupBooks::send(const PaymentId& id, std::string_view from, std
       .reference(reference);
   if (is_local) return home.session.pay(payment);
   const sharding::Order order{payment, {account_id(from), account_id(to)}};
-  if (auto first = sharding::find_answer(home.pinned_session->core(), id, order.content()))
-    return *first;
+  if (auto first = sharding::find_answer(home.pinned_session->core(), order)) return *first;
   return send(home, order);
 }
 
@@ -111,7 +110,7 @@ Result<Receipt> GroupBooks::order(std::string_view id, const Legs& legs,
     order.accounts[order.payment.posting_count()] = account_id(account);
     order.payment.add({any, amount < 0 ? Side::debit : Side::credit, std::abs(amount)});
   }
-  if (auto first = sharding::find_answer(core, order.payment.id(), order.content())) return *first;
+  if (auto first = sharding::find_answer(core, order)) return *first;
   order.asked_at = log::last_position(core.store);
   const auto original = terms.kind == PaymentKind::refund
                             ? find_recorded(terms.related, legs[0].first)

@@ -134,7 +134,14 @@ class Forecaster {
     Result<void> first = book::check_answered_together(answers, source_.is_placed());
     if (!first) return first;
     for (size_t p = 0; p < answers.size(); ++p) {
-      const auto replayed = replay_one(request, p, *answers[p]);
+      const Payment& payment = request.payments[p];
+      const auto read_traits = [&](uint32_t posting) {
+        return dry_.read_traits(payment.postings()[posting].account.index);
+      };
+      const auto receipt = replay_one(request, p, *answers[p]);
+      const Result<void> replayed =
+          receipt ? book::check_retried_ledgers(payment, *answers[p], read_traits)
+                  : receipt.error();
       if (!replayed && (first || replayed.error().code < first.error().code))
         first = request.at_payment(replayed.error(), p);
     }

@@ -27,6 +27,7 @@ class DryBook final : book::PlanSource {
   Result<bool> void_hold(const PaymentId& id);
   // Returns the hold with that id, or no cell.
   Result<book::HoldCell> find_hold(const PaymentId& id);
+  uint64_t read_traits(uint32_t account) { return find_state(account).traits; }
 
  private:
   bool may_have_refunds() const { return plan_.form.header.has(&OrderText::related_id); }

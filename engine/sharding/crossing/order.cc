@@ -1,7 +1,9 @@
 #include "crossing/order.h"
 
 #include "base/error.h"
+#include "book/accounts/reading.h"
 #include "book/accounts/slot_check.h"
+#include "book/pay/money_rules.h"
 #include "book/pay/refunded_sums.h"
 
 namespace casbook::sharding {
@@ -50,20 +52,28 @@ uint64_t Order::content() const {
   return payment.posting_count() != 0 ? placed : placed | uint64_t{slot} << book::kContentSlotShift;
 }
 
-std::optional<Result<Receipt>> find_answer(const api::Core& core, const PaymentId& id,
-                                           uint64_t content) {
+std::optional<Result<Receipt>> find_answer(const api::Core& core, const Order& order) {
   book::PaymentIds::Key key;
-  core.ids.make_key(id, key);
+  core.ids.make_key(order.payment.id(), key);
   const auto found = core.ids.find(key);
   if (!found) return std::nullopt;
   book::SlotCheck slots(core.store, core.tables);
   slots.begin();
+  const uint64_t content = order.content();
   const book::IdAnswer answer = slots.recognise(core.ids, key, *found, content, content);
   if (answer.code == book::kUnreadable) return book::spill_unreadable();
   Error refusal{.code = static_cast<Code>(answer.code),
                 .position = answer.position,
                 .time_ms = answer.time_ms};
   if (answer.content != content) return refusal.code = Code::payment_conflict, refusal;
+  // Only the payee's group can judge a credit, and each ledger also has a debit.
+  const auto read_traits = [&](uint32_t posting) -> uint64_t {
+    if (order.payment.postings()[posting].side == Side::credit) return 0;
+    const auto account = core.accounts.find(order.accounts[posting]);
+    return account ? book::peek_traits(core.store, core.tables, account->index) : 0;
+  };
+  if (auto same = book::check_retried_ledgers(order.payment, answer, read_traits); !same)
+    return same.error();
   if (answer.code == book::kCrossing) return Code::outcome_unknown;
   if (answer.code == 0) return Receipt{{answer.position}, answer.time_ms, true};
   refusal.replayed = refusal.recorded = true;

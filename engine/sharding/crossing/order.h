@@ -51,8 +51,7 @@ struct Order {
   uint64_t content() const;
 };
 
-// Returns the answer that this book has under the id: outcome_unknown while it crosses.
-std::optional<Result<Receipt>> find_answer(const api::Core& core, const PaymentId& id,
-                                           uint64_t content);
+// Returns the answer that this book has under the order's ID: outcome_unknown while it crosses.
+std::optional<Result<Receipt>> find_answer(const api::Core& core, const Order& order);
 
 }  // namespace casbook::sharding

@@ -102,7 +102,7 @@ OrderPayer::Tried OrderPayer::try_pay(Attempt& now, const AdmitCrossing& admit) 
   const Result<bool> is_new = check_id(now, id_plan);
   if (!is_new) return is_new.error();
   if (!*is_new) {
-    const auto first = find_answer(core_, now.payment.id(), now.content);
+    const auto first = find_answer(core_, now.order);
     const bool is_crossing = first ? !*first && first->error().code == Code::outcome_unknown
                                    : holds_.table().has_crossing(now.payment.id());
     if (is_crossing) return std::optional(OrderOutcome{});

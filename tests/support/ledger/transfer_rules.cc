@@ -31,8 +31,11 @@ bool is_well_formed_transfer(const LedgerTransfer& transfer, bool is_plain) {
   return std::ranges::all_of(sums, [](const auto& sum) { return sum.second == 0; });
 }
 
-bool has_same_content(const LedgerTransfer& first, const LedgerTransfer& again) {
-  const auto is_same = [](const LedgerLeg& a, const LedgerLeg& b) {
+// A refusal is repeated in whichever ledger.
+bool has_same_content(const ModelPayment& known, const LedgerTransfer& again) {
+  const LedgerTransfer& first = known.transfer();
+  const auto is_same = [&](const LedgerLeg& a, const LedgerLeg& b) {
+    if (known.code == Code{} && a.account.handle.ledger != b.account.handle.ledger) return false;
     return a.account.handle.index == b.account.handle.index && a.side == b.side &&
            a.amount == b.amount;
   };
@@ -74,7 +77,7 @@ ModelVerdict judge_retry(const ModelState& state, const LedgerRequest& request,
   for (uint32_t i = 0; i < request.transfers.size(); ++i) {
     const ModelPayment* const first = state.payments.find(request.transfers[i].id);
     if (!first || first->position != known.position ||
-        !has_same_content(first->transfer(), request.transfers[i]))
+        !has_same_content(*first, request.transfers[i]))
       return ModelVerdict::of(Code::payment_conflict);
     if (first->code == Code{}) {
       answer.receipts.push_back(first->receipt);

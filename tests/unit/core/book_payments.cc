@@ -104,6 +104,17 @@ TEST_F(Payments, TheSameIdWithOtherContentNamesTheFirstDifference) {
   EXPECT_EQ(book_.available(a_), 990);
 }
 
+TEST_F(Payments, ARetryInAnotherLedgerIsAConflict) {
+  const auto in_ledger = [&](uint32_t ledger) {
+    return Payment(payment_id(1)).debit({a_.index, ledger}, 10).credit({b_.index, ledger}, 10);
+  };
+  const Receipt first = must(pay(in_ledger(a_.ledger)));
+  ASSERT_EQ(conflict_of(in_ledger(a_.ledger + 1)), "differs in: ledger of the first posting");
+  EXPECT_EQ(pay(in_ledger(a_.ledger + 1)).error().position, first.position.value);
+  // The handles in a LogRecord name no ledger.
+  expect_replay_of(first, must(pay(in_ledger(Account{}.ledger))));
+}
+
 TEST_F(Payments, ReplayAndConflictOutliveTheRecord) {
   const Payment payment = Payment(payment_id(1)).debit(a_, 10).credit(b_, 10);
   const Receipt first = must(pay(payment));

@@ -147,12 +147,15 @@ Result<BookSnapshot> read_book(const commit::Store& store, const Tables& tables,
   return book;
 }
 
+uint64_t peek_traits(const commit::Store& store, const Tables& tables, uint32_t account) {
+  if (account >= tables.account_count()) return 0;
+  return commit::peek_word(store, tables.account(account), kTraits).value;
+}
+
 void add_ledgers(const commit::Store& store, const Tables& tables, PaymentInfo& payment) {
   for (Posting& posting : std::span(payment.postings).first(payment.posting_count))
     if (posting.account.index < tables.account_count())
-      posting.account.ledger = static_cast<uint32_t>(
-          commit::peek_word(store, tables.account(posting.account.index), kTraits).value &
-          kLedgerMask);
+      posting.account.ledger = peek_traits(store, tables, posting.account.index) & kLedgerMask;
   for (const Posting& posting : postings_of(payment))
     if (posting.account.index == payment.hold.account.index) payment.hold.account = posting.account;
 }

@@ -28,6 +28,8 @@ Result<BookSnapshot> read_book(const commit::Store& store, const Tables& tables,
 
 // Completes the handles in postings that were read from a record.
 void add_ledgers(const commit::Store& store, const Tables& tables, PaymentInfo& payment);
+// Returns 0 if the book has no account with that index.
+uint64_t peek_traits(const commit::Store& store, const Tables& tables, uint32_t account);
 
 // payment_missing: not in the window.
 // With `slot`: in a cluster, the payment of a payer there.

@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "book/accounts/accounts.h"
+#include "book/accounts/reading.h"
 #include "book/ids/long_ids.h"
 #include "book/pay/refunds.h"
 #include "book/pay/request_prefetch.h"
@@ -134,8 +135,7 @@ Result<HoldCell> CompoundPayer::read_hold(const PaymentId& id) {
 }
 
 uint32_t CompoundPayer::read_ledger(uint32_t account) {
-  if (account >= tables_.account_count()) return 0;
-  return commit::peek_word(store_, tables_.account(account), kTraits).value & kLedgerMask;
+  return peek_traits(store_, tables_, account) & kLedgerMask;
 }
 
 Result<PaymentInfo> CompoundPayer::read_original(const Refund& refund) {

@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "base/ordinal.h"
 #include "base/quote.h"
 
 namespace casbook::book {
@@ -123,6 +124,23 @@ Result<void> check_answered_together(std::span<const std::optional<IdAnswer>> an
                .time_ms = first.time_ms,
                .detail = "differs in: the payments that it is linked with",
                .payment = static_cast<uint32_t>(known - answers.begin())};
+}
+
+Result<void> check_retried_ledgers(const Payment& retry, const IdAnswer& first,
+                                   const std::function<uint64_t(uint32_t)>& read_traits) {
+  // A refusal by the payee's group may be due to the ledger itself.
+  if (first.code != 0 && first.code != kCrossing) return {};
+  for (uint32_t i = 0; i < retry.posting_count(); ++i) {
+    const uint32_t named = retry.postings()[i].account.ledger;
+    // The handles in a LogRecord name no ledger.
+    const uint64_t traits = named == Account{}.ledger ? 0 : read_traits(i);
+    if ((traits & kOpened) && named != (traits & kLedgerMask))
+      return Error{.code = Code::payment_conflict,
+                   .position = first.position,
+                   .time_ms = first.time_ms,
+                   .detail = "differs in: ledger of " + base::name_posting(i)};
+  }
+  return {};
 }
 
 IdAnswer answer_of_hold(const HoldCell& hold) {

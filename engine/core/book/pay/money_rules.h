@@ -9,6 +9,7 @@
 // money.
 #pragma once
 
+#include <functional>
 #include <optional>
 
 #include "book/accounts/hold_table.h"
@@ -164,6 +165,12 @@ Result<bool> expire_needed_hold(std::span<const PlannedPayment> payments, const 
 // commit. Errors: payment_conflict, with Error::payment.
 Result<void> check_answered_together(std::span<const std::optional<IdAnswer>> answers,
                                      bool is_placed);
+
+// The content under an ID omits the ledgers, because an executed payment had those of its accounts.
+// Fails with payment_conflict if its retry names another. `read_traits` takes the index of a
+// posting, and returns 0 if the account is unknown.
+Result<void> check_retried_ledgers(const Payment& retry, const IdAnswer& first,
+                                   const std::function<uint64_t(uint32_t)>& read_traits);
 
 // Returns the answer to a retry of an existing hold, whose id may have left the window.
 IdAnswer answer_of_hold(const HoldCell& hold);

@@ -435,6 +435,11 @@ Result<Receipt> answer_again(const commit::Store& store, const Tables& tables,
     conflict.time_ms = recorded.time_ms;
     return conflict;
   }
+  const auto read_traits = [&](uint32_t posting) {
+    return peek_traits(store, tables, sent.payment.postings()[posting].account.index);
+  };
+  if (auto same = check_retried_ledgers(sent.payment, recorded, std::ref(read_traits)); !same)
+    return same.error();
   if (recorded.code == kCrossing) return still_crossing();
   if (recorded.code != 0) {
     Error refused{

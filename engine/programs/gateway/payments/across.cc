@@ -29,8 +29,8 @@ book::HoldCell find_hold(const api::Core& core, const PaymentId& id) {
 struct AwaitedCrossing {
   const api::Core& core;  // A3 of answer_queue.h
   const SharedPeerState& peer_state;
-  PaymentId id, hold;
-  uint64_t content;
+  sharding::Order order;  // Its `original` is not read.
+  PaymentId hold;
   Protocol protocol;
   Level level;
   bool is_replay;
@@ -38,7 +38,7 @@ struct AwaitedCrossing {
   WantedDetails details;
 
   std::optional<LateAnswer> operator()() const {
-    auto answer = sharding::find_answer(core, id, content);
+    auto answer = sharding::find_answer(core, order);
     if (!answer || is_crossing(*answer)) return give_up_if_down();
     Reply reply;
     reply.set_protocol(protocol);
@@ -181,6 +181,20 @@ Result<void> check_returning_accounts(Call& call, const NamedRequest& request,
   return {};
 }
 
+// The ID of a refund keeps its amount without the ledger. The request's account nearly always
+// confirms that, but it may be any account of the slot, so only the original can refute it.
+Result<void> check_retried_amount(Call& call, const NamedRequest& request) {
+  if (!request.amount || !request.postings.empty()) return {};
+  const auto account = find_account(call, *request.find_payer(), Right::pay);
+  if (account && account->ledger == request.ledger) return {};
+  const auto sought = seek_original(call, request);
+  if (!sought) return sought.error();
+  const auto& search = (*sought)->found;
+  if (!search) return search.error();
+  if (search->found.empty()) return {};
+  return check_returning_accounts(call, request, search->found.front());
+}
+
 }  // namespace
 
 bool has_posting_elsewhere(Call& call, const NamedRequest& request) {
@@ -200,17 +214,16 @@ sharding::Order order_of(Call& call, const NamedRequest& request) {
 Result<void> answer_across(Call& call, const sharding::Order& order, const WantedDetails& details) {
   const api::Core& core = call.file->core();
   const PaymentId& id = order.payment.id();
-  const uint64_t content = order.content();
-  const auto first = sharding::find_answer(core, id, content);
+  const auto first = sharding::find_answer(core, order);
   if (first && !is_crossing(*first)) return answer_payment(call, *first, details);
   const auto outcome = first ? sharding::OrderOutcome{} : pay_order(call, order);
   if (!outcome) return call.file ? answer_payment(call, outcome.error(), details) : outcome.error();
   if (outcome->receipt) return answer_payment(call, *outcome->receipt, details);
   const bool is_capture = order.relation.kind == PaymentKind::capture;
-  call.condition.promise = std::make_shared<Promise>(
-      AwaitedCrossing{core, call.service.peer_state, id, is_capture ? order.relation.related : id,
-                      content, call.client.protocol, call.condition.level, outcome->group == 0,
-                      describe_payee(core, order), details});
+  call.condition.promise = std::make_shared<Promise>(AwaitedCrossing{
+      core, call.service.peer_state, order, is_capture ? order.relation.related : id,
+      call.client.protocol, call.condition.level, outcome->group == 0, describe_payee(core, order),
+      details});
   return {};
 }
 
@@ -239,7 +252,9 @@ std::optional<Result<void>> try_refund_across(Submission& sent) {
     return std::nullopt;
   sharding::Order order = order_of(call, request);
   const api::Core& core = call.file->core();
-  const auto first = sharding::find_answer(core, order.payment.id(), order.content());
+  const auto first = sharding::find_answer(core, order);
+  if (first && (*first || is_crossing(*first)))
+    if (auto same = check_retried_amount(call, request); !same) return same;
   if (first && request.original_at) {
     // Only the record of a finished refund tells which original it had.
     if (is_crossing(*first))

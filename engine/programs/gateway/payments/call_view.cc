@@ -128,7 +128,7 @@ Result<bool> CallView::check_original(const NamedRequest& request, const Payment
     const sharding::Order order{.payment = request.payment,
                                 .relation = book::relation_of(request.terms),
                                 .slot = *call_.slot};
-    first_answer_ = sharding::find_answer(call_.file->core(), request.id(), order.content());
+    first_answer_ = sharding::find_answer(call_.file->core(), order);
     if (first_answer_) return false;
     if (is_foreign) return call_.user().lacks(Right::pay);
     return base::bad_argument("ACCOUNT: expected an account that payment " +

@@ -54,8 +54,7 @@ Result<void> send_in_slot(Submission& sent) {
     const Code code = done.error().code;
     // Only the account's id can tell whether this is the retry of a payment to a missing account.
     if (code == Code::account_missing)
-      if (const auto first = sharding::find_answer(call.file->core(), request.id(),
-                                                   order_of(call, request).content()))
+      if (const auto first = sharding::find_answer(call.file->core(), order_of(call, request)))
         return answer_payment(call, *first, sent.make_details(request));
     // The slots have changed since the refund was found to stay within the group.
     if (code == Code::slot_moved && is_refund && check_route(call)) return Code::slot_moving;

@@ -1,4 +1,6 @@
 """A request that reuses an executed payment's ID in another ledger is never told that it was paid."""
+import time
+
 from batches import batch, outcomes
 from cases import payment
 from group_sales import SaleCase
@@ -53,9 +55,22 @@ class OneBook(ApplyCase):
 
 
 class TwoGroups(SaleCase):
-    def test_each_kind_of_request_before_and_after_a_move(self):
+    def setUp(self):
+        super().setUp()
         for host in self.hosts:
             host.casbook("ledger open b USD --scale 2")
+        for host, account in (self.one, ALICE), (self.one, SHOP), (self.two, BOB):
+            host.casbook(f"account open b usd{{{account}}} --ledger USD")
+
+    def test_credits_that_have_swapped_their_ledgers(self):
+        def exchange(first, second):
+            return self.ask(f"CASBOOK.PAY fx EUR DEBIT {ALICE} 5 LEDGER {first} CREDIT {BOB} 5 "
+                            f"LEDGER USD DEBIT usd{{{ALICE}}} 5 LEDGER {second} CREDIT usd{{{SHOP}}} 5")
+
+        self.assertNotIsInstance(exchange("EUR", "USD"), Refusal)
+        self.assert_refused(exchange("USD", "EUR"), "payment_conflict")
+
+    def test_each_kind_of_request_before_and_after_a_move(self):
         for has_moved in False, True:
             if has_moved:
                 self.swap_groups()
@@ -65,9 +80,15 @@ class TwoGroups(SaleCase):
         self.assertEqual(self.all_funds(), "84.00/0.00 8.00/0.00 8.00/0.00")
 
     def test_a_refund_that_is_routed_by_an_account_of_another_ledger_is_replayed(self):
-        for host in self.hosts:
-            host.casbook("ledger open b USD --scale 2")
-        self.one.casbook(f"account open b usd{{{SHOP}}} --ledger USD")
         self.pay(payment("sale", "5", ALICE, SHOP))
         refund = f"CASBOOK.REFUND back EUR OF sale AMOUNT 1 ACCOUNT usd{{{SHOP}}}"
         self.assertEqual([self.pay(refund)["replayed"] for _ in range(2)], [0, 1])
+        self.assert_refused(self.ask(refund.replace("EUR", "USD")), "ledger_mismatch")
+        time.sleep(0.02)  # The next payment must have a later time.
+        self.pay(f"CASBOOK.PAY sale USD DEBIT usd{{{BOB}}} 5 CREDIT usd{{{SHOP}}} 5")
+        self.assertEqual(self.pay(refund)["replayed"], 1)
+        self.swap_groups()
+        self.assertEqual(self.pay(refund)["replayed"], 1)
+        self.one.gateway.end()
+        self.assert_refused(self.two.gateway.connect()(refund + " TIMEOUT 2000"), "outcome_unknown")
+        self.start_gateway(self.one)

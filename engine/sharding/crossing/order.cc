@@ -66,9 +66,13 @@ std::optional<Result<Receipt>> find_answer(const api::Core& core, const Order& o
                 .position = answer.position,
                 .time_ms = answer.time_ms};
   if (answer.content != content) return refusal.code = Code::payment_conflict, refusal;
-  // Only the payee's group can judge a credit, and each ledger also has a debit.
+  const book::SlotTable table(core.store);
+  // Each ledger has a debit, so it does no harm that only the payee's group can judge its credit.
   const auto read_traits = [&](uint32_t posting) -> uint64_t {
-    if (order.payment.postings()[posting].side == Side::credit) return 0;
+    const bool is_served =
+        table.state(slot_of(order.accounts[posting])).group == slots.head().group;
+    const bool is_credit = order.payment.postings()[posting].side == Side::credit;
+    if (is_credit && (!is_served || answer.code == book::kCrossing)) return 0;
     const auto account = core.accounts.find(order.accounts[posting]);
     return account ? book::peek_traits(core.store, core.tables, account->index) : 0;
   };

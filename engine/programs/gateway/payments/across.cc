@@ -181,18 +181,35 @@ Result<void> check_returning_accounts(Call& call, const NamedRequest& request,
   return {};
 }
 
-// The ID of a refund keeps its amount without the ledger. The request's account nearly always
-// confirms that, but it may be any account of the slot, so only the original can refute it.
-Result<void> check_retried_amount(Call& call, const NamedRequest& request) {
-  if (!request.amount || !request.postings.empty()) return {};
+// Without a record of the refund, the request's account nearly always confirms the ledger. But it
+// may be any account of the slot, so only the original can refute that.
+Result<void> check_ledger_by_original(Call& call, const NamedRequest& request,
+                                      const Receipt& first) {
   const auto account = find_account(call, *request.find_payer(), Right::pay);
   if (account && account->ledger == request.ledger) return {};
   const auto sought = seek_original(call, request);
   if (!sought) return sought.error();
   const auto& search = (*sought)->found;
-  if (!search) return search.error();
-  if (search->found.empty()) return {};
+  if (!search)
+    return base::error_of(Code::outcome_unknown,
+                          "a refund with this ID was paid, but its ledger cannot be read. Retry "
+                          "with an ACCOUNT in the ledger of the amount");
+  // A later payment may have reused the original's ID.
+  if (search->found.empty() || search->found.front().time_ms > first.time_ms) return {};
   return check_returning_accounts(call, request, search->found.front());
+}
+
+// The content under the ID of a refund has its amount, but neither a ledger nor an account.
+Result<void> check_retried_amount(Call& call, const NamedRequest& request, const Receipt& first) {
+  CASBOOK_ASSERT(request.amount && request.postings.empty());
+  const auto own = find_payment(call, {.id = request.id(), .is_recent = true});
+  if (!call.file) return own.error();  // The call is postponed.
+  if (!own || !own->payment.record_held || own->payment.position != first.position)
+    return check_ledger_by_original(call, request, first);
+  const auto account = call.file->book().account_info(own->payment.postings[0].account);
+  if (!account) return account.error();
+  if (account->ledger == request.ledger) return {};
+  return refuse_ledger_of_amount(request, account->ledger);
 }
 
 }  // namespace
@@ -253,14 +270,14 @@ std::optional<Result<void>> try_refund_across(Submission& sent) {
   sharding::Order order = order_of(call, request);
   const api::Core& core = call.file->core();
   const auto first = sharding::find_answer(core, order);
-  if (first && (*first || is_crossing(*first)))
-    if (auto same = check_retried_amount(call, request); !same) return same;
-  if (first && request.original_at) {
-    // Only the record of a finished refund tells which original it had.
-    if (is_crossing(*first))
-      return call.service.peer_state.is_any_down() ? first->error() : call.postpone(first->error());
+  const bool is_by_amount = request.amount && request.postings.empty();
+  // Only the record of a finished refund tells which original and which ledger it had.
+  if (first && is_crossing(*first) && (request.original_at || is_by_amount))
+    return call.service.peer_state.is_any_down() ? first->error() : call.postpone(first->error());
+  if (first && request.original_at)
     if (auto same = service::check_first_refund(request, sent.view); !same) return same.error();
-  }
+  if (first && *first && is_by_amount)
+    if (auto same = check_retried_amount(call, request, **first); !same) return same;
   if (first || book::HoldTable(core.store, core.tables).has_crossing(order.payment.id()))
     return answer_across(call, order, sent.make_details(request));
   const auto sought = seek_original(call, request);

@@ -100,8 +100,12 @@ class AgeingBook {
     const uint64_t runs =
         must(spill::list_runs(book::id_runs_path(host_.journal())), "list").size();
     const double retry = count_reads(50, [&](const PaymentId& id) { return book.lookup(id); });
-    const double search =
-        count_reads(20, [&](const PaymentId& id) { return book.find_payment(id); });
+    // A search takes no simulated time. Without a pause, all of them would fall into the 20 ms
+    // after a change, in which the catalog lists its directories again for each search.
+    const double search = count_reads(20, [&](const PaymentId& id) {
+      scheduler().sleep(25 * kMillisecond);
+      return book.find_payment(id);
+    });
     const uint64_t files = measure_tree(host_.journal()).files;
     std::printf("%4lu %12lu %6lu %8lu %20lu %19.1f %9.1f\n", year, ids, files, runs,
                 measure_tree(host_.shared_memory()).bytes >> 10, retry, search);

@@ -34,6 +34,19 @@ Reply& Reply::status(std::string_view word, Position position) {
   return append({bytes, end});
 }
 
+// Most texts are the names of fields. Their length has one digit, and one append writes them.
+Reply& Reply::text(std::string_view text) {
+  constexpr size_t kHeadBytes = 4;
+  constexpr size_t kShortBytesMax = 9;
+  if (text.size() > kShortBytesMax) return head('$', std::ssize(text)).append(text).append("\r\n");
+  const auto digit = static_cast<char>('0' + text.size());
+  char bytes[kHeadBytes + kShortBytesMax + 2] = {'$', digit, '\r', '\n'};
+  char* end = bytes + kHeadBytes + text.copy(bytes + kHeadBytes, kShortBytesMax);
+  *end++ = '\r';
+  *end++ = '\n';
+  return append({bytes, end});
+}
+
 Reply& Reply::position(Position position) {
   char digits[kDigitsMax];
   return text({digits, std::to_chars(digits, digits + kDigitsMax, position.value).ptr});

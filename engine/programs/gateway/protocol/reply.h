@@ -35,9 +35,7 @@ class Reply {
   Reply& status(std::string_view word, Position position);
   Reply& error(std::string_view text) { return line('-', text); }
   Reply& integer(int64_t number) { return head(':', number); }
-  Reply& text(std::string_view text) {
-    return head('$', std::ssize(text)).append(text).append("\r\n");
-  }
+  Reply& text(std::string_view text);
   // Writes the position as text, because numbers in JavaScript and Lua have only 53 bits.
   Reply& position(Position position);
   Reply& real(std::string_view digits) { return is_resp3() ? line(',', digits) : text(digits); }

@@ -34,6 +34,17 @@ class OpenServer(Server):
         assert not isinstance(greeting, str), greeting
         return wire
 
+    def known_ids(self, ids: list[str]) -> list[str]:
+        def is_known(id: str) -> bool:
+            try:
+                return bool(book.lookup(id))
+            except casbook.Refused as refusal:
+                assert refusal.code == "payment_missing", refusal
+                return False
+
+        with casbook.Book.attach("till", self.shm) as book:
+            return list(filter(is_known, ids))
+
 
 class ForwardingCluster(Cluster):
     """Has a long election timeout, because a request that is resent to a new leader may count as replayed."""
@@ -52,13 +63,9 @@ class ForwardingCluster(Cluster):
         return hosts
 
     def forget_ids(self, ids: list[str]) -> None:
-        """Makes the book evict these IDs and all ended holds. Afterwards it has a long window again."""
-        def is_known(id: str) -> bool:
-            try:
-                return bool(book.lookup(id))
-            except casbook.Refused as refusal:
-                assert refusal.code == "payment_missing", refusal
-                return False
+        """Makes every host evict these IDs and all ended holds. Afterwards the book has a long window again."""
+        def known_ids() -> list[list[str]]:
+            return [host.known_ids(ids) for host in self.hosts]
 
         def pay(count: int) -> None:
             book.pay_batch([casbook.Payment(next(fillers)).debit("filler", 1).credit("filler", 1) for _ in range(count)])
@@ -73,7 +80,8 @@ class ForwardingCluster(Cluster):
             self._resize("--payments 50")
             # Once the fillers have moved to disk, a resize drops all that is older.
             until(lambda: pay(50) or all(any(host.journal.glob("ids/*.ids")) for host in self.hosts), "a run of IDs")
-            until(lambda: self._resize("") or not any(map(is_known, ids)), lambda: list(filter(is_known, ids)))
+        # Each host drops expired IDs from its own runs in its own time, and keeps the rest once the window is long.
+        until(lambda: self._resize("") or not any(known_ids()), known_ids)
         self._resize(f"--window 24h --payments {OpenServer.arena_limits['payments']}")
 
     def lose_history(self) -> None:

@@ -9,7 +9,9 @@
 #include <cstdio>
 #include <set>
 
+#include "base/random_word.h"
 #include "sim/support/sim_cluster.h"
+#include "sim/support/sim_events.h"
 #include "support/run_settings.h"
 
 namespace casbook::test::seeds_test {
@@ -93,6 +95,19 @@ TEST(LedgerCalls, OfEveryKindBecomeDurableLocallyAndForwarded) {
     for (const auto& [what, count] : report.ledger) unseen.erase(what);
   }
   EXPECT_EQ(unseen, std::set<std::string>());
+}
+
+TEST(Replay, RandomWordsRepeatOnlyInASimulation) {
+  const auto draw = [] { return std::pair{base::random_word(), base::random_word()}; };
+  const auto draw_simulated = [&] {
+    const SimEvents events(false);
+    return draw();
+  };
+  const auto simulated = draw_simulated();
+  const auto real = draw();
+  EXPECT_NE(simulated.first, simulated.second);
+  EXPECT_EQ(draw_simulated(), simulated);
+  EXPECT_NE(draw(), real);
 }
 
 TEST(Replay, TheSameSeedIsTheSameRun) {

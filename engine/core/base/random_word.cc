@@ -33,9 +33,23 @@ uint64_t random_word_slow() {
   return hash_bytes(words, sizeof words);
 }
 
+#ifdef CASBOOK_INSTRUMENTED
+thread_local uint64_t injected_word = 0;
+#endif
+
 }  // namespace
 
+#ifdef CASBOOK_INSTRUMENTED
+void inject_random_seed(uint64_t seed) { injected_word = seed; }
+#endif
+
 uint64_t random_word() {
+#ifdef CASBOOK_INSTRUMENTED
+  if (injected_word != 0) {
+    injected_word = hash_bytes(&injected_word, sizeof injected_word) | 1;
+    return injected_word;
+  }
+#endif
   uint64_t word = 0;
   while (word == 0)
     if (getrandom(&word, sizeof word, 0) < 0 && errno != EINTR) word = random_word_slow();

@@ -9,4 +9,10 @@ namespace casbook::base {
 // gathered entropy. Do not use it for cryptographic keys.
 uint64_t random_word();
 
+#ifdef CASBOOK_INSTRUMENTED
+// Makes this thread's words follow from `seed`, so that a simulation repeats. With 0 they come from
+// the system again.
+void inject_random_seed(uint64_t seed);
+#endif
+
 }  // namespace casbook::base

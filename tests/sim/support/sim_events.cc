@@ -5,14 +5,20 @@
 #include <cstring>
 
 #include "base/clock.h"
+#include "base/random_word.h"
 
 namespace casbook::test {
 
 SimEvents::SimEvents(bool is_traced) : is_traced_(is_traced) {
   base::injected_clock = {.virtual_ns = now_};
+  // Random words get into records, and their values decide the packed size.
+  base::inject_random_seed(1);
 }
 
-SimEvents::~SimEvents() { base::injected_clock = {}; }
+SimEvents::~SimEvents() {
+  base::injected_clock = {};
+  base::inject_random_seed(0);
+}
 
 void SimEvents::at(int64_t ns, std::function<void()> action) {
   queue_.push({std::max(ns, now_), ++numbers_, std::move(action)});

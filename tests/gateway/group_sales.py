@@ -133,6 +133,13 @@ class Sales(SaleCase):
         until(lambda: fields(self.two.gateway.connect()(f"CASBOOK.BALANCE {BOB}"))["held"] == "1.00")
         self.two.reboot()
         self.one.gateway.send_signal(signal.SIGCONT)
+
+        def is_booked():
+            # The gateway may still finish the refund in the lost file. It cannot confirm a balance that it reads there.
+            answer = self.ask(f"CASBOOK.BALANCE {BOB}")
+            return not str(answer).startswith("CASBOOK wait_timeout retry=now") and fields(answer)["held"] == "0.00"
+
+        until(is_booked)
         until(lambda: self.all_funds() == "91.00/0.00 9.00/0.00 0.00/0.00")
         self.assertEqual(self.pay(f"{refund} {position}")["replayed"], 1)
         self.assert_refused(self.ask(f"{refund} {position - 1}"), "payment_conflict .* another payment")

@@ -329,8 +329,8 @@ int casbook_submit_linked(casbook_session*, const casbook_request*, uint32_t cou
 
 // Allocates a lease object, which can be acquired only once. Free it with casbook_lease_free().
 int casbook_lease_new(casbook_lease**);
-// Acquires the lease `name` for this process, and starts a thread that renews it in a session of
-// its own. A NULL claim selects the defaults. Blocks for up to the claim's wait, and then for up to
+// Acquires the lease `name` for this process, and renews it in the background, with one thread for
+// all leases. A NULL claim selects the defaults. Blocks for up to the claim's wait, and then for up to
 // 5 s until the grant has reached the best level. Errors: lease_held, wait_timeout, wait_cancelled,
 // lease_expired, book_full, sessions_full.
 int casbook_acquire(casbook_session*, casbook_lease*, const char* name, const casbook_claim*);
@@ -341,8 +341,8 @@ int casbook_lease_grant(casbook_lease*, casbook_grant*);
 // running or later casbook_acquire() fails with wait_cancelled.
 // Errors: lease_missing or lease_superseded if the lease was already released or lost.
 int casbook_release(casbook_lease*);
-// Releases the lease, ignoring errors, waits for its thread to end, and frees the object, which may
-// be NULL. In a forked child it releases nothing.
+// Releases the lease, ignoring errors, and frees the object, which may be NULL. In a forked child
+// it releases nothing.
 void casbook_lease_free(casbook_lease*);
 #pragma GCC visibility pop  // NOLINTEND
 #ifdef __cplusplus

@@ -14,11 +14,11 @@
 namespace casbook {
 
 struct RenewalOptions {
-  // If true, a background thread renews the lease, and uses one of the book's sessions. Otherwise
-  // the application must call tend().
+  // If true, the lease is renewed in the background. All such leases of a process share one thread,
+  // and those of a Book share one session. Otherwise the application must call tend().
   bool thread = false;
-  // Called by the thread that notices a change of state, except for changes in release(). It may
-  // use the handle, but must not destroy it or throw. Renewals can be delayed while it runs.
+  // Called for each change of state, except in release(), by the caller that notices it or by a
+  // background thread. It may use the handle, but must not destroy it or throw.
   std::function<void(LeaseState)> on_change{};
 };
 
@@ -40,7 +40,7 @@ class CASBOOK_EXPORT LeaseHandle {
   // assignment releases the target's previous lease.
   LeaseHandle(LeaseHandle&&) noexcept;
   LeaseHandle& operator=(LeaseHandle&&) noexcept;
-  // Releases the lease, ignoring errors, and waits for the background thread to end.
+  // Releases the lease, ignoring errors, and waits for a running callback.
   ~LeaseHandle();
 
   // Returns the lease to pass to Payment::guard(). Call this for each payment, because a resize
@@ -61,6 +61,7 @@ class CASBOOK_EXPORT LeaseHandle {
   Result<Released> release();
 
  private:
+  friend struct LeaseHandleAccess;
   class Impl;
   explicit LeaseHandle(std::unique_ptr<Impl> impl);
   std::unique_ptr<Impl> impl_;

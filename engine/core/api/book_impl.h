@@ -23,6 +23,11 @@ namespace api {
 class Caller;
 class ForwardedCall;
 struct CallOptions;
+
+// Returns the holder of leases for a process that has no Book::Impl::host_holder().
+inline arena::HolderName name_attachment(const Core& core) {
+  return {core.attachment->ref().value, core.mapping->header().incarnation};
+}
 }  // namespace api
 
 struct Book::Impl {
@@ -122,6 +127,7 @@ struct BookAccess {
   static Book pin(std::shared_ptr<api::Core> core) {
     return Book(std::make_shared<Book::Impl>(std::move(core), Impl::Use::forwarded_calls));
   }
+  static Book share(const Book& book) { return Book(book.impl_); }
   static Impl& impl_of(const Book& book) { return *book.impl_; }
   static std::shared_ptr<api::Core> core_of(const Book& book) { return book.impl_->share(); }
 };

@@ -1,17 +1,14 @@
 #include <casbook/lease_handle.h>
 
-#include <condition_variable>
 #include <mutex>
-#include <system_error>
-#include <thread>
 
-#include <pthread.h>
-#include <signal.h>
 #include <unistd.h>
 
 #include <casbook/book.h>
 
 #include "api/forward/lease_forwarding.h"
+#include "api/live_resize.h"
+#include "api/renewer.h"
 #include "base/error.h"
 #include "base/random_word.h"
 #include "lease/listing.h"
@@ -23,18 +20,21 @@ namespace casbook {
 // deadline is never later than the book's.
 class LeaseHandle::Impl {
  public:
-  Impl(Book book, Session& session, std::string_view name, RenewalOptions renewal)
-      : book_(std::move(book)), session_(&session), name_(name), renewal_(std::move(renewal)) {}
+  Impl(Book book, Session* session, std::string_view name, RenewalOptions options)
+      : book_(std::move(book)), session_(session), name_(name), options_(std::move(options)) {}
   ~Impl() {
     (void)!release();
-    if (thread_.joinable()) thread_.join();
+    renewal_.stop();
+    callbacks_.drain();
   }
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
   Result<void> acquire(AcquireOptions options);
+  Result<void> adopt(std::chrono::milliseconds ttl, const Grant& grant, int64_t asked_ns);
   // Reads the lease's status, renews it if that is allowed and due, and reports any change.
-  LeaseStatus update(bool may_renew);
+  enum class Visit { read, tend, tend_in_background };
+  LeaseStatus update(Visit visit);
   Result<Released> release();
 
   Lease lease() {
@@ -44,7 +44,11 @@ class LeaseHandle::Impl {
   std::chrono::nanoseconds pause() const {
     return std::chrono::nanoseconds(std::min(ttl_ns() / 16, kPauseNsMax));
   }
-  std::stop_token stop_token() const { return stop_.get_token(); }
+  std::stop_token stop_token() {
+    const std::lock_guard lock(mutex_);
+    is_watched_ = true;
+    return stop_.get_token();
+  }
   bool is_forked() const { return getpid() != pid_; }
 
  private:
@@ -62,8 +66,9 @@ class LeaseHandle::Impl {
   int64_t until_ns() const { return std::min(confirmed_.until_ns, seen_until_ns_); }
   Result<void> wait_for_majority(Position position, std::chrono::milliseconds timeout) const;
   Result<Grant> acquire_safely(const AcquireOptions& options);
-  Result<void> start_thread();
-  void run();
+  Result<void> renew_in_background();
+  Result<Released> release_by_line(api::RenewalLine& line, const Lease& lease);
+  void report(LeaseState state, bool is_new);
   // The caller of these holds the mutex.
   void renew(int64_t now_ns);
   bool is_renewal_due(int64_t now_ns) const;
@@ -73,18 +78,19 @@ class LeaseHandle::Impl {
 
   const pid_t pid_ = getpid();
   Book book_;
-  std::optional<Session> own_session_;
   Session* session_;
   const std::string name_;
-  const RenewalOptions renewal_;
+  const RenewalOptions options_;
   std::chrono::milliseconds ttl_{};
   std::stop_source stop_;
-  std::thread thread_;
-
-  std::mutex mutex_;  // of the session, and of what is below
-  std::condition_variable ended_;
-  Lease lease_;
+  api::Renewal renewal_;
+  api::CallbackQueue callbacks_;
+  std::mutex releasing_;  // of must_release_
   bool must_release_ = false;
+
+  std::mutex mutex_;         // of what is below
+  bool is_watched_ = false;  // The program may have registered a callback with `stop_`.
+  Lease lease_;
   LeaseState state_ = LeaseState::held;
   Renewed confirmed_;
   std::optional<Renewed> pending_;  // committed, and not yet with a majority
@@ -130,34 +136,22 @@ Result<void> LeaseHandle::Impl::acquire(AcquireOptions options) {
   if (!status) return status.error();
   confirmed_ = {grant->position, now, after(now, status->remaining)};
   if (until_ns() <= base::boot_clock_ns()) return Code::lease_expired;
-  return renewal_.thread ? start_thread() : Result<void>();
+  return options_.thread ? renew_in_background() : Result<void>();
 }
 
-Result<void> LeaseHandle::Impl::start_thread() {
-  auto opened = book_.open_session();  // only now: a waiter takes one session, not two
-  if (!opened) return opened.error();
-  session_ = &own_session_.emplace(std::move(*opened));
-  // This thread must not receive the application's signals.
-  sigset_t all, before;
-  sigfillset(&all);
-  pthread_sigmask(SIG_SETMASK, &all, &before);
-  Result<void> started;
-  try {
-    thread_ = std::thread([this] { run(); });
-  } catch (const std::system_error& failure) {
-    started = base::error_of(
-        Code::no_memory,
-        std::string("cannot start the thread that renews the lease: ") + failure.what());
-  }
-  pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  return started;
+Result<void> LeaseHandle::Impl::adopt(std::chrono::milliseconds ttl, const Grant& grant,
+                                      int64_t asked_ns) {
+  ttl_ = ttl;
+  lease_ = grant.lease;
+  confirmed_ = {grant.position, asked_ns, after(asked_ns, grant.remaining)};
+  return renew_in_background();
 }
 
-void LeaseHandle::Impl::run() {
-  while (!has_ended(update(true).state)) {
-    std::unique_lock lock(mutex_);
-    ended_.wait_for(lock, pause(), [this] { return has_ended(state_); });
-  }
+Result<void> LeaseHandle::Impl::renew_in_background() {
+  if (auto opened = renewal_.open(book_); !opened) return opened;
+  session_ = &*renewal_.line()->session;
+  renewal_.start(pause(), [this] { update(Visit::tend_in_background); });
+  return {};
 }
 
 bool LeaseHandle::Impl::is_renewal_due(int64_t now_ns) const {
@@ -168,7 +162,7 @@ bool LeaseHandle::Impl::is_renewal_due(int64_t now_ns) const {
 }
 
 void LeaseHandle::Impl::advance_forwarded_renewal() {
-  caller_.advance(BookAccess::core_of(book_).get());
+  if (!renewal_.line()) caller_.advance(BookAccess::core_of(book_).get());
   if (!forwarded_->is_done()) return;
   if (const auto grant = forwarded_->answer<Grant>()) {
     confirmed_ = {grant->position, forwarded_at_ns_, after(forwarded_at_ns_, grant->remaining)};
@@ -180,6 +174,9 @@ void LeaseHandle::Impl::advance_forwarded_renewal() {
 
 // It waits for no other host, so that the holder learns in time that the lease has ended.
 void LeaseHandle::Impl::renew(int64_t now_ns) {
+  api::RenewalLine* const line = renewal_.line();
+  const auto lock = line ? std::unique_lock(line->mutex) : std::unique_lock<std::mutex>();
+  api::Caller& caller = line ? line->caller : caller_;
   Session::Impl& session = *session_->impl_;
   // If another thread is in the session, the renewal stays due.
   if (const api::SessionEntry entry(session.user); entry && is_renewal_due(now_ns)) {
@@ -187,7 +184,7 @@ void LeaseHandle::Impl::renew(int64_t now_ns) {
     is_grace_unknown_ = false;
     if (session.forwards() && !session.leads()) {
       const int64_t deadline_ns = api::deadline_after(std::min(ttl_, api::kForwardTimeout));
-      forwarded_ = caller_.submit(api::RenewCall{lease_, ttl_}, api::preceding_book({deadline_ns}));
+      forwarded_ = caller.submit(api::RenewCall{lease_, ttl_}, api::preceding_book({deadline_ns}));
       forwarded_at_ns_ = now_ns;
     } else if (const auto grant = session.renew_here(lease_, ttl_)) {
       pending_ = Renewed{grant->position, now_ns, after(now_ns, grant->remaining)};
@@ -195,7 +192,8 @@ void LeaseHandle::Impl::renew(int64_t now_ns) {
   }
   if (forwarded_) advance_forwarded_renewal();
   if (!pending_) return;
-  const auto reached = wait_for_majority(pending_->position, kRenewalWait);
+  const auto reached =
+      wait_for_majority(pending_->position, line ? std::chrono::milliseconds(0) : kRenewalWait);
   if (reached) confirmed_ = *pending_;
   if (reached || reached.error().code != Code::outcome_unknown) pending_.reset();
 }
@@ -236,7 +234,8 @@ LeaseState LeaseHandle::Impl::judge(int64_t now_ns) {
   return now_ns - confirmed_.at_ns >= ttl_ns() / 2 ? LeaseState::in_doubt : LeaseState::held;
 }
 
-LeaseStatus LeaseHandle::Impl::update(bool may_renew) {
+LeaseStatus LeaseHandle::Impl::update(Visit visit) {
+  const bool may_renew = visit != Visit::read;
   std::unique_lock lock(mutex_);
   const LeaseState before = state_;
   if (!has_ended(before)) {
@@ -247,28 +246,78 @@ LeaseStatus LeaseHandle::Impl::update(bool may_renew) {
   if (!has_ended(state_))
     status.remaining =
         std::max(lease::time_until(until_ns(), base::boot_clock_ns()), status.remaining);
-  lock.unlock();
-  if (status.state != LeaseState::held) stop_.request_stop();
-  if (status.state != before && renewal_.on_change) renewal_.on_change(status.state);
+  const bool is_new = state_ != before;
+  if (visit != Visit::tend_in_background) {
+    lock.unlock();
+    report(status.state, is_new);
+  } else if (is_new && (is_watched_ || options_.on_change)) {
+    lock.unlock();
+    callbacks_.post([this, state = status.state] { report(state, true); });
+  } else if (is_new) {
+    report(status.state, true);  // This runs no code of the program.
+  }
   return status;
 }
 
+void LeaseHandle::Impl::report(LeaseState state, bool is_new) {
+  if (state != LeaseState::held) stop_.request_stop();
+  if (is_new && options_.on_change) options_.on_change(state);
+}
+
+// Works like Session::release(), but does not keep the shared session while it waits.
+Result<Released> LeaseHandle::Impl::release_by_line(api::RenewalLine& line, const Lease& lease) {
+  BookAccess::Impl& book = BookAccess::impl_of(book_);
+  const auto release_here = [&] {
+    const std::lock_guard lock(line.mutex);
+    return session_->impl_->release_here(lease, 0);
+  };
+  auto released = release_here();
+  const int64_t until_ns = api::deadline_after(api::kResizeWaitMax);
+  for (bool is_resizing = true; is_resizing && !released && api::is_shut(released.error());) {
+    is_resizing = api::is_being_resized(*book.share()) && base::monotonic_ns() < until_ns;
+    if (is_resizing) api::nap_for_resize();
+    released = release_here();
+  }
+  if (released || !api::passes_with_failover(released.error().code) ||
+      !book.forwards(*book.share()))
+    return released;
+  const api::CallPtr call = api::ask_leader(book, [&](api::Caller& caller) {
+    return caller.submit(api::ReleaseCall{lease, base::random_word()},
+                         api::preceding_book({api::deadline_after(api::kForwardTimeout)}));
+  });
+  released = call->answer<Released>();
+  if (released) released->replayed = false;
+  return released;
+}
+
 Result<Released> LeaseHandle::Impl::release() {
-  std::unique_lock lock(mutex_);
+  std::unique_lock turn(releasing_);
   if (!must_release_) return Code::lease_missing;
-  if (!has_ended(state_)) state_ = judge(base::boot_clock_ns());
-  if (!has_ended(state_)) state_ = LeaseState::released;
-  auto released = session_->release(lease_);
+  {
+    const std::lock_guard lock(mutex_);
+    if (!has_ended(state_)) state_ = judge(base::boot_clock_ns());
+    if (!has_ended(state_)) state_ = LeaseState::released;
+  }
+  api::RenewalLine* const line = renewal_.line();
+  auto released = line ? release_by_line(*line, lease()) : session_->release(lease());
   must_release_ = !released;
-  ended_.notify_all();
-  lock.unlock();
+  turn.unlock();
   stop_.request_stop();
   return released;
 }
 
+Result<LeaseHandle> LeaseHandleAccess::adopt(const Book& book, std::string_view name,
+                                             std::chrono::milliseconds ttl, const Grant& grant,
+                                             int64_t asked_ns) {
+  auto impl =
+      std::make_unique<LeaseHandle::Impl>(BookAccess::share(book), nullptr, name, RenewalOptions{});
+  if (auto adopted = impl->adopt(ttl, grant, asked_ns); !adopted) return adopted.error();
+  return LeaseHandle(std::move(impl));
+}
+
 Result<LeaseHandle> LeaseHandle::acquire(Session& session, std::string_view name,
                                          const AcquireOptions& options, RenewalOptions renewal) {
-  auto impl = std::make_unique<Impl>(session.share_book(), session, name, std::move(renewal));
+  auto impl = std::make_unique<Impl>(session.share_book(), &session, name, std::move(renewal));
   if (auto acquired = impl->acquire(options); !acquired) return acquired.error();
   return LeaseHandle(std::move(impl));
 }
@@ -288,13 +337,15 @@ LeaseHandle::~LeaseHandle() {
 }
 
 Lease LeaseHandle::lease() const { return impl_->lease(); }
-LeaseState LeaseHandle::state() const { return impl_->update(false).state; }
-std::chrono::nanoseconds LeaseHandle::remaining() const { return impl_->update(false).remaining; }
+LeaseState LeaseHandle::state() const { return impl_->update(Impl::Visit::read).state; }
+std::chrono::nanoseconds LeaseHandle::remaining() const {
+  return impl_->update(Impl::Visit::read).remaining;
+}
 std::stop_token LeaseHandle::stop_token() const { return impl_->stop_token(); }
 Result<Released> LeaseHandle::release() { return impl_->release(); }
 
 std::chrono::nanoseconds LeaseHandle::tend() {
-  impl_->update(true);
+  impl_->update(Impl::Visit::tend);
   return impl_->pause();
 }
 

@@ -106,6 +106,7 @@ struct Session::Impl {
   std::shared_ptr<api::Core> core_for_history(Until until) const;
 
   Result<Grant> renew_here(const Lease& lease, std::chrono::milliseconds ttl);
+  Result<Released> release_here(const Lease& lease, uint64_t operation_id);
   // Errors: forked, level_unavailable; those of arrive().
   Result<void> expect_level(Level level);
 

@@ -213,12 +213,14 @@ Result<Grant> Session::renew(const Lease& lease, std::chrono::milliseconds ttl) 
       *impl_, [&] { return impl_->renew_here(lease, ttl); }, api::RenewCall{lease, ttl});
 }
 
+Result<Released> Session::Impl::release_here(const Lease& lease, uint64_t operation_id) {
+  return commit_dated([&](Place& at, int64_t date_ms) {
+    return at.leases.release(at.writer, at.locate(lease), operation_id, date_ms);
+  });
+}
+
 Result<Released> Session::release(const Lease& lease, uint64_t operation_id) {
-  const auto release_here = [&] {
-    return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
-      return at.leases.release(at.writer, at.locate(lease), operation_id, date_ms);
-    });
-  };
+  const auto release_here = [&] { return impl_->release_here(lease, operation_id); };
   return impl_->anywhere(api::kForwardTimeout, release_here, [&](const api::CallOptions& options) {
     const uint64_t id = operation_id != 0 ? operation_id : base::random_word();
     auto released = impl_->forward(api::ReleaseCall{lease, id}, api::preceding_book(options));

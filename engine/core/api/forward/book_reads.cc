@@ -7,20 +7,6 @@
 
 namespace casbook {
 
-namespace {
-
-// Runs one call with a caller that no other thread uses meanwhile.
-template <class Submit>
-api::CallPtr ask_leader(BookAccess::Impl& book, Submit submit) {
-  const std::shared_ptr<api::Caller> caller = book.borrow_caller();
-  api::CallPtr call = submit(*caller);
-  caller->await(book, *call);
-  book.return_caller(caller);
-  return call;
-}
-
-}  // namespace
-
 namespace api {
 
 Result<Position> await_leaders_position(BookAccess::Impl& book, int64_t deadline_ns) {

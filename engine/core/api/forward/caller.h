@@ -138,4 +138,14 @@ class Caller {
   Error obstacle_{Code::not_leader};  // why the unsent calls are not sent
 };
 
+// Runs one call with a caller that no other thread uses meanwhile.
+template <class Submit>
+CallPtr ask_leader(BookAccess::Impl& book, Submit submit) {
+  const std::shared_ptr<Caller> caller = book.borrow_caller();
+  CallPtr call = submit(*caller);
+  caller->await(book, *call);
+  book.return_caller(caller);
+  return call;
+}
+
 }  // namespace casbook::api

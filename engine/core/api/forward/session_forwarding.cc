@@ -19,9 +19,7 @@ void Session::Impl::await(api::ForwardedCall& call, const std::stop_token& stop)
 // Without the daemon's file, the lease of a dead process ends by its TTL.
 arena::HolderName Session::Impl::name_holder() {
   if (!holder) holder = book->host_holder();
-  const api::Core& core = *place->core;
-  return holder.value_or(
-      arena::HolderName{core.attachment->ref().value, core.mapping->header().incarnation});
+  return holder.value_or(api::name_attachment(*place->core));
 }
 
 }  // namespace casbook

@@ -1,0 +1,87 @@
+// The thread that renews all leases of a process, with one session for each Book.
+//
+//  1. The thread never waits for a daemon, another host or the program, so one lease cannot make
+//     another expire.
+//  2. The thread and the sessions end with the last lease that uses them.
+//  3. A forked child gets its own thread, and never touches what it has inherited.
+#pragma once
+
+#include <functional>
+#include <list>
+#include <mutex>
+#include <thread>
+
+#include <casbook/lease_handle.h>
+
+#include "api/forward/caller.h"
+
+namespace casbook::api {
+
+// What the renewed leases of one Book share. No thread waits while it holds the mutex.
+struct RenewalLine {
+  std::mutex mutex;
+  std::optional<Session> session;
+  Caller caller;
+};
+
+class Renewer;
+
+// Keeps a lease with the thread. Not thread-safe.
+class Renewal {
+ public:
+  Renewal() = default;
+  ~Renewal() { stop(); }
+  Renewal(const Renewal&) = delete;
+  Renewal& operator=(const Renewal&) = delete;
+
+  // Errors: no_memory; those of Book::open_session().
+  Result<void> open(Book& book);
+  // Has the thread call `tend` after each `pause`. Precondition: open() has succeeded.
+  void start(std::chrono::nanoseconds pause, std::function<void()> tend);
+  // Waits for a call of `tend` that is running. The line stays usable.
+  void stop();
+  // Returns null before open().
+  RenewalLine* line() const { return line_.get(); }
+
+ private:
+  friend class Renewer;
+
+  std::shared_ptr<Renewer> renewer_;
+  std::shared_ptr<RenewalLine> line_;
+  std::function<void()> tend_;
+  int64_t pause_ns_ = 0;
+  int64_t due_ns_ = 0;
+  std::optional<std::list<Renewal*>::iterator> place_;
+};
+
+// Runs the program's callbacks in order, on a thread that exists only while there are some.
+// Thread-safe.
+class CallbackQueue {
+ public:
+  ~CallbackQueue() { drain(); }
+
+  void post(std::function<void()> callback);
+  // Waits for the callbacks. Precondition: no thread posts meanwhile.
+  void drain();
+
+ private:
+  void run();
+
+  std::mutex mutex_;
+  std::list<std::function<void()>> callbacks_;  // The first one is running.
+  std::thread thread_;
+};
+
+}  // namespace casbook::api
+
+namespace casbook {
+
+struct LeaseHandleAccess {
+  // Returns a handle that renews a grant in the background, and never releases it. The grant was
+  // requested at `asked_ns` of the boot clock. Errors: those of api::Renewal::open().
+  static Result<LeaseHandle> adopt(const Book& book, std::string_view name,
+                                   std::chrono::milliseconds ttl, const Grant& grant,
+                                   int64_t asked_ns);
+};
+
+}  // namespace casbook

@@ -27,7 +27,8 @@ endfunction()
 # engine is compiled with casbook_cold_options, which takes less time.
 set(casbook_hot_folders base arena commit log book.* lease api.* journal history.* spill raft transport node
     maintenance/rebuild maintenance/upkeep daemon/serving daemon/cluster gateway
-    "gateway/(accounts|cluster|commands|history|keys|limits|locks|lua|payments|protocol)" service.* files.* workload)
+    "gateway/(accounts|cluster|commands|history|keys|limits|locks|lua|payments|protocol)" service.* files.*
+    client "client/(calls|local|remote|wire)" workload)
 set(casbook_cold_options $<$<CONFIG:Release>:-O1>)
 # No test times the instrumented parts above the library. With a sanitizer, -Og compiles a third faster.
 set(casbook_twin_options -O1 -g1)
@@ -43,6 +44,7 @@ set(casbook_apart_sources journal/format.cc journal/segment_records.cc journal/s
 # Sources whose paths begin with the same one of these prefixes share a unit, and the first match counts. The
 # other sources of a target share one more. Add a prefix when a unit takes much more than a minute.
 set(casbook_unit_prefixes api/ book/pay/ book/ lease/ journal/ history/ node/ daemon/cluster/ daemon/serving/
+    client/wire/ client/remote/ client/ service/requests/ support/redis_url support/time_text
     support/ledger/ unit/core/book unit/core/ unit/programs/command unit/programs/ unit/replication/)
 
 # Adds to `target` the sources, which are named relative to `root`, one of its include directories.
@@ -99,6 +101,7 @@ endfunction()
 function(casbook_add_layer name)
   cmake_parse_arguments(PARSE_ARGV 1 layer "" ROOT "FOLDERS;ON;PUBLIC;PRIVATE")
   casbook_list_files(sources ${layer_ROOT} cc ${layer_FOLDERS})
+  list(REMOVE_ITEM sources ${casbook_client_sources})
   foreach(variant IN ITEMS "" ${casbook_twin})
     set(target casbook_${name}${variant})
     list(TRANSFORM layer_ON REPLACE "(.+)" "casbook_\\1${variant}" OUTPUT_VARIABLE below)

@@ -1,5 +1,5 @@
 // The ledger as the command and `apply` use it. The book is on this host (local_service.h) or
-// behind a gateway (client/remote_service.h). Parsing and output are above this interface.
+// behind a gateway (client/service/remote_service.h). Parsing and output are above this interface.
 //
 // A handle is valid only with the service that has returned it. Calls block. One thread.
 #pragma once

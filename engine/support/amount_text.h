@@ -28,6 +28,10 @@ inline std::string format_maximum(Amount maximum, uint32_t scale) {
   return maximum == kAmountUnlimited ? "all" : format_amount(maximum, scale);
 }
 
+inline std::string format_limit(std::optional<Amount> limit, uint32_t scale) {
+  return limit ? format_amount(*limit, scale) : "none";
+}
+
 // Works like parse_amount(), but accepts zero. The book decides whether a posting may have that.
 inline Result<Amount> parse_posted_amount(std::string_view text, uint32_t scale) {
   auto amount = parse_signed_amount(text, scale);

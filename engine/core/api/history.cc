@@ -18,15 +18,9 @@ namespace api {
 namespace {
 
 void complete_lines(const Core& core, Account account, std::vector<HistoryLine>& lines) {
-  add_held_balances(core, account, lines, [&](Position at) -> std::optional<Amount> {
-    if (at.lsn() >= log::log_floor(core.store))
-      if (const auto then = book::read_balances(core.store, core.tables, {&account, 1}, at))
-        return then->front().held;
-    const auto reply =
-        ask_history(core, {.kind = HistoryKind::held, .position = at, .account = account.index},
-                    StatementOptions{}.timeout);
-    if (!reply || reply->records.size() != 1) return std::nullopt;
-    return static_cast<Amount>(reply->records[0]);
+  add_held_balances(core, account, lines, [&](Position at) {
+    auto held = ask_held(core, {&account, 1}, at, StatementOptions{}.timeout);
+    return held ? (*held)[account.index] : std::nullopt;
   });
   for (HistoryLine& line : lines) {
     book::add_ledgers(core.store, core.tables, line.payment);

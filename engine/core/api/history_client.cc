@@ -57,6 +57,23 @@ Result<HistoryReply> ask_history(const Core& core, HistoryRequest request,
   }
 }
 
+Result<HeldBalances> ask_held(const Core& core, std::span<const Account> accounts, Position at,
+                              std::chrono::milliseconds timeout) {
+  if (auto held = read_held_in_ring(core, accounts, at)) return std::move(*held);
+  std::vector<uint64_t> indexes;
+  for (const Account account : accounts) indexes.push_back(account.index);
+  const auto reply =
+      ask_history(core, {.kind = HistoryKind::held, .position = at, .count_max = indexes.size()},
+                  timeout, indexes);
+  if (!reply) return reply.error();
+  if (reply->records.size() != accounts.size())
+    return base::error_of(Code::damaged, "the daemon's reply lacks a held balance");
+  HeldBalances held;
+  for (size_t i = 0; i < accounts.size(); ++i)
+    held[accounts[i].index] = static_cast<Amount>(reply->records[i]);
+  return held;
+}
+
 Result<void> read_reply(const HistoryReply& reply,
                         const std::function<void(const log::Record&)>& visit) {
   const auto record = std::make_unique<log::Record>();

@@ -3,6 +3,7 @@
 
 #include <functional>
 
+#include "api/following.h"
 #include "api/history_protocol.h"
 #include "log/record.h"
 
@@ -13,6 +14,10 @@ namespace casbook::api {
 Result<HistoryReply> ask_history(const Core& core, HistoryRequest request,
                                  std::chrono::milliseconds timeout,
                                  std::span<const uint64_t> call = {});
+
+// Returns what the accounts held at a position, from the ring or else from the daemon.
+Result<HeldBalances> ask_held(const Core& core, std::span<const Account> accounts, Position at,
+                              std::chrono::milliseconds timeout);
 
 // Errors: damaged if the reply does not consist of whole records.
 Result<void> read_reply(const HistoryReply& reply,

@@ -34,7 +34,8 @@ enum class HistoryKind : uint64_t {
   oldest_first = 2,  // records of `account` after `position`
   newest_first = 3,  // records of `account` before `position`
   catalog = 4,       // `count_max` words follow, as storage/history/catalog_calls.h describes
-  held = 5,          // The reply is one word: what `account` held at `position`.
+  held = 5,  // `count_max` indexes of accounts follow. The reply has what each held at `position`.
+  records = 6,  // up to `count_max` consecutive records after `position`
 };
 
 struct HistoryRequest {

@@ -1,7 +1,7 @@
 #include "cli/open_book.h"
 
 #include "cli/gateway_urls.h"
-#include "client/remote_service.h"
+#include "client/service/remote_service.h"
 #include "service/local_service.h"
 
 namespace casbook::cli {

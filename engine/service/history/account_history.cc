@@ -56,42 +56,16 @@ Result<AccountHistory> read_from_disk(const std::shared_ptr<api::Core>& core, Ac
   return history;
 }
 
-using HeldBalances = std::map<uint32_t, std::optional<Amount>>;
+}  // namespace
 
-// Leaves out what it cannot read.
-HeldBalances read_held(const std::shared_ptr<api::Core>& core, std::span<const Account> accounts,
-                       Position at) {
-  HeldBalances held;
-  if (accounts.empty()) return held;
-  const auto recent = at.lsn() < log::log_floor(core->store)
-                          ? Code::overrun
-                          : book::read_balances(core->store, core->tables, accounts, at);
-  for (size_t i = 0; recent && i < accounts.size(); ++i)
-    held[accounts[i].index] = (*recent)[i].held;
-  if (past::Timeline timeline(core); !recent && timeline.open(past::Timeline::Tail::omitted))
+api::HeldBalances read_held(const std::shared_ptr<api::Core>& core,
+                            std::span<const Account> accounts, Position at) {
+  if (auto recent = api::read_held_in_ring(*core, accounts, at)) return std::move(*recent);
+  api::HeldBalances held;
+  if (past::Timeline timeline(core); timeline.open(past::Timeline::Tail::omitted))
     if (const auto then = past::find_balances(timeline, accounts, at.lsn()))
       for (const AccountBalance& one : then->accounts) held[one.account.index] = one.held;
   return held;
-}
-
-}  // namespace
-
-void add_held_balances(const std::shared_ptr<api::Core>& core, LinesOfAccounts& accounts,
-                       Position last) {
-  std::vector<Account> changed;
-  for (const auto& [index, lines] : accounts)
-    if (!api::peek_held(*core, {index, 0}, last) &&
-        api::find_last_move(*core, {index, 0}) < lines.back().payment.position)
-      changed.push_back({index, 0});
-  HeldBalances at_last = read_held(core, changed, last);
-  for (auto& entry : accounts) {
-    const Account account{entry.first, 0};
-    api::add_held_balances(*core, account, entry.second, [&](Position at) {
-      const auto known =
-          at == entry.second.back().payment.position ? at_last[account.index] : std::nullopt;
-      return known ? known : read_held(core, {&account, 1}, at)[account.index];
-    });
-  }
 }
 
 Result<AccountHistory> read_account_history(const Book& book, Account account, Position from,

@@ -3,10 +3,9 @@
 
 #include <casbook/book.h>
 
+#include "api/following.h"
 #include "api/payment_search.h"
 #include "history/selection.h"
-
-#include <map>
 
 namespace casbook::service {
 
@@ -23,10 +22,8 @@ Result<AccountHistory> read_account_history(const Book& book, Account account, P
 // Returns a sentence that names the gaps. Precondition: there is one.
 std::string describe_omissions(const AccountHistory& history);
 
-// The consecutive lines of some accounts, oldest first, by the account's index.
-using LinesOfAccounts = std::map<uint32_t, std::vector<HistoryLine>>;
-// Sets their held balances. Precondition: no account lacks a line between its first one and `last`.
-void add_held_balances(const std::shared_ptr<api::Core>& core, LinesOfAccounts& accounts,
-                       Position last);
+// Works as an api::HeldReader, from the ring or the history.
+api::HeldBalances read_held(const std::shared_ptr<api::Core>& core,
+                            std::span<const Account> accounts, Position at);
 
 }  // namespace casbook::service

@@ -282,17 +282,18 @@ WordList write_command(std::span<const NamedRequest> requests) {
         request.id().value.text());
     if (!is_list && kind != Kind::hold_void) add(ledger);
     write_fields(request_fields().first(1), request, words);
-    if (request.postings.empty()) use_ledger(request.ledger);
+    if (request.postings.empty() && !request.ledger.empty()) use_ledger(request.ledger);
     for (const NamedPosting& posting : request.postings) {
       use_ledger(posting.ledger);
       add(in_capitals(side_name(posting.side)), posting.account.value.text(), posting.amount);
     }
     for (const NamedGuard& guard : request.guards) {
-      CASBOOK_ASSERT(guard.token && guard.epoch == 0);
+      CASBOOK_ASSERT(guard.token);
       // The gateway would take a number without a term for a mistake. No commit has the LSN 0.
       const bool lacks_term = guard.token->term() == 0 && guard.token->value != 0;
       add("GUARD", guard.lease,
-          std::to_string((lacks_term ? Position::of(1, 0) : *guard.token).value));
+          (guard.epoch != 0 ? std::to_string(guard.epoch) + ":" : "") +
+              std::to_string((lacks_term ? Position::of(1, 0) : *guard.token).value));
     }
     write_fields(request_fields().subspan(1), request, words);
   }

@@ -284,4 +284,13 @@ Error explain_refusal(const NamedRequest& request, Error refusal) {
   return refusal;
 }
 
+Error name_refused_account(const NamedRequest& request, Error refusal) {
+  if (!is_about_account(refusal) || *refusal.posting >= request.postings.size()) return refusal;
+  const NamedPosting& posting = request.postings[*refusal.posting];
+  refusal.detail = posting.describe();
+  if (refusal.code == Code::ledger_mismatch)
+    refusal.detail += " is not in ledger " + base::quoted(posting.ledger);
+  return refusal;
+}
+
 }  // namespace casbook::service

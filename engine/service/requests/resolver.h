@@ -80,5 +80,7 @@ void object_to(NamedRequest& request, const Error& objection);
 Result<void> complete_receipt(const Book& book, const NamedRequest& request, Receipt& receipt);
 // Words the book's refusal with the names and the decimals of the request.
 Error explain_refusal(const NamedRequest& request, Error refusal);
+// Makes the refused posting's account the detail, if the code says the rest.
+Error name_refused_account(const NamedRequest& request, Error refusal);
 
 }  // namespace casbook::service

@@ -61,14 +61,6 @@ Result<HistoryReply> answer_page(Past& past, const HistoryRequest& request,
                                  const std::function<bool()>& must_stop) {
   if (request.account >= past.timeline().core().tables.account_count())
     return Code::account_missing;
-  if (request.kind == HistoryKind::held) {
-    const Account account{static_cast<uint32_t>(request.account), 0};
-    if (request.position.lsn() > past.end().lsn()) return Code::past_missing;
-    const auto then = past.read_balances({&account, 1}, request.position.lsn());
-    if (!then) return then.error();
-    return HistoryReply{
-        {then->accounts.empty() ? 0 : static_cast<uint64_t>(then->accounts[0].held)}};
-  }
   if (request.count_max == 0 || request.count_max > kStatementLinesMax)
     return base::bad_argument("count_max: expected 1 to " + std::to_string(kStatementLinesMax));
   const auto records = find_page_records(past, request);
@@ -81,6 +73,48 @@ Result<HistoryReply> answer_page(Past& past, const HistoryRequest& request,
                                  .must_stop = must_stop});
   if (!page) return page.error();
   return HistoryReply{std::move(page->records), page->next, past.end()};
+}
+
+Result<HistoryReply> answer_held(Past& past, Position at, std::span<const uint64_t> indexes) {
+  if (indexes.empty()) return base::bad_argument("count_max: expected at least one account");
+  if (at.lsn() > past.end().lsn()) return Code::past_missing;
+  std::vector<Account> accounts;
+  for (const uint64_t index : indexes) {
+    if (index >= past.timeline().core().tables.account_count()) return Code::account_missing;
+    accounts.push_back({static_cast<uint32_t>(index), 0});
+  }
+  const auto then = past.read_balances(accounts, at.lsn());
+  if (!then) return then.error();
+  std::map<uint64_t, Amount> held;
+  for (const AccountBalance& one : then->accounts) held[one.account.index] = one.held;
+  HistoryReply reply;
+  for (const uint64_t index : indexes) reply.records.push_back(static_cast<uint64_t>(held[index]));
+  return reply;
+}
+
+Result<HistoryReply> answer_records(Past& past, const HistoryRequest& request) {
+  const uint64_t after = request.position.lsn();
+  const Range range{
+      after + 1,
+      std::min(past.end().lsn(), after + std::min(request.count_max, api::kRecordsInScanMax))};
+  HistoryReply reply;
+  if (range.is_empty()) return reply;
+  if (!past.timeline().has(range)) return api::records_after_cursor_missing();
+  const auto read = past.timeline().read(range, [&](const log::Record& record) {
+    append_encoded(record, reply.records);
+    return reply.records.size() * sizeof(uint64_t) < api::kHistoryReplyBytesMax / 2;
+  });
+  if (!read) return read.error();
+  return reply;
+}
+
+Result<HistoryReply> answer_kind(Past& past, const HistoryRequest& request,
+                                 std::span<const uint64_t> call,
+                                 const std::function<bool()>& must_stop) {
+  if (request.kind == HistoryKind::payment) return answer_payment(past, request, must_stop);
+  if (request.kind == HistoryKind::held) return answer_held(past, request.position, call);
+  if (request.kind == HistoryKind::records) return answer_records(past, request);
+  return answer_page(past, request, must_stop);
 }
 
 Error name_last_gap(Past& past, Error error) {
@@ -105,16 +139,17 @@ Result<HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog,
     return HistoryReply{std::move(*words)};
   }
   if (request.book != api::BookMark::of(*catalog->core())) return Code::book_moved;
-  if (request.kind < HistoryKind::payment || request.kind > HistoryKind::held)
-    return base::bad_argument("kind: expected 1 to 5");
-  const bool is_payment = request.kind == HistoryKind::payment;
-  const bool needs_tail = !is_payment || request.position == Position{};
+  if (request.kind < HistoryKind::payment || request.kind > HistoryKind::records)
+    return base::bad_argument("kind: expected 1 to 6");
+  const bool needs_tail = request.kind == HistoryKind::payment
+                              ? request.position == Position{}
+                              : request.kind != HistoryKind::records;
   auto timeline = std::make_unique<Timeline>(catalog);
   const auto opened =
       timeline->open(needs_tail ? Timeline::Tail::awaited : Timeline::Tail::omitted);
   if (!opened) return opened.error();
   Past past(BookAccess::wrap(catalog->core()), std::move(timeline));
-  auto reply = (is_payment ? answer_payment : answer_page)(past, request, must_stop);
+  auto reply = answer_kind(past, request, call, must_stop);
   if (reply || reply.error().code != Code::past_missing) return reply;
   return name_last_gap(past, reply.error());
 }

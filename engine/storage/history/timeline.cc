@@ -49,12 +49,6 @@ std::string find_journal_directory(const api::Core& core) {
   return log::is_journaled(core.store) ? api::read_journal_status(core, {}).directory : "";
 }
 
-Position find_history_end(const commit::Store& store) {
-  const Position last = log::last_position(store);
-  const Position durable = log::durable_position(store);
-  return log::is_journaled(store) && durable.lsn() < last.lsn() ? durable : last;
-}
-
 Timeline::Timeline(std::shared_ptr<api::Core> core)
     : core_(std::move(core)), catalog_(std::make_shared<Catalog>(core_)), asks_daemon_(true) {}
 

@@ -2,7 +2,7 @@
 // writes nothing, does not keep records from being removed, and is not thread-safe.
 #pragma once
 
-#include "api/core.h"
+#include "api/following.h"
 #include "history/source.h"
 #include "history/stored.h"
 #include "log/record.h"
@@ -13,8 +13,7 @@ class Catalog;
 
 // Returns the journal's directory, or "" for a book without a journal.
 std::string find_journal_directory(const api::Core& core);
-// Returns the last record that no recovery undoes.
-Position find_history_end(const commit::Store& store);
+using api::find_history_end;
 
 // Makes the record name the cells of another layout. Two cells of a hashed table can become one.
 void move_changes(log::Record& record, const arena::FixedHeader& from,

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/menu.h"
-#include "client/remote_service.h"
+#include "client/service/remote_service.h"
 
 namespace casbook::cli {
 

@@ -4,7 +4,7 @@
 #include <csignal>
 
 #include "base/random_word.h"
-#include "client/reply_reader.h"
+#include "client/wire/reply_reader.h"
 #include "service/message_lock.h"
 #include "shared/output.h"
 

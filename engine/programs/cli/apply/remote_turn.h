@@ -8,7 +8,7 @@
 
 #include <casbook/types.h>
 
-#include "client/gateway_client.h"
+#include "client/wire/gateway_client.h"
 
 namespace casbook::cli {
 

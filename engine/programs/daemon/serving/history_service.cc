@@ -113,7 +113,8 @@ void HistoryService::serve(const arena::OsFile& socket, const Acceptor::MustStop
   api::HistoryRequest request{.protocol = first_word};
   if (!receive(request, sizeof first_word)) return;
   const bool has_call =
-      request.kind == api::HistoryKind::catalog && request.count_max <= past::kCatalogCallWordsMax;
+      (request.kind == api::HistoryKind::catalog || request.kind == api::HistoryKind::held) &&
+      request.count_max <= past::kCatalogCallWordsMax;
   std::vector<uint64_t> call(has_call ? request.count_max : 0);
   if (arena::receive_all(socket, std::as_writable_bytes(std::span(call)), until_ns))
     answer(socket, request, call, must_stop);

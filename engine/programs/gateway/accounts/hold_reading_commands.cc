@@ -3,6 +3,7 @@
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/query.h"
 #include "gateway/payments/lookups.h"
+#include "service/requests/hold_page.h"
 
 namespace casbook::gateway {
 
@@ -54,32 +55,19 @@ Result<void> run_hold_info(Call& call) {
       call.reply.text("content").text(std::to_string(book::answer_of_hold(*cell).content)));
 }
 
-struct HoldPage {
-  std::vector<HoldInfo> holds;
-  Position next{};
-};
-
-// Reads all open holds of the account or the book, so it runs as a job. Holds that have moved here
-// from another group can share a position, and a page never separates them.
-Result<HoldPage> read_hold_page(const Book& book, const User& user, std::optional<Account> account,
-                                Position after, uint32_t count) {
-  CASBOOK_ASSERT(count > 0);
+// Reads all open holds of the account or the book, so it runs as a job.
+Result<service::HoldPage> read_hold_page(const Book& book, const User& user,
+                                         std::optional<Account> account, Position after,
+                                         uint32_t count) {
   auto holds = book.holds(account);
   if (!holds) return holds.error();
-  std::ranges::stable_sort(*holds, {}, [](const HoldInfo& hold) { return hold.placed.value; });
-  HoldPage page;
-  for (const HoldInfo& hold : *holds) {
-    if (hold.placed.value <= after.value) continue;
-    const auto info = book.account_info(hold.account);
-    if (!info) return info.error();
-    if (!user.has_over_account(Right::read, info->ledger, info->id)) continue;
-    if (page.holds.size() >= count && hold.placed != page.holds.back().placed) {
-      page.next = page.holds.back().placed;
-      break;
-    }
-    page.holds.push_back(hold);
-  }
-  return page;
+  // Writing the reply fails for an account that cannot be read.
+  if (!account && !user.has_everywhere(Right::read))
+    std::erase_if(*holds, [&](const HoldInfo& hold) {
+      const auto info = book.account_info(hold.account);
+      return info && !user.has_over_account(Right::read, info->ledger, info->id);
+    });
+  return service::cut_hold_page(std::move(*holds), after, count);
 }
 
 Result<void> answer_hold_page(const Query& query, std::optional<Account> of) {

@@ -2,7 +2,7 @@
 
 #include <sys/epoll.h>
 
-#include "client/gateway_connection.h"
+#include "client/wire/gateway_connection.h"
 
 namespace casbook::gateway {
 

@@ -2,17 +2,13 @@
 //
 // The client keeps the cursor, and the gateway keeps nothing between two requests. So any host can
 // continue after a failover, and a client that is slow holds back neither memory nor records.
-#include "base/incarnation_text.h"
-#include "book/posting_sums.h"
 #include "gateway/commands/options.h"
 #include "gateway/history/payment_reply.h"
 #include "gateway/history/payment_scan.h"
 #include "gateway/locks/waiting.h"
 #include "gateway/payments/lookups.h"
 #include "history/timeline.h"
-#include "log/incarnations.h"
 #include "log/log_reader.h"
-#include "log/terms.h"
 
 namespace casbook::gateway {
 
@@ -35,12 +31,11 @@ struct Following {
 
 Result<void> parse_cursor(std::string_view word, Following& into) {
   if (is_keyword(word, "now")) return {};
-  const size_t colon = word.find(':');
-  const auto incarnation = colon == word.npos ? std::optional<uint64_t>(0)
-                                              : base::parse_incarnation(word.substr(colon + 1));
-  if (!incarnation || !parse_position("cursor", word.substr(0, colon), into.cursor))
+  const auto cursor = api::parse_follow_cursor(word);
+  if (!cursor)
     return bad_word("cursor", "NOW, 0, a position, or the field next of an earlier reply", word);
-  into.incarnation = *incarnation;
+  into.cursor = cursor->position;
+  into.incarnation = cursor->incarnation;
   return {};
 }
 
@@ -56,32 +51,18 @@ Result<void> take_following_wait(Following& into, Words values) {
   return parse_wait(values[0], into.wait);
 }
 
-// A host of a cluster may be behind the cursor, or have a tail that the cluster will discard.
-bool is_cursor_undone(const commit::Store& store, Position cursor, uint64_t incarnation,
-                      Position end) {
-  if (cursor.value == 0) return false;
-  if (cursor.lsn() <= end.lsn())
-    return log::standing_of(store, incarnation, cursor) == log::Standing::undone;
-  if (store.is_replicated()) return log::Ancestry(store).has_dropped(cursor);
-  return cursor.lsn() > log::last_position(store).lsn();
-}
-
 Result<void> write_followed_page(Call& call, const ScannedPayments& page) {
   const auto& [payments, lines, next] = page;
   const api::Core& core = call.file->core();
   const auto staleness = call.file->book().staleness();
-  std::string cursor = std::to_string(next.value);
-  if (next.value != 0)
-    cursor += ":" + base::format_incarnation(log::Ancestry(core.store).incarnation_of(next));
+  const std::string cursor = api::format_follow_cursor(core.store, next);
   Reply& reply = call.reply.map(2 + staleness.has_value());
   reply.text("next").text(cursor).text("payments").array(payments.size());
-  std::map<uint32_t, size_t> lines_written;
-  for (const auto& [payment, item] : payments) {
-    PaymentForm form{.item = item};
-    for (const Posting& posting : book::postings_of(payment))
-      if (const uint32_t index = posting.account.index;
-          lines.contains(index) && !form.followed.contains(index))
-        form.followed[index] = &lines.at(index).at(lines_written[index]++);
+  for (const api::ScannedPayment& scanned : payments) {
+    const PaymentInfo& payment = scanned.payment;
+    PaymentForm form{.item = scanned.item};
+    for (const auto& [index, line] : scanned.lines)
+      form.followed[index] = &lines.at(index).at(line);
     if (auto written = write_payment(call, payment, form); !written) return written;
   }
   if (staleness) reply.text("stale_ms").integer(staleness->count());
@@ -119,7 +100,8 @@ Result<void> look_for_payments(Following& following) {
   const commit::Store& store = call.file->core().store;
   const Position end = past::find_history_end(store);
   const Position after = call.client.followed_to.value_or(following.cursor.value_or(end));
-  if (is_cursor_undone(store, after, after == following.cursor ? following.incarnation : 0, end))
+  if (api::is_cursor_undone(store, after, after == following.cursor ? following.incarnation : 0,
+                            end))
     return base::error_of(Code::undone, "the cursor is not in this book's history");
   if (after.lsn() > end.lsn()) return answered(call.reply.nil());
   if (!call.client.followed_to)

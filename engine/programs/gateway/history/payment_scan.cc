@@ -1,7 +1,6 @@
 #include "gateway/history/payment_scan.h"
 
 #include <algorithm>
-#include <set>
 #include <unordered_map>
 
 #include "base/assert.h"
@@ -24,43 +23,16 @@ past::Range range_of(const PaymentScan& scan) {
   return range_of(scan.after, scan.last_lsn);
 }
 
-class PaymentSieve {
- public:
-  explicit PaymentSieve(const PaymentScan& scan) : scan_(scan), found_{.last = scan.after} {}
+api::PaymentSieve make_sieve(const PaymentScan& scan) {
+  return {*scan.core, scan.after, scan.count_max,
+          [&scan](const AccountInfo& account) { return scan.filter.accepts(account); }};
+}
 
-  // Returns whether it wants the next record.
-  bool take(const log::Record& record) {
-    const std::vector<PaymentInfo> payments = book::read_payments(scan_.core->tables, record);
-    for (uint32_t item = 0; item < payments.size() && payments[item].executed; ++item) {
-      std::set<uint32_t> followed;
-      for (const Posting& posting : book::postings_of(payments[item]))
-        if (is_wanted(posting.account)) followed.insert(posting.account.index);
-      for (const uint32_t index : followed)
-        found_.lines[index].push_back(*book::line_of(payments[item], index));
-      if (!followed.empty()) found_.payments.emplace_back(payments[item], item);
-    }
-    found_.last = record.position;
-    return found_.payments.size() < scan_.count_max;
-  }
-  ScannedPayments finish() {
-    service::add_held_balances(scan_.core, found_.lines, found_.last);
-    return std::move(found_);
-  }
-
- private:
-  bool is_wanted(Account account) {
-    const auto [known, is_new] = verdicts_.try_emplace(account.index);
-    if (!is_new) return known->second;
-    const auto info = scan_.core->accounts.info(account);
-    // An account that cannot be read must not hide a payment. Writing the reply fails then.
-    known->second = !info || scan_.filter.accepts(*info);
-    return known->second;
-  }
-
-  const PaymentScan& scan_;
-  ScannedPayments found_;
-  std::unordered_map<uint32_t, bool> verdicts_;
-};
+ScannedPayments finish_scan(const PaymentScan& scan, api::PaymentSieve& sieve) {
+  return sieve.finish([&](std::span<const Account> accounts, Position at) {
+    return service::read_held(scan.core, accounts, at);
+  });
+}
 
 void collect_paid_accounts(const api::Core& core, const log::Record& record,
                            std::unordered_map<uint32_t, Account>& accounts) {
@@ -77,30 +49,20 @@ bool PaymentFilter::accepts(const AccountInfo& account) const {
 }
 
 Result<ScannedPayments> scan_ring(const PaymentScan& scan) {
-  const past::Range range = range_of(scan);
-  const auto record = std::make_unique<log::Record>();
-  PaymentSieve sieve(scan);
-  for (uint64_t lsn = range.first; lsn <= range.last; ++lsn) {
-    const bool is_there = log::fetch(scan.core->store, lsn, *record) == log::Fetch::got;
-    if (!is_there && lsn >= log::log_floor(scan.core->store))
-      return base::error_of(Code::damaged, "the record at LSN " + std::to_string(lsn));
-    if (!is_there || !sieve.take(*record)) break;
-  }
-  return sieve.finish();
+  api::PaymentSieve sieve = make_sieve(scan);
+  if (auto read = sieve.read_ring(range_of(scan).last); !read) return read.error();
+  return finish_scan(scan, sieve);
 }
 
 Result<ScannedPayments> scan_history(const PaymentScan& scan) {
   past::Timeline timeline(scan.core);
   if (auto opened = timeline.open(past::Timeline::Tail::omitted); !opened) return opened.error();
   const past::Range range = range_of(scan);
-  if (!timeline.has(range))
-    return base::error_of(Code::past_missing,
-                          "this host lacks records after the cursor. Ask another host, or continue "
-                          "from a later position");
-  PaymentSieve sieve(scan);
+  if (!timeline.has(range)) return api::records_after_cursor_missing();
+  api::PaymentSieve sieve = make_sieve(scan);
   const auto read = timeline.read(range, [&](const log::Record& one) { return sieve.take(one); });
   if (!read) return read.error();
-  return sieve.finish();
+  return finish_scan(scan, sieve);
 }
 
 std::optional<PaidAccounts> find_paid_accounts(const api::Core& core, const UserList& users,

@@ -8,15 +8,15 @@
 
 #include <casbook/payment.h>
 
-#include "api/core.h"
+#include "api/following.h"
 #include "base/older_ids.h"
 #include "gateway/protocol/users.h"
 #include "service/history/account_history.h"
 
 namespace casbook::gateway {
 
-// The scans of other subscribers wait meanwhile.
-constexpr uint64_t kRecordsInScanMax = 16384;
+using api::kRecordsInScanMax;
+using api::ScannedPayments;
 
 struct PaymentFilter {
   std::shared_ptr<const User> user;
@@ -31,12 +31,6 @@ struct PaymentScan {
   size_t count_max = 0;
   Position after{};
   uint64_t last_lsn = 0;  // a durable one
-};
-
-struct ScannedPayments {
-  std::vector<std::pair<PaymentInfo, uint32_t>> payments{};  // each with its place in its record
-  service::LinesOfAccounts lines{};                          // of the followed accounts
-  Position last;                                             // of the last record that was read
 };
 
 // Both stop after a bounded number of records, and never within a linked list. The first also stops

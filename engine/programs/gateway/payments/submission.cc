@@ -39,14 +39,7 @@ Error word_for_user(Error refusal, Requests requests, const Book* book, const Us
       describes_foreign_hold(refusal, *book, request.terms.related, user))
     return refusal.payment ? service::at_member(user.lacks(Right::pay), *refusal.payment)
                            : user.lacks(Right::pay);
-  refusal = explain_refusal(request, redact(std::move(refusal), user));
-  if (!service::is_about_account(refusal) || *refusal.posting >= request.postings.size())
-    return refusal;
-  const NamedPosting& posting = request.postings[*refusal.posting];
-  refusal.detail = posting.describe();
-  if (refusal.code == Code::ledger_mismatch)
-    refusal.detail += " is not in ledger " + base::quoted(posting.ledger);
-  return refusal;
+  return name_refused_account(request, explain_refusal(request, redact(std::move(refusal), user)));
 }
 
 Result<Receipts> receipt_of_void(const Result<HoldInfo>& hold, bool was_open) {

@@ -4,7 +4,7 @@
 
 #include <poll.h>
 
-#include "client/gateway_connection.h"
+#include "client/wire/gateway_connection.h"
 #include "gateway/protocol/reply.h"
 
 namespace casbook::gateway {

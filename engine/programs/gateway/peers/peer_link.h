@@ -2,7 +2,7 @@
 // by following redirects and trying the hosts in turn. Calls block, and are not thread-safe.
 #pragma once
 
-#include "client/resp.h"
+#include "client/wire/resp.h"
 #include "gateway/protocol/channel.h"
 #include "protocol/messages.h"
 

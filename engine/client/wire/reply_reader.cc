@@ -1,4 +1,4 @@
-#include "client/reply_reader.h"
+#include "client/wire/reply_reader.h"
 
 #include "base/error.h"
 #include "base/limits.h"
@@ -123,6 +123,12 @@ std::optional<Code> find_code(std::string_view name) {
   for (const Code code : kCodes)
     if (name == code_name(code)) return code;
   return std::nullopt;
+}
+
+Code read_outcome(const ReplyPart& outcome) {
+  const auto refusal = find_code(outcome.text());
+  outcome.expect(refusal || outcome.text() == "executed");
+  return refusal.value_or(Code{});
 }
 
 GatewayError parse_gateway_error(std::string_view line) {

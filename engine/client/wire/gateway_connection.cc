@@ -1,4 +1,4 @@
-#include "client/gateway_connection.h"
+#include "client/wire/gateway_connection.h"
 
 #include <csignal>
 #include <cstring>
@@ -15,7 +15,7 @@
 #include "base/assert.h"
 #include "base/duration.h"
 #include "base/error.h"
-#include "client/reply_reader.h"
+#include "client/wire/reply_reader.h"
 #include "support/find_program.h"
 
 namespace casbook::client {
@@ -54,12 +54,14 @@ Result<arena::OsFile> connect_to_path(const std::string& path, std::chrono::mill
 
 }  // namespace
 
-int await_socket(int fd, int events, SocketClock::time_point deadline) {
+int await_socket(int fd, int events, SocketClock::time_point deadline,
+                 const std::stop_token& stop) {
+  const int64_t sleep_ms_max = stop.stop_possible() ? 50 : 60'000;
   for (;;) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - SocketClock::now());
-    if (left.count() <= 0) return 0;
+    if (left.count() <= 0 || stop.stop_requested()) return 0;
     pollfd awaited{fd, static_cast<short>(events), 0};
-    if (poll(&awaited, 1, static_cast<int>(std::min<int64_t>(left.count(), 60'000))) > 0)
+    if (poll(&awaited, 1, static_cast<int>(std::min<int64_t>(left.count(), sleep_ms_max))) > 0)
       return awaited.revents;
   }
 }
@@ -81,13 +83,15 @@ Result<arena::OsFile> connect_to_host(const GatewayAddress& address,
 }
 
 Result<std::unique_ptr<GatewayConnection>> GatewayConnection::open(
-    const GatewayAddress& address, bool has_tls, std::chrono::milliseconds timeout) {
+    const GatewayAddress& address, bool has_tls, std::chrono::milliseconds timeout,
+    std::stop_token stop) {
   CASBOOK_ASSERT(!has_tls || !address.is_socket());
   auto connected = address.is_socket() ? connect_to_path(address.host, timeout)
                                        : connect_to_host(address, timeout);
   if (!connected) return connected.error();
   std::unique_ptr<GatewayConnection> connection(new GatewayConnection());
   connection->socket_ = std::move(*connected);
+  connection->stop_ = std::move(stop);
   if (has_tls)
     if (auto started = connection->start_tunnel(address.host); !started) return started.error();
   return connection;
@@ -137,7 +141,8 @@ Result<void> GatewayConnection::exchange(std::string_view requests, size_t count
       if (sent >= 0 || (errno != EAGAIN && errno != EINTR))
         requests.remove_prefix(sent >= 0 ? static_cast<size_t>(sent) : requests.size());
     }
-    if (await_socket(socket_.fd(), requests.empty() ? POLLIN : POLLIN | POLLOUT, deadline) == 0)
+    if (await_socket(socket_.fd(), requests.empty() ? POLLIN : POLLIN | POLLOUT, deadline, stop_) ==
+        0)
       return base::error_of(Code::io_error,
                             "no reply within " + base::format_duration(silence_max));
     const size_t before = replies.size();

@@ -1,5 +1,5 @@
 // The calls of RemoteService that move money.
-#include "client/remote_service.h"
+#include "client/service/remote_service.h"
 #include "service/requests/request_fields.h"
 #include "service/requests/resolver.h"
 

@@ -1,5 +1,5 @@
 // The searches of RemoteService for payments.
-#include "client/remote_service.h"
+#include "client/service/remote_service.h"
 #include "support/notices.h"
 
 namespace casbook::client {

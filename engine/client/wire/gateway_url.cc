@@ -1,4 +1,4 @@
-#include "client/gateway_url.h"
+#include "client/wire/gateway_url.h"
 
 #include "base/error.h"
 #include "support/redis_url.h"

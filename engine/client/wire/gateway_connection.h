@@ -1,29 +1,33 @@
 // One connection to a gateway, on which every wait has a limit. One thread.
 //
-// TLS runs in the child process casbook-tls, because the command does not link OpenSSL.
+// TLS runs in the child process casbook-tls, because neither the command nor the library links
+// OpenSSL.
 #pragma once
 
 #include <chrono>
 #include <memory>
+#include <stop_token>
 
 #include "arena/os_file.h"
-#include "client/gateway_url.h"
-#include "client/resp.h"
+#include "client/wire/gateway_url.h"
+#include "client/wire/resp.h"
 
 namespace casbook::client {
 
 // Returns a TCP socket that does not block.
 Result<arena::OsFile> connect_to_host(const GatewayAddress& address,
                                       std::chrono::milliseconds timeout);
-// Returns the events that have occurred, or 0 at the deadline.
-int await_socket(int fd, int events, std::chrono::steady_clock::time_point deadline);
+// Returns the events that have occurred, or 0 at the deadline or soon after a stop.
+int await_socket(int fd, int events, std::chrono::steady_clock::time_point deadline,
+                 const std::stop_token& stop = {});
 
 class GatewayConnection {
  public:
   // Errors: io_error; bad_argument or no_permission if no retry can help.
   static Result<std::unique_ptr<GatewayConnection>> open(const GatewayAddress& address,
                                                          bool has_tls,
-                                                         std::chrono::milliseconds timeout);
+                                                         std::chrono::milliseconds timeout,
+                                                         std::stop_token stop);
   ~GatewayConnection();
 
   // Sends `count` encoded requests as a pipeline, and appends their replies. It fails if no reply
@@ -43,6 +47,7 @@ class GatewayConnection {
   arena::OsFile tunnel_errors_;
   pid_t tunnel_ = -1;
   RespParser parser_;
+  std::stop_token stop_;
 };
 
 }  // namespace casbook::client

@@ -1,4 +1,4 @@
-#include "client/gateway_client.h"
+#include "client/wire/gateway_client.h"
 
 #include <thread>
 
@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/duration.h"
-#include "client/reply_reader.h"
+#include "client/wire/reply_reader.h"
 #include "support/redis_url.h"
 #include "support/words.h"
 
@@ -19,7 +19,6 @@ constexpr std::chrono::milliseconds kReplyGrace{500};
 constexpr std::chrono::milliseconds kAttemptTimeoutMin{10};
 constexpr std::chrono::milliseconds kAttemptTimeoutMax = std::chrono::minutes(1);
 constexpr std::chrono::milliseconds kLoginTimeoutMin{2000};  // a password takes long to verify
-constexpr std::chrono::milliseconds kSearchTimeout = std::chrono::minutes(2);
 constexpr std::chrono::milliseconds kResendPauseMax{200};
 constexpr size_t kGroupAddressesMax = 64;
 constexpr size_t kConnectionsMax = 128;
@@ -66,7 +65,7 @@ std::vector<Result<RespValue>> GatewayClient::call_all(std::span<const GatewayRe
     if (std::exchange(open, left) > left) {
       deadline = Clock::now() + timeout_;
       pause = {};
-    } else if (pause.count() != 0 && Clock::now() >= deadline) {
+    } else if (stop_.stop_requested() || (pause.count() != 0 && Clock::now() >= deadline)) {
       break;
     } else {
       std::this_thread::sleep_for(pause);
@@ -79,6 +78,39 @@ std::vector<Result<RespValue>> GatewayClient::call_all(std::span<const GatewayRe
     answers.push_back(std::move(*pending.answer));
   }
   return answers;
+}
+
+std::vector<GatewayAttempt> GatewayClient::attempt_all(std::span<const GatewayRequest> requests) {
+  constexpr uint32_t kRoundsMax = 8;
+  const auto now = std::chrono::steady_clock::now();
+  auto first_sent = now;
+  std::vector<Pending> all;
+  all.reserve(requests.size());
+  for (const GatewayRequest& request : requests) {
+    CASBOOK_ASSERT(!request.is_change || request.needed_proof == base::Proof::nothing);
+    all.push_back({.request = &request,
+                   .first_group = &group_of(request),
+                   .is_in_doubt = request.in_doubt_for.has_value()});
+    if (request.in_doubt_for) first_sent = std::min(first_sent, now - *request.in_doubt_for);
+  }
+  // A login that one gateway refuses is tried at the others.
+  const auto has_lead = [](const Pending& one) {
+    return !one.answer && (one.redirect || one.logins_refused != 0);
+  };
+  uint32_t rounds = 0;
+  do {
+    send_round(all, first_sent);
+  } while (++rounds < kRoundsMax && std::ranges::any_of(all, has_lead));
+  std::vector<GatewayAttempt> attempts;
+  attempts.reserve(all.size());
+  for (Pending& one : all) {
+    const bool must_repeat = !one.answer;
+    if (must_repeat)
+      one.answer = one.last_reply.value_or(base::error_of(Code::io_error, one.last_problem));
+    attempts.push_back(
+        {std::move(*one.answer), !must_repeat && !one.has_failed, must_repeat, one.is_in_doubt});
+  }
+  return attempts;
 }
 
 Result<void> GatewayClient::load_groups() {
@@ -144,7 +176,7 @@ void GatewayClient::send_round(std::span<Pending> all,
 bool GatewayClient::may_resend(std::span<Pending* const> pipeline,
                                std::chrono::steady_clock::time_point first_sent) {
   const auto passed = std::chrono::steady_clock::now() - first_sent;
-  if (std::chrono::floor<std::chrono::milliseconds>(passed) <= resend_time_max_ ||
+  if (std::chrono::floor<std::chrono::milliseconds>(passed) <= window_ / 2 ||
       std::ranges::none_of(pipeline, &Pending::is_in_doubt))
     return true;
   for (Pending* const pending : pipeline)
@@ -183,9 +215,10 @@ void GatewayClient::send_pipeline(const GatewayAddress& address, std::span<Pendi
       continue;
     }
     std::vector<std::string> words = pending->request->words;
-    words.insert(words.end(), {"TIMEOUT", std::to_string(kSearchTimeout.count())});
+    words.insert(words.end(),
+                 {"TIMEOUT", std::to_string(pending->request->search_timeout.count())});
     encode_request(words, bytes);
-    silence_max = kSearchTimeout;
+    silence_max = std::max(silence_max, pending->request->search_timeout);
   }
   std::vector<RespValue> replies;
   const auto exchanged = (*connection)->exchange(bytes, count, silence_max + kReplyGrace, replies);
@@ -208,7 +241,7 @@ void GatewayClient::send_pipeline(const GatewayAddress& address, std::span<Pendi
 Result<GatewayConnection*> GatewayClient::connect(const GatewayAddress& address) {
   auto link = connections_.find(address.text());
   if (link == connections_.end()) {
-    auto connection = GatewayConnection::open(address, url_.has_tls, attempt_timeout_);
+    auto connection = GatewayConnection::open(address, url_.has_tls, attempt_timeout_, stop_);
     if (!connection) return connection.error();
     has_reached_gateway_ = true;
     const auto book = log_in(**connection);
@@ -223,7 +256,8 @@ Result<GatewayConnection*> GatewayClient::connect(const GatewayAddress& address)
   return base::error_of(Code::io_error, "it serves another book, or the book has been restored");
 }
 
-// Reads do not wait for the disk, just as on the book's host. Each change names its own level.
+// The login does not wait for the disk. By default reads do not either, just as on the book's host,
+// and each change names its own level.
 Result<uint64_t> GatewayClient::log_in(GatewayConnection& connection) {
   const bool has_login = !url_.user.empty() || !url_.password.empty();
   std::string bytes;
@@ -235,8 +269,10 @@ Result<uint64_t> GatewayClient::log_in(GatewayConnection& connection) {
                                             std::to_string(attempt_timeout_.count())},
                  bytes);
   encode_request(std::array<std::string, 1>{"CASBOOK.IDENTITY"}, bytes);
+  const bool has_level = level_ != "memory";
+  if (has_level) encode_request(std::array<std::string, 2>{"CASBOOK.LEVEL", level_}, bytes);
   std::vector<RespValue> replies;
-  auto exchanged = connection.exchange(bytes, 2 + has_login,
+  auto exchanged = connection.exchange(bytes, 2 + has_login + has_level,
                                        std::max(attempt_timeout_, kLoginTimeoutMin), replies);
   for (const RespValue& reply : replies) {
     if (reply.type != RespValue::Type::error) continue;
@@ -252,8 +288,8 @@ Result<uint64_t> GatewayClient::log_in(GatewayConnection& connection) {
     return base::error_of(exchanged.error().code,
                           exchanged.error().detail + ". If the gateway uses TLS, write rediss://");
   if (!exchanged) return exchanged.error();
-  return read_reply(replies.back(), [this](ReplyPart reply) {
-    resend_time_max_ = std::chrono::milliseconds(reply["window_ms"].number() / 2);
+  return read_reply(replies[1 + has_login], [this](ReplyPart reply) {
+    window_ = std::chrono::milliseconds(std::min<uint64_t>(reply["window_ms"].number(), INT64_MAX));
     return reply["book"].number();
   });
 }
@@ -271,9 +307,11 @@ void GatewayClient::take_reply(Pending& pending, const GatewayAddress& from, Res
   }
   const auto [error, is_transient] = parse_gateway_error(reply.text);
   // For a search, `undone` is about the position that it names, and stays so.
-  if (is_transient && !(pending.request->is_search && error.code == Code::undone)) {
+  const bool names_position = pending.request->is_search || pending.request->has_cursor;
+  if (is_transient && !(names_position && error.code == Code::undone)) {
     pending.is_in_doubt |= pending.request->is_change;
     note_problem(pending, from, error.code == Code::io_error ? error.detail : error.message());
+    pending.last_reply = error;
     must_repeat = true;
   } else if (must_repeat && !error.recorded) {
     pending.last_problem = "an earlier request has no definite reply";
@@ -313,6 +351,7 @@ void GatewayClient::take_redirect(Pending& pending, const GatewayAddress& from,
 void GatewayClient::note_problem(Pending& pending, const GatewayAddress& address,
                                  const std::string& problem) {
   pending.last_problem = address.text() + ": " + problem;
+  pending.last_reply.reset();
   pending.redirect.reset();
   pending.is_asking = false;
   Group& group = group_of(*pending.request);
@@ -329,6 +368,7 @@ void GatewayClient::fail(Pending& pending, const Error& error) {
                 "an attempt had no definite reply, and the next one failed with " + error.message())
           : error;
   pending.answer = failure;
+  pending.has_failed = true;
   if (failure_) failure_ = failure;
 }
 

@@ -5,7 +5,7 @@
 
 #include <casbook/types.h>
 
-#include "client/resp.h"
+#include "client/wire/resp.h"
 
 namespace casbook::client {
 
@@ -78,6 +78,8 @@ auto read_reply(const Result<RespValue>& reply, Read read)
 }
 
 std::optional<Code> find_code(std::string_view name);
+// Reads the name of a refusal, or returns Code{} for `executed`.
+Code read_outcome(const ReplyPart& outcome);
 
 struct GatewayError {
   Error error;

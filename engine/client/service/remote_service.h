@@ -4,8 +4,8 @@
 // remote_history.cc the searches for payments.
 #pragma once
 
-#include "client/account_directory.h"
-#include "client/gateway_client.h"
+#include "client/service/account_directory.h"
+#include "client/wire/gateway_client.h"
 
 namespace casbook::client {
 

@@ -4,7 +4,7 @@
 #include <deque>
 #include <unordered_map>
 
-#include "client/reply_reader.h"
+#include "client/wire/reply_reader.h"
 #include "service/ledger_service.h"
 
 namespace casbook::client {
@@ -47,8 +47,5 @@ class AccountDirectory {
   std::deque<Entry> entries_;
   std::unordered_map<std::string, uint32_t> indexes_;
 };
-
-// Reads the name of a refusal, or returns Code{} for `executed`.
-Code read_outcome(const ReplyPart& outcome);
 
 }  // namespace casbook::client

@@ -1,4 +1,4 @@
-#include "client/remote_service.h"
+#include "client/service/remote_service.h"
 
 #include <strings.h>
 
@@ -17,13 +17,9 @@ constexpr uint32_t kListingTriesMax = 10;  // a ring that turns over meanwhile o
 // A page of accounts costs about as much as this many single lookups.
 constexpr uint64_t kLookupsPerPageAhead = 64;
 
-std::string limit_word(std::optional<Amount> limit, uint32_t scale) {
-  return limit ? format_amount(*limit, scale) : "none";
-}
-
 void add_limit_words(const AccountLimits& limits, uint32_t scale, std::vector<std::string>& words) {
-  words.insert(words.end(), {"MIN", limit_word(limits.min_available, scale), "MAX",
-                             limit_word(limits.max_available, scale)});
+  words.insert(words.end(), {"MIN", format_limit(limits.min_available, scale), "MAX",
+                             format_limit(limits.max_available, scale)});
 }
 
 // The change has been made if the reply is OK, and may have been made if it is malformed.

@@ -3,7 +3,7 @@
 
 #include "base/assert.h"
 #include "book/accounts/payment_record.h"
-#include "client/remote_service.h"
+#include "client/service/remote_service.h"
 
 namespace casbook::client {
 

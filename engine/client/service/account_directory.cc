@@ -1,4 +1,4 @@
-#include "client/account_directory.h"
+#include "client/service/account_directory.h"
 
 #include "base/assert.h"
 #include "base/limits.h"
@@ -169,12 +169,6 @@ void AccountDirectory::read_terms(const ReplyPart& reply, PaymentInfo& into) {
   const Account account = handle_of(hold["account"].id<AccountId>());
   into.hold = {account, hold["held_change"].amount(scale), hold["amount"].amount(scale),
                hold["captured"].amount(scale)};
-}
-
-Code read_outcome(const ReplyPart& outcome) {
-  const auto refusal = find_code(outcome.text());
-  outcome.expect(refusal || outcome.text() == "executed");
-  return refusal.value_or(Code{});
 }
 
 }  // namespace casbook::client

@@ -1,4 +1,4 @@
-#include "client/resp.h"
+#include "client/wire/resp.h"
 
 #include "base/error.h"
 #include "support/words.h"

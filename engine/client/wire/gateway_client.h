@@ -13,7 +13,7 @@
 #include <map>
 
 #include "base/error.h"
-#include "client/gateway_connection.h"
+#include "client/wire/gateway_connection.h"
 
 namespace casbook::client {
 
@@ -32,6 +32,17 @@ struct GatewayRequest {
   Resend resend = Resend::anywhere;
   // What an error must prove to be definite after such an attempt.
   base::Proof needed_proof = base::Proof::unpaid_so_far;
+  std::chrono::milliseconds search_timeout = std::chrono::minutes(2);
+  bool has_cursor = false;  // `undone` is then about the cursor, as it is in a search.
+  // For attempt_all(): how long ago an attempt was sent that may have taken effect.
+  std::optional<std::chrono::nanoseconds> in_doubt_for{};
+};
+
+struct GatewayAttempt {
+  Result<RespValue> reply;
+  bool is_reply = false;     // A gateway has given this result to the request itself.
+  bool must_repeat = false;  // The error only describes the last problem.
+  bool is_in_doubt = false;
 };
 
 class GatewayClient {
@@ -42,11 +53,20 @@ class GatewayClient {
 
   Result<RespValue> call(const GatewayRequest& request);
   std::vector<Result<RespValue>> call_all(std::span<const GatewayRequest> requests);
+  // Tries each request once, and follows redirects. The caller repeats them, and applies rule 2.
+  std::vector<GatewayAttempt> attempt_all(std::span<const GatewayRequest> requests);
+
+  // Call these two before the first request. The level is a word of CASBOOK.LEVEL.
+  void set_level(std::string level) { level_ = std::move(level); }
+  void set_stop(std::stop_token stop) { stop_ = std::move(stop); }
+  // Returns the book's window as of the last login.
+  std::chrono::milliseconds window() const { return window_; }
 
   // Uses only the gateways that give this `book` in reply to CASBOOK.IDENTITY.
   void expect_book(uint64_t book) { expected_book_ = book; }
   std::optional<uint64_t> expected_book() const { return expected_book_; }
   bool has_met_other_book() const { return has_met_other_book_; }
+  bool take_met_other_book() { return std::exchange(has_met_other_book_, false); }
 
   // Asks which group serves which slots. A group without slots counts, because it has history.
   Result<void> load_groups();
@@ -69,6 +89,8 @@ class GatewayClient {
     size_t logins_refused = 0;
     size_t gateways_missed = 0;
     std::string last_problem{};
+    std::optional<Error> last_reply{};  // if that was the last problem
+    bool has_failed = false;
   };
 
   struct Link {
@@ -102,7 +124,9 @@ class GatewayClient {
   std::vector<uint8_t> groups_of_slots_;  // empty unless the deployment is sharded
   std::map<std::string, Link> connections_;
   std::optional<uint64_t> expected_book_;
-  std::chrono::milliseconds resend_time_max_ = std::chrono::milliseconds::max();
+  std::chrono::milliseconds window_ = std::chrono::milliseconds::max();
+  std::string level_ = "memory";
+  std::stop_token stop_;
   bool has_met_other_book_ = false;
   bool has_reached_gateway_ = false;
   Result<void> failure_;

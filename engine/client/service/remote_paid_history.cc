@@ -1,6 +1,6 @@
 // PaidHistory through the gateways of all groups.
 #include "book/ids/payment_ids.h"
-#include "client/remote_service.h"
+#include "client/service/remote_service.h"
 
 namespace casbook::client {
 

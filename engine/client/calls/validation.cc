@@ -1,0 +1,256 @@
+#include "client/calls/validation.h"
+
+#include "api/following.h"
+#include "base/limits.h"
+#include "book/pay/compound.h"
+#include "lease/arguments.h"
+
+namespace casbook::client {
+
+namespace {
+
+using std::chrono::milliseconds;
+
+constexpr size_t kDecimalBytesMax = 80;
+constexpr size_t kFollowedAccountsMax = 256;
+constexpr int64_t kDateMsMax = int64_t{1} << 48;
+
+// Keeps the first error of several checks.
+class Checks {
+ public:
+  const Result<void>& result() const { return result_; }
+
+  Checks& also(Result<void> checked) {
+    if (!checked && result_) result_ = std::move(checked);
+    return *this;
+  }
+
+  Checks& that(bool holds, const char* problem) {
+    return holds ? *this : also(base::bad_argument(problem));
+  }
+
+  Checks& within(const char* field, int64_t value, int64_t min, int64_t max) {
+    if (value >= min && value <= max) [[likely]]
+      return *this;
+    return also(
+        bad_word(field, std::to_string(min) + " to " + std::to_string(max), std::to_string(value)));
+  }
+
+  Checks& utf8(const char* field, std::string_view value) {
+    unsigned char bits = 0;
+    for (const unsigned char byte : value) bits |= byte;
+    return bits < 0x80 || base::is_utf8(value) ? *this : also(bad_word(field, "UTF-8", value));
+  }
+
+  Checks& text(const char* field, std::string_view value, size_t min, size_t max) {
+    if (value.size() >= min && value.size() <= max && value.find('\0') == value.npos) [[likely]]
+      return utf8(field, value);
+    return also(bad_word(
+        field, std::to_string(min) + " to " + std::to_string(max) + " bytes without a NUL byte",
+        value));
+  }
+
+  template <class Id>
+  Checks& id(const char* field, std::string_view value, Id&& into) {
+    return utf8(field, value).also(parse_id(field, value, into));
+  }
+
+  Checks& ledger(std::string_view name) { return text("ledger", name, 1, kLedgerNameBytesMax); }
+  Checks& account(std::string_view value) { return id("account", value, AccountId{}); }
+  Checks& payer(std::string_view value) {
+    return value.empty() ? *this : id("payer", value, AccountId{});
+  }
+  Checks& lease(std::string_view name) {
+    return utf8("lease name", name).also(lease::check_name(name));
+  }
+  Checks& wait(milliseconds time) { return that(time.count() >= 0, "wait: expected 0 or more"); }
+  Checks& count(uint32_t value) { return within("count", value, 1, kStatementLinesMax); }
+
+  Checks& cursor(std::string_view value) {
+    std::optional<Position> position;
+    return value.empty() ? *this : also(parse_position("cursor", value, position));
+  }
+
+  Checks& money(const char* field, const Money& value) {
+    const auto* const decimal = std::get_if<std::string>(&value);
+    return decimal ? text(field, *decimal, 1, kDecimalBytesMax) : *this;
+  }
+
+  Checks& bounds(const Bounds& value) {
+    return money("min", value.min.value_or(Amount{0})).money("max", value.max.value_or(Amount{0}));
+  }
+
+  void operator()(const Transfer&) {}
+  void operator()(const Linked&) {}
+  void operator()(const ReleaseLease&) {}
+  void operator()(const OpenLedger& of) { ledger(of.name).within("scale", of.scale, 0, kScaleMax); }
+  void operator()(const OpenAccount& of) {
+    account(of.account).ledger(of.ledger).bounds(of.bounds);
+  }
+  void operator()(const CloseAccount& of) { account(of.account); }
+  void operator()(const ReopenAccount& of) { account(of.account); }
+  void operator()(const ReadAccount& of) { account(of.account); }
+  void operator()(const ReadHold& of) { id("hold", of.id, PaymentId{}).payer(of.payer); }
+  void operator()(const FindPayment& of) { id("payment id", of.id, PaymentId{}).payer(of.payer); }
+  void operator()(const ListHolds& of) { account(of.account).cursor(of.cursor).count(of.count); }
+
+  void operator()(const ChangeAccount& of) {
+    account(of.account).bounds(of.bounds.value_or(Bounds{}));
+    that(of.bounds || of.code || of.frozen, "bounds, code, frozen: expected at least one of them");
+    that(of.frozen <= Frozen::both, "frozen: expected no, debits, credits or both");
+  }
+
+  void operator()(const ReadStatement& of) {
+    account(of.account).cursor(of.cursor).count(of.count);
+    within("from_ms", of.from_ms, 0, kDateMsMax).within("to_ms", of.to_ms, 0, kDateMsMax);
+    that(of.to_ms == 0 || of.to_ms > of.from_ms, "to_ms: expected a later time than from_ms");
+  }
+
+  void operator()(const FollowPayments& of) {
+    if (of.cursor != "now" && !api::parse_follow_cursor(of.cursor))
+      also(bad_word("cursor", "now, 0, a position, or `next` of an earlier page", of.cursor));
+    text("cursor", of.cursor, 1, kDecimalBytesMax).wait(of.wait).count(of.count);
+    that(of.accounts.size() <= kFollowedAccountsMax, "accounts: expected at most 256");
+    for (const std::string& one : of.accounts) account(one);
+  }
+
+  void operator()(const AcquireLease& of) {
+    lease(of.name).wait(of.wait).within("ttl in ms", of.ttl.count(), 1, kLeaseTtlMax.count());
+    within("permits", of.permits, 1, kSharedLease);
+  }
+
+ private:
+  Result<void> result_;
+};
+
+// Lets a transfer be checked without a book.
+class AnyScale final : public ScaleSource {
+ public:
+  Result<uint32_t> find_scale(const std::string&) override { return uint32_t{0}; }
+};
+
+std::string spell(const Money& money, const std::string& ledger, ScaleSource& scales,
+                  Checks& checks) {
+  const auto* const units = std::get_if<Amount>(&money);
+  checks.money("amount", money).within("amount", units ? *units : 0, 0, INT64_MAX);
+  if (!checks.result()) return {};
+  if (!units) return std::get<std::string>(money);
+  const auto scale = scales.find_scale(ledger);
+  if (scale) return format_amount(*units, *scale);
+  checks.also(scale.error());
+  return {};
+}
+
+void check_shape(const Transfer& of, Checks& checks) {
+  using enum PaymentKind;
+  checks.that(of.kind <= hold_change && of.kind != hold_expiry,
+              "kind: expected payment, hold, capture, refund, hold_change or hold_void");
+  checks.that(of.balanced <= BalancedSide::credit, "balanced: expected none, debit or credit");
+  checks.that(of.postings.size() <= kPaymentPostingsMax, "postings: expected at most 8");
+  checks.that(of.guards.size() <= kPaymentGuardsMax, "guards: expected at most 4");
+  checks.that(of.original == Position{} || of.original.term() != 0,
+              "original: expected the position of a receipt");
+  checks.text("reference", of.reference, 0, kReferenceBytesMax);
+  if (of.ttl != kHoldForever) checks.within("ttl in ms", of.ttl.count(), 0, kLeaseTtlMax.count());
+  if (of.kind != hold_void || !of.ledger.empty()) checks.ledger(of.ledger);
+  if (of.kind != hold_void || !of.related.empty()) return;
+  checks.that(
+      of.postings.empty() && of.guards.empty() && of.reference.empty() && of.code == 0 &&
+          of.user_data == std::array<uint64_t, 2>{} && !of.amount && of.ttl.count() == 0 &&
+          !of.keeps_hold && !of.closes_account && of.balanced == BalancedSide::none &&
+          of.original == Position{},
+      "related: expected the hold's ID, because a void without its own ID has no other field");
+}
+
+void name_transfer(const Transfer& of, ScaleSource& scales, NamedRequests& list, Checks& checks) {
+  PaymentId id;
+  check_shape(of, checks.id("payment id", of.id, id));
+  if (!checks.result()) return;
+  service::NamedRequest& into = list.emplace_back(of.kind, id);
+  into.ledger = of.ledger;
+  into.payment.code(of.code).user_data(of.user_data[0], of.user_data[1]).reference(of.reference);
+  into.terms.ttl = of.ttl;
+  into.terms.keeps_hold = of.keeps_hold;
+  into.terms.balanced = of.balanced;
+  into.terms.closes_account = of.closes_account;
+  if (!of.related.empty()) checks.id("related id", of.related, into.terms.related);
+  if (of.original != Position{}) into.original_at = of.original;
+  if (!of.payer.empty() && of.postings.empty())
+    checks.id("payer", of.payer, into.account.emplace());
+  if (of.amount) into.amount = spell(*of.amount, of.ledger, scales, checks);
+  for (const Transfer::Leg& leg : of.postings) {
+    service::NamedPosting& posting = into.postings.emplace_back();
+    checks.that(leg.side <= Side::credit, "side: expected debit or credit");
+    checks.id("account", leg.account, posting.account);
+    if (!leg.ledger.empty()) checks.ledger(leg.ledger);
+    posting.side = leg.side;
+    posting.ledger.append(leg.ledger.empty() ? of.ledger : leg.ledger);
+    posting.amount = spell(leg.amount, posting.ledger, scales, checks);
+  }
+  for (const Fence& fence : of.guards) {
+    checks.lease(fence.lease).that(fence.token.term() != 0, "guard: expected the token of a lease");
+    into.guards.push_back({fence.lease, fence.token, fence.epoch});
+  }
+}
+
+}  // namespace
+
+Result<void> check_timeout(milliseconds timeout) {
+  return Checks().that(timeout.count() > 0, "timeout: expected at least 1 ms").result();
+}
+
+Result<void> check_options(const ClientOptions& options) {
+  Checks checks;
+  checks.that(options.level <= Level::durable, "level: expected memory, quorum or durable");
+  checks.within("queue", options.queue, 1, UINT32_MAX).within("sessions", options.sessions, 1, 64);
+  checks.that(options.directory.find('\0') == std::string::npos, "directory: expected no NUL byte");
+  return checks.also(check_timeout(options.timeout)).result();
+}
+
+Result<void> check_request(const AnyRequest& request) {
+  if (is_one_of<Transfer, Linked>(request)) {
+    AnyScale scales;
+    NamedRequests named;
+    return name_transfers(request, scales, named);
+  }
+  Checks checks;
+  std::visit(checks, request);
+  return checks.result();
+}
+
+Result<void> name_transfers(const AnyRequest& request, ScaleSource& scales, NamedRequests& into) {
+  CASBOOK_ASSERT(into.empty());
+  const bool is_list = is_one_of<Linked>(request);
+  const auto transfers = transfers_of(request);
+  size_t postings = 0;
+  for (const Transfer& transfer : transfers) postings += transfer.postings.size();
+  if (is_list && (transfers.empty() || transfers.size() > book::kLinkedPaymentsMax ||
+                  postings > kLinkedPostingsMax))
+    return base::bad_argument("transfers: expected 1 to 32, with at most 64 postings");
+  Checks checks;
+  for (size_t i = 0; i < transfers.size(); ++i) {
+    name_transfer(transfers[i], scales, into, checks);
+    if (is_list && checks.result())
+      checks.that(into[i].has_own_id(),
+                  "related: expected the hold's ID, because a linked void needs its own");
+    if (!checks.result())
+      return is_list ? service::at_member(checks.result().error(), i) : checks.result();
+  }
+  return {};
+}
+
+Result<AccountLimits> limits_of(const Bounds& bounds, uint32_t scale) {
+  Checks checks;
+  const auto units_of = [&](const std::optional<Money>& bound) -> std::optional<Amount> {
+    if (!bound) return std::nullopt;
+    if (const auto* const units = std::get_if<Amount>(&*bound)) return *units;
+    const auto parsed = parse_signed_amount(std::get<std::string>(*bound), scale);
+    if (parsed) return *parsed;
+    checks.also(parsed.error());
+    return std::nullopt;
+  };
+  const AccountLimits limits{units_of(bounds.min), units_of(bounds.max)};
+  return checks.result() ? Result(limits) : checks.result().error();
+}
+
+}  // namespace casbook::client

@@ -1,0 +1,43 @@
+// What the answers of both backends have in common.
+#pragma once
+
+#include "client/calls/backend.h"
+#include "support/words.h"
+
+namespace casbook::client {
+
+inline std::string printable(std::string_view bytes) {
+  return base::is_utf8(bytes) ? std::string(bytes) : as_utf8(bytes);
+}
+
+inline std::string format_page_cursor(Position next) {
+  return next == Position{} ? "" : std::to_string(next.value);
+}
+
+// Escapes all texts of the payment if one of them is not UTF-8, as the gateway does.
+inline void make_printable(PaymentView& payment) {
+  std::vector<std::string*> texts{&payment.id, &payment.related, &payment.reference,
+                                  &payment.counterparty};
+  for (PostingView& posting : payment.postings) {
+    texts.push_back(&posting.account);
+    posting.ledger = printable(posting.ledger);
+  }
+  for (Effect& effect : payment.effects) texts.push_back(&effect.account);
+  if (std::ranges::all_of(texts, [](const std::string* text) { return base::is_utf8(*text); }))
+    return;
+  for (std::string* const text : texts) *text = as_utf8(*text);
+}
+
+template <class T>
+Result<AnyAnswer> as_answer(Result<T> result) {
+  if (!result) return result.error();
+  return AnyAnswer(std::move(*result));
+}
+
+template <class T>
+Result<AnyAnswer> as_done(const Result<T>& result) {
+  if (!result) return result.error();
+  return AnyAnswer(Done{});
+}
+
+}  // namespace casbook::client

@@ -1,0 +1,66 @@
+#include <casbook/client.h>
+
+#include "client/calls/dispatcher.h"
+#include "client/calls/validation.h"
+#include "client/local/local_backend.h"
+#include "client/remote/remote_backend.h"
+
+namespace casbook::client {
+
+Result<Client> Client::open(std::string_view book, const ClientOptions& options) {
+  if (auto sound = check_options(options); !sound) return sound.error();
+  const bool is_url = book.find("://") != book.npos;
+  auto backend = is_url ? open_remote_backend(book, options) : open_local_backend(book, options);
+  if (!backend) return backend.error();
+  auto dispatcher = Dispatcher::start(std::move(*backend), options);
+  if (!dispatcher) return dispatcher.error();
+  return Client(std::move(*dispatcher));
+}
+
+Client::Client(std::unique_ptr<Dispatcher> dispatcher) : dispatcher_(std::move(dispatcher)) {}
+
+Client::Client(Client&&) noexcept = default;
+
+Client& Client::operator=(Client&& other) noexcept {
+  Client former(std::move(other));
+  dispatcher_.swap(former.dispatcher_);
+  return *this;
+}
+
+Client::~Client() {
+  // A forked child has no threads to join, and a mutex may be locked for good.
+  if (dispatcher_ && dispatcher_->is_forked())
+    (void)dispatcher_.release();  // NOLINT(bugprone-unused-return-value)
+}
+
+Resolved<AnyAnswer> Client::call(const AnyRequest& request, Timeout timeout,
+                                 const std::stop_token& stop) {
+  return dispatcher_->call(request, timeout, stop);
+}
+
+std::optional<Resolved<AnyAnswer>> Client::submit(const AnyRequest& request, uint64_t tag,
+                                                  Timeout timeout) {
+  return dispatcher_->submit(request, tag, timeout);
+}
+
+std::vector<Completed> Client::collect(std::chrono::milliseconds wait, size_t count_max) {
+  return dispatcher_->collect(wait, count_max);
+}
+
+int Client::descriptor() const { return dispatcher_->descriptor(); }
+
+void Client::cancel(uint64_t tag) { dispatcher_->cancel(tag); }
+
+void Client::close() { dispatcher_->close(); }
+
+HeldLease::HeldLease(std::shared_ptr<Holding> holding) : holding_(std::move(holding)) {
+  CASBOOK_ASSERT(holding_ != nullptr);
+}
+
+const Fence& HeldLease::fence() const { return holding_->fence(); }
+
+LeaseState HeldLease::state() const { return holding_->status().state; }
+
+std::chrono::nanoseconds HeldLease::remaining() const { return holding_->status().remaining; }
+
+}  // namespace casbook::client

@@ -1,0 +1,83 @@
+#include "client/local/attached_book.h"
+
+#include "client/calls/resolution.h"
+
+namespace casbook::client {
+
+AttachedBook::AttachedBook(std::string_view name, const ClientOptions& options)
+    : name_(name), directory_(options.directory), seats_(options.sessions) {
+  CASBOOK_ASSERT(!seats_.empty());
+}
+
+FilePtr AttachedBook::known_file() {
+  const std::lock_guard lock(mutex_);
+  return file_;
+}
+
+Result<FilePtr> AttachedBook::find_file() {
+  const std::lock_guard turn(attaching_);
+  if (is_closed_) return client_closed();
+  FilePtr file = known_file();
+  const auto followed = file ? BookAccess::core_of(file->named) : nullptr;
+  const bool is_same_book = followed && !followed->is_lost();
+  if (is_same_book && followed == file->core) return file;
+  auto named = is_same_book ? BookAccess::share(file->named) : Book::attach(name_, directory_);
+  if (!named) return named.error();
+  const auto core = BookAccess::core_of(*named);
+  file =
+      std::make_shared<AttachedFile>(AttachedFile{std::move(*named), core, BookAccess::pin(core)});
+  replace_file(file);
+  return file;
+}
+
+// An idle seat would keep the memory of the old file in use.
+void AttachedBook::replace_file(FilePtr next) {
+  {
+    const std::lock_guard lock(mutex_);
+    file_.swap(next);
+  }
+  for (Seat& seat : seats_) {
+    const std::lock_guard lock(seat.mutex);
+    seat.session.reset();
+    seat.file.reset();
+  }
+}
+
+Result<void> AttachedBook::open_session(Seat& seat, const FilePtr& file) {
+  if (!file || file != known_file()) return Code::book_moved;
+  auto session = file->book.open_session();
+  if (!session) return session.error();
+  seat.session = std::move(*session);
+  seat.file = file;
+  return {};
+}
+
+Result<AttachedBook::LockedSeat> AttachedBook::take_seat(const FilePtr& file) {
+  Error failure{Code::sessions_full};
+  // In a full book, another seat may have got the last session.
+  for (Seat& seat : seats_) {
+    std::unique_lock lock(seat.mutex);
+    const auto opened = seat.file == file ? Result<void>() : open_session(seat, file);
+    if (opened) return LockedSeat{std::move(lock), &seat};
+    failure = opened.error();
+  }
+  return failure;
+}
+
+std::optional<AttachedBook::LockedSeat> AttachedBook::try_take_seat() {
+  for (Seat& seat : seats_) {
+    std::unique_lock lock(seat.mutex, std::try_to_lock);
+    if (!lock) continue;
+    if (!seat.session && !open_session(seat, known_file())) break;
+    return LockedSeat{std::move(lock), &seat};
+  }
+  return std::nullopt;
+}
+
+void AttachedBook::close() {
+  const std::lock_guard turn(attaching_);
+  is_closed_ = true;
+  replace_file(nullptr);
+}
+
+}  // namespace casbook::client

@@ -1,0 +1,60 @@
+// A book of this host under its name, and the few sessions that the client has in it. Thread-safe.
+#pragma once
+
+#include <mutex>
+
+#include "api/session_impl.h"
+#include "client/calls/backend.h"
+
+namespace casbook::client {
+
+// One file of the book. An attempt resolves its names, commits and awaits its level in the same
+// file, so its handles and positions cannot come to mean something else.
+struct AttachedFile {
+  Book named;  // follows resizes and failovers, and owns the leases
+  std::shared_ptr<api::Core> core;
+  Book book;  // stays in this file, and neither waits nor forwards
+
+  bool must_forward() const { return core->forwards() && !api::check_leading(*core); }
+};
+using FilePtr = std::shared_ptr<AttachedFile>;
+
+class AttachedBook {
+ public:
+  // No thread waits for anything while it has locked a seat.
+  struct alignas(64) Seat {
+    std::mutex mutex;
+    FilePtr file;
+    std::optional<Session> session;  // in `file`
+  };
+  struct LockedSeat {
+    std::unique_lock<std::mutex> lock;
+    Seat* seat = nullptr;
+  };
+
+  AttachedBook(std::string_view name, const ClientOptions& options);
+
+  // Returns the file that has the name now, and attaches it if necessary. While a daemon builds the
+  // next file, that is still the old one. Errors: those of Book::attach().
+  Result<FilePtr> find_file();
+  // Errors: those of Book::open_session().
+  Result<LockedSeat> take_seat(const FilePtr& file);
+  // Returns a seat in the file that was found last, if one is free.
+  std::optional<LockedSeat> try_take_seat();
+  void close();
+
+ private:
+  FilePtr known_file();
+  void replace_file(FilePtr next);
+  Result<void> open_session(Seat& seat, const FilePtr& file);
+
+  const std::string name_;
+  const std::string directory_;
+  std::mutex attaching_;
+  bool is_closed_ = false;
+  std::mutex mutex_;  // of file_
+  FilePtr file_;
+  std::vector<Seat> seats_;
+};
+
+}  // namespace casbook::client

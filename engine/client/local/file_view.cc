@@ -1,0 +1,70 @@
+#include "client/local/file_view.h"
+
+namespace casbook::client {
+
+// A deposed leader may have openings that the cluster has dropped. Their indexes mean something
+// else to the new leader.
+template <class T>
+Result<T> FileView::if_settled(Result<T> found) const {
+  const api::Core& core = *file_.core;
+  if (found && is_forwarded_ && !api::is_opening_settled(core, api::opening_of(core, *found)))
+    return api::not_leader(core);
+  return found;
+}
+
+Result<uint32_t> FileView::find_scale(const std::string& ledger) {
+  const auto found = find_ledger(ledger);
+  return found ? Result((*found)->scale) : found.error();
+}
+
+Result<const LedgerInfo*> FileView::find_ledger(std::string_view name) {
+  if (first_ledger_ && first_ledger_->name == name) return &*first_ledger_;
+  auto found = if_settled(file_.core->accounts.find_ledger(name));
+  if (!found) return found.error();
+  return first_ledger_ ? &other_ledgers_.emplace_front(std::move(*found))
+                       : &first_ledger_.emplace(std::move(*found));
+}
+
+Result<Account> FileView::find_account(const service::NamedPosting& posting) {
+  const auto found = file_.core->accounts.find(posting.account);
+  if (!found) return Account{};
+  return is_forwarded_ ? if_settled(found) : *found;
+}
+
+Result<AccountInfo> FileView::describe_account(const std::string& id) {
+  const auto found = if_settled(file_.core->accounts.find(checked_account(id)));
+  if (found) return file_.core->accounts.info(*found);
+  const auto route = book().route(checked_account(id));
+  return route && !route->is_here ? Error{Code::slot_moved} : found.error();
+}
+
+Result<api::FoundPayment> FileView::find_payment(const api::PaymentSelector& selector) {
+  auto found = api::find_payment(*file_.core, *this, selector, book().lookup(selector.id));
+  if (is_postponed_) return Code::backpressure;
+  // The client waits for a restarting daemon, and does not answer without the record.
+  if (found && found->record_error && code_is_transient(found->record_error->code))
+    return *found->record_error;
+  return found;
+}
+
+Result<void> FileView::expect_history() {
+  if (!log::is_journaled(file_.core->store))
+    return base::error_of(Code::past_missing, "a book without a daemon has only its record ring");
+  is_postponed_ = search_time_.count() == 0;
+  return is_postponed_ ? Code::backpressure : Result<void>();
+}
+
+Result<LogRecord> FileView::fetch(const PaymentId& id, Position position) {
+  if (auto there = expect_history(); !there) return there.error();
+  return api::DaemonHistory(*file_.core, search_time_).fetch(id, position);
+}
+
+Result<api::FoundPayment> FileView::search(const PaymentId& id) {
+  const api::Core& core = *file_.core;
+  if (!log::is_journaled(core.store) && core.ids.age().peek_forgotten_horizon() == 0)
+    return Code::payment_missing;
+  if (auto there = expect_history(); !there) return there.error();
+  return api::DaemonHistory(core, search_time_).search(id);
+}
+
+}  // namespace casbook::client

@@ -1,0 +1,45 @@
+// Resolves names and finds payments in one file of a book, for one attempt.
+#pragma once
+
+#include <forward_list>
+
+#include "client/calls/validation.h"
+#include "client/local/attached_book.h"
+#include "service/requests/resolver.h"
+
+namespace casbook::client {
+
+class FileView final : public service::BookView, public ScaleSource, private api::HistorySource {
+ public:
+  // With a `search_time` of 0, the view never blocks, and is postponed if it needs the history.
+  FileView(const AttachedFile& file, bool is_forwarded, std::chrono::milliseconds search_time)
+      : file_(file), is_forwarded_(is_forwarded), search_time_(search_time) {}
+
+  const Book& book() const override { return file_.book; }
+  Result<uint32_t> find_scale(const std::string& ledger) override;
+  Result<const LedgerInfo*> find_ledger(std::string_view name) override;
+  Result<Account> find_account(const service::NamedPosting& posting) override;
+  // Errors: account_missing.
+  Result<AccountInfo> describe_account(const std::string& id);
+  Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override;
+  bool is_postponed() const override { return is_postponed_; }
+  bool must_see_related(const service::NamedRequest& request) const override {
+    return request.amount.has_value();
+  }
+
+ private:
+  template <class T>
+  Result<T> if_settled(Result<T> found) const;
+  Result<void> expect_history();
+  Result<LogRecord> fetch(const PaymentId& id, Position position) override;
+  Result<api::FoundPayment> search(const PaymentId& id) override;
+
+  const AttachedFile& file_;
+  const bool is_forwarded_;
+  const std::chrono::milliseconds search_time_;
+  bool is_postponed_ = false;
+  std::optional<LedgerInfo> first_ledger_;  // needs no allocation
+  std::forward_list<LedgerInfo> other_ledgers_;
+};
+
+}  // namespace casbook::client

@@ -1,0 +1,200 @@
+#include "client/local/local_reads.h"
+
+#include "api/history_client.h"
+#include "api/refusal.h"
+#include "client/calls/views.h"
+#include "log/log_reader.h"
+#include "service/requests/hold_page.h"
+
+namespace casbook::client {
+
+namespace {
+
+HoldView view_hold(const HoldInfo& hold, const AccountInfo& account) {
+  HoldView view{printable(hold.id.value.text()),
+                printable(account.id.value.text()),
+                printable(account.ledger),
+                account.scale,
+                hold.state,
+                hold.amount,
+                hold.captured,
+                hold.code,
+                hold.placed_ms,
+                hold.ended_ms};
+  if (hold.remaining) view.remaining = std::max(*hold.remaining, std::chrono::milliseconds(0));
+  return view;
+}
+
+// `lines` has the payment's effects, by the index of the account.
+Result<PaymentView> view_payment(const api::Core& core, const PaymentInfo& payment,
+                                 const std::map<uint32_t, const HistoryLine*>& lines) {
+  PaymentView view{
+      .id = payment.id.value.text(), .position = payment.position, .time_ms = payment.time_ms};
+  if (!payment.executed) view.refusal = payment.refusal;
+  if (payment.record_held) {
+    view.kind = payment.kind;
+    view.related = payment.related.value.text();
+    view.reference = payment.reference();
+    view.code = payment.code;
+    view.user_data = payment.user_data;
+    view.user = payment.user();
+    if (payment.counterparty.group != 0)
+      view.counterparty = payment.counterparty.account.value.text();
+  }
+  for (const Posting& posting : book::postings_of(payment)) {
+    const auto account = core.accounts.info(posting.account);
+    if (!account) return account.error();
+    view.postings.push_back(
+        {posting.side, account->id.value.text(), account->ledger, account->scale, posting.amount});
+  }
+  for (const auto& [index, line] : lines) {
+    const auto account = core.accounts.info({index, 0});
+    if (!account) return account.error();
+    view.effects.push_back({account->id.value.text(), account->scale, line->change,
+                            line->held_change, line->available_after, line->held_after});
+  }
+  make_printable(view);
+  return view;
+}
+
+// Most pages need few records, so the first request to the daemon is small.
+Result<void> sift_history(const api::Core& core, api::PaymentSieve& sieve, uint64_t last_lsn,
+                          std::chrono::milliseconds timeout) {
+  if (!log::is_journaled(core.store)) return api::records_after_cursor_missing();
+  if (timeout.count() == 0) return Code::backpressure;
+  for (uint64_t count = 256; !sieve.is_full() && sieve.last().lsn() < last_lsn;
+       count = std::min(4 * count, api::kRecordsInScanMax)) {
+    const auto reply =
+        api::ask_history(core,
+                         {.kind = api::HistoryKind::records,
+                          .position = sieve.last(),
+                          .count_max = std::min(count, last_lsn - sieve.last().lsn())},
+                         timeout);
+    if (!reply) return reply.error();
+    if (reply->records.empty()) return Code::wait_timeout;
+    auto read = api::read_reply(*reply, [&](const log::Record& record) {
+      if (!sieve.is_full()) sieve.take(record);
+    });
+    if (!read) return read;
+  }
+  return {};
+}
+
+Result<api::ScannedPayments> sift(const api::Core& core, api::PaymentSieve& sieve, Position end,
+                                  std::chrono::milliseconds timeout) {
+  const uint64_t last_lsn = std::min(end.lsn(), sieve.last().lsn() + api::kRecordsInScanMax);
+  Result<void> read = sieve.read_ring(last_lsn);
+  if (read && !sieve.is_full() && sieve.last().lsn() < last_lsn)
+    read = sift_history(core, sieve, last_lsn, timeout);
+  if (!read) return read.error();
+  api::ScannedPayments page = sieve.finish([&](std::span<const Account> accounts, Position at) {
+    auto held = api::ask_held(core, accounts, at, timeout);
+    if (!held && code_is_transient(held.error().code) && log::is_journaled(core.store))
+      read = held.error();
+    return held ? *held : api::HeldBalances{};
+  });
+  if (!read) return read.error();
+  return api::read_in<api::ScannedPayments>(core, std::move(page));
+}
+
+}  // namespace
+
+Result<AccountView> LocalReader::read(const ReadAccount& request) {
+  const auto info = view.describe_account(request.account);
+  const auto balance = info ? file.book.balance(info->account) : info.error();
+  if (!balance) return balance.error();
+  return AccountView{printable(info->id.value.text()),
+                     printable(info->ledger),
+                     info->scale,
+                     balance->available,
+                     balance->held,
+                     info->limits,
+                     info->code,
+                     info->frozen,
+                     info->closed,
+                     info->opened_ms};
+}
+
+Result<HoldView> LocalReader::read(const ReadHold& request) {
+  const auto hold = file.book.hold(checked_payment(request.id));
+  const auto account = hold ? file.book.account_info(hold->account) : hold.error();
+  if (!account) return account.error();
+  return view_hold(*hold, *account);
+}
+
+Result<HoldList> LocalReader::read(const ListHolds& request) {
+  const auto account = view.describe_account(request.account);
+  auto holds = account ? file.book.holds(account->account) : account.error();
+  if (!holds) return holds.error();
+  const service::HoldPage page =
+      service::cut_hold_page(std::move(*holds), checked_cursor(request.cursor), request.count);
+  HoldList list{.next = format_page_cursor(page.next)};
+  for (const HoldInfo& hold : page.holds) list.holds.push_back(view_hold(hold, *account));
+  return list;
+}
+
+Result<PaymentView> LocalReader::read(const FindPayment& request) {
+  const auto found = view.find_payment({checked_payment(request.id)});
+  if (!found) return found.error();
+  auto payment = view_payment(*file.core, found->payment, {});
+  if (!payment || payment->postings.empty()) return payment;
+  const auto refunded = file.book.refunded(found->payment);
+  if (!refunded && refunded.error().code != Code::payment_too_old) return refunded.error();
+  for (size_t i = 0; refunded && i < payment->postings.size(); ++i)
+    payment->postings[i].refunded = (*refunded)[i];
+  return payment;
+}
+
+Result<PaymentPage> LocalReader::read(const ReadStatement& request) {
+  const auto account = view.describe_account(request.account);
+  if (!account) return account.error();
+  if (!log::is_journaled(file.core->store))
+    return base::error_of(Code::past_missing, "a statement needs a book with a daemon");
+  const auto bound = [](int64_t time_ms) {
+    return time_ms != 0 ? std::optional(time_ms) : std::nullopt;
+  };
+  const auto lines = file.book.statement(
+      account->account, {bound(request.from_ms), bound(request.to_ms), request.newest_first,
+                         checked_cursor(request.cursor), request.count, search_time});
+  if (!lines) return lines.error();
+  PaymentPage page{.next = format_page_cursor(lines->next)};
+  for (const HistoryLine& line : lines->lines) {
+    auto payment = view_payment(*file.core, line.payment, {{account->account.index, &line}});
+    if (!payment) return payment.error();
+    page.payments.push_back(std::move(*payment));
+  }
+  return page;
+}
+
+Result<PaymentPage> LocalReader::follow(const FollowPayments& request, const std::string& cursor) {
+  const api::Core& core = *file.core;
+  const Position end = api::find_history_end(core.store);
+  const auto from = api::parse_follow_cursor(cursor).value_or(api::FollowCursor{end});
+  if (api::is_cursor_undone(core.store, from.position, from.incarnation, end))
+    return base::error_of(Code::undone, "the cursor is not in this book's history");
+  if (from.position.lsn() > end.lsn())
+    return base::error_of(Code::wait_timeout, "this host has not reached the cursor yet");
+  std::vector<uint32_t> followed;
+  for (const std::string& id : request.accounts) {
+    const auto account = view.describe_account(id);
+    if (!account) return account.error();
+    followed.push_back(account->account.index);
+  }
+  api::PaymentSieve sieve(core, from.position, request.count, [&](const AccountInfo& account) {
+    return followed.empty() || std::ranges::count(followed, account.account.index) != 0;
+  });
+  const auto found = sift(core, sieve, end, search_time);
+  if (!found) return found.error();
+  PaymentPage page{.next = api::format_follow_cursor(core.store, found->last)};
+  for (const api::ScannedPayment& scanned : found->payments) {
+    std::map<uint32_t, const HistoryLine*> lines;
+    for (const auto& [index, place] : scanned.lines)
+      lines[index] = &found->lines.at(index).at(place);
+    auto payment = view_payment(core, scanned.payment, lines);
+    if (!payment) return payment.error();
+    page.payments.emplace_back(std::move(*payment)).item = scanned.item;
+  }
+  return page;
+}
+
+}  // namespace casbook::client

@@ -1,0 +1,122 @@
+#include "client/remote/remote_leases.h"
+
+#include <unistd.h>
+
+#include <casbook/slots.h>
+
+#include "base/quiet_thread.h"
+#include "base/sleep.h"
+
+namespace casbook::client {
+
+GatewayRequest write_lock_command(const char* verb, const std::string& name, uint64_t owner,
+                                  std::chrono::milliseconds ttl) {
+  const std::string holder = "pid " + std::to_string(getpid()) + " " + std::to_string(owner);
+  GatewayRequest request{.words = {verb, name, holder, "ENTRY", "1"}, .slot = slot_of(name)};
+  if (ttl.count() != 0)
+    request.words.insert(request.words.end(), {"TTL", std::to_string(ttl.count())});
+  return request;
+}
+
+// The caller holds the mutex.
+LeaseStatus RemoteHolding::judge() {
+  const auto left = ttl_ - std::chrono::nanoseconds(base::boot_clock_ns() - confirmed_ns_);
+  if (!end_ && left.count() <= 0) end_ = LeaseState::expired;
+  if (end_) return {*end_};
+  return {left <= ttl_ / 2 ? LeaseState::in_doubt : LeaseState::held, {}, left};
+}
+
+LeaseStatus RemoteHolding::read_status() {
+  const std::lock_guard lock(mutex_);
+  return judge();
+}
+
+std::optional<int64_t> RemoteHolding::renewal_due_ns() {
+  const std::lock_guard lock(mutex_);
+  if (has_ended(judge().state)) return std::nullopt;
+  return confirmed_ns_ + ttl_.count() * base::kNsPerMs / 4;
+}
+
+void RemoteHolding::take_renewal(bool is_held, int64_t sent_ns) {
+  const std::lock_guard lock(mutex_);
+  if (has_ended(judge().state)) return;
+  confirmed_ns_ = sent_ns;
+  if (!is_held) end_ = LeaseState::revoked;
+}
+
+void RemoteHolding::stop() {
+  const std::lock_guard lock(mutex_);
+  if (!has_ended(judge().state)) end_ = LeaseState::released;
+}
+
+// A gateway that hangs must leave time for another within the default TTL.
+RemoteRenewals::RemoteRenewals(RemoteBook& book)
+    : stop_(book.stop().get_token()), line_(book, "best", std::chrono::seconds(2)) {}
+
+Result<void> RemoteRenewals::add(const std::shared_ptr<RemoteHolding>& lease) {
+  const std::lock_guard lock(mutex_);
+  leases_.push_back(lease);
+  if (lease->renewal_due_ns() < wake_ns_) {
+    wake_ns_ = 0;
+    added_.notify_one();
+  }
+  if (stop_.stop_requested() || thread_.joinable()) return {};
+  return base::start_quiet_thread(thread_, "casbook-renew", [this] { run(); });
+}
+
+void RemoteRenewals::join() {
+  CASBOOK_ASSERT(stop_.stop_requested());
+  std::unique_lock lock(mutex_);
+  std::thread thread = std::move(thread_);
+  lock.unlock();
+  if (thread.joinable()) thread.join();
+}
+
+// It also returns those that are nearly due, so that leases come to share their pipelines.
+RemoteRenewals::Leases RemoteRenewals::await_due() {
+  std::unique_lock lock(mutex_);
+  const int64_t now_ns = base::boot_clock_ns();
+  wake_ns_ = now_ns + 1000 * base::kNsPerMs;
+  Leases due;
+  std::erase_if(leases_, [&](const std::weak_ptr<RemoteHolding>& known) {
+    const auto lease = known.lock();
+    const auto due_ns = lease ? lease->renewal_due_ns() : std::nullopt;
+    if (!due_ns) return true;
+    if (*due_ns - lease->ttl().count() * base::kNsPerMs / 16 <= now_ns) due.push_back(lease);
+    wake_ns_ = std::min(wake_ns_, *due_ns);
+    return false;
+  });
+  if (wake_ns_ <= now_ns) return due;
+  due.clear();
+  added_.wait_for(lock, stop_, std::chrono::nanoseconds(wake_ns_ - now_ns),
+                  [this] { return wake_ns_ == 0; });
+  return due;
+}
+
+bool RemoteRenewals::try_renew(const Leases& leases) {
+  if (!line_.prepare()) return false;
+  std::vector<GatewayRequest> requests;
+  for (const auto& lease : leases)
+    requests.push_back(
+        write_lock_command("CASBOOK.RENEW", lease->fence().lease, lease->owner(), lease->ttl()));
+  const int64_t sent_ns = base::boot_clock_ns();
+  const auto replies = line_.gateways().attempt_all(requests);
+  bool has_all = true;
+  for (size_t i = 0; i < leases.size(); ++i) {
+    const Result<RespValue>& reply = replies[i].reply;
+    const bool is_answered = reply && reply->type == RespValue::Type::integer;
+    if (is_answered) leases[i]->take_renewal(reply->integer == 1, sent_ns);
+    has_all &= is_answered;
+  }
+  return has_all;
+}
+
+// It connects at once, because a login can take longer than a short TTL allows.
+void RemoteRenewals::run() {
+  (void)line_.prepare();
+  while (!stop_.stop_requested())
+    if (const Leases due = await_due(); !due.empty() && !try_renew(due))
+      base::sleep_ns(20 * base::kNsPerMs);
+}
+
+}  // namespace casbook::client

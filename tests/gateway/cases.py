@@ -89,6 +89,14 @@ class Case(Scene):
         self.addCleanup(wire.close)
         return wire
 
+    def start_real_redis(self) -> str:
+        """Returns the path of its socket."""
+        path = self.folder / "redis.sock"
+        server = scene.Process(self, "redis-server", "--port", 0, "--unixsocket", path, "--save", "",
+                               "--dir", self.folder)
+        server.expect("(?i)ready to accept")
+        return str(path)
+
     def assert_refused(self, answer: Any, pattern: str) -> None:
         self.assertIsInstance(answer, Refusal)
         self.assertRegex(answer, pattern)

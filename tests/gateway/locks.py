@@ -10,10 +10,7 @@ from scene import Process, until
 @needs("redis-server")
 class AsRedis(BookCase):
     def test_random_commands_get_the_answers_of_redis(self) -> None:
-        path = self.folder / "redis.sock"
-        Process(self, "redis-server", "--port", 0, "--unixsocket", path, "--save", "", "--dir",
-                self.folder).expect("(?i)ready to accept")
-        real = self.connect(str(path))
+        real = self.connect(self.start_real_redis())
         forms = ["SET K V", "SET K V W", "SET K V W W", "SET K V W EX T", "SET K V PX T W", "SETNX K V", "GET K",
                  "GETSET K V", "SETEX K T V", "PSETEX K T V", "DEL K K", "UNLINK K", "EXISTS K K", "EXPIRE K T",
                  "PEXPIRE K T", "PEXPIRE K T W", "PERSIST K", "TTL K", "PTTL K", "MGET K K", "MSET K V K V",

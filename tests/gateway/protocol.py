@@ -26,7 +26,7 @@ class Protocol(BookCase):
         self.assertEqual(self.redis("CLUSTER KEYSLOT a{123456789}b"), 0x31C3)
 
     def test_other_commands_are_refused_by_name(self) -> None:
-        for name in ("hset", "psubscribe", "incrby", "flushall", "wait"):
+        for name in ("hset", "ssubscribe", "incrby", "flushall", "wait"):
             self.assert_refused(self.redis(name, "a", "b"), f"^ERR unknown command '{name}'")
 
     def test_a_long_pipeline_is_answered_in_order_after_half_a_close(self) -> None:
@@ -45,8 +45,8 @@ class Protocol(BookCase):
 
     def test_any_words_get_exactly_one_answer(self) -> None:
         self.host.open_accounts()
-        left_out = "quit", "auth", "multi", "casbook.level", "select", "subscribe", "unsubscribe", "blpop"
-        names = [row[0] for row in self.redis("COMMAND") if row[0] not in left_out]
+        left_out = "quit", "auth", "multi", "casbook.level", "select", "blpop"
+        names = [row[0] for row in self.redis("COMMAND") if row[0] not in left_out and "subscribe" not in row[0]]
         words = ["", "\r\n", "k" * 200, 2**63, -2**63, *"0 1 -1 2 k alice EUR debit credit of amount ttl nx px get "
                  "guard level quorum count since info load slots ifeq".split()]
         draw = random.Random(1)

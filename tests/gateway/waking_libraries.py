@@ -161,7 +161,7 @@ class Imitated(BookCase):
             self.assertEqual(listener.input.peek(1)[:1], b">" if protocol == 3 else b"*")
             self.assertEqual(listener.read(), ["message", "jobs-channel", "jobs:1"])
             self.assertEqual(listener("PING"), "PONG" if protocol == 3 else ["pong", ""])
-            self.assertEqual("only SUBSCRIBE" in str(listener("GET k")), protocol == 2)
+            self.assertEqual("only (P)SUBSCRIBE" in str(listener("GET k")), protocol == 2)
             self.assertEqual([listener("UNSUBSCRIBE"), listener.read(), listener("GET k")],
                              [["unsubscribe", "jobs-channel", 1], ["unsubscribe", "other", 0], None])
 
@@ -187,7 +187,7 @@ class Imitated(BookCase):
         for request, error in (("HINCRBY h g 1", "one field"), ("LPUSH l e", "one element"),
                                ("BLPOP l m 1", "several keys"), ("BLPOP h 1", "^WRONGTYPE"), ("BLPOP l -1", "timeout"),
                                *((f"{name} a b c", f"unknown command '{name}'")
-                                 for name in ("HSET", "LINDEX", "DECRBY", "ZADD", "PSUBSCRIBE", "SSUBSCRIBE"))):
+                                 for name in ("HSET", "LINDEX", "DECRBY", "ZADD", "SSUBSCRIBE"))):
             self.assert_refused(self.redis(request), error)
 
 

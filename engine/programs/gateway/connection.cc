@@ -117,7 +117,7 @@ void Connection::check_standing() {
     return close();
   const uint64_t idle_max_ms =
       state_ == State::draining ? kDrainMs : service_.config.idle_max.count();
-  const bool is_listening = !client_.channels.empty() && !client_.is_dismissed;
+  const bool is_listening = client_.count_topics() != 0 && !client_.is_dismissed;
   if (!is_pending_ && !resume_ms_ && !is_listening && now_ms > active_ms_ + idle_max_ms)
     return close();
   if (client_.is_dismissed) join_agenda();
@@ -374,7 +374,7 @@ void Connection::count_memory() {
   const size_t bytes =
       (input_.empty() ? 0 : input_.capacity()) + answers_.memory_bytes() + transaction.queue_bytes +
       transaction.queue.capacity() * sizeof(decltype(transaction.queue)::value_type) +
-      client_.channels.size() * kSubscriptionBytes +
+      client_.count_topics() * kSubscriptionBytes +
       (client_.fetched && !input_.empty() ? client_.fetched->memory_bytes() : 0);
   service_.client_bytes += bytes - std::exchange(memory_bytes_, bytes);
 }

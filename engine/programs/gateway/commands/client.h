@@ -69,6 +69,7 @@ struct Client {
   Transaction transaction{};
   uint32_t database = 0;
   std::set<std::string, std::less<>> channels{};  // set by Channels
+  std::set<std::string, std::less<>> patterns{};  // set by Channels
   std::function<void(std::string_view message)> deliver{};
   std::function<void()> wake{};  // runs its postponed request in this or the next loop turn
   // When an outage began to hold up the requests that it has sent. They share one timeout.
@@ -135,7 +136,8 @@ struct Client {
     wait.reset();
     followed_to.reset();
   }
-  bool is_only_subscriber() const { return protocol == Protocol::resp2 && !channels.empty(); }
+  uint32_t count_topics() const { return static_cast<uint32_t>(channels.size() + patterns.size()); }
+  bool is_only_subscriber() const { return protocol == Protocol::resp2 && count_topics() != 0; }
   std::string lease_of(std::string_view key) const { return lease_name_of({database, key}); }
 };
 

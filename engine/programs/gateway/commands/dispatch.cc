@@ -19,8 +19,9 @@ Result<void> run_command(Call& call, const Command& command) {
   if (!call.client.user && !command.is(kBeforeLogin))
     return call.refuse_without_login("NOAUTH Authentication required.");
   if (call.client.is_only_subscriber() && !command.is(kWhileSubscribed))
-    return redis_error("ERR Can't execute '" + std::string(command.name) +
-                       "': only SUBSCRIBE / UNSUBSCRIBE / PING / QUIT are allowed in this context");
+    return redis_error(
+        "ERR Can't execute '" + std::string(command.name) +
+        "': only (P)SUBSCRIBE / (P)UNSUBSCRIBE / PING / QUIT are allowed in this context");
   // CASBOOK.* commands are admitted when they enter the book, after they have parsed TIMEOUT.
   if (call.client.has_rate() && !call.client.is_admitted && !command.name.starts_with("casbook.")) {
     auto admitted = command.is(kInStep) ? admit(call) : admit_without_refusal(call);

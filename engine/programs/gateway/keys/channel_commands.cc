@@ -1,12 +1,12 @@
-// PUBLISH, SUBSCRIBE and UNSUBSCRIBE, by which lock libraries wake their waiters.
+// PUBLISH and the subscriptions to its messages, by which lock libraries wake their waiters.
+#include "gateway/keys/channel_matcher.h"
 #include "gateway/keys/key_access.h"
 
 namespace casbook::gateway {
 
 namespace {
 
-constexpr size_t kChannelsOfClientMax = 1024;
-constexpr size_t kChannelBytesMax = 512;
+constexpr size_t kTopicsOfClientMax = 1024;
 // A library's message may have the key and the value of its lock, escaped for JSON.
 constexpr size_t kMessageBytesMax = 4096;
 constexpr size_t kMessagesOfStepMax = 16;
@@ -32,41 +32,44 @@ Result<void> run_publish(Call& call) {
   return answered(call.reply.integer(static_cast<int64_t>(count)));
 }
 
-void confirm_subscription(Call& call, std::string_view verb, std::string_view channel) {
-  call.reply.push(3).text(verb).text(channel).integer(std::ssize(call.client.channels));
-}
-
+template <TopicKind kKind>
 Result<void> run_subscribe(Call& call) {
-  const Words channels = call.words.subspan(1);
-  for (const std::string_view channel : channels) {
-    if (auto fits = check_channel(channel); !fits) return fits;
-    if (auto allowed = check_right_over_key(call.user(), Right::read, channel); !allowed)
+  const std::string_view verb = kKind == TopicKind::pattern ? "psubscribe" : "subscribe";
+  const Words topics = call.words.subspan(1);
+  for (const std::string_view topic : topics) {
+    if (auto fits = check_channel(topic); !fits) return fits;
+    if (auto allowed = check_right_over_key(call.user(), Right::read, topic); !allowed)
       return allowed;
   }
-  if (call.client.channels.size() + channels.size() > kChannelsOfClientMax)
-    return base::bad_argument("SUBSCRIBE: expected at most 1024 channels on one connection");
-  for (const std::string_view channel : channels) {
-    call.service.channels.subscribe(call.client, channel);
-    confirm_subscription(call, "subscribe", channel);
+  if (call.client.count_topics() + topics.size() > kTopicsOfClientMax)
+    return base::bad_argument("expected at most 1024 channels and patterns on one connection");
+  for (const std::string_view topic : topics) {
+    call.service.channels.subscribe(call.client, kKind, topic);
+    call.reply.push(3).text(verb).text(topic).integer(call.client.count_topics());
   }
   return {};
 }
 
+template <TopicKind kKind>
 Result<void> run_unsubscribe(Call& call) {
-  std::vector<std::string> channels(call.words.begin() + 1, call.words.end());
-  if (channels.empty()) channels.assign(call.client.channels.begin(), call.client.channels.end());
-  if (channels.empty()) return answered(call.reply.push(3).text("unsubscribe").nil().integer(0));
-  for (const std::string& channel : channels) {
-    call.service.channels.unsubscribe(call.client, channel);
-    confirm_subscription(call, "unsubscribe", channel);
+  const std::string_view verb = kKind == TopicKind::pattern ? "punsubscribe" : "unsubscribe";
+  const auto& subscribed = topics_of(call.client, kKind);
+  std::vector<std::string> topics(call.words.begin() + 1, call.words.end());
+  if (topics.empty()) topics.assign(subscribed.begin(), subscribed.end());
+  if (topics.empty()) call.reply.push(3).text(verb).nil().integer(call.client.count_topics());
+  for (const std::string& topic : topics) {
+    call.service.channels.unsubscribe(call.client, kKind, topic);
+    call.reply.push(3).text(verb).text(topic).integer(call.client.count_topics());
   }
   return {};
 }
 
 constexpr Command kChannelCommands[] = {
     {"publish", 3, run_publish, kWritesKeys},
-    {"subscribe", -2, run_subscribe, kWhileSubscribed},
-    {"unsubscribe", -1, run_unsubscribe, kWhileSubscribed},
+    {"subscribe", -2, run_subscribe<TopicKind::channel>, kWhileSubscribed},
+    {"unsubscribe", -1, run_unsubscribe<TopicKind::channel>, kWhileSubscribed},
+    {"psubscribe", -2, run_subscribe<TopicKind::pattern>, kWhileSubscribed},
+    {"punsubscribe", -1, run_unsubscribe<TopicKind::pattern>, kWhileSubscribed},
 };
 
 }  // namespace

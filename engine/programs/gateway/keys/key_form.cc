@@ -31,8 +31,8 @@ constexpr size_t kDerivedKeyBytesMax = kKeyBytesMax + 128;
 
 constexpr std::string_view kPythonSignalPrefix = "lock-signal:";
 constexpr std::string_view kRedissonLatchPrefix = "redisson_unlock_latch:";
-constexpr std::string_view kRedissonPrefixes[] = {
-    kRedissonLatchPrefix, "redisson_lock_token:", "redisson_lock__channel:"};
+constexpr std::string_view kRedissonPrefixes[] = {kRedissonLatchPrefix, kRedissonCounterPrefix,
+                                                  "redisson_lock__channel:"};
 
 // Returns the lowest number that is a hash tag of the slot.
 uint32_t find_tag_of_slot(uint32_t slot) {
@@ -49,6 +49,10 @@ uint32_t find_tag_of_slot(uint32_t slot) {
   return tags[slot];
 }
 
+std::string make_slot_prefix(std::string_view key) {
+  return std::string(kDigestPrefix) + "{" + std::to_string(find_tag_of_slot(slot_of(key))) + "}";
+}
+
 std::string make_digest_name(KeyName name) {
   const std::string message = static_cast<char>(name.database) + std::string(name.key);
   std::array<unsigned char, kKeyDigestBytes> digest{};
@@ -58,8 +62,7 @@ std::string make_digest_name(KeyName name) {
   constexpr int kVariant = sodium_base64_VARIANT_URLSAFE_NO_PADDING;
   std::array<char, 2 * kKeyDigestBytes> text{};
   sodium_bin2base64(text.data(), text.size(), digest.data(), digest.size(), kVariant);
-  return std::string(kDigestPrefix) + "{" + std::to_string(find_tag_of_slot(slot_of(name.key))) +
-         "}" + text.data();
+  return make_slot_prefix(name.key) + text.data();
 }
 
 std::string name_companion(std::string_view lease, char suffix) {
@@ -145,6 +148,8 @@ std::string name_part(std::string_view lease, size_t part) {
 }
 
 std::string name_count(std::string_view lease) { return name_companion(lease, 'n'); }
+
+std::string name_marks(std::string_view key) { return make_slot_prefix(key) + "counters.m"; }
 
 bool is_part_or_count(std::string_view lease) {
   return lease.starts_with(kDigestPrefix) && lease[lease.size() - 2] == '.';

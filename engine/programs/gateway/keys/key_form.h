@@ -44,12 +44,18 @@ Result<void> check_value(std::string_view value);
 std::optional<std::string> find_lock_of(std::string_view name);
 // Returns whether a library writes this key when it releases a lock, and can do without it.
 bool is_release_signal(std::string_view key);
+constexpr std::string_view kRedissonCounterPrefix = "redisson_lock_token:";
+inline bool is_redisson_counter(std::string_view key) {
+  return key.starts_with(kRedissonCounterPrefix);
+}
 
 bool is_own_lease_name(KeyName name);
 std::string lease_name_of(KeyName name);
 // These return the names of the leases that belong to the key's own lease. Parts count from 1.
 std::string name_part(std::string_view lease, size_t part);
 std::string name_count(std::string_view lease);
+// Returns the name of the lease with the CounterMarks of the key's slot. It has the form of a part.
+std::string name_marks(std::string_view key);
 bool is_part_or_count(std::string_view lease);
 
 bool is_encoded(std::string_view stored);

@@ -2,6 +2,7 @@
 
 #include "gateway/cluster/forwarding.h"
 #include "gateway/cluster/routing.h"
+#include "gateway/keys/counters.h"
 #include "gateway/keys/key_access.h"
 #include "gateway/keys/split_script.h"
 #include "gateway/limits/holdings.h"
@@ -165,6 +166,7 @@ Result<void> run_work(Call& call, const std::function<Result<void>(Call&)>& work
   call.step = &keys;
   call.changes = &changes.emplace(call.client);
   auto done = work(call);
+  if (done) bind_counters(call);
   call.step = nullptr;
   call.changes = nullptr;
   if (!keys.outcome()) done = keys.outcome();

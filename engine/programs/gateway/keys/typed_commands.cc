@@ -3,6 +3,7 @@
 #include <charconv>
 #include <cmath>
 
+#include "gateway/keys/counters.h"
 #include "gateway/keys/key_access.h"
 #include "gateway/keys/steps.h"
 #include "gateway/locks/waiting.h"
@@ -71,8 +72,13 @@ Result<void> run_count(Call& call) {
   const auto before = view->held ? parse_redis_integer(view->value) : int64_t{0};
   const auto after = before ? add_checked(*before, Increment) : before;
   if (!after) return after.error();
-  grant_key(call, key, KeyType::string, std::to_string(*after), time_left(*view));
-  return answered(call.reply.integer(*after));
+  int64_t number = *after;
+  if constexpr (Increment > 0)
+    number = issue_number(call, key, *view, number);
+  else
+    grant_key(call, key, KeyType::string, std::to_string(number), time_left(*view));
+  std::erase(call.changes->granted_keys, key);
+  return answered(call.reply.integer(number));
 }
 
 Result<void> run_lpush(Call& call) {

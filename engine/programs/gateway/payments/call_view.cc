@@ -3,6 +3,7 @@
 #include "crossing/order.h"
 #include "gateway/cluster/forwarding.h"
 #include "gateway/cluster/routing.h"
+#include "gateway/keys/counters.h"
 #include "gateway/keys/key_access.h"
 #include "gateway/limits/holdings.h"
 #include "gateway/payments/disclosure.h"
@@ -12,13 +13,6 @@
 namespace casbook::gateway {
 
 namespace {
-
-// A number is short, so the key's own lease has all of it.
-bool has_counter_value(const LeaseInfo& holder, std::string_view number) {
-  if (!is_encoded(holder.value)) return holder.value == number;
-  const auto read_nothing = [](const std::string&) { return std::string(); };
-  return decode_key(holder.name, holder.value, false, read_nothing).value == number;
-}
 
 // Returns whether this host has a payment for which the ID will stand for ever. A follower then
 // need not catch up to refund it, because the leader checks everything else.
@@ -36,7 +30,11 @@ bool has_final_payment(const BookFile& file, const PaymentId& id) {
 Result<void> CallView::resolve_names(NamedRequest& request) {
   CASBOOK_ASSERT(call_.file);
   if (auto resolved = resolve_postings(request, *this); !resolved) return resolved;
+  counters_of_locks_.clear();
   if (auto resolved = resolve_guards(request, *this); !resolved) return resolved;
+  // The lock is the fence. Its counter adds only the case of a new number for another lock.
+  for (const Lease& counter : counters_of_locks_)
+    if (request.payment.guard_count() < kPaymentGuardsMax) request.payment.guard(counter);
   // Such a lock might move to another group, and have another holder there, before the commit.
   for (const service::NamedGuard& guard : request.guards)
     if (call_.slot && slot_of(guard.lease) != *call_.slot)
@@ -92,17 +90,28 @@ Result<Account> CallView::find_account(const NamedPosting& posting) {
 Result<service::FoundGuard> CallView::find_guard(const service::NamedGuard& guard) {
   if (!has_right_over_key(call_.user(), Right::read, guard.lease))
     return call_.user().lacks(Right::lease, guard.lease);
+  if (!guard.token) return find_counter_guard(guard);
   // A position of another group is no token here, though it may be the same number.
   const bool is_of_this_group = guard.epoch == epoch_of_key(call_.service, guard.lease);
-  Lease stale{.token = guard.token && is_of_this_group ? *guard.token : service::kTokenOfNoLease};
+  Lease stale{.token = is_of_this_group ? *guard.token : service::kTokenOfNoLease};
   for (const LeaseInfo& holder : book().lease_holders(call_.client.lease_of(guard.lease))) {
-    if (guard.token ? holder.lease.token == guard.token && is_of_this_group
-                    : has_counter_value(holder, guard.counter))
+    if (holder.lease.token == guard.token && is_of_this_group)
       return service::FoundGuard{holder.lease, true};
     stale.place = holder.lease.place;
   }
   if (auto current = catch_up(call_); !current) return current.error();
   return service::FoundGuard{stale};
+}
+
+Result<service::FoundGuard> CallView::find_counter_guard(const service::NamedGuard& guard) {
+  const CounterFence fence = find_counter_fence(call_, guard.lease, guard.counter);
+  const Lease lease = fence.lock.value_or(fence.counter);
+  if (fence.is_current) {
+    if (fence.lock) counters_of_locks_.push_back(fence.counter);
+    return service::FoundGuard{lease, true};
+  }
+  if (auto current = catch_up(call_); !current) return current.error();
+  return service::FoundGuard{{.place = lease.place, .token = service::kTokenOfNoLease}};
 }
 
 Result<bool> CallView::check_hold(const HoldInfo& hold) {

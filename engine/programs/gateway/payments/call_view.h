@@ -35,7 +35,10 @@ class CallView final : public service::BookView {
                               bool is_retry) override;
   Result<void> check_balancing(const NamedRequest& request) override;
 
+  Result<service::FoundGuard> find_counter_guard(const service::NamedGuard& guard);
+
   Call& call_;
+  std::vector<Lease> counters_of_locks_;  // of the request whose guards are being resolved
   std::optional<Result<Receipt>> first_answer_;
 };
 

@@ -1,14 +1,15 @@
-"""The payment services of tests/examples and the client of engine/docs/gateway.md, across a failover."""
+"""The example services and the client of engine/docs/gateway.md, across failures."""
 import contextlib
 import http.client
 import importlib.util
 import json
 import os
+import signal
 import sys
 import unittest
 from typing import Any
 
-from cases import HERE, WITH_CLIENTS, GroupCase, needs_new_redis_py, needs_node
+from cases import HERE, WITH_CLIENTS, BookCase, GroupCase, needs_new_redis_py, needs_node
 from harness.wire import fields
 from manual import read_blocks
 from scene import PATIENCE, Process
@@ -57,6 +58,59 @@ class PythonService(GroupCase):
 class NodeService(GroupCase):
     def test_pays_once(self) -> None:
         check_service(self, "node", HERE / "../examples/payment_service.js")
+
+
+@needs_node
+class NodeCardService(BookCase):
+    is_served = has_accounts = True
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.host.casbook("account open b fees --ledger EUR")
+
+    def start(self, scenario: str) -> Process:
+        return Process(self, "node", HERE / "card_customers.js", scenario, self.host.gateway.endpoint,
+                       env=WITH_CLIENTS, cwd=self.folder)
+
+    def expect_success(self, customers: Process) -> None:
+        self.assertEqual(customers.wait(PATIENCE), 0, customers.said())
+
+    def restart_gateway(self) -> None:
+        self.host.gateway.end()
+        self.host.start_gateway(listen=self.host.gateway_endpoint)
+
+    def restart_daemon(self) -> None:
+        self.host.daemon.end()
+        self.host.start()
+
+    def reboot(self) -> None:
+        self.host.kill()
+        self.host.reboot()
+        self.restart_gateway()
+
+    def test_totals_are_exact_after_kills(self) -> None:
+        self.restart_gateway()  # on the host's own address, where no other test can take the port
+        customers = self.start("crowd")
+        customers.expect("round done", 100)
+        for fault in self.restart_gateway, self.restart_daemon, self.reboot:
+            fault()
+            customers.expect("round done", customers.count("round done") + 200)
+        (self.folder / "stop").touch()
+        self.expect_success(customers)
+        rounds = customers.count("round done")
+        for account, change in ("bank", -50), ("shop", 49), ("fees", 1), ("alice", 0):
+            balance = self.host.ask_one(f"balance b {account}")
+            self.assertEqual((balance["available"], balance["held"]), (f"{change * rounds}.00", "0.00"))
+
+    def test_only_a_refusal_that_settles_the_id_is_a_decline(self) -> None:
+        self.expect_success(self.start("refusals"))
+
+    def test_a_call_without_a_reply_is_unresolved_at_its_deadline(self) -> None:
+        self.host.daemon.pause()
+        self.expect_success(self.start("deadline"))
+        self.host.daemon.send_signal(signal.SIGCONT)
+        self.gateway.end()
+        self.expect_success(self.start("deadline"))
 
 
 def check_manuals_client(case: GroupCase, env: dict[str, str]) -> None:

@@ -172,8 +172,9 @@ struct ReadStatement {
   bool newest_first = false;
 };
 
-// Reads the durable payments after a cursor, in the order of the log. The first cursor is "now", or
-// "0" for the book's beginning. The page is empty if no payment arrives within `wait`.
+// Reads the durable payments after a cursor, in the order of the log. The cursor "0" is the book's
+// beginning, and "now" returns only the present cursor, at once. Any other page is empty if no
+// payment arrives within `wait`.
 // Errors: undone if a restore has dropped the cursor; past_missing.
 struct FollowPayments {
   using Answer = PaymentPage;

@@ -29,8 +29,14 @@ std::chrono::milliseconds wait_of(const AnyRequest& request) {
 // No request of a batch ends before the whole batch has been attempted.
 size_t batch_size_of(Stage stage) {
   if (stage == Stage::levels) return SIZE_MAX;
-  if (stage == Stage::statements) return 1;
-  return stage == Stage::searches ? 16 : 1024;
+  return stage == Stage::statements || stage == Stage::searches ? 1 : 1024;
+}
+
+// Returns when the next waiter may take a released lease. For a tenth of the time, the lease stays
+// free for longer than the pause of other clients, whose waiters would otherwise starve.
+int64_t find_handover_ns(int64_t now_ns) {
+  constexpr int64_t kYieldNs = kPollPauseNsMax * 5 / 4;
+  return now_ns % (10 * kYieldNs) < kYieldNs ? now_ns + kYieldNs : now_ns;
 }
 
 size_t hash_id(const Transfer& transfer) {
@@ -79,7 +85,10 @@ bool Agenda::settle(const RequestPtr& request, int64_t now_ns) {
   if (request->open_) discard_expired_grant(*request);
   const Try& last = request->last;
   if (!request->open_) {
-    keep_lease(last);
+    for (const Transfer& transfer : transfers_of(request->request))
+      if (request->stage_ != Stage::levels)
+        still_running_.erase(still_running_.find(hash_id(transfer)));
+    drop_attempt(*request);
     if (releases_all_) sweep(now_ns);
   } else if (last.end == Try::End::handed_on) {
     if (last.next == Stage::levels) request->obstacle_.reset();
@@ -92,7 +101,7 @@ bool Agenda::settle(const RequestPtr& request, int64_t now_ns) {
     request->slow_searches += last.result.error().code == Code::wait_timeout;
     pause(request, kRetryPauseNsMax, now_ns);
   } else if (!try_wait_on(request, now_ns)) {
-    conclude(request);
+    conclude(request, now_ns);
     return true;
   }
   return false;
@@ -118,7 +127,8 @@ bool Agenda::try_wait_on(const RequestPtr& request, int64_t now_ns) {
   const Result<AnyAnswer>& result = request->last.result;
   if (result && is_one_of<FollowPayments>(request->request)) {
     const auto& page = std::get<PaymentPage>(*result);
-    if (!page.payments.empty()) return false;
+    // The caller needs its first cursor at once, or a failure would make it skip payments.
+    if (!page.payments.empty() || request->cursor == "now") return false;
     const int64_t halfway_ns = std::midpoint(request->wait_until_ns_, request->deadline_ns_);
     if (is_long_scan(std::exchange(request->cursor, page.next), page.next) && now_ns < halfway_ns) {
       make_ready(request, Stage::following);
@@ -133,7 +143,7 @@ bool Agenda::try_wait_on(const RequestPtr& request, int64_t now_ns) {
   return true;
 }
 
-void Agenda::conclude(const RequestPtr& request) {
+void Agenda::conclude(const RequestPtr& request, int64_t now_ns) {
   Try& last = request->last;
   const bool is_remembered = !last.result && is_in_remembered_doubt(request->request);
   const Resolution resolution =
@@ -142,16 +152,18 @@ void Agenda::conclude(const RequestPtr& request) {
     remember_doubt(request->request);
   keep_lease(last);
   if (const auto* const release = std::get_if<ReleaseLease>(&request->request))
-    wake_line(release->lease.fence().lease);
+    wake_line(release->lease.fence().lease, find_handover_ns(now_ns));
   end(request, {std::exchange(last.result, Code::outcome_unknown), resolution});
 }
 
 void Agenda::abandon(const RequestPtr& request, Error error) {
   if (!request->open_) return;
-  if (request->settled_doubt_ == Doubt::may_run_yet ||
-      (request->is_running_ && request->stage_ != Stage::levels))
-    remember_doubt(request->request);
-  if (!request->is_running_) keep_lease(request->last);
+  if (request->settled_doubt_ == Doubt::may_run_yet) remember_doubt(request->request);
+  if (!request->is_running_)
+    drop_attempt(*request);
+  else if (request->stage_ != Stage::levels)
+    for (const Transfer& transfer : transfers_of(request->request))
+      still_running_.insert(hash_id(transfer));
   // A caller that does not wait for its release still wants it.
   if (const auto* const release = std::get_if<ReleaseLease>(&request->request);
       release && (request->tag || request->bell))
@@ -171,7 +183,7 @@ void Agenda::end(const RequestPtr& request, Resolved<AnyAnswer> outcome) {
     if (line->second.empty())
       lines_.erase(line);
     else if (was_first)
-      wake_line(line->first);
+      wake_line(line->first, 0);
   }
   open_.erase(*std::exchange(request->open_, std::nullopt));
 }
@@ -210,12 +222,12 @@ bool Agenda::must_wait_in_line(const OpenRequest& request, int64_t now_ns) const
   return lines_.at(std::get<AcquireLease>(request.request).name).front().get() != &request;
 }
 
-void Agenda::wake_line(const std::string& lease) {
+void Agenda::wake_line(const std::string& lease, int64_t due_ns) {
   const auto line = lines_.find(lease);
   if (line == lines_.end() || !line->second.front()->paused_) return;
   const RequestPtr& first = line->second.front();
   unpause(*first);
-  make_ready(first, Stage::leases);
+  pause_until(first, std::min(due_ns, first->wait_until_ns_));
 }
 
 std::vector<RequestPtr> Agenda::take(Stage stage, int64_t now_ns) {
@@ -300,6 +312,12 @@ std::vector<HeldLease> Agenda::list_releasing() const {
   return leases;
 }
 
+// No caller will learn the attempt's result.
+void Agenda::drop_attempt(OpenRequest& request) {
+  if (request.doubt == Doubt::may_run_yet) remember_doubt(request.request);
+  keep_lease(std::exchange(request.last, {}));
+}
+
 void Agenda::keep_lease(const Try& attempt) {
   const HeldLease* const lease =
       attempt.result ? std::get_if<HeldLease>(&*attempt.result) : nullptr;
@@ -319,10 +337,11 @@ void Agenda::remember_doubt(const AnyRequest& request) {
 }
 
 bool Agenda::is_in_remembered_doubt(const AnyRequest& request) const {
-  return !doubted_.empty() &&
-         std::ranges::any_of(transfers_of(request), [this](const Transfer& one) {
-           return doubted_.contains(hash_id(one));
-         });
+  if (doubted_.empty() && still_running_.empty()) return false;
+  return std::ranges::any_of(transfers_of(request), [this](const Transfer& one) {
+    const size_t hash = hash_id(one);
+    return doubted_.contains(hash) || still_running_.contains(hash);
+  });
 }
 
 }  // namespace casbook::client

@@ -4,7 +4,7 @@
 //   admit() --> running --settle()--> ready or paused --take()--> running
 //                  '---------------------'----> ended, by an answer, its deadline or a cancellation
 //
-//  1. Each request ends exactly once, also while an attempt is running. No attempt begins later.
+//  1. Each request ends exactly once, also while an attempt is running. It is not taken again.
 //  2. The Errand of a running request belongs to the thread that has taken it.
 //  3. Of the waiters for one lease, only the first makes attempts until its wait is over.
 //  4. Every lease that an attempt has returned is released when no handle to it is left.
@@ -87,14 +87,15 @@ class Agenda {
   void pause(const RequestPtr& request, int64_t pause_ns_max, int64_t now_ns);
   void unpause(OpenRequest& request);
   bool must_wait_in_line(const OpenRequest& request, int64_t now_ns) const;
-  void wake_line(const std::string& lease);
+  void wake_line(const std::string& lease, int64_t due_ns);
   void discard_expired_grant(OpenRequest& request);
   bool try_wait_on(const RequestPtr& request, int64_t now_ns);
-  void conclude(const RequestPtr& request);
+  void conclude(const RequestPtr& request, int64_t now_ns);
   void abandon(const RequestPtr& request, Error error);
   void end(const RequestPtr& request, Resolved<AnyAnswer> outcome);
   void cancel_callers();
   static Error explain_timeout(const OpenRequest& request);
+  void drop_attempt(OpenRequest& request);
   void keep_lease(const Try& attempt);
   void remember_doubt(const AnyRequest& request);
   bool is_in_remembered_doubt(const AnyRequest& request) const;
@@ -109,6 +110,8 @@ class Agenda {
   // The hashes of the latest IDs that ended unresolved while an attempt could still be under way.
   std::unordered_set<size_t> doubted_;
   std::deque<size_t> doubted_in_order_;
+  std::unordered_multiset<size_t>
+      still_running_;  // The same, until the running attempt is settled.
   int64_t next_sweep_ns_ = kNever;
   std::vector<RequestPtr> ended_;
   std::bitset<kStageCount> news_;

@@ -76,6 +76,7 @@ Result<std::unique_ptr<Dispatcher>> Dispatcher::start(std::unique_ptr<Backend> b
 // nothing, and begins again.
 Dispatcher::Ended Dispatcher::try_end_at_once(const AnyRequest& request, Timeout timeout) {
   if (is_forked()) return unresolved({Code::forked});
+  if (is_closed()) return unresolved(client_closed());
   if (timeout)
     if (auto sound = check_timeout(*timeout); !sound) return unresolved(sound.error());
   const auto* const release = std::get_if<ReleaseLease>(&request);
@@ -104,7 +105,7 @@ void Dispatcher::make_first_attempt(OpenRequest& request) {
 
 Dispatcher::Ended Dispatcher::begin(const RequestPtr& request) {
   Lock lock(mutex_);
-  if (is_closed_) return unresolved(client_closed());
+  if (is_closed()) return unresolved(client_closed());
   // A lease whose release were refused would be renewed for ever.
   if (request->tag && uncollected_ >= options_.queue && !is_one_of<ReleaseLease>(request->request))
     return unresolved(base::error_of(Code::backpressure, "the client's queue is full"));
@@ -154,7 +155,7 @@ std::vector<Completed> Dispatcher::collect(std::chrono::milliseconds wait, size_
   Lock lock(mutex_);
   if (wait.count() > 0)
     has_ended_.wait_for(lock, std::min(wait, kLeaseTtlMax),
-                        [this] { return !completed_.empty() || is_closed_; });
+                        [this] { return !completed_.empty() || is_closed(); });
   std::vector<Completed> outcomes;
   outcomes.reserve(std::min(count_max, completed_.size()));
   const auto end =
@@ -163,7 +164,7 @@ std::vector<Completed> Dispatcher::collect(std::chrono::milliseconds wait, size_
                                       std::move_iterator(end));
   completed_.erase(completed_.begin(), end);
   uncollected_ -= taken.size();
-  if (eventfd_t count = 0; !taken.empty() && completed_.empty() && !is_closed_)
+  if (eventfd_t count = 0; !taken.empty() && completed_.empty() && !is_closed())
     eventfd_read(event_.fd(), &count);
   lock.unlock();
   for (const RequestPtr& request : taken)
@@ -195,7 +196,7 @@ void Dispatcher::publish(Lock& lock) {
     timer_wake_ns_ = 0;
     timer_.has_work.notify_one();
   }
-  const bool must_notify = is_collectable || is_closed_;
+  const bool must_notify = is_collectable || is_closed();
   lock.unlock();
   if (must_notify) has_ended_.notify_all();
   for (size_t i = 0; i < kStageCount && news.any(); ++i)
@@ -242,7 +243,8 @@ void Dispatcher::close() {
   if (is_forked()) return;
   const std::lock_guard turn(closing_);
   Lock lock(mutex_);
-  if (std::exchange(is_closed_, true)) return;
+  if (is_closed()) return;
+  is_closed_.store_relaxed(true);
   eventfd_write(event_.fd(), 1);
   agenda_.close(base::monotonic_ns());
   publish(lock);

@@ -9,6 +9,7 @@
 #include <thread>
 
 #include "arena/os_file.h"
+#include "base/atomic.h"
 #include "client/calls/agenda.h"
 
 namespace casbook::client {
@@ -38,6 +39,8 @@ class Dispatcher {
 
   Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& options);
 
+  // Relaxed: without the mutex, a stale value only lets a concurrent request through.
+  bool is_closed() const { return is_closed_.load_relaxed(); }
   Ended try_end_at_once(const AnyRequest& request, Timeout timeout);
   RequestPtr make_request(const AnyRequest& request, Timeout timeout) const;
   Ended begin(const RequestPtr& request);
@@ -62,7 +65,7 @@ class Dispatcher {
   std::deque<RequestPtr> completed_;
   std::condition_variable has_ended_;
   size_t uncollected_ = 0;
-  bool is_closed_ = false;
+  base::PrivateAtomic<bool> is_closed_{};
   bool must_stop_ = false;
 };
 

@@ -14,6 +14,11 @@ inline std::string format_page_cursor(Position next) {
   return next == Position{} ? "" : std::to_string(next.value);
 }
 
+// An empty page from such a host would hide payments from a subscriber.
+inline Error host_is_stale() {
+  return base::error_of(Code::not_leader, "the host has lost contact with its cluster");
+}
+
 // Escapes all texts of the payment if one of them is not UTF-8, as the gateway does.
 inline void make_printable(PaymentView& payment) {
   std::vector<std::string*> texts{&payment.id, &payment.related, &payment.reference,

@@ -1,5 +1,6 @@
 #include "client/local/local_backend.h"
 
+#include "api/history_client.h"
 #include "base/sleep.h"
 #include "client/calls/resolution.h"
 #include "client/local/local_round.h"
@@ -39,13 +40,17 @@ class LocalBackend final : public Backend {
 
   Try attempt_at_once(const AnyRequest& request, Errand* errand) override;
   void attempt(Stage stage, Errands errands) override;
-  void close() override { attached_.close(); }
+  void close() override {
+    stop_.request_stop();
+    attached_.close();
+  }
 
  private:
   Result<void> await_level(const Errand& errand, std::chrono::milliseconds timeout) const;
   void await_levels(Errands errands) const;
 
   const Level level_;
+  std::stop_source stop_;
   AttachedBook attached_;
   std::array<api::Caller, kStageCount> callers_;
 };
@@ -82,6 +87,7 @@ void LocalBackend::attempt(Stage stage, Errands errands) {
     for (Errand* const errand : errands) errand->last = Try::failure(file.error());
     return;
   }
+  api::stop_searches_with(stop_.get_token());
   const RoundSetting setting{*this, attached_, *file, level_, stage, must_be_current};
   LocalRound(setting, callers_[static_cast<size_t>(stage)]).run(errands);
 }

@@ -185,6 +185,8 @@ Result<PaymentPage> LocalReader::follow(const FollowPayments& request, const std
   });
   const auto found = sift(core, sieve, end, search_time);
   if (!found) return found.error();
+  if (found->payments.empty() && found->last == end && file.book.staleness())
+    return host_is_stale();
   PaymentPage page{.next = api::format_follow_cursor(core.store, found->last)};
   for (const api::ScannedPayment& scanned : found->payments) {
     std::map<uint32_t, const HistoryLine*> lines;

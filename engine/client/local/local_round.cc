@@ -1,6 +1,7 @@
 #include "client/local/local_round.h"
 
 #include "base/random_word.h"
+#include "book/accounts/slot_table.h"
 #include "client/calls/resolution.h"
 #include "client/calls/views.h"
 #include "client/local/local_holding.h"
@@ -132,8 +133,6 @@ void LocalRound::start_transfer(Errand& errand) {
   } else if (const auto call = transfer->forward(caller_, forwarding_of(errand))) {
     forwarded_.push_back(
         {&errand, *call, [transfer](const auto& done) { return transfer->read(done); }});
-    // The next search must not use up this call's time.
-    if (setting_.stage == Stage::searches) caller_.await(BookAccess::impl_of(file_.named), **call);
   } else {
     finish(errand, call.error());
   }
@@ -198,6 +197,11 @@ void LocalRound::start(const ReopenAccount& request, Errand& errand) {
 // The lease is renewed from its grant on, because the wait for its level can outlast its TTL.
 void LocalRound::start(const AcquireLease& request, Errand& errand) {
   const api::Core& core = *file_.core;
+  // Such a lease would exclude no holder in another group.
+  if (book::SlotTable(core.store).head().is_member())
+    return finish(errand,
+                  base::bad_argument(
+                      "a lease in a sharded deployment needs a client with the gateways' URL"));
   const auto holder =
       core.forwards() ? BookAccess::impl_of(file_.named).host_holder() : std::nullopt;
   const api::AcquireCall call{.names = {request.name},

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "client/calls/resolution.h"
+#include "client/calls/views.h"
 #include "client/remote/remote_commands.h"
 #include "client/remote/remote_leases.h"
 #include "client/remote/remote_replies.h"
@@ -31,6 +32,13 @@ Try read_failure(const GatewayAttempt& attempt) {
   if (attempt.must_repeat) return Try::failure(error, Try::End::missed);
   const bool is_judged = attempt.is_reply && error.code != Code::undone;
   return is_judged ? Try{error} : Try::failure(error, Try::End::hopeless);
+}
+
+bool is_stale_and_empty(const GatewayAttempt& attempt) {
+  const auto is_so = read_reply(attempt.reply, [](ReplyPart page) {
+    return page.has("stale_ms") && page["payments"].items().empty();
+  });
+  return is_so && *is_so;
 }
 
 class RemoteBackend final : public Backend {
@@ -90,12 +98,14 @@ void RemoteBackend::add_account_changes(const Shipment& reads, RemoteLine& line,
   for (size_t i = 0; i < attempts.size(); ++i) {
     Errand& errand = *reads.errands[i];
     const auto scale = read_reply(attempts[i].reply, [&](ReplyPart account) {
-      if (errand.doubt == Doubt::none) errand.unchanged_since = account["position"].position();
+      if (errand.doubt != Doubt::may_run_yet)
+        errand.unchanged_since = account["position"].position();
       return account["available"].scale();
     });
     if (!scale)
       errand.last = attempts[i].reply ? Try::failure(scale.error()) : read_failure(attempts[i]);
-    else if (errand.doubt != Doubt::none && line.facts().is_sharded)  // It may have changed groups.
+    else if (errand.doubt == Doubt::may_run_yet &&
+             line.facts().is_sharded)  // It may have changed groups.
       errand.last = Try::failure({Code::outcome_unknown}, Try::End::hopeless);
     else
       add_errand(errand, line, *scale, into);
@@ -126,15 +136,20 @@ void RemoteBackend::attempt(Stage stage, Errands errands) {
   const auto attempts = line.gateways().attempt_all(shipment.commands);
   for (size_t i = 0; i < attempts.size(); ++i)
     shipment.errands[i]->last = read_attempt(*shipment.errands[i], attempts[i], sent_ns);
+  if (stage == Stage::following && std::ranges::any_of(attempts, is_stale_and_empty))
+    line.gateways().prefer_next_gateway();
 }
 
 Try RemoteBackend::read_attempt(Errand& errand, const GatewayAttempt& attempt, int64_t sent_ns) {
-  if (attempt.is_in_doubt) errand.add_doubt(Doubt::may_run_yet, sent_ns);
+  if (attempt.is_in_doubt)
+    errand.add_doubt(attempt.may_run_yet ? Doubt::may_run_yet : Doubt::may_have_run, sent_ns);
+  if (is_one_of<FollowPayments>(errand.request) && is_stale_and_empty(attempt))
+    return Try::failure(host_is_stale());
   if (!attempt.reply) {
     Try failure = read_failure(attempt);
     Error error = failure.result.error();
     // Another change has come between the read of the account and the only attempt.
-    if (error.code == Code::account_changed && errand.doubt == Doubt::none)
+    if (error.code == Code::account_changed && errand.doubt != Doubt::may_run_yet)
       failure.end = Try::End::missed;
     if (is_one_of<Linked>(errand.request) && transfers_of(errand.request).size() == 1)
       error.payment = 0;

@@ -21,8 +21,9 @@ GatewayRequest write_lock_command(const char* verb, const std::string& name, uin
 // The caller holds the mutex.
 LeaseStatus RemoteHolding::judge() {
   const auto left = ttl_ - std::chrono::nanoseconds(base::boot_clock_ns() - confirmed_ns_);
-  if (!end_ && left.count() <= 0) end_ = LeaseState::expired;
+  if (!end_ && left.count() <= 0) end_ = is_revoking_ ? LeaseState::revoked : LeaseState::expired;
   if (end_) return {*end_};
+  if (is_revoking_) return {LeaseState::revoking};  // The gateway does not tell the grace time.
   return {left <= ttl_ / 2 ? LeaseState::in_doubt : LeaseState::held, {}, left};
 }
 
@@ -34,14 +35,24 @@ LeaseStatus RemoteHolding::read_status() {
 std::optional<int64_t> RemoteHolding::renewal_due_ns() {
   const std::lock_guard lock(mutex_);
   if (has_ended(judge().state)) return std::nullopt;
-  return confirmed_ns_ + ttl_.count() * base::kNsPerMs / 4;
+  return answered_ns_ + renewal_pause_ns();
 }
 
-void RemoteHolding::take_renewal(bool is_held, int64_t sent_ns) {
+// A renewal is also the only way to learn of a revocation.
+int64_t RemoteHolding::renewal_pause_ns() const {
+  return std::min(ttl_.count() * base::kNsPerMs / 4, 1000 * base::kNsPerMs);
+}
+
+bool RemoteHolding::take_renewal(const Result<RespValue>& reply, int64_t sent_ns) {
+  if (reply ? reply->type != RespValue::Type::integer : reply.error().code != Code::lease_expired)
+    return false;
   const std::lock_guard lock(mutex_);
-  if (has_ended(judge().state)) return;
-  confirmed_ns_ = sent_ns;
-  if (!is_held) end_ = LeaseState::revoked;
+  if (has_ended(judge().state)) return true;
+  answered_ns_ = sent_ns;
+  is_revoking_ = !reply;
+  if (reply) confirmed_ns_ = sent_ns;
+  if (reply && reply->integer != 1) end_ = LeaseState::revoked;
+  return true;
 }
 
 void RemoteHolding::stop() {
@@ -82,7 +93,7 @@ RemoteRenewals::Leases RemoteRenewals::await_due() {
     const auto lease = known.lock();
     const auto due_ns = lease ? lease->renewal_due_ns() : std::nullopt;
     if (!due_ns) return true;
-    if (*due_ns - lease->ttl().count() * base::kNsPerMs / 16 <= now_ns) due.push_back(lease);
+    if (*due_ns - lease->renewal_pause_ns() / 4 <= now_ns) due.push_back(lease);
     wake_ns_ = std::min(wake_ns_, *due_ns);
     return false;
   });
@@ -102,12 +113,8 @@ bool RemoteRenewals::try_renew(const Leases& leases) {
   const int64_t sent_ns = base::boot_clock_ns();
   const auto replies = line_.gateways().attempt_all(requests);
   bool has_all = true;
-  for (size_t i = 0; i < leases.size(); ++i) {
-    const Result<RespValue>& reply = replies[i].reply;
-    const bool is_answered = reply && reply->type == RespValue::Type::integer;
-    if (is_answered) leases[i]->take_renewal(reply->integer == 1, sent_ns);
-    has_all &= is_answered;
-  }
+  for (size_t i = 0; i < leases.size(); ++i)
+    has_all &= leases[i]->take_renewal(replies[i].reply, sent_ns);
   return has_all;
 }
 

@@ -24,7 +24,9 @@ class RemoteHolding final : public Holding {
   std::chrono::milliseconds ttl() const { return ttl_; }
   // Returns nothing once the lease has ended.
   std::optional<int64_t> renewal_due_ns();
-  void take_renewal(bool is_held, int64_t sent_ns);
+  int64_t renewal_pause_ns() const;
+  // Returns false if the reply says nothing about the lease.
+  bool take_renewal(const Result<RespValue>& reply, int64_t sent_ns);
   void stop() override;
 
  private:
@@ -35,6 +37,8 @@ class RemoteHolding final : public Holding {
   const std::chrono::milliseconds ttl_;
   std::mutex mutex_;
   int64_t confirmed_ns_;
+  int64_t answered_ns_ = confirmed_ns_;
+  bool is_revoking_ = false;
   std::optional<LeaseState> end_;
 };
 

@@ -32,6 +32,11 @@ std::optional<GatewayAddress> parse_redirect(std::string_view line) {
   return GatewayAddress{std::string(target.substr(0, colon)), *port};
 }
 
+bool is_turned_away(Code code) {
+  return code == Code::backpressure || code == Code::level_unavailable ||
+         code == Code::book_closed || code == Code::slot_moving || code == Code::group_unavailable;
+}
+
 }  // namespace
 
 // With several gateways, one that hangs must leave time for another.
@@ -107,8 +112,8 @@ std::vector<GatewayAttempt> GatewayClient::attempt_all(std::span<const GatewayRe
     const bool must_repeat = !one.answer;
     if (must_repeat)
       one.answer = one.last_reply.value_or(base::error_of(Code::io_error, one.last_problem));
-    attempts.push_back(
-        {std::move(*one.answer), !must_repeat && !one.has_failed, must_repeat, one.is_in_doubt});
+    attempts.push_back({std::move(*one.answer), !must_repeat && !one.has_failed, must_repeat,
+                        one.is_in_doubt, one.may_run_yet});
   }
   return attempts;
 }
@@ -179,6 +184,10 @@ bool GatewayClient::may_resend(std::span<Pending* const> pipeline,
   if (std::chrono::floor<std::chrono::milliseconds>(passed) <= window_ / 2 ||
       std::ranges::none_of(pipeline, &Pending::is_in_doubt))
     return true;
+  // The caller of attempt_all() knows which of its requests are too old, and repeats the others.
+  if (std::ranges::any_of(
+          pipeline, [](const Pending* one) { return one->request->in_doubt_for.has_value(); }))
+    return false;
   for (Pending* const pending : pipeline)
     fail(*pending, base::error_of(Code::outcome_unknown,
                                   "no gateway gave a definite reply within half the book's window, "
@@ -232,6 +241,7 @@ void GatewayClient::send_pipeline(const GatewayAddress& address, std::span<Pendi
       continue;
     }
     pending->is_in_doubt |= pending->request->is_change;
+    pending->may_run_yet = true;
     note_problem(*pending, address, exchanged.error().detail);
   }
   // The book may be another one after an outage, which the next login shows.
@@ -240,6 +250,10 @@ void GatewayClient::send_pipeline(const GatewayAddress& address, std::span<Pendi
 
 Result<GatewayConnection*> GatewayClient::connect(const GatewayAddress& address) {
   auto link = connections_.find(address.text());
+  // A request would be in doubt if it were written to a connection that has ended while it was
+  // idle.
+  if (link != connections_.end() && link->second.connection->has_ended())
+    connections_.erase(std::exchange(link, connections_.end()));
   if (link == connections_.end()) {
     auto connection = GatewayConnection::open(address, url_.has_tls, attempt_timeout_, stop_);
     if (!connection) return connection.error();
@@ -312,6 +326,7 @@ void GatewayClient::take_reply(Pending& pending, const GatewayAddress& from, Res
     pending.is_in_doubt |= pending.request->is_change;
     note_problem(pending, from, error.code == Code::io_error ? error.detail : error.message());
     pending.last_reply = error;
+    pending.may_run_yet |= !is_turned_away(error.code);
     must_repeat = true;
   } else if (must_repeat && !error.recorded) {
     pending.last_problem = "an earlier request has no definite reply";
@@ -355,8 +370,7 @@ void GatewayClient::note_problem(Pending& pending, const GatewayAddress& address
   pending.redirect.reset();
   pending.is_asking = false;
   Group& group = group_of(*pending.request);
-  if (group.addresses[group.current] == address)
-    group.current = (group.current + 1) % group.addresses.size();
+  if (group.addresses[group.current] == address) group.advance();
 }
 
 void GatewayClient::fail(Pending& pending, const Error& error) {

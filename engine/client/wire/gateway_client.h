@@ -43,6 +43,7 @@ struct GatewayAttempt {
   bool is_reply = false;     // A gateway has given this result to the request itself.
   bool must_repeat = false;  // The error only describes the last problem.
   bool is_in_doubt = false;
+  bool may_run_yet = false;  // No reply has said that the gateway turned the attempt away.
 };
 
 class GatewayClient {
@@ -59,6 +60,7 @@ class GatewayClient {
   // Call these two before the first request. The level is a word of CASBOOK.LEVEL.
   void set_level(std::string level) { level_ = std::move(level); }
   void set_stop(std::stop_token stop) { stop_ = std::move(stop); }
+  void prefer_next_gateway() { groups_[0].advance(); }
   // Returns the book's window as of the last login.
   std::chrono::milliseconds window() const { return window_; }
 
@@ -78,6 +80,8 @@ class GatewayClient {
   struct Group {
     std::vector<GatewayAddress> addresses;
     size_t current = 0;
+
+    void advance() { current = (current + 1) % addresses.size(); }
   };
   struct Pending {
     const GatewayRequest* request;
@@ -91,6 +95,7 @@ class GatewayClient {
     std::string last_problem{};
     std::optional<Error> last_reply{};  // if that was the last problem
     bool has_failed = false;
+    bool may_run_yet = false;
   };
 
   struct Link {

@@ -98,7 +98,8 @@ Result<std::unique_ptr<GatewayConnection>> GatewayConnection::open(
 }
 
 GatewayConnection::~GatewayConnection() {
-  if (tunnel_ < 0) return;
+  // The program may have reaped the child, whose PID is then another process's.
+  if (tunnel_ < 0 || waitpid(tunnel_, nullptr, WNOHANG) != 0) return;
   kill(tunnel_, SIGKILL);
   waitpid(tunnel_, nullptr, 0);
 }
@@ -155,6 +156,11 @@ Result<void> GatewayConnection::exchange(std::string_view requests, size_t count
     if (replies.size() > before) deadline = SocketClock::now() + silence_max;
   }
   return {};
+}
+
+bool GatewayConnection::has_ended() const {
+  pollfd end{socket_.fd(), POLLRDHUP, 0};
+  return poll(&end, 1, 0) > 0;
 }
 
 Result<void> GatewayConnection::receive(std::vector<RespValue>& replies) {

@@ -35,6 +35,7 @@ class GatewayConnection {
   // and the connection must not be used. Errors: io_error; no_permission or bad_argument from TLS.
   Result<void> exchange(std::string_view requests, size_t count,
                         std::chrono::milliseconds silence_max, std::vector<RespValue>& replies);
+  bool has_ended() const;
 
  private:
   GatewayConnection() = default;

@@ -4,6 +4,8 @@
 #include <cstring>
 #include <thread>
 
+#include <poll.h>
+
 #include "arena/local_socket.h"
 #include "base/error.h"
 
@@ -13,13 +15,23 @@ namespace {
 
 constexpr std::chrono::milliseconds kHistoryRetryPause{10};
 
+thread_local std::stop_token search_stop;
+
+// Returns false if a stop comes before the reply and the deadline.
+bool await_reply(const arena::OsFile& socket, int64_t until_ns) {
+  pollfd reply{socket.fd(), POLLIN, 0};
+  while (search_stop.stop_possible() && base::monotonic_ns() < until_ns && poll(&reply, 1, 50) == 0)
+    if (search_stop.stop_requested()) return false;
+  return true;
+}
+
 // Errors: backpressure if the daemon did not reply.
 Result<HistoryReply> exchange(const std::string& book_path, std::span<const std::byte> message,
                               int64_t until_ns) {
   const auto socket = arena::connect_to_daemon(arena::history_socket_path(book_path), book_path);
   if (!socket) return socket.error();
   HistoryReplyHead head;
-  if (!arena::send_all(*socket, message, until_ns) ||
+  if (!arena::send_all(*socket, message, until_ns) || !await_reply(*socket, until_ns) ||
       !arena::receive_all(*socket, std::as_writable_bytes(std::span(&head, 1)), until_ns))
     return Code::backpressure;
   if (head.body_bytes > kHistoryReplyBytesMax || head.code > UINT8_MAX)
@@ -33,6 +45,8 @@ Result<HistoryReply> exchange(const std::string& book_path, std::span<const std:
 }
 
 }  // namespace
+
+void stop_searches_with(std::stop_token stop) { search_stop = std::move(stop); }
 
 Result<HistoryReply> ask_history(const Core& core, HistoryRequest request,
                                  std::chrono::milliseconds timeout,
@@ -51,6 +65,7 @@ Result<HistoryReply> ask_history(const Core& core, HistoryRequest request,
     const Code code = reply ? Code{} : reply.error().code;
     // A daemon that has just started gives its socket the book's permissions within a second.
     if (code != Code::backpressure && code != Code::no_permission) return reply;
+    if (search_stop.stop_requested()) return Code::wait_cancelled;
     if (base::monotonic_ns() < until_ns) continue;
     if (code == Code::no_permission) return reply;
     return base::error_of(Code::wait_timeout, "the daemon did not search the history in time");

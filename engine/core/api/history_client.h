@@ -9,6 +9,9 @@
 
 namespace casbook::api {
 
+// Ends this thread's waits for the daemon with wait_cancelled, once a stop is requested.
+void stop_searches_with(std::stop_token stop);
+
 // Sends the request and the `call` after it, again if the daemon is busy, and waits for the reply.
 // Errors: not_served, wait_timeout, no_permission, book_moved, and those of the daemon's search.
 Result<HistoryReply> ask_history(const Core& core, HistoryRequest request,

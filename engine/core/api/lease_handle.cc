@@ -150,7 +150,7 @@ Result<void> LeaseHandle::Impl::adopt(std::chrono::milliseconds ttl, const Grant
 Result<void> LeaseHandle::Impl::renew_in_background() {
   if (auto opened = renewal_.open(book_); !opened) return opened;
   session_ = &*renewal_.line()->session;
-  renewal_.start(pause(), [this] { update(Visit::tend_in_background); });
+  renewal_.start(pause(), [this] { return !has_ended(update(Visit::tend_in_background).state); });
   return {};
 }
 

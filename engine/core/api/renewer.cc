@@ -109,11 +109,11 @@ void Renewer::tend_due(std::unique_lock<std::mutex>& lock) {
     if (renewal->due_ns_ - renewal->pause_ns_ / 2 <= begun_ns) {
       running_ = renewal;
       lock.unlock();
-      renewal->tend_();
+      const bool goes_on = renewal->tend_();
       lock.lock();
       running_ = nullptr;
       tended_.notify_all();
-      renewal->due_ns_ = begun_ns + renewal->pause_ns_;
+      renewal->due_ns_ = goes_on ? begun_ns + renewal->pause_ns_ : INT64_MAX;
     }
     wake_ns_ = std::min(wake_ns_, renewal->due_ns_);
   }
@@ -154,7 +154,7 @@ Result<void> Renewal::open(Book& book) {
   return {};
 }
 
-void Renewal::start(std::chrono::nanoseconds pause, std::function<void()> tend) {
+void Renewal::start(std::chrono::nanoseconds pause, std::function<bool()> tend) {
   CASBOOK_ASSERT(line_ && !place_);
   pause_ns_ = pause.count();
   tend_ = std::move(tend);

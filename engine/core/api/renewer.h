@@ -36,8 +36,9 @@ class Renewal {
 
   // Errors: no_memory; those of Book::open_session().
   Result<void> open(Book& book);
-  // Has the thread call `tend` after each `pause`. Precondition: open() has succeeded.
-  void start(std::chrono::nanoseconds pause, std::function<void()> tend);
+  // Has the thread call `tend` after each `pause`, until it returns false.
+  // Precondition: open() has succeeded.
+  void start(std::chrono::nanoseconds pause, std::function<bool()> tend);
   // Waits for a call of `tend` that is running. The line stays usable.
   void stop();
   // Returns null before open().
@@ -48,7 +49,7 @@ class Renewal {
 
   std::shared_ptr<Renewer> renewer_;
   std::shared_ptr<RenewalLine> line_;
-  std::function<void()> tend_;
+  std::function<bool()> tend_;
   int64_t pause_ns_ = 0;
   int64_t due_ns_ = 0;
   std::optional<std::list<Renewal*>::iterator> place_;

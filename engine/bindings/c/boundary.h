@@ -70,14 +70,18 @@ inline constexpr size_t kFirstSize<casbook_hold_info> = offsetof(casbook_hold_in
 template <>
 inline constexpr size_t kFirstSize<casbook_account_info> = offsetof(casbook_account_info, whole_id);
 
+template <class T>
+bool has_valid_size(const T& theirs) {
+  constexpr size_t kBytesMax = 4096;
+  return theirs.size >= kFirstSize<T> && theirs.size <= kBytesMax && theirs.size % alignof(T) == 0;
+}
+
 // Returns the size of a caller's struct, which may be that of an earlier or a later release.
 template <class T>
 size_t size_of(const T* theirs, const char* argument) {
-  constexpr size_t kBytesMax = 4096;
-  const size_t size = given(theirs, argument)->size;
-  expect(size >= kFirstSize<T> && size <= kBytesMax && size % alignof(T) == 0, argument,
+  expect(has_valid_size(*given(theirs, argument)), argument,
          "its member `size` to be set to the size of the struct");
-  return size;
+  return theirs->size;
 }
 
 // Returns an element of a caller's array. A field of a later release is refused, not ignored.

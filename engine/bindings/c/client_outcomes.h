@@ -1,0 +1,22 @@
+// Turns the outcomes of the C++ client into casbook_outcome. A failure of the binding itself is
+// always unresolved. Nothing here throws, so an outcome that was collected is also delivered.
+#pragma once
+
+#include <casbook/c_client.h>
+#include <casbook/client.h>
+
+struct casbook_held_lease {  // NOLINT(readability-identifier-naming): a name of C
+  casbook::client::HeldLease lease;
+};
+
+namespace casbook::bindings {
+
+// Returns an unresolved outcome without details, for the next two functions to fill.
+inline casbook_outcome blank_outcome(uint64_t tag) {
+  return {.tag = tag, .moved = -1, .posting = -1, .payment = -1, .amount = -1};
+}
+
+void describe_outcome(client::Resolved<client::AnyAnswer>&& ended, casbook_outcome& into) noexcept;
+void describe_current_exception(casbook_outcome& into) noexcept;
+
+}  // namespace casbook::bindings

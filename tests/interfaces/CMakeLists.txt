@@ -4,7 +4,7 @@ if(NOT CASBOOK_PYTHON)
   return()
 endif()
 
-foreach(source c_driver.c cpp_driver.cc)
+foreach(source c_client_driver.c c_driver.c cpp_driver.cc)
   cmake_path(GET source STEM driver)
   add_executable(${driver} ${source})
   target_link_libraries(${driver} PRIVATE casbook_shared)

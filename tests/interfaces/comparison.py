@@ -8,6 +8,7 @@ from typing import Any, Iterator
 
 from scene import PATIENCE
 
+from clients import CClient, CClientByUrl
 from differences import Differences
 from expectations import Expectations, Facts
 from hosts import ForwardingCluster
@@ -17,7 +18,7 @@ from model import Entry, Guard, Model, Request, Token
 from programs import Apply, ApplyByUrl, Command, CommandByUrl, Gateway, Program
 
 IS_LONG = os.environ.get("CASBOOK_LONG", "0") not in ("", "0")
-CLIENTS = Cpp, C, Python, Gateway, Command, CommandByUrl, Apply, ApplyByUrl
+CLIENTS = Cpp, C, Python, Gateway, Command, CommandByUrl, Apply, ApplyByUrl, CClient, CClientByUrl
 
 
 class Comparison:
@@ -90,7 +91,7 @@ class Comparison:
         expected = getattr(self.expected, call)(*arguments)
         case = "find by position" if call == "find" and arguments[1] else call
         for client in self._clients():
-            if hasattr(client, call):
+            if hasattr(client, call) and client.can_read(case):
                 client.last = arguments
                 self._compare(client, case, getattr(client, call)(*arguments), expected)
 

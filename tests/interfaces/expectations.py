@@ -6,6 +6,7 @@ from model import EXECUTED, Answer, Entry, Model, Request
 Facts = dict[str, Any]
 
 LINE_FACTS = "change", "held_change", "available", "held"  # of the account of a statement or a subscription
+UNRESOLVED = "payment_conflict", "past_missing"  # The ID may have moved money. Every other refusal is a decline.
 
 
 class IfKnown:
@@ -47,7 +48,8 @@ class Expectations:
             balances = [{account: entry.funds[account].available for account in entry.accounts} for entry in entries]
             return {**facts, "moved": [entry.moved if entry.index >= self.model.gap_end else None for entry in entries],
                     "balances": of_record(balances), "available": of_record([list(each.values()) for each in balances])}
-        facts.update(recorded=bool(entries), status=2 if answer.outcome == "bad_argument" else 1)
+        facts.update(recorded=bool(entries), status=2 if answer.outcome == "bad_argument" else 1,
+                     resolution="unresolved" if answer.outcome in UNRESOLVED else "declined")
         if answer.member is not None and len(requests) > 1:
             facts["member"] = answer.member
         if answer.account:
@@ -63,6 +65,10 @@ class Expectations:
     def hold(self, id: str) -> Facts:
         hold = self.model.holds.get(id)
         return {"error": None, "hold": hold} if hold else {"error": "hold_missing"}
+
+    def holds(self, account: str) -> Facts:
+        holds = {id: hold for id, hold in self.model.holds.items() if hold.account == account and hold.state == "open"}
+        return {"error": None, "holds": holds} if account in self.model.funds else {"error": "account_missing"}
 
     def lookup(self, id: str) -> Facts:
         return self._payment(self.model.find(id) or "payment_missing", self.ring_start)

@@ -136,6 +136,7 @@ class History(Scene):
         self.cluster.await_all_disks()
         for account in *self.model.funds, "nobody":
             self.all.read("funds", account)
+            self.all.read("holds", account)
             self.all.read("statement", account, from_ms)
             self.all.read("follow", account, after)
 

@@ -40,6 +40,9 @@ class Client:
     def can_send(self, calls: list[Call], outcome: str) -> bool:
         return True
 
+    def can_read(self, case: str) -> bool:
+        return True
+
     def close(self) -> None:
         pass
 
@@ -57,11 +60,10 @@ class Library(Client):
 
 
 class Row:
-    def __init__(self, line: str) -> None:
+    def __init__(self, line: str, text_fields: tuple[str, ...]) -> None:
         self.all: dict[str, list[Any]] = defaultdict(list)
         for name, value in (field.split("=", 1) for field in line.split("\t")[:-1]):
-            is_text = name in ("error", "id", "outcome", "related", "reference", "account")
-            self.all[name].append(value if is_text else int(value))
+            self.all[name].append(value if name in text_fields else int(value))
 
     def __getitem__(self, name: str) -> Any:
         return self.all[name][0] if self.all[name] else None
@@ -85,15 +87,19 @@ def reading(method: Callable[..., Facts]) -> Callable[..., Facts]:
     return read
 
 
-class C(Library):
-    name = "c"
+class Driven(Client):
+    """Makes its calls through a driver."""
+
+    text_fields: tuple[str, ...] = "error", "id", "outcome", "related", "reference", "account"
 
     def __init__(self, host: OpenServer) -> None:
         super().__init__(host)
-        self.lease_places: dict[str, int] = {}
-        self._driver = Process(host.scene, DRIVERS / f"{self.name}_driver", host.book, host.shm, stdin=subprocess.PIPE,
+        self._driver = Process(host.scene, *self.command(), stdin=subprocess.PIPE,
                                stdout=subprocess.PIPE, encoding="utf-8", errors="surrogateescape")
         host.scene.addCleanup(self.close)
+
+    def command(self) -> list[object]:
+        return [DRIVERS / f"{self.name}_driver", self.host.book, self.host.shm]
 
     def close(self) -> None:
         with self._driver:
@@ -106,10 +112,18 @@ class C(Library):
             assert line, f"the driver has ended in {words}: {self._driver.said()}"
             lines.append(line)
         self.last = words, lines
-        rows = [Row(line) for line in lines if line.strip()]
+        rows = [Row(line, self.text_fields) for line in lines if line.strip()]
         if rows and rows[-1]["error"]:
             raise Failed(rows[-1])
         return rows
+
+
+class C(Driven, Library):
+    name = "c"
+
+    def __init__(self, host: OpenServer) -> None:
+        super().__init__(host)
+        self.lease_places: dict[str, int] = {}
 
     def send(self, calls: list[Call]) -> Facts:
         try:

@@ -3,7 +3,7 @@
 
   run.py [History] [GatewayReplies] [CommandReplies]
 
-CASBOOK_BUILD names the build directory. CASBOOK_DRIVERS names the directory of c_driver and cpp_driver, if they were
+CASBOOK_BUILD names the build directory. CASBOOK_DRIVERS names the directory of the compiled drivers, if they were
 built elsewhere. CASBOOK_RECORD=1 records the replies of the requests that have none.
 """
 import sys

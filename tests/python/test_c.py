@@ -7,12 +7,20 @@ from pathlib import Path
 
 from scene import LIBRARY, PATIENCE, ROOT, Process, Scene, main, need, payment, run
 
-from casbook import _c
+from casbook import BadArgument, LeaseLost, _c
 
-HEADER = (ROOT / "include/casbook/c.h").read_text()
-CODE = re.sub(r"(//|#).*", "", HEADER)
-STRUCTS = {name: re.findall(r"(\w+)(?:\[\d+\])?[,;]", body)
-           for body, name in re.findall(r"typedef struct \{(.*?)\} (\w+);", CODE, re.S)}
+
+def read_code(header: str) -> str:
+    return re.sub(r"(//|#).*", "", (ROOT / "include/casbook" / header).read_text())
+
+
+def structs_in(code: str) -> dict[str, list[str]]:
+    return {name: re.findall(r"(\w+)(?:\[\d+\])?[,;]", body)
+            for body, name in re.findall(r"typedef struct (?:\w+ )?\{(.*?)\} (\w+);", code, re.S)}
+
+
+CODE = read_code("c.h")
+ALL_CODE = CODE + read_code("c_client.h")
 ABI = Path(__file__).with_name("c_abi.txt")
 
 
@@ -24,16 +32,16 @@ class C(Scene):
         return program
 
     def test_functions_constants_and_layouts_are_those_of_the_file(self) -> None:
-        prints = [f'printf("{name} = %d\\n", {name});' for name in re.findall(r"CASBOOK_\w+", CODE)]
-        for name, fields in STRUCTS.items():
+        prints = [f'printf("{name} = %d\\n", {name});' for name in re.findall(r"CASBOOK_\w+", ALL_CODE)]
+        for name, fields in structs_in(ALL_CODE).items():
             prints.append(f'printf("{name} %zu:", sizeof({name}));')
             prints += [f'printf(" {field}@%zu+%zu", offsetof({name}, {field}), sizeof(({name}*)0)->{field});'
                        for field in fields] + ['puts("");']
         source, prototypes = self.folder / "abi.c", self.folder / "prototypes"
-        source.write_text("#include <casbook/c.h>\n#include <stddef.h>\n#include <stdio.h>\n"
+        source.write_text("#include <casbook/c_client.h>\n#include <stddef.h>\n#include <stdio.h>\n"
                           f"int main(void) {{ {' '.join(prints)} }}\n")
         lines = run(self.compile(source, "-aux-info", prototypes)).stdout.splitlines()
-        lines += re.findall(r"casbook/c\.h.* extern (.*);", prototypes.read_text())
+        lines += re.findall(r"casbook/c(?:_client)?\.h.* extern (.*);", prototypes.read_text())
         if os.environ.get("CASBOOK_UPDATE"):
             ABI.write_text("\n".join(lines) + "\n")
         self.assertEqual(lines, ABI.read_text().splitlines(), __doc__)
@@ -41,7 +49,7 @@ class C(Scene):
                               re.findall(r"(casbook_\w+) \(", ABI.read_text()))
 
     def test_python_has_the_same_layouts(self) -> None:
-        for name in STRUCTS:
+        for name in structs_in(CODE):
             mirror = getattr(_c, name.title().replace("_", "")[7:].replace("Error", "LastError"))
             fields = [f"{field}@{getattr(mirror, field).offset}+{getattr(mirror, field).size}"
                       for field, _ in mirror._fields_]
@@ -53,11 +61,29 @@ class C(Scene):
             if (name := _c.code_name(number).decode()) != "unknown":
                 self.assertTrue(re.search(rf"CASBOOK_{name.upper()}={number}\b", CODE), f"c.h lacks {name}")
 
+    def test_python_has_the_same_codes(self) -> None:
+        """It gets all other codes from the library."""
+        for error in BadArgument, LeaseLost:
+            self.assertEqual(_c.code_name(error.number).decode(), error.code)
+
     def test_the_boundary_holds(self) -> None:
         run(self.compile(Path(__file__).with_name("c_boundary.c")), self.folder)
 
     def test_requests_lists_and_forked_children(self) -> None:
         run(self.compile(Path(__file__).with_name("c_requests.c")), self.folder)
+
+    def test_the_client_has_every_request(self) -> None:
+        program = self.compile(Path(__file__).with_name("c_client_requests.c"))
+        run(program, "till", self.served_host().shm)
+        host = self.served_host()
+        users = host.folder / "users"
+        users.touch(0o600)
+        users.write_text("default nopass pay read lease manage\n")
+        gateway = host.start_gateway("--listen", host.gateway_endpoint, "--socket", "none", "--users", users)
+        run(program, f"redis://{gateway.endpoint}", self.folder)
+
+    def test_the_client_survives_misuse_and_lack_of_memory(self) -> None:
+        run(self.compile(Path(__file__).with_name("c_client_misuse.c")), "till", self.served_host().shm)
 
     def test_the_example_pays_once_over_a_restart_of_the_daemon(self) -> None:
         host, pay = self.served_host(), self.compile(ROOT / "tests/examples/pay.c")

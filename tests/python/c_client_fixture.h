@@ -1,0 +1,63 @@
+// What the tests of <casbook/c_client.h> share. Each is run as `PROGRAM BOOK_OR_URL DIRECTORY`, on
+// a book with the empty accounts bank, alice and bob in EUR.
+#pragma once
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <casbook/c_client.h>
+
+#define CASBOOK_CHECK(holds) \
+  ((holds) ? (void)0 : (fprintf(stderr, "line %d: %s\n", __LINE__, last.message), exit(1)))
+// Takes the type, and then designated fields.
+#define CASBOOK_REQUEST(...) \
+  (&(casbook_client_request){.size = sizeof(casbook_client_request), .type = __VA_ARGS__})
+#define CASBOOK_CALL(...) call(CASBOOK_REQUEST(__VA_ARGS__))
+
+static casbook_client* client;
+static casbook_outcome last = {.size = sizeof last};
+static const casbook_leg kLegs[] = {
+    {.size = sizeof(casbook_leg), .side = CASBOOK_DEBIT, .account = "bank", .amount.units = 250},
+    {.side = CASBOOK_CREDIT, .account = "alice", .amount.decimal = "2.50"}};
+
+static inline int is_same(const char* text, const char* other) { return strcmp(text, other) == 0; }
+
+static inline casbook_transfer payment_of(const char* id) {
+  return (casbook_transfer){.size = sizeof(casbook_transfer),
+                            .id = id,
+                            .ledger = "EUR",
+                            .postings = kLegs,
+                            .posting_count = 2};
+}
+
+static inline int call(const casbook_client_request* request) {
+  casbook_outcome_free(&last);
+  const int code = casbook_client_call(client, request, NULL, &last);
+  CASBOOK_CHECK(code == last.code && (code == CASBOOK_OK) == (last.resolution == CASBOOK_PAID));
+  return code;
+}
+
+static inline int pay(casbook_transfer transfer) {
+  return CASBOOK_CALL(CASBOOK_TRANSFER, .transfers = &transfer);
+}
+
+static inline const casbook_account_view* read_account(const char* account) {
+  CASBOOK_CHECK(!CASBOOK_CALL(CASBOOK_READ_ACCOUNT, .account = account));
+  return last.account;
+}
+
+// Submits a request that cannot end at once.
+static inline void submit(const casbook_client_request* request, uint64_t tag) {
+  casbook_outcome_free(&last);
+  CASBOOK_CHECK(casbook_client_submit(client, request, tag, &last) == CASBOOK_PENDING);
+  CASBOOK_CHECK(last.resolution == CASBOOK_UNRESOLVED);
+}
+
+static inline int collect(uint64_t tag) {
+  uint32_t count = 0;
+  casbook_outcome_free(&last);
+  CASBOOK_CHECK(!casbook_client_collect(client, CASBOOK_FOREVER, &last, 1, &count));
+  CASBOOK_CHECK(count == 1 && last.tag == tag);
+  return last.code;
+}

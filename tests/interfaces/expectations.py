@@ -6,7 +6,9 @@ from model import EXECUTED, Answer, Entry, Model, Request
 Facts = dict[str, Any]
 
 LINE_FACTS = "change", "held_change", "available", "held"  # of the account of a statement or a subscription
-UNRESOLVED = "payment_conflict", "past_missing"  # The ID may have moved money. Every other refusal is a decline.
+# After a conflict, the ID may have moved money. The other two mean that this host lacks the payment to refund, so another
+# host could still accept the refund. Every other refusal is a decline.
+UNRESOLVED = "payment_conflict", "past_missing", "overrun"
 
 
 class IfKnown:

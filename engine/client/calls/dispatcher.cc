@@ -115,11 +115,17 @@ Dispatcher::Ended Dispatcher::begin(const RequestPtr& request) {
   attempt_safely(std::array<Errand*, 1>{request.get()}, [&] { make_first_attempt(*request); });
   lock.lock();
   Ended ended;
-  if (agenda_.settle(request, base::monotonic_ns())) {
+  try {
+    if (agenda_.settle(request, base::monotonic_ns())) {
+      uncollected_ -= std::exchange(request->tag, std::nullopt).has_value();
+      ended = std::move(request->outcome);
+    }
+    publish(lock);
+  } catch (const std::bad_alloc&) {
+    // The exception ends the request for its caller, so collect() must not return it too.
     uncollected_ -= std::exchange(request->tag, std::nullopt).has_value();
-    ended = std::move(request->outcome);
+    throw;
   }
-  publish(lock);
   return ended;
 }
 

@@ -43,11 +43,14 @@ class DrivenClient(Driven):
     def can_read(self, case: str) -> bool:
         return case != "find by position"
 
+    def facts_of(self, error: Failed) -> Facts:
+        return {name: error.row[name] for name in ("resolution", *REFUSAL_FACTS)}
+
     def send(self, calls: list[Call]) -> Facts:
         try:
             rows = self.ask("send", len(calls), *(word for call in calls for word in self._words_of(call.request)))
         except Failed as error:
-            return {"outcome": error.code, **{name: error.row[name] for name in ("resolution", *REFUSAL_FACTS)}}
+            return {"outcome": error.code, **self.facts_of(error)}
         return {"outcome": EXECUTED, "replayed": rows[-1]["replayed"], "position": rows[-1]["position"],
                 "moved": [row["moved"] for row in rows]}
 

@@ -10,7 +10,7 @@ from scene import PATIENCE
 
 from clients import CClient, CClientByUrl
 from differences import Differences
-from expectations import Expectations, Facts
+from expectations import Expectations, Facts, resolution_of
 from hosts import ForwardingCluster
 from interfaces import Call
 from libraries import C, Client, Cpp, Library, Python
@@ -89,6 +89,8 @@ class Comparison:
 
     def read(self, call: str, *arguments: object) -> None:
         expected = getattr(self.expected, call)(*arguments)
+        if expected["error"]:
+            expected["resolution"] = resolution_of(expected["error"])
         case = "find by position" if call == "find" and arguments[1] else call
         for client in self._clients():
             if hasattr(client, call) and client.can_read(case):

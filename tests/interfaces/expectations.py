@@ -6,8 +6,8 @@ from model import EXECUTED, Answer, Entry, Model, Request
 Facts = dict[str, Any]
 
 LINE_FACTS = "change", "held_change", "available", "held"  # of the account of a statement or a subscription
-# After a conflict, the ID may have moved money. The other two mean that this host lacks the payment to refund, so another
-# host could still accept the refund. Every other refusal is a decline.
+# After a conflict, the ID may have moved money. The other two mean that this host lacks a record, so another host could
+# answer differently. Every other refusal is a decline.
 UNRESOLVED = "payment_conflict", "past_missing", "overrun"
 
 
@@ -22,6 +22,10 @@ class IfKnown:
 
     def __repr__(self) -> str:
         return f"{self.value!r} or nothing"
+
+
+def resolution_of(error: str) -> str:
+    return "unresolved" if error in UNRESOLVED else "declined"
 
 
 def columns(lines: list[Facts]) -> Facts:
@@ -50,8 +54,7 @@ class Expectations:
             balances = [{account: entry.funds[account].available for account in entry.accounts} for entry in entries]
             return {**facts, "moved": [entry.moved if entry.index >= self.model.gap_end else None for entry in entries],
                     "balances": of_record(balances), "available": of_record([list(each.values()) for each in balances])}
-        facts.update(recorded=bool(entries), status=2 if answer.outcome == "bad_argument" else 1,
-                     resolution="unresolved" if answer.outcome in UNRESOLVED else "declined")
+        facts.update(recorded=bool(entries), status=2 if answer.outcome == "bad_argument" else 1, resolution=resolution_of(answer.outcome))
         if answer.member is not None and len(requests) > 1:
             facts["member"] = answer.member
         if answer.account:

@@ -43,6 +43,10 @@ class Client:
     def can_read(self, case: str) -> bool:
         return True
 
+    def facts_of(self, error: Any) -> Facts:
+        """Returns what the exception of a failed read tells besides its code."""
+        return {}
+
     def close(self) -> None:
         pass
 
@@ -78,11 +82,11 @@ class Failed(Exception):
 def reading(method: Callable[..., Facts]) -> Callable[..., Facts]:
     """Turns an exception of a call that reads into the fact "error"."""
     @functools.wraps(method)
-    def read(*arguments: Any) -> Facts:
+    def read(client: Client, *arguments: Any) -> Facts:
         try:
-            return {"error": None, **method(*arguments)}
+            return {"error": None, **method(client, *arguments)}
         except (Failed, casbook.Error) as error:
-            return {"error": error.code}
+            return {"error": error.code, **client.facts_of(error)}
 
     return read
 

@@ -114,7 +114,7 @@ typedef struct {
   const uint32_t* frozen;  // 0 no, 1 debits, 2 credits, 3 both
   const char* id;
   const char* payer;
-  const char* cursor;  // `next` of the previous page; a subscription begins at "now" by default
+  const char* cursor;  // `next` of the previous page; a subscription's default is "now"
   uint32_t count;      // 100 by default
   uint32_t newest_first;
   int64_t from_ms;
@@ -235,7 +235,6 @@ typedef struct casbook_outcome {
   uint32_t recorded;
   int32_t posting;  // the index of the posting at fault, or -1
   int32_t payment;  // the index of the linked transfer at fault, or -1
-  int64_t amount;   // the limit behind refund_exceeded or hold_exceeded, or -1
   int32_t error_number;
   char message[512];
 

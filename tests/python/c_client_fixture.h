@@ -20,6 +20,13 @@ static casbook_outcome last = {.size = sizeof last};
 static const casbook_leg kLegs[] = {
     {.size = sizeof(casbook_leg), .side = CASBOOK_DEBIT, .account = "bank", .amount.units = 250},
     {.side = CASBOOK_CREDIT, .account = "alice", .amount.decimal = "2.50"}};
+static const char* const kIdleAccount = "bob";
+static const casbook_client_request kEndlessWait = {.size = sizeof kEndlessWait,
+                                                    .type = CASBOOK_FOLLOW_PAYMENTS,
+                                                    .cursor = "0",
+                                                    .accounts = &kIdleAccount,
+                                                    .account_count = 1,
+                                                    .wait_ms = CASBOOK_FOREVER};
 
 static inline int is_same(const char* text, const char* other) { return strcmp(text, other) == 0; }
 

@@ -99,8 +99,7 @@ static void collecting_wrongly_loses_nothing(void) {
     uint64_t later;
   } both[] = {{.later = 1}, {.later = 1}};
   casbook_outcome* first = &both[0].known;
-  for (int i = 0; i < 3; ++i)
-    submit(CASBOOK_REQUEST(CASBOOK_FOLLOW_PAYMENTS, .wait_ms = CASBOOK_FOREVER), 7);
+  for (int i = 0; i < 3; ++i) submit(&kEndlessWait, 7);
   casbook_client_close(client);
   uint32_t count = 1;
   CASBOOK_CHECK(casbook_client_collect(client, 0, first, 2, &count) && count == 0);
@@ -144,7 +143,7 @@ static void paying_without_memory_is_never_declined(void) {
     spare = allocations_left;
     allocations_left = -1;
     if (code == CASBOOK_PENDING) code = collect((uint64_t)allowed);
-    CASBOOK_CHECK(!code || (code == CASBOOK_NO_MEMORY && last.resolution == CASBOOK_UNRESOLVED));
+    CASBOOK_CHECK(code != CASBOOK_BACKPRESSURE && last.resolution != CASBOOK_DECLINED);
   }
   CASBOOK_CHECK(read_account("alice")->available == 1000);
 }

@@ -47,7 +47,7 @@ static void a_payment_is_paid_once_and_found(void) {
   refund.posting_count = 0;
   refund.amount = &(casbook_money){.units = 251};
   CASBOOK_CHECK(pay(refund) == CASBOOK_REFUND_EXCEEDED && last.resolution == CASBOOK_DECLINED);
-  CASBOOK_CHECK(last.amount == 250);
+  CASBOOK_CHECK(strstr(last.message, "2.50 EUR"));
 }
 
 static void linked_payments_appear_in_pages(void) {
@@ -111,9 +111,6 @@ static void freeing_an_outcome_releases_its_lease(void) {
   CASBOOK_CHECK(!first.lease && !collect(UINT64_MAX) && is_same(last.fence->lease, "pool"));
   casbook_outcome_free(&second);
 }
-
-static const casbook_client_request kEndlessWait = {
-    .size = sizeof kEndlessWait, .type = CASBOOK_FOLLOW_PAYMENTS, .wait_ms = CASBOOK_FOREVER};
 
 static void* stop_soon(void* stop) {
   poll(NULL, 0, 50);  // The outcome is the same if the call has not begun yet.

@@ -62,8 +62,7 @@ class C(Scene):
                 self.assertTrue(re.search(rf"CASBOOK_{name.upper()}={number}\b", CODE), f"c.h lacks {name}")
 
     def test_python_has_the_same_codes(self) -> None:
-        """It gets all other codes from the library."""
-        for error in BadArgument, LeaseLost:
+        for error in BadArgument, LeaseLost:  # It gets all other codes from the library.
             self.assertEqual(_c.code_name(error.number).decode(), error.code)
 
     def test_the_boundary_holds(self) -> None:

@@ -24,7 +24,6 @@ void describe_error(const Error& error, casbook_outcome& into) {
   into.recorded = error.recorded;
   into.posting = error.posting ? static_cast<int32_t>(*error.posting) : -1;
   into.payment = error.payment ? static_cast<int32_t>(*error.payment) : -1;
-  into.amount = error.amount.value_or(-1);
   into.error_number = error.error_number;
   try {
     put_message(error.message(), into);

@@ -13,7 +13,7 @@ namespace casbook::bindings {
 
 // Returns an unresolved outcome without details, for the next two functions to fill.
 inline casbook_outcome blank_outcome(uint64_t tag) {
-  return {.tag = tag, .moved = -1, .posting = -1, .payment = -1, .amount = -1};
+  return {.tag = tag, .moved = -1, .posting = -1, .payment = -1};
 }
 
 void describe_outcome(client::Resolved<client::AnyAnswer>&& ended, casbook_outcome& into) noexcept;

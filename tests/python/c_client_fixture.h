@@ -18,8 +18,8 @@
 static casbook_client* client;
 static casbook_outcome last = {.size = sizeof last};
 static const casbook_leg kLegs[] = {
-    {.size = sizeof(casbook_leg), .side = CASBOOK_DEBIT, .account = "bank", .amount.units = 250},
-    {.side = CASBOOK_CREDIT, .account = "alice", .amount.decimal = "2.50"}};
+    {.size = sizeof(casbook_leg), .side = CASBOOK_DEBIT, .account = "bank", .amount = {250, NULL}},
+    {.side = CASBOOK_CREDIT, .account = "alice", .amount = {0, "2.50"}}};
 static const char* const kIdleAccount = "bob";
 static const casbook_client_request kEndlessWait = {.size = sizeof kEndlessWait,
                                                     .type = CASBOOK_FOLLOW_PAYMENTS,
@@ -46,11 +46,15 @@ static inline int call(const casbook_client_request* request) {
 }
 
 static inline int pay(casbook_transfer transfer) {
-  return CASBOOK_CALL(CASBOOK_TRANSFER, .transfers = &transfer);
+  const casbook_client_request request = {
+      .size = sizeof request, .type = CASBOOK_TRANSFER, .transfers = &transfer};
+  return call(&request);
 }
 
 static inline const casbook_account_view* read_account(const char* account) {
-  CASBOOK_CHECK(!CASBOOK_CALL(CASBOOK_READ_ACCOUNT, .account = account));
+  const casbook_client_request request = {
+      .size = sizeof request, .type = CASBOOK_READ_ACCOUNT, .account = account};
+  CASBOOK_CHECK(!call(&request));
   return last.account;
 }
 

@@ -5,6 +5,7 @@ project(casbook VERSION 0.4.0 LANGUAGES CXX
 # Whoever embeds casbook (FetchContent, add_subdirectory) gets the library and nothing else.
 option(CASBOOK_COMMAND "Build the daemon and the command too" ${PROJECT_IS_TOP_LEVEL})
 option(CASBOOK_INSTALL "Have rules to install and to package" ${PROJECT_IS_TOP_LEVEL})
+option(CASBOOK_JAVA "Build the Java library too, if there is a JDK" ${PROJECT_IS_TOP_LEVEL})
 option(CASBOOK_TESTS "Build the tests" OFF)
 option(CASBOOK_BENCHMARKS "Build the benchmarks" OFF)
 option(CASBOOK_WERROR "Treat warnings as errors" OFF)

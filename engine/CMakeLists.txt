@@ -71,6 +71,10 @@ if(NOT PROJECT_IS_TOP_LEVEL AND NOT CASBOOK_INSTALL)
     EXCLUDE_FROM_ALL ON)  # what is linked is built
 endif()
 
+if((CASBOOK_JAVA OR CASBOOK_TESTS) AND NOT CASBOOK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+  add_subdirectory(bindings/java)
+endif()
+
 # The static library with its internal headers, for the parts above it.
 add_library(casbook_core INTERFACE)
 target_include_directories(casbook_core INTERFACE ${core})

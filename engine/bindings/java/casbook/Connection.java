@@ -1,0 +1,238 @@
+package casbook;
+
+import java.lang.ref.Reference;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.locks.LockSupport;
+
+/**
+ * Owns a native client. One platform thread, the collector, opens it, collects its outcomes and
+ * destroys it. That thread never runs the application's code.
+ *
+ * <p>Any other thread counts itself in `users`, and then uses the address only if `isClosing` is
+ * false. The count starts at 1, which is given up after `isClosing` is set. So once the count has
+ * reached 0, no other thread uses the address again.
+ */
+final class Connection {
+  private static final long IDLE_WAIT_MS = 3_600_000;
+  private static final Outcome<?> CLOSED =
+      new Outcome.Unresolved<>(Failure.of(Code.WAIT_CANCELLED, "the client is closed"));
+  private static final Failure INTERRUPTED =
+      Failure.of(Code.WAIT_CANCELLED, "the thread was interrupted");
+
+  private final long address;
+  private final AtomicLong lastTag = new AtomicLong();
+  private final AtomicInteger users = new AtomicInteger(1);
+  private final AtomicBoolean isClosing = new AtomicBoolean();
+  private final CompletableFuture<Void> unused = new CompletableFuture<>();
+  private final CountDownLatch destroyed = new CountDownLatch(1);
+  private final Deliveries deliveries = new Deliveries();
+
+  // Holds the Pending or the Outcome of a tag, whichever comes first. The thread that brings the
+  // other one removes it. A request that ends at once therefore needs no entry.
+  private final Map<Long, Object> unmatched = new ConcurrentHashMap<>();
+
+  private Connection(long address) {
+    this.address = address;
+  }
+
+  static Thread newDaemon(String name, Runnable work) {
+    Thread thread = new Thread(null, work, name, 0, false);
+    thread.setDaemon(true);
+    return thread;
+  }
+
+  static Connection open(Encoder arguments) {
+    CompletableFuture<Connection> opened = new CompletableFuture<>();
+    newDaemon("casbook-collector", () -> openAndCollect(arguments, opened)).start();
+    try {
+      return opened.get();
+    } catch (InterruptedException interrupt) {
+      opened.thenAccept(Connection::beginClose);
+      Thread.currentThread().interrupt();
+      throw new CasbookException(INTERRUPTED, false);
+    } catch (ExecutionException failed) {
+      if (failed.getCause() instanceof Error error) {
+        throw error;
+      }
+      throw (RuntimeException) failed.getCause().fillInStackTrace();
+    }
+  }
+
+  <T> Outcome<T> call(Request<T> request, Long timeoutMs) {
+    if (Thread.currentThread().isInterrupted() && request.type() != AnyRequest.RELEASE_LEASE) {
+      return new Outcome.Unresolved<>(INTERRUPTED);
+    }
+    CompletableFuture<Outcome<T>> future = submit(request, timeoutMs, false);
+    return future instanceof Pending<T> pending ? pending.await() : future.join();
+  }
+
+  <T> CompletableFuture<Outcome<T>> callAsync(Request<T> request, Long timeoutMs) {
+    return submit(request, timeoutMs, true);
+  }
+
+  void cancel(long tag) {
+    users.incrementAndGet();
+    try {
+      if (!isClosing.get()) {
+        Native.cancel(address, tag);
+      }
+    } finally {
+      leave();
+    }
+  }
+
+  void close() {
+    beginClose();
+    try {
+      destroyed.await();
+    } catch (InterruptedException interrupt) {
+      Thread.currentThread().interrupt();
+    }
+  }
+
+  private <T> CompletableFuture<Outcome<T>> submit(
+      Request<T> request, Long timeoutMs, boolean isShared) {
+    Objects.requireNonNull(request, "request");
+    Encoder out = new Encoder().optional(timeoutMs).number(request.type().number);
+    request.write(out);
+    users.incrementAndGet();
+    try {
+      if (isClosing.get()) {
+        return CompletableFuture.completedFuture(Pending.cast(CLOSED));
+      }
+      long tag = lastTag.incrementAndGet();
+      byte[] answer = Native.submit(address, tag, out.bytes(), out.size());
+      if (answer == null) {
+        return expect(tag, isShared);
+      }
+      return CompletableFuture.completedFuture(Pending.cast(new Decoder(answer).outcome(this)));
+    } finally {
+      leave();
+      Reference.reachabilityFence(request); // It may own a lease whose address was encoded.
+    }
+  }
+
+  private <T> Pending<T> expect(long tag, boolean isShared) {
+    Pending<T> pending = new Pending<>(this, tag, isShared);
+    if (match(tag, pending) instanceof Outcome<?> early) {
+      pending.deliver(early);
+    }
+    return pending;
+  }
+
+  /** Returns the other half, or null if this one is the first. */
+  private Object match(Long tag, Object half) {
+    return unmatched.putIfAbsent(tag, half) == null ? null : unmatched.remove(tag);
+  }
+
+  private void leave() {
+    if (users.decrementAndGet() == 0) {
+      unused.complete(null);
+    }
+  }
+
+  private void beginClose() {
+    if (isClosing.getAndSet(true)) {
+      return;
+    }
+    try {
+      newDaemon("casbook-closer", this::closeNative).start();
+    } catch (OutOfMemoryError noThread) {
+      closeNative();
+    }
+  }
+
+  private void closeNative() {
+    try {
+      Native.close(address);
+    } finally {
+      leave();
+    }
+  }
+
+  private static void openAndCollect(Encoder arguments, CompletableFuture<Connection> opened) {
+    try {
+      NativeLibrary.load();
+      Decoder in = new Decoder(Native.open(arguments.bytes(), arguments.size()));
+      long address = in.number();
+      if (address == 0) {
+        throw new CasbookException(Failure.read(in), false);
+      }
+      opened.complete(new Connection(address));
+    } catch (RuntimeException | Error failure) {
+      opened.completeExceptionally(failure);
+      return;
+    }
+    opened.join().collectUntilClosed();
+  }
+
+  private void collectUntilClosed() {
+    try {
+      while (!isClosing.get()) {
+        collect(deliveries.hasBacklog() ? Deliveries.TICK_MS : IDLE_WAIT_MS);
+      }
+      // A closed client no longer waits in collect.
+      while (!unused.isDone()) {
+        collectAll();
+        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(Deliveries.TICK_MS));
+      }
+      collectAll();
+    } finally {
+      destroy();
+    }
+  }
+
+  private void collectAll() {
+    int count;
+    do {
+      count = collect(0);
+    } while (count > 0);
+  }
+
+  private int collect(long waitMs) {
+    Decoder in = new Decoder(Native.collect(address, waitMs));
+    int count = in.integer();
+    List<Runnable> batch = new ArrayList<>(count);
+    try {
+      for (int i = 0; i < count; i++) {
+        route(in.number(), in.outcome(this), batch);
+      }
+    } finally {
+      deliveries.add(batch);
+    }
+    return count;
+  }
+
+  private void route(long tag, Outcome<?> outcome, List<Runnable> batch) {
+    if (match(tag, outcome) instanceof Pending<?> pending) {
+      if (pending.isShared()) {
+        batch.add(() -> pending.deliver(outcome));
+      } else {
+        pending.deliver(outcome);
+      }
+    }
+  }
+
+  /** Also runs if the collector fails for lack of memory, so that no caller waits for ever. */
+  private void destroy() {
+    beginClose();
+    unused.join();
+    Native.destroy(address);
+    destroyed.countDown();
+    List<Runnable> batch = new ArrayList<>();
+    unmatched.keySet().forEach(tag -> route(tag, CLOSED, batch));
+    deliveries.add(batch);
+    deliveries.finish();
+  }
+}

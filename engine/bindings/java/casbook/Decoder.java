@@ -1,0 +1,95 @@
+package casbook;
+
+import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Optional;
+import java.util.OptionalInt;
+import java.util.OptionalLong;
+import java.util.function.Function;
+
+/** Reads what answer_writer.h writes, in the format of {@link Encoder}. */
+final class Decoder {
+  private final byte[] bytes;
+  private int offset;
+
+  Decoder(byte[] bytes) {
+    this.bytes = bytes;
+  }
+
+  long number() {
+    long value = 0;
+    for (int shift = 0; ; shift += 7) {
+      byte next = bytes[offset++];
+      value |= (next & 0x7fL) << shift;
+      if (next >= 0) {
+        return value;
+      }
+    }
+  }
+
+  int integer() {
+    return (int) number();
+  }
+
+  boolean flag() {
+    return number() != 0;
+  }
+
+  Instant time() {
+    return Instant.ofEpochMilli(number());
+  }
+
+  Optional<Instant> timeUnlessZero() {
+    return Optional.of(time()).filter(time -> !time.equals(Instant.EPOCH));
+  }
+
+  String text() {
+    int length = integer();
+    offset += length;
+    return new String(bytes, offset - length, length, StandardCharsets.UTF_8);
+  }
+
+  OptionalLong optionalNumber() {
+    return flag() ? OptionalLong.of(number()) : OptionalLong.empty();
+  }
+
+  OptionalInt optionalInteger() {
+    return flag() ? OptionalInt.of(integer()) : OptionalInt.empty();
+  }
+
+  <T> Optional<T> optional(Function<Long, T> ofNumber) {
+    return flag() ? Optional.of(ofNumber.apply(number())) : Optional.empty();
+  }
+
+  <T> List<T> list(Function<Decoder, T> reader) {
+    List<T> items = new ArrayList<>();
+    for (int left = integer(); left > 0; left--) {
+      items.add(reader.apply(this));
+    }
+    return List.copyOf(items);
+  }
+
+  Outcome<?> outcome(Connection connection) {
+    return switch (Resolution.of(number())) {
+      case PAID -> new Outcome.Paid<>(answer(connection));
+      case DECLINED -> new Outcome.Declined<>(Failure.read(this));
+      case UNRESOLVED -> new Outcome.Unresolved<>(Failure.read(this));
+    };
+  }
+
+  private Object answer(Connection connection) {
+    return switch (AnyAnswer.of(number())) {
+      case DONE -> null;
+      case PAID -> Receipt.read(this);
+      case VECTOR_PAID -> list(Receipt::read);
+      case ACCOUNT_VIEW -> AccountView.read(this);
+      case HOLD_VIEW -> HoldView.read(this);
+      case HOLD_LIST -> new HoldList(list(HoldView::read), text());
+      case PAYMENT_VIEW -> PaymentView.read(this);
+      case PAYMENT_PAGE -> new PaymentPage(list(PaymentView::read), text());
+      case HELD_LEASE -> new Lease(connection, number(), new Fence(text(), number(), number()));
+    };
+  }
+}

@@ -1,0 +1,28 @@
+package casbook;
+
+import java.util.Locale;
+import java.util.OptionalInt;
+
+/**
+ * Why a request is declined or unresolved.
+ *
+ * @param message a text for people, whose wording can change
+ * @param recorded whether the refusal is stored under the payment ID, so that a retry gets it again
+ * @param replayed whether an earlier attempt got this refusal
+ * @param position where the refusal was recorded or judged, or 0
+ * @param posting the index of the posting that was the cause
+ * @param payment the index of the linked transfer that was the cause
+ */
+public record Failure(Code code, String message, boolean recorded, boolean replayed, long position,
+    OptionalInt posting, OptionalInt payment) {
+  static Failure of(Code code, String detail) {
+    String message = code.name().toLowerCase(Locale.ROOT) + ": " + detail;
+    return new Failure(code, message, false, false, 0,
+        OptionalInt.empty(), OptionalInt.empty());
+  }
+
+  static Failure read(Decoder in) {
+    return new Failure(Code.of(in.number()), in.text(), in.flag(), in.flag(), in.number(),
+        in.optionalInteger(), in.optionalInteger());
+  }
+}

@@ -1,0 +1,168 @@
+// The methods of Native.java, which states their contracts. Java guarantees that an address is in
+// use only while its object lives.
+#include <jni.h>
+
+#include "java/answer_writer.h"
+#include "java/request_reader.h"
+
+namespace casbook::java {
+
+namespace {
+
+using client::Client;
+using client::HeldLease;
+
+// Callers can already go on while the rest of a large batch is collected.
+constexpr size_t kCollectedCountMax = 1024;
+// A thread keeps the memory of a request of up to this size.
+constexpr jint kReusedBytesMax = 4096;
+
+// Lets a payment cross without an allocation.
+struct Scratch {
+  std::string bytes;
+  client::AnyRequest request;
+};
+
+void throw_in_java(JNIEnv* env, const char* type, const char* message) {
+  if (jclass found = env->FindClass(type)) env->ThrowNew(found, message);
+}
+
+// Calls `Function`, and turns its exceptions into Java's.
+template <auto Function, class Return, class... Arguments>
+Return call_guarded(JNIEnv* env, jclass, Arguments... arguments) {
+  try {
+    return Function(env, arguments...);
+  } catch (const std::bad_alloc&) {
+    throw_in_java(env, "java/lang/OutOfMemoryError", "casbook has run out of native memory");
+  } catch (const std::exception& error) {
+    throw_in_java(env, "java/lang/IllegalStateException", error.what());
+  }
+  return Return();
+}
+
+template <auto Function, class Return, class... Arguments>
+void* guard(Return (*)(JNIEnv*, Arguments...)) {
+  return reinterpret_cast<void*>(&call_guarded<Function, Return, Arguments...>);
+}
+
+template <auto Function>
+JNINativeMethod describe(const char* name, const char* signature) {
+  return {const_cast<char*>(name), const_cast<char*>(signature), guard<Function>(Function)};
+}
+
+void copy_from_java(JNIEnv* env, jbyteArray array, jint size, std::string& bytes) {
+  bytes.resize(static_cast<size_t>(size));
+  env->GetByteArrayRegion(array, 0, size, reinterpret_cast<jbyte*>(bytes.data()));
+}
+
+// Uses `spare` if the bytes fit into it. Returns null if Java has thrown OutOfMemoryError.
+jbyteArray copy_to_java(JNIEnv* env, std::string_view bytes, jbyteArray spare = nullptr,
+                        jint spare_size = -1) {
+  if (bytes.size() > INT32_MAX) throw std::bad_alloc();
+  const auto size = static_cast<jint>(bytes.size());
+  jbyteArray array = size <= spare_size ? spare : env->NewByteArray(size);
+  if (array) env->SetByteArrayRegion(array, 0, size, reinterpret_cast<const jbyte*>(bytes.data()));
+  return array;
+}
+
+jbyteArray open_client(JNIEnv* env, jbyteArray array, jint size) {
+  std::string bytes;
+  std::string book;
+  client::ClientOptions options;
+  copy_from_java(env, array, size, bytes);
+  RequestReader(bytes).read(book, options);
+  Result<Client> opened = Client::open(book, options);
+  if (!opened) {
+    AnswerWriter(bytes).write(0, opened.error());
+    return copy_to_java(env, bytes);
+  }
+  auto owned = std::make_unique<Client>(std::move(*opened));
+  AnswerWriter(bytes).write(std::bit_cast<jlong>(owned.release()));
+  return copy_to_java(env, bytes, array, size);
+}
+
+jbyteArray submit(JNIEnv* env, jlong address, jlong tag, jbyteArray array, jint size) {
+  thread_local Scratch scratch;
+  auto& [bytes, request] = scratch;
+  client::Timeout timeout;
+  copy_from_java(env, array, size, bytes);
+  RequestReader(bytes).read(timeout, request);
+  const auto ended =
+      std::bit_cast<Client*>(address)->submit(request, static_cast<uint64_t>(tag), timeout);
+  if (size > kReusedBytesMax || std::holds_alternative<client::ReleaseLease>(request)) {
+    request.emplace<client::Transfer>();
+    std::string().swap(bytes);
+  }
+  if (!ended) return nullptr;
+  AnswerWriter(bytes).write(*ended);
+  return copy_to_java(env, bytes, array, size);
+}
+
+jbyteArray collect(JNIEnv* env, jlong address, jlong wait_ms) {
+  const std::chrono::milliseconds wait(wait_ms);
+  std::string bytes;
+  AnswerWriter(bytes).write(std::bit_cast<Client*>(address)->collect(wait, kCollectedCountMax));
+  return copy_to_java(env, bytes);
+}
+
+void cancel(JNIEnv*, jlong address, jlong tag) {
+  std::bit_cast<Client*>(address)->cancel(static_cast<uint64_t>(tag));
+}
+
+void close_client(JNIEnv*, jlong address) { std::bit_cast<Client*>(address)->close(); }
+
+template <class Object>
+void destroy(JNIEnv*, jlong address) {
+  const std::unique_ptr<Object> owned(std::bit_cast<Object*>(address));
+}
+
+jint read_lease_state(JNIEnv*, jlong address) {
+  return static_cast<jint>(std::bit_cast<HeldLease*>(address)->state());
+}
+
+jlong read_lease_remaining_ns(JNIEnv*, jlong address) {
+  return std::bit_cast<HeldLease*>(address)->remaining().count();
+}
+
+// The format is private, so both sides must be of one release.
+bool check_release(JNIEnv* env) {
+  jclass release = env->FindClass("casbook/Release");
+  if (!release) return false;
+  jfieldID field = env->GetStaticFieldID(release, "VERSION", "Ljava/lang/String;");
+  if (!field) return false;
+  auto* const version = static_cast<jstring>(env->GetStaticObjectField(release, field));
+  const char* const characters = env->GetStringUTFChars(version, nullptr);
+  if (!characters) return false;
+  const std::string of_jar = characters;
+  env->ReleaseStringUTFChars(version, characters);
+  if (of_jar == CASBOOK_VERSION) return true;
+  const std::string problem =
+      "casbook.jar is of release " + of_jar + ", but libcasbook_jni.so is of " CASBOOK_VERSION;
+  throw_in_java(env, "java/lang/UnsatisfiedLinkError", problem.c_str());
+  return false;
+}
+
+bool register_methods(JNIEnv* env) {
+  const std::array methods{describe<open_client>("open", "([BI)[B"),
+                           describe<submit>("submit", "(JJ[BI)[B"),
+                           describe<collect>("collect", "(JJ)[B"),
+                           describe<cancel>("cancel", "(JJ)V"),
+                           describe<close_client>("close", "(J)V"),
+                           describe<destroy<Client>>("destroy", "(J)V"),
+                           describe<read_lease_state>("readLeaseState", "(J)I"),
+                           describe<read_lease_remaining_ns>("readLeaseRemainingNs", "(J)J"),
+                           describe<destroy<HeldLease>>("destroyLease", "(J)V")};
+  jclass native = env->FindClass("casbook/Native");
+  return native && env->RegisterNatives(native, methods.data(), methods.size()) == JNI_OK;
+}
+
+}  // namespace
+
+}  // namespace casbook::java
+
+JNIEXPORT jint JNI_OnLoad(JavaVM* vm, void*) {
+  JNIEnv* env = nullptr;
+  const bool is_ready = vm->GetEnv(reinterpret_cast<void**>(&env), JNI_VERSION_10) == JNI_OK &&
+                        casbook::java::check_release(env) && casbook::java::register_methods(env);
+  return is_ready ? JNI_VERSION_10 : JNI_ERR;
+}

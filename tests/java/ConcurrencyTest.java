@@ -1,0 +1,162 @@
+import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertTrue;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
+
+import casbook.Client;
+import casbook.ClientOptions;
+import casbook.Code;
+import casbook.Level;
+import casbook.Outcome;
+import casbook.PaymentPage;
+import casbook.Receipt;
+import casbook.Request;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.Phaser;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+
+/** Each outcome reaches its own caller, whatever the other callers do. */
+class ConcurrencyTest extends BookCase {
+  @Test
+  void outcomesReachTheirOwnFutures() throws Exception {
+    List<CompletableFuture<Outcome<Receipt>>> futures =
+        IntStream.range(0, 2000).parallel().mapToObj(n -> client.callAsync(topUp(n, 1))).toList();
+    Map<String, Long> positions = new HashMap<>();
+    for (int n = 0; n < futures.size(); n++) {
+      positions.put(own + n, futures.get(n).get().orThrow().position());
+    }
+    String cursor = "";
+    do {
+      PaymentPage page = paid(Request.readStatement(alice).count(1000).cursor(cursor));
+      page.payments().forEach(each -> assertEquals(each.position(), positions.remove(each.id())));
+      cursor = page.next();
+    } while (!cursor.isEmpty());
+    assertEquals(Map.of(), positions);
+  }
+
+  @Test
+  void stagesMayBlockOnEachOtherAndOnTheClient() throws Exception {
+    Phaser together = new Phaser(20);
+    Request<PaymentPage> wait = followAlice();
+    List<CompletableFuture<Void>> stages = IntStream.range(0, 20)
+        .mapToObj(n -> client.callAsync(wait).thenRun(() -> {
+          together.arriveAndAwaitAdvance();
+          paid(topUp("blocking" + n, 1));
+          client.callAsync(topUp("joined" + n, 1)).join().orThrow();
+        })).toList();
+    paid(topUp("start", 1));
+    for (Future<Void> stage : stages) {
+      stage.get();
+    }
+    assertEquals(41, readAlice().availableMinor());
+  }
+
+  @Test
+  void stageMayCloseTheClient() throws Exception {
+    Future<Void> closed = client.callAsync(followAlice()).thenRun(client::close);
+    client.callAsync(topUp(1, 1));
+    closed.get();
+    expectUnresolved(Code.WAIT_CANCELLED, client.call(topUp(2, 1)));
+  }
+
+  @Test
+  void interruptEndsAWaitAndLaterCalls() throws Exception {
+    Request<PaymentPage> wait = followAlice();
+    FutureTask<Boolean> task = new FutureTask<>(() -> {
+      expectUnresolved(Code.WAIT_CANCELLED, client.call(wait));
+      expectUnresolved(Code.WAIT_CANCELLED, client.call(topUp(1, 1)));
+      return Thread.interrupted();
+    });
+    Thread caller = new Thread(task);
+    caller.start();
+    until(() -> caller.getState() == Thread.State.WAITING);
+    caller.interrupt();
+    assertTrue(task.get());
+    assertEquals(0, readAlice().availableMinor());
+  }
+
+  @Test
+  void abandonedFutureFreesItsPlaceInTheQueue() throws Exception {
+    List<Consumer<CompletableFuture<?>>> ways = List.of(future -> future.cancel(false),
+        future -> future.orTimeout(1, TimeUnit.MILLISECONDS), future -> future.complete(null));
+    try (Client narrow = open(new ClientOptions().queue(1))) {
+      for (Consumer<CompletableFuture<?>> abandon : ways) {
+        CompletableFuture<?> waiting = narrow.callAsync(followAlice());
+        expectUnresolved(Code.BACKPRESSURE, narrow.call(Request.readAccount(alice)));
+        abandon.accept(waiting);
+        until(() -> narrow.call(Request.readAccount(alice)) instanceof Outcome.Paid);
+      }
+    }
+  }
+
+  @Test
+  void closeMayRaceWithCalls() throws Exception {
+    ExecutorService threads = Executors.newCachedThreadPool();
+    AtomicInteger sent = new AtomicInteger();
+    for (int round = 0; round < 20; round++) {
+      Client other = open(new ClientOptions().level(round % 2 == 0 ? Level.MEMORY : Level.DURABLE));
+      Future<Outcome<PaymentPage>> waiting = other.callAsync(
+          Request.followPayments("now").accounts(List.of(openIdleAccount())).waitUpTo(LONG_WAIT));
+      int enough = sent.get() + 10;
+      Callable<Outcome<Receipt>> payer = () -> payUntilClosed(other, sent);
+      List<Future<Outcome<Receipt>>> callers =
+          Stream.generate(() -> threads.submit(payer)).limit(4).toList();
+      until(() -> sent.get() > enough);
+      threads.execute(other::close);
+      other.close();
+      for (Future<Outcome<Receipt>> caller : callers) {
+        expectUnresolved(Code.WAIT_CANCELLED, caller.get());
+      }
+      expectUnresolved(Code.WAIT_CANCELLED, waiting.get());
+    }
+    threads.shutdown();
+    client.close();
+    until(() -> Thread.getAllStackTraces().keySet().stream()
+        .noneMatch(thread -> thread.getName().startsWith("casbook-")));
+  }
+
+  /** The JVM of run.py has one carrier thread, so one pinned waiter would stop the payer. */
+  @Test
+  void waitDoesNotPinAVirtualThread() throws Exception {
+    assumeTrue(Runtime.version().feature() >= 21, "virtual threads need Java 21");
+    Request<PaymentPage> wait = followAlice();
+    FutureTask<PaymentPage> page = new FutureTask<>(() -> paid(wait));
+    Thread waiter = startVirtual(page);
+    until(() -> waiter.getState() == Thread.State.WAITING);
+    startVirtual(() -> {
+      open(new ClientOptions()).close();
+      paid(topUp(1, 1));
+    });
+    assertEquals(own + 1, page.get().payments().get(0).id());
+  }
+
+  private static Thread startVirtual(Runnable work) throws ReflectiveOperationException {
+    return (Thread) Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, work);
+  }
+
+  private String openIdleAccount() {
+    paid(Request.openAccount(own + "idle", "EUR"));
+    return own + "idle";
+  }
+
+  private Outcome<Receipt> payUntilClosed(Client other, AtomicInteger sent) {
+    Outcome<Receipt> last;
+    do {
+      other.callAsync(Request.readAccount(alice)).cancel(true);
+      last = other.call(topUp(sent.incrementAndGet() % 1000, 1));
+    } while (last instanceof Outcome.Paid);
+    return last;
+  }
+}

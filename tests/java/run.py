@@ -1,0 +1,78 @@
+#!/usr/bin/env python3
+"""Serves a book and runs the JUnit tests on it. Start it with `ctest -L java`, which passes the class path.
+
+It uses the `java` on the PATH. The test of virtual threads is skipped unless that is Java 21 or later.
+"""
+import os
+import re
+import shutil
+import sys
+import zipfile
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path += [str(Path(__file__).resolve().parents[2] / folder) for folder in ("scripts", "tests/support/python")]
+from scene import BUILD, ROOT, Scene, Host, main, run
+
+CLASSES = BUILD / "tests/java/classes"
+JAR = BUILD / "java/share/java/casbook.jar"
+LIBRARY = BUILD / "java/lib/casbook/libcasbook_jni.so"
+JAVA = "java", "-Xcheck:jni", "-XX:TieredStopAtLevel=1"
+
+
+class Served(Scene):
+    def setUp(self) -> None:
+        super().setUp()
+        self.host = Host(self).start()
+
+    def run_junit(self, book: str) -> None:
+        done = run(*JAVA, "-Djdk.virtualThreadScheduler.maxPoolSize=1", f"-Dbook={book}", f"-Ddirectory={self.host.shm}",
+                   "-cp", f"{CLASSES}:{os.environ['CASBOOK_CLASS_PATH']}", "org.junit.platform.console.ConsoleLauncher",
+                   "--scan-class-path", CLASSES, "--fail-if-no-tests", "--disable-banner", "--disable-ansi-colors",
+                   code=None, cwd=self.folder)
+        print(done.stdout, done.stderr)
+        self.assertEqual(done.returncode, 0)
+        self.assertNotRegex(done.stdout + done.stderr, "in native method|WARNING: JNI|Warning: |Exception in thread")
+
+
+class ByName(Served):
+    def test_junit(self) -> None:
+        self.run_junit(self.host.book)
+
+
+class ByUrl(Served):
+    def test_junit(self) -> None:
+        users = self.folder / "users"
+        users.touch(0o600)
+        users.write_text("default nopass pay read lease manage\n")
+        self.run_junit("redis://" + self.host.start_gateway("--listen", "127.0.0.1:0", "--users", users).endpoint)
+
+
+class Loading(Served):
+    def open_client(self, jar: object, option: str, code: int) -> str:
+        done = run(*JAVA, option, "-cp", f"{CLASSES}:{jar}", "ClientDriver", self.host.book, self.host.shm,
+                   input="funds\nnobody\n", code=code, cwd=self.folder)
+        return done.stdout + done.stderr
+
+    def test_a_copied_jar_finds_the_library_by_either_property(self) -> None:
+        jar = shutil.copy(JAR, self.folder)
+        for option in f"-Djava.library.path={LIBRARY.parent}", f"-Dcasbook.jni={LIBRARY}":
+            self.assertIn("error=account_missing", self.open_client(jar, option, 0))
+
+    def test_a_missing_library_is_named(self) -> None:
+        self.assertRegex(self.open_client(JAR, "-Dcasbook.jni=absent.so", 1), "Install casbook .*absent.so")
+
+    def test_a_jar_of_another_release_is_refused(self) -> None:
+        with zipfile.ZipFile(JAR) as jar:
+            jar.extractall(self.folder / "other")
+        release = self.folder / "other/casbook/Release.class"
+        release.write_bytes(re.sub(rb"\d(?=\.\d+\.\d)", b"X", release.read_bytes()))
+        self.assertIn("casbook.jar is of release X.", self.open_client(self.folder / "other", f"-Dcasbook.jni={LIBRARY}", 1))
+
+    def test_every_code_is_generated(self) -> None:
+        codes = re.findall(r"CASBOOK_CODE\(\s*(\w+),\s*(\d+)", (ROOT / "include/casbook/result.h").read_text())
+        generated = (BUILD / "engine/bindings/java/generated/casbook/Code.java").read_text()
+        self.assertEqual(re.findall(r"(\w+)\((\d+)\),", generated.lower()), [("unknown", "0"), *codes])
+
+
+main()

@@ -13,12 +13,13 @@ from differences import Differences
 from expectations import Expectations, Facts, resolution_of
 from hosts import ForwardingCluster
 from interfaces import Call
+from java_client import JAVA_CLIENTS
 from libraries import C, Client, Cpp, Library, Python
 from model import Entry, Guard, Model, Request, Token
 from programs import Apply, ApplyByUrl, Command, CommandByUrl, Gateway, Program
 
 IS_LONG = os.environ.get("CASBOOK_LONG", "0") not in ("", "0")
-CLIENTS = Cpp, C, Python, Gateway, Command, CommandByUrl, Apply, ApplyByUrl, CClient, CClientByUrl
+CLIENTS = Cpp, C, Python, Gateway, Command, CommandByUrl, Apply, ApplyByUrl, CClient, CClientByUrl, *JAVA_CLIENTS
 
 
 class Comparison:

@@ -23,8 +23,8 @@ async function pay(id, ledger, payer, payee, amount) {
       return [200, { position: receipt[receipt.indexOf("position") + 1] }];
     } catch (error) {
       const [source, code, retry] = error.message.split(" ");
-      // Neither code means that nothing was paid. The caller must look the ID up before it uses another one.
-      if (code === "payment_conflict" || code === "payment_too_old") return [409, { error: code }];
+      // None of these means that nothing was paid. The caller must look the ID up before it uses another one.
+      if (["payment_conflict", "payment_too_old", "bad_argument"].includes(code)) return [409, { error: code }];
       // Only "never" is a refusal. Otherwise an earlier attempt, even a hidden one, may have paid.
       if (source === "CASBOOK" && retry !== "retry=now") return [retry === "retry=never" ? 422 : 503, { error: code }];
       console.error(error.message);

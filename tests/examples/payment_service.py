@@ -27,8 +27,8 @@ def pay(payment_id: str, ledger: str, payer: str, payee: str, amount: str) -> tu
         except (RedisError, RedisClusterException) as error:
             words = str(error).split()
             if words[:1] == ["CASBOOK"] and words[2] != "retry=now":
-                if words[1] in ("payment_conflict", "payment_too_old"):
-                    # Neither means that nothing was paid. The caller must look the ID up before it uses another one.
+                if words[1] in ("payment_conflict", "payment_too_old", "bad_argument"):
+                    # None means that nothing was paid. The caller must look the ID up before it uses another one.
                     return 409, {"error": words[1]}
                 # Only "never" is a refusal. Otherwise an earlier attempt, even a hidden one, may have paid.
                 return (422 if words[2] == "retry=never" else 503), {"error": words[1]}

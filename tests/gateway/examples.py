@@ -1,9 +1,10 @@
-"""The example services and the client of engine/docs/gateway.md, across failures."""
+"""The example services and the example payer, across failures."""
 import contextlib
 import http.client
 import importlib.util
 import json
 import os
+import shutil
 import signal
 import sys
 import unittest
@@ -11,8 +12,7 @@ from typing import Any
 
 from cases import HERE, WITH_CLIENTS, BookCase, GroupCase, needs_new_redis_py, needs_node
 from harness.wire import fields
-from manual import read_blocks
-from scene import PATIENCE, Process
+from scene import PATIENCE, Process, run
 
 PAY_IN_A_LOOP = """
 import itertools, pathlib, sys
@@ -43,6 +43,7 @@ def check_service(case: GroupCase, *program: Any) -> None:
     case.assertEqual(put(port, "b")[0], 200)
     case.assertEqual(put(port, "a"), (200, first))
     case.assertEqual(put(port, "a", amount="3"), (409, {"error": "payment_conflict"}))
+    case.assertEqual(put(port, "a", amount="x"), (409, {"error": "bad_argument"}))
     case.assertEqual(put(port, "c", to="nobody"), (503, {"error": "account_missing"}))
     case.assertEqual(put(port, "c", amount=0.1)[0], 400)
     case.assertEqual(fields(case.ask_leader("CASBOOK.BALANCE alice"))["available"], "5.00")
@@ -113,9 +114,8 @@ class NodeCardService(BookCase):
         self.expect_success(self.start("deadline"))
 
 
-def check_manuals_client(case: GroupCase, env: dict[str, str]) -> None:
-    (source,) = [block.text for block in read_blocks("engine/docs/gateway.md") if block.file == "pay.py"]
-    (case.folder / "pay.py").write_text(source)
+def check_payer(case: GroupCase, env: dict[str, str]) -> None:
+    shutil.copy(HERE / "../examples/pay.py", case.folder)
     payer = Process(case, sys.executable, "-B", "-c", PAY_IN_A_LOOP, *case.endpoints, env=env, cwd=case.folder)
     payer.expect("paid", 20)
     case.leader().kill()
@@ -123,15 +123,22 @@ def check_manuals_client(case: GroupCase, env: dict[str, str]) -> None:
     (case.folder / "stop").touch()
     total = payer.expect(r"total (\d+)\n")
     case.assertEqual(fields(case.ask_leader("CASBOOK.BALANCE alice"))["available"], f"{total}.00")
+    env = {**env, "GATEWAYS": " ".join(case.endpoints)}
+    for order, answer in (("order-1 EUR bank alice 1.00", "paid, replayed = 1"),
+                          ("order-1 EUR bank alice 3.00", "look the ID up: payment_conflict"),
+                          ("order-1 EUR bank alice x", "look the ID up: bad_argument"),
+                          ("large EUR alice bank 9999999", "refused: insufficient_available"),
+                          ("lost EUR bank nobody 1.00", "unresolved: CASBOOK account_missing")):
+        case.assertIn(answer, run(sys.executable, case.folder / "pay.py", *order.split(), env=env).stdout)
 
 
 @needs_new_redis_py
-class ManualsClient(GroupCase):
+class Payer(GroupCase):
     def test_pays_once(self) -> None:
-        check_manuals_client(self, WITH_CLIENTS)
+        check_payer(self, WITH_CLIENTS)
 
 
 @unittest.skipUnless(importlib.util.find_spec("redis"), "python3-redis is missing")
-class ManualsClientOnDebian(GroupCase):
+class PayerOnDebian(GroupCase):
     def test_pays_once(self) -> None:
-        check_manuals_client(self, dict(os.environ))
+        check_payer(self, dict(os.environ))

@@ -5,6 +5,7 @@ from cases import CASBOOK, BookCase, Host, payment
 from forwarding import ForwardingCase
 from groups import ALICE, BOB, ClusterCase
 from harness.wire import Refusal, fields
+from holding_quotas import log_in, write_users
 from keys import count_leases
 from scene import run, until
 from waking_libraries import LONGEST, OWNER, HashLock
@@ -12,7 +13,6 @@ from waking_libraries import LONGEST, OWNER, HashLock
 TAKE_AND_COUNT = """
 redis.call('set', 'last-attempt', ARGV[1])
 return redis.call('set', 'lock', ARGV[1], 'nx', 'ex', 900) and redis.call('incr', 'count')"""
-SETBACKS = "DEL {}", "SET {} 0", "MSET {} 0", "DECR {}", "PEXPIRE {} 1"
 
 
 def pay(redis, counter, number, **accounts):
@@ -21,20 +21,63 @@ def pay(redis, counter, number, **accounts):
     return reply.split()[1] if isinstance(reply, Refusal) else "paid"
 
 
-def set_back(redis, setback, counter):
-    before = redis("GET", counter)
-    redis(setback.format(counter))
-    until(lambda: redis("GET", counter) != before)
+def transact(redis, *requests):
+    for request in "MULTI", *requests:
+        redis(request)
+    replies = redis("EXEC")
+    assert isinstance(replies, list), replies
+    return replies
 
 
 def check_release(case, redis, payer, name):
     lock = HashLock(redis, name, is_fenced=True)
-    case.assertEqual([lock.take(), lock.take(), lock.give(1)], [["taken", 1], ["taken", 2], 0])
-    case.assertEqual(pay(payer, lock.counter, 2), "paid")
+    lock.take()
+    _, number = lock.take()
+    case.assertEqual([lock.give(1), pay(payer, lock.counter, number)], [0, "paid"])
     lock.give(2)
-    case.assertIn(pay(payer, lock.counter, 2), ("lease_missing", "lease_superseded"))
+    case.assertIn(pay(payer, lock.counter, number), ("lease_missing", "lease_superseded"))
     HashLock(redis, name).take()  # The same owner takes it without counting.
-    case.assertEqual(pay(payer, lock.counter, 2), "lease_superseded")
+    case.assertEqual(pay(payer, lock.counter, number), "lease_superseded")
+
+
+class OrdinaryCounters(BookCase):
+    is_served = has_accounts = True
+
+    def test_a_rate_limiter_leaves_nothing_behind(self):
+        till = log_in(self.another_gateway("--users", write_users(self)))
+        for key in (f"rate:{n}" for n in range(40)):
+            self.assertEqual([till("INCR", key), till("EXPIRE", key, 0)], [1, 1])
+        self.assertEqual([count_leases(self.host), till("SET lock me NX")], [0, "OK"])
+
+    def test_a_step_has_room_for_sixteen_keys(self):
+        for command, reply in ("INCR", 1), ("GET", "1"), ("DEL", 1):
+            self.assertEqual(transact(self.redis, *(f"{command} c{n}" for n in range(16))), [reply] * 16)
+            replies = transact(self.redis, "SET lock me NX EX 900", *(f"{command} d{n}" for n in range(15)))
+            self.assertEqual(replies[1:], [reply] * 15)
+
+    def test_a_crowded_slot_refuses_no_current_number(self):
+        for batch in range(150):
+            transact(self.redis, *(f"{command} {{tag}}{batch}-{n}" for n in range(4) for command in ("INCR", "DEL")))
+        transact(self.redis, "INCR {tag}new", "SET {tag}set 1", "INCR {tag}0-0")
+        self.assertEqual([pay(self.redis, "{tag}" + key, 1) for key in ("new", "set", "0-0")], ["paid"] * 3)
+
+    def test_a_number_outlasts_a_key_that_is_not_its_lock(self):
+        for requests in (["SET other v EX 900"], ["SETNX other v"], ["HINCRBY other f 1", "EXPIRE other 900"],
+                         ["SET other 0 NX EX 900", "INCR other"], ["SET other v NX EX 900", "SET own v NX EX 900"]):
+            number = transact(self.redis, *requests, "INCR version")[-1]
+            self.redis("DEL other")
+            self.assertEqual(pay(self.redis, "version", number), "paid", requests)
+
+    def test_a_new_number_does_not_inherit_a_lock(self):
+        self.redis("EVAL", TAKE_AND_COUNT, 0, "me")
+        self.redis("DEL lock")
+        self.assertEqual(pay(self.redis, "count", self.redis("INCR count")), "paid")
+
+    def test_a_gateway_of_release_0_3_can_count_in_between(self):
+        lock = HashLock(self.redis, "job", is_fenced=True)
+        for key, number in (lock.counter, lock.take()[1]), ("count", self.redis("EVAL", TAKE_AND_COUNT, 0, "me")):
+            self.redis("SET", key, number + 1)  # This writes what the INCR of that release does.
+            self.assertEqual([pay(self.redis, key, number + n) for n in (0, 1)], ["lease_superseded", "paid"])
 
 
 class Fences(BookCase):
@@ -56,32 +99,27 @@ class Fences(BookCase):
             self.assertEqual(fields(self.redis(request))["replayed"], 1)
             self.redis("DEL lock")
 
+    def test_a_lock_is_known_only_if_its_name_fits(self):
+        lock = "l" * 64
+        for database, size, number, outcome in ((0, 64, 10**6, "lease_missing"), (0, 64, 10**7, "paid"),
+                                                (1, 58, 1, "lease_missing"), (1, 256, 1, "paid")):
+            key = "c" * size
+            self.redis("SELECT", database)
+            transact(self.redis, f"SET {key} {number - 1} EX 900", f"INCR {key}", f"SET {lock} me NX EX 900")
+            self.assertEqual([self.redis("GET", key), pay(self.redis, key, number)], [str(number), "paid"])
+            self.assertGreater(self.redis("TTL", key), 0)
+            self.redis("DEL", lock)
+            self.assertEqual(pay(self.redis, key, number), outcome)
+
     def test_redisson_gets_no_number_twice(self):
         lock = HashLock(self.redis, "job", is_fenced=True)
-        lock.take()
-        for old, setback in enumerate(SETBACKS, 1):
-            self.redis("DEL job")
-            set_back(self.redis, setback, lock.counter)
-            self.assertEqual(lock.take(), ["taken", old + 1])
-            self.assertEqual([pay(self.redis, lock.counter, n) for n in (old, old + 1)], ["lease_superseded", "paid"])
-
-    def test_a_repeated_number_of_another_counter_is_refused(self):
-        for index, setback in enumerate(SETBACKS):
-            key = f"count-{index}"
-            self.redis("INCR", key)
-            set_back(self.redis, setback, key)
-            self.assertEqual([self.redis("INCR", key), pay(self.redis, key, 1)], [1, "lease_superseded"])
-            self.assertEqual([self.redis("INCR", key), pay(self.redis, key, 2)], [2, "paid"])
-            for number in 1, 2:
-                self.redis("SET", key, number)
-                self.assertEqual(pay(self.redis, key, number), "lease_superseded")
-
-    def test_the_counters_of_a_slot_are_separate_and_leave_one_place(self):
-        for key in (f"{{tag}}{n}" for n in range(20)):
-            for number in 1, 2:
-                self.assertEqual([self.redis("INCR", key), pay(self.redis, key, number)], [number, "paid"])
-            self.redis("DEL", key)
-        self.assertEqual([count_leases(self.host), self.redis("CASBOOK.LOCKS")], [1, []])
+        _, old = lock.take()
+        for setback in "DEL", "DECR", "DEL":
+            transact(self.redis, "DEL job", f"{setback} {lock.counter}")
+            _, new = lock.take()
+            self.assertGreater(new, old)
+            self.assertEqual([pay(self.redis, lock.counter, n) for n in (old, new)], ["lease_superseded", "paid"])
+            old = new
 
     def test_a_counter_as_release_0_3_stored_it(self):
         lock = HashLock(self.redis, "job", is_fenced=True)
@@ -90,19 +128,19 @@ class Fences(BookCase):
         self.assertEqual([pay(self.redis, key, 7) for key in (lock.counter, "count")], ["paid", "paid"])
         lock.give(1)
         self.assertEqual(pay(self.redis, lock.counter, 7), "lease_missing")
-        self.redis("DEL", lock.counter)
         self.assertEqual(lock.take(), ["taken", 8])
 
     def test_numbers_outlast_a_resize_and_a_reboot(self):
-        for request in "INCR kept", "INCR deleted", "DEL deleted":
-            self.redis(request)
+        self.redis("EVAL", TAKE_AND_COUNT, 0, "me")
         self.host.casbook("resize b --leases 9000")
         self.gateway.end()
         redis = self.host.reboot().start_gateway().connect()
-        redis("INCR deleted")
-        self.assertEqual([pay(redis, key, 1) for key in ("kept", "deleted")], ["paid", "lease_superseded"])
+        self.assertEqual(pay(redis, "count", 1), "paid")
+        redis("DEL lock")
+        self.assertEqual(pay(redis, "count", 1), "lease_missing")
 
     def test_redisson_skips_the_numbers_that_a_restore_dropped(self):
+        HashLock(self.redis, "job", is_fenced=True).take()
         self.host.casbook(f"backup b {self.folder}/backup")
         _, dropped = HashLock(self.redis, "job", is_fenced=True).take()
         copy = Host(self)
@@ -121,16 +159,21 @@ class OnFollowers(ForwardingCase):
     def test_a_release_on_another_host_ends_the_number(self):
         first, second = (host.gateway.connect() for host in self.followers())
         check_release(self, first, second, LONGEST)
+        self.assertEqual(pay(second, "count", first("EVAL", TAKE_AND_COUNT, 0, "me")), "paid")
+        first("DEL lock")
+        self.assertIn(pay(second, "count", 1), ("lease_missing", "lease_superseded"))
 
 
 class InGroups(ClusterCase):
-    def test_issued_numbers_move_with_their_slot(self):
+    def test_a_number_moves_with_its_lock(self):
         self.found()
         fields(self.ask(payment("funds", "100")))
-        source, target = (HashLock(host.gateway.connect(), "alice", is_fenced=True) for host in self.hosts)
-        self.assertEqual(source.take(), ["taken", 1])
-        self.assertEqual(pay(source.redis, source.counter, 1, payer=ALICE, payee=BOB), "paid")
-        source.redis("DEL", source.name, source.counter)
+        source, target = (host.gateway.connect() for host in self.hosts)
+        pairs = [(f"{{alice}}{n}", prefix + f"{{alice}}{n}")
+                 for n, prefix in enumerate(["count", "redisson_lock_token:"] * 5)]
+        numbers = [transact(source, f"SET {lock} me NX EX 900", f"INCR {key}")[1] for lock, key in pairs]
         self.groups("apply --drain 1")
-        self.assertEqual(target.take(), ["taken", 2])
-        self.assertEqual(pay(target.redis, target.counter, 2, payer=ALICE, payee=BOB), "paid")
+        for (lock, key), number in zip(pairs, numbers):
+            self.assertEqual(pay(target, key, number, payer=ALICE, payee=BOB), "paid")
+            target("SET", lock, "other")
+            self.assertEqual(pay(target, key, number, payer=ALICE, payee=BOB), "lease_superseded")

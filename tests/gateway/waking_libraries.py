@@ -127,13 +127,14 @@ class Imitated(BookCase):
     def test_the_number_of_a_fenced_lock_guards_a_payment(self):
         for name in "job", LONGEST:
             first, second = (HashLock(self.redis, name, owner, is_fenced=True) for owner in ("a:1", "b:1"))
-            self.assertEqual(first.take(), ["taken", 1])
+            _, old = first.take()
             self.redis("PEXPIRE", name, 1)
-            until(lambda: second.take() == ["taken", 2])
-            self.assertEqual(self.redis("GET", first.counter), "2")
+            until(lambda: second.take()[0] == "taken")
+            new = int(self.redis("GET", first.counter))
+            self.assertGreater(new, old)
             guarded = [*payment(name[:9]).split(), "COUNTER", first.counter]
-            self.assert_refused(self.redis(*guarded, 1), "lease_superseded")
-            self.assertEqual(fields(self.redis(*guarded, 2))["replayed"], 0)
+            self.assert_refused(self.redis(*guarded, old), "lease_superseded")
+            self.assertEqual(fields(self.redis(*guarded, new))["replayed"], 0)
 
     def test_a_watchdog_renews_a_hundred_locks_at_once(self):
         self.redis("SELECT 1")

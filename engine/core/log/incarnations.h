@@ -44,8 +44,6 @@ class Ancestry {
   explicit Ancestry(const commit::Store& store);
 
   bool was_restored() const { return !restores_.empty(); }
-  // Returns the first position of the current incarnation, or {} if the book was never restored.
-  Position restored_at() const { return was_restored() ? restores_.back().began : Position{}; }
   uint64_t current() const { return incarnation_of({UINT64_MAX}); }
   uint64_t incarnation_of(Position position) const;
   // Returns all incarnations, oldest first.

@@ -2,36 +2,15 @@
 
 #include <casbook/slots.h>
 
-#include "gateway/keys/counter_marks.h"
-#include "gateway/keys/key_access.h"
-#include "log/incarnations.h"
+#include "gateway/cluster/routing.h"
 
 namespace casbook::gateway {
 
 namespace {
 
-constexpr char kStampMark = '#';
-
-// A restore also sets the marks back, but it skips terms. Each term stands for 2^36 numbers, which
-// last for 21 years at 100 a second. With 15 bits of term, a number is still exact in Lua.
-int64_t find_highest_before_restore(const Call& call) {
-  const Call& request = call.request ? *call.request : call;
-  const log::Ancestry ancestry(request.file->core().store);
-  if (!ancestry.was_restored()) return INT64_MIN;
-  return static_cast<int64_t>(ancestry.restored_at().term() << 36);
-}
-
-// A lock is the first granted key with a TTL, or else the first granted key.
-std::string choose_granted_lock(Call& call) {
-  std::string first;
-  for (const std::string& key : call.changes->granted_keys) {
-    const auto view = call.step->read(key);
-    if (!view || !view->held) continue;
-    if (time_left(*view) != kNoEnd) return call.client.lease_of(key);
-    if (first.empty()) first = call.client.lease_of(key);
-  }
-  return first;
-}
+// The clock passed this many microseconds in 2001. A lower counter was begun by release 0.3 or by
+// SET, and keeps counting by one, because its user may store the numbers in 32 bits.
+constexpr int64_t kClockNumberMin = 1'000'000'000'000'000;
 
 // Returns an empty LeaseInfo if the lease is free or has expired.
 LeaseInfo find_live_holder(const Call& call, std::string_view lease) {
@@ -47,80 +26,69 @@ bool has_counter_value(const LeaseInfo& holder, std::string_view number) {
   return decode_key(holder.name, holder.value, false, read_nothing).value == number;
 }
 
-// The locks "a" and "{a}" have the same counter.
-LeaseInfo find_redisson_lock(const Call& call, std::string_view counter) {
-  const std::string key = find_lock_of(counter).value_or("");
-  LeaseInfo lock = find_live_holder(call, call.client.lease_of(key));
-  if (lock.name.empty()) lock = find_live_holder(call, call.client.lease_of("{" + key + "}"));
-  return lock;
+// Returns the leases that may be the counter's lock. Redisson gives "a" and "{a}" the same counter.
+std::vector<std::string> list_locks_of_counter(const Call& call, std::string_view key,
+                                               const LeaseInfo& counter) {
+  std::vector<std::string> locks;
+  if (is_redisson_counter(key)) {
+    const std::string lock = find_lock_of(key).value_or("");
+    locks = {call.client.lease_of(lock), call.client.lease_of("{" + lock + "}")};
+  } else if (const auto lock = read_bound_lock(counter.name, counter.value); !lock.empty()) {
+    locks.emplace_back(lock);
+  }
+  // A lock in another slot may be in another group, where the commit cannot guard it.
+  if (call.slot && !locks.empty() && slot_of(locks.front()) != slot_of(key)) locks.clear();
+  return locks;
+}
+
+// A move grants the leases of a slot again in any order, so tokens up to the result say nothing
+// about which was first. A result that is too late only overlooks a holder that did not count.
+Position find_slot_arrival(const Call& call, std::string_view key) {
+  const auto table = slots_of(call.service);
+  if (!table || table->state(slot_of(key)).epoch == 0) return {};
+  return table->changed_at(slot_of(key));
 }
 
 }  // namespace
 
-int64_t issue_number(Call& call, std::string_view key, const KeyView& view, int64_t number) {
-  CASBOOK_ASSERT(call.step && !view.native);
-  const std::string lease = call.client.lease_of(key);
-  CounterMarks marks = call.step->read_marks(key);
-  std::string stamp = view.type == KeyType::owned ? call.step->read_stamp(key) : "";
-  // A stamped counter is at its own highest number, whatever the others in its slot have reached.
-  int64_t highest = number - 1;
-  if (!stamp.starts_with(kStampMark)) {
-    stamp = kStampMark;
-    highest = marks.find_highest(lease).value_or(highest);
-  }
-  if (is_redisson_counter(key) && highest != INT64_MAX)
-    number = std::max({number, highest + 1, find_highest_before_restore(call) + 1});
-  const bool is_new = number > highest;
-  grant_key(call, key, is_new ? KeyType::owned : KeyType::string, std::to_string(number),
-            time_left(view));
-  if (!is_new) return number;
-  marks.add(lease, number);
-  call.step->set_marks(key, marks);
-  call.step->set_stamp(key, stamp);
-  call.changes->stamped_keys.emplace(key);
-  return number;
-}
-
-void retire_unstamped_number(Call& call, std::string_view key, const KeyView& view) {
-  CASBOOK_ASSERT(call.step);
-  const auto number = parse_integer<int64_t>(view.value);
-  if (!number || view.type != KeyType::string) return;
-  CounterMarks marks = call.step->read_marks(key);
-  marks.add(call.client.lease_of(key), *number);
-  call.step->set_marks(key, marks);
+// A grant through the gateway takes more than a microsecond, so counting does not overtake the
+// clock. The numbers stay below 2^53, and thus exact in Lua, until the year 2255.
+int64_t choose_next_number(std::string_view key, const KeyView& view, int64_t next) {
+  if (!is_redisson_counter(key) || (view.held && next < kClockNumberMin)) return next;
+  const auto now = std::chrono::system_clock::now().time_since_epoch();
+  return std::max<int64_t>(next, now / std::chrono::microseconds(1));
 }
 
 void bind_counters(Call& call) {
   CASBOOK_ASSERT(call.step);
-  if (call.changes->stamped_keys.empty()) return;
-  const std::string lock = choose_granted_lock(call);
-  if (lock.empty()) return;  // A re-entry keeps the lock of the previous stamp.
-  for (const std::string& key : call.changes->stamped_keys)
-    if (call.step->read_stamp(key).starts_with(kStampMark))
-      call.step->set_stamp(key, kStampMark + lock);
+  const std::set<std::string>& counters = call.changes->incremented_keys;
+  if (counters.empty()) return;
+  std::vector<std::string> locks;
+  for (const std::string& key : call.changes->keys_set_if_free) {
+    const auto view = call.step->read(key);
+    if (view && time_left(*view) != kNoEnd && !counters.contains(key))
+      locks.push_back(call.client.lease_of(key));
+  }
+  if (locks.size() != 1) return;
+  for (const std::string& key : counters)
+    if (!is_redisson_counter(key)) call.step->bind_to_lock(key, locks.front());
 }
 
 CounterFence find_counter_fence(const Call& call, std::string_view key, std::string_view number) {
   CASBOOK_ASSERT(call.file);
   const LeaseInfo counter = find_live_holder(call, call.client.lease_of(key));
-  CounterFence fence{.counter = counter.lease};
-  if (!has_counter_value(counter, number)) return fence;
-  // A move of the slot grants each lease again by itself, and so ends the number as it ends a
-  // token.
-  const LeaseInfo stamp = find_live_holder(call, name_count(counter.name));
-  const bool is_stamped =
-      stamp.value.starts_with(kStampMark) && stamp.lease.token == counter.lease.token;
-  if (!is_stamped) {
-    const auto marks = CounterMarks::decode(find_live_holder(call, name_marks(key)).value);
-    if (marks.find_highest(counter.name)) return fence;
+  if (!has_counter_value(counter, number)) return {false, counter.lease};
+  const std::vector<std::string> locks = list_locks_of_counter(call, key, counter);
+  if (locks.empty()) return {true, counter.lease};
+  const Position token_max = std::max(counter.lease.token, find_slot_arrival(call, key));
+  Lease successor{};
+  for (const std::string& name : locks) {
+    const LeaseInfo lock = find_live_holder(call, name);
+    if (lock.name.empty()) continue;
+    if (lock.lease.token <= token_max) return {true, counter.lease, lock.lease};
+    successor = lock.lease;
   }
-  const bool is_bound = is_stamped && stamp.value.size() > 1;
-  if (!is_bound && !is_redisson_counter(key)) return {true, counter.lease};
-  const LeaseInfo lock =
-      is_bound ? find_live_holder(call, stamp.value.substr(1)) : find_redisson_lock(call, key);
-  // A lock in another slot might get another holder in another group before the commit.
-  const bool is_held = !lock.name.empty() && (!call.slot || slot_of(lock.name) == slot_of(key));
-  return {is_held && lock.lease.token <= counter.lease.token, counter.lease, lock.lease};
+  return {false, counter.lease, successor};
 }
 
 }  // namespace casbook::gateway

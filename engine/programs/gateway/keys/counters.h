@@ -1,25 +1,21 @@
 // Counters whose numbers are fencing tokens, for the option COUNTER.
 //
-// 1. INCR stamps a counter if its number is higher than all that the key has issued before
-//    (counter_marks.h). The stamp is "#" and the name of the lock's lease, if the lock is known.
-// 2. A stamped counter is an `owned` key with the stamp in place of its count. The stamp therefore
-//    ends with any other change of the value, also in a gateway of release 0.3.
-// 3. A number passes if it is stamped, and its lock is held by a grant that is not newer than it.
-// 4. A key that the marks do not know passes without a stamp, because release 0.3 wrote neither.
+// 1. A number passes while its counter has it. If the counter has a lock, that must also be held by
+//    a grant that is not newer than the number.
+// 2. A counter of Redisson has the lock that is in its name. Any other counter has the lock that
+//    was taken together with its latest INCR, if any (KeyStep::bind_to_lock).
+// 3. A counter takes no more leases than a string does, and leaves nothing behind.
 #pragma once
 
 #include "gateway/commands/call.h"
 
 namespace casbook::gateway {
 
-// These three run within a step.
-//
-// Stores and returns the counter's next number. That is `number`, except that a counter of Redisson
-// skips the numbers that it may have issued. Precondition: `view` is what the step has just read.
-int64_t issue_number(Call& call, std::string_view key, const KeyView& view, int64_t number);
-// Marks the number of a counter without a stamp as issued, before a command changes the counter.
-void retire_unstamped_number(Call& call, std::string_view key, const KeyView& view);
-// Ties the counters that a script or transaction has stamped to the lock that it has taken.
+// Returns the result of an INCR that finds `view`, and that would return `next` in Redis. A counter
+// of Redisson skips the numbers that it may have had before a deletion or a restore.
+int64_t choose_next_number(std::string_view key, const KeyView& view, int64_t next);
+// Binds the counters that a script or transaction has incremented to its lock, if it has taken
+// exactly one. Precondition: the step has done all its other work.
 void bind_counters(Call& call);
 
 struct CounterFence {

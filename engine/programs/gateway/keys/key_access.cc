@@ -1,7 +1,6 @@
 #include "gateway/keys/key_access.h"
 
 #include "gateway/cluster/routing.h"
-#include "gateway/keys/counters.h"
 
 namespace casbook::gateway {
 
@@ -46,7 +45,6 @@ Result<KeyView> read_key(Call& call, std::string_view key, Right right) {
     view->remaining = kNoEndRemaining;
   }
   if (view->native) view->value = "casbook:" + std::to_string(view->lease.token.value);
-  if (right == Right::lease && is_redisson_counter(key)) retire_unstamped_number(call, key, *view);
   return view;
 }
 
@@ -72,10 +70,8 @@ Error held_natively(std::string_view key) {
 
 void grant_key(Call& call, std::string_view key, KeyType type, std::string_view value,
                std::chrono::milliseconds ttl) {
-  if (!call.step->grant(key, type, value, ttl)) return;
-  call.changes->note_grant(key, value, epoch_of_key(call.service, key));
-  std::vector<std::string>& granted = call.changes->granted_keys;
-  if (call.request && std::ranges::count(granted, key) == 0) granted.emplace_back(key);
+  if (call.step->grant(key, type, value, ttl))
+    call.changes->note_grant(key, value, epoch_of_key(call.service, key));
 }
 
 Result<void> write_own_token(Call& call, std::string_view key) {

@@ -49,10 +49,6 @@ uint32_t find_tag_of_slot(uint32_t slot) {
   return tags[slot];
 }
 
-std::string make_slot_prefix(std::string_view key) {
-  return std::string(kDigestPrefix) + "{" + std::to_string(find_tag_of_slot(slot_of(key))) + "}";
-}
-
 std::string make_digest_name(KeyName name) {
   const std::string message = static_cast<char>(name.database) + std::string(name.key);
   std::array<unsigned char, kKeyDigestBytes> digest{};
@@ -62,7 +58,8 @@ std::string make_digest_name(KeyName name) {
   constexpr int kVariant = sodium_base64_VARIANT_URLSAFE_NO_PADDING;
   std::array<char, 2 * kKeyDigestBytes> text{};
   sodium_bin2base64(text.data(), text.size(), digest.data(), digest.size(), kVariant);
-  return make_slot_prefix(name.key) + text.data();
+  return std::string(kDigestPrefix) + "{" + std::to_string(find_tag_of_slot(slot_of(name.key))) +
+         "}" + text.data();
 }
 
 std::string name_companion(std::string_view lease, char suffix) {
@@ -149,8 +146,6 @@ std::string name_part(std::string_view lease, size_t part) {
 
 std::string name_count(std::string_view lease) { return name_companion(lease, 'n'); }
 
-std::string name_marks(std::string_view key) { return make_slot_prefix(key) + "counters.m"; }
-
 bool is_part_or_count(std::string_view lease) {
   return lease.starts_with(kDigestPrefix) && lease[lease.size() - 2] == '.';
 }
@@ -192,6 +187,12 @@ KeyHead read_key_head(std::string_view lease, std::string_view stored) {
   const size_t own_bytes = std::min(bytes, kLeaseTextBytesMax - lease.size());
   head.parts = (bytes - own_bytes + kPartBytes - 1) / kPartBytes;
   return head;
+}
+
+std::string_view read_bound_lock(std::string_view lease, std::string_view stored) {
+  if (!is_encoded(stored)) return {};
+  const KeyHead head = read_key_head(lease, stored);
+  return slice(stored, kKeyHeadBytes + head.value_bytes + head.key_bytes, kLeaseNameBytesMax);
 }
 
 DecodedKey decode_key(std::string_view lease, std::string stored, bool needs_key,

@@ -7,6 +7,8 @@
 //
 //   "\0cb" | type:1 | database:1 | bytes of the value:2 | bytes of the key:2 | value | key
 //
+// A counter without parts may be followed by the name of its lock's lease. Release 0.3 ignores it.
+//
 // All these names have a hash tag of the key's slot, so they move between groups together.
 #pragma once
 
@@ -54,8 +56,6 @@ std::string lease_name_of(KeyName name);
 // These return the names of the leases that belong to the key's own lease. Parts count from 1.
 std::string name_part(std::string_view lease, size_t part);
 std::string name_count(std::string_view lease);
-// Returns the name of the lease with the CounterMarks of the key's slot. It has the form of a part.
-std::string name_marks(std::string_view key);
 bool is_part_or_count(std::string_view lease);
 
 bool is_encoded(std::string_view stored);
@@ -74,6 +74,8 @@ struct KeyHead {
 };
 // Precondition: is_encoded(stored), which is the value of `lease` or the whole encoded key.
 KeyHead read_key_head(std::string_view lease, std::string_view stored);
+// Returns the name that follows an encoded counter, or an empty text for any other value.
+std::string_view read_bound_lock(std::string_view lease, std::string_view stored);
 
 struct DecodedKey {
   std::string value;

@@ -46,18 +46,16 @@ Result<KeyView> KeyStep::read_lease(std::string_view lease) {
 
 [[gnu::noinline]] Result<KeyView> KeyStep::decode(std::string_view lease, KeyView view) {
   is_plain_ = false;
-  const auto read_part = [this](const std::string& name) { return read_value(name); };
+  const auto read_value = [this](const std::string& name) {
+    const auto companion = step_.read(name);
+    if (!companion && outcome_) outcome_ = companion.error();
+    return companion ? companion->value : std::string();
+  };
   view.type = read_key_head(lease, view.value).type;
-  view.value = decode_key(lease, std::move(view.value), false, read_part).value;
+  view.value = decode_key(lease, std::move(view.value), false, read_value).value;
   if (has_count(view.type)) view.count = LockEntries::decode(read_value(name_count(lease))).count();
   if (!outcome_) return outcome_.error();
   return view;
-}
-
-std::string KeyStep::read_value(const std::string& lease) {
-  const auto view = step_.read(lease);
-  if (!view && outcome_) outcome_ = view.error();
-  return view ? view->value : std::string();
 }
 
 void KeyStep::visit_companions(const std::string& lease,
@@ -130,26 +128,21 @@ Result<LockEntries> KeyStep::read_entries(std::string_view key) {
 }
 
 void KeyStep::set_entries(std::string_view key, const LockEntries& entries) {
-  set_stamp(key, entries.encode());
-}
-
-std::string KeyStep::read_stamp(std::string_view key) {
-  return read_value(name_count(lease_name_of({database_, key})));
-}
-
-void KeyStep::set_stamp(std::string_view key, std::string_view stamp) {
   const std::string lease = lease_name_of({database_, key});
-  if (stamp.empty()) return step_.release(name_count(lease));
+  const std::string stored = entries.encode();
+  if (stored.empty()) return step_.release(name_count(lease));
   if (const auto own = step_.read(lease))
-    step_.grant(name_count(lease), stamp, outlast(time_left(*own)));
+    step_.grant(name_count(lease), stored, outlast(time_left(*own)));
 }
 
-CounterMarks KeyStep::read_marks(std::string_view key) {
-  return CounterMarks::decode(read_value(name_marks(key)));
-}
-
-void KeyStep::set_marks(std::string_view key, const CounterMarks& marks) {
-  step_.grant(name_marks(key), marks.encode(), kNoEnd);
+void KeyStep::bind_to_lock(std::string_view key, std::string_view lock) {
+  const auto view = read(key);
+  if (!view || !view->held || view->type != KeyType::string) return;
+  const std::string lease = lease_name_of({database_, key});
+  const std::string stored = encode_key({database_, key}, view->type, view->value).append(lock);
+  if (lease.size() + stored.size() > kLeaseTextBytesMax) return;
+  is_plain_ = false;
+  grant_own_lease(lease, stored, time_left(*view));
 }
 
 void KeyStep::release(std::string_view key) {

@@ -8,7 +8,6 @@
 
 #include <casbook/lease_step.h>
 
-#include "gateway/keys/counter_marks.h"
 #include "gateway/keys/key_form.h"
 #include "gateway/locks/lock_entries.h"
 
@@ -46,11 +45,9 @@ class KeyStep {
   // The entries are the count together with its IDs. Precondition: the key is held and has a count.
   Result<LockEntries> read_entries(std::string_view key);
   void set_entries(std::string_view key, const LockEntries& entries);
-  // A counter has its stamp in place of the count (counters.h). An empty stamp is none.
-  std::string read_stamp(std::string_view key);
-  void set_stamp(std::string_view key, std::string_view stamp);
-  CounterMarks read_marks(std::string_view key);
-  void set_marks(std::string_view key, const CounterMarks& marks);
+  // Stores the name of a lock's lease with a string, until its next grant. Does nothing unless both
+  // fit into the key's own lease. Precondition: this step has granted the key.
+  void bind_to_lock(std::string_view key, std::string_view lock);
 
   // Returns the first error that the step on leases does not know of.
   const Result<void>& outcome() const { return outcome_; }
@@ -61,7 +58,6 @@ class KeyStep {
   Result<KeyView> read_any(std::string_view key);
   Result<KeyView> read_lease(std::string_view lease);
   Result<KeyView> decode(std::string_view lease, KeyView view);
-  std::string read_value(const std::string& lease);
   void grant_own_lease(std::string_view lease, std::string_view value,
                        std::chrono::milliseconds ttl);
   void release_own_lease(std::string_view lease);

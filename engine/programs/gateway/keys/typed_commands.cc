@@ -72,12 +72,9 @@ Result<void> run_count(Call& call) {
   const auto before = view->held ? parse_redis_integer(view->value) : int64_t{0};
   const auto after = before ? add_checked(*before, Increment) : before;
   if (!after) return after.error();
-  int64_t number = *after;
-  if constexpr (Increment > 0)
-    number = issue_number(call, key, *view, number);
-  else
-    grant_key(call, key, KeyType::string, std::to_string(number), time_left(*view));
-  std::erase(call.changes->granted_keys, key);
+  const int64_t number = Increment > 0 ? choose_next_number(key, *view, *after) : *after;
+  grant_key(call, key, KeyType::string, std::to_string(number), time_left(*view));
+  if (Increment > 0 && call.request) call.changes->incremented_keys.emplace(key);
   return answered(call.reply.integer(number));
 }
 

@@ -87,9 +87,9 @@ class StepChanges {
 
   StepNews news;
   int32_t added_keys = 0;  // see KeyStep::count_added_keys()
-  // For bind_counters(). The first has the keys of a script or transaction, without its counters.
-  std::vector<std::string> granted_keys;
-  std::set<std::string> stamped_keys;
+  // A script or transaction fills these for bind_counters().
+  std::set<std::string> keys_set_if_free;
+  std::set<std::string> incremented_keys;
 
  private:
   struct Change {

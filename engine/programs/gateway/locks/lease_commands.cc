@@ -64,6 +64,8 @@ Result<void> assign(Call& call, const Assignment& set) {
   const bool applies = set.applies_to(*view);
   if (applies)
     if (auto put = put_value(call, set, *view); !put) return put;
+  if (applies && call.request && set.when == Assignment::if_free)
+    call.changes->keys_set_if_free.emplace(set.key);
   if (set.answer == Assignment::former_value) return answered(write_value(call.reply, *view));
   if (set.answer == Assignment::count) return answered(call.reply.integer(applies));
   if (set.answer == Assignment::token && applies) return write_own_token(call, set.key);

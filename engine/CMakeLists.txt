@@ -74,6 +74,9 @@ endif()
 if((CASBOOK_JAVA OR CASBOOK_TESTS) AND NOT CASBOOK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_subdirectory(bindings/java)
 endif()
+if(PROJECT_IS_TOP_LEVEL AND NOT CASBOOK_SANITIZE)
+  add_subdirectory(bindings/python)
+endif()
 
 # The static library with its internal headers, for the parts above it.
 add_library(casbook_core INTERFACE)

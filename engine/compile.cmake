@@ -28,7 +28,7 @@ endfunction()
 set(casbook_hot_folders base arena commit log book.* lease api.* journal history.* spill raft transport node
     maintenance/rebuild maintenance/upkeep daemon/serving daemon/cluster gateway
     "gateway/(accounts|cluster|commands|history|keys|limits|locks|lua|payments|protocol)" service.* files.*
-    client "client/(calls|local|remote|wire)" workload)
+    client "client/(calls|local|remote|wire)" python/native workload)
 set(casbook_cold_options $<$<CONFIG:Release>:-O1>)
 # No test times the instrumented parts above the library. With a sanitizer, -Og compiles a third faster.
 set(casbook_twin_options -O1 -g1)

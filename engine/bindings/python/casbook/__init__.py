@@ -1,25 +1,30 @@
-"""Idempotent payments and fenced leases in a casbook ledger on the same host.
+"""Idempotent payments and fenced leases in a casbook ledger.
 
-    with casbook.Book.attach("shop") as book:
-        book.pay(casbook.Payment("order-17").debit("alice", 2500).credit("shop", 2500))
+    with casbook.Client("shop") as shop:
+        shop.pay(casbook.Transfer("order-17", "EUR").debit("alice", 2500).credit("shop", 2500))
 
 An int amount is in minor units, and a Decimal is in major units. A duration is a timedelta or seconds.
-Declined is the book's final refusal. Use retrying() to repeat a call that raises a Transient error.
+Client and AsyncClient retry by themselves, and raise Declined or Unresolved. Book is the low-level interface.
 """
+from .answers import AccountView, Effect, Fence, HoldView, Page, Paid, PaymentView, PostingView
 from .book import Book
+from .client import AsyncClient, Client
 from .errors import (BadArgument, Declined, Error, Failure, LeaseLost, OutcomeUnknown, Refused, Retry, Transient,
-                     Unavailable, Unreachable)
+                     Unavailable, Unreachable, Unresolved)
+from .held_lease import HeldLease
 from .lease import Lease, LeaseState
 from .payment import Payment
 from .request import UNLIMITED, Request
 from .retries import retrying, retrying_async
+from .transfer import Transfer
 from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt, Route, StatementPage
 
 __version__ = "0.4.0"
 
 __all__ = [
-    "Account", "BadArgument", "Balance", "Book", "Declined", "Error", "Failure", "Hold", "Lease", "LeaseLost",
-    "LeaseState", "Level", "OutcomeUnknown", "Payment", "PaymentInfo", "Posting", "Receipt", "Refused", "Request",
-    "Retry", "Route", "StatementPage", "Transient", "UNLIMITED", "Unavailable", "Unreachable", "retrying",
-    "retrying_async",
+    "Account", "AccountView", "AsyncClient", "BadArgument", "Balance", "Book", "Client", "Declined", "Effect", "Error",
+    "Failure", "Fence", "HeldLease", "Hold", "HoldView", "Lease", "LeaseLost", "LeaseState", "Level", "OutcomeUnknown",
+    "Page", "Paid", "Payment", "PaymentInfo", "PaymentView", "Posting", "PostingView", "Receipt", "Refused", "Request",
+    "Retry", "Route", "StatementPage", "Transfer", "Transient", "UNLIMITED", "Unavailable", "Unreachable", "Unresolved",
+    "retrying", "retrying_async",
 ]

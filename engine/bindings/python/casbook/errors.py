@@ -54,6 +54,10 @@ class Declined(Refused):
     """The book's final answer, such as insufficient_available. The request moved no money."""
 
 
+class Unresolved(Error):
+    """A client's request may have taken effect, or may yet. Send it again later, with the same payment ID."""
+
+
 class Failure(Error):
     """The environment failed. For example, the book is damaged or has no free session."""
 

@@ -1,0 +1,102 @@
+"""The functions that the extension calls by name, to convert Python's own types and to make exceptions."""
+import os
+from decimal import Decimal
+from typing import Any, Sequence
+from uuid import UUID
+
+from . import _c, answers
+from ._arguments import INT64, POSITIVE, identifier, milliseconds
+from .errors import BadArgument, Declined, Error, Retry, Unresolved
+
+_EXPONENT_MAX = 40  # beyond every amount, and keeps 1E+999999999 from being written out
+
+
+class DeclinedArgument(Declined, BadArgument):
+    """The client has declined a malformed request."""
+
+
+class UnresolvedArgument(Unresolved, BadArgument):
+    """The request is malformed, which proves nothing about earlier attempts with its ID."""
+
+
+def request_error(is_declined: bool, code: str, number: int, retry: int, message: str) -> Error:
+    error: Error
+    if code == BadArgument.code:
+        error = DeclinedArgument(message) if is_declined else UnresolvedArgument(message)
+    else:
+        error = Declined(message) if is_declined else Unresolved(message)
+    error.code = code
+    error.number = number
+    error.retry = Retry(retry)
+    return error
+
+
+def set_details(error: Error, *details: Any) -> None:
+    error.position, error.recorded, error.replayed, error.posting, error.payment = details
+
+
+def opening_error(number: int, message: str) -> Error:
+    return _c.make_error(number, message.encode(), _c.LastError(posting=-1))
+
+
+def wrong_argument(value: object, field: str, expected: str) -> Error:
+    # A URL can hold a password, and repr() refuses a huge int.
+    is_hidden = field == "book" or (isinstance(value, int) and value.bit_length() > 256)
+    shown = f"this {type(value).__name__}" if is_hidden else f"{value!r:.80}"
+    return UnresolvedArgument(f"{BadArgument.code}: {field}: expected {expected}, not {shown}")
+
+
+def to_id(value: Any, field: str) -> str:
+    if isinstance(value, str):
+        return value
+    try:
+        return identifier(value, field).decode()
+    except BadArgument:
+        raise wrong_argument(value, field, "a str, a UUID or an int of at most 128 digits") from None
+
+
+def to_decimal(value: object, field: str) -> str:
+    """Returns the exact digits, whatever the precision of the decimal context is."""
+    if not isinstance(value, Decimal):
+        raise wrong_argument(value, field, "a 64-bit int of minor units or a Decimal of major units")
+    if value.is_zero():
+        return "0"
+    if not value.is_finite() or abs(value.adjusted()) > _EXPONENT_MAX:
+        raise wrong_argument(value, field, "a Decimal within the range of amounts")
+    digits = Decimal.__format__(value, "f")
+    return digits.rstrip("0").rstrip(".") if "." in digits else digits
+
+
+def to_milliseconds(value: Any, field: str) -> int:
+    try:
+        if not isinstance(value, bool):
+            return milliseconds(value, field, POSITIVE if field == "ttl" else INT64)  # In C++, a TTL of 0 is None.
+    except ValueError:
+        pass
+    raise wrong_argument(value, field, "a positive number of seconds or a timedelta")
+
+
+def to_halves(value: object, field: str) -> tuple[int, int]:
+    number = value.int if isinstance(value, UUID) else value
+    if not isinstance(number, int) or isinstance(number, bool) or not 0 <= number < 2**128:
+        raise wrong_argument(value, field, "a UUID or an unsigned 128-bit int")
+    return number % 2**64, number >> 64
+
+
+def to_fence(value: object, field: str) -> tuple[str, int, int]:
+    if not isinstance(value, answers.Fence):
+        raise wrong_argument(value, field, "a HeldLease or a Fence")
+    return value.lease, value.token, value.epoch
+
+
+def to_pair(value: object, field: str) -> Sequence[object]:
+    if not isinstance(value, (tuple, list)) or len(value) != 2:
+        raise wrong_argument(value, field, "a minimum and a maximum")
+    return value
+
+
+def to_path(value: Any, field: str) -> bytes:
+    try:
+        return os.fsencode(value)
+    except (TypeError, UnicodeError):
+        raise wrong_argument(value, field, "a path") from None

@@ -1,0 +1,86 @@
+"""Wakes the asyncio tasks whose requests have ended."""
+from __future__ import annotations
+
+import itertools
+import os
+from asyncio import AbstractEventLoop, Future, get_running_loop
+from typing import TYPE_CHECKING, Any, Sequence
+
+from ._extension import native
+
+if TYPE_CHECKING:
+    from ._native import ClientHandle
+
+
+class Completions:
+    """Serves any number of event loops. Each polls the client's descriptor only while it has open requests.
+
+    So a loop does not keep an idle client alive, and does not spin on a closed one.
+    """
+
+    def __init__(self, handle: ClientHandle) -> None:
+        self._handle = handle
+        self._descriptor = native.descriptor(handle)
+        self._process = os.getpid()
+        self._tags = itertools.count()
+        self._waiters: dict[int, Future[None]] = {}
+        self._tags_by_loop: dict[AbstractEventLoop, set[int]] = {}
+
+    async def call(self, request: Sequence[object], timeout: object) -> Any:
+        loop = get_running_loop()
+        tag = next(self._tags)
+        # The waiter comes first, because the loop of another thread may collect the outcome at once.
+        ended = self._waiters[tag] = loop.create_future()
+        try:
+            answer = native.submit(self._handle, request, timeout, tag)
+            if answer is not ...:
+                return answer
+            self._watch(loop, tag)
+            await ended
+            return native.take(self._handle, tag)
+        except BaseException:
+            native.abandon(self._handle, tag)
+            raise
+        finally:
+            del self._waiters[tag]
+            self._unwatch(loop, tag)
+
+    def _watch(self, loop: AbstractEventLoop, tag: int) -> None:
+        if loop not in self._tags_by_loop:
+            loop.add_reader(self._descriptor, self._wake_ended, loop)
+            self._tags_by_loop[loop] = set()
+        self._tags_by_loop[loop].add(tag)
+
+    def _unwatch(self, loop: AbstractEventLoop, tag: int) -> None:
+        tags = self._tags_by_loop.get(loop)
+        if tags is None:
+            return
+        tags.discard(tag)
+        if not tags and os.getpid() == self._process:  # A forked child shares its parent's epoll instance.
+            del self._tags_by_loop[loop]
+            loop.remove_reader(self._descriptor)
+            self._wake_ended(loop)  # This drops the outcomes of abandoned requests, which may be leases.
+
+    def _wake_ended(self, loop: AbstractEventLoop) -> None:
+        try:
+            for tag in native.list_ended(self._handle):
+                if (waiter := self._waiters.get(tag)) is None:
+                    continue
+                if waiter.get_loop() is loop:
+                    _wake(waiter)
+                else:
+                    self._wake_elsewhere(waiter, tag)
+        except BaseException:  # A signal handler has raised, and the descriptor is no longer readable.
+            loop.call_soon(self._wake_ended, loop)
+            raise
+
+    def _wake_elsewhere(self, waiter: Future[None], tag: int) -> None:
+        try:
+            waiter.get_loop().call_soon_threadsafe(_wake, waiter)
+        except RuntimeError:  # The loop was closed without cancelling its tasks.
+            native.abandon(self._handle, tag)
+
+
+def _wake(waiter: Future[None]) -> None:
+    if not waiter.done():
+        waiter.set_result(None)

@@ -1,0 +1,150 @@
+"""The methods that Client and AsyncClient share. native/requests.cc reads the tuples that they send."""
+# mypy: no-warn-return-any
+from __future__ import annotations
+
+import os
+import threading
+from typing import TYPE_CHECKING, Any, Callable, ContextManager, Iterable, Iterator, Sequence, TypeVar
+
+from . import _bridge
+from ._arguments import Amount, Duration, Id
+from ._bridge import wrong_argument
+from ._extension import load, native
+from ._signatures import listing, request, scope
+from .answers import AccountView, Frozen, HoldView, Page, Paid, PaymentView
+from .held_lease import HeldLease
+from .transfer import Transfer
+from .values import Level
+
+if TYPE_CHECKING:
+    from ._native import ClientHandle
+
+T = TypeVar("T")
+Call = Callable[[Sequence[object], Duration | None], Any]
+
+
+class Operations:
+    # A subclass supplies the blocking or the asynchronous form of these three.
+    _make_call: Callable[[ClientHandle], Call]
+    _make_pages: Callable[..., Any]
+    _make_holding: Callable[..., Any]
+
+    def __init__(self, book: str, *, level: Level = Level.DURABLE, timeout: Duration | None = None,
+                 queue: int | None = None, sessions: int | None = None,
+                 directory: str | os.PathLike[str] | None = None) -> None:
+        """Opens a book of this host by its name, or any book by the URL of its gateways. It blocks for up to 5 s.
+
+        Every answer waits for `level`. A request is retried for `timeout`, by default 30 s, unless it has its own.
+        `queue` limits the open requests of an AsyncClient. `sessions` and `directory` apply to a book on this
+        host. The default directory is $CASBOOK_DIR, or /dev/shm.
+        """
+        load()
+        if not isinstance(level, Level):
+            raise wrong_argument(level, "level", "a Level")
+        opening = (book, level.name, timeout, queue, sessions, directory or os.environ.get("CASBOOK_DIR") or None)
+        self._handle = native.open(_bridge, opening, threading.main_thread().ident or 0)
+        self._call = self._make_call(self._handle)
+
+    def __reduce__(self) -> str:
+        raise TypeError("a client cannot be copied or pickled: open one in each process")
+
+    @request
+    def pay(self, transfer: Transfer, *, timeout: Duration | None = None) -> Paid:
+        """Executes a transfer of any kind. Sending it again with the same ID returns the first result."""
+        if not isinstance(transfer, Transfer):
+            raise wrong_argument(transfer, "transfer", "a Transfer")
+        return self._call(transfer._request, timeout)
+
+    @request
+    def pay_linked(self, transfers: Iterable[Transfer], *, timeout: Duration | None = None) -> list[Paid]:
+        """Executes up to 32 transfers in order, or none. An error's `payment` is the index of the refused one."""
+        members = _to_list(transfers, "transfers")
+        for member in members:
+            if not isinstance(member, Transfer):
+                raise wrong_argument(member, "transfers", "a Transfer")
+        return self._call(("Linked", [member._request for member in members]), timeout)
+
+    @request
+    def open_ledger(self, name: str, scale: int, *, timeout: Duration | None = None) -> None:
+        """Opens a ledger, which is a currency or unit with `scale` decimals. Idempotent."""
+        return self._call(("OpenLedger", name, scale), timeout)
+
+    @request
+    def open_account(self, account: Id, ledger: str, *, min_available: Amount | None = 0,
+                     max_available: Amount | None = None, code: int = 0, timeout: Duration | None = None) -> None:
+        """Opens an account. Idempotent. By default it cannot be overdrawn, and None means no limit."""
+        return self._call(("OpenAccount", account, ledger, (min_available, max_available), code), timeout)
+
+    @request
+    def change_account(self, account: Id, *, limits: tuple[Amount | None, Amount | None] | None = None,
+                       code: int | None = None, frozen: Frozen | None = None, timeout: Duration | None = None) -> None:
+        """Changes the given properties. `limits` replaces both min_available and max_available."""
+        return self._call(("ChangeAccount", account, limits, code, frozen), timeout)
+
+    @request
+    def close_account(self, account: Id, *, timeout: Duration | None = None) -> None:
+        """Closes an empty account. Transfer.balancing() can empty and close one in a single commit."""
+        return self._call(("CloseAccount", account), timeout)
+
+    @request
+    def reopen_account(self, account: Id, *, timeout: Duration | None = None) -> None:
+        """Opens a closed account again, with the properties that it had."""
+        return self._call(("ReopenAccount", account), timeout)
+
+    @request
+    def read_account(self, account: Id, *, timeout: Duration | None = None) -> AccountView:
+        """Returns an account's balances and properties."""
+        return self._call(("ReadAccount", account), timeout)
+
+    @request
+    def read_hold(self, id: Id, *, payer: Id | None = None, timeout: Duration | None = None) -> HoldView:
+        """Returns a hold. A sharded deployment needs `payer`, which is the debited account."""
+        return self._call(("ReadHold", id, payer), timeout)
+
+    @request
+    def find_payment(self, id: Id, *, payer: Id | None = None, timeout: Duration | None = None) -> PaymentView:
+        """Returns a payment or a recorded refusal. A sharded deployment needs `payer`, which is the debited account."""
+        return self._call(("FindPayment", id, payer), timeout)
+
+    @listing
+    def holds(self, account: Id, *, cursor: str = "", count: int | None = None,
+              timeout: Duration | None = None) -> Iterator[Page[HoldView]]:
+        """Iterates over an account's open holds, oldest first, in pages of about `count`."""
+        return self._make_pages(lambda at: self._call(("ListHolds", account, count, at), timeout), cursor)
+
+    @listing
+    def statement(self, account: Id, *, from_ms: int = 0, to_ms: int = 0, newest_first: bool = False, cursor: str = "",
+                  count: int | None = None, timeout: Duration | None = None) -> Iterator[Page[PaymentView]]:
+        """Iterates over an account's durable payments with its balances, in pages of about `count`.
+
+        The period includes `from_ms` and excludes `to_ms`. Both are milliseconds since 1970, and 0 sets no bound.
+        """
+        query = ("ReadStatement", account, from_ms, to_ms, newest_first, count)
+        return self._make_pages(lambda at: self._call((*query, at), timeout), cursor)
+
+    @listing
+    def follow(self, cursor: str = "now", *, accounts: Iterable[Id] = (), wait: Duration = 10,
+               count: int | None = None, timeout: Duration | None = None) -> Iterator[Page[PaymentView]]:
+        """Subscribes to the durable payments of these accounts, or of all. The iterator never ends.
+
+        `cursor` is `next` of an earlier page, "0" for the book's beginning, or "now" for the moment at which the
+        first page is requested. A page is empty if no payment arrives within `wait`.
+        """
+        query = ("FollowPayments", wait, _to_list(accounts, "accounts"), count)
+        return self._make_pages(lambda at: self._call((*query, at), timeout), cursor)
+
+    @scope
+    def lease(self, name: Id, *, ttl: Duration | None = None, wait: Duration = 0, permits: int = 1,
+              timeout: Duration | None = None) -> ContextManager[HeldLease]:
+        """Holds a lease during one `with` block. It is not re-entrant, and the default TTL is 5 s.
+
+        Entering raises Declined with the code lease_held if none of the `permits` is free within `wait`.
+        Leaving raises LeaseLost if the lease has ended inside the block.
+        """
+        return self._make_holding(lambda sent: self._call(sent, timeout), ("AcquireLease", name, ttl, wait, permits))
+
+
+def _to_list(values: Iterable[T], field: str) -> list[T]:
+    if isinstance(values, (str, bytes)) or not isinstance(values, Iterable):
+        raise wrong_argument(values, field, "a list")
+    return list(values)

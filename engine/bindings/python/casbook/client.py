@@ -1,0 +1,71 @@
+"""The clients for payment services."""
+from __future__ import annotations
+
+import asyncio
+from functools import partial
+from typing import TYPE_CHECKING
+
+from ._completions import Completions
+from ._extension import native
+from ._operations import Call, Operations
+from ._pages import AsyncPages, Pages
+from .held_lease import holding, holding_async
+
+if TYPE_CHECKING:
+    from ._native import ClientHandle
+
+
+class Client(Operations):
+    """A blocking client, which is thread-safe, is durable by default, and retries by itself.
+
+        with casbook.Client("shop") as shop:  # or "redis://pay-1,pay-2,pay-3"
+            shop.pay(Transfer("order-17", "EUR").debit("alice", 2500).credit("shop", 2500))
+
+    A request returns its answer, or raises Declined or Unresolved. An exception of a signal handler, such as
+    KeyboardInterrupt, cancels the request and leaves it unresolved. Open a new client after a fork.
+
+    An ID is a str, an int or a UUID. An int amount is in minor units, and a Decimal is in major units.
+    A duration is a timedelta or a number of seconds.
+    """
+
+    _make_pages = Pages
+    _make_holding = staticmethod(holding)
+
+    def _make_call(self, handle: ClientHandle) -> Call:
+        return partial(native.call, handle)
+
+    def close(self) -> None:
+        """Ends all open and later requests as Unresolved, and releases the leases. Idempotent."""
+        native.close(self._handle)
+
+    def __enter__(self) -> Client:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class AsyncClient(Operations):
+    """A client with the methods of Client, for `await`, `async for` and `async with`.
+
+    A waiting request needs no thread. Cancelling its task cancels the request and leaves it unresolved.
+    Several event loops can share one client.
+
+    Only the constructor blocks. In a loop that is already serving, call it with asyncio.to_thread().
+    """
+
+    _make_pages = AsyncPages
+    _make_holding = staticmethod(holding_async)
+
+    def _make_call(self, handle: ClientHandle) -> Call:
+        return Completions(handle).call
+
+    async def close(self) -> None:
+        """Ends all open and later requests as Unresolved, and releases the leases. Idempotent."""
+        await asyncio.shield(asyncio.get_running_loop().run_in_executor(None, native.close, self._handle))
+
+    async def __aenter__(self) -> AsyncClient:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()

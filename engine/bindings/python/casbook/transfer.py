@@ -1,0 +1,104 @@
+"""A client's request that has a payment ID."""
+from __future__ import annotations
+
+from typing import Any
+from uuid import UUID
+
+from ._arguments import Amount, Duration, Id
+from .answers import Fence
+from .held_lease import HeldLease
+from .values import Side
+
+
+class Transfer:
+    """A payment, or another operation for Client.pay(). Its ID is the idempotency key.
+
+        Transfer("order-17", "EUR").debit("alice", 2500).credit("shop", Decimal("25.00"))
+
+    An int amount is in minor units, and a Decimal is in major units. The class methods make the other kinds. The
+    other methods change the transfer and return it. Nothing is checked before it is sent.
+
+    In a sharded deployment, a transfer without postings needs `payer`, which is the account that it debits.
+    """
+
+    __slots__ = ("_request",)
+
+    def __init__(self, id: Id, ledger: str) -> None:
+        # Each further item is a term for read_term() in native/requests.cc. A tuple is safe with copy.copy().
+        self._request: tuple[Any, ...] = ("Transfer", id, ledger)
+
+    @classmethod
+    def hold(cls, id: Id, ledger: str, ttl: Duration) -> Transfer:
+        """Places a hold, which takes one debit. `ttl` may be math.inf."""
+        return cls(id, ledger)._set(kind="hold", ttl=ttl)
+
+    @classmethod
+    def capture(cls, id: Id, ledger: str, of: Id, *, keeps_hold: bool = False) -> Transfer:
+        """Captures the hold `of` with its postings. The rest becomes available again, unless `keeps_hold` is set."""
+        return cls(id, ledger)._set(kind="capture", of=of, keeps_hold=keeps_hold)
+
+    @classmethod
+    def change_hold(cls, id: Id, ledger: str, of: Id, *, amount: Amount | None = None, ttl: Duration | None = None,
+                    payer: Id | None = None) -> Transfer:
+        """Gives the hold `of` a new total, which includes its captures, or a new TTL, which counts from now."""
+        return cls(id, ledger)._set(kind="hold_change", of=of)._set_given(amount=amount, ttl=ttl, payer=payer)
+
+    @classmethod
+    def void_hold(cls, id: Id, of: Id | None = None, *, payer: Id | None = None) -> Transfer:
+        """Voids the hold `of`, or else the hold `id`.
+
+        Without `of`, it takes no guard or description, and also succeeds if the hold was voided or has expired.
+        """
+        return cls(id, "")._set(kind="hold_void")._set_given(of=of, payer=payer)
+
+    @classmethod
+    def refund(cls, id: Id, ledger: str, of: Id, *, amount: Amount | None = None, original: int | None = None,
+               payer: Id | None = None) -> Transfer:
+        """Refunds the payment `of`. Without `amount` and postings, it refunds all that is left.
+
+        `original` is the position of that payment, in case its ID was paid more than once.
+        """
+        return cls(id, ledger)._set(kind="refund", of=of)._set_given(amount=amount, original=original, payer=payer)
+
+    @classmethod
+    def balancing(cls, id: Id, ledger: str, side: Side = "debit", *, closes_account: bool = False) -> Transfer:
+        """Moves as much as it can without taking the account on `side` past zero or its limit.
+
+        It takes one debit and one credit of the most that is to move, which may be UNLIMITED.
+        """
+        return cls(id, ledger)._set(side=side, closes_account=closes_account)
+
+    @property
+    def id(self) -> Id:
+        """The payment ID, as it was given."""
+        given: Id = self._request[1]
+        return given
+
+    def debit(self, account: Id, amount: Amount, ledger: str | None = None) -> Transfer:
+        """Adds a posting that takes `amount` from the account. Pass `ledger` if it differs from the transfer's."""
+        self._request += (("debit", account, amount, ledger),)
+        return self
+
+    def credit(self, account: Id, amount: Amount, ledger: str | None = None) -> Transfer:
+        """Adds a posting that gives `amount` to the account. Pass `ledger` if it differs from the transfer's."""
+        self._request += (("credit", account, amount, ledger),)
+        return self
+
+    def guard(self, lease: HeldLease | Fence) -> Transfer:
+        """Lets the transfer commit only while the lease has this holder's fencing token."""
+        return self._set(guard=lease.fence if isinstance(lease, HeldLease) else lease)
+
+    def describe(self, reference: str | None = None, *, code: int | None = None,
+                 user_data: int | UUID | None = None) -> Transfer:
+        """Sets a reference of up to 140 bytes, a code of 32 bits, or 128 bits of user data."""
+        return self._set_given(reference=reference, code=code, user_data=user_data)
+
+    def __repr__(self) -> str:
+        return f"<Transfer {self._request[1:]!r}>"
+
+    def _set(self, **terms: object) -> Transfer:
+        self._request += tuple(terms.items())
+        return self
+
+    def _set_given(self, **terms: object) -> Transfer:
+        return self._set(**{name: value for name, value in terms.items() if value is not None})

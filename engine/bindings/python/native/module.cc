@@ -1,0 +1,225 @@
+// The module casbook._native, whose functions casbook/_native.pyi describes. The client's threads
+// never run Python code.
+#include <poll.h>
+#include <unistd.h>
+
+#include <map>
+#include <set>
+
+#include "python/native/answers.h"
+#include "python/native/requests.h"
+
+namespace casbook::python {
+
+namespace {
+
+// Bump this and _INTERFACE in _extension.py when a function, a request or an answer changes.
+constexpr int kInterface = 1;
+// A signal does not interrupt poll() if it arrives just before the call, or on another thread.
+constexpr int kSignalCheckMs = 50;
+
+using Arguments = PyObject* const*;
+
+// Taking the GIL back can end a daemon thread by unwinding, so no destructor may do that.
+template <class Work>
+void run_without_gil(Work work) {
+  std::exception_ptr failure;
+  PyThreadState* const thread = PyEval_SaveThread();
+  try {
+    work();
+  } catch (const std::exception&) {
+    failure = std::current_exception();
+  }
+  PyEval_RestoreThread(thread);
+  if (failure) std::rethrow_exception(failure);
+}
+
+// The GIL protects the members other than `client`.
+struct OpenClient {
+  Package package;
+  client::Client client;
+  uint64_t main_thread = 0;
+  pid_t process = getpid();
+  uint64_t last_tag = 0;  // of blocking calls, which a client never mixes with submit()
+  // An outcome stays here until its own caller takes it, so another caller's exception cannot lose
+  // it.
+  std::map<uint64_t, Outcome> ended{};
+  std::set<uint64_t> awaited{};  // the submitted requests that are not collected or abandoned
+
+  std::optional<Outcome> submit(const client::AnyRequest& request, uint64_t tag,
+                                client::Timeout timeout) {
+    std::optional<Outcome> outcome = client.submit(request, tag, timeout);
+    if (!outcome) awaited.insert(awaited.end(), tag);
+    return outcome;
+  }
+
+  void collect() {
+    for (client::Completed& one : client.collect())
+      if (awaited.erase(one.tag) != 0) ended.emplace(one.tag, std::move(one.outcome));
+  }
+
+  // Drops the outcome, now or in the next collect(). That releases a lease that was granted
+  // meanwhile.
+  void abandon(uint64_t tag) {
+    client.cancel(tag);
+    awaited.erase(tag);
+    ended.erase(tag);
+  }
+
+  Outcome take(uint64_t tag) {
+    Outcome outcome = std::move(ended.at(tag));
+    ended.erase(tag);
+    return outcome;
+  }
+
+  // Runs signal handlers while it waits. They may call the client too, close it, or fork.
+  Outcome await(uint64_t tag) {
+    while (!ended.contains(tag)) {
+      pollfd event{.fd = client.descriptor(), .events = POLLIN};
+      run_without_gil([&] { poll(&event, 1, kSignalCheckMs); });
+      if (PyErr_CheckSignals() != 0) {
+        abandon(tag);
+        collect();
+        throw Raised{};
+      }
+      if (getpid() != process) return {Code::forked, client::Resolution::unresolved};
+      collect();
+    }
+    return take(tag);
+  }
+};
+
+OpenClient& client_of(PyObject* capsule) {
+  return open_capsule<OpenClient>(capsule, kClientCapsule);
+}
+
+uint64_t read_number(PyObject* number) {
+  const uint64_t value = PyLong_AsUnsignedLongLong(number);
+  if (PyErr_Occurred()) throw Raised{};
+  return value;
+}
+
+void free_client(PyObject* capsule) {
+  const std::unique_ptr<OpenClient> self(&client_of(capsule));
+  run_without_gil([&] { const client::Client closing = std::move(self->client); });
+}
+
+Object open_client(Arguments arguments) {
+  Package package{Object::share(arguments[0])};
+  const Opening opening = read_opening(package.bridge, arguments[1]);
+  const uint64_t main_thread = read_number(arguments[2]);
+  std::optional<Result<client::Client>> opened;
+  run_without_gil([&] { opened.emplace(client::Client::open(opening.book, opening.options)); });
+  if (!*opened) raise_opening_error(package, opened->error());
+  std::unique_ptr<OpenClient> self(
+      new OpenClient{std::move(package), std::move(**opened), main_thread});
+  Object capsule(PyCapsule_New(self.get(), kClientCapsule, free_client));
+  std::ignore = self.release();
+  return capsule;
+}
+
+Object close_client(Arguments arguments) {
+  OpenClient& self = client_of(arguments[0]);
+  run_without_gil([&] { self.client.close(); });
+  return Object::none();
+}
+
+// Python runs signal handlers only on the main thread, so that thread has the descriptor to itself.
+Object call(Arguments arguments) {
+  OpenClient& self = client_of(arguments[0]);
+  const client::AnyRequest request = read_request(self.package.bridge, arguments[1]);
+  const client::Timeout timeout = read_timeout(self.package.bridge, arguments[2]);
+  if (PyThread_get_thread_ident() != self.main_thread) {
+    std::optional<Outcome> outcome;
+    run_without_gil([&] { outcome.emplace(self.client.call(request, timeout)); });
+    return deliver_outcome(self.package, *outcome);
+  }
+  const uint64_t tag = ++self.last_tag;
+  if (const auto outcome = self.submit(request, tag, timeout))
+    return deliver_outcome(self.package, *outcome);
+  return deliver_outcome(self.package, self.await(tag));
+}
+
+Object submit(Arguments arguments) {
+  OpenClient& self = client_of(arguments[0]);
+  const client::AnyRequest request = read_request(self.package.bridge, arguments[1]);
+  const client::Timeout timeout = read_timeout(self.package.bridge, arguments[2]);
+  const auto outcome = self.submit(request, read_number(arguments[3]), timeout);
+  return outcome ? deliver_outcome(self.package, *outcome) : Object::share(Py_Ellipsis);
+}
+
+Object list_ended(Arguments arguments) {
+  OpenClient& self = client_of(arguments[0]);
+  Object tags(PyList_New(0));
+  self.collect();
+  // Neither call starts a garbage collection, so no Python code changes the map meanwhile.
+  for (const auto& [tag, outcome] : self.ended)
+    if (PyList_Append(tags.get(), Object(PyLong_FromUnsignedLongLong(tag)).get()) != 0)
+      throw Raised{};
+  return tags;
+}
+
+Object take(Arguments arguments) {
+  OpenClient& self = client_of(arguments[0]);
+  return deliver_outcome(self.package, self.take(read_number(arguments[1])));
+}
+
+Object abandon(Arguments arguments) {
+  client_of(arguments[0]).abandon(read_number(arguments[1]));
+  return Object::none();
+}
+
+Object get_descriptor(Arguments arguments) {
+  return Object(PyLong_FromLong(client_of(arguments[0]).client.descriptor()));
+}
+
+Object read_lease(Arguments arguments) {
+  const auto& lease = open_capsule<client::HeldLease>(arguments[0], kLeaseCapsule);
+  const std::chrono::duration<double> remaining = lease.remaining();
+  return Object(Py_BuildValue("sd", lease_state_name(lease.state()), remaining.count()));
+}
+
+template <Object (*function)(Arguments), Py_ssize_t arity>
+PyObject* enter(PyObject*, Arguments arguments, Py_ssize_t count) {
+  if (count != arity) return PyErr_Format(PyExc_TypeError, "expected %zd arguments", arity);
+  try {
+    return function(arguments).release();
+  } catch (const Raised&) {
+    return nullptr;
+  } catch (const std::bad_alloc&) {
+    return PyErr_NoMemory();
+  } catch (const std::exception& failure) {
+    return PyErr_Format(PyExc_SystemError, "casbook: %s", failure.what());
+  }
+}
+
+template <Object (*function)(Arguments), Py_ssize_t arity>
+PyMethodDef define(const char* name) {
+  const auto untyped = reinterpret_cast<void (*)()>(&enter<function, arity>);
+  return {name, reinterpret_cast<PyCFunction>(untyped), METH_FASTCALL};
+}
+
+PyObject* create_module() {
+  static PyMethodDef functions[] = {define<open_client, 3>("open"),
+                                    define<close_client, 1>("close"),
+                                    define<call, 3>("call"),
+                                    define<submit, 4>("submit"),
+                                    define<list_ended, 1>("list_ended"),
+                                    define<take, 2>("take"),
+                                    define<abandon, 2>("abandon"),
+                                    define<get_descriptor, 1>("descriptor"),
+                                    define<read_lease, 1>("read_lease"),
+                                    {}};
+  static PyModuleDef definition = {PyModuleDef_HEAD_INIT, "casbook._native", nullptr, 0, functions};
+  PyObject* made = PyModule_Create(&definition);
+  if (made != nullptr && PyModule_AddIntConstant(made, "INTERFACE", kInterface) != 0)
+    Py_CLEAR(made);
+  return made;
+}
+
+}  // namespace
+
+}  // namespace casbook::python
+
+// NOLINTNEXTLINE(readability-identifier-naming,bugprone-reserved-identifier)
+PyMODINIT_FUNC PyInit__native() { return casbook::python::create_module(); }

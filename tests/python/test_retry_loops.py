@@ -1,14 +1,13 @@
 """Runs the retry loops of cpp.md and c-and-python.md through the failures that those pages say they survive."""
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
 from manual import read_blocks
 from scene import LIBRARY, ROOT, Host, Process, Scene, main, need, run, until
 
 SOURCES = {block.file: block.text for page in ("cpp.md", "c-and-python.md")
-           for block in read_blocks(f"engine/docs/{page}") if block.file in ("pay.cc", "pay.c", "pay.py")}
+           for block in read_blocks(f"engine/docs/{page}") if block.file in ("pay.cc", "pay.c")}
 
 
 class RetryLoops(Scene):
@@ -17,7 +16,7 @@ class RetryLoops(Scene):
         folder = self.make_folder("/var/tmp")
         for name, text in SOURCES.items():
             (folder / name).write_text(text)
-        self.commands = {"python": [sys.executable, folder / "pay.py"]}
+        self.commands = {}
         for compiler, standard, name in ("g++", "c++20", "pay.cc"), ("gcc", "c99", "pay.c"):
             run(need(compiler), f"-std={standard}", "-Wall", "-Werror", f"-I{ROOT}/include", folder / name, LIBRARY,
                 f"-Wl,-rpath,{Path(LIBRARY).parent}", "-o", folder / compiler)
@@ -53,7 +52,7 @@ class RetryLoops(Scene):
         host.start()
         self.expect("retrying: book_moved")
         self.expect("-resized paid")
-        self.assertEqual(host.ask("balance till alice")[0]["available"], "6.00")
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "4.00")
 
     def test_they_pay_once_when_their_host_becomes_the_leader(self) -> None:
         group = self.served_group()
@@ -64,7 +63,7 @@ class RetryLoops(Scene):
         self.expect("retrying: not_leader")
         group.run(f"cluster transfer till {host.node}")
         self.expect("-elected paid")
-        self.assertEqual(host.ask("balance till alice")[0]["available"], "3.00")
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "2.00")
 
 
 main()

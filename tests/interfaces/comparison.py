@@ -17,9 +17,11 @@ from java_client import JAVA_CLIENTS
 from libraries import C, Client, Cpp, Library, Python
 from model import Entry, Guard, Model, Request, Token
 from programs import Apply, ApplyByUrl, Command, CommandByUrl, Gateway, Program
+from python_clients import PythonClient, PythonClientByUrl
 
 IS_LONG = os.environ.get("CASBOOK_LONG", "0") not in ("", "0")
-CLIENTS = Cpp, C, Python, Gateway, Command, CommandByUrl, Apply, ApplyByUrl, CClient, CClientByUrl, *JAVA_CLIENTS
+CLIENTS = (Cpp, C, Python, Gateway, Command, CommandByUrl, Apply, ApplyByUrl,
+           CClient, CClientByUrl, PythonClient, PythonClientByUrl, *JAVA_CLIENTS)
 
 
 class Comparison:
@@ -99,11 +101,11 @@ class Comparison:
                 self._compare(client, case, getattr(client, call)(*arguments), expected)
 
     def _clients(self) -> list[Any]:
-        """Lets the follower catch up. A process is slow to start, so only a long run starts it on both hosts."""
+        """Lets the follower catch up. To save time, only a long run uses each program and PythonClient on both hosts."""
         book = self.on_follower["python"].book
         book.wait(book.confirm_read(timeout=PATIENCE), timeout=PATIENCE)
         clients = [client for pair in zip(self.on_leader.values(), self.on_follower.values())
-                   for client in self._chance.sample(pair, 1 if isinstance(pair[0], Program) and not IS_LONG else 2)]
+                   for client in self._chance.sample(pair, 1 if isinstance(pair[0], (Program, PythonClient)) and not IS_LONG else 2)]
         return self._chance.sample(clients, len(clients))
 
     def _circumstances(self, requests: tuple[Request, ...]) -> Iterator[str]:

@@ -53,7 +53,7 @@ bool is_long_scan(const std::string& from, const std::string& to) {
 
 }  // namespace
 
-OpenRequest::OpenRequest(AnyRequest asked, std::chrono::milliseconds timeout, int64_t now_ns)
+OpenRequest::OpenRequest(AnyRequest&& asked, std::chrono::milliseconds timeout, int64_t now_ns)
     : Errand(std::move(asked)),
       wait_until_ns_(now_ns + bounded_ns(wait_of(request))),
       deadline_ns_(wait_until_ns_ + bounded_ns(timeout)),
@@ -66,7 +66,11 @@ OpenRequest::OpenRequest(AnyRequest asked, std::chrono::milliseconds timeout, in
 
 void Agenda::admit(const RequestPtr& request) {
   CASBOOK_ASSERT(!request->open_ && !request->outcome);
-  request->open_ = open_.emplace_hint(open_.end(), request->tag.value_or(0), request);
+  if (spare_nodes_.empty()) spare_nodes_.push_back(open_.extract(open_.emplace()));
+  spare_nodes_.back().key() = request->tag.value_or(0);
+  spare_nodes_.back().mapped() = request;
+  request->open_ = open_.insert(open_.end(), std::move(spare_nodes_.back()));
+  spare_nodes_.pop_back();
   next_sweep_ns_ = std::min(next_sweep_ns_, request->deadline_ns_);
   if (const auto* const release = std::get_if<ReleaseLease>(&request->request))
     leases_.erase(Holding::of(release->lease));
@@ -153,7 +157,8 @@ void Agenda::conclude(const RequestPtr& request, int64_t now_ns) {
   keep_lease(last);
   if (const auto* const release = std::get_if<ReleaseLease>(&request->request))
     wake_line(release->lease.fence().lease, find_handover_ns(now_ns));
-  end(request, {std::exchange(last.result, Code::outcome_unknown), resolution});
+  end(request, {std::move(last.result), resolution});
+  if (is_one_of<AcquireLease>(request->request)) last = {};  // It still has a handle.
 }
 
 void Agenda::abandon(const RequestPtr& request, Error error) {
@@ -172,7 +177,7 @@ void Agenda::abandon(const RequestPtr& request, Error error) {
   end(request, unresolved(std::move(error)));
 }
 
-void Agenda::end(const RequestPtr& request, Resolved<AnyAnswer> outcome) {
+void Agenda::end(const RequestPtr& request, Resolved<AnyAnswer>&& outcome) {
   request->outcome = std::move(outcome);
   ended_.push_back(request);
   unpause(*request);
@@ -185,7 +190,9 @@ void Agenda::end(const RequestPtr& request, Resolved<AnyAnswer> outcome) {
     else if (was_first)
       wake_line(line->first, 0);
   }
-  open_.erase(*std::exchange(request->open_, std::nullopt));
+  auto node = open_.extract(*std::exchange(request->open_, std::nullopt));
+  node.mapped().reset();
+  if (spare_nodes_.size() < kSpareRequestsMax) spare_nodes_.push_back(std::move(node));
 }
 
 void Agenda::make_ready(const RequestPtr& request, Stage stage) {

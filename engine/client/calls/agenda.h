@@ -24,8 +24,11 @@ struct OpenRequest;
 using RequestPtr = std::shared_ptr<OpenRequest>;
 class Doorbell;
 
+// How many ended requests keep their memory for later ones. Allocating it costs more than a commit.
+constexpr size_t kSpareRequestsMax = 4096;
+
 struct OpenRequest : Errand {
-  OpenRequest(AnyRequest asked, std::chrono::milliseconds timeout, int64_t now_ns);
+  OpenRequest(AnyRequest&& asked, std::chrono::milliseconds timeout, int64_t now_ns);
 
   // Who gets the outcome. The client's own requests have neither.
   std::optional<uint64_t> tag;
@@ -52,6 +55,8 @@ struct OpenRequest : Errand {
 class Agenda {
  public:
   static constexpr int64_t kNever = INT64_MAX;
+
+  Agenda() { spare_nodes_.reserve(kSpareRequestsMax); }
 
   // The request is running afterwards, so the caller must settle it.
   void admit(const RequestPtr& request);
@@ -92,7 +97,7 @@ class Agenda {
   bool try_wait_on(const RequestPtr& request, int64_t now_ns);
   void conclude(const RequestPtr& request, int64_t now_ns);
   void abandon(const RequestPtr& request, Error error);
-  void end(const RequestPtr& request, Resolved<AnyAnswer> outcome);
+  void end(const RequestPtr& request, Resolved<AnyAnswer>&& outcome);
   void cancel_callers();
   static Error explain_timeout(const OpenRequest& request);
   void drop_attempt(OpenRequest& request);
@@ -101,6 +106,7 @@ class Agenda {
   bool is_in_remembered_doubt(const AnyRequest& request) const;
 
   std::multimap<uint64_t, RequestPtr> open_;  // by tag
+  std::vector<decltype(open_)::node_type> spare_nodes_;
   std::array<StageQueue, kStageCount> stages_;
   std::map<std::string, std::list<RequestPtr>> lines_;
   std::unordered_set<std::shared_ptr<Holding>> leases_;

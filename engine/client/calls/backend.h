@@ -61,7 +61,7 @@ enum class Doubt : uint8_t {
 
 // A request with what its attempts have found out. One thread at a time owns it.
 struct Errand {
-  explicit Errand(AnyRequest asked) : request(std::move(asked)) {}
+  explicit Errand(AnyRequest&& asked) : request(std::move(asked)) {}
 
   // `sent_ns` is when the attempt began, by the boot clock.
   void add_doubt(Doubt more, int64_t sent_ns) {
@@ -69,7 +69,7 @@ struct Errand {
     doubt = std::max(doubt, more);
   }
 
-  const AnyRequest request;
+  AnyRequest request;  // Any thread may read it, so it must not change while the request is open.
   Try last;
   uint32_t slow_searches = 0;
   Doubt doubt = Doubt::none;

@@ -59,7 +59,9 @@ void attempt_safely(Errands errands, Work work) {
 Dispatcher::Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& options)
     : options_(options),
       backend_(std::move(backend)),
-      event_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
+      event_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+  spares_.reserve(kSpareRequestsMax);
+}
 
 Result<std::unique_ptr<Dispatcher>> Dispatcher::start(std::unique_ptr<Backend> backend,
                                                       const ClientOptions& options) {
@@ -90,9 +92,25 @@ Dispatcher::Ended Dispatcher::try_end_at_once(const AnyRequest& request, Timeout
   return Resolved<AnyAnswer>{std::move(first.result), resolution};
 }
 
-RequestPtr Dispatcher::make_request(const AnyRequest& request, Timeout timeout) const {
-  return std::make_shared<OpenRequest>(request, timeout.value_or(options_.timeout),
-                                       base::monotonic_ns());
+// Other threads use an ended request only under the mutex, or before they settle it. Their
+// references may last a little longer.
+RequestPtr Dispatcher::take_spare() {
+  const std::lock_guard lock(mutex_);
+  if (spares_.empty()) return nullptr;
+  RequestPtr spare = std::move(spares_.back());
+  spares_.pop_back();
+  return spare.use_count() == 1 ? std::move(spare) : nullptr;
+}
+
+RequestPtr Dispatcher::make_request(const AnyRequest& request, Timeout timeout) {
+  const std::chrono::milliseconds time = timeout.value_or(options_.timeout);
+  RequestPtr spare = is_one_of<Transfer>(request) ? take_spare() : nullptr;
+  if (!spare) return std::make_shared<OpenRequest>(AnyRequest(request), time, base::monotonic_ns());
+  AnyRequest copy = std::move(spare->request);
+  copy = request;  // This reuses the strings and vectors. Nothing below can throw.
+  std::destroy_at(spare.get());
+  std::construct_at(spare.get(), std::move(copy), time, base::monotonic_ns());
+  return spare;
 }
 
 // A transfer that has succeeded has passed the checks.
@@ -163,18 +181,22 @@ std::vector<Completed> Dispatcher::collect(std::chrono::milliseconds wait, size_
     has_ended_.wait_for(lock, std::min(wait, kLeaseTtlMax),
                         [this] { return !completed_.empty() || is_closed(); });
   std::vector<Completed> outcomes;
-  outcomes.reserve(std::min(count_max, completed_.size()));
-  const auto end =
-      completed_.begin() + static_cast<ptrdiff_t>(std::min(count_max, completed_.size()));
-  const std::vector<RequestPtr> taken(std::move_iterator(completed_.begin()),
-                                      std::move_iterator(end));
-  completed_.erase(completed_.begin(), end);
-  uncollected_ -= taken.size();
-  if (eventfd_t count = 0; !taken.empty() && completed_.empty() && !is_closed())
-    eventfd_read(event_.fd(), &count);
-  lock.unlock();
-  for (const RequestPtr& request : taken)
+  const size_t count = std::min(count_max, completed_.size());
+  outcomes.reserve(count);
+  std::vector<RequestPtr>
+      others;  // They may own a lease or a file, and so are freed without the mutex.
+  others.reserve(count);
+  for (; outcomes.size() < count; completed_.pop_front()) {
+    RequestPtr& request = completed_.front();
+    const bool is_spare = *request->outcome && is_one_of<Transfer>(request->request) &&
+                          spares_.size() < kSpareRequestsMax;
     outcomes.push_back({*request->tag, std::move(*request->outcome)});
+    (is_spare ? spares_ : others).push_back(std::move(request));
+  }
+  uncollected_ -= count;
+  if (eventfd_t events = 0; count != 0 && completed_.empty() && !is_closed())
+    eventfd_read(event_.fd(), &events);
+  lock.unlock();
   return outcomes;
 }
 
@@ -225,7 +247,8 @@ void Dispatcher::run_stage(Stage stage) {
     attempt_safely(errands, [&] { run_attempts(*backend_, stage, errands); });
     lock.lock();
     const int64_t now_ns = base::monotonic_ns();
-    for (const RequestPtr& request : batch) agenda_.settle(request, now_ns);
+    for (RequestPtr& request : batch)
+      if (agenda_.settle(request, now_ns)) request.reset();  // It can then be reused at once.
     publish(lock);
     batch.clear();
     lock.lock();

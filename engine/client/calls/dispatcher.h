@@ -42,7 +42,8 @@ class Dispatcher {
   // Relaxed: without the mutex, a stale value only lets a concurrent request through.
   bool is_closed() const { return is_closed_.load_relaxed(); }
   Ended try_end_at_once(const AnyRequest& request, Timeout timeout);
-  RequestPtr make_request(const AnyRequest& request, Timeout timeout) const;
+  RequestPtr take_spare();
+  RequestPtr make_request(const AnyRequest& request, Timeout timeout);
   Ended begin(const RequestPtr& request);
   void make_first_attempt(OpenRequest& request);
   // Passes on the agenda's news, and unlocks.
@@ -63,6 +64,7 @@ class Dispatcher {
   Worker timer_;
   int64_t timer_wake_ns_ = 0;
   std::deque<RequestPtr> completed_;
+  std::vector<RequestPtr> spares_;
   std::condition_variable has_ended_;
   size_t uncollected_ = 0;
   base::PrivateAtomic<bool> is_closed_{};

@@ -11,7 +11,6 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr size_t kDecimalBytesMax = 80;
 constexpr size_t kFollowedAccountsMax = 256;
 constexpr int64_t kDateMsMax = int64_t{1} << 48;
 
@@ -37,9 +36,7 @@ class Checks {
   }
 
   Checks& utf8(const char* field, std::string_view value) {
-    unsigned char bits = 0;
-    for (const unsigned char byte : value) bits |= byte;
-    return bits < 0x80 || base::is_utf8(value) ? *this : also(bad_word(field, "UTF-8", value));
+    return is_valid_text(value) ? *this : also(bad_word(field, "UTF-8", value));
   }
 
   Checks& text(const char* field, std::string_view value, size_t min, size_t max) {
@@ -156,9 +153,7 @@ void check_shape(const Transfer& of, Checks& checks) {
   if (of.kind != hold_void || !of.related.empty()) return;
   checks.that(
       of.postings.empty() && of.guards.empty() && of.reference.empty() && of.code == 0 &&
-          of.user_data == std::array<uint64_t, 2>{} && !of.amount && of.ttl.count() == 0 &&
-          !of.keeps_hold && !of.closes_account && of.balanced == BalancedSide::none &&
-          of.original == Position{},
+          of.user_data == std::array<uint64_t, 2>{} && !has_terms(of),
       "related: expected the hold's ID, because a void without its own ID has no other field");
 }
 

@@ -7,6 +7,20 @@
 
 namespace casbook::client {
 
+constexpr size_t kDecimalBytesMax = 80;
+
+inline bool is_valid_text(std::string_view text) {
+  unsigned char bits = 0;
+  for (const unsigned char byte : text) bits |= byte;
+  return bits < 0x80 || base::is_utf8(text);
+}
+
+// Returns whether it has a field of PaymentTerms other than its kind.
+inline bool has_terms(const Transfer& of) {
+  return !of.related.empty() || of.amount || of.ttl.count() != 0 || of.keeps_hold ||
+         of.closes_account || of.balanced != BalancedSide::none || of.original != Position{};
+}
+
 class ScaleSource {
  public:
   virtual Result<uint32_t> find_scale(const std::string& ledger) = 0;

@@ -39,6 +39,7 @@ void AttachedBook::replace_file(FilePtr next) {
   for (Seat& seat : seats_) {
     const std::lock_guard lock(seat.mutex);
     seat.session.reset();
+    seat.plain_payer.reset();
     seat.file.reset();
   }
 }
@@ -47,6 +48,9 @@ Result<void> AttachedBook::open_session(Seat& seat, const FilePtr& file) {
   if (!file || file != known_file()) return Code::book_moved;
   auto session = file->book.open_session();
   if (!session) return session.error();
+  seat.session.reset();
+  seat.file.reset();
+  seat.plain_payer.emplace(*file->core);
   seat.session = std::move(*session);
   seat.file = file;
   return {};

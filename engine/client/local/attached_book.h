@@ -5,6 +5,7 @@
 
 #include "api/session_impl.h"
 #include "client/calls/backend.h"
+#include "client/local/plain_payer.h"
 
 namespace casbook::client {
 
@@ -25,7 +26,8 @@ class AttachedBook {
   struct alignas(64) Seat {
     std::mutex mutex;
     FilePtr file;
-    std::optional<Session> session;  // in `file`
+    std::optional<Session> session;         // in `file`
+    std::optional<PlainPayer> plain_payer;  // in `file`
   };
   struct LockedSeat {
     std::unique_lock<std::mutex> lock;

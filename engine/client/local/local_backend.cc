@@ -26,6 +26,21 @@ Result<void> catch_up(const AttachedFile& file) {
   return {};
 }
 
+Try commit_in_seat(AttachedBook::Seat& seat, const AnyRequest& request) {
+  const Transfer* const single = std::get_if<Transfer>(&request);
+  const auto direct = single ? seat.plain_payer->try_pay(*single, *seat.session) : std::nullopt;
+  if (direct && *direct) {
+    const Receipt& receipt = **direct;
+    return {AnyAnswer(Paid{receipt.position, receipt.time_ms, receipt.replayed})};
+  }
+  LocalTransfer transfer(*seat.file, request);
+  FileView view(*seat.file, false, {});
+  const auto resolved = transfer.resolve(view);
+  if (view.is_postponed()) return Try::handed_to(Stage::searches);
+  if (!resolved) return {resolved.error()};
+  return {direct ? transfer.explain(direct->error()) : transfer.commit(*seat.session)};
+}
+
 class LocalBackend final : public Backend {
  public:
   LocalBackend(std::string_view name, const ClientOptions& options)
@@ -63,11 +78,8 @@ Try LocalBackend::attempt_at_once(const AnyRequest& request, Errand* errand) {
   if (!api::check_leading(core) || !api::check_level(core, level_))
     return Try::handed_to(Stage::transfers);
   const int64_t begun_ns = errand ? base::boot_clock_ns() : 0;
-  LocalTransfer transfer(*file, request);
-  FileView view(*file, false, {});
-  const auto resolved = transfer.resolve(view);
-  if (view.is_postponed()) return Try::handed_to(Stage::searches);
-  Try first{resolved ? transfer.commit(*taken->seat->session) : resolved.error()};
+  Try first = commit_in_seat(*taken->seat, request);
+  if (first.end == Try::End::handed_on || (first.result && !errand)) return first;
   if (first.result && errand) errand->add_doubt(Doubt::may_have_run, begun_ns);
   const bool is_current = !first.result && !core.store.is_replicated() && catch_up(*file);
   finish_in_file({*this, attached_, file, level_, Stage::transfers, is_current}, request, errand,

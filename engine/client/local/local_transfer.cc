@@ -74,7 +74,9 @@ Error LocalTransfer::explain(const Error& refusal) const {
   const service::NamedRequest& refused =
       members_[std::min<size_t>(refusal.payment.value_or(0), members_.size() - 1)];
   Error error = name_refused_account(refused, explain_refusal(refused, refusal));
+  // A gateway sends neither of these.
   error.account.reset();
+  error.amount.reset();
   return error;
 }
 

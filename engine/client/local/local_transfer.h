@@ -18,10 +18,11 @@ class LocalTransfer {
   Result<AnyAnswer> commit(Session& session);
   Result<api::CallPtr> forward(api::Caller& caller, api::CallOptions options);
   Result<AnyAnswer> read(const api::ForwardedCall& done);
+  // Words the book's refusal with the names of the request.
+  Error explain(const Error& refusal) const;
 
  private:
   Error at_member(Error error, size_t index) const;
-  Error explain(const Error& refusal) const;
   Result<AnyAnswer> answer(std::span<Receipt> receipts) const;
   Result<AnyAnswer> answer_void(const Result<HoldInfo>& hold) const;
 

@@ -3,7 +3,6 @@
 
 #include <csignal>
 #include <functional>
-#include <system_error>
 #include <thread>
 
 #include <pthread.h>
@@ -20,18 +19,18 @@ inline Result<void> start_quiet_thread(std::thread& into, const char* name,
   sigset_t before;
   sigfillset(&all);
   pthread_sigmask(SIG_SETMASK, &all, &before);
-  Result<void> started;
   try {
     into = std::thread([name, work = std::move(work)] {
       pthread_setname_np(pthread_self(), name);
       work();
     });
-  } catch (const std::system_error& failure) {
-    started = error_of(Code::no_memory,
-                       std::string("cannot start the thread ") + name + ": " + failure.what());
+  } catch (const std::exception& failure) {
+    pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    return error_of(Code::no_memory,
+                    std::string("cannot start the thread ") + name + ": " + failure.what());
   }
   pthread_sigmask(SIG_SETMASK, &before, nullptr);
-  return started;
+  return {};
 }
 
 }  // namespace casbook::base

@@ -10,12 +10,14 @@
 
 #include "api/core.h"
 #include "book/accounts/slot_table.h"
-#include "gateway/accounts/account_cache.h"
 #include "gateway/commands/answer_queue.h"
 #include "gateway/commands/event_relay.h"
+#include "service/requests/account_cache.h"
 #include "slots/pinned_session.h"
 
 namespace casbook::gateway {
+
+using service::AccountCache;
 
 class BookFile {
  public:

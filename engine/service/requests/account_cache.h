@@ -1,7 +1,7 @@
 // Finds accounts by the words that requests use for them, and remembers the results.
 //
 // In one file of a book an account keeps its index for ever, so an entry never becomes stale. The
-// cache does not remember that an account is missing. It is used by the loop's thread only.
+// cache does not remember that an account is missing. One thread uses it at a time.
 #pragma once
 
 #include <optional>
@@ -11,7 +11,7 @@
 
 #include "api/core.h"
 
-namespace casbook::gateway {
+namespace casbook::service {
 
 class AccountCache {
  public:
@@ -49,4 +49,4 @@ class AccountCache {
   std::vector<uint16_t> slots_;  // at most half full, and the size is a power of two
 };
 
-}  // namespace casbook::gateway
+}  // namespace casbook::service

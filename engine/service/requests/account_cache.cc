@@ -1,4 +1,4 @@
-#include "gateway/accounts/account_cache.h"
+#include "service/requests/account_cache.h"
 
 #include <bit>
 
@@ -8,7 +8,7 @@
 #include "base/hash.h"
 #include "commit/table_parts.h"
 
-namespace casbook::gateway {
+namespace casbook::service {
 
 namespace {
 
@@ -138,4 +138,4 @@ std::optional<Account> AccountCache::find_in_book(std::string_view word, const A
   return *found;
 }
 
-}  // namespace casbook::gateway
+}  // namespace casbook::service

@@ -79,6 +79,10 @@ add_served_bench(bench_replicated ${replicated_sources} ${hosts_sources})
 target_include_directories(bench_replicated PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 add_bench_test(bench_replicated --tiny)
 
+# It links the shared library, as the other languages of client/measure.py do.
+add_executable(bench_payer client/payer.cc)
+target_link_libraries(bench_payer PRIVATE casbook_shared Threads::Threads)
+
 # --- the comparison with TigerBeetle ---------------------------------------------------------------
 
 add_library(bench_load_caller STATIC speed/load/caller.cc speed/load/workload.cc)
@@ -166,7 +170,8 @@ if(Python3_FOUND)
   add_script_test(bench.events events/measure.py $<TARGET_FILE:casbook_cli> --tiny)
   add_script_test(bench.backup backup/measure.py $<TARGET_FILE:casbook_cli> --payments 3000 --rounds 1)
   add_script_test(bench.speed speed/test_measure.py ${PROJECT_BINARY_DIR})
-  set_tests_properties(bench.events bench.speed PROPERTIES TIMEOUT 300 RUN_SERIAL ON)
+  add_script_test(bench.client client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1)
+  set_tests_properties(bench.client bench.events bench.speed PROPERTIES TIMEOUT 300 RUN_SERIAL ON)
   set_tests_properties(bench.gateway bench.groups PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 300)
   add_script_test(bench.in_turn in_turn.py self-test)
   add_script_test(bench_steady in_turn.py ${CMAKE_CURRENT_BINARY_DIR}/steady.json $<TARGET_FILE:bench_steady> --processes 1)

@@ -44,6 +44,8 @@ install(TARGETS casbook_feed casbook_tls DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}
 install(FILES monitoring/feed-alerts.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
 install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/engine/docs/ DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/engine/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook
+  PATTERN __pycache__ EXCLUDE)
 # The names to which installed alert rules and messages point.
 foreach(page runbook operating)
   string(TOUPPER ${page} name)

@@ -1,4 +1,4 @@
-"""Runs the retry loops of cpp.md and c-and-python.md through the failures that those pages say they survive."""
+"""Runs the retry loops of tests/examples/pay.cc and c-and-python.md through restarts and a change of leader."""
 import signal
 import subprocess
 from pathlib import Path
@@ -6,8 +6,8 @@ from pathlib import Path
 from manual import read_blocks
 from scene import LIBRARY, ROOT, Host, Process, Scene, main, need, run, until
 
-SOURCES = {block.file: block.text for page in ("cpp.md", "c-and-python.md")
-           for block in read_blocks(f"engine/docs/{page}") if block.file in ("pay.cc", "pay.c")}
+SOURCES = {block.file: block.text for block in read_blocks("engine/docs/c-and-python.md") if block.file == "pay.c"}
+SOURCES["pay.cc"] = (ROOT / "tests/examples/pay.cc").read_text()
 
 
 class RetryLoops(Scene):

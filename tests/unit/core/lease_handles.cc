@@ -98,6 +98,31 @@ TEST_F(LeaseHandles, ThreadsRenewAndTell) {
   EXPECT_EQ(answer_of(news), LeaseState::revoking);
 }
 
+TEST_F(LeaseHandles, ThreadsAreOneForAllLeasesAndOutlastABlockedCallback) {
+  CreateOptions large = options();
+  large.leases = 400;
+  large.sessions = 2;
+  SmallBook book(large);
+  std::promise<void> told;
+  std::promise<void> may_return;
+  const auto block = [&](LeaseState) {
+    told.set_value();
+    may_return.get_future().wait();
+  };
+  std::vector<LeaseHandle> handles;
+  while (handles.size() < 200)
+    handles.push_back(must(LeaseHandle::acquire(book.session, std::to_string(handles.size()),
+                                                {.ttl = kLong}, {true, block})));
+  must(book.session.revoke("0"));
+  told.get_future().wait();
+  must(book.session.set_ttl(handles[199].lease(), 10min));
+  EXPECT_TRUE(await([&] { return must(book.book.lease("199")).remaining > 30min; }));
+  EXPECT_LT(std::distance(std::filesystem::directory_iterator("/proc/self/task"), {}), 10);
+  may_return.set_value();
+  handles.clear();
+  EXPECT_EQ(book.book.activity().sessions, 1U);
+}
+
 // A renewal that races with the release must not revive the lease.
 TEST_F(LeaseHandles, ThreadsBringNothingBackAfterTheRelease) {
   for (int i = 0; i < 100; ++i) {

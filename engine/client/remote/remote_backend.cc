@@ -87,9 +87,12 @@ void RemoteBackend::add_errand(Errand& errand, RemoteLine& line, uint32_t scale,
     errand.last = Try::failure(in_time.error(), Try::End::hopeless);
   else if (command)
     into.add(errand, std::move(*command));
+  else if (command.error().code == Code::io_error)
+    errand.last = Try::failure(command.error(), Try::End::missed);
+  else if (command.error().code == Code::bad_argument && !transfers_of(errand.request).empty())
+    errand.last = Try::failure(command.error());  // It lacks a route, and may have had one before.
   else
-    errand.last = {command.error(),
-                   command.error().code == Code::io_error ? Try::End::missed : Try::End::judged};
+    errand.last = {command.error()};
 }
 
 // Even the first attempt names the account's position, because it may arrive after a later one.

@@ -1,0 +1,124 @@
+"""The client through resizes, restores, lost gateways and hosts that are out of date."""
+import contextlib
+import os
+import shutil
+import signal
+from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
+
+from any_host import AnyHostScene
+from client_scene import ClientScene, top_up
+from scene import Host, issue_certificate, main, open_accounts, until
+
+from casbook import Client, Declined, LeaseLost, LeaseState, Level, Transfer, Unresolved
+
+
+class ByName(ClientScene):
+    def test_payments_and_a_lease_outlast_resizes(self):
+        with self.client.lease("job", ttl=600) as lease, ThreadPoolExecutor(1) as pool:
+            resizes = pool.submit(lambda: [self.host.run(f"resize till --leases {count}") for count in (700, 900)])
+            paid = 0
+            while not resizes.done():
+                paid += 1
+                self.client.pay(top_up(paid, 1).guard(lease))
+            resizes.result()
+            self.client.pay(top_up("last", 1).guard(lease))
+            self.assertFalse(self.is_free("job"))
+        self.assertTrue(self.is_free("job"))
+        self.assertEqual(self.available(), paid + 1)
+
+    def test_a_payment_is_unresolved_until_it_is_durable_and_is_made_again_after_a_reboot(self):
+        self.host.daemon.pause()
+        with self.raises(Unresolved, "outcome_unknown"):
+            self.client.pay(top_up(1), timeout=0.3)
+        self.host.reboot()
+        self.client.pay(top_up(1))
+        self.assertEqual(self.available(), 100)
+
+    def test_it_continues_in_a_restored_book_but_refuses_a_dropped_cursor(self):
+        self.client.pay(top_up("kept"))
+        self.host.run(f"backup till {self.folder}/backup")
+        self.client.pay(top_up("dropped"))
+        cursor = next(self.client.follow()).next
+        self.host.daemon.stop()
+        self.host.run("destroy till")
+        shutil.rmtree(self.host.journal)
+        self.host.run(f"restore {self.folder}/backup --dir {self.host.journal}")
+        self.host.start()
+        self.assertTrue(self.client.pay(top_up("kept")).replayed)
+        self.assertEqual(self.available(), 100)
+        with self.raises(Unresolved, "undone"):
+            next(self.client.follow(cursor))
+
+    def test_events_and_refunds_reach_back_beyond_the_record_ring(self):
+        self.client.pay(top_up("funds", 5000))
+        fast = self.open("till", level=Level.MEMORY)
+        self.client.pay(Transfer.hold("hold", "EUR", 3600).debit("alice", 1))
+        for held in range(2, 4000):
+            fast.pay(Transfer.change_hold(held, "EUR", "hold", amount=held))
+        self.client.pay(Transfer.refund("refund", "EUR", "funds", amount=1))
+        pages = self.client.follow("0", accounts=["alice"], count=700, wait=0)
+        events = []
+        while len(events) < 4001:
+            events += next(pages).items
+        self.assertEqual([(each.effects[0].available, each.effects[0].held) for each in events],
+                         [(5000 - held, held) for held in range(4000)] + [(1000, 3999)])
+
+    def test_a_holder_learns_of_a_revocation_within_its_grace_time(self):
+        with contextlib.suppress(LeaseLost), self.client.lease("job", ttl=3600) as lease:
+            self.host.spawn("lease revoke till job --grace 10m")
+            until(lambda: lease.state is LeaseState.REVOKING)
+
+
+class ByUrl(ByName):
+    by_url = True
+
+    def test_a_connection_that_ended_while_it_was_idle_leaves_no_doubt(self):
+        self.client.pay(top_up(1))
+        self.host.gateway.end()
+        self.host.start_gateway("--listen", self.host.gateway_endpoint)
+        with self.raises(Declined, "account_missing"):
+            self.client.pay(top_up(2, to="carol"))
+
+    def test_an_attempt_in_a_paused_gateway_keeps_its_id_unresolved(self):
+        first = self.host.gateway
+        second = self.host.start_gateway("--listen", f"{self.host.address}:17480", "--socket", "none")
+        second.pause()
+        client = self.open(f"redis://{first.endpoint},{second.endpoint}")
+        second.send_signal(signal.SIGCONT)
+        first.pause()
+        for _ in range(2):
+            with self.raises(Unresolved, "account_missing"):
+                client.pay(top_up(1, to="carol"))
+
+    def test_a_gateway_of_another_book_gets_no_payment(self):
+        open_accounts(stranger := Host(self).start())
+        client = self.open(f"{self.book},{stranger.gateway_endpoint}")
+        stranger.start_gateway("--listen", stranger.gateway_endpoint)
+        self.host.gateway.end()
+        with self.assertRaises(Unresolved):
+            client.pay(top_up(1), timeout=1)
+        self.assertEqual(stranger.ask("balance till alice")[0]["available"], "0.00")
+
+    def test_it_pays_through_tls(self):
+        gateway = self.host.start_gateway("--listen", "127.0.0.1:0", "--socket", "none", *issue_certificate(self.host, 1, 1))
+        with mock.patch.dict(os.environ, CASBOOK_TLS_CA=str(self.host.folder / "tls.pem")):
+            self.open(f"rediss://localhost:{gateway.address[1]}").pay(top_up(1))
+        self.assertEqual(self.available(), 100)
+
+
+class StaleHost(AnyHostScene):
+    def test_a_subscription_fails_by_name_and_changes_its_gateway_by_url(self):
+        hosts = self.followers()
+        url = "redis://" + ",".join(host.start_gateway("--listen", host.gateway_endpoint).endpoint for host in hosts)
+        with Client(url) as remote, Client("till", directory=hosts[0].shm) as local:
+            cursor = next(remote.follow()).next
+            hosts[0].daemon.pause()
+            with Client("till", directory=hosts[1].shm) as payer:
+                payer.pay(top_up(1))
+            self.assertEqual([each.id for each in next(remote.follow(cursor, wait=60)).items], ["1"])
+            with self.assertRaises(Unresolved):
+                until(lambda: next(local.follow(cursor, wait=0, timeout=0.2)).items)
+
+
+main()

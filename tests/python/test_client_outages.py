@@ -1,8 +1,11 @@
 """The client through resizes, restores, lost gateways and hosts that are out of date."""
 import contextlib
 import os
+import select
 import shutil
 import signal
+import socket
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
@@ -119,6 +122,28 @@ class StaleHost(AnyHostScene):
             self.assertEqual([each.id for each in next(remote.follow(cursor, wait=60)).items], ["1"])
             with self.assertRaises(Unresolved):
                 until(lambda: next(local.follow(cursor, wait=0, timeout=0.2)).items)
+
+    def test_a_subscription_by_url_asks_another_host_for_missing_history(self):
+        gap = b"-CASBOOK past_missing retry=after_change - this host lacks records\r\n"
+        host = self.hosts[0]
+        gateway = host.start_gateway("--listen", host.gateway_endpoint)
+        refusals = []
+
+        def relay_all_but_follow(listener):
+            with listener.accept()[0] as near, socket.create_connection(gateway.address) as far:
+                while data := (ready := select.select([near, far], [], [])[0][0]).recv(65536):
+                    if b"CASBOOK.FOLLOW" in data:
+                        refusals.append(near.sendall(gap))
+                    else:
+                        (far if ready is near else near).sendall(data)
+
+        with socket.create_server((host.address, 0)) as listener:
+            for _ in range(8):
+                threading.Thread(target=relay_all_but_follow, args=[listener], daemon=True).start()
+            with Client(f"redis://{host.address}:{listener.getsockname()[1]},{gateway.endpoint}") as client:
+                client.pay(top_up(1))
+                self.assertEqual([each.id for each in next(client.follow("0", wait=60)).items], ["1"])
+        self.assertLessEqual(len(refusals), 1)
 
 
 main()

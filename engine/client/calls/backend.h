@@ -72,6 +72,7 @@ struct Errand {
   AnyRequest request;  // Any thread may read it, so it must not change while the request is open.
   Try last;
   uint32_t slow_searches = 0;
+  uint32_t gaps_met = 0;
   Doubt doubt = Doubt::none;
   int64_t doubt_since_ns = 0;
   std::string cursor;            // how far a subscription has got

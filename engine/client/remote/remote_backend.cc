@@ -139,8 +139,17 @@ void RemoteBackend::attempt(Stage stage, Errands errands) {
   const auto attempts = line.gateways().attempt_all(shipment.commands);
   for (size_t i = 0; i < attempts.size(); ++i)
     shipment.errands[i]->last = read_attempt(*shipment.errands[i], attempts[i], sent_ns);
-  if (stage == Stage::following && std::ranges::any_of(attempts, is_stale_and_empty))
-    line.gateways().prefer_next_gateway();
+  bool must_leave = stage == Stage::following && std::ranges::any_of(attempts, is_stale_and_empty);
+  // Another host may have the history that this one lacks.
+  for (Errand* const errand : shipment.errands) {
+    Try& last = errand->last;
+    if (last.result || last.result.error().code != Code::past_missing || line.facts().is_sharded ||
+        ++errand->gaps_met >= book_.url().addresses.size())
+      continue;
+    last.end = Try::End::missed;
+    must_leave = true;
+  }
+  if (must_leave) line.gateways().prefer_next_gateway();
 }
 
 Try RemoteBackend::read_attempt(Errand& errand, const GatewayAttempt& attempt, int64_t sent_ns) {

@@ -9,7 +9,8 @@ namespace casbook::client {
 
 Result<Client> Client::open(std::string_view book, const ClientOptions& options) {
   if (auto sound = check_options(options); !sound) return sound.error();
-  const bool is_url = book.find("://") != book.npos;
+  // An error quotes a name, and must not quote the password of a mistyped URL.
+  const bool is_url = book.find_first_of(":@") != book.npos;
   auto backend = is_url ? open_remote_backend(book, options) : open_local_backend(book, options);
   if (!backend) return backend.error();
   auto dispatcher = Dispatcher::start(std::move(*backend), options);

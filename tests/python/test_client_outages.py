@@ -13,10 +13,30 @@ from any_host import AnyHostScene
 from client_scene import ClientScene, top_up
 from scene import Host, issue_certificate, main, open_accounts, until
 
-from casbook import Client, Declined, LeaseLost, LeaseState, Level, Transfer, Unresolved
+from casbook import BadArgument, Client, Declined, LeaseLost, LeaseState, Level, Transfer, Unresolved
 
 
 class ByName(ClientScene):
+    def restore(self):
+        self.host.daemon.stop()
+        self.host.run("destroy till")
+        shutil.rmtree(self.host.journal)
+        self.host.run(f"restore {self.folder}/backup --dir {self.host.journal}")
+        self.host.start()
+
+    def test_minor_units_keep_their_meaning_if_a_restore_changes_the_scale(self):
+        self.host.run(f"backup till {self.folder}/backup")
+        for scale in 2, 4:
+            self.host.run(f"ledger open till X --scale {scale}")
+            self.host.run("account open till x y --ledger X")
+            self.client.pay(Transfer(scale, "X").debit("x", 100).credit("y", 100))
+            self.assertEqual(self.available("y"), 100)
+            self.restore()
+
+    def test_the_end_of_a_block_reports_a_lease_that_was_just_revoked(self):
+        with self.assertRaises(LeaseLost), self.client.lease("job", ttl=600):
+            self.host.run("lease revoke till job --grace 0s")
+
     def test_payments_and_a_lease_outlast_resizes(self):
         with self.client.lease("job", ttl=600) as lease, ThreadPoolExecutor(1) as pool:
             resizes = pool.submit(lambda: [self.host.run(f"resize till --leases {count}") for count in (700, 900)])
@@ -43,11 +63,7 @@ class ByName(ClientScene):
         self.host.run(f"backup till {self.folder}/backup")
         self.client.pay(top_up("dropped"))
         cursor = next(self.client.follow()).next
-        self.host.daemon.stop()
-        self.host.run("destroy till")
-        shutil.rmtree(self.host.journal)
-        self.host.run(f"restore {self.folder}/backup --dir {self.host.journal}")
-        self.host.start()
+        self.restore()
         self.assertTrue(self.client.pay(top_up("kept")).replayed)
         self.assertEqual(self.available(), 100)
         with self.raises(Unresolved, "undone"):
@@ -102,6 +118,11 @@ class ByUrl(ByName):
         with self.assertRaises(Unresolved):
             client.pay(top_up(1), timeout=1)
         self.assertEqual(stranger.ask("balance till alice")[0]["available"], "0.00")
+
+    def test_a_mistyped_url_is_not_quoted(self):
+        with self.assertRaises(BadArgument) as caught:
+            Client("redis:/till:SECRET@127.0.0.1")
+        self.assertNotIn("SECRET", str(caught.exception))
 
     def test_it_pays_through_tls(self):
         gateway = self.host.start_gateway("--listen", "127.0.0.1:0", "--socket", "none", *issue_certificate(self.host, 1, 1))

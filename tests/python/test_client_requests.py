@@ -77,7 +77,7 @@ class ByName(ClientScene):
                 self.client.pay(transfer.credit("bob", Decimal("0E-999999")))
         decimals = "0.001", "1E+999999999", "1E-999999999", "NaN", "sNaN", "Infinity", "-1", "1E+30", "1." + "1" * 200
         for amount in 1.0, True, "1", None, -1, 2**63, 10**5000, *map(Decimal, decimals):
-            with self.raises(BadArgument, "bad_argument") as caught:
+            with self.raises(Declined, "bad_argument") as caught:
                 self.client.pay(top_up("wrong", amount))
             self.assertIn("amount", str(caught.exception))
         self.assertEqual(self.funds(), (sum(exact.values()), 0))

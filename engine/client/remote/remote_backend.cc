@@ -157,6 +157,10 @@ Try RemoteBackend::read_attempt(Errand& errand, const GatewayAttempt& attempt, i
     errand.add_doubt(attempt.may_run_yet ? Doubt::may_run_yet : Doubt::may_have_run, sent_ns);
   if (is_one_of<FollowPayments>(errand.request) && is_stale_and_empty(attempt))
     return Try::failure(host_is_stale());
+  if (const auto* const release = std::get_if<ReleaseLease>(&errand.request);
+      release && (attempt.reply || attempt.is_in_doubt))
+    static_cast<RemoteHolding&>(*Holding::of(release->lease))
+        .note_release(attempt.is_in_doubt || attempt.reply->type != RespValue::Type::nil);
   if (!attempt.reply) {
     Try failure = read_failure(attempt);
     Error error = failure.result.error();

@@ -55,6 +55,7 @@ Result<void> RemoteLine::prepare() {
     facts_.reset();
     gateways_.emplace(book_.url(), timeout_, false);
     gateways_->set_level(level_);
+    gateways_->pin_connections();  // In another book, a ledger can have another scale.
     gateways_->set_stop(book_.stop().get_token());
     if (identity) gateways_->expect_book(*identity);
   }
@@ -72,7 +73,13 @@ Result<void> RemoteLine::prepare() {
 
 // The reply waits for the best level, so no failover can give one of its ledgers another scale.
 Result<void> RemoteLine::read_facts() {
-  auto facts = read_reply(gateways_->call({{"CASBOOK.BOOK", "LEVEL", "best"}}), read_book_facts);
+  const GatewayRequest request{{"CASBOOK.BOOK", "LEVEL", "best"}};
+  // Once the client is open, its agenda does the retries.
+  const GatewayAttempt attempt = book_.identity() ? gateways_->attempt_all({&request, 1}).front()
+                                                  : GatewayAttempt{gateways_->call(request)};
+  if (attempt.must_repeat)
+    return base::error_of(Code::io_error, base::cause_of(attempt.reply.error()));
+  auto facts = read_reply(attempt.reply, read_book_facts);
   if (!facts) return facts.error();
   facts_ = std::move(*facts);
   return {};

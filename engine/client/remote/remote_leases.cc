@@ -60,6 +60,12 @@ void RemoteHolding::stop() {
   if (!has_ended(judge().state)) end_ = LeaseState::released;
 }
 
+void RemoteHolding::note_release(bool was_held) {
+  const std::lock_guard lock(mutex_);
+  if (!std::exchange(has_sent_release_, true) && !was_held && end_ == LeaseState::released)
+    end_ = LeaseState::revoked;
+}
+
 // A gateway that hangs must leave time for another within the default TTL.
 RemoteRenewals::RemoteRenewals(RemoteBook& book)
     : stop_(book.stop().get_token()), line_(book, "best", std::chrono::seconds(2)) {}

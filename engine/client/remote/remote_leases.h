@@ -28,6 +28,8 @@ class RemoteHolding final : public Holding {
   // Returns false if the reply says nothing about the lease.
   bool take_renewal(const Result<RespValue>& reply, int64_t sent_ns);
   void stop() override;
+  // The first release can show that the lease was lost after its last renewal.
+  void note_release(bool was_held);
 
  private:
   LeaseStatus read_status() override;
@@ -39,6 +41,7 @@ class RemoteHolding final : public Holding {
   int64_t confirmed_ns_;
   int64_t answered_ns_ = confirmed_ns_;
   bool is_revoking_ = false;
+  bool has_sent_release_ = false;
   std::optional<LeaseState> end_;
 };
 

@@ -282,7 +282,8 @@ Result<uint64_t> GatewayClient::log_in(GatewayConnection& connection) {
   encode_request(std::array<std::string, 4>{"CASBOOK.LEVEL", "memory", "TIMEOUT",
                                             std::to_string(attempt_timeout_.count())},
                  bytes);
-  encode_request(std::array<std::string, 1>{"CASBOOK.IDENTITY"}, bytes);
+  const std::string identity[] = {"CASBOOK.IDENTITY", "PIN"};
+  encode_request({identity, is_pinning_ ? 2U : 1U}, bytes);
   const bool has_level = level_ != "memory";
   if (has_level) encode_request(std::array<std::string, 2>{"CASBOOK.LEVEL", level_}, bytes);
   std::vector<RespValue> replies;

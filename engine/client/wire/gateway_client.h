@@ -57,8 +57,10 @@ class GatewayClient {
   // Tries each request once, and follows redirects. The caller repeats them, and applies rule 2.
   std::vector<GatewayAttempt> attempt_all(std::span<const GatewayRequest> requests);
 
-  // Call these two before the first request. The level is a word of CASBOOK.LEVEL.
+  // Call these three before the first request. The level is a word of CASBOOK.LEVEL.
   void set_level(std::string level) { level_ = std::move(level); }
+  // Extends rule 5 to a connection that outlasts the restore. Release 0.3 refuses that.
+  void pin_connections() { is_pinning_ = true; }
   void set_stop(std::stop_token stop) { stop_ = std::move(stop); }
   void prefer_next_gateway() { groups_[0].advance(); }
   // Returns the book's window as of the last login.
@@ -132,6 +134,7 @@ class GatewayClient {
   std::chrono::milliseconds window_ = std::chrono::milliseconds::max();
   std::string level_ = "memory";
   std::stop_token stop_;
+  bool is_pinning_ = false;
   bool has_met_other_book_ = false;
   bool has_reached_gateway_ = false;
   Result<void> failure_;

@@ -40,9 +40,9 @@ class HeldLease:
         """The seconds for which no other owner can acquire the lease, unless it is revoked."""
         return native.read_lease(self._handle)[1]
 
-    def _raise_if_lost(self) -> None:
-        if (state := self.state) >= LeaseState.EXPIRED:
-            raise LeaseLost(f"lease {self.fence.lease!r} ended inside its block: {state.name.lower()}")
+    def _raise_if_lost(self, is_lost: bool) -> None:
+        if is_lost:
+            raise LeaseLost(f"lease {self.fence.lease!r} ended inside its block: {self.state.name.lower()}")
 
 
 @contextmanager
@@ -50,10 +50,11 @@ def holding(send: Send, claim: Sequence[object]) -> Iterator[HeldLease]:
     lease = HeldLease(*send(claim))
     try:
         yield lease
-        lease._raise_if_lost()
+        lease._raise_if_lost(lease.state >= LeaseState.EXPIRED)
     finally:
         with suppress(Error):  # The client goes on trying, and the error would hide the block's own result.
             send(("ReleaseLease", lease._handle))
+    lease._raise_if_lost(lease.state is LeaseState.REVOKED)  # By URL, only the release may show that.
 
 
 @asynccontextmanager
@@ -61,7 +62,8 @@ async def holding_async(send: Send, claim: Sequence[object]) -> AsyncIterator[He
     lease = HeldLease(*await send(claim))
     try:
         yield lease
-        lease._raise_if_lost()
+        lease._raise_if_lost(lease.state >= LeaseState.EXPIRED)
     finally:
         with suppress(Error):
             await send(("ReleaseLease", lease._handle))
+    lease._raise_if_lost(lease.state is LeaseState.REVOKED)  # By URL, only the release may show that.

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/query.h"
+#include "log/incarnations.h"
 
 namespace casbook::gateway {
 
@@ -42,8 +43,12 @@ uint64_t identify_book(Call& call) {
 }
 
 Result<void> run_identity(Call& call) {
+  const bool pins = call.words.size() > 1;
+  if (pins && (call.words.size() > 2 || !is_keyword(call.words[1], "pin")))
+    return bad_word("option", "only PIN", call.words.back());
   call.wait_policy.level = Level::memory;
   if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
+  if (pins) call.client.pinned_incarnation = log::current_incarnation(call.file->core().store);
   const uint64_t window_ms = call.file->core().mapping->geometry().window_ms;
   call.reply.map(2).text("book").text(std::to_string(identify_book(call)));
   call.reply.text("window_ms").text(std::to_string(window_ms));
@@ -106,7 +111,7 @@ Result<void> run_settings(Call& call) {
 }
 
 constexpr Command kBookReadingCommands[] = {
-    {"casbook.identity", 1, run_identity},
+    {"casbook.identity", -1, run_identity},
     {"casbook.book", -1, run_book},
     {"casbook.ledgers", -1, run_ledgers},
     {"casbook.settings", -1, run_settings},

@@ -5,6 +5,7 @@
 #include "gateway/cluster/forwarding.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/limits/admission.h"
+#include "log/incarnations.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
 
@@ -55,6 +56,9 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
     return base::error_of(Code::book_moved,
                           current ? "" : base::cause_of(service.attached.error()));
   }
+  if (client.pinned_incarnation != 0 &&
+      client.pinned_incarnation != log::current_incarnation(current->core().store))
+    return redis_error("TRYAGAIN the book was restored or replaced after CASBOOK.IDENTITY PIN");
   if (effect != Effect::reads && api::is_being_resized(current->core())) return Code::book_closed;
   if (!is_between_groups)
     if (auto member = check_membership(*this, effect == Effect::reads); !member) return member;

@@ -68,6 +68,7 @@ struct Client {
   bool has_left = false;              // it has closed its side of the connection
   Transaction transaction{};
   uint32_t database = 0;
+  uint64_t pinned_incarnation = 0;                // by CASBOOK.IDENTITY PIN
   std::set<std::string, std::less<>> channels{};  // set by Channels
   std::set<std::string, std::less<>> patterns{};  // set by Channels
   std::function<void(std::string_view message)> deliver{};

@@ -31,10 +31,15 @@ class Side(NamedTuple):
     source: Path = ROOT
 
 
+def remove_book() -> None:
+    for file in Path("/dev/shm").glob(f"*.{BOOK}*"):
+        file.unlink()
+
+
 def measure(side: Side, arguments: list[int], directory: Path) -> float:
     casbook = side.build / "casbook"
     with Workspace(directory) as space:
-        space.addCleanup(lambda: [file.unlink() for file in Path("/dev/shm").glob(f"*.{BOOK}*")])
+        space.addCleanup(remove_book)
         if side.way in ("session", "c", "memory"):
             run(casbook, "create", BOOK, "--payments", 4 * arguments[0] + 500_000)
         else:

@@ -17,6 +17,11 @@ using client::Transfer;
 
 constexpr uint64_t kCustomers = 6;
 
+template <class T>
+T must_succeed(const Result<T>& outcome, const std::string& call) {
+  return must(outcome, call);
+}
+
 // A service on one host. Each customer holds, captures, refunds, and then tries to overdraw.
 class Shop {
  public:
@@ -27,16 +32,18 @@ class Shop {
                      "open")) {}
 
   void run(const bool& is_over) {
-    must(client_.call(client::OpenLedger{"EUR", 2}), "the ledger");
-    must(client_.call(client::OpenAccount{name_, "EUR"}), "the shop's account");
+    must_succeed(client_.call(client::OpenLedger{"EUR", 2}), "the ledger");
+    must_succeed(client_.call(client::OpenAccount{name_, "EUR"}), "the shop's account");
     for (uint64_t n = 0; n < kCustomers; ++n)
-      must(client_.call(client::OpenAccount{card_of(n), "EUR", {.min = {}}}), "a card");
+      must_succeed(client_.call(client::OpenAccount{card_of(n), "EUR", {.min = {}}}), "a card");
     for (; !is_over || orders_ < 3; ++orders_) {
-      const auto lease = must(client_.call(client::AcquireLease{"drawer", 4s, 100s}), "the lease");
-      must(client_.call(client::ReleaseLease{lease}), "the release");
+      const auto lease =
+          must_succeed(client_.call(client::AcquireLease{"drawer", 4s, 100s}), "the lease");
+      must_succeed(client_.call(client::ReleaseLease{lease}), "the release");
       for (int step = 0; step < 4; ++step) serve_customers(step);
-      must(client_.call(client::ChangeAccount{.account = name_, .code = orders_}), "a change");
-      const auto account = must(client_.call(client::ReadAccount{name_}), "the balance");
+      must_succeed(client_.call(client::ChangeAccount{.account = name_, .code = orders_}),
+                   "a change");
+      const auto account = must_succeed(client_.call(client::ReadAccount{name_}), "the balance");
       require(account.available == static_cast<Amount>(7 * kCustomers * (orders_ + 1)),
               "the balance is wrong");
       require(account.code == orders_, "a change is lost");
@@ -71,8 +78,7 @@ class Shop {
                   "an overdraft was not declined");
           continue;
         }
-        const auto paid =
-            std::get<client::Paid>(must<client::AnyAnswer>(outcome, make_step(n, step).id));
+        const auto paid = std::get<client::Paid>(must_succeed(outcome, make_step(n, step).id));
         if (step != 0) unseen_[make_step(n, step).id] = paid.position;
       }
   }
@@ -81,7 +87,7 @@ class Shop {
   void read_events() {
     for (bool has_more = true; has_more;) {
       const auto page =
-          must(client_.call(client::FollowPayments{cursor_, {name_}, {}, 50}), "events");
+          must_succeed(client_.call(client::FollowPayments{cursor_, {name_}, {}, 50}), "events");
       for (const client::PaymentView& event : page.payments) {
         const auto receipt = unseen_.extract(event.id);
         require(receipt && receipt.mapped() == event.position, "the receipt differs: " + event.id);
@@ -133,7 +139,7 @@ void run_shops(uint64_t hosts, uint64_t seeds) {
       site.await_followers();
       bool is_over = false;
       std::deque<Shop> shops(site.hosts().begin(), site.hosts().end());
-      std::vector<std::thread> threads;
+      std::deque<std::thread> threads;
       for (Shop& shop : shops) threads.emplace_back([&] { shop.run(is_over); });
       for (int round = 0; round < 8; ++round) strike(site);
       is_over = true;

@@ -1,6 +1,7 @@
 // What the tests of <casbook/c_client.h> share. Each is run as `PROGRAM BOOK_OR_URL DIRECTORY`, on
 // a book with the empty accounts bank, alice and bob in EUR.
 #pragma once
+// NOLINTBEGIN(modernize-use-nullptr): this is C
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -72,3 +73,4 @@ static inline int collect(uint64_t tag) {
   CASBOOK_CHECK(count == 1 && last.tag == tag);
   return last.code;
 }
+// NOLINTEND(modernize-use-nullptr)

@@ -25,8 +25,7 @@ class ScaleSource {
  public:
   virtual Result<uint32_t> find_scale(const std::string& ledger) = 0;
 
- protected:
-  ~ScaleSource() = default;
+  virtual ~ScaleSource() = default;
 };
 
 using NamedRequests = boost::container::small_vector<service::NamedRequest, 1>;

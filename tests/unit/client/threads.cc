@@ -1,4 +1,6 @@
 // One client under many threads, on a book in memory.
+#include <thread>
+
 #include <poll.h>
 #include <sys/wait.h>
 
@@ -18,12 +20,17 @@ Transfer sale(const std::string& id) {
   return Transfer::payment(id, "EUR").debit("bank", 1).credit("shop", "0.01");
 }
 
+template <class T>
+T answer(const Result<T>& outcome) {
+  return *outcome;
+}
+
 class ClientThreads : public testing::Test {
  protected:
   ClientThreads() {
-    must(client_.call(OpenLedger{"EUR", 2}));
-    must(client_.call(OpenAccount{"bank", "EUR", {.min = {}}}));
-    must(client_.call(OpenAccount{"shop", "EUR"}));
+    answer(client_.call(OpenLedger{"EUR", 2}));
+    answer(client_.call(OpenAccount{"bank", "EUR", {.min = {}}}));
+    answer(client_.call(OpenAccount{"shop", "EUR"}));
   }
 
   Result<Client> open(Level level) const {
@@ -61,12 +68,12 @@ TEST_F(ClientThreads, PaysEachIdOnceUnderHundredsOfLeasesWithThreeSessions) {
     std::vector<HeldLease> leases;
     for (int i = 0; i < 200; ++i) {
       if (i < 20)
-        leases.push_back(must(client_.call(AcquireLease{std::to_string(20 * thread + i), 1h})));
-      first_answers += !must(client_.call(sale(std::to_string(i)).guard(leases.back()))).replayed;
+        leases.push_back(answer(client_.call(AcquireLease{std::to_string(20 * thread + i), 1h})));
+      first_answers += !answer(client_.call(sale(std::to_string(i)).guard(leases.back()))).replayed;
     }
   });
   EXPECT_EQ(first_answers, 200);
-  EXPECT_EQ(must(client_.call(ReadAccount{"shop"})).available, 200);
+  EXPECT_EQ(answer(client_.call(ReadAccount{"shop"})).available, 200);
   EXPECT_TRUE(await([&] { return book_.leases().empty(); }));
 }
 
@@ -74,20 +81,20 @@ TEST_F(ClientThreads, GivesALeaseToOneThreadAtATimeAndFencesTheFormerHolder) {
   int entries = 0;
   run_threads(16, [&](int) {
     for (int i = 0; i < 10; ++i) {
-      const HeldLease lease = must(client_.call(patient_));
+      const HeldLease lease = answer(client_.call(patient_));
       const int seen = entries;
-      must(client_.call(sale(std::to_string(seen)).guard(lease)));
+      answer(client_.call(sale(std::to_string(seen)).guard(lease)));
       entries = seen + 1;
-      must(client_.call(ReleaseLease{lease}));
+      answer(client_.call(ReleaseLease{lease}));
       EXPECT_EQ(lease.state(), LeaseState::released);
       EXPECT_EQ(client_.call(sale("late").guard(lease)).resolution, Resolution::declined);
     }
   });
-  EXPECT_EQ(must(client_.call(ReadAccount{"shop"})).available, 160);
+  EXPECT_EQ(answer(client_.call(ReadAccount{"shop"})).available, 160);
 }
 
 TEST_F(ClientThreads, CountsUncollectedRequestsAgainstTheQueue) {
-  const HeldLease lease = must(client_.call(patient_));
+  const HeldLease lease = answer(client_.call(patient_));
   for (uint64_t tag = 0; tag < 4; ++tag) ASSERT_FALSE(client_.submit(patient_, tag));
   EXPECT_FALSE(is_readable());
   client_.cancel(2);
@@ -102,7 +109,7 @@ TEST_F(ClientThreads, CountsUncollectedRequestsAgainstTheQueue) {
 }
 
 TEST_F(ClientThreads, EndsAWaitAtAStopAndAtTheClose) {
-  const HeldLease lease = must(client_.call(patient_));
+  const HeldLease lease = answer(client_.call(patient_));
   const auto wait = [&](const std::stop_token& stop) {
     EXPECT_EQ(code_of(client_.call(patient_, {}, stop)), Code::wait_cancelled);
   };
@@ -118,7 +125,7 @@ TEST_F(ClientThreads, EndsAWaitAtAStopAndAtTheClose) {
 }
 
 TEST_F(ClientThreads, RefusesAForkedChildAndKeepsItsLease) {
-  const HeldLease lease = must(client_.call(patient_));
+  const HeldLease lease = answer(client_.call(patient_));
   const pid_t child = fork();
   if (child == 0) {
     const bool is_refused =
@@ -129,7 +136,7 @@ TEST_F(ClientThreads, RefusesAForkedChildAndKeepsItsLease) {
   int status = -1;
   waitpid(child, &status, 0);
   EXPECT_EQ(status, 0);
-  EXPECT_FALSE(must(client_.call(sale("1").guard(lease))).replayed);
+  EXPECT_FALSE(answer(client_.call(sale("1").guard(lease))).replayed);
 }
 
 }  // namespace

@@ -19,7 +19,8 @@ bool is_refusal(Code code) { return code_settles(code) && code != Code::payment_
 // Use one Payer in each thread.
 class Payer {
  public:
-  Payer(std::string directory, std::string name) : directory_(directory), name_(name) {}
+  Payer(std::string directory, std::string name)
+      : directory_(std::move(directory)), name_(std::move(name)) {}
 
   Result<Receipt> pay(const Transfer& transfer) {
     const auto deadline = std::chrono::steady_clock::now() + 30s;
@@ -58,7 +59,7 @@ class Payer {
   std::optional<Session> session_;
 };
 
-int main(int argc, char** argv) {
+int main(int argc, char** argv) try {
   if (argc != 3) {
     std::cerr << "usage: pay DIRECTORY NAME <PAYMENTS\n";
     return 2;
@@ -74,4 +75,7 @@ int main(int argc, char** argv) {
       std::cout << transfer.id << state << code_name(result.error().code) << std::endl;
     }
   }
+} catch (const std::exception& failure) {
+  std::cerr << failure.what() << '\n';
+  return 1;
 }

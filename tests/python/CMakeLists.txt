@@ -10,6 +10,11 @@ target_link_libraries(stuck_subscriber PRIVATE casbook_shared)
 add_executable(resized_holder resized_holder.cc)
 target_link_libraries(resized_holder PRIVATE casbook_shared)
 
+# Tests compile these as a user would. The target only shows them to the linter.
+add_library(examples OBJECT EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/engine/examples/card_service.cc ../examples/pay.cc)
+set_target_properties(examples PROPERTIES UNITY_BUILD OFF)
+target_link_libraries(examples PRIVATE casbook_shared)
+
 set(modules ${PROJECT_SOURCE_DIR}/tests/support/python:${PROJECT_SOURCE_DIR}/engine/bindings/python)
 file(GLOB tests CONFIGURE_DEPENDS test_*.py)
 foreach(file IN LISTS tests)

@@ -86,7 +86,11 @@ abstract class BookCase {
 
   /** Returns a request that waits until Alice's next payment. */
   Request<PaymentPage> followAlice() {
+    return follow(alice);
+  }
+
+  Request<PaymentPage> follow(String account) {
     String cursor = paid(Request.followPayments("now")).next();
-    return Request.followPayments(cursor).accounts(List.of(alice)).waitUpTo(LONG_WAIT);
+    return Request.followPayments(cursor).accounts(List.of(account)).waitUpTo(LONG_WAIT);
   }
 }

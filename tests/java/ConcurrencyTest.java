@@ -107,8 +107,7 @@ class ConcurrencyTest extends BookCase {
     AtomicInteger sent = new AtomicInteger();
     for (int round = 0; round < 20; round++) {
       Client other = open(new ClientOptions().level(round % 2 == 0 ? Level.MEMORY : Level.DURABLE));
-      Future<Outcome<PaymentPage>> waiting = other.callAsync(
-          Request.followPayments("now").accounts(List.of(openIdleAccount())).waitUpTo(LONG_WAIT));
+      Future<Outcome<PaymentPage>> waiting = other.callAsync(follow(openIdleAccount()));
       int enough = sent.get() + 10;
       Callable<Outcome<Receipt>> payer = () -> payUntilClosed(other, sent);
       List<Future<Outcome<Receipt>>> callers =

@@ -102,7 +102,7 @@ class ByName(ClientScene):
 
     def test_closing_ends_open_and_later_calls(self):
         with ThreadPoolExecutor() as pool, self.signal_during_payment(lambda *_: self.client.close()):
-            waiting = pool.submit(next, self.client.follow(wait=math.inf))
+            waiting = pool.submit(next, self.client.follow("0", accounts=["bob"], wait=math.inf))
             self.assertRaises(Unresolved, self.client.pay, top_up(0), timeout=math.inf)
             self.assertRaises(Unresolved, waiting.result)
         self.assertRaises(Unresolved, self.client.pay, top_up(1))
@@ -206,7 +206,7 @@ class ByName(ClientScene):
         async def overfill():
             async with AsyncClient(self.book, directory=self.host.shm, queue=1, level=Level.MEMORY) as client:
                 await client.pay(top_up(0))
-                [waiting] = await start(anext(client.follow(accounts=["bob"], wait=math.inf)))
+                [waiting] = await start(anext(client.follow("0", accounts=["bob"], wait=math.inf)))
                 with self.raises(Unresolved, "backpressure"):
                     await client.read_account("alice")
             await asyncio.wait_for(waiting, PATIENCE)

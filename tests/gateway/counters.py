@@ -58,8 +58,17 @@ class OrdinaryCounters(BookCase):
     def test_a_crowded_slot_refuses_no_current_number(self):
         for batch in range(150):
             transact(self.redis, *(f"{command} {{tag}}{batch}-{n}" for n in range(4) for command in ("INCR", "DEL")))
-        transact(self.redis, "INCR {tag}new", "SET {tag}set 1", "INCR {tag}0-0")
-        self.assertEqual([pay(self.redis, "{tag}" + key, 1) for key in ("new", "set", "0-0")], ["paid"] * 3)
+        transact(self.redis, "INCR {tag}new", "SET {tag}set 1")
+        self.assertEqual([pay(self.redis, "{tag}" + key, 1) for key in ("new", "set")], ["paid"] * 2)
+
+    def test_a_counter_that_guards_nothing_starts_again(self):
+        for _ in range(2):
+            self.assertEqual([self.redis("EVAL", TAKE_AND_COUNT, 0, "me"), self.redis("DEL lock count")], [1, 2])
+
+    def test_a_value_that_was_never_counted_may_fall(self):
+        for number in 9, 3, 9:
+            self.redis("SET", "nonce", number)
+            self.assertEqual(pay(self.redis, "nonce", number), "paid")
 
     def test_a_number_outlasts_a_key_that_is_not_its_lock(self):
         for requests in (["SET other v EX 900"], ["SETNX other v"], ["HINCRBY other f 1", "EXPIRE other 900"],
@@ -155,7 +164,64 @@ class Fences(BookCase):
         self.assertEqual(len(fields(self.redis("CASBOOK.FINDPAYMENT p"))["leases"]), 2)
 
 
+def check_repetition(case, redis, operator):
+    for n, setback in enumerate(("DEL {}", "EXPIRE {} 0", "DECR {}", "SET {} 0")):
+        key = f"count{n}"
+        case.assertEqual(redis("INCR", key), 1)
+        operator(setback.format(key))
+        # Two holders have the number 1, so neither may pay.
+        case.assertEqual([redis("INCR", key), pay(redis, key, 1)], [1, "lease_superseded"])
+        for new in 2, 3:
+            operator(setback.format(key))
+            case.assertEqual(redis("INCR", key), new)
+            case.assertEqual([pay(redis, key, new - 1), pay(redis, key, new)], ["lease_superseded", "paid"])
+
+
+class RepeatedNumbers(BookCase):
+    is_served = has_accounts = True
+
+    def test_no_number_serves_two_holders(self):
+        check_repetition(self, self.redis, self.gateway.connect())
+
+    def test_a_number_that_another_gateway_repeats_is_refused(self):
+        self.assertEqual([self.redis("INCR count"), self.redis("INCR count")], [1, 2])
+        other = self.another_gateway().connect()
+        other("DEL count")
+        outcomes = [pay(self.redis, "count", other("INCR count")) for _ in range(3)]
+        self.assertEqual(outcomes, ["lease_superseded", "lease_superseded", "paid"])
+
+    def test_a_script_may_delete_its_counter_with_its_lock(self):
+        for number in 1, 2, 3:
+            self.assertEqual(self.redis("EVAL", TAKE_AND_COUNT, 0, "me"), number)
+            self.assertEqual([pay(self.redis, "count", number), self.redis("DEL lock count")], ["paid", 2])
+
+    def test_a_reader_cannot_change_how_a_key_counts(self):
+        users = self.folder / "users"
+        users.write_text("till nopass pay read\ndefault nopass lease")
+        gateway = self.another_gateway("--users", users)
+        owner, till = gateway.connect(), log_in(gateway)
+        for outcome in "paid", "lease_superseded":
+            self.assertEqual([owner("INCR rate"), pay(till, "rate", 1), owner("DEL rate")], [1, outcome, 1])
+
+    def test_only_the_least_recent_counter_is_forgotten(self):
+        self.redis("CASBOOK.LEVEL memory")
+        for key in "busy", "idle", "busy":
+            self.assertEqual(pay(self.redis, key, self.redis("INCR", key)), "paid")
+        churn = "for n = ARGV[1], ARGV[2] do redis.call('incr', 'c' .. n) redis.call('del', 'c' .. n) end"
+        for first in range(1, 131072, 16):
+            self.assertIsNone(self.redis("EVAL", churn, 0, first, min(first + 15, 131071)))
+        self.assertEqual(transact(self.redis, "DEL busy idle", "INCR busy", "INCR idle"), [2, 3, 1])
+
+    def test_a_number_outlasts_a_new_ttl_and_a_resize(self):
+        self.assertEqual([self.redis("INCR count"), self.redis("EXPIRE count 900")], [1, 1])
+        self.host.casbook("resize b --leases 9000")
+        self.assertEqual(pay(self.redis, "count", 1), "paid")
+
+
 class OnFollowers(ForwardingCase):
+    def test_a_deletion_on_another_host_repeats_no_token(self):
+        check_repetition(self, *(host.gateway.connect() for host in self.followers()))
+
     def test_a_release_on_another_host_ends_the_number(self):
         first, second = (host.gateway.connect() for host in self.followers())
         check_release(self, first, second, LONGEST)

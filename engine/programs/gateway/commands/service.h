@@ -9,6 +9,7 @@
 #include "gateway/commands/client.h"
 #include "gateway/history/subscriptions.h"
 #include "gateway/keys/channels.h"
+#include "gateway/keys/counter_memory.h"
 #include "gateway/limits/quotas.h"
 #include "gateway/locks/grants.h"
 #include "gateway/lua/scripts.h"
@@ -57,6 +58,7 @@ struct Service {
 
   std::map<uint64_t, Client*> clients{};
   GrantMemory grants{clients};
+  CounterMemory counted{};
   WaitLines lines{};
   Subscriptions subscriptions{ring_jobs};
   Channels channels{};

@@ -3,6 +3,7 @@
 #include <casbook/slots.h>
 
 #include "gateway/cluster/routing.h"
+#include "gateway/keys/key_access.h"
 
 namespace casbook::gateway {
 
@@ -49,19 +50,31 @@ Position find_slot_arrival(const Call& call, std::string_view key) {
   return table->changed_at(slot_of(key));
 }
 
+// `token` is the grant that has stored the number.
+bool is_repeated_number(const CounterMemory::Counter& known, std::string_view number,
+                        Position token, Position slot_arrival) {
+  const auto value = parse_integer<int64_t>(number);
+  CASBOOK_ASSERT(value);
+  if (*value != known.highest) return *value < known.highest;
+  return token != known.token && token > slot_arrival;
+}
+
 }  // namespace
 
 // A grant through the gateway takes more than a microsecond, so counting does not overtake the
 // clock. The numbers stay below 2^53, and thus exact in Lua, until the year 2255.
-int64_t choose_next_number(std::string_view key, const KeyView& view, int64_t next) {
-  if (!is_redisson_counter(key) || (view.held && next < kClockNumberMin)) return next;
+int64_t skip_used_numbers(const Call& call, std::string_view key, const KeyView& view,
+                          int64_t stored) {
+  const CounterMemory::Counter* const known = call.service.counted.find(call.client.lease_of(key));
+  const int64_t used = known && known->is_fence ? std::max(stored, known->highest) : stored;
+  if (!is_redisson_counter(key) || (view.held && used < kClockNumberMin)) return used;
   const auto now = std::chrono::system_clock::now().time_since_epoch();
-  return std::max<int64_t>(next, now / std::chrono::microseconds(1));
+  return std::max<int64_t>(used, now / std::chrono::microseconds(1));
 }
 
 void bind_counters(Call& call) {
   CASBOOK_ASSERT(call.step);
-  const std::set<std::string>& counters = call.changes->incremented_keys;
+  const std::map<std::string, int64_t>& counters = call.changes->incremented_keys;
   if (counters.empty()) return;
   std::vector<std::string> locks;
   for (const std::string& key : call.changes->keys_set_if_free) {
@@ -70,17 +83,24 @@ void bind_counters(Call& call) {
       locks.push_back(call.client.lease_of(key));
   }
   if (locks.size() != 1) return;
-  for (const std::string& key : counters)
+  for (const auto& [key, number] : counters)
     if (!is_redisson_counter(key)) call.step->bind_to_lock(key, locks.front());
 }
 
-CounterFence find_counter_fence(const Call& call, std::string_view key, std::string_view number) {
+CounterFence find_counter_fence(Call& call, std::string_view key, std::string_view number) {
   CASBOOK_ASSERT(call.file);
-  const LeaseInfo counter = find_live_holder(call, call.client.lease_of(key));
-  if (!has_counter_value(counter, number)) return {false, counter.lease};
+  const std::string lease = call.client.lease_of(key);
+  CounterMemory::Counter* const known = call.service.counted.find(lease);
+  // A user that can only read the key must not change how it counts.
+  if (known && has_right_over_key(call.user(), Right::lease, key)) known->is_fence = true;
+  const LeaseInfo counter = find_live_holder(call, lease);
+  const Position arrival = find_slot_arrival(call, key);
+  if (!has_counter_value(counter, number) ||
+      (known && is_repeated_number(*known, number, counter.lease.token, arrival)))
+    return {false, counter.lease};
   const std::vector<std::string> locks = list_locks_of_counter(call, key, counter);
   if (locks.empty()) return {true, counter.lease};
-  const Position token_max = std::max(counter.lease.token, find_slot_arrival(call, key));
+  const Position token_max = std::max(counter.lease.token, arrival);
   Lease successor{};
   for (const std::string& name : locks) {
     const LeaseInfo lock = find_live_holder(call, name);

@@ -178,6 +178,8 @@ Result<void> run_work(Call& call, const std::function<Result<void>(Call&)>& work
 void finish_step(Call& call, const StepChanges& changes, Position position) {
   Service& service = call.service;
   changes.finish(position, call.reply, service.grants);
+  for (const auto& [key, number] : changes.incremented_keys)
+    service.counted.remember(call.client.lease_of(key), number, position);
   if (changes.added_keys < 0)
     return_room(call, Holding::locks, static_cast<uint32_t>(-changes.added_keys));
   for (const std::string& lease : changes.news.leases) service.lines.call_first(lease);

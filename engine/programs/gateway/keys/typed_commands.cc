@@ -70,12 +70,16 @@ Result<void> run_count(Call& call) {
   const auto view = expect_type(read_to_change(call, key), KeyType::string);
   if (!view) return view.error();
   const auto before = view->held ? parse_redis_integer(view->value) : int64_t{0};
-  const auto after = before ? add_checked(*before, Increment) : before;
+  if (!before) return before.error();
+  const int64_t start = Increment > 0 ? skip_used_numbers(call, key, *view, *before) : *before;
+  const auto after = add_checked(start, Increment);
   if (!after) return after.error();
-  const int64_t number = Increment > 0 ? choose_next_number(key, *view, *after) : *after;
-  grant_key(call, key, KeyType::string, std::to_string(number), time_left(*view));
-  if (Increment > 0 && call.request) call.changes->incremented_keys.emplace(key);
-  return answered(call.reply.integer(number));
+  grant_key(call, key, KeyType::string, std::to_string(*after), time_left(*view));
+  if (Increment > 0) {
+    int64_t& highest = call.changes->incremented_keys.emplace(key, *after).first->second;
+    highest = std::max(highest, *after);
+  }
+  return answered(call.reply.integer(*after));
 }
 
 Result<void> run_lpush(Call& call) {

@@ -87,9 +87,8 @@ class StepChanges {
 
   StepNews news;
   int32_t added_keys = 0;  // see KeyStep::count_added_keys()
-  // A script or transaction fills these for bind_counters().
-  std::set<std::string> keys_set_if_free;
-  std::set<std::string> incremented_keys;
+  std::set<std::string> keys_set_if_free;  // by a script or transaction, for bind_counters()
+  std::map<std::string, int64_t> incremented_keys;  // with the highest number of each
 
  private:
   struct Change {

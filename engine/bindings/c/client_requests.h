@@ -1,4 +1,4 @@
-// Turns the input structs of <casbook/c_client.h> into those of the C++ client, which validates
+// Turns the input structs of <casbook/c_client.h> into requests for the C++ client, which validates
 // them. These functions throw bad_argument only for what C++ cannot express.
 #pragma once
 

@@ -126,7 +126,7 @@ void Agenda::discard_expired_grant(OpenRequest& request) {
   request.last = Try::failure({Code::lease_expired}, Try::End::missed);
 }
 
-// Returns whether the request goes on waiting for its lease or for payments.
+// Returns whether the request keeps waiting for its lease or for payments.
 bool Agenda::try_wait_on(const RequestPtr& request, int64_t now_ns) {
   const Result<AnyAnswer>& result = request->last.result;
   if (result && is_one_of<FollowPayments>(request->request)) {

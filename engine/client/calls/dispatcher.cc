@@ -183,8 +183,8 @@ std::vector<Completed> Dispatcher::collect(std::chrono::milliseconds wait, size_
   std::vector<Completed> outcomes;
   const size_t count = std::min(count_max, completed_.size());
   outcomes.reserve(count);
-  std::vector<RequestPtr>
-      others;  // They may own a lease or a file, and so are freed without the mutex.
+  // These may own a lease or a file, and so are freed without the mutex.
+  std::vector<RequestPtr> others;
   others.reserve(count);
   for (; outcomes.size() < count; completed_.pop_front()) {
     RequestPtr& request = completed_.front();

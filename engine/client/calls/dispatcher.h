@@ -1,5 +1,5 @@
 // The threads of a client, which run an Agenda on a Backend and hand the outcomes to the callers.
-// Thread-safe. The functions mean the same as those of Client.
+// Thread-safe. Client documents these functions.
 //
 // One mutex guards the agenda. No thread holds it during an attempt, and no other process knows it.
 #pragma once

@@ -14,7 +14,7 @@ class LocalHolding final : public Holding {
         book_seed_(book_seed),
         handle_(std::move(handle)) {}
 
-  // Returns false for another book that has taken the name, where the token is somebody else's.
+  // Returns false for another book that has taken the name, where the token has another owner.
   bool is_in(const api::Core& core) const {
     return core.mapping->geometry().hash_seed == book_seed_;
   }

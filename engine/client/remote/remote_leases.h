@@ -1,4 +1,4 @@
-// Leases behind a gateway, and the thread that renews all those of a client in one pipeline.
+// Leases behind a gateway, and the thread that renews all of a client's leases in one pipeline.
 #pragma once
 
 #include <condition_variable>

@@ -7,7 +7,7 @@ import java.util.function.Consumer;
 /**
  * A request whose answer has the type {@code T}. {@link Transfer} creates those that move money.
  *
- * <p>The methods of a request change it and return it, like those of a StringBuilder. The client
+ * <p>The methods of a request change it and return it, as in a StringBuilder. The client
  * copies a request when it is called, so you can send the request again or change it afterwards.
  */
 public abstract class Request<T> {

@@ -111,13 +111,13 @@ public final class Transfer extends Request<Receipt> {
     return add(new Leg(side, account, Money.ofMinor(amount), ledger));
   }
 
-  /** Sets the new amount of a hold, or that of a refund without postings, in major units. */
+  /** Sets a hold's new amount, or the amount of a refund without postings, in major units. */
   public Transfer amount(BigDecimal amount) {
     this.amount = Money.of(amount);
     return this;
   }
 
-  /** Sets the new amount of a hold, or that of a refund without postings, in minor units. */
+  /** Sets a hold's new amount, or the amount of a refund without postings, in minor units. */
   public Transfer amountMinor(long amount) {
     this.amount = Money.ofMinor(amount);
     return this;

@@ -52,7 +52,7 @@ def holding(send: Send, claim: Sequence[object]) -> Iterator[HeldLease]:
         yield lease
         lease._raise_if_lost(lease.state >= LeaseState.EXPIRED)
     finally:
-        with suppress(Error):  # The client goes on trying, and the error would hide the block's own result.
+        with suppress(Error):  # The client keeps trying, and the error would hide the block's own result.
             send(("ReleaseLease", lease._handle))
     lease._raise_if_lost(lease.state is LeaseState.REVOKED)  # By URL, only the release may show that.
 

@@ -15,8 +15,10 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
+import java.util.concurrent.ForkJoinPool;
 import java.util.concurrent.Future;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.Phaser;
@@ -95,10 +97,45 @@ class ConcurrencyTest extends BookCase {
       for (Consumer<CompletableFuture<?>> abandon : ways) {
         CompletableFuture<?> waiting = narrow.callAsync(followAlice());
         expectUnresolved(Code.BACKPRESSURE, narrow.call(Request.readAccount(alice)));
+        FutureTask<Void> stage = new FutureTask<>(() -> {
+          until(() -> narrow.call(Request.readAccount(alice)) instanceof Outcome.Paid);
+          return null;
+        });
+        waiting.whenComplete((outcome, failure) -> stage.run());
         abandon.accept(waiting);
-        until(() -> narrow.call(Request.readAccount(alice)) instanceof Outcome.Paid);
+        stage.get();
       }
     }
+  }
+
+  @Test
+  void waitRunsNoOtherTaskOfItsPool() throws Exception {
+    CompletableFuture<Boolean> wasInside = new CompletableFuture<>();
+    ForkJoinPool pool = ForkJoinPool.commonPool();
+    CountDownLatch hasPaid = new CountDownLatch(1);
+    pool.submit(() -> hasPaid.await(1, TimeUnit.MINUTES)); // The other worker must not steal.
+    pool.execute(() -> {
+      synchronized (this) {
+        wasInside.completeAsync(() -> Thread.holdsLock(this));
+        open(new ClientOptions()).close();
+        paid(topUp(1, 1));
+        hasPaid.countDown();
+      }
+    });
+    hasPaid.await();
+    assertEquals(false, wasInside.get());
+  }
+
+  @Test
+  void closeCompletesEveryFuture() {
+    Request<PaymentPage> wait = followAlice();
+    CompletableFuture<Void> gate = new CompletableFuture<>();
+    var futures = Stream.generate(() -> client.callAsync(wait)).limit(100).toList();
+    futures.forEach(future -> future.thenRun(gate::join));
+    client.close();
+    long doneCount = futures.stream().filter(Future::isDone).count();
+    gate.complete(null);
+    assertEquals(100, doneCount);
   }
 
   @Test

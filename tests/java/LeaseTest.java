@@ -9,6 +9,7 @@ import casbook.Lease;
 import casbook.LeaseState;
 import casbook.Outcome;
 import casbook.Request;
+import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
@@ -74,6 +75,17 @@ class LeaseTest extends BookCase {
       Thread.sleep(100);
     }
     assertTrue(next.get().orThrow().fence().token() > token);
+  }
+
+  @Test
+  void guardedTransferKeepsItsLease() {
+    Lease lease = paid(acquire);
+    WeakReference<Lease> weak = new WeakReference<>(lease);
+    var guarded = topUp(1, 1).guard(lease);
+    lease = null;
+    System.gc();
+    assertNotEquals(null, weak.get());
+    paid(guarded);
   }
 
   @Test

@@ -27,6 +27,7 @@ class Served(Scene):
 
     def run_junit(self, book: str) -> None:
         done = run(*JAVA, "-Djdk.virtualThreadScheduler.maxPoolSize=1", f"-Dbook={book}", f"-Ddirectory={self.host.shm}",
+                   "-Djava.util.concurrent.ForkJoinPool.common.parallelism=2",
                    "-cp", f"{CLASSES}:{os.environ['CASBOOK_CLASS_PATH']}", "org.junit.platform.console.ConsoleLauncher",
                    "--scan-class-path", CLASSES, "--fail-if-no-tests", "--disable-banner", "--disable-ansi-colors",
                    code=None, cwd=self.folder)
@@ -38,6 +39,11 @@ class Served(Scene):
 class ByName(Served):
     def test_junit(self) -> None:
         self.run_junit(self.host.book)
+
+    def test_requests_end_after_the_heap_was_full(self) -> None:
+        done = run(*JAVA, "-Xmx16m", "-XX:+UseSerialGC", "-cp", f"{CLASSES}:{JAR}", "FullHeap", self.host.book,
+                   self.host.shm, cwd=self.folder)
+        self.assertRegex(done.stdout, r"^((Paid|Unresolved.*the client is closed).*\n){2}$")
 
 
 class ByUrl(Served):

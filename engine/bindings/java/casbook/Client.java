@@ -56,7 +56,8 @@ public final class Client implements AutoCloseable {
 
   /**
    * Starts a request without waiting. The client completes the future with an outcome, and never
-   * with an exception. A dependent stage may block, and may call the client.
+   * with an exception. A dependent stage may call the client. While it blocks, it takes a thread
+   * and delays other futures, so give slow stages an executor.
    *
    * <p>If you cancel or complete this future, as {@code orTimeout} does, the request is cancelled.
    * A payment may then still take effect, and a lease that arrives late is released. Cancelling a
@@ -74,6 +75,7 @@ public final class Client implements AutoCloseable {
   /**
    * Ends all open and later requests as unresolved, and releases the leases. It can wait for a few
    * seconds if the book does not respond. After an interrupt, the work continues in the background.
+   * Otherwise all futures are complete when it returns, but their stages may still be running.
    */
   @Override
   public void close() {

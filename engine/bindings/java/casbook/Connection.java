@@ -25,6 +25,7 @@ import java.util.concurrent.locks.LockSupport;
  */
 final class Connection {
   private static final long IDLE_WAIT_MS = 3_600_000;
+  private static final long FULL_HEAP_PAUSE_MS = 100;
   private static final Outcome<?> CLOSED =
       new Outcome.Unresolved<>(Failure.of(Code.WAIT_CANCELLED, "the client is closed"));
   private static final Failure INTERRUPTED =
@@ -38,9 +39,9 @@ final class Connection {
   private final CountDownLatch destroyed = new CountDownLatch(1);
   private final Deliveries deliveries = new Deliveries();
 
-  // Holds the Pending or the Outcome of a tag, whichever comes first. The thread that brings the
-  // other one removes it. A request that ends at once therefore needs no entry.
-  private final Map<Long, Object> unmatched = new ConcurrentHashMap<>();
+  // Holds the Pending or the Outcome of a tag, whichever comes first, until the delivery. A
+  // request that ends at once therefore needs no entry.
+  private final Map<Long, Object> undelivered = new ConcurrentHashMap<>();
 
   private Connection(long address) {
     this.address = address;
@@ -56,6 +57,7 @@ final class Connection {
     CompletableFuture<Connection> opened = new CompletableFuture<>();
     newDaemon("casbook-collector", () -> openAndCollect(arguments, opened)).start();
     try {
+      Pending.awaitDone(opened);
       return opened.get();
     } catch (InterruptedException interrupt) {
       opened.thenAccept(Connection::beginClose);
@@ -92,6 +94,10 @@ final class Connection {
     }
   }
 
+  void forget(Long tag) {
+    undelivered.remove(tag);
+  }
+
   void close() {
     beginClose();
     try {
@@ -114,7 +120,7 @@ final class Connection {
       long tag = lastTag.incrementAndGet();
       byte[] answer = Native.submit(address, tag, out.bytes(), out.size());
       if (answer == null) {
-        return expect(tag, isShared);
+        return expect(tag, request, isShared);
       }
       return CompletableFuture.completedFuture(Pending.cast(new Decoder(answer).outcome(this)));
     } finally {
@@ -123,17 +129,13 @@ final class Connection {
     }
   }
 
-  private <T> Pending<T> expect(long tag, boolean isShared) {
-    Pending<T> pending = new Pending<>(this, tag, isShared);
-    if (match(tag, pending) instanceof Outcome<?> early) {
-      pending.deliver(early);
+  private <T> Pending<T> expect(Long tag, Request<T> request, boolean isShared) {
+    Pending<T> pending = new Pending<>(this, tag, request, isShared);
+    if (undelivered.putIfAbsent(tag, pending) instanceof Outcome<?> early) {
+      pending.accept(early);
+      pending.deliver();
     }
     return pending;
-  }
-
-  /** Returns the other half, or null if this one is the first. */
-  private Object match(Long tag, Object half) {
-    return unmatched.putIfAbsent(tag, half) == null ? null : unmatched.remove(tag);
   }
 
   private void leave() {
@@ -203,10 +205,14 @@ final class Connection {
   private int collect(long waitMs) {
     Decoder in = new Decoder(Native.collect(address, waitMs));
     int count = in.integer();
-    List<Runnable> batch = new ArrayList<>(count);
+    List<Pending<?>> batch = new ArrayList<>(count);
     try {
       for (int i = 0; i < count; i++) {
-        route(in.number(), in.outcome(this), batch);
+        long tag = in.number();
+        Outcome<?> outcome = in.outcome(this);
+        if (undelivered.putIfAbsent(tag, outcome) instanceof Pending<?> pending) {
+          route(pending, outcome, batch);
+        }
       }
     } finally {
       deliveries.add(batch);
@@ -214,25 +220,42 @@ final class Connection {
     return count;
   }
 
-  private void route(long tag, Outcome<?> outcome, List<Runnable> batch) {
-    if (match(tag, outcome) instanceof Pending<?> pending) {
-      if (pending.isShared()) {
-        batch.add(() -> pending.deliver(outcome));
-      } else {
-        pending.deliver(outcome);
-      }
+  private static void route(Pending<?> pending, Outcome<?> outcome, List<Pending<?>> batch) {
+    pending.accept(outcome);
+    if (pending.isShared()) {
+      batch.add(pending);
+    } else {
+      pending.deliver();
     }
   }
 
   /** Also runs if the collector fails for lack of memory, so that no caller waits for ever. */
   private void destroy() {
-    beginClose();
-    unused.join();
+    while (!tryEndRequests()) {
+      try {
+        Thread.sleep(FULL_HEAP_PAUSE_MS);
+      } catch (InterruptedException interrupt) {
+        // The requests must end all the same.
+      }
+    }
     Native.destroy(address);
     destroyed.countDown();
-    List<Runnable> batch = new ArrayList<>();
-    unmatched.keySet().forEach(tag -> route(tag, CLOSED, batch));
-    deliveries.add(batch);
-    deliveries.finish();
+  }
+
+  private boolean tryEndRequests() {
+    try {
+      beginClose();
+      unused.join();
+      List<Pending<?>> batch = new ArrayList<>();
+      for (Object half : undelivered.values()) {
+        if (half instanceof Pending<?> pending) {
+          route(pending, CLOSED, batch);
+        }
+      }
+      deliveries.finish(batch);
+      return true;
+    } catch (OutOfMemoryError full) {
+      return false;
+    }
   }
 }

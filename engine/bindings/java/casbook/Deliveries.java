@@ -25,12 +25,12 @@ final class Deliveries {
 
   private final ExecutorService threads =
       Executors.newCachedThreadPool(work -> Connection.newDaemon("casbook-delivery", work));
-  private final Queue<Runnable> queue = new ConcurrentLinkedQueue<>();
+  private final Queue<Pending<?>> queue = new ConcurrentLinkedQueue<>();
   private final AtomicLong deliveredInTick = new AtomicLong();
   private long tickStartNs;
 
   /** Queues a batch, which may be empty. Call it once a tick while there is a backlog. */
-  void add(List<Runnable> batch) {
+  void add(List<Pending<?>> batch) {
     boolean hadBacklog = hasBacklog();
     queue.addAll(batch);
     long nowNs = System.nanoTime();
@@ -47,11 +47,14 @@ final class Deliveries {
     return !queue.isEmpty();
   }
 
-  /** Waits until every delivery has begun, and lets the threads end. */
-  void finish() {
-    while (hasBacklog()) {
-      LockSupport.parkNanos(TICK_NS);
-      add(List.of());
+  /** Completes the last futures, and lets the threads end. Their stages may still be running. */
+  void finish(List<Pending<?>> batch) {
+    add(batch);
+    for (Pending<?> pending : batch) {
+      while (!pending.isDone()) {
+        LockSupport.parkNanos(TICK_NS);
+        add(List.of());
+      }
     }
     threads.shutdown();
   }
@@ -65,8 +68,8 @@ final class Deliveries {
   }
 
   private void drain() {
-    for (Runnable next = queue.poll(); next != null; next = queue.poll()) {
-      next.run();
+    for (Pending<?> next = queue.poll(); next != null; next = queue.poll()) {
+      next.deliver();
       deliveredInTick.incrementAndGet();
       Thread.interrupted(); // One stage's interrupt must not cancel the calls of the next.
     }

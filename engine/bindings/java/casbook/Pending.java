@@ -1,18 +1,23 @@
 package casbook;
 
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
+import java.util.concurrent.CountDownLatch;
 
 /** The future of a request that the native client has accepted. */
 final class Pending<T> extends CompletableFuture<Outcome<T>> {
   private final Connection connection;
-  private final long tag;
+  private final Long tag;
   private final boolean isShared;
+  private Request<T> request; // keeps the leases that guard it from the garbage collector
+  private Outcome<T> outcome;
+  private volatile boolean isGivenUp;
 
   /** A shared future is given to the application, and so may have dependent stages. */
-  Pending(Connection connection, long tag, boolean isShared) {
+  Pending(Connection connection, Long tag, Request<T> request, boolean isShared) {
     this.connection = connection;
     this.tag = tag;
+    this.request = request;
     this.isShared = isShared;
   }
 
@@ -22,50 +27,85 @@ final class Pending<T> extends CompletableFuture<Outcome<T>> {
     return (Outcome<T>) outcome;
   }
 
+  /**
+   * Parks until the future is done. In a ForkJoinPool, get() and join() would run other tasks
+   * meanwhile, and those would find the caller's monitors and leases held.
+   */
+  static void awaitDone(CompletableFuture<?> future) throws InterruptedException {
+    CountDownLatch done = new CountDownLatch(1);
+    future.handle((value, failure) -> {
+      done.countDown();
+      return null;
+    });
+    done.await();
+  }
+
   boolean isShared() {
     return isShared;
   }
 
-  /** Completes the future. If the application has given it up, a granted lease is released. */
-  void deliver(Outcome<?> outcome) {
-    if (!super.complete(cast(outcome)) && outcome instanceof Outcome.Paid<?> paid
-        && paid.value() instanceof Lease lease) {
-      connection.callAsync(Request.releaseLease(lease), null);
+  /** Stores the outcome for {@link #deliver}, unless there already is one. */
+  void accept(Outcome<?> ended) {
+    request = null;
+    if (outcome == null) {
+      outcome = cast(ended);
     }
+  }
+
+  /**
+   * Completes the future. If the application has given it up, a granted lease is released. Only a
+   * closed client delivers a second time.
+   */
+  void deliver() {
+    assert outcome != null;
+    boolean isTaken = !isGivenUp && super.complete(outcome);
+    if (!isTaken && outcome instanceof Outcome.Paid<T> paid && paid.value() instanceof Lease held) {
+      connection.callAsync(Request.releaseLease(held), null);
+    }
+    connection.forget(tag);
   }
 
   /** Parks until the request has ended. After a cancellation, the client ends it at once. */
   Outcome<T> await() {
-    try {
-      return get();
-    } catch (InterruptedException interrupt) {
-      connection.cancel(tag);
-      Thread.currentThread().interrupt();
-      return join();
-    } catch (ExecutionException impossible) {
-      throw new AssertionError(impossible);
+    boolean wasInterrupted = false;
+    while (!isDone()) {
+      try {
+        awaitDone(this);
+      } catch (InterruptedException interrupt) {
+        wasInterrupted = true;
+        connection.cancel(tag);
+      }
     }
+    if (wasInterrupted) {
+      Thread.currentThread().interrupt();
+    }
+    return join();
   }
 
   @Override
   public boolean cancel(boolean mayInterruptIfRunning) {
-    return cancelRequestIf(super.cancel(mayInterruptIfRunning));
+    giveUp();
+    return super.cancel(mayInterruptIfRunning);
   }
 
   @Override
   public boolean complete(Outcome<T> substitute) {
-    return cancelRequestIf(super.complete(substitute));
+    giveUp();
+    return super.complete(substitute);
   }
 
   @Override
   public boolean completeExceptionally(Throwable cause) {
-    return cancelRequestIf(super.completeExceptionally(cause));
+    Objects.requireNonNull(cause, "cause");
+    giveUp();
+    return super.completeExceptionally(cause);
   }
 
-  private boolean cancelRequestIf(boolean isGivenUp) {
-    if (isGivenUp) {
+  /** Comes before the completion, because that runs the dependent stages, which may block. */
+  private void giveUp() {
+    if (!isDone()) {
+      isGivenUp = true;
       connection.cancel(tag);
     }
-    return isGivenUp;
   }
 }

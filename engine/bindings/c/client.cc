@@ -18,6 +18,8 @@ namespace casbook::bindings {
 namespace {
 
 // Lets `work` fill an outcome, copies it to `theirs` unless that is null, and returns its code.
+// The outcome of a pending request is written before it starts, because its collector may fill or
+// free it at once.
 template <class Work>
 int deliver(casbook_outcome* theirs, uint64_t tag, Work work) {
   if (theirs && !has_valid_size(*theirs)) return CASBOOK_BAD_ARGUMENT;
@@ -30,7 +32,7 @@ int deliver(casbook_outcome* theirs, uint64_t tag, Work work) {
   } catch (...) {
     describe_current_exception(ours);
   }
-  out.put(ours);
+  if (ours.code != CASBOOK_PENDING) out.put(ours);
   return ours.code;
 }
 
@@ -80,6 +82,9 @@ CASBOOK_EXPORT int casbook_client_submit(casbook_client* handle,
   if (!outcome) return CASBOOK_BAD_ARGUMENT;
   return deliver(outcome, tag, [&](casbook_outcome& into) {
     const TimedRequest timed = read_client_request(request);
+    casbook_outcome pending = into;
+    pending.code = CASBOOK_PENDING;
+    Out(outcome, "outcome").put(pending);
     if (auto ended = client_of(handle).submit(timed.request, tag, timed.timeout))
       describe_outcome(std::move(*ended), into);
     else
@@ -123,7 +128,8 @@ CASBOOK_EXPORT casbook_stop* casbook_stop_new() {
 }
 
 CASBOOK_EXPORT void casbook_stop_request(casbook_stop* stop) {
-  if (stop) stop->source.request_stop();
+  // The cancelled caller may free the stop before this returns, so it works on a copy.
+  if (stop) std::stop_source(stop->source).request_stop();
 }
 
 CASBOOK_EXPORT void casbook_stop_free(casbook_stop* stop) { delete stop; }

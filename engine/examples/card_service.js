@@ -12,6 +12,8 @@
 //   declined    It was not executed, and never will be under this ID.
 //   unresolved  It may have been executed. Remove the cause, and repeat the same call. After
 //               payment_conflict or payment_too_old, look the ID up instead.
+//
+// The book must remember an ID for as long as you repeat its call, as one from `casbook init` does.
 const assert = require("node:assert");
 const { setTimeout: sleep } = require("node:timers/promises");
 const { Redis, ReplyError } = require("ioredis");
@@ -47,6 +49,7 @@ function rejectAt(deadline, promise) {
 class CardService {
   constructor(url, timeoutMs = 60000) {
     this.timeoutMs = timeoutMs;
+    this.isClosed = false;
     // ioredis only reconnects, and neither queues nor resends. The gateway replies within 5 seconds.
     this.redis = new Redis(url, { enableOfflineQueue: false, maxRetriesPerRequest: 0, socketTimeout: 10000 });
     this.redis.on("error", (error) => console.error(`gateway: ${error.message}`));
@@ -68,10 +71,13 @@ class CardService {
   }
 
   close() {
+    this.isClosed = true;
     this.redis.disconnect();
   }
 
   async #send(...request) {
+    // ioredis would send two IDs that differ only in a lone surrogate as the same ID.
+    assert(!/\p{Surrogate}/u.test(request.join()), "expected well-formed Unicode");
     const deadline = performance.now() + this.timeoutMs;
     for (let pauseMs = 20; ; pauseMs = Math.min(2 * pauseMs, 1000)) {
       try {
@@ -80,7 +86,7 @@ class CardService {
       } catch (error) {
         const { state, code } = classify(error);
         if (state !== "retry") return { state, code };
-        if (performance.now() + pauseMs >= deadline) return { state: "unresolved", code };
+        if (this.isClosed || performance.now() + pauseMs >= deadline) return { state: "unresolved", code };
       }
       await sleep(pauseMs * (0.5 + Math.random() / 2));
     }

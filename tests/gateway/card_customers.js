@@ -35,6 +35,10 @@ const scenarios = {
     await expect(cards.capture("b", "a", "bank", "nobody", 5n), "unresolved", "account_missing");
     await expect(cards.capture("b", "a", "bank", "shop", 5n));
     await expect(cards.capture("c", "a", "bank", "shop", 5n), "declined", "hold_ended");
+    await assert.rejects(cards.authorize("d\ud800", "bank", 5n), /well-formed/);
+    cards.close();
+    cards.timeoutMs = 2 ** 30;
+    await expect(cards.authorize("d\u{1f600}", "bank", 5n), "unresolved", "outcome_unknown");
   },
 };
 scenarios[scenario]().then(() => cards.close());

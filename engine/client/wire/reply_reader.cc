@@ -38,7 +38,8 @@ GatewayError parse_redis_error(std::string_view kind, std::string_view line) {
                            "the gateway requires a login. Put the password into REDISCLI_AUTH")};
   if (kind == "WRONGPASS")
     return {
-        base::error_of(Code::no_permission, text + " The password is taken from REDISCLI_AUTH")};
+        base::error_of(Code::no_permission,
+                       text + " The password is taken from the URL, or else from REDISCLI_AUTH")};
   if (kind == "CROSSSLOT") return {base::bad_argument(text)};
   if (line.starts_with("ERR unknown command"))
     return {base::error_of(Code::io_error,

@@ -149,11 +149,9 @@ bool Agenda::try_wait_on(const RequestPtr& request, int64_t now_ns) {
 
 void Agenda::conclude(const RequestPtr& request, int64_t now_ns) {
   Try& last = request->last;
-  const bool is_remembered = !last.result && is_in_remembered_doubt(request->request);
-  const Resolution resolution =
-      resolve(request->request, last, is_remembered ? Doubt::may_run_yet : request->doubt);
-  if (resolution == Resolution::unresolved && request->doubt == Doubt::may_run_yet)
-    remember_doubt(request->request);
+  const Doubt earlier = last.result ? Doubt::none : recall_doubt(request->request);
+  const Resolution resolution = resolve(request->request, last, std::max(earlier, request->doubt));
+  if (resolution == Resolution::unresolved) remember_doubt(request->request, request->doubt);
   keep_lease(last);
   if (const auto* const release = std::get_if<ReleaseLease>(&request->request))
     wake_line(release->lease.fence().lease, find_handover_ns(now_ns));
@@ -163,7 +161,7 @@ void Agenda::conclude(const RequestPtr& request, int64_t now_ns) {
 
 void Agenda::abandon(const RequestPtr& request, Error error) {
   if (!request->open_) return;
-  if (request->settled_doubt_ == Doubt::may_run_yet) remember_doubt(request->request);
+  remember_doubt(request->request, request->settled_doubt_);
   if (!request->is_running_)
     drop_attempt(*request);
   else if (request->stage_ != Stage::levels)
@@ -321,7 +319,7 @@ std::vector<HeldLease> Agenda::list_releasing() const {
 
 // No caller will learn the attempt's result.
 void Agenda::drop_attempt(OpenRequest& request) {
-  if (request.doubt == Doubt::may_run_yet) remember_doubt(request.request);
+  remember_doubt(request.request, request.doubt);
   keep_lease(std::exchange(request.last, {}));
 }
 
@@ -333,22 +331,29 @@ void Agenda::keep_lease(const Try& attempt) {
   leases_.insert(Holding::of(*lease));
 }
 
-void Agenda::remember_doubt(const AnyRequest& request) {
+void Agenda::remember_doubt(const AnyRequest& request, Doubt doubt) {
+  if (doubt == Doubt::none) return;
   for (const Transfer& transfer : transfers_of(request)) {
     const size_t hash = hash_id(transfer);
-    if (doubted_.insert(hash).second) doubted_in_order_.push_back(hash);
+    const auto [known, is_new] = doubted_.emplace(hash, doubt);
+    known->second = std::max(known->second, doubt);
+    if (is_new) doubted_in_order_.push_back(hash);
     if (doubted_.size() <= kDoubtedIdsMax) continue;
     doubted_.erase(doubted_in_order_.front());
     doubted_in_order_.pop_front();
   }
 }
 
-bool Agenda::is_in_remembered_doubt(const AnyRequest& request) const {
-  if (doubted_.empty() && still_running_.empty()) return false;
-  return std::ranges::any_of(transfers_of(request), [this](const Transfer& one) {
-    const size_t hash = hash_id(one);
-    return doubted_.contains(hash) || still_running_.contains(hash);
-  });
+Doubt Agenda::recall_doubt(const AnyRequest& request) const {
+  Doubt doubt = Doubt::none;
+  if (doubted_.empty() && still_running_.empty()) return doubt;
+  for (const Transfer& transfer : transfers_of(request)) {
+    const size_t hash = hash_id(transfer);
+    if (still_running_.contains(hash)) return Doubt::may_run_yet;
+    if (const auto known = doubted_.find(hash); known != doubted_.end())
+      doubt = std::max(doubt, known->second);
+  }
+  return doubt;
 }
 
 }  // namespace casbook::client

@@ -14,6 +14,7 @@
 #include <deque>
 #include <list>
 #include <map>
+#include <unordered_map>
 #include <unordered_set>
 
 #include "client/calls/backend.h"
@@ -102,8 +103,8 @@ class Agenda {
   static Error explain_timeout(const OpenRequest& request);
   void drop_attempt(OpenRequest& request);
   void keep_lease(const Try& attempt);
-  void remember_doubt(const AnyRequest& request);
-  bool is_in_remembered_doubt(const AnyRequest& request) const;
+  void remember_doubt(const AnyRequest& request, Doubt doubt);
+  Doubt recall_doubt(const AnyRequest& request) const;
 
   std::multimap<uint64_t, RequestPtr> open_;  // by tag
   std::vector<decltype(open_)::node_type> spare_nodes_;
@@ -113,11 +114,11 @@ class Agenda {
   std::vector<HeldLease> unwanted_;  // The next sweep releases them.
   bool releases_all_ = false;
   size_t running_acquisitions_ = 0;
-  // The hashes of the latest IDs that ended unresolved while an attempt could still be under way.
-  std::unordered_set<size_t> doubted_;
+  // By the hashes of the latest IDs that ended unresolved after an attempt.
+  std::unordered_map<size_t, Doubt> doubted_;
   std::deque<size_t> doubted_in_order_;
-  std::unordered_multiset<size_t>
-      still_running_;  // The same, until the running attempt is settled.
+  // The same IDs, until their running attempt is settled.
+  std::unordered_multiset<size_t> still_running_;
   int64_t next_sweep_ns_ = kNever;
   std::vector<RequestPtr> ended_;
   std::bitset<kStageCount> news_;

@@ -78,9 +78,12 @@ struct Transfer {
     postings.push_back({Side::credit, std::move(account), std::move(money)});
     return *this;
   }
-  // Lets the transfer commit only while the lease has this holder's token.
-  Transfer& guard(const HeldLease& lease) {
-    guards.push_back(lease.fence());
+  // Lets the transfer commit only while the lease has this holder's token. This replaces an earlier
+  // guard by the same lease, so that a retry can guard the transfer again.
+  Transfer& guard(const HeldLease& lease) { return guard(lease.fence()); }
+  Transfer& guard(Fence fence) {
+    std::erase_if(guards, [&](const Fence& earlier) { return earlier.lease == fence.lease; });
+    guards.push_back(std::move(fence));
     return *this;
   }
 };

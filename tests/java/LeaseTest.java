@@ -89,6 +89,16 @@ class LeaseTest extends BookCase {
   }
 
   @Test
+  void retryMayGuardWithANewLease() {
+    var transfer = topUp(1, 1);
+    try (Lease first = paid(acquire)) {
+      transfer.guard(first);
+    }
+    paid(transfer.guard(paid(acquire)));
+    assertEquals(1, readAlice().availableMinor());
+  }
+
+  @Test
   void outlivesItsClient() {
     Lease lease = paid(acquire);
     client.close();

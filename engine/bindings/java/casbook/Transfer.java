@@ -139,9 +139,11 @@ public final class Transfer extends Request<Receipt> {
     return guard(lease.fence());
   }
 
-  /** Lets the transfer commit only while the lease has this token. */
+  /** Lets the transfer commit only while the lease has this token, in place of an earlier one. */
   public Transfer guard(Fence fence) {
-    guards.add(Objects.requireNonNull(fence, "fence"));
+    String name = Objects.requireNonNull(fence, "fence").lease();
+    guards.removeIf(earlier -> Objects.equals(earlier.lease(), name));
+    guards.add(fence);
     return this;
   }
 

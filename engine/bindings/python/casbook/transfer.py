@@ -85,7 +85,7 @@ class Transfer:
         return self
 
     def guard(self, lease: HeldLease | Fence) -> Transfer:
-        """Lets the transfer commit only while the lease has this holder's fencing token."""
+        """Lets the transfer commit only while the lease has this holder's fencing token, in place of an earlier one."""
         return self._set(guard=lease.fence if isinstance(lease, HeldLease) else lease)
 
     def describe(self, reference: str | None = None, *, code: int | None = None,

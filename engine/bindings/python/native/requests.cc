@@ -16,8 +16,8 @@ void read_posting(Side side, Fields& from, client::Transfer& into) {
 }
 
 void read_guard(Fields from, client::Transfer& into) {
-  into.guards.push_back({from.text("lease"), Position{from.natural<uint64_t>("token")},
-                         from.natural<uint32_t>("epoch")});
+  into.guard(client::Fence{from.text("lease"), Position{from.natural<uint64_t>("token")},
+                           from.natural<uint32_t>("epoch")});
 }
 
 void read_term(Fields from, client::Transfer& into) {

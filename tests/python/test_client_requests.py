@@ -75,12 +75,23 @@ class ByName(ClientScene):
             for text, units in exact.items():
                 transfer = Transfer(units, "EUR").debit("bank", units).credit("alice", Decimal(text))
                 self.client.pay(transfer.credit("bob", Decimal("0E-999999")))
-        decimals = "0.001", "1E+999999999", "1E-999999999", "NaN", "sNaN", "Infinity", "-1", "1E+30", "1." + "1" * 200
-        for amount in 1.0, True, "1", None, -1, 2**63, 10**5000, *map(Decimal, decimals):
-            with self.raises(Declined, "bad_argument") as caught:
-                self.client.pay(top_up("wrong", amount))
-            self.assertIn("amount", str(caught.exception))
+        invalid = -1, *map(Decimal, ("0.001", "-1", "1E+30", "1." + "1" * 200))
+        decimals = "1E+999999999", "1E-999999999", "NaN", "sNaN", "Infinity"
+        unconvertible = 1.0, True, "1", None, 2**63, 10**5000, *map(Decimal, decimals)
+        for kind, amounts in (Declined, invalid), (Unresolved, unconvertible):
+            for amount in amounts:
+                with self.raises(kind, "bad_argument") as caught:
+                    self.client.pay(top_up("wrong", amount))
+                self.assertIn("amount", str(caught.exception))
         self.assertEqual(self.funds(), (sum(exact.values()), 0))
+
+    def test_a_retry_may_guard_its_transfer_again(self):
+        transfer = top_up(1)
+        for _ in range(5):
+            with self.client.lease("job", ttl=600) as lease:
+                transfer.guard(lease)
+        with self.client.lease("job", ttl=600) as lease:
+            self.assertFalse(self.client.pay(transfer.guard(lease)).replayed)
 
     def test_a_wrong_argument_is_named(self):
         client = self.client

@@ -90,6 +90,20 @@ class ByName(ClientScene):
                 client.pay(top_up(0), timeout=0.01)
         self.assert_own_receipts([client.pay(top_up(0)), client.pay(top_up(1))])
 
+    def test_a_malformed_retry_of_a_paid_id_is_not_declined(self):
+        with self.signal_during_payment(signal.default_int_handler), self.assertRaises(KeyboardInterrupt):
+            self.client.pay(top_up(0), timeout=math.inf)
+        for amount in -1, 100.0:
+            with self.raises(Unresolved, "bad_argument"):
+                self.client.pay(top_up(0, amount))
+
+    def test_ctrl_c_leaves_a_lease_block_during_an_outage(self):
+        with contextlib.ExitStack() as outage, self.assertRaises(KeyboardInterrupt):
+            with self.client.lease("job", ttl=600, timeout=math.inf):
+                outage.enter_context(self.stalled_daemon())
+                raise KeyboardInterrupt
+        until(lambda: self.is_free("job"))
+
     def test_a_signal_handler_can_use_the_waiting_client(self):
         inner = []
 
@@ -201,6 +215,49 @@ class ByName(ClientScene):
         patch.start()
         self.assertEqual((await client.read_account("bob")).id, "bob")
         self.assertIsInstance(errors[0], InterruptedError)
+
+    @with_async_client
+    async def test_two_tasks_do_not_get_the_same_page(self, client):
+        await client.pay(top_up(0))
+        pages = client.follow("0", wait=PATIENCE)
+        results = await asyncio.gather(anext(pages), anext(pages), return_exceptions=True)
+        self.assertCountEqual([type(result).__name__ for result in results], ["Page", "RuntimeError"])
+
+    def test_a_stopped_loop_is_woken_once(self):
+        client = AsyncClient(self.book, directory=self.host.shm)
+        with contextlib.closing(asyncio.new_event_loop()) as stopped:
+            with self.stalled_daemon():
+                [task] = stopped.run_until_complete(start(client.pay(top_up(0))))
+            await_outcome(client)
+            with mock.patch.object(stopped, "call_soon_threadsafe", wraps=stopped.call_soon_threadsafe) as wake:
+                for _ in range(3):
+                    asyncio.run(client.read_account("bob"))
+            self.assertEqual(wake.call_count, 1)
+            self.assert_own_receipts([stopped.run_until_complete(task)])
+
+    def test_a_client_closes_after_the_main_thread_has_returned(self):
+        self.assertEqual(self.run_program("""
+            async def serve():
+                async with AsyncClient(sys.argv[1]):
+                    opened.set()
+                    threading.main_thread().join()
+                print("closed")
+            opened = threading.Event()
+            threading.Thread(target=asyncio.run, args=[serve()]).start()
+            opened.wait()
+            """), ["closed"])
+
+    def test_an_immediate_retry_lets_the_loop_empty_the_queue(self):
+        async def retry():
+            async with AsyncClient(self.book, directory=self.host.shm, queue=1) as client:
+                [first] = await start(client.read_account("bob"))
+                await_outcome(client)
+                for _ in range(10):
+                    with contextlib.suppress(Unresolved):
+                        await client.read_account("alice")
+                return first.done()
+
+        self.assertTrue(asyncio.run(retry()))
 
     def test_a_full_queue_refuses_and_closing_wakes_the_tasks(self):
         async def overfill():

@@ -16,7 +16,7 @@ class DeclinedArgument(Declined, BadArgument):
 
 
 class UnresolvedArgument(Unresolved, BadArgument):
-    """An argument such as the timeout is malformed, which proves nothing about earlier attempts with its ID."""
+    """An argument is malformed, which proves nothing about earlier attempts with its ID."""
 
 
 def request_error(is_declined: bool, code: str, number: int, retry: int, message: str) -> Error:
@@ -43,8 +43,8 @@ def wrong_argument(value: object, field: str, expected: str) -> Error:
     # A URL can hold a password, and repr() refuses a huge int.
     is_hidden = field == "book" or (isinstance(value, int) and value.bit_length() > 256)
     shown = f"this {type(value).__name__}" if is_hidden else f"{value!r:.80}"
-    kind = UnresolvedArgument if field == "timeout" else DeclinedArgument  # as in the client's own checks
-    return kind(f"{BadArgument.code}: {field}: expected {expected}, not {shown}")
+    # Only the client knows about earlier attempts with the ID, and the request has not reached it.
+    return UnresolvedArgument(f"{BadArgument.code}: {field}: expected {expected}, not {shown}")
 
 
 def to_id(value: Any, field: str) -> str:

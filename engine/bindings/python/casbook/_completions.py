@@ -3,10 +3,11 @@ from __future__ import annotations
 
 import itertools
 import os
-from asyncio import AbstractEventLoop, Future, get_running_loop
+from asyncio import AbstractEventLoop, Future, get_running_loop, sleep
 from typing import TYPE_CHECKING, Any, Sequence
 
 from ._extension import native
+from .errors import Error
 
 if TYPE_CHECKING:
     from ._native import ClientHandle
@@ -38,11 +39,13 @@ class Completions:
             self._watch(loop, tag)
             await ended
             return native.take(self._handle, tag)
-        except BaseException:
+        except BaseException as error:
             native.abandon(self._handle, tag)
+            if isinstance(error, Error) and not ended.done():
+                await sleep(0)  # Only the loop empties a full queue, so it must run before the caller retries.
             raise
         finally:
-            del self._waiters[tag]
+            self._waiters.pop(tag, None)
             self._unwatch(loop, tag)
 
     def _watch(self, loop: AbstractEventLoop, tag: int) -> None:
@@ -77,6 +80,7 @@ class Completions:
     def _wake_elsewhere(self, waiter: Future[None], tag: int) -> None:
         try:
             waiter.get_loop().call_soon_threadsafe(_wake, waiter)
+            self._waiters.pop(tag, None)  # A loop that is stopped must not be woken again and again.
         except RuntimeError:  # The loop was closed without cancelling its tasks.
             native.abandon(self._handle, tag)
 

@@ -141,7 +141,7 @@ class Operations:
         Entering raises Declined with the code lease_held if none of the `permits` is free within `wait`.
         Leaving raises LeaseLost if the lease has ended inside the block.
         """
-        return self._make_holding(lambda sent: self._call(sent, timeout), ("AcquireLease", name, ttl, wait, permits))
+        return self._make_holding(self._call, ("AcquireLease", name, ttl, wait, permits), timeout)
 
 
 def _to_list(values: Iterable[T], field: str) -> list[T]:

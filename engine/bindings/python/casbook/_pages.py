@@ -10,7 +10,9 @@ class _Cursor:
         self._cursor = cursor
         self._has_ended = False
 
-    def _advance(self, page: Page[Any]) -> Page[Any]:
+    def _advance(self, cursor: str, page: Page[Any]) -> Page[Any]:
+        if self._has_ended or self._cursor != cursor:
+            raise RuntimeError("another thread or task has taken this page. Give each its own iterator")
         self._cursor = page.next
         self._has_ended = not page.next
         return page
@@ -20,11 +22,11 @@ class Pages(_Cursor, Iterator[Page[Any]]):
     def __next__(self) -> Page[Any]:
         if self._has_ended:
             raise StopIteration
-        return self._advance(self._fetch(self._cursor))
+        return self._advance(self._cursor, self._fetch(self._cursor))
 
 
 class AsyncPages(_Cursor, AsyncIterator[Page[Any]]):
     async def __anext__(self) -> Page[Any]:
         if self._has_ended:
             raise StopAsyncIteration
-        return self._advance(await self._fetch(self._cursor))
+        return self._advance(self._cursor, await self._fetch(self._cursor))

@@ -62,7 +62,12 @@ class AsyncClient(Operations):
 
     async def close(self) -> None:
         """Ends all open and later requests as Unresolved, and releases the leases. Idempotent."""
-        await asyncio.shield(asyncio.get_running_loop().run_in_executor(None, native.close, self._handle))
+        try:
+            closing = asyncio.get_running_loop().run_in_executor(None, native.close, self._handle)
+        except RuntimeError:  # Executors take no more work once the main thread has returned.
+            native.close(self._handle)
+        else:
+            await asyncio.shield(closing)
 
     async def __aenter__(self) -> AsyncClient:
         return self

@@ -1,6 +1,7 @@
 """A lease of a client, and the context managers that hold it."""
 from __future__ import annotations
 
+from asyncio import CancelledError
 from contextlib import asynccontextmanager, contextmanager, suppress
 from typing import TYPE_CHECKING, Any, AsyncIterator, Callable, Iterator, Sequence
 
@@ -12,7 +13,11 @@ from .lease import LeaseState
 if TYPE_CHECKING:
     from ._native import LeaseHandle
 
-Send = Callable[[Sequence[object]], Any]
+Send = Callable[[Sequence[object], object], Any]
+
+# A block that is told to stop waits only briefly for its release, which continues in the background.
+_STOPS = KeyboardInterrupt, SystemExit, CancelledError
+_STOP_TIMEOUT_S = 1
 
 
 class HeldLease:
@@ -46,24 +51,30 @@ class HeldLease:
 
 
 @contextmanager
-def holding(send: Send, claim: Sequence[object]) -> Iterator[HeldLease]:
-    lease = HeldLease(*send(claim))
+def holding(send: Send, claim: Sequence[object], timeout: object) -> Iterator[HeldLease]:
+    lease = HeldLease(*send(claim, timeout))
     try:
         yield lease
         lease._raise_if_lost(lease.state >= LeaseState.EXPIRED)
+    except _STOPS:
+        timeout = _STOP_TIMEOUT_S
+        raise
     finally:
         with suppress(Error):  # The client keeps trying, and the error would hide the block's own result.
-            send(("ReleaseLease", lease._handle))
+            send(("ReleaseLease", lease._handle), timeout)
     lease._raise_if_lost(lease.state is LeaseState.REVOKED)  # By URL, only the release may show that.
 
 
 @asynccontextmanager
-async def holding_async(send: Send, claim: Sequence[object]) -> AsyncIterator[HeldLease]:
-    lease = HeldLease(*await send(claim))
+async def holding_async(send: Send, claim: Sequence[object], timeout: object) -> AsyncIterator[HeldLease]:
+    lease = HeldLease(*await send(claim, timeout))
     try:
         yield lease
         lease._raise_if_lost(lease.state >= LeaseState.EXPIRED)
+    except _STOPS:
+        timeout = _STOP_TIMEOUT_S
+        raise
     finally:
         with suppress(Error):
-            await send(("ReleaseLease", lease._handle))
+            await send(("ReleaseLease", lease._handle), timeout)
     lease._raise_if_lost(lease.state is LeaseState.REVOKED)  # By URL, only the release may show that.

@@ -93,6 +93,7 @@ class ByName(ClientScene):
     def test_a_malformed_retry_of_a_paid_id_is_not_declined(self):
         with self.signal_during_payment(signal.default_int_handler), self.assertRaises(KeyboardInterrupt):
             self.client.pay(top_up(0), timeout=math.inf)
+        self.client.pay(top_up(1))  # The cancelled attempt ends before this one.
         for amount in -1, 100.0:
             with self.raises(Unresolved, "bad_argument"):
                 self.client.pay(top_up(0, amount))

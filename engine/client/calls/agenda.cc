@@ -319,7 +319,8 @@ std::vector<HeldLease> Agenda::list_releasing() const {
 
 // No caller will learn the attempt's result.
 void Agenda::drop_attempt(OpenRequest& request) {
-  remember_doubt(request.request, request.doubt);
+  const Doubt of_result = request.last.result ? Doubt::may_have_run : Doubt::none;
+  remember_doubt(request.request, std::max(request.doubt, of_result));
   keep_lease(std::exchange(request.last, {}));
 }
 

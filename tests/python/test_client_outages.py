@@ -33,6 +33,12 @@ class ByName(ClientScene):
             self.assertEqual(self.available("y"), 100)
             self.restore()
 
+    def test_a_destroyed_book_answers_no_read(self):
+        self.host.daemon.stop()
+        self.client.read_account("alice")
+        self.host.run("destroy till")
+        self.assertRaises(Unresolved, self.client.read_account, "alice", timeout=0.3)
+
     def test_the_end_of_a_block_reports_a_lease_that_was_just_revoked(self):
         with self.assertRaises(LeaseLost), self.client.lease("job", ttl=600):
             self.host.run("lease revoke till job --grace 0s")

@@ -38,6 +38,12 @@ Level BookFile::best_level() const {
   return is_of_group() || log::is_journaled(core_->store) ? Level::durable : Level::memory;
 }
 
+// A book is shut before it is destroyed. Reads in a cluster are confirmed by the leader instead.
+bool BookFile::has_moved() const {
+  const bool is_open = core_->store.control().gate.load_acquire() & 1;  // [gate]
+  return is_open || is_of_group() ? core_->has_moved() : core_->has_moved_by_now();
+}
+
 uint64_t BookFile::last_lsn() const { return log::log_end(core_->store) - 1; }
 
 Watermarks BookFile::read_watermarks() const {

@@ -39,6 +39,8 @@ class BookFile {
   bool has_daemon() const { return static_cast<bool>(api::check_level(*core_, Level::durable)); }
   // Returns whether this host accepts commits, which a single host always does.
   bool leads() const { return !is_of_group() || (api::check_leading(*core_) && has_daemon()); }
+  // As Core::has_moved(), but notices at once that a single host's book was destroyed.
+  bool has_moved() const;
   // Returns whether this file will publish nothing more, and no longer has the book's name.
   bool is_abandoned() const { return api::is_over(*core_) && !core_->mapping->name().holds(); }
 

@@ -51,7 +51,7 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
   if (!client.is_admitted && !try_admit_at_once(*this))
     if (auto admitted = admit(*this); !admitted) return admitted;
   BookFile* const current = service.file();
-  if (!current || current->core().has_moved()) {
+  if (!current || current->has_moved()) {
     if (needs_leader && service.topology.is_group()) return Code::not_leader;
     return base::error_of(Code::book_moved,
                           current ? "" : base::cause_of(service.attached.error()));

@@ -210,6 +210,8 @@ class Resize {
     // A served book takes payments while most of its history is archived and the file is allocated.
     auto prepared =
         service_ ? archive_history(storage.describe()) : expect_file_equals_journal(storage);
+    // A failed resize may have been unable to remove its files, which install() would take along.
+    if (prepared) prepared = journal::discard_copy(storage);
     if (!prepared) return prepared;
     journal::JournalEnd end;
     const auto make = [&](arena::Mapping& next) -> Result<void> {

@@ -39,8 +39,9 @@ Result<std::vector<std::string>> list_steady_names(const journal::Storage& stora
   return names;
 }
 
-bool is_of_single_host(const journal::Storage& storage) {
+Result<bool> is_of_single_host(const journal::Storage& storage) {
   const auto state = journal::read_state(storage);
+  if (!state && !has_vanished(state)) return state.error();
   return state && state->cluster == 0;
 }
 
@@ -198,7 +199,8 @@ Result<void> Stored::list(Position last, ListingCache& cache) {
     if (header) landmarks.push_back({{header->position}, header->shape.header});
   }
   // A single host begins new segments at a resize, and logs no order.
-  may_have_orders = may_have_orders && !is_of_single_host(*journal_);
+  const auto is_single = may_have_orders ? is_of_single_host(*journal_) : Result(false);
+  if (is_single && *is_single) may_have_orders = false;
   cache.headers.clear();
   if (auto one = expect_one_history(landmarks); !one) return one;
   cache.headers = headers_;
@@ -208,6 +210,9 @@ Result<void> Stored::list(Position last, ListingCache& cache) {
   else if (may_have_orders && landmarks.empty())
     // The archive alone may end with the layout from before such a resize.
     stretches_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = header_fault.error()});
+  else if (!is_single)
+    // Searching a single host's segments for orders could give them that outdated layout too.
+    stretches_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = is_single.error()});
   else if (may_have_orders && !segments_.empty())
     add_resized_journal(last, std::move(landmarks), cache);
   else if (!segments_.empty())

@@ -86,7 +86,7 @@ class StepChanges {
   void finish(Position position, Reply& reply, GrantMemory& memory) const;
 
   StepNews news;
-  int32_t added_keys = 0;  // see KeyStep::count_added_keys()
+  int32_t added_keys = 0;                  // see KeyStep::count_added_keys()
   std::set<std::string> keys_set_if_free;  // by a script or transaction, for bind_counters()
   std::map<std::string, int64_t> incremented_keys;  // with the highest number of each
 

@@ -17,11 +17,6 @@ using client::Transfer;
 
 constexpr uint64_t kCustomers = 6;
 
-template <class T>
-T must_succeed(const Result<T>& outcome, const std::string& call) {
-  return must(outcome, call);
-}
-
 // A service on one host. Each customer holds, captures, refunds, and then tries to overdraw.
 class Shop {
  public:
@@ -126,32 +121,41 @@ void strike(Site& site) {
   site.await_followers();
 }
 
-void run_shops(uint64_t hosts, uint64_t seeds) {
+Outcome simulate_shops(uint64_t hosts, uint64_t seed) {
   SiteOptions options{.hosts = hosts};
   options.config.create.sessions = 16;
   options.config.create.payments = 2000;
   options.config.scrub.every = {};
   options.config.cluster.forwards = true;
-  for (uint64_t i = 0; i < test_support::scaled_count(seeds); ++i) {
-    const uint64_t seed = test_support::first_seed() + i;
-    const Outcome outcome = simulate(seed, [&](const std::string& directory) {
-      Site site(directory, options);
-      site.await_followers();
-      bool is_over = false;
-      std::deque<Shop> shops(site.hosts().begin(), site.hosts().end());
-      std::deque<std::thread> threads;
-      for (Shop& shop : shops) threads.emplace_back([&] { shop.run(is_over); });
-      for (int round = 0; round < 8; ++round) strike(site);
-      is_over = true;
-      for (std::thread& thread : threads) thread.join();
-    });
-    EXPECT_EQ(outcome.violation, "") << "seed " << seed;
-  }
+  return simulate(seed, [&](const std::string& directory) {
+    Site site(directory, options);
+    site.await_followers();
+    bool is_over = false;
+    std::deque<Shop> shops(site.hosts().begin(), site.hosts().end());
+    std::deque<std::thread> threads;
+    for (Shop& shop : shops) threads.emplace_back([&] { shop.run(is_over); });
+    for (int round = 0; round < 8; ++round) strike(site);
+    is_over = true;
+    for (std::thread& thread : threads) thread.join();
+  });
+}
+
+void run_shops(uint64_t hosts, uint64_t seeds) {
+  const uint64_t first = test_support::first_seed();
+  for (uint64_t i = 0; i < test_support::scaled_count(seeds); ++i)
+    EXPECT_EQ(simulate_shops(hosts, first + i).violation, "");
 }
 
 TEST(RetryingClient, FailsNoRequestOnOneHost) { run_shops(1, 8); }
 
 TEST(RetryingClient, FailsNoRequestInACluster) { run_shops(3, 4); }
+
+// With this seed, hosts fetch copies of the log that contain the holders of leases.
+TEST(RetryingClient, IsTheSameForTheSameSeed) {
+  const Outcome first = simulate_shops(3, 4);
+  EXPECT_EQ(first.violation, "");
+  EXPECT_EQ(first.trace, simulate_shops(3, 4).trace);
+}
 
 }  // namespace
 }  // namespace casbook::machine::retrying_client_test

@@ -181,6 +181,20 @@ int lstat(const char* path, struct stat* status) noexcept {
   return closedir(entries);
 }
 
+// The records of leases contain a hash of the inode and time of the holders file. Such files are
+// numbered in the order of their first use instead.
+int fstat(int fd, struct stat* status) noexcept {
+  if (CASBOOK_REAL(fstat)(fd, status) != 0) return -1;
+  if (!machine::Scheduler::find() || status->st_size != 0) return 0;
+  const auto path = std::filesystem::read_symlink("/proc/self/fd/" + std::to_string(fd));
+  if (!path.filename().string().starts_with(".casbook-holders.")) return 0;
+  static std::map<std::tuple<ino_t, time_t, long>, ino_t> numbers;
+  const std::tuple identity(status->st_ino, status->st_mtim.tv_sec, status->st_mtim.tv_nsec);
+  status->st_ino = numbers.emplace(identity, numbers.size() + 1).first->second;
+  status->st_mtim = {};
+  return 0;
+}
+
 int unlink(const char* path) noexcept { return machine::remove_file(path, CASBOOK_REAL(unlink)); }
 
 int rmdir(const char* path) noexcept { return machine::remove_file(path, CASBOOK_REAL(rmdir)); }

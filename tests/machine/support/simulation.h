@@ -39,4 +39,10 @@ Value must(Result<Value> result, const std::string& call) {
   if constexpr (!std::is_void_v<Value>) return std::move(*result);
 }
 
+// As must(), for a client's outcome, whose type is derived from Result.
+template <class T>
+T must_succeed(const Result<T>& outcome, const std::string& call) {
+  return must(outcome, call);
+}
+
 }  // namespace casbook::machine

@@ -59,8 +59,8 @@ uint16_t port_of(const void* address) { return static_cast<const sockaddr_in*>(a
 int use_local_name(decltype(&connect) call, int fd, const sockaddr* address, socklen_t bytes) {
   if (address->sa_family != AF_INET) return call(fd, address, bytes);
   sockaddr_un local{.sun_family = AF_UNIX};
-  const std::string name =
-      "casbook-machine-" + std::to_string(getpid()) + "-" + std::to_string(port_of(address));
+  const std::string name = "casbook-machine-" + std::to_string(CASBOOK_REAL(getpid)()) + "-" +
+                           std::to_string(port_of(address));
   name.copy(local.sun_path + 1, name.size());
   return call(fd, reinterpret_cast<const sockaddr*>(&local), sizeof local);
 }

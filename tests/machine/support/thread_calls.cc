@@ -23,6 +23,8 @@ namespace casbook::machine {
 
 namespace {
 
+constexpr pid_t kProcessId = 4711;
+
 int64_t find_epoch_ns(clockid_t clock) {
   const bool is_date = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
   return is_date ? base::injected_clock.wall_offset_ms * kMillisecond : 0;
@@ -73,6 +75,9 @@ int adjtimex(timex* state) noexcept {
   *state = {};
   return TIME_OK;
 }
+
+// The holder of a lease contains this number, which therefore affects the size of the journal.
+pid_t getpid() noexcept { return Scheduler::find() ? machine::kProcessId : CASBOOK_REAL(getpid)(); }
 
 ssize_t getrandom(void* into, size_t bytes, unsigned flags) {
   if (!Scheduler::find()) return CASBOOK_REAL(getrandom)(into, bytes, flags);

@@ -1,7 +1,10 @@
 // Every host of a cluster gets the whole history back, after a replacement and after damage.
 #include <gtest/gtest.h>
 
+#include <casbook/client.h>
+
 #include "daemon/runtime/control_socket.h"
+#include "history/holdings.h"
 #include "journal/directory_storage.h"
 #include "journal/entry_mending.h"
 #include "machine/support/checks.h"
@@ -117,6 +120,82 @@ TEST(WholeHistory, KeepsItsLastCopyInTheCluster) {
     check_statements(site);
   });
   EXPECT_EQ(outcome.violation, "");
+}
+
+// Unlike take_checkpoints(), it sends no requests that the model would have to agree with.
+void take_idle_checkpoints(Site& site) {
+  for (const Host& host : site.hosts()) {
+    auto book = must(Book::attach(host.config().book, host.shared_memory()), "attach");
+    must(book.request_checkpoint(std::chrono::seconds(30)), "a checkpoint");
+  }
+  site.await_jobs();
+}
+
+client::Client open_client_on(const Host& host) {
+  return must(client::Client::open(host.config().book, {.directory = host.shared_memory()}),
+              "open");
+}
+
+// Runs `scene` with a client on a new host, which cannot fetch the record of the payment "sale".
+Outcome simulate_gap(bool has_archive, const std::function<void(Host&, client::Client&)>& scene) {
+  return simulate(1, [&](const std::string& directory) {
+    SiteOptions options = make_unscrubbed_site(3);
+    options.config.create.sessions = 16;
+    options.config.cluster.forwards = true;
+    options.config.journal.archive = has_archive;
+    Site site(directory, options);
+    site.await_followers();
+    auto seller = open_client_on(site.hosts()[1]);
+    must_succeed(seller.call(client::OpenLedger{"CHF", 2}), "the ledger");
+    for (const char* account : {"card", "shop"})
+      must_succeed(seller.call(client::OpenAccount{account, "CHF", {.min = {}}}), account);
+    for (int i = 0; i < 1500; ++i) {
+      auto sale = client::Transfer::payment(i == 0 ? "sale" : "sale" + std::to_string(i), "CHF");
+      must_succeed(seller.call(sale.debit("card", 5).credit("shop", 5)), "a sale");
+      if (i % 500 == 499) take_idle_checkpoints(site);
+    }
+    scheduler().pause("history-fetch");
+    replace_host(site, site.hosts()[0]);
+    site.await_followers();
+    auto newcomer = open_client_on(site.hosts()[0]);
+    scene(site.hosts()[0], newcomer);
+  });
+}
+
+TEST(WholeHistory, IsAwaitedByAClientWhileItsHostFetchesIt) {
+  const Outcome outcome = simulate_gap(true, [](Host&, client::Client& shop) {
+    const client::AnyRequest requests[] = {
+        client::Transfer::refund("refund", "CHF", "sale", "0.01"), client::FindPayment{"sale"},
+        client::ReadStatement{"shop"}, client::FollowPayments{"0"}};
+    for (uint64_t i = 0; i < std::size(requests); ++i) EXPECT_FALSE(shop.submit(requests[i], i));
+    scheduler().sleep(2 * kSecond);
+    for (const auto& [i, answer] : shop.collect({})) ADD_FAILURE() << i << " has ended early";
+    scheduler().resume("history-fetch");
+    scheduler().sleep(5 * kSecond);
+    std::map<uint64_t, client::AnyAnswer> answers;
+    for (const auto& [i, answer] : shop.collect({}))
+      answers.emplace(i, must_succeed(answer, "a request"));
+    ASSERT_EQ(answers.size(), std::size(requests));
+    EXPECT_EQ(must_succeed(shop.call(client::ReadAccount{"shop"}), "the balance").available,
+              1500 * 5 - 1);
+    EXPECT_EQ(std::get<client::PaymentView>(answers.at(1)).postings.size(), 2u);
+    for (const uint64_t page : {2, 3})
+      EXPECT_EQ(std::get<client::PaymentPage>(answers.at(page)).payments.at(0).id, "sale");
+  });
+  EXPECT_EQ(outcome.violation, "");
+}
+
+TEST(WholeHistory, IsNotAwaitedWithoutAnArchiveOrIfNoMemberHasIt) {
+  for (const bool has_archive : {false, true}) {
+    const Outcome outcome = simulate_gap(has_archive, [&](Host& host, client::Client& shop) {
+      auto journal = must(journal::DirectoryStorage::open(host.journal()), "the journal");
+      if (has_archive) must(past::write_absent_records(*journal, {{1, 1 << 20}}), "absent records");
+      const auto page = shop.call(client::ReadStatement{"shop"});
+      ASSERT_FALSE(page);
+      EXPECT_EQ(page.error().code, Code::past_missing);
+    });
+    EXPECT_EQ(outcome.violation, "");
+  }
 }
 
 TEST(WholeHistory, IsArchivedPastAnEntryThatTheOtherHostsHaveCompacted) {

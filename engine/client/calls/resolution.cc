@@ -24,14 +24,18 @@ Stage first_stage_of(const AnyRequest& request) {
   return is_one_of<FollowPayments>(request) ? Stage::following : Stage::reads;
 }
 
+bool is_temporary(const Error& error) {
+  return code_is_transient(error.code) || error.reason == base::Reason::awaiting_growth ||
+         error.reason == base::Reason::fetching_history || error.code == Code::sessions_full ||
+         error.code == Code::attachments_full;
+}
+
 bool must_retry(const Try& attempt) {
   CASBOOK_ASSERT(attempt.end != Try::End::handed_on);
   if (attempt.result || attempt.end == Try::End::hopeless) return false;
   const Error& error = attempt.result.error();
   if (error.code == Code::lease_held) return false;  // The request's own `wait` applies.
-  return attempt.end == Try::End::missed || code_is_transient(error.code) ||
-         error.reason == base::Reason::awaiting_growth || error.code == Code::sessions_full ||
-         error.code == Code::attachments_full;
+  return attempt.end == Try::End::missed || is_temporary(error);
 }
 
 // The caller may have sent the same ID before, so an error that proves nothing about the ID is

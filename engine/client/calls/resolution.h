@@ -6,6 +6,8 @@
 namespace casbook::client {
 
 Stage first_stage_of(const AnyRequest& request);
+// Returns whether the cause of the error ends without any action by the caller.
+bool is_temporary(const Error& error);
 // Precondition of these two: the attempt is not handed on.
 bool must_retry(const Try& attempt);
 Resolution resolve(const AnyRequest& request, const Try& attempt, Doubt doubt);

@@ -1,5 +1,7 @@
 #include "client/local/file_view.h"
 
+#include "client/calls/resolution.h"
+
 namespace casbook::client {
 
 // A deposed leader may have openings that the cluster has dropped. Their indexes mean something
@@ -41,8 +43,8 @@ Result<AccountInfo> FileView::describe_account(const std::string& id) {
 Result<api::FoundPayment> FileView::find_payment(const api::PaymentSelector& selector) {
   auto found = api::find_payment(*file_.core, *this, selector, book().lookup(selector.id));
   if (is_postponed_) return Code::backpressure;
-  // The client waits for a restarting daemon, and does not answer without the record.
-  if (found && found->record_error && code_is_transient(found->record_error->code))
+  // The client waits for a restart or a fetch, and does not answer without the record.
+  if (found && found->record_error && is_temporary(*found->record_error))
     return *found->record_error;
   return found;
 }

@@ -2,6 +2,7 @@
 
 #include "api/history_client.h"
 #include "api/refusal.h"
+#include "client/calls/resolution.h"
 #include "client/calls/views.h"
 #include "log/log_reader.h"
 #include "service/requests/hold_page.h"
@@ -89,8 +90,7 @@ Result<api::ScannedPayments> sift(const api::Core& core, api::PaymentSieve& siev
   if (!read) return read.error();
   api::ScannedPayments page = sieve.finish([&](std::span<const Account> accounts, Position at) {
     auto held = api::ask_held(core, accounts, at, timeout);
-    if (!held && code_is_transient(held.error().code) && log::is_journaled(core.store))
-      read = held.error();
+    if (!held && is_temporary(held.error()) && log::is_journaled(core.store)) read = held.error();
     return held ? *held : api::HeldBalances{};
   });
   if (!read) return read.error();

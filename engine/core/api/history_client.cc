@@ -40,8 +40,9 @@ Result<HistoryReply> exchange(const std::string& book_path, std::span<const std:
   const auto body = std::as_writable_bytes(std::span(reply.records)).first(head.body_bytes);
   if (!arena::receive_all(*socket, body, until_ns)) return Code::backpressure;
   if (head.code == 0) return reply;
-  return base::error_of(static_cast<Code>(head.code),
-                        std::string(reinterpret_cast<const char*>(body.data()), body.size()));
+  Error error{.code = static_cast<Code>(head.code)};
+  base::take_received_text(error, {reinterpret_cast<const char*>(body.data()), body.size()});
+  return error;
 }
 
 }  // namespace

@@ -24,6 +24,7 @@ constexpr ReasonWords kReasonWords[] = {
     {Reason::other_user_data, Code::payment_conflict, "differs in: user data"},
     {Reason::hidden_account, Code::account_missing, " in the ledgers of user "},
     {Reason::entry_absent, Code::past_missing, "this host has no intact entry "},
+    {Reason::fetching_history, Code::past_missing, "This host is still fetching its history"},
     {Reason::unknown_command, Code::bad_argument, "command: expected one of "},
     {Reason::other_leader, Code::not_leader, " leads"},
     {Reason::no_leader, Code::not_leader, "no leader is known"},

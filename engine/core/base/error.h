@@ -19,6 +19,7 @@ enum class Reason : uint8_t {
   other_user_data,
   hidden_account,  // It may exist in a ledger that the gateway's user cannot read.
   entry_absent,
+  fetching_history,
   unknown_command,
   other_leader,
   no_leader,

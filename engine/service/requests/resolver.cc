@@ -276,6 +276,7 @@ Error explain_refusal(const NamedRequest& request, Error refusal) {
       (code == Code::payment_missing || code == Code::overrun || code == Code::past_missing)) {
     refusal.code = findings.missing_original->code;
     refusal.detail = findings.missing_original->detail;
+    refusal.reason = findings.missing_original->reason;
   }
   if (code == Code::refund_exceeded || code == Code::hold_exceeded || code == Code::hold_ended) {
     const std::string rest = describe_rest(request, refusal);

@@ -32,15 +32,14 @@ bool is_range_set(const RangeSet& ranges) {
   return std::ranges::all_of(ranges, is_valid) && join_ranges(ranges) == ranges;
 }
 
-// A file that cannot be read counts as empty, and the members are then asked again.
+}  // namespace
+
 RangeSet read_absent_records(const journal::Storage& journal) {
   const auto block = journal::read_block_of<AbsentBlock>(journal, kAbsentFile);
   if (!block || block->count > AbsentBlock::kRangesMax) return {};
   const RangeSet absent(block->ranges, block->ranges + block->count);
   return is_range_set(absent) ? absent : RangeSet{};
 }
-
-}  // namespace
 
 RangeSet unite_ranges(RangeSet a, const RangeSet& b) {
   a.insert(a.end(), b.begin(), b.end());

@@ -30,6 +30,8 @@ struct Holdings {
 
 // Only files with a damaged header count as damaged here. Errors: any error of Stored::open().
 Result<Holdings> read_holdings(const std::string& journal_directory, Position committed);
+// A file that cannot be read counts as empty, and the members are then asked again.
+RangeSet read_absent_records(const journal::Storage& journal);
 // Stores `absent` for later calls of read_holdings().
 Result<void> write_absent_records(journal::Storage& journal, const RangeSet& absent);
 

@@ -6,6 +6,7 @@
 #include "api/payment_uses.h"
 #include "history/account_page.h"
 #include "history/catalog_calls.h"
+#include "history/holdings.h"
 #include "history/past.h"
 #include "log/terms.h"
 
@@ -117,7 +118,21 @@ Result<HistoryReply> answer_kind(Past& past, const HistoryRequest& request,
   return answer_page(past, request, must_stop);
 }
 
-Error name_last_gap(Past& past, Error error) {
+// Returns whether this host lacks records that another member of its cluster may have.
+bool is_fetching(const Timeline& timeline) {
+  const Contents& contents = timeline.contents();
+  if (!timeline.core().store.is_replicated() || !contents.is_archive_active) return false;
+  const RangeSet gaps =
+      subtract_ranges({{contents.dropped_lsn + 1, timeline.end().lsn()}}, timeline.runs());
+  const auto journal = journal::DirectoryStorage::at(timeline.directory());
+  return !subtract_ranges(gaps, read_absent_records(journal)).empty();
+}
+
+Error explain_gap(Past& past, Error error) {
+  // This comes first, because a later read may list the files again and find the gap filled.
+  if (is_fetching(past.timeline()))
+    error = base::error_for(base::Reason::fetching_history,
+                            error.detail.empty() ? "" : error.detail + ". ");
   const std::vector<Gap> gaps = past.list_gaps();
   if (gaps.empty() || gaps.back().behind_ms == 0) return error;
   error.detail += error.detail.empty() ? "" : ". ";
@@ -151,7 +166,7 @@ Result<HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog,
   Past past(BookAccess::wrap(catalog->core()), std::move(timeline));
   auto reply = answer_kind(past, request, call, must_stop);
   if (reply || reply.error().code != Code::past_missing) return reply;
-  return name_last_gap(past, reply.error());
+  return explain_gap(past, reply.error());
 }
 
 }  // namespace casbook::past

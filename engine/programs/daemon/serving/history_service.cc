@@ -129,13 +129,8 @@ void HistoryService::answer(const arena::OsFile& socket, const api::HistoryReque
   const int64_t until_ns = begun_ns + static_cast<int64_t>(timeout_ms) * base::kNsPerMs;
   const auto is_over = [&] { return must_stop() || base::monotonic_ns() > until_ns; };
   const auto catalog = find_catalog();
-  // A subscriber waits for records that this host is fetching from the others.
-  const bool is_gap_passing =
-      request.kind == api::HistoryKind::records &&
-      std::ranges::count(standing_troubles(), "history_incomplete", &Trouble::name) != 0;
-  auto reply = catalog ? past::answer_request(*catalog, request, call, is_over) : catalog.error();
-  if (is_gap_passing && !reply && reply.error().code == Code::past_missing)
-    reply = Error{.code = Code::wait_timeout, .detail = "this host is still fetching its history"};
+  const auto reply =
+      catalog ? past::answer_request(*catalog, request, call, is_over) : catalog.error();
   const std::span<const std::byte> body = reply ? std::as_bytes(std::span(reply->records))
                                                 : std::as_bytes(std::span(reply.error().detail));
   api::HistoryReplyHead head{.body_bytes = body.size()};

@@ -143,6 +143,28 @@ TEST(KilledLeader, ServesItsCallersWhileItsRebuildHangs) {
   });
 }
 
+TEST(KilledLeader, IsSucceededByAHostWhoseSessionsAreAllInUse) {
+  run_on_three_hosts(1, [](Site& site) {
+    Host& leader = site.await_leader();
+    std::deque<Till> tills;
+    std::vector<Session> sessions;
+    for (const Host& host : site.hosts()) {
+      if (&host == &leader) continue;
+      Book& book = tills.emplace_back(host).book;
+      while (auto session = book.open_session()) sessions.push_back(std::move(*session));
+    }
+    leader.kill_processes();
+    scheduler().sleep(5 * kSecond);
+    for (const Host& host : site.hosts())
+      if (host.daemon().result) must(*host.daemon().result, "a survivor's daemon");
+    // A forwarded payment would need another session, so only the new leader's till can pay.
+    const auto pays = [](Till& till) {
+      return static_cast<bool>(till.session.pay(till.make_payment(), Level::durable, 1s));
+    };
+    require(std::ranges::any_of(tills, pays), "no survivor accepts a payment");
+  });
+}
+
 // The parameter has the milliseconds that a sync takes on each of the two survivors.
 class SlowDisks : public testing::TestWithParam<std::array<int64_t, 2>> {};
 

@@ -394,10 +394,7 @@ Result<void> HostedArena::promote(uint64_t term, std::optional<int64_t> clock_sh
   log::set_journal(arena->store(), {state_.journal_id, term});
   if (auto opened = arena->replica->promote(term); !opened) return opened.error();
   // No session pays here yet: the lead is not proven.
-  const auto session = arena->core()->attachment->open_session();
-  if (!session) return session.error();
-  log::LogWriter writer(arena->store(), *session);
-  writer.set_applier(true);  // and is let in for that
+  log::LogWriter& writer = arena->replica->writer();
   const auto make_room = [this]() -> Result<void> {
     std::this_thread::sleep_for(kRingWait);  // the collector drains it
     return must_stop() ? Result<void>(Code::wait_cancelled) : Result<void>();
@@ -405,7 +402,6 @@ Result<void> HostedArena::promote(uint64_t term, std::optional<int64_t> clock_sh
   auto done = begin_incarnation_if_due(writer, founded_shape_, make_room);
   if (done) done = restart_clocks(arena->store(), writer, make_room, clock_shift_ns);
   if (!done && done.error().code == Code::not_leader) done = {};  // deposed: the node sees to it
-  arena->core()->attachment->close_session(*session);
   if (done) replicate::announce_role(arena->store(), ReplicaRole::leading);
   return done;
 }

@@ -54,6 +54,9 @@ class Replica {
   // quarantined, book_full (the last term is over), bad_argument: the gate is open, or shut in this
   // term or a later one.
   Result<Position> promote(uint64_t term);
+  // Lends the applier's session to the thread that has called promote(), for the first commits of
+  // the term. Programs may hold all the other sessions.
+  log::LogWriter& writer() { return writer_; }
   // No commit of `term` is claimed any more once this returns. {}: it was over already.
   Result<Position> seal(uint64_t term);
   // Continues after the records that this host's sessions have committed. Precondition: the gate is

@@ -140,8 +140,8 @@ Result<void> expect_able_to_grow(const Config& next, const journal::Storage& sto
         "records: expected at least " + std::to_string(kGroupRecordsMin) +
         " in a cluster. Enlarge the record ring with `casbook resize --records` first");
   Book book = BookAccess::wrap(arena.core());
-  const auto applier = book.open_session(), promoter = book.open_session();
-  if (!applier || !promoter)
+  const auto applier = book.open_session(), upkeep = book.open_session();
+  if (!applier || !upkeep)
     return error_of(Code::sessions_full, "the daemon of a cluster node needs two free sessions");
   return try_key_and_addresses(next.cluster);
 }

@@ -6,6 +6,7 @@
 
 #include <dirent.h>
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -198,6 +199,20 @@ int fstat(int fd, struct stat* status) noexcept {
 int unlink(const char* path) noexcept { return machine::remove_file(path, CASBOOK_REAL(unlink)); }
 
 int rmdir(const char* path) noexcept { return machine::remove_file(path, CASBOOK_REAL(rmdir)); }
+
+void* mmap(void* at, size_t bytes, int access, int flags, int fd, off_t offset) noexcept {
+  void* const page = CASBOOK_REAL(mmap)(at, bytes, access, flags, fd, offset);
+  const bool is_lock =
+      access == PROT_NONE && fd >= 0 && bytes <= static_cast<size_t>(getpagesize());
+  if (page != MAP_FAILED && is_lock && machine::Scheduler::find())
+    machine::scheduler().own_page(page);
+  return page;
+}
+
+int munmap(void* page, size_t bytes) noexcept {
+  if (machine::Scheduler::find()) machine::scheduler().forget_page(page);
+  return CASBOOK_REAL(munmap)(page, bytes);
+}
 
 int fcntl(int fd, int command, ...) {
   va_list arguments;

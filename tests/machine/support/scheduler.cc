@@ -4,6 +4,7 @@
 #include <cerrno>
 
 #include <fcntl.h>
+#include <sys/mman.h>
 #include <unistd.h>
 
 #include "base/assert.h"
@@ -165,6 +166,10 @@ void Scheduler::kill(Process& process) {
     dup2(nothing, fd);
   }
   close(nothing);
+  for (const auto& [page, owner] : page_owners_)
+    if (owner == &process)
+      require(mmap(page, 1, PROT_NONE, MAP_FIXED | MAP_PRIVATE | MAP_ANONYMOUS, -1, 0) == page,
+              "the page of a lock cannot be replaced");
 }
 
 int Scheduler::own_descriptor(int fd) {

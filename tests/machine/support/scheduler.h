@@ -79,6 +79,9 @@ class Scheduler {
   // Gives a descriptor to the running process, and returns it.
   int own_descriptor(int fd);
   void forget_descriptor(int fd) { owners_.erase(fd); }
+  // A LifeLock keeps its file locked through a mapped page, which also ends with its process.
+  void own_page(void* page) { page_owners_[page] = &own_process(); }
+  void forget_page(void* page) { page_owners_.erase(page); }
   // May let other threads run. It is called before each access to shared memory.
   void preempt();
 
@@ -109,6 +112,7 @@ class Scheduler {
   bool is_choosing_ = false;
   std::list<Process> processes_;
   std::map<int, const Process*> owners_;  // of sockets, and of files with locks
+  std::map<void*, const Process*> page_owners_;
   std::list<Thread> threads_;
   std::vector<Thread*> living_;
   Thread* running_ = nullptr;

@@ -91,6 +91,8 @@ std::optional<IdAnswer> PaymentIds::find(const PaymentId& id) const {
   Key key;
   make_key(id, key);
   if (auto answer = find(key)) return answer;
+  // A payer skips the older forms in the same case: see OlderPayments::plan().
+  if (!key.is_apart_in_older && commit::peek_word(store_, tables_.book(), kOlderForms).value == kNoneOlder) return std::nullopt;
   for (const ExternalId& older : base::OlderIds(id.value)) {
     make_older_key(older, key);
     if (auto answer = find(key)) return answer;
@@ -102,7 +104,9 @@ std::optional<IdAnswer> PaymentIds::find(const Key& key) const {
   CellImage image;
   int64_t gone_ms = 0;
   for (uint32_t k = 0; k < kIdChainMax; ++k) {
-    commit::peek_cell(store_, bucket(key, k), bucket_.words, image);
+    commit::peek_cell(store_, bucket(key, k), kEntries, image);
+    if (bucket_.has(image.value[kSummary], key.fingerprint))
+      commit::peek_cell(store_, bucket(key, k), bucket_.words, image);
     gone_ms = std::max(gone_ms, static_cast<int64_t>(image.value[kGone]));
     const uint32_t entry = find_entry(image, key, bucket_);
     if (entry != kNoEntry) return complete_from_disk(key, gone_ms, answer_of(image, entry)).answer;

@@ -40,6 +40,7 @@ enum class RecordKind : uint8_t {
   place_slots = 33,  // sharding: the slot map, or what a move brings besides money
   // The first commit after a restore, or after the recovery of a majority.
   begin_incarnation = 34,
+  file_record = 35,  // a part of the record of payment files, which moves no money
   seal = 64,
   open = 65,
 };

@@ -2,6 +2,8 @@
 #include "api/forward/session_forwarding.h"
 #include "api/payment_search.h"
 #include "book/accounts/reading.h"
+#include "book/ids/retry_id.h"
+#include "book/pay/file_blocks.h"
 #include "book/pay/hold_reading.h"
 #include "book/pay/refunded_sums.h"
 #include "log/log_reader.h"
@@ -15,9 +17,12 @@ bool needs_history(const api::Core& core, const PaymentId& id, const Error& refu
   if (refusal.code == Code::payment_missing || refusal.code == Code::overrun ||
       refusal.code == Code::past_missing)
     return true;
-  if (refusal.code != Code::bad_argument) return false;
+  if (refusal.code != Code::bad_argument && refusal.code != Code::payment_conflict) return false;
   const auto known = book::look_up(core.store, core.tables, core.ids, id);
-  return known && api::may_be_late_duplicate(*known);
+  if (!known || !book::may_be_retried(*known)) return false;
+  // The refund of a retried order is stored with the retry's ID, so its own retry is a conflict.
+  return core.ids.find(book::make_retry_id(id)) ||
+         (refusal.code == Code::bad_argument && api::may_be_late_duplicate(*known));
 }
 
 // Returns the payment for which the book has refused a refund, or else the refusal to give.
@@ -118,6 +123,7 @@ Result<void> Session::Impl::submit(book::Compound request, Until until,
     if (!original) return original.error();
     if (completed.empty()) completed.assign(request.terms.begin(), request.terms.end());
     completed[index].original = *original;
+    if (original->id != terms.related) completed[index].related = original->id;
     request.terms = completed;
   }
   for (size_t p = 0; p < sent.size(); ++p) {
@@ -215,6 +221,22 @@ Result<void> Session::forget_refunds(Position before) {
   return impl_->here_or_forwarded(
       api::kForwardTimeout, [&] { return impl_->commit(work); },
       [&] { return api::ForgetRefundsCall{before}; });
+}
+
+Result<void> Session::Impl::write_file_blocks(book::FileBlockKey first, std::string_view bytes,
+                                              Until until) {
+  const auto work = [&](Place& at) -> Result<Receipt> {
+    const auto position =
+        book::write_file_blocks(at.writer, at.core->tables, at.payer.holds(), first, bytes);
+    return position ? Result(Receipt{*position}) : position.error();
+  };
+  const auto here = [&] {
+    const auto written = at_level(until, &Receipt::position, [&] { return commit(work); });
+    return written ? Result<void>() : written.error();
+  };
+  return here_or_forwarded(until.timeout, here, [&] {
+    return api::FileBlocksCall{first, std::string(bytes)};
+  });
 }
 
 Result<HoldInfo> Book::hold(const PaymentId& id) const {

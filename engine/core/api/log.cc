@@ -42,6 +42,7 @@ static_assert(is_same(RecordKind::other, commit::Kind::none) &&
               is_same(RecordKind::configure, commit::Kind::configure) &&
               is_same(RecordKind::place_slots, commit::Kind::place_slots) &&
               is_same(RecordKind::begin_incarnation, commit::Kind::begin_incarnation) &&
+              is_same(RecordKind::file_record, commit::Kind::file_record) &&
               is_same(RecordKind::seal, commit::Kind::seal) &&
               is_same(RecordKind::open, commit::Kind::open));
 
@@ -157,6 +158,8 @@ const char* record_kind_name(RecordKind kind) {
       return "place_slots";
     case RecordKind::begin_incarnation:
       return "begin_incarnation";
+    case RecordKind::file_record:
+      return "file_record";
     case RecordKind::configure:
       return "configure";
     case RecordKind::seal: return "seal";

@@ -2,6 +2,7 @@
 
 #include "api/history_client.h"
 #include "api/log_impl.h"
+#include "api/retry_search.h"
 #include "book/accounts/reading.h"
 #include "log/log_reader.h"
 
@@ -96,9 +97,12 @@ Result<FoundPayment> find_payment(const Core& core, HistorySource& source,
 Result<PaymentInfo> find_payment(const Core& core, const PaymentId& id, Position at,
                                  std::chrono::milliseconds timeout) {
   DaemonHistory daemon(core, timeout);
-  const auto found =
-      find_payment(core, daemon, {id, at == Position{} ? std::nullopt : std::optional(at)},
-                   book::look_up(core.store, core.tables, core.ids, id));
+  const auto find = [&](const PaymentSelector& one) {
+    return find_payment(core, daemon, one,
+                        book::look_up(core.store, core.tables, core.ids, one.id));
+  };
+  const auto found = find_order({id, at == Position{} ? std::nullopt : std::optional(at)}, find,
+                                &FoundPayment::payment);
   if (!found) return found.error();
   if (found->has_failed_read()) return *found->record_error;
   return found->payment;

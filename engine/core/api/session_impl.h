@@ -12,6 +12,7 @@
 #include "api/session_entry.h"
 #include "base/clock.h"
 #include "book/pay/compound_payer.h"
+#include "book/file_block.h"
 
 namespace casbook {
 
@@ -105,6 +106,8 @@ struct Session::Impl {
   // Returns null if the book has no history, or the caller has no time to wait for it.
   std::shared_ptr<api::Core> core_for_history(Until until) const;
 
+  // See book/pay/file_blocks.h.
+  Result<void> write_file_blocks(book::FileBlockKey first, std::string_view bytes, Until until);
   Result<Grant> renew_here(const Lease& lease, std::chrono::milliseconds ttl);
   Result<Released> release_here(const Lease& lease, uint64_t operation_id);
   // Errors: forked, level_unavailable; those of arrive().

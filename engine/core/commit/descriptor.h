@@ -90,6 +90,7 @@ enum class Kind : uint8_t {
   configure = 32,
   place_slots = 33,  // a change of the table of slots, or what a move brings beside money
   begin_incarnation = 34,
+  file_record = 35,
   seal = 64,
   open = 65,
 };

@@ -8,6 +8,7 @@
 #include "api/payment_uses.h"
 #include "base/error.h"
 #include "book/accounts/slot_table.h"
+#include "book/ids/retry_id.h"
 #include "history/account_page.h"
 #include "history/balances.h"
 #include "history/time_cuts.h"
@@ -144,8 +145,9 @@ Result<void> Past::read_listed(std::span<const IndexKey> keys, Period period,
 }
 
 Result<void> Past::read_records_of(const PaymentId& id, Period period, const RecordSink& sink) {
-  const IndexKey key = key_of_payment(id);
-  return read_listed({&key, 1}, period, sink);
+  IndexKey keys[] = {key_of_payment(id), key_of_payment(book::make_retry_id(id))};
+  std::ranges::sort(keys);
+  return read_listed(keys, period, sink);
 }
 
 Result<void> Past::read_records_of(Account account, Period period, const RecordSink& sink) {
@@ -188,12 +190,12 @@ Result<std::optional<LogRecord>> Past::find_last(
   for (auto pieces = Index(*timeline_).list_pieces(); !found && !pieces.empty();
        pieces.pop_back()) {
     const Range& piece = pieces.back().records;
-    const auto read =
-        read_records_of(id, {piece.first - 1, piece.last}, [&](const LogRecord& record) {
-          if (is_wanted(record)) found = record;
-          is_stopped = must_stop && must_stop();
-          return !is_stopped;
-        });
+    const auto read = read_listed(std::array{key_of_payment(id)}, {piece.first - 1, piece.last},
+                                  [&](const LogRecord& record) {
+                                    if (is_wanted(record)) found = record;
+                                    is_stopped = must_stop && must_stop();
+                                    return !is_stopped;
+                                  });
     if (!read) return read.error();
     if (is_stopped)
       return base::error_of(Code::wait_timeout, "the search of the journal for payment " +

@@ -28,12 +28,16 @@ SpillWords renumber_entry(const SpillEntry& entry, uint64_t hash_seed) {
     book::HoldCell cell = book::cell_of(entry);
     for (uint64_t& version : std::span(cell.image.word_version, book::kReach))
       version = renumbered(version);
-    if (!cell.is_hold())
+    if (cell.state() == book::kRefundsState)
       cell.image.value[book::kHoldKey] = renumbered(cell.image.value[book::kHoldKey]);
     words = book::encode_spilled_cell(cell, hash_seed);
   }
   words[0] = entry.words()[0];  // the head also says whether the entry is in the filter
   return words;
+}
+
+bool has_refunded_sums(const SpillEntry& entry) {
+  return !entry.is_id() && book::cell_of(entry).state() == book::kRefundsState;
 }
 
 // Only refunded sums get other hashes. They are sorted in memory and merged with the other entries.
@@ -42,7 +46,7 @@ Result<void> renumber_run(const book::RunReader& run, book::SpillRange range,
   const book::RunHeader& header = run.header();
   std::multimap<uint64_t, SpillWords> sums;
   auto scanned = run.scan([&](const SpillEntry& entry) {
-    if (entry.kind() != SpillEntry::kRefundSumsKind || !range.has(entry.position())) return;
+    if (!has_refunded_sums(entry) || !range.has(entry.position())) return;
     const SpillWords words = renumber_entry(entry, header.hash_seed);
     sums.emplace(SpillEntry(words.data()).hash(header.hash_seed), words);
   });
@@ -61,7 +65,7 @@ Result<void> renumber_run(const book::RunReader& run, book::SpillRange range,
     if (auto advanced = cursor.advance(); !advanced) return advanced;
     if (cursor.is_done()) break;
     const SpillEntry entry = cursor.entry();
-    if (entry.kind() == SpillEntry::kRefundSumsKind || !range.has(entry.position())) continue;
+    if (has_refunded_sums(entry) || !range.has(entry.position())) continue;
     const uint64_t hash = entry.hash(header.hash_seed);
     if (auto added = add_sums_up_to(hash); !added) return added;
     const SpillWords words = renumber_entry(entry, header.hash_seed);

@@ -6,6 +6,7 @@
 
 #include "api/forward/call_codec.h"
 #include "base/error.h"
+#include "book/file_block.h"
 #include "book/pay/compound.h"
 
 namespace casbook::api {
@@ -54,6 +55,13 @@ struct ForgetRefundsCall {
   using Answer = void;
   Position before;
   CASBOOK_CALL_FIELDS(of.before)
+};
+
+struct FileBlocksCall {
+  using Answer = void;
+  book::FileBlockKey first;
+  std::string bytes;
+  CASBOOK_CALL_FIELDS(of.first.series, of.first.index, of.bytes)
 };
 
 struct OpenLedgerCall {
@@ -191,11 +199,11 @@ struct LeaseStepCall {
 #undef CASBOOK_CALL_FIELDS
 
 // The order is part of the wire, so add at the end only.
-using AnyCall =
-    std::variant<PayCall, CompoundCall, VoidCall, ExpireHoldsCall, ForgetRefundsCall,
-                 OpenLedgerCall, OpenAccountCall, ChangeAccountCall, CloseAccountCall,
-                 ConfigureCall, AcquireCall, RenewCall, ReleaseCall, FreeCall, DowngradeCall,
-                 PermitsCall, RevokeCall, LeaseStatusCall, LeaseStepCall, ReopenAccountCall>;
+using AnyCall = std::variant<PayCall, CompoundCall, VoidCall, ExpireHoldsCall, ForgetRefundsCall,
+                             OpenLedgerCall, OpenAccountCall, ChangeAccountCall, CloseAccountCall,
+                             ConfigureCall, AcquireCall, RenewCall, ReleaseCall, FreeCall,
+                             DowngradeCall, PermitsCall, RevokeCall, LeaseStatusCall, LeaseStepCall,
+                             ReopenAccountCall, FileBlocksCall>;
 
 Bytes encode_call(const AnyCall& call);
 // Errors: format_newer if it is a call of a later release; damaged.

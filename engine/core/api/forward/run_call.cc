@@ -86,6 +86,9 @@ class CallExecution {
   auto operator()(const VoidCall& call) { return session_.void_hold(call.hold, {}, call.user); }
   auto operator()(const ExpireHoldsCall&) { return session_.expire_holds(); }
   auto operator()(const ForgetRefundsCall& call) { return session_.forget_refunds(call.before); }
+  auto operator()(const FileBlocksCall& call) {
+    return impl_.write_file_blocks(call.first, call.bytes, {.timeout = {}});
+  }
   auto operator()(const CloseAccountCall& call) {
     return session_.close_account(call.account, change_options());
   }

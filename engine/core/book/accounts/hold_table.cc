@@ -44,7 +44,7 @@ HoldKey HoldKey::of_id_text(const PaymentId& id, uint32_t part) {
 }
 
 HoldKey HoldKey::of(const HoldCell& cell) {
-  if (cell.state() >= kIdTextState) {
+  if (cell.state() >= kIdTextState && cell.state() < kFileBlockState) {
     HoldKey key{.kind = cell.state()};
     std::copy_n(cell.image.value + kHoldKey, key.words.size(), key.words.begin());
     return key;
@@ -135,7 +135,7 @@ bool HoldTable::is_free(const HoldCell& cell, uint64_t horizon) const {
     const auto source = static_cast<uint32_t>(cell.image.value[kHoldKey]);
     return cell.image.value[kHoldKey + 1] < SlotTable(store_).group_word(source, kSettled);
   }
-  if (cell.state() >= kIdTextState) {
+  if (cell.state() >= kIdTextState && cell.state() < kFileBlockState) {
     // A commit that places the hold again also writes this cell, which was read before the hold.
     const HoldCell hold =
         find({HoldKey::of(cell).words, static_cast<uint64_t>(ExternalId::Kind::text)});

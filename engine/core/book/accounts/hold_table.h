@@ -1,4 +1,4 @@
-// The table of holds. It also stores refunded sums and payments across groups.
+// The table of holds. It also stores refunded sums, payments across groups and records of files.
 //
 // Each key has a probe sequence, whose first cell is its home. Every insertion writes the home's
 // kReach, which bounds lookups and makes two insertions of one key conflict. A cell is never
@@ -57,12 +57,14 @@ constexpr uint64_t kDecisionState = 7;
 constexpr uint64_t kSpentState = 8;  // free at once, and found by no key
 // A hold's ID of more than 40 bytes is stored in one or two more cells, which have this state plus
 // their number. Their key has the words of the digest. They are free when the hold's cell is.
-constexpr uint64_t kIdTextState = 9, kHoldStatesEnd = 11;
+constexpr uint64_t kIdTextState = 9;
+constexpr uint64_t kFileBlockState = 11;  // Its key has two words: see pay/file_blocks.h.
+constexpr uint64_t kHoldStatesEnd = 12;
 constexpr uint32_t kIdTextWords = 8;
 constexpr uint32_t count_id_text_cells(uint32_t id_bytes) {
   return id_bytes <= kIdBytesMax ? 0 : (id_bytes + 8 * kIdTextWords - 1) / (8 * kIdTextWords);
 }
-static_assert(kIdTextState + count_id_text_cells(kPaymentIdBytesMax) == kHoldStatesEnd);
+static_assert(kIdTextState + count_id_text_cells(kPaymentIdBytesMax) == kFileBlockState);
 constexpr uint64_t kNeverDue = INT64_MAX;
 // Replaces the payee's group in those holds of a payment across groups that lack its order.
 constexpr uint32_t kFurtherLeg = 0xff;
@@ -92,8 +94,10 @@ struct HoldCell {
     return is_open() && payee_group() == 0 && static_cast<int64_t>(image.value[kHoldDue]) <= age_ms;
   }
   bool is_hold() const { return state() != 0 && state() < kRefundsState; }
-  // Returns whether the cell has an ended hold or refunded sums, which can move to disk.
-  bool is_spillable() const { return (is_hold() && !is_open()) || state() == kRefundsState; }
+  // Returns whether the cell can move to disk: an ended hold, refunded sums or a file's block.
+  bool is_spillable() const {
+    return (is_hold() && !is_open()) || state() == kRefundsState || state() == kFileBlockState;
+  }
   // Returns the position of the last commit that changed what the cell holds.
   uint64_t last_change() const {
     return *std::max_element(image.word_version, image.word_version + kReach);

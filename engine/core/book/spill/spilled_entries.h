@@ -13,7 +13,7 @@ namespace casbook::book {
 using SpillWords = std::array<uint64_t, SpillEntry::kCellEntryWords>;
 
 SpillWords encode_spilled_id(const IdForm& form, const IdAnswer& answer);
-// Precondition: the cell has an ended hold or refunded sums.
+// Precondition: the cell is spillable.
 SpillWords encode_spilled_cell(const HoldCell& cell, uint64_t hash_seed);
 uint64_t hash_spilled_cell(const HoldKey& key, uint64_t hash_seed);
 

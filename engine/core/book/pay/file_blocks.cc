@@ -1,0 +1,118 @@
+#include "book/pay/file_blocks.h"
+
+#include <cstring>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "book/accounts/accounts.h"
+#include "book/ids/long_ids.h"
+#include "book/pay/hold_reading.h"
+#include "book/spill/spill_state.h"
+#include "log/durable.h"
+#include "log/log_reader.h"
+
+namespace casbook::book {
+
+namespace {
+
+constexpr LaterFeature kFileRecords{"records of payment files", 10};
+constexpr size_t kFileBlocksInCommit = 3;  // So many fit into a descriptor.
+constexpr size_t kFewFileBlocks = 16;
+constexpr uint32_t kFileDataWords[] = {1, 2, 3, 4, 5, 6, 7, 8, 11, 12, 13};
+static_assert(std::size(kFileDataWords) * sizeof(uint64_t) == kFileBlockBytes && kHoldKey == 9);
+
+// Without a journal the blocks could never leave the table, and would crowd out holds.
+Result<void> expect_file_records(const commit::Store& store) {
+  if (store.format() < kFileRecords.format)
+    return needs_upgrade(kFileRecords.name, kFileRecords.format);
+  if (log::is_journaled(store)) return {};
+  return base::error_of(Code::format_older,
+                        "a book records payment files only if it has a journal");
+}
+
+std::string bytes_of_block(const HoldCell& cell) {
+  std::string bytes;
+  for (const uint32_t word : kFileDataWords)
+    bytes.append(reinterpret_cast<const char*>(&cell.image.value[word]), sizeof(uint64_t));
+  return bytes;
+}
+
+Result<void> add_block(Holds& holds, commit::WriteSet& set, FileBlockKey at,
+                       std::string_view bytes) {
+  CASBOOK_ASSERT(bytes.size() == kFileBlockBytes);
+  const HoldKey key{{at.series, at.index}, kFileBlockState};
+  HoldCell home;
+  auto cell = holds.table().recall(key, home);
+  if (!cell) return cell.error();
+  if (cell->index != 0 && bytes_of_block(*cell) == bytes) return {};
+  if (cell->index != 0)
+    return base::error_of(Code::payment_conflict, "another run has changed the record of files");
+  cell = holds.take_cell(set, key, home);
+  if (!cell) return cell.error();
+  holds.put(set, *cell, kHoldInfo, kFileBlockState);
+  holds.put(set, *cell, kHoldKey, at.series);
+  holds.put(set, *cell, kHoldKey + 1, at.index);
+  for (const uint32_t word : kFileDataWords) {
+    uint64_t value = 0;
+    std::memcpy(&value, bytes.data(), sizeof value);
+    bytes.remove_prefix(sizeof value);
+    holds.put(set, *cell, word, value);
+  }
+  return {};
+}
+
+// A large file must leave room for holds and refunds.
+bool is_crowded_by_blocks(const commit::Store& store, const Tables& tables) {
+  constexpr uint32_t kSampledCells = 256;
+  const HoldFill fill = estimate_hold_fill(store, tables, kSampledCells);
+  return fill.used + fill.spillable > tables.hold_cells();
+}
+
+}  // namespace
+
+Result<std::vector<FileBlock>> read_file_blocks(const commit::Store& store, const Tables& tables,
+                                                FileBlockKey first, size_t count_max) {
+  if (auto possible = expect_file_records(store); !possible) return possible.error();
+  const HoldTable table(store, tables);
+  std::vector<FileBlock> blocks;
+  while (blocks.size() < count_max) {
+    const auto cell = table.recall({{first.series, first.index + blocks.size()}, kFileBlockState});
+    if (!cell) return cell.error();
+    if (cell->index == 0) break;
+    blocks.push_back({{cell->last_change()}, bytes_of_block(*cell)});
+  }
+  return blocks;
+}
+
+Result<Position> write_file_blocks(log::LogWriter& writer, const Tables& tables, Holds& holds,
+                                   FileBlockKey first, std::string_view bytes) {
+  const commit::Store& store = writer.store();
+  const size_t count = bytes.size() / kFileBlockBytes;
+  if (count == 0 || count > kFileBlocksInCallMax || bytes.size() % kFileBlockBytes != 0)
+    return base::bad_argument("blocks: expected 1 to 512 blocks of 88 bytes");
+  if (auto possible = expect_file_records(store); !possible) return possible.error();
+  if (auto admitted = admit_long_ids(writer, tables, kFileRecords); !admitted)
+    return admitted.error();
+  if (count > kFewFileBlocks && is_crowded_by_blocks(store, tables) && urge_spill(writer, tables))
+    return awaiting_spill();
+  commit::WriteSet set;
+  // Progress: a conflict means that another commit has changed one of the cells.
+  for (size_t done = 0; done < count;) {
+    const size_t end = std::min(count, done + kFileBlocksInCommit);
+    set.clear();
+    set.describe(commit::Kind::file_record, base::wall_clock_ms());
+    for (size_t i = done; i < end; ++i)
+      if (auto added = add_block(holds, set, {first.series, first.index + i},
+                                 bytes.substr(i * kFileBlockBytes, kFileBlockBytes));
+          !added)
+        return added.error();
+    const commit::Outcome outcome =
+        set.entries().empty() ? commit::Outcome::committed : writer.commit(set).outcome;
+    if (outcome == commit::Outcome::conflict) continue;
+    if (outcome != commit::Outcome::committed) return failure_of(store, outcome);
+    done = end;
+  }
+  return log::last_position(store);
+}
+
+}  // namespace casbook::book

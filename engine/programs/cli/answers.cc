@@ -70,7 +70,9 @@ static ExitCode report_refusal(const Common& common, const Error& error, const s
   if (!names.empty()) message += ": " + names;
   if (is_of_one_commit(error)) message += ", at position " + std::to_string(error.position);
   if (error.replayed) message += ". This is the stored result of an earlier attempt";
-  if (const auto step = find_next_step(error); !step.empty()) message.append(". ").append(step);
+  if (subject.contains("paid_as"))
+    message += ". A retry has since paid this order as " + subject["paid_as"].get<std::string>() + ", so do not send it again";
+  else if (const auto step = find_next_step(error); !step.empty()) message.append(". ").append(step);
   print_error(message);
   if (common.json) {
     add_refusal(subject, error);

@@ -1,6 +1,7 @@
 #include "service/history/asked_past.h"
 
 #include "base/error.h"
+#include "book/ids/retry_id.h"
 #include "book/posting_sums.h"
 #include "support/notices.h"
 
@@ -48,7 +49,10 @@ Result<PeriodBounds> find_period(past::Past& past, const AskedPeriod& asked) {
 }
 
 bool PaymentSearch::takes(const PaymentInfo& payment) const {
-  return payment.executed && (!id || payment.id == *id || payment.related == *id) &&
+  const auto is_about = [&](const PaymentId& one) {
+    return payment.id == one || payment.related == one;
+  };
+  return payment.executed && (!id || is_about(*id) || is_about(book::make_retry_id(*id))) &&
          (!account || book::line_of(payment, account->index));
 }
 

@@ -2,6 +2,7 @@
 
 #include <casbook/remote_account.h>
 
+#include "api/retry_search.h"
 #include "book/pay/compound.h"
 #include "book/pay/money_rules.h"
 #include "book/pay/refunds.h"
@@ -55,6 +56,13 @@ void refuse_unless_retry(NamedRequest& request, const Error& refusal) {
   object_to(request, stale ? explain_refusal(request, {.code = *stale}) : refusal);
 }
 
+// Returns whether the first attempt of a refund may have followed its related ID to a retry.
+bool may_have_refunded_retry(const PaymentInfo& first, const NamedRequest& request,
+                             const Book& book) {
+  const PaymentId retry = book::make_retry_id(request.terms.related);
+  return first.record_held ? first.related == retry : !api::Lookup(book.lookup(retry)).is_absent();
+}
+
 Result<void> resolve_refund(NamedRequest& request, BookView& view) {
   const api::Lookup own(view.book().lookup(request.id()));
   if (own.is_unknown()) return own.error();
@@ -63,16 +71,21 @@ Result<void> resolve_refund(NamedRequest& request, BookView& view) {
       is_retry && request.original_at ? check_first_refund(request, view) : Result(is_retry);
   if (!is_sure_retry) return is_sure_retry.error();
   // The permissions for its postings are checked, so such a retry needs no search.
-  if (is_retry && !request.original_at && !request.postings.empty() && !view.is_routed_by_slot())
+  if (is_retry && !request.original_at && !request.postings.empty() && !view.is_routed_by_slot() &&
+      !may_have_refunded_retry(*own, request, view.book()))
     return {};
 
-  const api::Lookup found(view.find_payment({request.terms.related, request.original_at}));
+  // A sharded gateway has already looked for a first attempt with the related ID as it was sent.
+  const api::PaymentSelector related{request.terms.related, request.original_at};
+  const api::Lookup found(view.is_routed_by_slot() ? view.find_payment(related)
+                                                   : api::find_order(view, related));
   if (found.has_failed() && (view.is_postponed() || !*is_sure_retry)) return found.error();
   if (found.is_found()) {
     const PaymentInfo& original = found->payment;
     const auto is_meant = view.check_original(request, original, is_retry);
     if (!is_meant) return is_meant.error();
     if (!*is_meant) return {};
+    if (original.id != request.terms.related) request.terms.related = original.id;
     if (original.record_held) {
       request.terms.original = original;
       return check_ledger(book::postings_of(original), request, view);

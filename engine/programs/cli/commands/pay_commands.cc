@@ -1,6 +1,7 @@
 // pay and refund.
 #include <algorithm>
 
+#include "api/retry_search.h"
 #include "base/error.h"
 #include "cli/commands/paying.h"
 
@@ -59,7 +60,7 @@ Result<std::string> find_refund_ledger(Draft& draft) {
   const auto has_record = [](const auto& found) { return found && found->payment.record_held; };
   auto found = earlier.is_found() ? book.find_in_window(request.id()) : Code::payment_missing;
   if (earlier.is_absent() || (!has_record(found) && has_one_scale(book)))
-    found = book.find_payment({request.terms.related, request.original_at});
+    found = api::find_order(book, {request.terms.related, request.original_at});
   if (auto answered = book.check_answered(); !answered) return answered.error();
   if (has_record(found)) return book.names().of(found->payment.postings[0].account).ledger;
   if (has_one_scale(book)) return book.ledgers()[0].name;

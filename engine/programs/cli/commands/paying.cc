@@ -2,6 +2,7 @@
 
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/ids/retry_id.h"
 #include "cli/payment_json.h"
 #include "support/time_text.h"
 
@@ -193,9 +194,15 @@ ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& err
                                  "this ID was used before, and the record with its amount is "
                                  "unavailable. Retry with the --amount of the first attempt"),
                   subject_of(draft, error));
+  Json subject = subject_of(draft, error);
+  if (error.is_recorded() && error.replayed) {
+    const auto retry = book.lookup(book::make_retry_id(draft.request.id()));
+    if (retry.is_unknown()) return refuse(common, retry.error(), subject);
+    if (retry.is_found() && retry->executed) subject["paid_as"] = retry->id.value.text();
+  }
   return refuse_at_level(
       common, book, book.explain_unwritable(name_ledgers(draft, soften_conflict(draft, error))),
-      subject_of(draft, error));
+      subject);
 }
 
 Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,

@@ -12,6 +12,7 @@
 #include "cli/payment_json.h"
 #include "service/hold_history.h"
 #include "support/time_text.h"
+#include "api/retry_search.h"
 
 namespace casbook::cli {
 
@@ -86,7 +87,8 @@ ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
   const auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
   const auto report =
-      (*book)->report_payment({payment_id(arguments.id), arguments.at == Position{} ? std::nullopt : std::optional(arguments.at), arguments.is_recent});
+      api::find_order({payment_id(arguments.id), arguments.at == Position{} ? std::nullopt : std::optional(arguments.at), arguments.is_recent},
+[&](const api::PaymentSelector& one) { return (*book)->report_payment(one); }, [](const service::PaymentReport& one) { return one.found.payment; });
   if (!report) return refuse_about(common, report.error(), "payment ID", arguments.id);
   const api::FoundPayment& found = report->found;
   service::Names names = (*book)->names();

@@ -4,6 +4,7 @@
 // A handle is valid only with the service that has returned it. Calls block. One thread.
 #pragma once
 
+#include "book/file_block.h"
 #include "service/history/asked_past.h"
 #include "service/history/forgotten_payments.h"
 #include "service/history/known_ids.h"
@@ -142,6 +143,10 @@ class LedgerService {
   // Returns the hash of the request that placed a hold, or 0 if the book does not tell it.
   virtual Result<uint64_t> find_hold_content(const PaymentId&) { return uint64_t{0}; }
 
+  // See book/pay/file_blocks.h for this call and write_file_blocks().
+  virtual Result<std::vector<book::FileBlock>> read_file_blocks(book::FileBlockKey first,
+                                                                size_t count_max) = 0;
+
   // Returns the first failure to get an answer, for callers that take any error of find_account()
   // for "no".
   virtual Result<void> check_answered() const = 0;
@@ -163,6 +168,9 @@ class LedgerService {
   virtual Result<void> reopen_account(const AccountId& id) = 0;
   // Works like finish_level(), for the five calls above.
   virtual Result<std::string> finish_changes() = 0;
+
+  // Nothing that is committed afterwards can outlive the blocks. There may be any number of them.
+  virtual Result<void> write_file_blocks(book::FileBlockKey first, std::string_view bytes) = 0;
 
   // Call this before the first pipeline, and again after a change of leader.
   virtual PipelineRules begin_pipelines() = 0;

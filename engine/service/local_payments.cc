@@ -3,6 +3,7 @@
 
 #include "api/forward/session_forwarding.h"
 #include "service/local_service.h"
+#include "service/message_lock.h"
 #include "service/requests/commit_request.h"
 
 namespace casbook::service {
@@ -29,6 +30,15 @@ class LocalService::View final : public BookView {
 
   Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override {
     return service_.find_payment(selector);
+  }
+  // All rows of a file have the same guard, which the book checks in each commit.
+  Result<FoundGuard> find_guard(const NamedGuard& guard) override {
+    if (guard.lease != kMessageLease) return BookView::find_guard(guard);
+    std::optional<Lease>& last = service_.last_guard_;
+    if (last && last->token == guard.token) return FoundGuard{*last, true};
+    auto found = BookView::find_guard(guard);
+    if (found && found->is_current) last = found->lease;
+    return found;
   }
 
  private:

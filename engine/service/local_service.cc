@@ -1,8 +1,11 @@
 #include "service/local_service.h"
 
+#include <thread>
 #include "api/book_impl.h"
 #include "api/forward/current_host.h"
+#include "api/session_impl.h"
 #include "base/assert.h"
+#include "book/pay/file_blocks.h"
 #include "service/asked_to_write.h"
 #include "service/history/account_history.h"
 #include "support/notices.h"
@@ -272,6 +275,34 @@ Result<std::string> LocalService::finish_changes() {
   if (level_.to_change_in(book_).level == Level::durable)
     return std::string(level_name(Level::durable));
   return finish_level(book_.position());
+}
+
+Result<std::vector<book::FileBlock>> LocalService::read_file_blocks(book::FileBlockKey first,
+                                                                    size_t count_max) {
+  const auto core = BookAccess::core_of(book_);
+  return api::read_in(*core, book::read_file_blocks(core->store, core->tables, first, count_max));
+}
+
+// A single host loses only the end of its log, and this process with it.
+Result<void> LocalService::write_file_blocks(book::FileBlockKey first, std::string_view bytes) {
+  const bool is_clustered = BookAccess::core_of(book_)->store.is_replicated();
+  const Until until{is_clustered ? Level::durable : Level::memory, level_.timeout};
+  auto deadline = std::chrono::steady_clock::now() + level_.timeout;
+  while (!bytes.empty()) {
+    const auto part = bytes.substr(0, book::kFileBlocksInCallMax * book::kFileBlockBytes);
+    auto written = SessionAccess::impl_of(session()).write_file_blocks(first, part, until);
+    const auto now = std::chrono::steady_clock::now();
+    if (written) {
+      bytes.remove_prefix(part.size());
+      first.index += book::kFileBlocksInCallMax;
+      deadline = now + level_.timeout;
+    } else if (written.error().code == Code::backpressure && now < deadline) {
+      std::this_thread::sleep_for(std::chrono::milliseconds(1));
+    } else {
+      return written;
+    }
+  }
+  return {};
 }
 
 }  // namespace casbook::service

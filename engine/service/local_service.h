@@ -56,6 +56,9 @@ class LocalService final : public LedgerService {
   Result<void> close_account(const AccountId& id) override;
   Result<void> reopen_account(const AccountId& id) override;
   Result<std::string> finish_changes() override;
+  Result<std::vector<book::FileBlock>> read_file_blocks(book::FileBlockKey first,
+                                                        size_t count_max) override;
+  Result<void> write_file_blocks(book::FileBlockKey first, std::string_view bytes) override;
 
  private:
   class View;
@@ -80,6 +83,7 @@ class LocalService final : public LedgerService {
   std::deque<LedgerInfo> used_ledgers_;
 
   // These are for pipelines.
+  std::optional<Lease> last_guard_;
   Until sending_level_;
   Level confirming_level_ = Level::memory;
   Position durable_before_;

@@ -1,4 +1,5 @@
 """`casbook apply` with a gateway's URL."""
+import fcntl
 import itertools
 import json
 import shutil
@@ -62,7 +63,8 @@ class ApplyCase(BookCase):
 
 class Files(ApplyCase):
     def outcome(self, content: str, options: str, book: Any) -> Any:
-        path = self.write(content)
+        (path := self.folder / "orders").write_text(content)
+        path.with_suffix(".out").unlink(missing_ok=True)
         done = casbook(f"apply B {path} --json --rejects {path}.out {options}", book)
         summary = {name: value for name, value in json.loads(done.stdout).items()
                    if name not in ("seconds", "payments_per_second", "position", "rejects_file")}
@@ -93,11 +95,11 @@ class Files(ApplyCase):
         self.assertEqual(self.counts(path, till, options="--skip-message-check"), (1, 0))
         self.assertEqual(self.counts(path, self.host), (0, 1))
 
-    def test_an_unchecked_message_replays_a_transfer_with_the_older_reference(self) -> None:
+    def test_a_message_replays_a_transfer_with_the_older_reference(self) -> None:
         older = "M/B/1,bank,alice,100,EUR,Invoice,17765714161803213859_6393746288336508775"
         self.counts(self.write(f"{HEADER},reference,user_data\n{older}\n"), self.host)
         path = self.write(message("M", batch([ALICE, SHOP])))
-        self.assertEqual(self.counts(path, url_of(self.gateway, user="blind"), 0, "--skip-message-check"), (1, 1))
+        self.assertEqual(self.counts(path, self.url), (1, 1))
         self.assertEqual(self.counts(path, self.url, 0, f"--status-report {path}.status"), (0, 2))
         self.assertIn("<GrpSts>ACSC</GrpSts>", path.with_suffix(".status").read_text())
 
@@ -193,14 +195,48 @@ class Messages(ApplyCase):
         self.redis(f"CASBOOK.UNLOCK {LEASE} another")
         self.assertEqual([run.wait(60) for run in runs], [0, 0])
         self.assertEqual((self.available("alice"), self.redis("EXISTS", LEASE)), ("100.00", 0))
-        # This run has the lock of the book's file while it waits for the disk.
-        self.host.daemon.pause()
-        self.addCleanup(self.host.daemon.send_signal, signal.SIGCONT)
-        run = Process(self, CASBOOK, "apply", "b", "--dir", self.host.shm, self.write(message("N", batch([SHOP]))),
-                      "--durable", "--wait", "60s")
-        until(lambda: self.redis("CASBOOK.APPLYING LEVEL memory") == 1)
-        self.host.daemon.send_signal(signal.SIGCONT)
-        self.assertEqual((run.wait(60), self.redis("CASBOOK.APPLYING")), (0, 0))
+        with (self.host.shm / "casbook.b").open("r+b") as arena:
+            fcntl.lockf(arena, fcntl.LOCK_EX, 1, 1 << 62)  # as a run of release 0.3 does
+            self.assertEqual(self.redis("CASBOOK.APPLYING RECORDED"), 1)
+            path = self.write(message("N", batch([SHOP])))
+            runs = [Process(self, CASBOOK, "apply", *book, path) for book in books]
+            until(lambda: any("waiting for another" in run.said() for run in runs))
+            self.assertEqual(self.available("shop"), "0.00")
+        self.assertEqual(([run.wait(60) for run in runs], self.redis("CASBOOK.APPLYING RECORDED")), ([0, 0], 0))
+
+    def test_files_that_were_paid_without_a_record_are_recognised(self) -> None:
+        self.counts(self.write(message("first", batch([SHOP]))), self.host)
+        blind = url_of(self.gateway, user="blind")
+        self.counts(self.write(message("M", batch([ALICE]))), blind, 0, "--skip-message-check")
+        self.assertEqual(self.counts(self.write(message("M", batch([ALICE], "C"))), self.url), (0, 1))
+        self.assertEqual(self.redis("CASBOOK.APPLYING LEVEL best"), 0)  # as a command of release 0.3 asks
+        casbook("pay B --id N/B/1 --debit bank=100 --credit alice=100 --reference Invoice", self.url, 0)
+        self.assertEqual(self.counts(self.write(message("N", batch([ALICE], "C"))), self.host), (0, 1))
+
+    def test_a_retried_order_is_shown_and_refunded_by_its_own_id(self) -> None:
+        path = self.write(HEADER + "\nx,alice,shop,5,EUR\n")
+        self.counts(path, self.url, 1)
+        casbook("pay B --id fund --debit bank=5 --credit alice=5", self.url, 0)
+        self.counts(path, self.url, 0, "--retry-refused")
+        shown = ask("payment show B x", self.url)
+        self.assertEqual(shown["id"], "x~retry")
+        for options in "--id a", f"--id b --position {shown['position']}", "--id c --debit shop --credit alice":
+            self.assertEqual([ask(f"refund B x --amount 1 {options}", self.url)["replayed"] for _ in range(2)], [False, True])
+
+    def test_the_record_is_the_same_by_url_and_needs_full_permissions(self) -> None:
+        path = self.write(message("M", batch([ALICE, BAD])))
+        self.counts(path, self.url, 1)
+        self.assertEqual(ask(f"file report B M --status-report {path}.status", self.url)["rejected"], 1)
+        self.assertEqual(self.counts(path, self.host, 1, "--open-accounts"), (0, 1))
+        for line in "file list B --json", "file show B M --json":
+            self.assertEqual(casbook(line, self.url, 0).stdout, casbook(line, self.host, 0).stdout)
+            self.assertIn("no_permission", casbook(line, url_of(self.gateway, user="till")).stdout)
+        for rights, request in (("read pay", "FILEWRITE 9 0 x"), ("read lease", "FILEWRITE 9 0 x"),
+                                ("pay lease", "FILEWRITE 9 0 x"), ("pay lease", "FILEREAD 1 0 1"), ("pay", "FILETAGS")):
+            wire = start_with_users(self.host, f"default nopass {rights}\n", "--socket", "none").connect()
+            self.assert_refused(wire(f"CASBOOK.{request}"), "NOPERM|no_permission")
+        self.assert_refused(self.redis("CASBOOK.FILEWRITE 1 0 " + "x" * 88), "payment_conflict")
+        self.assert_refused(self.redis("CASBOOK.FILEWRITE 9 0 x"), "blocks of 88 bytes")
 
 
 class ForgetfulHost(Host):

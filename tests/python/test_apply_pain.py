@@ -128,15 +128,16 @@ class CorrectionsWithKeys(Corrections):
     def test_another_message_has_new_payments(self):
         self.apply_first(self.pain(ALICE))
         self.name = self.name[:-1] + "2"
-        self.assertEqual(self.expect_paid(self.pain(ALICE), 1, 0).errors, "")
+        self.expect_paid(self.pain(ALICE), 1, 0)
 
     def test_old_rejects_do_not_pay_what_a_correction_paid(self):
         late = Transfer("dora", 50, "E5")
         self.apply_first(self.pain(ALICE, BAD, late))
-        old_rejects = self.rejects.read_text()
+        header, _, row = self.rejects.read_text().splitlines(keepends=True)
+        old_rejects = header + row
         self.open("dora")
         self.expect_paid(self.pain(late, ALICE), 1, 1)
-        self.assertIn("was already paid as", self.apply(old_rejects).errors)
+        self.assertEqual(self.apply(old_rejects).counts(), (0, 1))
         self.assertEqual(self.received(), {"alice": 100, "dora": 50})
 
     def test_old_rejects_do_not_pay_a_transfer_that_a_correction_paid_with_another_amount(self):
@@ -180,7 +181,7 @@ class HashedIds(CorrectionsWithKeys):
 
 
 class AfterAReboot(CorrectionsWithKeys):
-    """The book has only the ids and content hashes of the first file."""
+    """The book has a journal, and so has recorded the first file."""
 
     def start_book(self):
         self.host.start()
@@ -236,7 +237,7 @@ class PaidByRelease02(Corrections):
         content = self.pain(ALICE, BAD, BOB)
         self.apply_first(content)
         self.open("nobody")
-        self.assertIn("without their EndToEndId", self.expect_paid(content, 1, 2).errors)
+        self.expect_paid(content, 1, 2)
         self.assertEqual(self.received(), {"alice": 100, "nobody": 200, "bob": 300})
 
 
@@ -268,7 +269,7 @@ class Messages(FileScene):
 
     def test_rejects_of_release_02_do_not_pay_what_a_correction_paid(self):
         self.apply(message("M", batch([BOB])))
-        self.assertIn('already paid as "M/B/1"', self.apply(self.OLDER_REJECTS).errors)
+        self.assertEqual(self.apply(self.OLDER_REJECTS).counts(), (0, 1))
         self.assertEqual(self.received(), {"bob": 300})
 
     def test_rejects_of_release_02_are_paid_once(self):

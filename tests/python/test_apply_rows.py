@@ -26,7 +26,7 @@ class Rejects(FileScene):
         self.apply(later("monday"))
         second = self.apply(later("tuesday"))
         self.assertEqual(second.summary["earlier_rejects_files"], [str(self.folder / "orders.1.rejects.csv")])
-        self.assertIn("orders.1.rejects.csv: apply it", second.errors)
+        self.assertIn("orders.1.rejects.csv, which you can delete", second.errors)
         self.assertEqual(self.apply(f"{HEADER}\nnow,bank,bob,1,EUR\n").code, 0)
         self.assertEqual(self.listed(), {"orders.1.rejects.csv": ["monday"], "orders.2.rejects.csv": ["tuesday"],
                                          "orders.rejects.csv": []})

@@ -158,7 +158,7 @@ class RepeatedIds(Scene):
         until(lambda: "insufficient_available" in host.run(f"apply till {path} --paid-before pay", 1).stderr)
         self.assertIn('payment "out" was paid at', host.run(f"apply till {path}", 2).stderr)
 
-    def test_apply_refuses_a_pain_message_whose_paid_transfer_has_moved(self):
+    def test_apply_recognises_a_forgotten_transfer_that_has_moved(self):
         host = self.serve()
         path, salary = self.folder / "salaries.xml", Transfer("alice", 100, "E1")
         path.write_text(message("M", batch([salary])))
@@ -166,9 +166,17 @@ class RepeatedIds(Scene):
         pay_until_forgotten(host, "M/B/1")
         self.assertIn("shows 1 of the 1 rows as paid", host.run(f"apply till {path}", 2).stderr)
         path.write_text(message("M", batch([Transfer("alice", 1, "E2"), salary])))
-        for policy in "refuse", "skip":
-            self.assertIn('paid another transfer as "M/B/1"', host.run(f"apply till {path} --paid-before {policy}", 2).stderr)
-        self.assertEqual(host.ask("balance till alice")[0]["available"], "100.00")
+        self.assertIn("shows 1 of the 2 rows as paid", host.run(f"apply till {path}", 2).stderr)
+        self.assertEqual(host.ask(f"apply till {path} --paid-before skip", 1)[0]["reasons"], {"payment_too_old": 1})
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "101.00")
+
+    def test_a_forgotten_payment_does_not_count_for_a_later_order_with_its_id(self):
+        host, path = self.serve(), self.folder / "salaries.xml"
+        for code, day in enumerate(("2020-01-25", "2999-02-25")):
+            path.write_text(message(day, batch([Transfer("alice", 100, "E1")], day=day)))
+            host.run(f"apply till {path} --column payment_id=end_to_end_id", code)
+        pay_until_forgotten(host, "E1")
+        self.assertEqual(host.ask(f"file show till {day}")[0]["state"], "waiting")
 
     def test_apply_refuses_if_the_archive_has_a_gap_or_cannot_be_read(self):
         host = self.serve()
@@ -205,7 +213,8 @@ class RepeatedIds(Scene):
             self.assertRegex(host.run(f"apply {book} {path}", 1).stderr, "past_missing.*has a gap")
         host.daemon.stop()
         host.journal.rename(host.journal.with_name("moved"))
-        self.assertIn("could not be searched", host.run(f"apply till {path}", 3).stderr)
+        # Which of the two is found first depends on whether the record of the file has moved to disk.
+        self.assertRegex(host.run(f"apply till {path}", None).stderr, "could not be searched|on disk cannot be read")
         self.assertEqual(host.ask("balance till alice")[0]["available"], "1.00")
 
     def test_a_shorter_window_counts_although_no_daemon_has_served_it(self):

@@ -63,11 +63,13 @@ class ServedScene(FileScene):
 
 class Files(ServedScene):
     def pay_corrected_file(self):
-        """Leaves the first version of the transfer in the rejects file."""
+        """Leaves the first version of the transfer in the rejects file, and no record of the file."""
         self.host.run("account open till firm --ledger EUR --min-available 0")
-        self.apply(invoices(100))
+        (self.folder / "users").write_text("default nopass pay\n")
+        _, url = self.start_gateway("--users", self.folder / "users", "--socket", "none")
+        self.command("apply", url, "-", "--skip-message-check", "--rejects", self.rejects, input=invoices(100))
         self.host.run("pay till --id funds --debit bank --credit firm --amount 500")
-        self.apply(invoices(98), "--rejects", "other.csv")
+        self.command("apply", url, "-", "--skip-message-check", input=invoices(98).replace(">B<", ">C<"))
         self.file.write_text(invoices(98, 1))
 
     def expect_files_refused(self, url, code):
@@ -113,11 +115,12 @@ class StatusReports(ServedScene):
 
     def test_a_book_that_takes_no_payments_rejects_no_transfer(self):
         self.assertEqual(self.report(), ["ACSC"])
-        self.host.daemon.stop()
-        self.assertEqual(self.report(), ["PDNG"])
-        self.assertIn("or whose outcome is unknown", self.errors)
-        self.host.start().run("quarantine till on")
-        self.assertEqual(self.report("--durable"), ["PDNG"])
+        path = self.folder / "status.xml"
+        earlier = path.read_text()
+        for close in self.host.daemon.stop, lambda: self.host.start().run("quarantine till on"):
+            close()
+            self.assertNotEqual(self.apply(invoices(1), "--status-report", str(path)).code, 0)
+            self.assertEqual(path.read_text(), earlier)
 
     def test_a_transfer_is_settled_only_when_it_is_on_disk(self):
         self.host.daemon.end(signal.SIGKILL)
@@ -130,7 +133,7 @@ class StatusReports(ServedScene):
         self.report()
         (self.folder / "users").write_text("default nopass read lease pay:USD\n")
         _, url = self.start_gateway("--users", self.folder / "users")
-        self.assertEqual(self.report(book=url, amounts=(1, 2)), ["PDNG", "RJCT"])
+        self.assertEqual(self.report(book=url, amounts=(1, 2)), ["ACSC", "RJCT"])
 
 
 class OldPayments(ServedScene):

@@ -1,4 +1,4 @@
-// KnownIds through a gateway, which scans its table and sends only the IDs that are wanted.
+// What a gateway knows of payment files: their record, and the IDs that it finds by a scan.
 #include <map>
 
 #include "base/assert.h"
@@ -77,6 +77,17 @@ class RemoteKnownIds final : public service::KnownIds {
     return gap;
   }
 
+  Result<service::FileTags> list_files() override {
+    if (!book_.has_file_commands()) return service::FileTags{{service::kAnyFile, 0}};
+    const auto reply = book_.client().call({.words = {"CASBOOK.FILETAGS"}, .is_search = true});
+    return read_reply(reply, [](ReplyPart pairs) {
+      service::FileTags tags;
+      for (const ReplyPart& pair : pairs.items(UINT16_MAX))
+        tags[pair.at(0).number()] = pair.at(1).number();
+      return tags;
+    });
+  }
+
  private:
   Result<Position> scan_pages(const std::string& message_ids, const std::string& contents) {
     Position cursor;
@@ -137,6 +148,52 @@ class RemoteKnownIds final : public service::KnownIds {
 std::unique_ptr<service::KnownIds> RemoteService::open_known_ids() {
   CASBOOK_ASSERT(reads_all_ && !is_sharded_);
   return std::make_unique<RemoteKnownIds>(*this);
+}
+
+Result<std::vector<book::FileBlock>> RemoteService::read_file_blocks(book::FileBlockKey first,
+                                                                     size_t count_max) {
+  if (!has_file_commands_ || is_sharded_)
+    return base::error_of(
+        Code::format_older,
+        "a record of payment files needs a gateway of release 0.4, and a book that is not sharded");
+  if (!reads_all_)
+    return base::error_of(Code::no_permission,
+                          "the record of payment files needs the permission read for everything");
+  std::vector<book::FileBlock> blocks;
+  for (bool has_more = true; has_more && blocks.size() < count_max;) {
+    const size_t count = std::min(count_max - blocks.size(), book::kFileBlocksInCallMax);
+    const auto reply =
+        client_.call({{"CASBOOK.FILEREAD", std::to_string(first.series),
+                       std::to_string(first.index + blocks.size()), std::to_string(count)}});
+    const auto read = read_reply(reply, [&](ReplyPart pairs) {
+      const auto items = pairs.items(count);
+      for (const ReplyPart& pair : items) {
+        blocks.push_back({pair.at(0).position(), pair.at(1).text()});
+        pair.expect(blocks.back().bytes.size() == book::kFileBlockBytes);
+      }
+      return items.size();
+    });
+    if (!read) return read.error();
+    has_more = *read == count;
+  }
+  return blocks;
+}
+
+Result<void> RemoteService::write_file_blocks(book::FileBlockKey first, std::string_view bytes) {
+  if (!has_file_commands_ || is_sharded_) return Code::format_older;
+  const size_t count =
+      std::min(book::kFileBlocksInCallMax, request_bytes_max_ / 2 / book::kFileBlockBytes);
+  std::vector<GatewayRequest> requests;
+  for (size_t done = 0; done * book::kFileBlockBytes < bytes.size(); done += count)
+    requests.push_back({.words = {"CASBOOK.FILEWRITE", std::to_string(first.series),
+                                  std::to_string(first.index + done),
+                                  std::string(bytes.substr(done * book::kFileBlockBytes,
+                                                           count * book::kFileBlockBytes)),
+                                  "LEVEL", "best"},
+                        .is_change = true});
+  for (const auto& reply : client_.call_all(requests))
+    if (!reply) return reply.error();
+  return {};
 }
 
 }  // namespace casbook::client

@@ -93,6 +93,7 @@ Result<void> RemoteService::describe_book() {
     is_sharded_ = reply["sharded"].flag();
     is_single_host_ = !is_sharded_ && reply.has("cluster") && !reply["cluster"].flag();
     reads_all_ = reply["reads_all"].flag();
+    has_file_commands_ = reply.has("file_format");
     request_bytes_max_ = static_cast<size_t>(reply["max_request"].integer(1024, 1 << 30));
     const auto words = reply["ledgers"].items(2 * size_t{UINT16_MAX});
     for (size_t i = 0; i + 1 < words.size(); i += 2) {

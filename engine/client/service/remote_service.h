@@ -61,12 +61,16 @@ class RemoteService final : public service::LedgerService {
   Result<void> close_account(const AccountId& id) override;
   Result<void> reopen_account(const AccountId& id) override;
   Result<std::string> finish_changes() override;
+  Result<std::vector<book::FileBlock>> read_file_blocks(book::FileBlockKey first,
+                                                        size_t count_max) override;
+  Result<void> write_file_blocks(book::FileBlockKey first, std::string_view bytes) override;
 
   GatewayClient& client() { return client_; }
   AccountDirectory& directory() { return directory_; }
   bool is_sharded() const { return is_sharded_; }
   const std::string& best_level() const { return best_level_; }
   bool reads_all() const { return reads_all_; }
+  bool has_file_commands() const { return has_file_commands_; }
   // Makes lookups fail while a group is down, because its history may show that a row was paid.
   void require_all_groups() { needs_all_groups_ = true; }
   // Returns whether the gateways have begun to serve another book, as after a restore.
@@ -161,6 +165,7 @@ class RemoteService final : public service::LedgerService {
   bool is_sharded_ = false;
   bool is_single_host_ = false;
   bool reads_all_ = false;
+  bool has_file_commands_ = false;
   size_t request_bytes_max_ = 0;
 
   std::unordered_map<std::string, Result<Account>>

@@ -1,8 +1,10 @@
 #include "files/forecast/apply_check.h"
 
 #include "base/error.h"
+#include "book/ids/retry_id.h"
 #include "files/forecast/dry_book.h"
-#include "files/sending/answered_step.h"
+#include "files/plan/id_uses.h"
+#include "files/sending/apply_worker.h"
 #include "service/requests/commit_request.h"
 
 namespace casbook::files {
@@ -12,52 +14,65 @@ namespace {
 // Answers the ids of each step, and passes the steps whose ids are new to the DryBook.
 class Forecaster {
  public:
-  Forecaster(const Plan& plan, DrySource& source, DryBook& dry, const UnpaidSink& sink)
-      : plan_(plan), source_(source), dry_(dry), sink_(sink), ids_(plan.rows) {
+  Forecaster(const Plan& plan, service::LedgerService& book,
+             std::span<const AccountOptions> opening, const StepSink& sink)
+      : plan_(plan),
+        book_(book),
+        source_(open_dry_source(book)),
+        dry_(plan, book, *source_, opening),
+        sink_(sink),
+        ids_(plan.rows) {
     forecast_.to_pay.resize(plan.ledgers.size());
   }
 
-  Result<Forecast> run(RejectsFile& rejects) {
-    for (SpoolReader steps(plan_.steps.file(), 0, plan_.steps.bytes()); !steps.is_at_end();
-         ++place_) {
-      const auto bytes = steps.next();
-      if (!bytes) return bytes.error();
-      step_.decode(*bytes);
-      if (step_.worker == Step::kRejected)
-        count_unpaid({}, rejects);
-      else if (auto counted = count_step(rejects); !counted)
-        return counted.error();
-    }
-    return forecast_;
+  Result<Forecast> run(RejectsFile& rejects, bool only_recalls) {
+    only_recalls_ = only_recalls;
+    if (auto read = source_->read_answers(plan_); !read) return read.error();
+    uint64_t place = 0;
+    const auto read = read_steps(plan_, [&](Step& step) -> Result<void> {
+      std::swap(step_, step);
+      auto paid = step_.is_rejected() ? why_unpaid(step_.rows[0], {}) : count_step();
+      if (!paid && !step_.is_rejected() && !is_about_row(paid.error())) return paid;
+      if (!paid) forecast_.summary.add_unpaid(plan_, step_, paid.error(), rejects);
+      if (sink_) sink_(place++, step_, paid ? nullptr : &paid.error());
+      return {};
+    });
+    if (auto answered = book_.check_answered(); !answered) return answered.error();
+    return read ? Result(forecast_) : read.error();
   }
 
  private:
-  void count_unpaid(const Error& why, RejectsFile& rejects) {
-    forecast_.summary.add_unpaid(plan_, step_, why, rejects);
-    if (sink_) sink_(place_, step_, why_unpaid(step_, step_.rows[0], why));
+  // The book stores the refund of a retried order with the ID of the retry.
+  Result<void> follow_retry(PaymentTerms& terms) {
+    if (terms.kind != PaymentKind::refund) return {};
+    const PaymentId retry = book::make_retry_id(terms.related);
+    const auto uses = find_id_uses(book_, std::array{terms.related, retry});
+    if (!uses) return uses.error();
+    const auto above = ids_.find(key_of(retry));
+    if (!above) return above.error();
+    if ((*uses)[0] == IdUse::refused && ((*uses)[1] == IdUse::taken || *above))
+      terms.related = retry;
+    return {};
   }
 
-  Result<void> count_step(RejectsFile& rejects) {
+  Result<void> count_step() {
     const auto find = [this](const AccountId& id) { return dry_.find_account(id); };
     if (auto made = make_requests(step_, plan_.form.header, plan_.ledgers, requests_); !made)
       return made;
     if (auto resolved = resolve_with(find, plan_.ledgers, requests_); !resolved) return resolved;
-    for (service::NamedRequest& request : requests_) source_.name_absent_accounts(request);
+    for (service::NamedRequest& request : requests_) {
+      source_->name_absent_accounts(request);
+      if (auto followed = follow_retry(request.terms); !followed) return followed;
+    }
     is_duplicate_ = false;
     auto is_new = answer();
     const size_t rows = step_.rows.size();
     forecast_.duplicates += is_duplicate_ ? rows : 0;
-    if (is_conflict(is_new))
-      if (const auto other = make_other_request(step_, requests_)) {
-        requests_[0] = *other;
-        if (auto again = answer(); !is_conflict(again)) is_new = std::move(again);
-      }
     if (!is_new) {
       const Error error =
           service::explain_refusal(requests_[is_new.error().payment.value_or(0)], is_new.error());
       if (!is_about_row(error)) return error;
-      count_unpaid(base::error_of(error.code, describe_refusal(error, requests_)), rejects);
-      return {};
+      return base::error_of(error.code, describe_refusal(error, requests_));
     }
     (*is_new ? forecast_.summary.executed : forecast_.summary.replayed) += rows;
     return {};
@@ -73,7 +88,10 @@ class Forecaster {
   // Returns whether the step is executed now, and not replayed.
   Result<bool> answer() {
     const service::NamedRequest& first = requests_[0];
-    if (!first.has_own_id()) return dry_.void_hold(first.payment.id());
+    if (!first.has_own_id()) {
+      const auto is_new = dry_.void_hold(first.payment.id());
+      return only_recalls_ && is_new && *is_new ? Code::payment_missing : is_new;
+    }
     const service::CommitRequest commit(requests_, requests_.size() > 1);
     const book::Compound& request = commit.compound();
     std::vector<std::optional<book::IdAnswer>> answers;
@@ -87,6 +105,7 @@ class Forecaster {
       if (auto replayed = replay(request, answers); !replayed) return replayed.error();
       return false;
     }
+    if (only_recalls_) return Code::payment_missing;
     const Result<void> executed = dry_.execute(request);
     if (auto kept = keep_answers(request, executed); !kept) return kept.error();
     if (!executed) return executed.error();
@@ -98,7 +117,7 @@ class Forecaster {
     const bool is_single = !request.is_list && book::is_plain(request.terms_of(0));
     auto sound =
         is_single ? book::check_single(request.payments[0]) : book::check_compound(request);
-    return sound ? source_.check_format(request) : sound;
+    return sound ? source_->check_format(request) : sound;
   }
 
   // Returns what the id was answered with, by the book or further up in the file.
@@ -125,13 +144,13 @@ class Forecaster {
                           ? dry_.find_hold(payment.id())
                           : Result(book::HoldCell{});
     if (!hold) return hold.error();
-    return source_.find_answer(request, index, *hold);
+    return source_->find_answer(request, index, *hold);
   }
 
   // Returns the first refusal in order of precedence that the ids keep.
   Result<void> replay(const book::Compound& request,
-                      std::span<const std::optional<book::IdAnswer>> answers) const {
-    Result<void> first = book::check_answered_together(answers, source_.is_placed());
+                      std::span<const std::optional<book::IdAnswer>> answers) {
+    Result<void> first = book::check_answered_together(answers, source_->is_placed());
     if (!first) return first;
     for (size_t p = 0; p < answers.size(); ++p) {
       const Payment& payment = request.payments[p];
@@ -152,7 +171,7 @@ class Forecaster {
                              const book::IdAnswer& answer) const {
     const book::SentPayment sent{request.payments[payment], book::content_of(request, payment),
                                  request.terms_of(payment)};
-    if (answer.position < kLinePosition) return source_.answer_again(sent, answer);
+    if (answer.position < kLinePosition) return source_->answer_again(sent, answer);
     if (answer.content != sent.content)
       return base::error_of(Code::payment_conflict,
                             "differs from the payment with the same ID in line " +
@@ -178,13 +197,14 @@ class Forecaster {
   static constexpr uint64_t kNotKept = UINT64_MAX;  // the row leaves no answer under its id
 
   const Plan& plan_;
-  DrySource& source_;
-  DryBook& dry_;
-  const UnpaidSink& sink_;
+  service::LedgerService& book_;
+  const std::unique_ptr<DrySource> source_;
+  DryBook dry_;
+  const StepSink& sink_;
   SpoolMap ids_;  // {content, code or kNotKept, line}
   Forecast forecast_;
   Step step_;
-  uint64_t place_ = 0;  // of step_ among the steps
+  bool only_recalls_ = false;
   std::vector<service::NamedRequest> requests_;
   bool is_duplicate_ = false;
 };
@@ -193,13 +213,14 @@ class Forecaster {
 
 Result<Forecast> forecast(const Plan& plan, service::LedgerService& book,
                           std::span<const AccountOptions> opening, RejectsFile& rejects,
-                          const UnpaidSink& sink) {
-  const auto source = open_dry_source(book);
-  if (auto read = source->read_answers(plan); !read) return read.error();
-  DryBook dry(plan, book, *source, opening);
-  auto would = Forecaster(plan, *source, dry, sink).run(rejects);
-  if (auto answered = book.check_answered(); !answered) return answered.error();
-  return would;
+                          const StepSink& sink) {
+  return Forecaster(plan, book, opening, sink).run(rejects, false);
+}
+
+Result<void> recall_answers(const Plan& plan, service::LedgerService& book, const StepSink& sink) {
+  RejectsFile unlisted("");
+  const auto read = Forecaster(plan, book, {}, sink).run(unlisted, true);
+  return read ? Result<void>() : read.error();
 }
 
 }  // namespace casbook::files

@@ -17,6 +17,9 @@ struct Forecast {
 // `opening` has the options of new accounts by ledger. If it is empty, no account is opened.
 Result<Forecast> forecast(const Plan& plan, service::LedgerService& book,
                           std::span<const AccountOptions> opening, RejectsFile& rejects,
-                          const UnpaidSink& sink);
+                          const StepSink& sink);
+
+// Passes on the answer that the book already has for each step, or else payment_missing.
+Result<void> recall_answers(const Plan& plan, service::LedgerService& book, const StepSink& sink);
 
 }  // namespace casbook::files

@@ -4,11 +4,9 @@
 
 #include "book/pay/refunds.h"
 #include "files/formats/spool.h"
+#include "files/plan/apply_step.h"
 
 namespace casbook::files {
-
-// Returns the key of an id, the same for all its forms.
-inline std::string key_of(const PaymentId& id) { return id.value.canonical().text(); }
 
 // Errors of all calls: io_error.
 class DryPayments {

@@ -1,5 +1,6 @@
 #include "files/forecast/dry_source.h"
 
+#include "api/retry_search.h"
 #include "files/forecast/dry_payments.h"
 #include "files/plan/id_uses.h"
 
@@ -26,7 +27,7 @@ Result<void> DrySource::read_answers(const Plan& plan) {
   std::vector<PaymentId> ids;
   auto read = read_steps(plan, [&](const Step& step) {
     for (const PlannedRow& row : step.rows)
-      if (step.worker != Step::kRejected)
+      if (!step.is_rejected())
         ids.push_back(*PaymentId::parse(row.text(plan.form.header).payment_id));
     return ids.size() < kIdsInQuery ? Result<void>() : keep_answers(std::exchange(ids, {}));
   });
@@ -70,7 +71,7 @@ Result<std::deque<PaymentId>> DrySource::list_due_holds(uint32_t account) {
 }
 
 Result<PaymentInfo> DrySource::find_original(const Refund& refund) {
-  const auto found = book_.find_payment({refund.of});
+  const auto found = api::find_order(book_, {refund.of});
   if (!found) return found.error();
   if (auto refundable = book::check_refundable(found->payment); !refundable)
     return refundable.error();

@@ -42,7 +42,7 @@ class LocalDrySource final : public DrySource {
   Result<PaymentInfo> find_original(const Refund& refund) override {
     const auto found = DrySource::find_original(refund);
     if (!found) return found.error();
-    return book::find_original(core_->store, core_->tables, core_->ids, {refund.of, {}, *found});
+    return book::find_original(core_->store, core_->tables, core_->ids, {found->id, {}, *found});
   }
 
   Result<std::optional<book::IdAnswer>> find_answer(const book::Compound& request, size_t index,

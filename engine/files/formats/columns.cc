@@ -281,4 +281,22 @@ std::string describe_columns() {
   return lines;
 }
 
+std::string_view FileHeader::find_cell(std::string_view heading,
+                                       std::span<const std::string> fields) const {
+  const auto strip = [](std::string_view name) { return name.substr(0, name.find(kNotRead)); };
+  for (size_t i = 0; i < std::min(fields.size(), columns.size()); ++i)
+    if (strip(columns[i].name) == strip(heading)) return fields[i];
+  return {};
+}
+
+std::string name_of_part(OrderPart part) {
+  const auto known = std::ranges::find(kKnownColumns, part, &KnownColumn::part);
+  return known == kKnownColumns.end() ? "" : known->name;
+}
+
+OrderPart find_part(std::string_view name) {
+  const auto known = std::ranges::find(kKnownColumns, name, &KnownColumn::name);
+  return known == kKnownColumns.end() ? nullptr : known->part;
+}
+
 }  // namespace casbook::files

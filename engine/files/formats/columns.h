@@ -14,12 +14,25 @@ constexpr std::string_view kRejectColumns[] = {"line", "payment_id", "reason", "
 constexpr std::string_view kNotRead = " (not read)";
 // The column in which a pain.001 and its rejects have the user data: pain.h.
 constexpr std::string_view kTransferKeyColumn = "transfer_key";
+// The column by which a row of such a rejects file names its order, even after it is edited.
+constexpr std::string_view kOrderKeyColumn = "order_key";
 // The column in which the rows of --batch and their rejects have its name: files/plan/batch_ids.h.
 constexpr std::string_view kBatchColumn = "batch_of_generated_id";
+
+// These convert between a part and the standard name of its column, which is "" for null.
+std::string name_of_part(OrderPart part);
+OrderPart find_part(std::string_view name);
 
 struct FileColumn {
   std::string name;          // under which it is read the same way without --column
   OrderPart part = nullptr;  // null: not read
+
+  template <class Self>
+  static void members(auto& io, Self& of) {
+    std::string standard = name_of_part(of.part);
+    io(of.name, standard);
+    if constexpr (!std::is_const_v<Self>) of.part = find_part(standard);
+  }
 };
 
 struct FileHeader {
@@ -47,6 +60,10 @@ struct FileHeader {
   // Returns the number of columns without those at the end that have no name.
   size_t count_named() const;
   OrderText text_of(std::span<const std::string> fields) const;
+  // Returns the field under this heading, whether or not it is read, or "".
+  std::string_view find_cell(std::string_view heading, std::span<const std::string> fields) const;
+
+  static void members(auto& io, auto& of) { io(of.columns, of.is_of_rejects, of.is_escaped); }
 };
 
 // `chosen` has the values of --column. Errors: bad_argument for a missing or ambiguous column.

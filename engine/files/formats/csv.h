@@ -12,7 +12,16 @@ namespace casbook::files {
 // The content under which another release may have paid a transfer of a pain.001: remittance.h.
 struct OtherForm {
   std::string reference;
-  uint64_t key_word = 0;  // the second word of the transfer key
+  std::string key;
+  static void members(auto& io, auto& of) { io(of.reference, of.key); }
+};
+
+// The MsgId, PmtInfId, InstrId and EndToEndId of a transfer. They are empty in a table.
+struct TransferNames {
+  std::string message, batch, instruction, end_to_end;
+  static void members(auto& io, auto& of) {
+    io(of.message, of.batch, of.instruction, of.end_to_end);
+  }
 };
 
 struct CsvRecord {
@@ -24,6 +33,7 @@ struct CsvRecord {
   bool is_last_field_quoted = false;
   std::vector<size_t> stray_quotes{};  // the fields that have a quote and are not quoted
   std::optional<OtherForm> other_form{};
+  TransferNames names{};
 
   bool is_blank() const;
 };

@@ -112,4 +112,11 @@ bool is_state_heading(std::string_view heading) {
          simple.ends_with("status");
 }
 
+bool mentions_bank_code(std::string_view heading) {
+  const std::string simple = simplify_heading(heading);
+  return simple.ends_with("bank") || std::ranges::any_of(kBankWords, [&](std::string_view word) {
+           return simple.find(word) != simple.npos;
+         });
+}
+
 }  // namespace casbook::files

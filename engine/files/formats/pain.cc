@@ -12,6 +12,7 @@
 #include "files/formats/currency_signs.h"
 #include "files/formats/foreign.h"
 #include "files/formats/remittance.h"
+#include "service/history/file_payment_ids.h"
 #include "support/amount_text.h"
 
 namespace casbook::files {
@@ -78,17 +79,11 @@ std::optional<Remittance::Part> find_remittance_part(std::string_view path) {
   return {};
 }
 
-uint64_t second_word_of(std::string_view key) {
-  uint64_t word = 0;
-  std::from_chars(key.data() + key.find('_') + 1, key.data() + key.size(), word);
-  return word;
-}
 
 class PainReader {
  public:
-  PainReader(InputFile& input, const FileOptions& options, FileForm& form, const RowSink& sink)
+  PainReader(InputFile& input, FileForm& form, const RowSink& sink)
       : input_(input),
-        options_(options),
         form_(form),
         sink_(sink),
         foreign_(explain_foreign_xml(input.text())),
@@ -264,9 +259,12 @@ class PainReader {
       return fail("InstdAmt: expected a decimal point, not a comma");
     if (auto filled = fill_reference_and_key(own, row); !filled) return stop(filled.error());
     check_currencies(row);
-    if (options_.keeps_transfer_names)
-      for (const std::string* name : {&transfer_.instruction_id, &transfer_.end_to_end_id})
-        if (auto kept = form_.transfer_names.add(*name); !kept) return stop(kept.error());
+    uint64_t hash = 0;
+    for (size_t i = 1; i < row.fields.size(); ++i)
+      if (i != kEndToEndField)
+        hash = base::hash_bytes(row.fields[i].data(), row.fields[i].size(), hash);
+    row.fields.push_back("k" + std::to_string(hash));  // A spreadsheet would round a plain number.
+    row.names = {message_.id, batch_.id, transfer_.instruction_id, transfer_.end_to_end_id};
     if (auto taken = sink_(row); !taken) stop(taken.error());
   }
 
@@ -289,7 +287,7 @@ class PainReader {
     const StoredReference reference = remittance.make_reference(end_to_end_id);
     losses_.add(transfer_.line, reference);
     if (reference.text == older) return {};
-    row.other_form = {older, second_word_of(*key)};
+    row.other_form = {older, *key};
     row.fields[kReferenceField] = reference.text;
     if (!remittance.is_structured()) return {};
     // Transfers that differ only in an invoice number are not identical, and may be reordered.
@@ -345,12 +343,11 @@ class PainReader {
            format_sum(part.sum, kPainScale));
   }
 
-  static constexpr size_t kAmountField = 3, kReferenceField = 5;
+  static constexpr size_t kAmountField = 3, kReferenceField = 5, kEndToEndField = 7;
   static constexpr std::string_view kTransfer = "/M/PmtInf/CdtTrfTxInf";
   static constexpr std::string_view kDebtorAgent = "/M/PmtInf/DbtrAgt", kCreditorAgent = "/CdtrAgt";
 
   InputFile& input_;
-  const FileOptions& options_;
   FileForm& form_;
   const RowSink& sink_;
   const std::string foreign_;
@@ -383,19 +380,11 @@ std::string make_transfer_id(const PainBatch& batch, uint64_t number) {
       .text();
 }
 
-std::optional<std::string_view> message_of_transfer_id(std::string_view id) {
-  if (std::ranges::count(id, '/') != 2 || id.ends_with('/') ||
-      id.find_last_not_of("0123456789") != id.rfind('/'))
-    return {};
-  return id.substr(0, id.find('/'));
-}
-
-bool may_be_hashed_transfer_id(const PaymentId& id) {
-  return id.value.kind() == ExternalId::Kind::uuid && (id.value.words()[1] & 0xf000) == 0x8000;
-}
-
-uint64_t tag_of_message(std::string_view message_id) {
-  return base::hash_bytes(message_id.data(), message_id.size());
+bool has_chosen_id(const FileHeader& header, std::span<const std::string> fields) {
+  for (size_t i = 0; i < std::min(fields.size(), header.columns.size()); ++i)
+    if (!header.columns[i].part && header.columns[i].name.starts_with("payment_id"))
+      return fields[i] != header.text_of(fields).payment_id;
+  return false;
 }
 
 Result<std::string> TransferKeys::take(std::string_view message_id, std::string_view end_to_end_id,
@@ -410,7 +399,7 @@ Result<std::string> TransferKeys::take(std::string_view message_id, std::string_
   const uint64_t count = before->value_or(SpoolMap::Value{})[0];
   if (auto put = counts_.put(whole, {count + 1}); !put) return put.error();
   // The second word is never 0, or the first would be read as a time.
-  return std::to_string(tag_of_message(message_id)) + "_" +
+  return std::to_string(service::tag_of_file(message_id)) + "_" +
          std::to_string(base::hash_bytes(own.data(), own.size(), count) | 1);
 }
 
@@ -435,7 +424,8 @@ Result<void> add_key_fields(const FileHeader& header, TransferKeys& keys, CsvRec
   const OrderText text = header.text_of(row.fields);
   const std::string_view own = row.fields.back();
   Result<std::string> key = std::string();
-  if (const auto message_id = message_of_transfer_id(text.payment_id))
+  const auto id = PaymentId::parse(text.payment_id);
+  if (const auto message_id = id ? service::find_file_in_id(*id) : std::nullopt)
     key = keys.take(*message_id, own == text.payment_id ? "" : own, text);
   if (!key) return key.error();
   row.fields.insert(row.fields.end(), {"", "", *key});
@@ -454,7 +444,7 @@ void add_other_form(const FileHeader& header, CsvRecord& row) {
     return;
   Remittance remittance;
   remittance.add(Remittance::Part::text, std::string(text.reference));
-  row.other_form = {remittance.make_reference(own).text, second_word_of(text.user_data)};
+  row.other_form = {remittance.make_reference(own).text, std::string(text.user_data)};
 }
 
 Result<void> read_pain(InputFile& input, const FileOptions& options, FileForm& form,
@@ -475,9 +465,9 @@ Result<void> read_pain(InputFile& input, const FileOptions& options, FileForm& f
   // A payment has room for a time or for a key.
   if (header->has(&OrderText::time) && header->has_transfer_keys())
     header->columns.back() = {header->columns.back().name.append(kNotRead)};
+  header->columns.push_back({std::string(kOrderKeyColumn)});
   form.header = std::move(*header), form.decimal_mark = '.', form.separator = 0;
-  if (auto read = PainReader(input, options, form, sink).read(); !read) return read;
-  return options.keeps_transfer_names ? form.transfer_names.flush() : Result<void>();
+  return PainReader(input, form, sink).read();
 }
 
 }  // namespace casbook::files

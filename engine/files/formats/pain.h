@@ -6,7 +6,7 @@
 //
 // The transfer key is the payment's user data. Its first word is a hash of MsgId. Its second is a
 // hash of EndToEndId, the execution date and the number of identical transfers before this one. It
-// tells transfers apart without their positions: see files/matching/pain_matching.h.
+// tells transfers apart without their positions: see files/runs/order_matching.h.
 //
 // Neither the ids nor the keys may ever change: books have stored them.
 #pragma once
@@ -19,11 +19,8 @@ namespace casbook::files {
 
 // `number` counts from 1.
 std::string make_transfer_id(const PainBatch& batch, uint64_t number);
-// Returns the MsgId of an id of the form MsgId/PmtInfId/N, and nothing for any other id.
-std::optional<std::string_view> message_of_transfer_id(std::string_view id);
-bool may_be_hashed_transfer_id(const PaymentId& id);
-// Returns the first word of the message's transfer keys.
-uint64_t tag_of_message(std::string_view message_id);
+// Returns whether --column has replaced that ID. Such a transfer is paid without its key.
+bool has_chosen_id(const FileHeader& header, std::span<const std::string> fields);
 
 // Makes the transfer keys of one file.
 class TransferKeys {

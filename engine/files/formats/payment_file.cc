@@ -3,9 +3,11 @@
 #include <algorithm>
 
 #include "base/error.h"
+#include "base/quote.h"
 #include "base/visible_text.h"
 #include "files/formats/currency_signs.h"
 #include "files/formats/foreign.h"
+#include "files/formats/headings.h"
 #include "files/formats/pain.h"
 #include "files/formats/supplied_columns.h"
 #include "support/csv_cell.h"
@@ -24,7 +26,7 @@ constexpr const char* kExpectedHeader =
 class TableReader {
  public:
   TableReader(InputFile& input, const FileOptions& options, FileForm& form)
-      : input_(input), form_(form), supplied_(options) {}
+      : input_(input), options_(options), form_(form), supplied_(options) {}
 
   Result<void> read(const RowSink& sink) {
     if (auto found = read_header(); !found) return found;
@@ -139,6 +141,40 @@ class TableReader {
     return best;
   }
 
+  // Takes the header from --header, and the separator that gives the first row as many fields.
+  Result<Candidate> take_given_header(std::string_view head) {
+    header_ = split_line(options_.header, ',');
+    header_.has_line_end = true;
+    for (size_t i = 0; i < header_.fields.size(); ++i)
+      if (trim_blanks(header_.fields[i]).empty())
+        header_.fields[i] = "column " + std::to_string(i + 1);
+    CsvRecord first;
+    for (const char separator : std::string_view(";\t|,")) {
+      dialect_.separator = separator;
+      read_record(head, dialect_, first);
+      if (first.fields.size() == header_.fields.size()) return Candidate{kNeededColumns};
+    }
+    return base::bad_argument("--header: it names " + std::to_string(header_.fields.size()) +
+                              " columns, but line 1 has another number of fields");
+  }
+
+  // A rejects file keeps the mark, and so needs no option.
+  Result<FileHeader> make_header() {
+    std::vector<std::string> headings = header_.fields;
+    for (const std::string& ignored : options_.ignored_columns) {
+      bool is_found = begins_as_rejects(headings);
+      for (size_t i = is_found ? std::size(kRejectColumns) : 0; i < headings.size(); ++i) {
+        if (simplify_heading(header_.fields[i]) != simplify_heading(ignored)) continue;
+        headings[i] = header_.fields[i] + std::string(kNotRead);
+        is_found = true;
+      }
+      if (!is_found)
+        return base::bad_argument("--ignore-column: the file has no column " +
+                                  base::quoted(ignored));
+    }
+    return supplied_.make_header(headings);
+  }
+
   // A spreadsheet that was sorted with its header has payments above it.
   Result<void> skip_titles(std::string_view titles) {
     CsvRecord record;
@@ -163,15 +199,21 @@ class TableReader {
       return base::bad_argument(std::string("header: the file is empty, but ") + kExpectedHeader);
     const size_t after_break = head.find_first_not_of('\r', head.find_first_of("\r\n"));
     if (after_break != head.npos && head[after_break] != '\n') dialect_.line_end = '\r';
-    const Candidate found = find_header(head);
+    Candidate found = find_header(head);
+    if (!options_.header.empty() && !begins_as_rejects(header_.fields)) {
+      const auto given = take_given_header(head);
+      if (!given) return given.error();
+      found = *given;
+    }
     if (found.columns < supplied_.count_unsupplied())
       if (const std::string what = explain_foreign_file(input_.text()); !what.empty())
         return base::bad_argument("FILE: " + what);
     if (found.columns == 0)
-      return base::bad_argument(
-          std::string("header: the first 50 lines have no header, but ") + kExpectedHeader +
-          ". If they have other headings, pass --column COLUMN=HEADING for each");
-    auto header = supplied_.make_header(header_.fields);
+      return base::bad_argument(std::string("header: the first 50 lines have no header, but ") +
+                                kExpectedHeader +
+                                ". If they have other headings, pass --column COLUMN=HEADING for "
+                                "each. If the file has none, pass --header");
+    auto header = make_header();
     if (!header)
       return base::bad_argument(
           header.error().detail +
@@ -187,6 +229,7 @@ class TableReader {
   }
 
   InputFile& input_;
+  const FileOptions& options_;
   FileForm& form_;
   SuppliedColumns supplied_;
   CsvDialect dialect_;
@@ -205,9 +248,11 @@ Result<void> read_payment_file(const std::string& path, FileOptions options, Fil
   if (!input) return input.error();
   const size_t first = input->text().find_first_not_of(" \t\r\n");
   if (first != std::string::npos && input->text()[first] == '<') {
-    if (!options.debit_account.empty() || !options.ledger.empty() || !options.batch.empty())
+    if (!options.debit_account.empty() || !options.ledger.empty() || !options.batch.empty() ||
+        !options.header.empty() || !options.ignored_columns.empty())
       return base::bad_argument(
-          "--debit, --ledger and --batch work only with a table, but FILE is XML");
+          "--debit, --ledger, --batch, --header and --ignore-column work only with a table, but "
+          "FILE is XML");
     input->take(first);
     return read_pain(*input, options, form, sink);
   }

@@ -17,7 +17,8 @@ struct FileOptions {
   std::string bank_codes;  // "use" or "ignore"
   std::vector<std::string> payable_statuses;
   std::string debit_account, ledger, batch;  // for a table that lacks them: supplied_columns.h
-  bool keeps_transfer_names = false;         // in FileForm
+  std::string header;                        // names the columns of a table that has no header
+  std::vector<std::string> ignored_columns;
 };
 
 // A PmtInf element of a pain.001 that has transfers.
@@ -34,7 +35,6 @@ struct FileForm {
   std::string first_decoded;                 // that field
   std::vector<PainBatch> batches;            // of a pain.001, in the order of its rows
   std::string message_version = "pain.001";  // from its namespace, such as pain.001.001.09
-  Spool transfer_names;  // if wanted, two items for each transfer: InstrId and EndToEndId
   std::vector<std::string> warnings;  // a few, for stderr
   std::string objection;              // the first reason not to begin this file: see objection.h
 };

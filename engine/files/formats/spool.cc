@@ -96,11 +96,15 @@ Result<std::string_view> SpoolReader::next() {
 }
 
 Result<SpoolMap::Place> SpoolMap::locate(std::string_view key) {
-  constexpr uint64_t kSlotsMin = 16 << 10;
+  constexpr uint64_t kSlotsMin = 8 << 10;
+  constexpr uint64_t kSlotsInMemoryMax = 512 << 10;
   if (tables_.empty() || tables_.back().used * 2 > tables_.back().slots) {
-    Table next{.slots = tables_.empty() ? std::max(kSlotsMin, 2 * expected_)
-                                        : 16 * tables_.back().slots};
-    if (auto opened = next.file.open(next.slots == kSlotsMin); !opened) return opened.error();
+    Table next{.slots =
+                   tables_.empty() ? std::max(kSlotsMin, 2 * expected_) : 8 * tables_.back().slots};
+    if (next.slots <= kSlotsInMemoryMax)
+      next.memory.resize(next.slots);
+    else if (auto opened = next.file.open(false); !opened)
+      return opened.error();
     tables_.push_back(std::move(next));
   }
   const XXH128_hash_t hash = XXH3_128bits(key.data(), key.size());
@@ -110,9 +114,12 @@ Result<SpoolMap::Place> SpoolMap::locate(std::string_view key) {
     // The loop ends because a table always has free slots.
     for (index = base::reduce(wanted.low, table.slots);; index = (index + 1) % table.slots) {
       Slot slot;
-      const auto read =
-          table.file.read(index * sizeof slot, std::as_writable_bytes(std::span(&slot, 1)));
-      if (!read) return read.error();
+      if (!table.memory.empty())
+        slot = table.memory[index];
+      else if (auto read = table.file.read(index * sizeof slot,
+                                           std::as_writable_bytes(std::span(&slot, 1)));
+               !read)
+        return read.error();
       if (slot.low == wanted.low && slot.high == wanted.high)
         return Place{&table, index, slot, true};
       if (slot.high == 0) break;
@@ -132,6 +139,10 @@ Result<void> SpoolMap::put(std::string_view key, const Value& value) {
   if (!place) return place.error();
   place->table->used += !place->is_found;
   place->slot.value = value;
+  if (!place->table->memory.empty()) {
+    place->table->memory[place->index] = place->slot;
+    return {};
+  }
   return place->table->file.write(place->index * sizeof(Slot),
                                   std::as_bytes(std::span(&place->slot, 1)));
 }

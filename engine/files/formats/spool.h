@@ -78,8 +78,9 @@ class SpoolMap {
     uint64_t low = 0, high = 0;  // high 0: free
     Value value{};
   };
-  // Uses open addressing. When a table is half full, another of 16 times its size is added.
+  // Uses open addressing. When a table is half full, another of 8 times its size is added.
   struct Table {
+    std::vector<Slot> memory{};  // in place of the file, for a small table
     ScratchFile file;
     uint64_t slots = 0, used = 0;
   };

@@ -19,7 +19,7 @@ Result<bool> has_paid_row(const Plan& plan, service::LedgerService& book) {
     return {};
   };
   auto read = read_steps(plan, [&](const Step& step) {
-    if (!has_found && step.worker != Step::kRejected)
+    if (!has_found && !step.is_rejected())
       ids.push_back(*PaymentId::parse(step.rows[0].text(plan.form.header).payment_id));
     return ids.size() < kIdsInQuery ? Result<void>() : look_up();
   });

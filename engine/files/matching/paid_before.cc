@@ -4,8 +4,8 @@
 
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/ids/retry_id.h"
 #include "files/plan/account_names.h"
-#include "files/plan/retry_ids.h"
 #include "support/notices.h"
 #include "support/time_text.h"
 
@@ -58,25 +58,20 @@ class PaidBeforeCheck {
   PaidBeforeCheck(Plan& plan, service::PaidHistory& history, service::Names names)
       : plan_(plan), history_(history), names_(std::move(names)) {}
 
-  Result<void> run(PaidBefore policy) {
+  Result<void> run(uint64_t from_lsn) {
+    from_lsn_ = from_lsn;
     if (auto read = read_steps(plan_, [this](const Step& step) { return collect(step); }); !read)
       return read;
     if (auto searched = search(); !searched || !has_found_) return searched;
     if (auto marked = rewrite_steps(plan_, [this](Step& step) { reject_if_paid(step); }); !marked)
       return marked;
-    if (!failure_ || policy == PaidBefore::skip || paid_rows_ == 0) return failure_;
-    return base::bad_argument(
-        first_paid_ + ". The history shows " + std::to_string(paid_rows_) + " of the " +
-        std::to_string(plan_.rows) +
-        " rows as paid, and the book would pay them a second time. This run paid nothing. Pass "
-        "--paid-before skip to pay only the other rows, or --paid-before pay to pay all of them");
+    return failure_;
   }
 
  private:
   // Returns the requests of a step that the book might execute although it has done so before.
   std::span<service::NamedRequest> list_forgotten(const Step& step) {
-    if (step.worker == Step::kRejected ||
-        !make_requests(step, plan_.form.header, plan_.ledgers, requests_))
+    if (step.is_rejected() || !make_requests(step, plan_.form.header, plan_.ledgers, requests_))
       return {};
     std::erase_if(requests_, [this](const service::NamedRequest& request) {
       return !request.has_own_id() || !history_.may_be_forgotten(request.payment.id());
@@ -86,19 +81,24 @@ class PaidBeforeCheck {
 
   // Returns the IDs under which the book may have paid the request.
   std::span<const PaymentId> list_ids(const service::NamedRequest& request) {
-    ids_ = {request.payment.id(), make_retry_id(request.payment.id())};
+    ids_ = {request.payment.id(), book::make_retry_id(request.payment.id())};
     return std::span(ids_).first(request.terms.kind == PaymentKind::payment ? 2 : 1);
   }
 
   Result<void> collect(const Step& step) {
     bool has_space = true;
-    for (const service::NamedRequest& request : list_forgotten(step))
-      for (const PaymentId& id : list_ids(request)) has_space &= history_.add(id);
+    for (const PlannedRow& row : step.rows) {
+      const auto id = PaymentId::parse(row.own_id(plan_.form.header));
+      if (step.is_rejected() || !history_.may_be_forgotten(*id)) continue;
+      has_space &= history_.add(*id);
+      has_space &= history_.add(book::make_retry_id(*id));
+    }
     return has_space ? Result<void>() : search();
   }
 
   Result<void> search() {
     auto read = history_.search([this](const PaymentInfo& paid) {
+      if (paid.position.lsn() < from_lsn_) return true;
       has_found_ = true;
       failure_ = paid_.put(describe_movement(paid, names_),
                            {paid.position.value, static_cast<uint64_t>(paid.time_ms)});
@@ -111,7 +111,7 @@ class PaidBeforeCheck {
                          "the archive on this host has a gap, which casbook journal verify shows");
     // To refuse a book without an archive would refuse every new file.
     if (read && *read == service::PaidHistory::Coverage::partial &&
-        !std::exchange(has_warned_, true))
+        !std::exchange(plan_.lacks_history, true))
       notify_user(
           "warning: the book has no archive and has forgotten old payments, so a row that was paid "
           "before the window would be paid again");
@@ -137,9 +137,11 @@ class PaidBeforeCheck {
         if (paid && !*paid && is_message()) expect_unused(id, step);
         if (!paid || !*paid) continue;
         const auto [position, time_ms, unused] = **paid;
-        return reject(step, "payment " + base::quoted(id.value.text()) + " was paid at " +
-                                format_time(static_cast<int64_t>(time_ms)) + " (position " +
-                                std::to_string(position) + "), and its ID has left the window");
+        if (id != payment.id()) step.rows[0].retry_id = id.value.text();
+        return note_paid_before(plan_, step,
+                                "payment " + base::quoted(id.value.text()) + " was paid at " +
+                                    format_time(static_cast<int64_t>(time_ms)) + " (position " +
+                                    std::to_string(position) + ")");
       }
     }
   }
@@ -159,33 +161,42 @@ class PaidBeforeCheck {
         "into a message with a new MsgId, or pass --paid-before pay to pay all of them");
   }
 
-  void reject(Step& step, const std::string& why) {
-    if (paid_rows_ == 0) first_paid_ = "line " + std::to_string(step.rows[0].line) + ": " + why;
-    paid_rows_ += step.rows.size();
-    step.reject(base::error_of(Code::payment_too_old, why));
-  }
 
   Plan& plan_;
   service::PaidHistory& history_;
   service::Names names_;
-  bool has_warned_ = false;
+  uint64_t from_lsn_ = 0;
   std::vector<service::NamedRequest> requests_;
   std::array<PaymentId, 2> ids_;
   SpoolMap paid_;  // from describe_movement() to position and time
   bool has_found_ = false;
   Result<void> failure_;
-  uint64_t paid_rows_ = 0;
-  std::string first_paid_;
 };
 
 }  // namespace
 
 bool is_paid_before(const Step& step) { return step.rows[0].reject == Code::payment_too_old; }
 
-Result<void> check_paid_before(Plan& plan, service::LedgerService& book, PaidBefore policy) {
-  if (policy == PaidBefore::pay) return {};
+void note_paid_before(Plan& plan, Step& step, const std::string& payment) {
+  const std::string why = payment + ", and its ID has left the window";
+  if (plan.rows_paid_before == 0)
+    plan.first_paid_before = "line " + std::to_string(step.rows[0].line) + ": " + why;
+  plan.rows_paid_before += step.rows.size();
+  step.reject(base::error_of(Code::payment_too_old, why));
+}
+
+Result<void> expect_none_paid_before(const Plan& plan) {
+  if (plan.rows_paid_before == 0) return {};
+  return base::bad_argument(
+      plan.first_paid_before + ". The history shows " + std::to_string(plan.rows_paid_before) +
+      " of the " + std::to_string(plan.rows) +
+      " rows as paid, and the book would pay them a second time. This run paid nothing. Pass "
+      "--paid-before skip to pay only the other rows, or --paid-before pay to pay all of them");
+}
+
+Result<void> reject_paid_before(Plan& plan, service::LedgerService& book, uint64_t from_lsn) {
   const auto history = book.open_paid_history();
-  return history ? PaidBeforeCheck(plan, *history, book.names()).run(policy) : Result<void>();
+  return history ? PaidBeforeCheck(plan, *history, book.names()).run(from_lsn) : Result<void>();
 }
 
 }  // namespace casbook::files

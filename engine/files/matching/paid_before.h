@@ -6,13 +6,17 @@
 
 namespace casbook::files {
 
-enum class PaidBefore { refuse, skip, pay };
-
 // Looks for executed payments that have the ID or the retry ID and the postings of a step, and
-// whose IDs have left the window. With `skip`, such steps become rejects. If the history cannot be
-// opened, the plan gets a warning. Errors: bad_argument with `refuse`; damaged; those of the disk.
-Result<void> check_paid_before(Plan& plan, service::LedgerService& book, PaidBefore policy);
-// Returns whether that check has rejected the step.
+// whose IDs have left the window. Errors: bad_argument for a changed message; those of the history.
+Result<void> reject_paid_before(Plan& plan, service::LedgerService& book, uint64_t from_lsn = 0);
+
+// Rejects one such step, and counts it.
+void note_paid_before(Plan& plan, Step& step, const std::string& payment);
+
+// Returns bad_argument if the plan has such a step.
+Result<void> expect_none_paid_before(const Plan& plan);
+
+// Returns whether the step is one of these.
 bool is_paid_before(const Step& step);
 
 }  // namespace casbook::files

@@ -10,6 +10,8 @@
 #include "files/plan/apply_rows.h"
 #include "files/plan/changed_ids.h"
 #include "files/plan/totals_rows.h"
+#include "files/plan/unread_columns.h"
+#include "files/formats/headings.h"
 
 namespace casbook::files {
 
@@ -28,7 +30,11 @@ class Planner {
         totals_rows_(plan, book) {}
 
   Result<void> take(const CsvRecord& record) {
-    if (plan_.rows == 0) has_steps_ = header_.has_steps();
+    show_progress("reading", plan_.rows, 0);
+    if (!unread_columns_) {
+      has_steps_ = header_.has_steps();
+      unread_columns_.emplace(plan_, options_, judge_.due_rows(), book_);
+    }
     const auto is_total = has_steps_ ? Result(false) : totals_rows_.take(record);
     if (is_total && *is_total) return {};
     ++plan_.rows;
@@ -37,6 +43,7 @@ class Planner {
       if (auto begun = find_step(record, !fields); !begun) return begun;
     PlannedRow& row = step_.rows.emplace_back(PlannedRow{record.line, record.fields});
     row.other_form = record.other_form;
+    row.names = record.names;
     judge_.settle_amount(row);
     if (fields) {
       judge_.take_stored_readings(row);
@@ -68,10 +75,12 @@ class Planner {
     if (auto put = put_step(); !put) return put;
     if (auto answered = book_.check_answered(); !answered) return answered;
     for (const std::string& warning : plan_.form.warnings) plan_.warnings.push_back(warning);
-    for (const PainBatch& batch : plan_.form.batches)
-      plan_.message_tags.insert(tag_of_message(batch.message_id));
-    if (has_batch_ids(header_) && !header_.is_of_rejects)
-      plan_.message_tags.insert(tag_of_batch(options_.file.batch));
+    if (unread_columns_)
+      if (auto harmless = unread_columns_->check(); !harmless) return harmless;
+    // Deleted rows leave gaps. Any other heading says that the numbers are meant as IDs.
+    plan_.has_numbered_rows = greatest_id_ != UINT64_MAX && greatest_id_ - least_id_ <= 2 * plan_.rows + 10 && header_.has(&OrderText::payment_id) &&
+        simplify_heading(header_.columns[header_.find(&OrderText::payment_id)].name) == "id";
+    plan_.is_numbered_from_one = plan_.has_numbered_rows && least_id_ <= 10;
     if (auto unchanged = changed_ids_.check(); !unchanged) return unchanged;
     if (is_book_full_ && options_.opens_accounts)
       return base::error_of(Code::book_full,
@@ -149,11 +158,11 @@ class Planner {
   }
 
   void note(const service::NamedRequest& order, const PlannedRow& row) {
-    if (header_.is_of_rejects && header_.has_transfer_keys() && order.payment.user_data()[1] != 0)
-      plan_.message_tags.insert(order.payment.user_data()[0]);
-    step_.worker = has_steps_ ? 0
-                              : static_cast<uint32_t>(base::reduce(HashOfId()(order.postings[0].account.value),
-                                                                   plan_.shares.size()));
+    plan_.has_due_days |= !row.due_days.empty();
+    unread_columns_->add(row, order);
+    const uint64_t number = parse_integer<uint64_t>(trim_blanks(row.own_id(header_))).value_or(UINT64_MAX);
+    least_id_ = std::min(least_id_, number);
+    greatest_id_ = std::max(greatest_id_, number);
     if (!options_.ids_as_written) changed_ids_.add(row.line, order);
     if (!options_.opens_accounts && !options_.only_checks) return;
     for (const service::NamedPosting& posting : order.postings) named_.push_back({posting.account, row.ledger});
@@ -189,11 +198,9 @@ class Planner {
       if (!made) fault_ = made.error();
     }
     if (fault_) {
-      step_.worker = Step::kRejected;
       for (PlannedRow& row : step_.rows)
         if (row.reject == Code{}) row.reject = fault_->code, row.detail = fault_->detail;
     } else {
-      plan_.shares[step_.worker] += step_.rows.size();
       note_new_accounts();
     }
     step_.encode(bytes_);
@@ -210,6 +217,9 @@ class Planner {
   AccountNames account_names_;
   ChangedIds changed_ids_;
   TotalsRows totals_rows_;
+  std::optional<UnreadColumns> unread_columns_;
+  uint64_t least_id_ = UINT64_MAX;
+  uint64_t greatest_id_ = 0;
   SpoolMap lists_, exported_ids_;
   bool has_steps_ = false, is_book_full_ = false;
   std::optional<uint64_t> room_;  // for accounts
@@ -248,7 +258,6 @@ Result<Plan> make_plan(const std::string& path, const PlanOptions& options, serv
   Plan plan;
   plan.ledgers = book.ledgers();
   plan.in_ledger.resize(plan.ledgers.size());
-  plan.shares.resize(options.workers);
   Planner planner(plan, options, book);
   const auto read = read_payment_file(
       path, options.file, plan.form, [&](const CsvRecord& record) { return planner.take(record); });
@@ -262,6 +271,7 @@ Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&
   for (SpoolReader steps(plan.steps.file(), 0, plan.steps.bytes()); !steps.is_at_end();) {
     const auto bytes = steps.next();
     if (!bytes) return bytes.error();
+    show_progress("checking", steps.offset(), plan.steps.bytes());
     step.decode(*bytes);
     if (auto visited = visit(step); !visited) return visited;
   }
@@ -271,10 +281,8 @@ Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&
 Result<void> rewrite_steps(Plan& plan, const std::function<void(Step&)>& change) {
   Spool changed;
   std::string bytes;
-  std::ranges::fill(plan.shares, 0);
   auto read = read_steps(plan, [&](Step& step) {
     change(step);
-    if (step.worker != Step::kRejected) plan.shares[step.worker] += step.rows.size();
     step.encode(bytes);
     return changed.add(bytes);
   });

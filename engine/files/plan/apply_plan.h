@@ -1,4 +1,4 @@
-// What `apply` is to do: the rows of the file as steps, and who sends which.
+// What `apply` is to do: the rows of the file as steps.
 #pragma once
 
 #include <unordered_map>
@@ -34,7 +34,7 @@ struct DoubtfulEnd {
   bool is_short_id = false;  // it is an ID that looks like a shortened form of the one above
 };
 
-// Made before the workers are forked, and only read from then on. What grows with the file is in
+// Made before the worker is forked, and only read from then on. What grows with the file is in
 // the spool; the new accounts are bounded by the room in the book.
 struct Plan {
   FileForm form;
@@ -43,10 +43,14 @@ struct Plan {
   std::vector<PlannedAccount> new_accounts;
   std::unordered_map<ExternalId, uint32_t, HashOfId> new_account_places;
   Spool steps;                   // in file order
-  std::vector<uint64_t> shares;  // rows of each worker
   uint64_t rows = 0;
   uint64_t cut_line = 0;                      // of the last row, where the file breaks off in it
-  std::unordered_set<uint64_t> message_tags;  // of a pain.001, its rejects, or a batch
+  bool has_numbered_rows = false;  // The payment IDs may only number the rows.
+  bool is_numbered_from_one = false;
+  bool has_due_days = false;
+  bool lacks_history = false;
+  uint64_t rows_paid_before = 0;  // see matching/paid_before.h
+  std::string first_paid_before;
   std::vector<std::string> warnings;          // a few, for stderr
   std::optional<DoubtfulEnd> doubtful_end;
 
@@ -57,15 +61,13 @@ struct Plan {
 
 struct PlanOptions {
   FileOptions file;
-  uint64_t workers = 1;
   bool opens_accounts = false, only_checks = false, ids_as_written = false;
   bool may_book_grow = false;  // an opening waits for a full table of accounts to grow
 };
 
-// Rows are dealt by debit account, so that each payer's rows are sent in their order; rows of
-// different payers overtake one another. One worker gets all of a file with holds, refunds, lists
-// or several postings.
-//
+// Gets the stage of a long run, and how much of it is done. The total is 0 if it is unknown.
+inline void (*show_progress)(const char* stage, uint64_t done, uint64_t total) = [](const char*, uint64_t, uint64_t) {};
+
 // Anything wrong with a single row makes its step a reject. Errors: those of read_payment_file(),
 // RowJudge, AccountNames and ChangedIds; bad_argument: the rows of a list stand apart, or an export
 // has two payments with one id, or most rows are junk; book_full.

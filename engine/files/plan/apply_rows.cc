@@ -208,7 +208,7 @@ Result<std::string> RowJudge::read_time(OrderPart part, PlannedRow& row) const {
   return time;
 }
 
-// The id of a transfer of a pain.001 may have been another transfer's: see pain_matching.h.
+// The id of a transfer of a pain.001 may have been another transfer's: see runs/order_matching.h.
 bool RowJudge::is_paid(const service::NamedRequest& order) {
   if (!plan_.form.batches.empty() || header_.has_transfer_keys()) return false;
   const auto known = find_answer(order.id());

@@ -8,36 +8,13 @@
 #include "base/quote.h"
 
 #include "base/assert.h"
-#include "base/varint.h"
+#include "base/hash.h"
 #include "service/requests/resolver.h"
 #include "support/amount_text.h"
 
 namespace casbook::files {
 
 namespace {
-
-void put_count(std::string& bytes, uint64_t count) {
-  char text[base::kVarintBytesMax];
-  bytes.append(text, base::put_varint(count, text));
-}
-
-uint64_t take_count(std::string_view& bytes) {
-  uint64_t count = 0;
-  const bool is_whole = base::take_varint(bytes, count);
-  CASBOOK_ASSERT(is_whole);
-  return count;
-}
-
-void put_text(std::string& bytes, std::string_view text) {
-  put_count(bytes, text.size());
-  bytes += text;
-}
-
-void take_text(std::string_view& bytes, std::string& text) {
-  const uint64_t size = take_count(bytes);
-  text = bytes.substr(0, size);
-  bytes.remove_prefix(size);
-}
 
 class PlanView final : public service::NameView {
  public:
@@ -106,11 +83,45 @@ OrderText PlannedRow::text(const FileHeader& header) const {
   OrderText all = header.text_of(fields);
   all.amount = amount, all.time = time;
   if (!retry_id.empty()) all.payment_id = retry_id;
+  if (uses_other_form && other_form) {
+    all.reference = other_form->reference;
+    all.user_data = other_form->key;
+  }
+  if (omits_key) all.user_data = {};
   return all;
 }
 
+std::string_view PlannedRow::own_id(const FileHeader& header) const {
+  const size_t place = header.find(&OrderText::payment_id);
+  return place < fields.size() ? fields[place] : std::string_view();
+}
+
+std::string_view PlannedRow::shortest_amount() const {
+  if (amount.find('.') == amount.npos) return amount;
+  const size_t last = amount.find_last_not_of('0');
+  return std::string_view(amount).substr(0, amount[last] == '.' ? last : last + 1);
+}
+
+uint64_t PlannedRow::hash_payment(const FileHeader& header) const {
+  const OrderText all = header.text_of(fields);
+  return hash_texts(
+      {all.debit_account, all.credit_account, amount.empty() ? all.amount : shortest_amount(),
+       all.reference, all.code, time},
+      ledger);
+}
+
+std::string key_of(std::string_view id) {
+  if (id.empty()) return {};
+  const auto parsed = PaymentId::parse(id);
+  return parsed ? key_of(*parsed) : std::string(id);
+}
+
+uint64_t hash_texts(std::initializer_list<std::string_view> texts, uint64_t seed) {
+  for (const std::string_view text : texts) seed = base::hash_bytes(text.data(), text.size(), seed);
+  return seed;
+}
+
 void Step::reject(const Error& why) {
-  worker = kRejected;
   for (PlannedRow& row : rows) {
     row.reject = why.code;
     row.detail = why.detail;
@@ -119,39 +130,12 @@ void Step::reject(const Error& why) {
 
 void Step::encode(std::string& bytes) const {
   bytes.clear();
-  put_count(bytes, worker), put_count(bytes, rows.size());
-  for (const PlannedRow& row : rows) {
-    put_count(bytes, row.line), put_count(bytes, row.ledger);
-    put_count(bytes, static_cast<uint64_t>(row.reject)), put_count(bytes, row.fields.size());
-    for (const std::string& field : row.fields) put_text(bytes, field);
-    for (const std::string* text : {&row.amount, &row.time, &row.detail, &row.retry_id})
-      put_text(bytes, *text);
-    put_count(bytes, row.other_form.has_value());
-    if (!row.other_form) continue;
-    put_text(bytes, row.other_form->reference);
-    put_count(bytes, row.other_form->key_word);
-  }
+  Packer{bytes}(*this);
 }
 
-void Step::decode(std::string_view bytes) {
-  worker = static_cast<uint32_t>(take_count(bytes));
-  rows.resize(take_count(bytes));
-  for (PlannedRow& row : rows) {
-    row.line = take_count(bytes), row.ledger = static_cast<uint32_t>(take_count(bytes));
-    row.reject = static_cast<Code>(take_count(bytes)), row.fields.resize(take_count(bytes));
-    for (std::string& field : row.fields) take_text(bytes, field);
-    for (std::string* text : {&row.amount, &row.time, &row.detail, &row.retry_id})
-      take_text(bytes, *text);
-    row.other_form.reset();
-    if (take_count(bytes) == 0) continue;
-    row.other_form = OtherForm{};
-    take_text(bytes, row.other_form->reference);
-    row.other_form->key_word = take_count(bytes);
-  }
-}
-
-uint32_t Step::worker_of(std::string_view bytes) {
-  return static_cast<uint32_t>(take_count(bytes));
+[[gnu::flatten]] void Step::decode(std::string_view bytes) {
+  const bool is_sound = try_unpack(bytes, *this);
+  CASBOOK_ASSERT(is_sound);
 }
 
 Result<void> make_requests(const Step& step, const FileHeader& header,
@@ -198,21 +182,6 @@ Result<void> resolve_with(const FindAccount& find, std::span<const LedgerInfo> l
     if (auto resolved = service::resolve_amount(request, view); !resolved) return resolved;
   }
   return {};
-}
-
-Payment in_other_form(Payment payment, const OtherForm& form) {
-  payment.reference(form.reference);
-  if (payment.user_data()[1] != 0) payment.user_data(payment.user_data()[0], form.key_word);
-  return payment;
-}
-
-std::optional<service::NamedRequest> make_other_request(
-    const Step& step, std::span<const service::NamedRequest> requests) {
-  CASBOOK_ASSERT(!step.rows.empty() && !requests.empty());
-  if (step.rows.size() != 1 || !step.rows[0].other_form) return {};
-  service::NamedRequest other = requests[0];
-  other.payment = in_other_form(other.payment, *step.rows[0].other_form);
-  return other;
 }
 
 std::string describe_refusal(const Error& error, std::span<const service::NamedRequest> requests) {

@@ -6,9 +6,17 @@
 #include "files/formats/csv.h"
 
 #include <functional>
+#include "files/formats/packing.h"
 
 namespace casbook::files {
 
+// These return the same text for all forms of an ID. Other text stays as it is.
+inline std::string key_of(const PaymentId& id) { return id.value.canonical().text(); }
+std::string key_of(std::string_view id);
+
+uint64_t hash_texts(std::initializer_list<std::string_view> texts, uint64_t seed = 0);
+
+// The book's record of files stores these members.
 struct PlannedRow {
   uint64_t line = 0;
   std::vector<std::string> fields;  // as in the file
@@ -17,23 +25,36 @@ struct PlannedRow {
   Code reject{};                    // why it is not sent, if so
   std::string detail;
   std::string retry_id;  // replaces the ID in `fields` when the row is sent: retry_ids.h
+  std::vector<std::string> due_days;  // all that its dates can mean, sorted
+  TransferNames names;
   std::optional<OtherForm> other_form;
+  bool uses_other_form = false;
+  bool omits_key = false;
 
+  // Returns what is sent.
   OrderText text(const FileHeader& header) const;
+  std::string_view own_id(const FileHeader& header) const;
+  std::string_view shortest_amount() const;
+  // Covers what the row pays, but not its ID, dates or transfer key.
+  uint64_t hash_payment(const FileHeader& header) const;
+
+  static void members(auto& io, auto& of) {
+    io(of.line, of.fields, of.amount, of.time, of.ledger, of.reject, of.detail, of.retry_id);
+    io(of.due_days, of.names, of.other_form, of.uses_other_form, of.omits_key);
+  }
 };
 
 struct Step {
-  static constexpr uint32_t kRejected = UINT32_MAX;
-
-  uint32_t worker = kRejected;
   std::vector<PlannedRow> rows;
 
   // Keeps all its rows from being sent.
   void reject(const Error& why);
-  // The encoding is for this run's spool only, so it need not be stable.
+  bool is_rejected() const { return rows[0].reject != Code{}; }
+
   void encode(std::string& bytes) const;
+  // Precondition: the bytes are a packed step.
   void decode(std::string_view bytes);
-  static uint32_t worker_of(std::string_view bytes);
+  static void members(auto& io, auto& of) { io(of.rows); }
 };
 
 // Builds the requests of a step. Fails with bad_argument if postings are missing, inconsistent,
@@ -47,12 +68,6 @@ using FindAccount = std::function<Result<Account>(const AccountId&)>;
 Result<void> resolve_with(const FindAccount& find, std::span<const LedgerInfo> ledgers,
                           std::span<service::NamedRequest> requests);
 
-// Returns the payment as another release would have made it. A payment without a key gets none.
-Payment in_other_form(Payment payment, const OtherForm& form);
-// For a step that has got payment_conflict: returns the request that is replayed if another release
-// has paid the same transfer. Its ID is in use, so sending it moves no money.
-std::optional<service::NamedRequest> make_other_request(
-    const Step& step, std::span<const service::NamedRequest> requests);
 // Describes a refusal for the rejects file, naming the linked payment and the account concerned.
 std::string describe_refusal(const Error& error, std::span<const service::NamedRequest> requests);
 

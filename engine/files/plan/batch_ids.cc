@@ -11,7 +11,7 @@
 #include "base/quote.h"
 #include "files/formats/headings.h"
 #include "files/formats/local_forms.h"
-#include "files/plan/retry_ids.h"
+#include "service/history/file_payment_ids.h"
 
 namespace casbook::files {
 
@@ -26,20 +26,6 @@ std::string hash_to_digits(std::string_view text) {
   return digits;
 }
 
-std::string prefix_of_batch(std::string_view batch) {
-  const bool is_plain =
-      batch.size() <= kBatchHashDigits && std::ranges::all_of(batch, [](unsigned char c) {
-        return c < 0x80 && (std::isalnum(c) || c == '-' || c == '_' || c == '.');
-      });
-  return is_plain ? std::string(batch) : hash_to_digits(batch);
-}
-
-bool is_id_of_batch(std::string_view id, const std::string& prefix) {
-  if (!id.starts_with(prefix + "/")) return false;
-  id.remove_prefix(prefix.size() + 1);
-  return id.find_first_not_of("0123456789abcdef") == kBatchHashDigits &&
-         id[kBatchHashDigits] == '-' && id.find_last_not_of("0123456789") == kBatchHashDigits;
-}
 
 size_t find_batch_column(const FileHeader& header) {
   return static_cast<size_t>(std::ranges::find(header.columns, kBatchColumn, &FileColumn::name) -
@@ -93,7 +79,7 @@ Result<void> BatchIds::assign(PlannedRow& row, service::NamedRequest& order,
   std::string& id = row.fields[header_.find(&OrderText::payment_id)];
   if (header_.is_of_rejects) {
     const auto kept = PaymentId::parse(id);
-    if (!kept || !id.starts_with(stem) || !is_id_of_batch(id, prefix_of_batch(batch)))
+    if (!kept || !id.starts_with(stem) || !parse_integer<uint64_t>(id.substr(stem.size())))
       return base::bad_argument(
           "payment_id: this row has no generated ID, or was changed. Correct it in the original "
           "file, and apply that file again with --batch " +
@@ -116,45 +102,15 @@ bool has_batch_ids(const FileHeader& header) {
 }
 
 uint64_t tag_of_batch(std::string_view batch) {
-  const std::string text = prefix_of_batch(batch) + "/";
-  return base::hash_bytes(text.data(), text.size());
+  return service::tag_of_file(prefix_of_batch(batch) + "/");
 }
 
-Result<void> expect_paid_rows(const Plan& plan, std::string_view batch, service::KnownIds& ids) {
-  CASBOOK_ASSERT(has_batch_ids(plan.form.header) && !plan.form.header.is_of_rejects);
-  std::unordered_set<std::string> in_file;
-  auto read = read_steps(plan, [&](const Step& step) -> Result<void> {
-    in_file.emplace(plan.form.header.text_of(step.rows[0].fields).payment_id);
-    return {};
-  });
-  if (!read) return read;
-  const std::string prefix = prefix_of_batch(batch);
-  std::vector<PaymentId> missing;
-  std::vector<PaymentId> unseen_retries;  // they are UUIDs, which do not show their batch
-  const auto scanned = ids.scan({.message_ids = {prefix}}, [&](const service::KnownId& known) {
-    if (known.id.value.kind() != ExternalId::Kind::text) return;
-    const std::string id(strip_retry_suffix(known.id.value.text()));
-    if (!is_id_of_batch(id, prefix) || in_file.contains(id)) return;
-    if (known.is_executed)
-      missing.push_back(known.id);
-    else if (const PaymentId retry = make_retry_id(known.id);
-             retry.value.kind() != ExternalId::Kind::text)
-      unseen_retries.push_back(retry);
-  });
-  if (!scanned) return scanned.error();
-  ids.prefetch(unseen_retries);
-  for (const PaymentId& retry : unseen_retries) {
-    const auto position = ids.find_position(retry);
-    if (!position) return position.error();
-    if (*position != Position{}) missing.push_back(retry);
-  }
-  if (missing.empty()) return {};
-  return base::bad_argument(
-      "--batch: another file was applied as the batch " + base::quoted(batch) + ". Its payment " +
-      base::quoted(missing[0].value.text()) + " is changed or missing in this file" +
-      (missing.size() > 1 ? ", along with " + std::to_string(missing.size() - 1) + " more" : "") +
-      ". This run paid nothing. To correct a file, keep its paid rows unchanged. To pay other "
-      "orders, use a new batch name, and leave out the rows that were already paid");
+std::string prefix_of_batch(std::string_view batch) {
+  const bool is_plain =
+      batch.size() <= kBatchHashDigits && std::ranges::all_of(batch, [](unsigned char c) {
+        return c < 0x80 && (std::isalnum(c) || c == '-' || c == '_' || c == '.');
+      });
+  return is_plain ? std::string(batch) : hash_to_digits(batch);
 }
 
 }  // namespace casbook::files

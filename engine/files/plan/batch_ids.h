@@ -36,9 +36,8 @@ class BatchIds {
 
 // Returns whether the file is read with --batch, or has the rejects of such a file.
 bool has_batch_ids(const FileHeader& header);
-// Returns the number under which runs of this batch take turns, like the tag of a pain.001.
+// These return BATCH, and its service::tag_of_file().
+std::string prefix_of_batch(std::string_view batch);
 uint64_t tag_of_batch(std::string_view batch);
-// Returns bad_argument if the book has paid a row of the batch that the plan lacks.
-Result<void> expect_paid_rows(const Plan& plan, std::string_view batch, service::KnownIds& ids);
 
 }  // namespace casbook::files

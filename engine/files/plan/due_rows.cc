@@ -74,22 +74,31 @@ Result<void> DueRows::check_execution_date(const std::string& date) const {
     return base::bad_argument("execution_date: expected a date such as 2026-03-01, got " +
                               base::quoted(date));
   if (*due_ms <= local_now_ms(date)) return {};
-  return base::error_of(
-      Code::payment_from_future,
-      "the row is not due until " + date + ". Apply the rejects file then, not the original file");
+  return base::error_of(Code::payment_from_future,
+                        "the row is not due until " + date + ". Apply the rejects file then");
+}
+
+std::vector<std::string> DueRows::list_readings(std::string_view date) const {
+  const auto only = to_iso_time(date, options_.dates);
+  auto times =
+      only ? std::vector{*only} : std::vector{*to_iso_time(date, "dmy"), *to_iso_time(date, "mdy")};
+  std::erase_if(times, [](const std::string& time) { return !parse_time(time); });
+  return times;
+}
+
+bool is_due_after(const PlannedRow& row, int64_t time_ms) {
+  constexpr int64_t kZoneAheadMsMax = 14 * 3'600'000;
+  return !row.due_days.empty() &&
+         parse_time(row.due_days[0]).value_or(0) > time_ms + kZoneAheadMsMax;
 }
 
 // A date like 03/04/2026 passes if neither of its readings is a later day.
 Result<void> DueRows::check_payment_date(const std::string& heading, std::string_view date) const {
   if (date.find_first_of("0123456789") == date.npos) return {};
-  bool is_readable = false, is_later = false;
-  for (const std::string_view order : {"dmy", "mdy"}) {
-    if (!options_.dates.empty() && order != options_.dates) continue;
-    auto time = to_iso_time(date, options_.dates);
-    if (!time) time = to_iso_time(date, order);
-    is_readable |= parse_time(*time).has_value();
-    is_later |= is_later_day(*time);
-  }
+  const std::vector<std::string> times = list_readings(date);
+  const bool is_readable = !times.empty();
+  const bool is_later =
+      std::ranges::any_of(times, [this](const auto& time) { return is_later_day(time); });
   if (is_readable ? !is_later : has_past_year(date)) return {};
   const std::string found = "column " + base::quoted(heading) + " has " + base::quoted(date);
   const std::string option = "To pay the row regardless of its date, pass --column execution_date=";
@@ -131,8 +140,15 @@ Result<void> DueRows::check_status(const PlannedRow& row) const {
   return {};
 }
 
-Result<void> DueRows::check(const PlannedRow& row, const std::string& execution_date) {
+Result<void> DueRows::check(PlannedRow& row, const std::string& execution_date) {
   const FileHeader& header = plan_.form.header;
+  const auto add_days = [&](std::string_view date) {
+    for (const std::string& time : list_readings(date)) row.due_days.push_back(time.substr(0, 10));
+  };
+  if (!execution_date.empty()) add_days(execution_date);
+  for (const size_t place : header.possible_due_dates)
+    if (!header.columns[place].part) add_days(trim_blanks(row.fields[place]));
+  std::ranges::sort(row.due_days);
   if (auto payable = check_status(row); !payable) return payable;
   if (auto due = check_execution_date(execution_date); !due) return due;
   for (const size_t place : header.possible_due_dates)

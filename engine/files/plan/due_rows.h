@@ -5,6 +5,9 @@
 
 namespace casbook::files {
 
+// Returns whether the row was not due at that time, in any zone.
+bool is_due_after(const PlannedRow& row, int64_t time_ms);
+
 class DueRows {
  public:
   DueRows(Plan& plan, const FileOptions& options);
@@ -12,11 +15,14 @@ class DueRows {
   // `execution_date` is in ISO 8601, or empty. A date without a zone is one of this host's zone.
   // Errors: payment_from_future; bad_argument for a status that is not payable, or a date that
   // cannot be read. Each names the option that overrides it.
-  Result<void> check(const PlannedRow& row, const std::string& execution_date);
+  // It also fills in the row's due days.
+  Result<void> check(PlannedRow& row, const std::string& execution_date);
+  // Returns in ISO 8601 what a date can mean. 03/04/2026 has two readings without --dates.
+  std::vector<std::string> list_readings(std::string_view date) const;
+  bool is_later_day(const std::string& time) const;
 
  private:
   int64_t local_now_ms(std::string_view time) const;
-  bool is_later_day(const std::string& time) const;
   Result<void> check_execution_date(const std::string& date) const;
   Result<void> check_payment_date(const std::string& heading, std::string_view date) const;
   Result<void> check_status(const PlannedRow& row) const;

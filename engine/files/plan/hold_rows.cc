@@ -19,7 +19,7 @@ class HoldRowCheck {
   const Result<void>& failure() const { return failure_; }
 
   void judge(Step& step) {
-    if (step.worker == Step::kRejected) return;
+    if (step.is_rejected()) return;
     for (const PlannedRow& row : step.rows) {
       const OrderText text = row.text(plan_.form.header);
       service::NamedRequest order;

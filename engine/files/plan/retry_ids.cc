@@ -3,14 +3,12 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/hash.h"
+#include "book/ids/retry_id.h"
 #include "files/plan/id_uses.h"
 
 namespace casbook::files {
 
 namespace {
-
-constexpr std::string_view kRetrySuffix = "~retry";
 
 PaymentId id_of_row(const FileHeader& header, const PlannedRow& row) {
   const auto id = PaymentId::parse(row.fields[header.find(&OrderText::payment_id)]);
@@ -27,10 +25,10 @@ class RetryFinder {
   Result<void> add(const Step& step) {
     const uint64_t place = steps_++;
     const auto is_of_payment = [this](const PlannedRow& row) { return is_payment(row); };
-    if (step.worker == Step::kRejected || !std::ranges::all_of(step.rows, is_of_payment)) return {};
+    if (step.is_rejected() || !std::ranges::all_of(step.rows, is_of_payment)) return {};
     for (const PlannedRow& row : step.rows) {
       ids_.push_back(id_of_row(header_, row));
-      retry_ids_.push_back(make_retry_id(ids_.back()));
+      retry_ids_.push_back(book::make_retry_id(ids_.back()));
     }
     waiting_.push_back({place, step.rows.size()});
     return ids_.size() < kIdsInQuery ? Result<void>() : decide_waiting_steps();
@@ -87,24 +85,6 @@ class RetryFinder {
 
 }  // namespace
 
-PaymentId make_retry_id(const PaymentId& id) {
-  const ExternalId canonical = id.value.canonical();
-  const std::string text = canonical.text().append(kRetrySuffix);
-  const int64_t time_ms = canonical.own_time_ms();
-  if (time_ms < 0 && text.size() <= sizeof canonical.words())
-    if (const auto readable = PaymentId::parse(text)) return *readable;
-  const XXH128_hash_t hash = XXH3_128bits(text.data(), text.size());
-  const uint64_t high = time_ms < 0
-                            ? (hash.high64 & ~uint64_t{0xf000}) | 0x8000
-                            : static_cast<uint64_t>(time_ms) << 16 | 0x7000 | (hash.high64 & 0xfff);
-  return {ExternalId::of_uuid(high, hash.low64 >> 2 | uint64_t{1} << 63)};
-}
-
-std::string_view strip_retry_suffix(std::string_view id) {
-  if (id.ends_with(kRetrySuffix)) id.remove_suffix(kRetrySuffix.size());
-  return id;
-}
-
 Result<std::vector<uint64_t>> assign_retry_ids(Plan& plan, service::LedgerService& book,
                                                bool retries_refused) {
   RetryFinder finder(plan, book, retries_refused);
@@ -123,7 +103,7 @@ Result<std::vector<uint64_t>> assign_retry_ids(Plan& plan, service::LedgerServic
         !std::ranges::binary_search(finder.new_steps(), place))
       return;
     for (PlannedRow& row : step.rows)
-      row.retry_id = make_retry_id(id_of_row(plan.form.header, row)).value.text();
+      row.retry_id = book::make_retry_id(id_of_row(plan.form.header, row)).value.text();
   });
   if (!assigned) return assigned.error();
   return finder.new_steps();

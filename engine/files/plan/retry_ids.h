@@ -9,19 +9,13 @@
 //  3. Files always have the row's own ID, so no run retries a retry ID.
 //
 // A second refusal would use up the retry ID. A dry run therefore holds back the retries that would
-// fail: see dry_run.h. Retry IDs may never change, because books have stored them.
+// fail: see dry_run.h.
 #pragma once
 
 #include "files/plan/apply_plan.h"
 #include "service/ledger_service.h"
 
 namespace casbook::files {
-
-// Returns ID~retry if that has at most 40 bytes and the ID carries no time. Otherwise it returns a
-// UUID from a hash of the ID. That carries the ID's time, so the book never pays it twice either.
-PaymentId make_retry_id(const PaymentId& id);
-// Returns ID for ID~retry, and any other text as it is.
-std::string_view strip_retry_suffix(std::string_view id);
 
 // Gives their retry IDs to the steps that a retry has paid. With `retries_refused`, the refused
 // steps get theirs too, and the result has their places among the plan's steps in ascending order.

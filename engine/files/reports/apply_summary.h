@@ -9,17 +9,17 @@
 
 namespace casbook::files {
 
-struct ApplyBoard;
+class ApplyBoard;
 
-// Gets each step that moves no money, with its place among the plan's steps. It may be empty.
-using UnpaidSink = std::function<void(uint64_t place, const Step& step, const Error& why)>;
+// Gets each step with its place among the plan's steps. `why` is null if it is paid.
+using StepSink = std::function<void(uint64_t place, const Step& step, const Error* why)>;
 
 // Returns whether the code is a verdict on the row. After any other, the row may have been paid by
 // an earlier run, or is paid when the same file is applied again.
 bool is_verdict_on_row(Code code);
 
 // Returns why a row moved no money. A reject has its own reason.
-Error why_unpaid(const Step& step, const PlannedRow& row, const Error& refusal);
+Error why_unpaid(const PlannedRow& row, const Error& refusal);
 std::string describe_unpaid(uint64_t line, const Error& why);
 
 struct ApplySummary {
@@ -40,6 +40,6 @@ struct ApplySummary {
 // Counts, and writes a line of the rejects file for each row that moved no money, in file order.
 // `leader`: who leads, if rows were left for that. They are refused where no row at all was sent.
 Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std::string& leader,
-                            RejectsFile& rejects, const UnpaidSink& sink);
+                            RejectsFile& rejects, const StepSink& sink);
 
 }  // namespace casbook::files

@@ -25,7 +25,7 @@ std::vector<std::string> advise_on_rejects(const Plan& plan, const ApplySummary&
   if (take(Code::payment_conflict))
     advice.emplace_back(
         "a row with payment_conflict may already be paid in another form. Check it with casbook "
-        "payment show before you give it a new ID");
+        "payment show. If it corrects a refused row, keep its ID and pass --retry-refused");
   if (take(Code::payment_too_old))
     advice.emplace_back(
         "a row with payment_too_old may have been paid long ago. Check it with casbook payment "

@@ -6,6 +6,7 @@
 #include <string>
 
 #include "files/plan/apply_step.h"
+#include "files/reports/new_file.h"
 
 namespace casbook::files {
 
@@ -19,15 +20,10 @@ RejectedFields split_row(const FileHeader& header, std::span<const std::string> 
 bool is_without_rows(const std::string& path);
 
 // Columns: line (of the input), payment_id, reason (a code), detail, final (true: the same row will
-// get the same answer; false: it may be sent again), then the row's other columns. Written beside
-// its name, synced, and renamed at the end; what is no file (a pipe, /dev/null) is written to.
-// Always written, if only with its header.
+// get the same answer; false: it may be sent again), then the row's other columns. Always written, if only with its header.
 class RejectsFile {
  public:
-  explicit RejectsFile(std::string path);
-  ~RejectsFile();  // without finish(): nothing is left behind
-  RejectsFile(const RejectsFile&) = delete;
-  RejectsFile& operator=(const RejectsFile&) = delete;
+  explicit RejectsFile(std::string path) : file_("--rejects", std::move(path)) {}
 
   // io_error, naming the path. Before anything is paid: a full disk is found early.
   Result<void> open();
@@ -41,15 +37,12 @@ class RejectsFile {
   Result<std::vector<std::string>> finish();
   // Gives the file its name, and replaces an earlier one.
   Result<void> overwrite();
-  const std::string& path() const { return path_; }
+  const std::string& path() const { return file_.path(); }
 
  private:
   void write_row(const FileHeader& header, const std::string& cells);
-  Result<void> close();
-  void sync_directory() const;
 
-  std::string path_, temporary_;  // no temporary one: nothing is to be renamed or removed
-  std::FILE* file_ = nullptr;
+  NewFile file_;
   bool has_rows_ = false;
 };
 

@@ -3,7 +3,6 @@
 #include <set>
 #include <thread>
 
-#include "files/sending/answered_step.h"
 #include "service/asked_to_write.h"
 #include "service/message_lock.h"
 #include "support/notices.h"
@@ -17,20 +16,20 @@ using std::chrono::steady_clock;
 
 constexpr size_t kUnconfirmedStepsMax = 4096;
 
+bool has_lost_turn(Code code) {
+  return code == Code::lease_missing || code == Code::lease_superseded;
+}
+
 struct PreparedStep {
-  uint64_t end = 0;  // in the spool
+  AnsweredStep answered;
   Step step;
   std::vector<service::NamedRequest> requests;
 };
 
 class Worker {
  public:
-  Worker(const ApplySetting& setting, uint32_t worker, service::LedgerService& book)
-      : setting_(setting),
-        plan_(setting.plan),
-        mine_(setting.board.workers[worker]),
-        worker_(worker),
-        book_(book) {}
+  Worker(const ApplySetting& setting, service::LedgerService& book)
+      : setting_(setting), plan_(setting.plan), book_(book) {}
 
   // Progress: each round confirms a row, or uses up patience. A gateway's client has already waited
   // for a new leader.
@@ -38,7 +37,7 @@ class Worker {
     for (;; std::this_thread::sleep_for(milliseconds(1))) {
       rules_ = book_.begin_pipelines();
       prepared_.resize(rules_.steps_max);
-      auto done = send_share();
+      auto done = send_rest();
       if (auto confirmed = confirm(); done) done = std::move(confirmed);
       if (done || !service::is_change_of_leader(done.error().code) || !book_.local()) return done;
       if (steady_clock::now() >= deadline() || !service::await_leading(*book_.local(), deadline()))
@@ -47,10 +46,11 @@ class Worker {
   }
 
  private:
-  bool is_stopping() const { return setting_.board.control[0].stopping.load_relaxed() != 0; }
+  bool is_stopping() const { return setting_.board.flags().stopping.load_relaxed() != 0; }
 
-  Result<void> send_share() {
-    SpoolReader steps(plan_.steps.file(), mine_.progress().offset, plan_.steps.bytes());
+  Result<void> send_rest() {
+    steps_read_ = setting_.board.progress().steps;
+    SpoolReader steps(plan_.steps.file(), setting_.board.progress().offset, plan_.steps.bytes());
     while (!steps.is_at_end() && !is_stopping()) {
       const auto count = prepare(steps);
       if (!count) return count.error();
@@ -69,10 +69,11 @@ class Worker {
     while (count < prepared_.size() && !steps.is_at_end() && !is_stopping()) {
       const auto bytes = steps.next();
       if (!bytes) return bytes.error();
-      if (Step::worker_of(*bytes) != worker_) continue;
-      PreparedStep& next = prepared_[count++];
-      next.end = steps.offset();
+      PreparedStep& next = prepared_[count];
       next.step.decode(*bytes);
+      next.answered = {++steps_read_, steps.offset(), next.step.rows.size()};
+      if (next.step.is_rejected()) continue;
+      ++count;
       const auto made = make_requests(next.step, plan_.form.header, plan_.ledgers, next.requests);
       if (!made) return made.error();
       if (setting_.message_token != Position{})
@@ -81,11 +82,10 @@ class Worker {
     return count;
   }
 
-  // A single worker keeps the order of the file. Between groups, a row that spends what an earlier
-  // row credits must therefore wait for that row's receipt.
+  // Between groups, a row that spends what an earlier row credits must wait for that row's receipt.
   size_t count_independent_steps(std::span<const PreparedStep> steps) const {
     if (!rules_.keeps_order && plan_.form.header.has_steps()) return 1;
-    if (rules_.keeps_order || plan_.shares.size() > 1) return steps.size();
+    if (rules_.keeps_order) return steps.size();
     std::set<std::string> credited;
     for (size_t i = 0; i < steps.size(); ++i) {
       const auto& postings = steps[i].requests[0].postings;
@@ -105,30 +105,21 @@ class Worker {
       return is_answer(answer) || answer.error().code == Code::outcome_unknown ||
              answer.error().code == Code::undone;
     };
-    if (std::ranges::any_of(answers_, may_be_sent)) mine_.has_sent.store_relaxed(1);
-    send_other_forms(steps);
+    if (std::ranges::any_of(answers_, may_be_sent))
+      setting_.board.flags().has_sent.store_relaxed(1);
     for (size_t i = 0; i < answers_.size(); ++i) {
       if (!is_answer(answers_[i])) return answers_[i].error();
-      unconfirmed_.push_back(
-          answer_step(steps[i].end, steps[i].step, steps[i].requests, answers_[i]));
+      const Result<Receipt>& answer = answers_[i];
+      AnsweredStep& step = unconfirmed_.emplace_back(steps[i].answered);
+      step.position = answer ? answer->position : Position{answer.error().position};
+      step.is_replayed = answer && answer->replayed;
+      if (answer) continue;
+      step.code = answer.error().code;
+      step.detail = describe_refusal(answer.error(), steps[i].requests);
     }
     return rules_.needs_confirmation ? Result<void>() : confirm();
   }
 
-  void send_other_forms(std::span<const PreparedStep> steps) {
-    std::vector<std::pair<size_t, service::NamedRequest>> others;
-    for (size_t i = 0; i < answers_.size(); ++i)
-      if (is_conflict(answers_[i]))
-        if (const auto other = make_other_request(steps[i].step, steps[i].requests))
-          others.emplace_back(i, *other);
-    pipeline_.clear();
-    for (auto& [place, other] : others) pipeline_.emplace_back(&other, 1);
-    std::vector<Result<Receipt>> again;
-    while (again.size() < others.size())
-      book_.submit_pipeline(std::span(pipeline_).subspan(again.size()), again);
-    for (size_t i = 0; i < again.size(); ++i)
-      if (!is_conflict(again[i])) answers_[others[i].first] = again[i];
-  }
 
   bool is_answer(const Result<Receipt>& answer) const {
     if (answer) return true;
@@ -137,7 +128,7 @@ class Worker {
     // matter.
     if (code == Code::no_permission) return !book_.local() && book_.check_answered();
     return is_about_row(answer.error()) && !service::is_change_of_leader(code) &&
-           code != Code::lease_missing && code != Code::lease_superseded;
+           !has_lost_turn(code);
   }
 
   // Puts the answers that reach the level on the board. The other rows are as if never sent.
@@ -147,7 +138,7 @@ class Worker {
       if (rules_.needs_confirmation)
         done = book_.confirm(step.position,
                              std::chrono::ceil<milliseconds>(deadline() - steady_clock::now()));
-      if (done) done = record_answer(setting_.board, worker_, step);
+      if (done) done = setting_.board.note(step);
       if (!done) break;
       deadline_.reset();
     }
@@ -163,8 +154,7 @@ class Worker {
 
   const ApplySetting& setting_;
   const Plan& plan_;
-  WorkerBoard& mine_;
-  const uint32_t worker_;
+  uint64_t steps_read_ = 0;
   service::LedgerService& book_;
   service::PipelineRules rules_;
   std::vector<PreparedStep> prepared_;
@@ -176,18 +166,18 @@ class Worker {
 
 }  // namespace
 
-Result<void> run_apply_worker(const ApplySetting& setting, uint32_t worker) {
+Result<void> run_apply_worker(const ApplySetting& setting) {
   const auto book = setting.open_book();
-  auto done = book ? Worker(setting, worker, **book).run() : book.error();
+  auto done = book ? Worker(setting, **book).run() : book.error();
   if (done) return done;
-  if (setting.is_remote && (!book || done.error().error_number == 0)) {
+  if (has_lost_turn(done.error().code) ||
+      (setting.is_remote && (!book || done.error().error_number == 0))) {
     // The rows that are left count as unanswered, never as refused.
-    notify_user("worker process " + std::to_string(worker) +
-                " has stopped: " + done.error().message());
+    notify_user("the worker process has stopped: " + done.error().message());
     return {};
   }
   if (!service::is_change_of_leader(done.error().code)) return done;
-  setting.board.control[0].lost_leader.store_relaxed(1);
+  setting.board.flags().lost_leader.store_relaxed(1);
   return {};
 }
 

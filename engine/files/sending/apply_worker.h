@@ -1,4 +1,4 @@
-// One worker of `apply`: sends its share of the orders to the book.
+// The worker of `apply`, which sends the orders to the book in the order of the file.
 #pragma once
 
 #include <chrono>
@@ -10,22 +10,26 @@
 
 namespace casbook::files {
 
+// Returns whether an error refuses the row, and is not a failure of the environment. With
+// format_older, the row asks for what the book's format lacks.
+inline bool is_about_row(const Error& error) { return error.code < Code::book_missing || error.code == Code::format_older; }
+
 struct ApplySetting {
   std::function<Result<std::shared_ptr<service::LedgerService>>()> open_book;  // in the worker's process
   const Plan& plan;
   const ApplyBoard& board;
   std::chrono::milliseconds patience;  // for a leader, and for the level
-  // Through a gateway, the token of service::kMessageLease guards each payment, unless it is {}.
+  // The token of service::kMessageLease guards each payment, unless it is {}.
   Position message_token{};
   bool is_remote = false;
 };
 
-// In a process of its own, which attaches for itself. Sends every order of the share that has no
+// In a process of its own, which attaches for itself. Sends every order that has no
 // answer yet, in file order: also those that a killed predecessor sent without noting the answer,
 // for which the payment id gets the first answer again. Ends early when the board says stop,
 // and when this host does not lead: that it notes on the board.
 //
-// Returns what ended it before its share was done: that it could not attach, or a failure.
-Result<void> run_apply_worker(const ApplySetting& setting, uint32_t worker);
+// Returns what ended it before it was done: that it could not attach, or a failure.
+Result<void> run_apply_worker(const ApplySetting& setting);
 
 }  // namespace casbook::files

@@ -9,7 +9,8 @@ set(command_libraries CLI11::CLI11 PkgConfig::command_packages nlohmann_json::nl
 
 casbook_list_files(command_sources ${programs} cc cli)
 # These see the probes of base/probe.h, so each command has its own. The others are compiled once.
-set(probed_sources journal_swap.cc apply/apply.cc apply/apply_crew.cc commands/drop_history.cc
+set(probed_sources journal_swap.cc apply/apply.cc apply/worker_process.cc
+  apply/file_turn.cc apply/progress_bar.cc commands/drop_history.cc
   commands/backup_commands.cc commands/config_commands.cc commands/founding_commands.cc
   commands/health_commands.cc commands/init_command.cc commands/journal_commands.cc
   commands/renumber_command.cc commands/serve_command.cc)

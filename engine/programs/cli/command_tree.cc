@@ -23,7 +23,7 @@ std::vector<TaskGroup> list_task_groups(const CLI::App& root) {
       tasks.back().commands.push_back(root.get_subcommand(name));
   };
   add("Set up a book", {"init", "create", "ledger", "account", "config"});
-  add("Move money", {"pay", "refund", "hold", "apply", "lease"});
+  add("Move money", {"pay", "refund", "hold", "apply", "file", "lease"});
   add("Read balances and history", {"balance", "payment", "history", "statement", "log"});
   add("Run services", {"serve", "gateway", "feed"});
   add("Monitor", {"list", "status", "health", "top", "sessions"});

@@ -10,6 +10,7 @@ namespace {
 // clang-format off
 constexpr std::string_view kUrlCommands[] = {
     "pay", "refund", "apply", "balance", "statement", "history",
+    "file list", "file show", "file report",
     "payment link", "payment show", "payment search",
     "hold place", "hold capture", "hold change", "hold void", "hold show", "hold list",
     "account open", "account show", "account list", "account set",

@@ -46,6 +46,7 @@ int main(int argc, char** argv) {
   add_payment_commands(menu);
   add_hold_commands(menu);
   add_apply_command(menu);
+  add_file_commands(menu);
   add_statement_command(menu);
   add_log_commands(menu);
   add_feed_command(menu);

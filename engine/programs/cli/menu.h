@@ -76,6 +76,7 @@ void add_health_commands(Menu& menu);
 void add_log_commands(Menu& menu);
 void add_lease_commands(Menu& menu);
 void add_apply_command(Menu& menu);
+void add_file_commands(Menu& menu);
 void add_demo_command(Menu& menu);
 void add_document_commands(Menu& menu);
 void add_serve_command(Menu& menu);

@@ -50,6 +50,7 @@ std::vector<std::string> lines_of(const Json& value) {
 }  // namespace
 
 bool print(std::string_view text) {
+  print_progress("");
   if (output_failure != 0) return false;
   return note(std::fwrite(text.data(), 1, text.size(), stdout) == text.size());
 }
@@ -63,7 +64,15 @@ bool finish_output() {
   return false;
 }
 
+void print_progress(std::string_view text) {
+  static bool is_shown = false;
+  if (!is_shown && text.empty()) return;
+  is_shown = !text.empty();
+  std::fprintf(stderr, "\r\033[K%s", std::string(text).c_str());
+}
+
 void print_error(std::string_view text) {
+  print_progress("");
   std::fprintf(stderr, "casbook: %s\n", base::visible(restore_letters(text)).c_str());
 }
 

@@ -9,6 +9,7 @@
 #include "book/spill/spilled_entries.h"
 #include "history/timeline.h"
 #include "log/log_reader.h"
+#include "service/history/file_payment_ids.h"
 
 namespace casbook::service {
 
@@ -106,6 +107,35 @@ Result<SkippedGap> LocalKnownIds::read_payments(Position from, const std::unorde
     if (!goes_on) break;
   }
   return gap;
+}
+
+Result<FileTags> LocalKnownIds::list_files() {
+  constexpr size_t kTagsMax = 16'384;
+  FileTags tags;
+  const auto add = [&tags](uint64_t tag, Position position) {
+    if (tags.size() >= kTagsMax && !tags.contains(tag)) tag = kAnyFile;
+    uint64_t& first = tags.try_emplace(tag, UINT64_MAX).first->second;
+    first = std::min(first, position.lsn());
+  };
+  std::vector<Position> hashed;
+  const auto scanned = scan({}, [&](const KnownId& known) {
+    if (const auto file = find_file_in_id(known.id)) add(tag_of_file(*file), known.position);
+    if (known.is_executed && may_be_hashed_id(known.id)) hashed.push_back(known.position);
+  });
+  if (!scanned) return scanned.error();
+  if (hashed.empty()) return tags;
+  std::ranges::sort(hashed);
+  size_t keyed = 0;
+  // What cannot be read counts as a payment of any file.
+  (void)!read_payments(hashed.front(), {}, [&](const PaymentInfo& payment) {
+    if (payment.user_data[1] != 0 && std::ranges::binary_search(hashed, payment.position)) {
+      add(payment.user_data[0], payment.position);
+      keyed += may_be_hashed_id(payment.id);
+    }
+    return payment.position < hashed.back();
+  });
+  if (keyed < hashed.size()) add(kAnyFile, hashed.front());
+  return tags;
 }
 
 }  // namespace casbook::service

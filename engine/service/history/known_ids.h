@@ -8,6 +8,7 @@
 #include <unordered_set>
 
 #include <casbook/book.h>
+#include <map>
 
 namespace casbook::api {
 struct Core;
@@ -36,6 +37,11 @@ struct WantedIds {
   std::vector<std::string> message_ids{};  // with which a text ID begins, before a slash
 };
 
+// For each tag_of_file() that has answers in the book, the LSN of the first. The tag kAnyFile
+// stands for payments whose file cannot be told.
+using FileTags = std::map<uint64_t, uint64_t>;
+constexpr uint64_t kAnyFile = 0;
+
 class KnownIds {
  public:
   using PaymentVisitor = std::function<bool(const PaymentInfo&)>;
@@ -58,6 +64,9 @@ class KnownIds {
   // which `visit` returns false.
   virtual Result<SkippedGap> read_payments(Position from, const std::unordered_set<uint64_t>& tags,
                                            const PaymentVisitor& visit) = 0;
+
+  // Reads all IDs, and the history of the hashed ones.
+  virtual Result<FileTags> list_files() = 0;
 };
 
 // It leaves out nothing.
@@ -71,6 +80,7 @@ class LocalKnownIds final : public KnownIds {
                         const std::function<void(const KnownId&)>& visit) override;
   Result<SkippedGap> read_payments(Position from, const std::unordered_set<uint64_t>&,
                                    const PaymentVisitor& visit) override;
+  Result<FileTags> list_files() override;
 
  private:
   std::shared_ptr<api::Core> core_;

@@ -83,10 +83,11 @@ class FileScene(Scene):
         return {each["account"]: int(float(each["available"])) for each in accounts if float(each["available"]) > 0}
 
     def expect_refused(self, content: str | bytes, reason: str, *words: str) -> None:
-        """Both --check and the run itself refuse the whole file, and commit nothing."""
+        """Both --check and the run itself refuse the whole file, and commit nothing but their turn."""
         before = self.host.ask("status till")[0]["position"]
         for more in ("--check",), ():
             applied = self.apply(content, *words, *more)
             self.assertEqual(applied.code, 2, applied)
             self.assertIn(reason, applied.errors)
-        self.assertEqual(self.host.ask("status till")[0]["position"], before)
+        later = {record["kind"] for record in self.host.ask("log till") if int(record["position"]) > int(before)}
+        self.assertLessEqual(later, {"lease_acquire", "lease_renew", "lease_release", "move_horizon"})

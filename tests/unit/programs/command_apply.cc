@@ -263,12 +263,12 @@ TEST_F(CommandApplyKilled, AStoppedWorkerIsKilledFromOutsideAndReplaced) {
 }
 
 TEST_F(CommandApplyKilled, AnInterruptLeavesRowsToBeSentAgain) {
-  // All workers stand still, so they are killed when they do not follow the request.
+  // The worker stands still, so it is killed when it does not follow the request.
   Started apply_run(bench_.program(), words(many_rows(), {"--open-accounts"}),
                     {"CASBOOK_FAULT=payment_committed:50:stop"});
   ASSERT_TRUE(test_support::await([&] {
     const auto workers = test_support::workers_of(apply_run.pid());
-    return workers.size() == 4 &&
+    return workers.size() == 1 &&
            std::all_of(workers.begin(), workers.end(),
                        [](const auto& worker) { return worker.state == 'T'; });
   }));
@@ -276,13 +276,13 @@ TEST_F(CommandApplyKilled, AnInterruptLeavesRowsToBeSentAgain) {
   const Ended ended = apply_run.wait();
   EXPECT_EQ(ended.exit_code, 4) << ended.err;
   const json summary = ended.object();
-  EXPECT_EQ(summary.at("executed"), 4 * 49);
-  EXPECT_EQ(summary.at("unanswered"), 800 - 4 * 49);
+  EXPECT_EQ(summary.at("executed"), 49);
+  EXPECT_EQ(summary.at("unanswered"), 800 - 49);
   EXPECT_NE(rejects().find("outcome_unknown"), std::string::npos);
   EXPECT_NE(ended.err.find("apply the same file again"), ended.err.npos);
   const json again = apply(many_rows()).object();
-  EXPECT_EQ(again.at("replayed"), 4 * 50);
-  EXPECT_EQ(again.at("executed"), 800 - 4 * 50);
+  EXPECT_EQ(again.at("replayed"), 50);
+  EXPECT_EQ(again.at("executed"), 800 - 50);
   expect_each_row_paid_once();
 }
 

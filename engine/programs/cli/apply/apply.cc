@@ -1,25 +1,24 @@
-// apply: the payments of a file, by several processes, each exactly once.
+// apply: the payments of a file, each exactly once.
 #include <cmath>
-#include <numeric>
 
 #include "api/book_impl.h"
 #include "api/live_resize.h"
 #include "base/error.h"
 #include "book/spill/spill_state.h"
 #include "cli/answers.h"
-#include "cli/apply/apply_crew.h"
+#include "cli/apply/worker_process.h"
 #include "cli/apply/apply_leader.h"
 #include "cli/apply/apply_options.h"
-#include "cli/apply/cluster_turn.h"
+#include "cli/apply/file_template.h"
 #include "cli/apply/dry_run.h"
 #include "cli/apply/progress_bar.h"
-#include "cli/apply/remote_turn.h"
+#include "cli/apply/file_turn.h"
 #include "cli/arguments.h"
 #include "cli/book_options.h"
 #include "cli/gateway_urls.h"
 #include "files/matching/objection.h"
 #include "files/matching/paid_before.h"
-#include "files/matching/pain_matching.h"
+#include "files/matching/reused_ids.h"
 #include "files/plan/batch_ids.h"
 #include "files/plan/hold_rows.h"
 #include "files/plan/retry_ids.h"
@@ -29,25 +28,12 @@
 #include "files/reports/rejects_advice.h"
 #include "files/reports/status_report.h"
 #include "files/sending/apply_accounts.h"
-#include "service/message_lock.h"
+#include "files/runs/file_run.h"
+#include "files/runs/order_states.h"
 
 namespace casbook::cli {
 
 namespace {
-
-bool leads_in_time(const Book& book, const ApplyArguments& arguments) {
-  return service::await_leading(book, std::chrono::steady_clock::now() + arguments.level.timeout);
-}
-
-Error other_host_leads(const ApplyArguments& arguments, const Common& common) {
-  return {.code = Code::not_leader, .detail = explain_leader(arguments.book, common.directory)};
-}
-
-struct MessageLock {
-  arena::OsFile of_host;
-  std::optional<LeaseHandle> of_cluster;
-  std::unique_ptr<RemoteTurn> of_gateway;
-};
 
 // Returns bad_argument unless the gateway can show this user all IDs and accounts of one book.
 Result<void> expect_whole_view(const client::RemoteService& book, const std::string& what) {
@@ -65,118 +51,64 @@ Result<void> expect_dry_run_possible(const ApplyArguments& arguments, const Appl
   return {};
 }
 
-Error offer_unchecked_message(Error error) {
-  if (error.code == Code::bad_argument || error.code == Code::no_permission)
-    error.detail +=
-        ". This run paid nothing. If no other version of this file was or is being applied, "
-        "pass --skip-message-check";
-  return error;
-}
-
-Result<MessageLock> lock_on_host(const ApplyArguments& arguments, const Common& common,
-                                 const Book& book, const files::Plan& plan) {
-  MessageLock lock;
-  const auto lock_file = [&]() -> Result<void> {
-    auto locked = service::lock_messages(plan.message_tags, book.status().path);
-    if (!locked) return locked.error();
-    lock.of_host = std::move(*locked);
-    return {};
-  };
-  // Returns whether it has taken the turn now.
-  const auto take_turn = [&]() -> Result<bool> {
-    if (lock.of_cluster || !needs_cluster_turn(book)) return false;
-    // A run through a gateway keeps its turn while it waits for the file's lock to be free.
-    lock.of_host.close();
-    auto turn = take_cluster_turn(arguments.book, common.directory);
-    if (!turn) return turn.error();
-    lock.of_cluster = std::move(*turn);
-    return true;
-  };
-  // A follower may lack transfers that are paid, and may lead by the time that rows are sent.
-  // Ends: the turn is taken only once.
-  for (bool must_lock = true; must_lock;) {
-    if (auto locked = lock_file(); !locked) return locked.error();
-    if (!leads_in_time(book, arguments)) return other_host_leads(arguments, common);
-    const auto taken = take_turn();
-    if (!taken) return taken.error();
-    must_lock = *taken;
+// Compares the file with the book's record. The turn must be kept until the run has ended.
+Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan, files::FileRun& run) {
+  Result<FileTurn> turn = FileTurn{};
+  if (files::has_generated_ids(plan)) {
+    const std::string what = files::has_batch_ids(plan.form.header) ? "a --batch" : "a pain.001";
+    const auto whole = target.remote() ? expect_whole_view(*target.remote(), "comparing " + what + " with earlier files") : Result<void>();
+    if (!whole) turn = whole.error();
+    if (whole && !arguments.plan.only_checks) turn = take_file_turn(target);
   }
-  return lock;
-}
-
-Result<MessageLock> lock_through_gateway(const ApplyArguments& arguments) {
-  auto turn = RemoteTurn::take(arguments.book, arguments.level.timeout);
-  if (!turn) return offer_unchecked_message(turn.error());
-  return MessageLock{.of_gateway = std::move(*turn)};
-}
-
-// Compares a pain.001, its rejects or a batch with the book. Returns the lock of its messages, which
-// must be held until the rows are sent.
-Result<MessageLock> match_earlier_files(const ApplyArguments& arguments, const ApplyTarget& target,
-                                    const Common& common, files::Plan& plan) {
-  if (plan.message_tags.empty() || arguments.skips_message_check) return MessageLock{};
-  const bool is_batch = files::has_batch_ids(plan.form.header);
-  const std::string what = is_batch ? "a --batch" : "a pain.001";
-  if (target.remote())
-    if (auto whole = expect_whole_view(*target.remote(), "comparing " + what + " with earlier files");
-        !whole)
-      return offer_unchecked_message(whole.error());
-  auto book = target.observe();
+  std::optional<files::MatchOptions> options;
+  if (turn)
+    options = {arguments.retries_refused, arguments.is_new_message, arguments.paid_before == "pay"};
+  else if (!target.remote() || (turn.error().code != Code::bad_argument && turn.error().code != Code::no_permission))
+    return turn;
+  else if (!arguments.skips_message_check)
+    return base::error_of(turn.error().code, turn.error().detail + ". This run paid nothing. If no other version of this file was or is being applied, pass --skip-message-check");
+  const auto book = target.observe();
   if (!book) return book.error();
-  auto lock = arguments.plan.only_checks ? MessageLock{}
-              : target.remote()          ? lock_through_gateway(arguments)
-                                         : lock_on_host(arguments, common, *(*book)->local(), plan);
-  if (!lock) return lock;
-  // Another run may have opened accounts, or the book may have been replaced, during the wait.
-  if (target.remote()) target.remote()->forget_missing_accounts();
-  book = target.observe();
-  if (!book) return book.error();
-  const auto ids = (*book)->open_known_ids();
-  const auto matched = is_batch ? files::expect_paid_rows(plan, arguments.plan.file.batch, *ids) : plan.form.batches.empty()
-                           ? files::reject_paid_transfers(plan, **book, *ids, arguments.retries_refused)
-                           : files::match_transfers(plan, **book, *ids, arguments.is_new_message);
+  const auto matched = run.match(**book, options);
   if (auto answered = (*book)->check_answered(); !answered) return answered.error();
   if (!matched) return matched.error();
-  return lock;
-}
-
-Result<void> check_history(const ApplyArguments& arguments, service::LedgerService& book, files::Plan& plan) {
-  const files::PaidBefore policy = arguments.paid_before == "pay"    ? files::PaidBefore::pay
-                            : arguments.paid_before == "skip" ? files::PaidBefore::skip
-                                                              : files::PaidBefore::refuse;
-  return files::check_paid_before(plan, book, policy);
+  return turn ? *turn : FileTurn{};
 }
 
 // Decides with the book's earlier answers which rows are sent, and under which IDs.
-Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& target, files::Plan& plan) {
+Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& target, files::Plan& plan, files::FileRun& run) {
   const auto book = target.observe();
   if (!book) return book.error();
-  if (auto checked = check_history(arguments, **book, plan); !checked) return checked;
+  if (arguments.paid_before != "pay")
+    if (auto checked = files::reject_paid_before(plan, **book); !checked) return checked;
+  if (auto checked = run.reject_forgotten_rows(**book); !checked) return checked;
+  if (arguments.paid_before == "refuse")
+    if (auto checked = files::expect_none_paid_before(plan); !checked) return checked;
   const auto retries = files::assign_retry_ids(plan, **book, arguments.retries_refused);
   if (!retries) return retries.error();
+  if (auto checked = files::reject_reused_ids(plan, **book, name_table(arguments.file)); !checked) return checked;
   if (auto checked = files::check_objection(plan, **book); !checked) return checked;
   if (auto held = hold_back_failing_retries(arguments, target, plan, *retries); !held) return held;
   return arguments.checks_first ? expect_all_payable(arguments, target, plan) : Result<void>();
 }
 
 // The book is attached only while it is asked.
-Result<files::Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarget& target,
-                               const Common& common) {
+Result<files::Plan> make_checked_plan(const ApplyArguments& arguments, const ApplyTarget& target) {
   const auto book = target.observe();
   if (!book) return book.error();
   files::PlanOptions options = arguments.plan;
-  options.file.keeps_transfer_names = !arguments.status_report.empty();
-  // A dry run predicts the result only for the order of the file.
-  if (arguments.checks_first || arguments.retries_refused) options.workers = 1;
+  if (!arguments.template_path.empty())
+    if (auto loaded = load_template(arguments.template_path, options.file); !loaded) return loaded.error();
   if (const Book* const local = (*book)->local()) {
     // A host that does not lead may have an empty book for now. The file is not to blame.
-    if (!leads_in_time(*local, arguments) && local->ledgers().empty())
-      return other_host_leads(arguments, common);
+    if (auto leading = expect_leading(*local, target); !leading && local->ledgers().empty()) return leading.error();
     const auto core = BookAccess::core_of(*local);
     options.may_book_grow = api::can_accounts_grow(*core) || api::is_being_resized(*core);
   }
   auto plan = files::make_plan(arguments.file, options, **book);
   if (!plan) return plan;
+  if (!arguments.saved_template.empty())
+    if (auto saved = save_template(arguments.saved_template, options.file); !saved) return saved.error();
   if (auto whole = files::check_whole(*plan, arguments.expected); !whole) return whole.error();
   if (auto checked = files::check_hold_rows(*plan, **book); !checked) return checked.error();
   if (!arguments.status_report.empty())
@@ -236,8 +168,10 @@ bool report_rows(const files::Plan& plan, const files::ApplySummary& summary, Js
   for (const std::string& path : kept)
     print_error(rejects.path() + " had rows of an earlier run that are not in this file. They " +
                 "are kept in " + path +
-                ": apply it if they still have to be paid, or else delete it");
+                ", which you can delete if they were corrected or withdrawn");
   print_first_reasons(summary);
+  if (rejects.path().empty() && !is_check && summary.unpaid() > 0)
+    print_error("the folder is read-only, so there is no rejects file. Get one with casbook file report, or with --rejects PATH");
   if (is_listed && !is_check)
     for (const std::string& advice : files::advise_on_rejects(plan, summary)) print_error(advice);
   if (!written)
@@ -290,14 +224,10 @@ ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, 
                                                              : ExitCode::environment;
 }
 
-void report_workers(const CrewReport& crew, const files::ApplySummary& summary,
+void report_worker(const WorkerReport& worker, const files::ApplySummary& summary,
                     const std::string& leader) {
-  for (const Code code : crew.failures)
-    print_error(std::string("a worker process failed: ") +
-                Error{.code = code, .detail = {}}.message());
-  for (const uint32_t worker : crew.given_up)
-    print_error("worker process " + std::to_string(worker) +
-                " died repeatedly, so its remaining rows are unanswered");
+  if (worker.failure != Code{}) print_error("the worker process failed: " + Error{.code = worker.failure}.message());
+  if (worker.is_given_up) print_error("the worker process died repeatedly, so the remaining rows are unanswered");
   if (summary.unanswered > 0)
     print_error("the outcome of " + std::to_string(summary.unanswered) +
                 (summary.unanswered == 1 ? " row" : " rows") +
@@ -306,7 +236,7 @@ void report_workers(const CrewReport& crew, const files::ApplySummary& summary,
     print_error("nothing was sent: " + leader);
 }
 
-// The workers have waited for the level that is required. This waits for the book's best one.
+// The worker has waited for the level that is required. This waits for the book's best one.
 Result<std::string> finish_level(const ApplyTarget& target, const std::optional<service::LevelWait>& wait,
                                  const files::ApplySummary& summary) {
   const Position position = summary.position;
@@ -343,16 +273,43 @@ Result<std::optional<service::LevelWait>> begin_level(const ApplyArguments& argu
   return std::make_optional<service::LevelWait>(*book, arguments.book, common.directory, arguments.level);
 }
 
-ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan,
+// A table's own IDs protect it, so it is paid even if it cannot be recorded.
+Result<void> record_orders(const ApplyTarget& target, const files::Plan& plan, files::FileRun& run) {
+  if (!run.needs_begin()) return {};
+  auto begun = run.begin(target.observe(service::Access::write));
+  if (begun) return {};
+  if (files::has_generated_ids(plan))
+    return base::error_of(begun.error().code, "cannot record the file, so this run paid nothing: " + base::cause_of(begun.error()));
+  if (begun.error().code != Code::not_leader)
+    print_error("warning: casbook file will not show this run, because it could not be recorded: " + begun.error().message());
+  return {};
+}
+
+// Records the answers, and writes the status report if there is one.
+Result<void> conclude_run(const ApplyTarget& target, files::FileRun& run, bool is_settled, std::optional<files::StatusReport>& report) {
+  if (report && target.remote()) files::look_up_denied(run.message(), *target.remote());
+  const bool has_rejections = report && is_settled && files::mark_rejections(run.message());
+  if (has_rejections && !run.is_recorded())
+    print_error("warning: the book keeps no record of this file, so applying it again may pay transfers that the report calls rejected");
+  if (is_settled && run.is_recorded()) {
+    const auto book = target.observe(service::Access::write);
+    auto ended = book ? run.end(**book) : book.error();
+    if (ended && report) ended = target.await_entries(run.message().entry.tag, run.count_message_entries());
+    // Without this entry, the orders are looked up by their IDs.
+    is_settled = ended || !has_rejections;
+  }
+  return report ? report->write(run.message(), is_settled) : Result<void>();
+}
+
+ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan, files::FileRun& run,
                    Position message_token, files::RejectsFile& rejects, const Common& common) {
   const auto wait = begin_level(arguments, common);
   if (!wait) return refuse(common, wait.error());
-  files::ApplyBoard board(plan.shares.size());
-  for (files::ScratchFile& file : board.refusals)
-    if (auto made = file.open(plan.steps.is_small()); !made) return refuse(common, made.error());
+  files::ApplyBoard board;
+  if (auto made = board.open(plan.steps.is_small()); !made) return refuse(common, made.error());
   std::optional<files::StatusReport> status_report;
   if (!arguments.status_report.empty())
-    if (auto made = status_report.emplace(plan, arguments.status_report).open(); !made)
+    if (auto made = status_report.emplace(arguments.status_report).open(); !made)
       return refuse(common, made.error());
   Result<std::vector<files::PlannedAccount>> opened = std::vector<files::PlannedAccount>{};
   if (arguments.plan.opens_accounts) {
@@ -360,20 +317,16 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
     opened = book ? files::open_missing_accounts(**book, plan, arguments.limits) : book.error();
   }
   if (!opened) return refuse(common, opened.error());
-  const files::ApplySetting setting{[&] { return target.open_again(arguments.level); }, plan, board,
-                             arguments.level.timeout, message_token, target.remote() != nullptr};
-  CrewReport crew;
-  {
-    ProgressBar bar(std::reduce(plan.shares.begin(), plan.shares.end()));
-    crew = run_crew(setting, [&bar](uint64_t answered) { bar.show(answered); });
-  }
-  const bool has_lost_leader = board.control[0].lost_leader.load_relaxed() != 0;
+  if (auto recorded = record_orders(target, plan, run); !recorded) return refuse(common, recorded.error());
+  const WorkerReport worker = run_worker_process({[&] { return target.open_again(arguments.level); }, plan, board,
+                             arguments.level.timeout, message_token, target.remote() != nullptr});
+  const bool has_lost_leader = board.flags().lost_leader.load_relaxed() != 0;
   const std::string leader =
       has_lost_leader ? explain_leader(arguments.book, common.directory) : "";
-  const auto summary = files::sum_up(plan, board, leader, rejects, status_report ? status_report->collect_unpaid() : files::UnpaidSink());
+  const auto summary = files::sum_up(plan, board, leader, rejects, run.note_answers());
   if (!summary)
     return refuse(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
-  const double seconds = crew.duration.count();
+  const double seconds = worker.duration.count();
   const auto sent = static_cast<double>(summary->executed + summary->replayed + summary->refused);
   const auto level = finish_level(target, *wait, *summary);
   Json object = {{"rows", plan.rows},           {"executed", summary->executed}, {"replayed", summary->replayed},
@@ -381,23 +334,20 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
                  {"cut", plan.cut_line != 0},   {"reasons", summary->reasons}};
   object["level"] = level ? *level : "none";
   if (summary->position != Position{}) object["position"] = std::to_string(summary->position.value);
-  object["workers_killed"] = crew.killed;
+  object["workers_killed"] = worker.killed;
   object["seconds"] = common.json ? seconds : std::round(seconds * 1000) / 1000;
   object["payments_per_second"] = seconds > 0 ? static_cast<uint64_t>(sent / seconds) : 0;
   if (arguments.plan.opens_accounts) {
     object["accounts_opened"] = opened->size();
     object["first_opened"] = first_accounts_json(*opened);
   }
-  if (status_report && target.remote()) status_report->look_up_denied(*target.remote());
-  const auto reported = status_report
-                            ? status_report->write(level && is_best_level(target, *level))
-                            : Result<void>();
-  if (!reported) print_error(reported.error().detail + ". Apply the same file again to get it");
+  const auto reported = conclude_run(target, run, level && is_best_level(target, *level), status_report);
+  if (!reported) print_error(reported.error().detail + ". Get it with casbook file report");
   const bool is_listed = report_rows(plan, *summary, object, rejects, common);
-  report_workers(crew, *summary, leader);
+  report_worker(worker, *summary, leader);
   if (!level)
     print_error("a recovery or failover undid some of these payments: apply the same file again");
-  if (!crew.failures.empty() || !is_listed || !reported) return ExitCode::environment;
+  if (worker.failure != Code{} || !is_listed || !reported) return ExitCode::environment;
   return level ? exit_code_after(*summary) : ExitCode::outcome_unknown;
 }
 
@@ -412,16 +362,19 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
   if (!target) return refuse(common, target.error());
   if (auto possible = expect_dry_run_possible(arguments, *target); !possible)
     return refuse(common, possible.error());
-  auto plan = make_checked_plan(arguments, *target, common);
+  enable_progress_bar();
+  auto plan = make_checked_plan(arguments, *target);
   if (!plan) return refuse(common, plan.error());
-  const auto lock = match_earlier_files(arguments, *target, common, *plan);
-  if (!lock) return refuse(common, lock.error());
-  if (auto settled = settle_plan(arguments, *target, *plan); !settled)
-    return refuse(common, settled.error());
+  files::FileRun run(*plan, name_table(arguments.file));
+  const auto turn = match_earlier_files(arguments, *target, *plan, run);
+  if (!turn) return refuse(common, turn.error());
+  if (auto settled = settle_plan(arguments, *target, *plan, run); !settled) {
+    const ExitCode code = refuse(common, settled.error());
+    return settled.error().code == Code::payment_conflict ? ExitCode::usage : code;
+  }
   for (const std::string& warning : plan->warnings) print_error("warning: " + warning);
   if (arguments.plan.only_checks) return check_plan(arguments, *target, *plan, rejects, common);
-  const Position token = lock->of_gateway ? lock->of_gateway->token() : Position{};
-  return send_plan(arguments, *target, *plan, token, rejects, common);
+  return send_plan(arguments, *target, *plan, run, turn->token, rejects, common);
 }
 
 }  // namespace

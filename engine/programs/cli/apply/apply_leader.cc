@@ -3,6 +3,7 @@
 #include "journal/configuration_file.h"
 #include "journal/directory_storage.h"
 #include "raft/configuration.h"
+#include "service/asked_to_write.h"
 
 namespace casbook::cli {
 
@@ -47,6 +48,12 @@ std::string explain_leader(const std::string& book, const std::string& directory
   return "this host knows of no leader (daemon: " + status.journal.state +
          "): run casbook cluster status on " + (others.empty() ? "another host" : others) +
          ", and apply the same file on the leader";
+}
+
+Result<void> expect_leading(const Book& book, const ApplyTarget& target) {
+  if (service::await_leading(book, std::chrono::steady_clock::now() + target.timeout())) return {};
+  return Error{.code = Code::not_leader,
+               .detail = explain_leader(target.book(), target.directory())};
 }
 
 }  // namespace casbook::cli

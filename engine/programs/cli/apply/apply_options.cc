@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include <unistd.h>
 #include "base/error.h"
 #include "cli/gateway_urls.h"
 
@@ -36,56 +37,21 @@ constexpr const char* kApplyRules =
     "\n"
     "A payout file may lack the payer, the ledger and the IDs: pass --debit, --ledger and "
     "--batch.\n"
-    "Use one batch name for all versions of a file, and a new name for other orders. Rows may be\n"
-    "reordered, added or corrected, but a file in which a paid row is changed or missing is "
+    "Keep the batch name, or the MsgId of a pain.001, for all versions of a file. Orders may be\n"
+    "reordered, added or corrected, but a file in which a paid one is changed or missing is "
     "refused.\n"
     "\n"
-    "In pain.001, the payment ID is made from MsgId, PmtInfId and the number of the transfer. To\n"
-    "correct such a file, keep its MsgId and its paid transfers, in any order. Only the other\n"
-    "transfers are then paid. If a paid transfer is changed or missing, the file is refused.\n"
-    "Transfers under a new MsgId are new payments. The reference keeps EndToEndId, the creditor\n"
-    "reference and invoice numbers, which casbook payment search --reference finds.\n"
+    "Rows are paid in the order of the file, and applying it again pays no row twice. Unpaid rows "
+    "go\n"
+    "to the rejects file, which you can correct and apply. After a refusal such as\n"
+    "insufficient_available, remove the cause and pass --retry-refused. To ask what became of a\n"
+    "file's orders without paying any, use casbook file.\n"
     "\n"
-    "Applying a file again pays no row twice, as long as the book remembers its payment IDs (24\n"
-    "hours by default). After that, the file is refused if the history on this host shows one of\n"
-    "its rows as paid, with the same ID, accounts and amounts: see --paid-before. Without that\n"
-    "history, a row is paid again unless its ID is a ULID or a UUIDv7.\n"
-    "The rows of one payer are sent in file order, but rows of different payers may be reordered.\n"
-    "A file with a column payment_kind, link_id or postings is sent in file order by one process.\n"
-    "A worker process that is killed is replaced.\n"
-    "\n"
-    "Rows that were not paid, or whose outcome is unknown, are written to the rejects file with\n"
-    "their line and the reason. You can correct that file and apply it. A refusal such as\n"
-    "insufficient_available is recorded under the payment ID. Once the cause is gone, apply "
-    "either\n"
-    "file with --retry-refused, which pays each such row at most once, under the ID ID~retry. "
-    "Rows\n"
-    "of an earlier rejects file that are not in FILE are kept under a numbered name.\n"
-    "\n"
-    "An interrupted download can leave a truncated file. A last row that lacks fields is not\n"
-    "paid. A last row without a newline is paid, unless it ends in a value that may be truncated\n"
-    "and decides what is paid, such as the amount 52 or an account. Such a file is refused "
-    "without\n"
-    "--last-row-complete or --expect-total. A file that is truncated between two rows looks\n"
-    "complete: pass --expect-rows or --expect-total to have it refused.\n"
-    "\n"
-    "Spreadsheets damage IDs that look like numbers, giving 7.30048E+14, 7300481.0, #NAME? or\n"
-    "zeros after the 15th digit. Such a file is refused, because its rows could be paid a second\n"
-    "time under the correct IDs. The loss of leading zeros cannot be detected.\n"
-    "\n"
-    "By default the command waits for the strongest level that the book offers, and warns if the\n"
-    "payments reach only a lower one. With --durable or --quorum, a row that does not reach that\n"
-    "level is reported as unanswered. In a cluster, the default counts a row as answered once a\n"
-    "majority has it. The command waits through an election. With cluster.forward, it works on "
-    "any\n"
-    "host. Without that key, it stops if another host becomes the leader, and names that host:\n"
-    "apply the same file there.\n"
-    "\n"
-    "BOOK may be a gateway's URL (see casbook --help). Rows that the gateway does not confirm at\n"
-    "their level within --wait are reported as unanswered. --check, --check-first, "
-    "--retry-refused,\n"
-    "--batch and pain.001 need a user who may read everything. The last two also need the lease\n"
-    "casbook.apply.pain.001.\n"
+    "A file that is truncated between two rows looks complete: pass --expect-rows or "
+    "--expect-total.\n"
+    "By default the command waits for the strongest level that the book offers. With --durable or\n"
+    "--quorum, a row that does not reach that level is reported as unanswered.\n"
+    "BOOK may be a gateway's URL. The manual's page on payment files has the details.\n"
     "\n"
     "Exit codes:\n"
     "  0  Every row was executed or replayed\n"
@@ -97,9 +63,8 @@ constexpr const char* kApplyRules =
     "Examples:\n"
     "  casbook apply demo payments.csv --check\n"
     "  casbook apply demo export.txt --column payment_id=Reference --decimal comma\n"
-    "  casbook apply demo payments.csv --processes 4\n"
     "  casbook apply demo payments.csv --check-first --retry-refused\n"
-    "  casbook apply demo payments.csv --processes 4 --open-accounts --min-available 0\n"
+    "  casbook apply demo payments.csv --open-accounts --min-available 0\n"
     "  casbook apply demo payments.csv --rejects failed.csv --json\n"
     "  casbook apply demo payments.csv --expect-rows 5 --expect-total 7166.40\n"
     "  casbook apply demo payments.csv --expect-total EUR=7166.40 --expect-total CZK=96.10";
@@ -110,6 +75,15 @@ void add_form_options(CLI::App& command, files::FileOptions& file) {
                   "Read the file's column HEADING as COLUMN. With an empty HEADING, ignore COLUMN")
       ->type_name("COLUMN=HEADING")
       ->allow_extra_args(false);
+  command
+      .add_option("--ignore-column", file.ignored_columns,
+                  "Neither read nor judge the column HEADING")
+      ->type_name("HEADING")
+      ->allow_extra_args(false);
+  command
+      .add_option("--header", file.header,
+                  "For a file without a header, its headings in order, such as payee,,amount")
+      ->type_name("LIST");
   command
       .add_option("--decimal", file.decimal,
                   "Decimal separator, for amounts such as 1.234 or 1,234")
@@ -149,6 +123,10 @@ void add_payout_options(CLI::App& command, files::FileOptions& file) {
       ->check(is_named);
 }
 
+bool is_stream(const std::string& path) {
+  return path == "-" || path == "/dev/stdin" || path.starts_with("/dev/fd/");
+}
+
 // Neither file needs to exist.
 bool is_same_path(const std::string& one, const std::string& other) {
   std::error_code unknown;
@@ -173,12 +151,19 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
                 "Pay nothing if --check would find a row that is not paid")
       ->excludes("--check");
   command.add_flag("--retry-refused", arguments.retries_refused,
-                   "Try again the rows that the book has refused, for example for lack of funds");
+                   "Try again the rows that the book has refused, or has reported as rejected");
   add_form_options(command, arguments.plan.file);
   add_payout_options(command, arguments.plan.file);
-  add_whole_number(command, "--processes", arguments.plan.workers,
-                   "Number of worker processes, 1 to 256")
-      ->default_str(std::to_string(arguments.plan.workers));
+  command
+      .add_option("--template", arguments.template_path,
+                  "Read FILE with the options that are saved here")
+      ->type_name("PATH");
+  command
+      .add_option("--save-template", arguments.saved_template,
+                  "Save the options that say how FILE is read")
+      ->type_name("PATH");
+  add_whole_number(command, "--processes", arguments.processes,
+                   "Has no effect: one process pays the rows in order");
   CLI::Option* open = command.add_flag("--open-accounts", arguments.plan.opens_accounts,
                                        "Open each missing account, in the ledger of its row");
   add_amount(command, "--min-available", arguments.limits.min_available,
@@ -209,10 +194,11 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
       ->default_str("5s");
   add_level_flags(command, arguments.level);
   command.add_flag("--new-message", arguments.is_new_message,
-                   "Confirm that release 0.2 paid no earlier version of this pain.001");
+                   "Confirm that this pain.001 is not a version of a similar one that was applied");
   command
-      .add_flag("--skip-message-check", arguments.skips_message_check,
-                "Through a gateway, do not compare a pain.001 or a batch with earlier versions")
+      .add_flag(
+          "--skip-message-check", arguments.skips_message_check,
+          "Pay a pain.001 or a batch even if the gateway cannot compare it with earlier versions")
       ->excludes("--new-message");
   command
       .add_option("--paid-before", arguments.paid_before,
@@ -223,20 +209,25 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
                    "Accept IDs that look as if a spreadsheet had damaged them");
 }
 
+std::string name_table(const std::string& path) {
+  return is_stream(path) ? "stdin" : std::filesystem::path(path).filename().string();
+}
+
 std::string find_rejects_path(const ApplyArguments& arguments) {
-  std::error_code is_missing;
+  namespace fs = std::filesystem;
+  std::error_code unknown;
   if (!arguments.rejects.empty() || arguments.plan.only_checks) return arguments.rejects;
-  const bool is_stream = arguments.file == "-" || arguments.file == "/dev/stdin" ||
-                         arguments.file.starts_with("/dev/fd/");
-  if (is_stream) return "stdin.rejects.csv";
-  return std::filesystem::is_directory(arguments.file, is_missing)
-             ? ""
-             : arguments.file + ".rejects.csv";
+  if (fs::is_directory(arguments.file, unknown)) return "";
+  const std::string name = name_table(arguments.file) + ".rejects.csv";
+  const fs::path beside = is_stream(arguments.file) ? "" : fs::path(arguments.file).parent_path();
+  for (const fs::path& folder : {beside, fs::path()})
+    if (access((folder / ".").c_str(), W_OK) == 0) return folder / name;
+  return "";
 }
 
 Result<void> check_apply_arguments(const ApplyArguments& arguments) {
   constexpr uint64_t kProcessesMax = 256;
-  if (arguments.plan.workers < 1 || arguments.plan.workers > kProcessesMax)
+  if (arguments.processes < 1 || arguments.processes > kProcessesMax)
     return base::bad_argument("--processes: expected 1 to " + std::to_string(kProcessesMax));
   const std::chrono::milliseconds wait = arguments.level.timeout;
   if (wait < std::chrono::milliseconds(100) || wait > std::chrono::hours(24))
@@ -246,6 +237,8 @@ Result<void> check_apply_arguments(const ApplyArguments& arguments) {
   std::error_code is_missing;
   if (std::filesystem::equivalent(arguments.file, arguments.rejects, is_missing))
     return base::bad_argument("--rejects: expected a path other than FILE");
+  if (!arguments.saved_template.empty() && is_same_path(arguments.saved_template, arguments.file))
+    return base::bad_argument("--save-template: expected a path other than FILE");
   for (const std::string& other : {arguments.file, find_rejects_path(arguments)})
     if (!arguments.status_report.empty() && is_same_path(arguments.status_report, other))
       return base::bad_argument(

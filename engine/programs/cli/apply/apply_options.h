@@ -1,8 +1,6 @@
 // The options and the help of `apply`.
 #pragma once
 
-#include <thread>
-
 #include "cli/book_options.h"
 #include "files/plan/whole_file.h"
 #include "service/limits_text.h"
@@ -11,7 +9,9 @@ namespace casbook::cli {
 
 struct ApplyArguments {
   std::string book, file, rejects, status_report;
-  files::PlanOptions plan{.workers = std::max(1u, std::thread::hardware_concurrency())};
+  std::string template_path, saved_template;
+  files::PlanOptions plan;
+  uint64_t processes = 1;
   service::LimitsText limits;  // of the accounts that it opens
   files::ExpectedFile expected;
   service::LevelOptions level;  // its timeout also limits each wait for a leader
@@ -26,6 +26,9 @@ struct ApplyArguments {
 std::string describe_apply();
 // `arguments` must outlive `command`.
 void add_apply_options(CLI::App& command, ApplyArguments& arguments);
+// Returns the name under which the book records the table at this path.
+std::string name_table(const std::string& path);
+
 // Returns "" if no rejects file is to be written.
 std::string find_rejects_path(const ApplyArguments& arguments);
 // Returns bad_argument for a value or a combination that the parser cannot refuse by itself.

@@ -2,12 +2,14 @@
 
 #include "cli/gateway_urls.h"
 #include "cli/open_book.h"
+#include "files/record/file_records.h"
 
 namespace casbook::cli {
 
 Result<ApplyTarget> ApplyTarget::open(const std::string& book, const Common& common,
                                       service::Access access, const service::LevelOptions& level) {
   ApplyTarget target(book, common);
+  target.timeout_ = level.timeout;
   if (!is_url(book)) return target;
   auto remote = client::RemoteService::open(book, access, level);
   if (!remote) return remote.error();
@@ -18,7 +20,7 @@ Result<ApplyTarget> ApplyTarget::open(const std::string& book, const Common& com
 
 Result<std::shared_ptr<service::LedgerService>> ApplyTarget::observe(service::Access access) const {
   if (remote_) return {remote_};
-  return open_book(book_, common_, access);
+  return open_book(book_, common_, access, {.timeout = timeout_});
 }
 
 Result<std::shared_ptr<service::LedgerService>> ApplyTarget::open_again(
@@ -29,6 +31,30 @@ Result<std::shared_ptr<service::LedgerService>> ApplyTarget::open_again(
   if (!own) return own.error();
   (*own)->require_all_groups();
   return {*own};
+}
+
+Result<void> ApplyTarget::await_best_level() const {
+  if (remote_) {
+    const auto reply = remote_->client().call({{"CASBOOK.BOOK", "LEVEL", remote_->best_level()}});
+    if (reply && remote_->has_been_replaced()) return Code::undone;
+    return reply ? Result<void>() : reply.error();
+  }
+  // The daemon syncs sooner for an attached process than for an observer.
+  auto book = Book::attach(book_, directory());
+  if (!book) book = Book::observe(book_, directory());
+  if (!book) return book.error();
+  const Position position = book->position();
+  if (position <= book->durable_position()) return {};
+  const auto available = service::check_level(book_, directory(), book->best_level());
+  return available ? book->wait(position, book->best_level(), timeout_) : available;
+}
+
+Result<void> ApplyTarget::await_entries(uint64_t tag, uint64_t count) const {
+  const auto reached = await_best_level();
+  const auto book = reached ? observe() : reached.error();
+  const auto kept = book ? files::FileRecords(**book).count_entries(tag) : book.error();
+  if (!kept) return kept.error();
+  return *kept >= count ? Result<void>() : Code::undone;
 }
 
 }  // namespace casbook::cli

@@ -14,22 +14,28 @@ class ApplyTarget {
 
   const std::string& book() const { return book_; }
   const std::string& directory() const { return common_.directory; }
+  std::chrono::milliseconds timeout() const { return timeout_; }
   // Returns null for a book on this host.
   client::RemoteService* remote() const { return remote_.get(); }
   // A book on this host is opened anew for each stage of the run, because it may have been replaced
-  // meanwhile, and because no attachment may be left when the workers are forked.
+  // meanwhile.
   Result<std::shared_ptr<service::LedgerService>> observe(
       service::Access access = service::Access::read) const;
   // Opens the same book for a worker, which needs its own connection.
   Result<std::shared_ptr<service::LedgerService>> open_again(
       const service::LevelOptions& level) const;
+  // Waits until no crash can undo what the book has now, which must include this many entries.
+  Result<void> await_entries(uint64_t tag, uint64_t count) const;
 
  private:
   ApplyTarget(std::string book, Common common)
       : book_(std::move(book)), common_(std::move(common)) {}
 
+  Result<void> await_best_level() const;
+
   std::string book_;
   Common common_;
+  std::chrono::milliseconds timeout_{};
   std::shared_ptr<client::RemoteService> remote_;
 };
 

@@ -11,7 +11,7 @@ namespace casbook::cli {
 
 Result<files::Forecast> run_dry(const ApplyArguments& arguments, const ApplyTarget& target,
                                 const files::Plan& plan, files::RejectsFile& rejects,
-                                const files::UnpaidSink& sink) {
+                                const files::StepSink& sink) {
   const auto book = target.observe();
   if (!book) return book.error();
   auto opening = files::options_by_ledger(plan, arguments.limits);
@@ -27,9 +27,9 @@ Result<void> hold_back_failing_retries(const ApplyArguments& arguments, const Ap
   std::map<uint64_t, Error> failing;
   files::RejectsFile unlisted("");
   const auto would = run_dry(arguments, target, plan, unlisted,
-                             [&](uint64_t place, const files::Step&, const Error& why) {
-                               if (std::ranges::binary_search(retries, place))
-                                 failing.emplace(place, why);
+                             [&](uint64_t place, const files::Step&, const Error* why) {
+                               if (why && std::ranges::binary_search(retries, place))
+                                 failing.emplace(place, *why);
                              });
   if (!would) return would.error();
   uint64_t place = 0;
@@ -45,10 +45,10 @@ Result<void> expect_all_payable(const ApplyArguments& arguments, const ApplyTarg
   std::string first;
   files::RejectsFile unlisted("");
   const auto would = run_dry(arguments, target, plan, unlisted,
-                             [&](uint64_t, const files::Step& step, const Error& why) {
-                               if (files::is_paid_before(step)) return;
+                             [&](uint64_t, const files::Step& step, const Error* why) {
+                               if (!why || files::is_paid_before(step)) return;
                                if (rows == 0)
-                                 first = files::describe_unpaid(step.rows[0].line, why);
+                                 first = files::describe_unpaid(step.rows[0].line, *why);
                                rows += step.rows.size();
                              });
   if (!would) return would.error();

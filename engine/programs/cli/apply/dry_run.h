@@ -10,7 +10,7 @@ namespace casbook::cli {
 // Predicts the run, including the accounts that it would open.
 Result<files::Forecast> run_dry(const ApplyArguments& arguments, const ApplyTarget& target,
                                 const files::Plan& plan, files::RejectsFile& rejects,
-                                const files::UnpaidSink& sink);
+                                const files::StepSink& sink);
 // Rejects the retries that would be refused again, so that their retry IDs stay unused. `retries`
 // is from assign_retry_ids().
 Result<void> hold_back_failing_retries(const ApplyArguments& arguments, const ApplyTarget& target,

@@ -58,7 +58,7 @@ Result<void> run_identity(Call& call) {
 Result<void> run_book(Call& call) {
   Query query{call};
   if (auto begun = begin_reading_here(query, 1, level_options_and(), {}); !begun) return begun;
-  Reply& reply = call.reply.map(7);
+  Reply& reply = call.reply.map(8);
   reply.text("book").text(std::to_string(identify_book(call)));
   reply.text("level").text(level_name(call.file->best_level()));
   reply.text("sharded").integer(slots_of(call.service).has_value());
@@ -66,7 +66,8 @@ Result<void> run_book(Call& call) {
   reply.text("max_request").integer(static_cast<int64_t>(call.service.config.request.bytes));
   reply.text("ledgers");
   write_ledgers(call, {Right::read, Right::pay, Right::manage});
-  return answered(reply.text("cluster").integer(call.file->is_of_group()));
+  reply.text("cluster").integer(call.file->is_of_group());
+  return answered(reply.text("file_format").integer(1));
 }
 
 void write_setting_details(Reply& reply, std::span<const Setting> settings) {

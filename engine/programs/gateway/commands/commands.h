@@ -54,6 +54,7 @@ Commands book_reading_commands();
 Commands listing_commands();
 Commands search_commands();
 Commands id_commands();
+Commands file_commands();
 Commands reading_commands();
 Commands follow_commands();
 Commands client_commands();

@@ -1,4 +1,4 @@
-// CASBOOK.USED, .PAIDBEFORE, .IDS, .TAGGED and .APPLYING: what `casbook apply` asks before it pays.
+// CASBOOK.USED, .PAIDBEFORE, .IDS and .TAGGED: what `casbook apply` asks before it pays.
 #include <map>
 #include <set>
 
@@ -9,7 +9,6 @@
 #include "gateway/payments/disclosure.h"
 #include "service/history/forgotten_payments.h"
 #include "service/history/known_ids.h"
-#include "service/message_lock.h"
 
 namespace casbook::gateway {
 
@@ -258,24 +257,9 @@ Result<void> run_tagged(Call& call) {
                       .integer(page->gap.last_lsn != 0 && page->gap.is_in_archive));
 }
 
-Result<void> run_applying(Call& call) {
-  Query query{call};
-  const auto allowed = expect_unrestricted_read(call.user());
-  if (auto begun = begin_reading_here(query, 1, level_options_and(), allowed); !begun) return begun;
-  // There, every run takes the lease, and may hold the file's lock while it waits for that.
-  if (call.file->core().forwards()) return answered(call.reply.integer(0));
-  const auto is_locked =
-      call.offload(call.service.ring_jobs, std::to_string(call.service.file_number),
-                   [book = call.file->share_book()] {
-                     return service::is_any_message_locked(book->status().path);
-                   });
-  return is_locked ? answered(call.reply.integer(*is_locked)) : is_locked.error();
-}
-
 constexpr Command kIdCommands[] = {
     {"casbook.used", -2, run_used},         {"casbook.paidbefore", -2, run_paid_before},
     {"casbook.ids", -3, run_ids},           {"casbook.tagged", -2, run_tagged},
-    {"casbook.applying", -1, run_applying},
 };
 
 }  // namespace

@@ -1,0 +1,240 @@
+#include "files/record/file_records.h"
+
+#include <cstring>
+
+#include <zstd.h>
+
+#include "api/book_impl.h"
+#include "base/error.h"
+#include "base/hash.h"
+#include "book/accounts/slot_table.h"
+#include "service/history/file_payment_ids.h"
+#include "service/message_lock.h"
+
+namespace casbook::files {
+
+namespace {
+
+constexpr uint64_t kBlobPieceBytes = 1 << 20;
+constexpr uint64_t kBlobBytesMax = 64 << 20;
+
+Error damaged_record() {
+  return base::error_of(Code::damaged, "the book's record of payment files is malformed");
+}
+
+uint64_t count_blocks(uint64_t bytes) {
+  return (bytes + book::kFileBlockBytes - 1) / book::kFileBlockBytes;
+}
+
+}  // namespace
+
+bool is_sharded(const service::LedgerService& book) {
+  return book.local() &&
+         book::SlotTable(BookAccess::core_of(*book.local())->store).head().is_member();
+}
+
+uint64_t tag_of_table(std::string_view name) {
+  return service::tag_of_file(std::string(1, '\0').append(name));
+}
+
+Result<Blob> FileRecords::write_blob(std::string_view bytes) {
+  if (bytes.size() > kBlobBytesMax) return base::bad_argument("FILE: expected fewer payers");
+  std::string small(ZSTD_compressBound(bytes.size()), '\0');
+  const size_t size = ZSTD_compress(small.data(), small.size(), bytes.data(), bytes.size(), 1);
+  CASBOOK_ASSERT(!ZSTD_isError(size));
+  const Blob blob{base::hash_bytes(small.data(), size), size};
+  if (std::ranges::count(stored_, blob.series, &Blob::series) > 0) return blob;
+  small.resize(size);
+  small.resize(count_blocks(size) * book::kFileBlockBytes);
+  const auto written = book_.write_file_blocks({blob.series}, small);
+  return written ? Result(blob) : written.error();
+}
+
+Result<std::string> FileRecords::read_blob(const Blob& blob) {
+  const auto blocks = book_.read_file_blocks({blob.series}, count_blocks(blob.bytes));
+  if (!blocks) return blocks.error();
+  std::string small;
+  for (const book::FileBlock& block : *blocks) small += block.bytes;
+  if (small.size() < blob.bytes || base::hash_bytes(small.data(), blob.bytes) != blob.series)
+    return damaged_record();
+  const uint64_t size = ZSTD_getFrameContentSize(small.data(), blob.bytes);
+  if (size > kBlobBytesMax) return damaged_record();
+  std::string bytes(size, '\0');
+  if (ZSTD_decompress(bytes.data(), size, small.data(), blob.bytes) != size)
+    return damaged_record();
+  return bytes;
+}
+
+Result<void> FileRecords::store(const Spool& items, std::vector<Blob>& into) {
+  into.clear();
+  for (uint64_t offset = 0; offset < items.bytes(); offset += kBlobPieceBytes) {
+    show_progress("recording", offset, items.bytes());
+    std::string piece(std::min(kBlobPieceBytes, items.bytes() - offset), '\0');
+    const auto read = items.file().read(offset, std::as_writable_bytes(std::span(piece)));
+    const auto blob = read ? write_blob(piece) : read.error();
+    if (!blob) return blob.error();
+    into.push_back(*blob);
+  }
+  return {};
+}
+
+Result<void> FileRecords::store_orders(RecordedFile& file) {
+  const auto store_each = [&](std::vector<Blob>& into, const auto& bytes_of) {
+    Spool items;
+    for (const Order& order : file.orders)
+      if (auto added = items.add(bytes_of(order)); !added) return added;
+    const auto flushed = items.flush();
+    return flushed ? store(items, into) : flushed;
+  };
+  if (file.entry.steps.empty())
+    if (auto stored = store_each(file.entry.steps, std::mem_fn(&Order::packed)); !stored)
+      return stored;
+  return store_each(file.entry.states, [](const Order& order) { return pack(order.state); });
+}
+
+Result<std::vector<std::string>> FileRecords::read_items(std::span<const Blob> blobs) {
+  std::vector<std::string> items;
+  std::string bytes;
+  for (const Blob& blob : blobs) {
+    show_progress("reading the record", &blob - blobs.data(), blobs.size());
+    const auto piece = read_blob(blob);
+    if (!piece) return piece.error();
+    std::string_view rest = bytes += *piece;
+    for (uint32_t size = 0; rest.size() >= sizeof size; rest.remove_prefix(sizeof size + size)) {
+      std::memcpy(&size, rest.data(), sizeof size);
+      if (rest.size() < sizeof size + size) break;
+      items.emplace_back(rest.substr(sizeof size, size));
+    }
+    bytes.erase(0, bytes.size() - rest.size());
+  }
+  if (!bytes.empty()) return damaged_record();
+  return items;
+}
+
+Result<RecordedFile> FileRecords::read_file(const FileEntry& entry) {
+  auto steps = read_items(entry.steps);
+  const auto states = steps ? read_items(entry.states) : steps.error();
+  if (!states) return states.error();
+  if (steps->size() != states->size()) return damaged_record();
+  RecordedFile file{entry};
+  Step step;
+  for (size_t i = 0; i < steps->size(); ++i) {
+    Order& order = file.orders.emplace_back(Order{std::move((*steps)[i])});
+    if (!try_unpack(order.packed, step) || step.rows.empty() ||
+        !try_unpack((*states)[i], order.state) || order.state.status > Status::paid)
+      return damaged_record();
+  }
+  return file;
+}
+
+Result<std::vector<EntryLink>> FileRecords::read_links(uint64_t tag, uint64_t first,
+                                                       uint64_t count_max) {
+  const auto blocks = book_.read_file_blocks({tag, first}, count_max);
+  if (!blocks) return blocks.error();
+  std::vector<EntryLink> links;
+  for (const book::FileBlock& block : *blocks) {
+    EntryLink& link = links.emplace_back(EntryLink{.lsn = block.position.lsn()});
+    if (!try_unpack(block.bytes, link)) return damaged_record();
+    if (link.format != EntryLink{}.format)
+      return base::error_of(Code::format_newer, "a later release has recorded this payment file");
+  }
+  return links;
+}
+
+Result<uint64_t> FileRecords::count_entries(uint64_t tag, uint64_t before_lsn) {
+  uint64_t count = 0;
+  bool is_bounded = false;
+  // The stride doubles until it overshoots, and halves from then on.
+  for (uint64_t stride = 1; stride != 0; stride = is_bounded ? stride / 2 : stride * 2) {
+    const auto link = read_links(tag, count + stride - 1, 1);
+    if (!link) return link.error();
+    if (!link->empty() && link->front().lsn < before_lsn)
+      count += stride;
+    else
+      is_bounded = true;
+  }
+  return count;
+}
+
+Result<FileEntry> FileRecords::read_entry(const EntryLink& link) {
+  const auto bytes = read_blob(link.entry);
+  if (!bytes) return bytes.error();
+  FileEntry entry;
+  if (!try_unpack(*bytes, entry) || entry.kind > FileKind::message) return damaged_record();
+  return entry;
+}
+
+Result<std::vector<FileEntry>> FileRecords::read_entries(uint64_t tag, uint64_t first) {
+  const auto links = read_links(tag, first, UINT64_MAX);
+  if (!links) return links.error();
+  std::vector<FileEntry> entries;
+  for (const EntryLink& link : *links) {
+    auto entry = read_entry(link);
+    if (!entry) return entry.error();
+    entries.push_back(std::move(*entry));
+  }
+  return entries;
+}
+
+Result<void> FileRecords::write_link(uint64_t tag, std::optional<uint64_t> index,
+                                     const EntryLink& link) {
+  std::string block = pack(link);
+  CASBOOK_ASSERT(block.size() <= book::kFileBlockBytes);
+  block.resize(book::kFileBlockBytes);
+  const auto count = index ? Result(*index) : count_entries(tag);
+  if (!count) return count.error();
+  // Progress: a conflict means that another run has appended its link.
+  for (uint64_t next = *count;; ++next) {
+    auto written = book_.write_file_blocks({tag, next}, block);
+    if (written || index || written.error().code != Code::payment_conflict) return written;
+  }
+}
+
+Result<void> FileRecords::append(const FileEntry& entry, std::optional<uint64_t> index,
+                                 EntryLink link) {
+  const auto blob = write_blob(pack(entry));
+  if (!blob) return blob.error();
+  link.entry = *blob;
+  auto written = write_link(entry.tag, index, link);
+  if (written) written = write_link(kCatalog, {}, link);
+  if (!written || link.is_end || entry.header.is_of_rejects) return written;
+  written = write_link(entry.content, 0, link);
+  return written || written.error().code != Code::payment_conflict ? written : Result<void>();
+}
+
+Result<OlderFiles> FileRecords::find_older_files(bool must_scan) {
+  const auto links = read_links(service::kOlderFilesSeries, 0, 1);
+  if (!links && !is_without_records(links.error())) return links.error();
+  if (must_scan || !links || links->empty()) {
+    const auto tags = book_.open_known_ids()->list_files();
+    return tags ? Result(OlderFiles{*tags, UINT64_MAX, links && !links->empty()}) : tags.error();
+  }
+  const auto bytes = read_blob(links->front().entry);
+  if (!bytes) return bytes.error();
+  OlderFiles older{{}, links->front().lsn, true};
+  Unpacker read{*bytes};
+  while (read.is_sound && !read.rest.empty()) read(older.tags[read.take_number()]);
+  return read.is_sound ? Result(older) : damaged_record();
+}
+
+Result<void> FileRecords::store_older_files(const OlderFiles& older) {
+  if (older.is_stored) return {};
+  std::string bytes;
+  for (const auto& [tag, lsn] : older.tags) Packer{bytes}(tag, lsn);
+  const auto blob = write_blob(bytes);
+  return blob ? write_link(service::kOlderFilesSeries, 0, {.entry = *blob}) : blob.error();
+}
+
+Result<bool> FileRecords::is_marked_unrecorded(uint64_t tag) {
+  auto marks = book_.read_file_blocks({service::kUnrecordedSeries, service::kAnyFile}, 1);
+  if (marks && marks->empty()) marks = book_.read_file_blocks({service::kUnrecordedSeries, tag}, 1);
+  return marks ? Result(!marks->empty()) : marks.error();
+}
+
+Result<void> FileRecords::mark_unrecorded(uint64_t tag) {
+  const auto marked = book_.write_file_blocks({service::kUnrecordedSeries, tag},
+                                              std::string(book::kFileBlockBytes, '\0'));
+  return marked || is_without_records(marked.error()) ? Result<void>() : marked;
+}
+
+}  // namespace casbook::files

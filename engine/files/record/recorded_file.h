@@ -1,0 +1,71 @@
+// A payment file as the book records it. The members are a stored format: see files/README.md.
+#pragma once
+
+#include "files/plan/apply_plan.h"
+
+namespace casbook::files {
+
+// Compressed bytes in a series of blocks that is named by their hash.
+struct Blob {
+  uint64_t series = 0;
+  uint64_t bytes = 0;
+  static void members(auto& io, auto& of) { io(of.series, of.bytes); }
+};
+
+enum class FileKind : uint8_t { table, batch, message };
+
+// One version of a file, as it stood when a run began or ended.
+struct FileEntry {
+  FileKind kind{};
+  uint64_t tag = 0;  // stands for the kind and the name
+  std::string name{};
+  uint64_t number = 0;  // tells apart the files of different senders with this name
+  std::vector<std::string> senders{};
+  uint64_t version = 0;  // 0 if only a rejects file of it was applied
+  uint64_t content = 0;  // a hash that ignores the file's name and the order of its rows
+  uint64_t rows = 0;
+  int64_t time_ms = 0;
+  uint64_t seen_lsn = 0;  // No open order was paid before this.
+  std::string message_version{};
+  FileHeader header{};
+  std::vector<Blob> steps{};
+  std::vector<Blob> states{};
+
+  static void members(auto& io, auto& of) {
+    io(of.kind, of.tag, of.name, of.number, of.senders, of.version, of.content, of.rows);
+    io(of.time_ms, of.seen_lsn, of.message_version, of.header, of.steps, of.states);
+  }
+};
+
+enum class Status : uint8_t { waiting, rejected, superseded, paid };
+
+struct OrderState {
+  Status status = Status::waiting;
+  Code reason{};
+  std::string detail{};
+  bool is_retried = false;   // It was paid under its retry ID.
+  bool is_reported = false;  // A pain.002 has called it rejected.
+
+  bool is_open() const { return status == Status::waiting || status == Status::rejected; }
+  static void members(auto& io, auto& of) {
+    io(of.status, of.reason, of.detail, of.is_retried, of.is_reported);
+  }
+};
+
+struct Order {
+  std::string packed;  // its step, which takes a quarter of the memory in this form
+  OrderState state{};
+
+  Step step() const {
+    Step unpacked;
+    unpacked.decode(packed);
+    return unpacked;
+  }
+};
+
+struct RecordedFile {
+  FileEntry entry;
+  std::vector<Order> orders{};  // in the order of the file, and then the superseded ones
+};
+
+}  // namespace casbook::files

@@ -1,0 +1,38 @@
+// A report that is written beside its path, synced, and then renamed, so that a reader never sees a
+// part of it. A path that is no regular file, such as /dev/null, is written directly.
+#pragma once
+
+#include <cstdio>
+#include <string>
+
+#include <casbook/result.h>
+
+namespace casbook::files {
+
+// All errors are io_error, and name the option and the path.
+class NewFile {
+ public:
+  NewFile(const char* option, std::string path) : option_(option), path_(std::move(path)) {}
+  ~NewFile();
+  NewFile(const NewFile&) = delete;
+  NewFile& operator=(const NewFile&) = delete;
+
+  // Writes `head` at once, which finds a full disk before anything is paid.
+  Result<void> open(std::string_view head);
+  bool is_open() const { return file_ != nullptr; }
+  // Precondition: is_open().
+  void write(std::string_view text) { std::fwrite(text.data(), 1, text.size(), file_); }
+  // Returns false if the path is in use and may not be replaced. It can then be called again.
+  Result<bool> publish(bool may_replace);
+  const std::string& path() const { return path_; }
+
+ private:
+  Error cannot_write() const;
+
+  const char* const option_;
+  const std::string path_;
+  std::string temporary_;  // empty if nothing is to be renamed or removed
+  std::FILE* file_ = nullptr;
+};
+
+}  // namespace casbook::files

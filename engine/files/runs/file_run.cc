@@ -1,0 +1,324 @@
+#include "files/runs/file_run.h"
+
+#include <set>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/quote.h"
+#include "base/random_word.h"
+#include "files/formats/pain.h"
+#include "files/matching/paid_before.h"
+#include "files/plan/account_names.h"
+#include "files/plan/batch_ids.h"
+#include "files/reports/status_report.h"
+#include "files/runs/order_states.h"
+#include "service/history/file_payment_ids.h"
+#include "support/time_text.h"
+
+namespace casbook::files {
+
+namespace {
+
+// Returns the message or batch that a row belongs to. Its tag is 0 if the row names none.
+FileEntry identify_file(const FileHeader& header, const PlannedRow& row) {
+  if (!row.names.message.empty())
+    return {FileKind::message, service::tag_of_file(row.names.message), row.names.message};
+  if (const std::string_view batch = header.find_cell(kBatchColumn, row.fields); !batch.empty())
+    return {FileKind::batch, tag_of_batch(batch), std::string(batch)};
+  const std::string_view key = trim_blanks(header.find_cell(kTransferKeyColumn, row.fields));
+  return {FileKind::message, parse_integer<uint64_t>(key.substr(0, key.find('_'))).value_or(0)};
+}
+
+void add_sender(FileEntry& entry, const std::string& sender) {
+  const auto next = std::ranges::lower_bound(entry.senders, sender);
+  if (next == entry.senders.end() || *next != sender) entry.senders.insert(next, sender);
+}
+
+void add_row(FileEntry& entry, const PlannedRow& row) {
+  constexpr size_t kShownSendersMax = 4;  // Only a message is identified by its senders.
+  const FileHeader& header = entry.header;
+  ++entry.rows;
+  uint64_t content = hash_texts({entry.kind == FileKind::table ? row.own_id(header) : ""},
+                                row.hash_payment(header));
+  for (const std::string& day : row.due_days) content = hash_texts({day}, content);
+  entry.content += content;
+  if (entry.kind != FileKind::message && entry.senders.size() >= kShownSendersMax) return;
+  const std::string_view payer = header.text_of(row.fields).debit_account;
+  if (std::ranges::binary_search(entry.senders, payer, std::less<std::string_view>())) return;
+  const auto id = AccountId::parse(payer);
+  if (id || entry.kind == FileKind::message)
+    add_sender(entry, id ? strip_account_form(*id) : std::string(payer));
+}
+
+bool has_common_sender(const FileEntry& one, const FileEntry& other) {
+  return std::ranges::any_of(one.senders, [&](const std::string& sender) {
+    return std::ranges::binary_search(other.senders, sender);
+  });
+}
+
+// Returns the message of another debtor account that `input` may be a correction of, or null. That
+// is so if they have a transfer in common, and none of the other's can be paid without a new run.
+Result<const FileEntry*> find_same_transfers(service::LedgerService& book,
+                                             const RecordedFile& input,
+                                             const std::map<uint64_t, const FileEntry*>& others) {
+  constexpr uint64_t kComparedMax = 16;
+  const auto identify = [](const RecordedFile& file, const Order& order) {
+    const PlannedRow row = std::move(order.step().rows[0]);
+    return hash_texts({row.names.end_to_end, file.entry.header.text_of(row.fields).credit_account,
+                       row.shortest_amount()});
+  };
+  std::unordered_set<uint64_t> transfers;
+  for (const Order& order : input.orders) transfers.insert(identify(input, order));
+  for (const auto& [number, other] : others) {
+    if (other->version == 0) return other;
+    if (number + kComparedMax < others.size()) continue;
+    const auto file = read_current_file(book, *other);
+    if (!file) return file.error();
+    bool has_same = false;
+    bool is_in_force = false;
+    for (const Order& order : file->orders) {
+      has_same |= transfers.contains(identify(*file, order));
+      is_in_force |= order.state.status == Status::paid || order.state.status == Status::waiting;
+    }
+    if (has_same && (!is_in_force || other->kind == FileKind::batch)) return other;
+    if (has_same)
+      return base::bad_argument(
+          "FILE: a message with the MsgId " + base::quoted(other->name) +
+          " has already ordered some of these transfers from another account. This run paid "
+          "nothing. If this is the message of another debtor, pass --new-message");
+  }
+  return static_cast<const FileEntry*>(nullptr);
+}
+
+}  // namespace
+
+bool has_generated_ids(const Plan& plan) {
+  const FileHeader& header = plan.form.header;
+  const auto is_key = [](const FileColumn& column) {
+    return column.name.starts_with(kTransferKeyColumn);
+  };
+  return !plan.form.batches.empty() || has_batch_ids(header) ||
+         (header.is_of_rejects && !header.has_steps() &&
+          std::ranges::any_of(header.columns, is_key));
+}
+
+Result<void> FileRun::split() {
+  const FileHeader& header = plan_.form.header;
+  const auto add_part = [&](FileEntry entry) {
+    entry.header = header;
+    entry.message_version = plan_.form.message_version;
+    parts_.push_back({{{std::move(entry)}}});
+  };
+  if (is_table_) add_part({FileKind::table, tag_of_table(name_), name_});
+  std::unordered_map<uint64_t, size_t> parts_by_tag;
+  return read_steps(plan_, [&](Step& step) -> Result<void> {
+    if (is_table_) {
+      for (const PlannedRow& row : step.rows) add_row(parts_[0].input.entry, row);
+      return {};
+    }
+    if (step.rows.size() != 1)
+      return base::bad_argument("--column: the transfers of a pain.001 cannot be linked");
+    PlannedRow& row = step.rows[0];
+    const FileEntry file = identify_file(header, row);
+    places_.emplace_back();
+    if (file.tag == 0) return {};
+    const auto [part, is_new] = parts_by_tag.try_emplace(file.tag, parts_.size());
+    if (is_new) add_part(file);
+    RecordedFile& input = parts_[part->second].input;
+    places_.back() = {part->second, input.orders.size()};
+    row.omits_key = file.kind == FileKind::message &&
+                    (!header.has_transfer_keys() || has_chosen_id(header, row.fields));
+    add_row(input.entry, row);
+    input.orders.push_back({pack(step)});
+    return {};
+  });
+}
+
+Result<void> FileRun::find_version(service::LedgerService& book, Part& part, bool is_new_message) {
+  FileEntry& entry = part.input.entry;
+  FileRecords records(book);
+  const auto count = records.count_entries(entry.tag);
+  if (!count) return count.error();
+  const bool is_by_sender = entry.kind == FileKind::message;
+  const auto entries =
+      records.read_entries(entry.tag, is_by_sender || *count == 0 ? 0 : *count - 1);
+  if (!entries) return entries.error();
+  if (!is_table_) part.index = *count;
+  std::map<uint64_t, const FileEntry*> latest;
+  for (const FileEntry& other : *entries) latest[other.number] = &other;
+  std::vector<const FileEntry*> own;
+  for (const auto& [number, other] : latest)
+    if (!is_by_sender || has_common_sender(entry, *other)) own.push_back(other);
+  const bool is_partial = entry.header.is_of_rejects && !is_table_;
+  if (is_partial && own.empty() && latest.size() == 1) own = {latest.begin()->second};
+  if (own.size() > 1 || (is_partial && own.empty() && !latest.empty()))
+    return base::bad_argument(
+        "FILE: several debtors have sent the MsgId " + base::quoted(entries->back().name) +
+        ". Expected the transfers of exactly one of their messages. This run paid nothing");
+  if (own.empty() && !latest.empty() && !is_new_message) {
+    const auto same = find_same_transfers(book, part.input, latest);
+    if (!same) return same.error();
+    if (*same) own = {*same};
+  }
+  // The IDs of a batch do not tell its payer, so all payers share the names.
+  if (entry.kind == FileKind::batch && !is_partial && !own.empty() &&
+      !has_common_sender(entry, *own[0])) {
+    const auto same = find_same_transfers(book, part.input, latest);
+    if (!same) return same.error();
+    if (!*same)
+      return base::bad_argument("--batch: another payer has used the name " +
+                                base::quoted(entry.name) +
+                                " for other orders. This run paid nothing. Use a new name");
+  }
+  entry.number = own.empty() ? latest.size() : own[0]->number;
+  const uint64_t version = own.empty() ? 0 : own[0]->version;
+  if (!is_partial) entry.version = version + (version == 0 || own[0]->content != entry.content);
+  if (own.empty() && !latest.empty())
+    plan_.warnings.push_back("another debtor has also used the MsgId " + base::quoted(entry.name) +
+                             ". This is a separate message");
+  if (!own.empty()) part.previous = *own[0];
+  if (own.empty() || is_table_) return {};
+  for (const std::string& sender : own[0]->senders) add_sender(entry, sender);
+  part.may_be_unrecorded |= version == 0;
+  if (version == 0) return {};
+  auto file = read_current_file(book, *own[0]);
+  if (!file) return file.error();
+  part.file = std::move(*file);
+  return {};
+}
+
+Result<void> FileRun::warn_of_same_content(service::LedgerService& book, const FileEntry& entry) {
+  const auto same = FileRecords(book).find_content(entry.content);
+  if (!same) return same.error();
+  if (!same->empty() && same->front().tag != entry.tag && !entry.header.is_of_rejects)
+    plan_.warnings.push_back("this file has the same orders as " +
+                             base::quoted(same->front().name) + ", which was applied at " +
+                             format_time(same->front().time_ms) +
+                             (is_table_ ? "" : ". Under generated IDs, they are new payments"));
+  return {};
+}
+
+Result<void> FileRun::match(service::LedgerService& book,
+                            const std::optional<MatchOptions>& options) {
+  FileRecords records(book);
+  const auto count = records.count_entries(FileRecords::kCatalog);
+  const auto last =
+      count ? records.read_links(FileRecords::kCatalog, std::max<uint64_t>(*count, 1) - 1, 1)
+            : count.error();
+  if (!last && !is_without_records(last.error())) return last.error();
+  is_unchecked_ = !options;
+  is_recorded_ =
+      last && options && plan_.rows > 0 && (!is_sharded(book) || (!is_table_ && *count > 0));
+  if (is_table_ && !is_recorded_) return {};
+  if (auto read = split(); !read) return read;
+  const bool is_matched = options && !is_table_;
+  for (Part& part : parts_) {
+    const auto is_marked = is_recorded_ && !is_sharded(book)
+                               ? records.is_marked_unrecorded(part.input.entry.tag)
+                               : Result(true);
+    if (!is_marked) return is_marked.error();
+    part.may_be_unrecorded = *is_marked;
+    if (is_recorded_ && !last->empty()) part.input.entry.seen_lsn = last->front().lsn;
+  }
+  auto older = is_matched
+                   ? records.find_older_files(std::ranges::any_of(parts_, &Part::may_be_unrecorded))
+                   : OlderFiles{};
+  if (!older) return older.error();
+  older_ = std::move(*older);
+  for (Part& part : parts_) {
+    auto done = is_recorded_ ? find_version(book, part, options->is_new_message) : Result<void>();
+    if (done && is_recorded_) done = warn_of_same_content(book, part.input.entry);
+    if (done && is_matched) done = match_orders(plan_, book, older_, *options, part);
+    if (!done) return done;
+    if (is_matched) continue;
+    part.file = part.input;
+    for (size_t i = 0; i < part.file.orders.size(); ++i) part.places.push_back(i);
+  }
+  if (!is_matched) return {};
+  auto place = places_.begin();
+  return rewrite_steps(plan_, [&](Step& step) {
+    if (const auto& at = *place++)
+      step.decode(std::exchange(parts_[at->first].input.orders[at->second].packed, {}));
+  });
+}
+
+Result<void> FileRun::reject_forgotten_rows(service::LedgerService& book) {
+  if (!is_table_ || !is_recorded_ || !plan_.lacks_history) return {};
+  const auto file = FileRecords(book).read_file(parts_[0].previous);
+  if (!file) return file.error();
+  const auto identify = [](const FileHeader& header, const PlannedRow& row) {
+    return hash_texts({row.own_id(header)}, row.hash_payment(header));
+  };
+  std::unordered_map<uint64_t, const OrderState*> paid;
+  for (const Order& order : file->orders)
+    if (order.state.status == Status::paid)
+      paid[identify(file->entry.header, order.step().rows[0])] = &order.state;
+  return rewrite_steps(plan_, [&](Step& step) {
+    const auto found = paid.find(identify(plan_.form.header, step.rows[0]));
+    if (step.is_rejected() || found == paid.end()) return;
+    const std::string id = find_payment_id(plan_.form.header, step.rows[0], *found->second);
+    if (!book.lookup(*PaymentId::parse(id)).is_found())
+      note_paid_before(plan_, step, "payment " + base::quoted(id) + " was paid");
+  });
+}
+
+StepSink FileRun::note_answers() {
+  table_states_ = {};
+  return [this](uint64_t place, const Step& step, const Error* why) {
+    if (is_table_) {
+      OrderState state;
+      note_answer(state, step, why);
+      if (is_recorded_ && noted_) noted_ = table_states_.add(pack(state));
+    } else if (const auto& at = places_[place]) {
+      Part& part = parts_[at->first];
+      if (const size_t order = part.places[at->second]; order != OrderMatch::kNoOrder)
+        note_answer(part.file.orders[order].state, step, why);
+    }
+  };
+}
+
+Result<void> FileRun::append(service::LedgerService& book, bool is_end) {
+  CASBOOK_ASSERT(is_recorded_);
+  for (Part& part : parts_) {
+    FileRecords records(book, part.previous.steps);
+    FileEntry& entry = part.file.entry;
+    entry.time_ms = base::wall_clock_ms();
+    auto done = noted_ ? table_states_.flush() : noted_;
+    if (done && is_table_ && !is_end) done = records.store(plan_.steps, entry.steps);
+    if (done)
+      done =
+          is_table_ ? records.store(table_states_, entry.states) : records.store_orders(part.file);
+    if (done)
+      done = records.append(entry, part.index, {.run = number_ + entry.tag, .is_end = is_end});
+    if (!done) return done;
+    if (part.index) ++*part.index;
+  }
+  return {};
+}
+
+Result<void> FileRun::begin(const Result<std::shared_ptr<service::LedgerService>>& book) {
+  if (is_unchecked_) {
+    auto marked = book ? Result<void>() : book.error();
+    for (const Part& part : parts_)
+      if (marked) marked = FileRecords(**book).mark_unrecorded(part.input.entry.tag);
+    return marked;
+  }
+  number_ = base::random_word();
+  uint64_t place = 0;
+  const StepSink note = note_answers();
+  auto done = read_steps(plan_, [&](const Step& step) {
+    const Error why = why_unpaid(step.rows[0], {});
+    note(place++, step, &why);
+    return noted_;
+  });
+  if (!book) done = book.error();
+  if (done && !is_table_) done = FileRecords(**book).store_older_files(older_);
+  if (done) done = append(**book, false);
+  is_recorded_ = static_cast<bool>(done);
+  // A cluster that refuses the record for its format has never had one.
+  const bool is_dispensable = !done && (is_table_ ? is_without_records(done.error())
+                                                  : done.error().code == Code::format_older);
+  return is_dispensable ? Result<void>() : done;
+}
+
+}  // namespace casbook::files

@@ -1,0 +1,63 @@
+// What one run of `casbook apply` reads from the record of files, and adds to it.
+//
+// The calls are made in this order. A run with a message or a batch must hold the turn of
+// service/message_lock.h throughout, unless it only calls match().
+#pragma once
+
+#include "files/reports/apply_summary.h"
+#include "files/runs/order_matching.h"
+
+namespace casbook::files {
+
+// Returns whether the plan is of a pain.001, a batch, or a rejects file of one of these.
+bool has_generated_ids(const Plan& plan);
+
+class FileRun {
+ public:
+  // `name` is the name of a table with its own IDs.
+  FileRun(Plan& plan, std::string name) : plan_(plan), name_(std::move(name)) {}
+
+  // Gives each step the ID of its order. Without options, it neither compares nor records the file.
+  Result<void> match(service::LedgerService& book, const std::optional<MatchOptions>& options);
+  // Takes the place of a missing history, for the rows that the last table of this name has paid.
+  Result<void> reject_forgotten_rows(service::LedgerService& book);
+  // Records the orders before any of them is sent.
+  Result<void> begin(const Result<std::shared_ptr<service::LedgerService>>& book);
+  // Returns the sink for what became of the steps.
+  StepSink note_answers();
+  // Precondition: is_recorded(), and no crash can undo those answers.
+  Result<void> end(service::LedgerService& book) { return append(book, true); }
+
+  // Returns whether begin() has anything to write.
+  bool needs_begin() const { return is_recorded_ || is_unchecked_; }
+  uint64_t count_message_entries() const { return parts_.front().index.value_or(0); }
+  bool is_recorded() const { return is_recorded_; }
+  // Precondition: the plan is of one message.
+  RecordedFile& message() { return parts_.front().file; }
+
+ private:
+  // A file may have several messages, each with its own record.
+  struct Part : OrderMatch {
+    std::optional<uint64_t> index{};  // of its next entry
+    FileEntry previous{};
+  };
+
+  Result<void> split();
+  Result<void> find_version(service::LedgerService& book, Part& part, bool is_new_message);
+  Result<void> warn_of_same_content(service::LedgerService& book, const FileEntry& entry);
+  Result<void> append(service::LedgerService& book, bool is_end);
+
+  Plan& plan_;
+  const std::string name_;
+  const bool is_table_ = !has_generated_ids(plan_);
+  std::vector<Part> parts_;
+  std::vector<std::optional<std::pair<size_t, size_t>>> places_;  // of each step: part and row
+  OlderFiles older_;
+  Spool table_states_;  // A table is never held in memory.
+  Result<void> noted_;
+  uint64_t number_ = 0;
+  bool is_recorded_ = false;
+  bool is_unchecked_ = false;
+};
+
+}  // namespace casbook::files

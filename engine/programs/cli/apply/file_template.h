@@ -1,0 +1,13 @@
+// A template is a JSON object with the options that say how a sender's files are read.
+#pragma once
+
+#include "files/formats/payment_file.h"
+
+namespace casbook::cli {
+
+// Adds the template's options. A value that `options` already has is kept.
+// Errors: io_error, bad_argument.
+Result<void> load_template(const std::string& path, files::FileOptions& options);
+Result<void> save_template(const std::string& path, const files::FileOptions& options);
+
+}  // namespace casbook::cli

@@ -1,0 +1,147 @@
+#include "cli/apply/file_turn.h"
+
+#include <condition_variable>
+
+#include <thread>
+#include "api/book_impl.h"
+#include "base/random_word.h"
+#include "cli/apply/apply_leader.h"
+#include "cli/stop_signals.h"
+#include "client/wire/reply_reader.h"
+#include "service/message_lock.h"
+#include "shared/output.h"
+
+namespace casbook::cli {
+
+namespace {
+
+// The next run waits this long for one that is paused, or was killed behind a gateway.
+constexpr std::chrono::milliseconds kTurnTtl{15'000};
+constexpr std::chrono::seconds kTurnRenewalInterval{2};
+constexpr std::chrono::milliseconds kTurnPause{100};
+
+std::jthread keep_renewing(const std::function<void()>& renew) {
+  const StopSignals blocked;  // The thread must not take the signals that the run waits for.
+  return std::jthread([renew](const std::stop_token& stop) {
+    std::mutex mutex;
+    std::condition_variable_any never_notified;
+    std::unique_lock lock(mutex);
+    const auto is_stopped = [&] { return stop.stop_requested(); };
+    while (!never_notified.wait_for(lock, stop, kTurnRenewalInterval, is_stopped)) renew();
+  });
+}
+
+// Unlike a LeaseHandle, it works while the daemon is down. A grant that is lost guards no payment.
+struct LocalTurn {
+  LocalTurn(Session own, Lease held) : session(std::move(own)), lease(held) {}
+  ~LocalTurn() {
+    renewer = {};
+    (void)!session.release(lease);
+  }
+
+  Session session;
+  const Lease lease;
+  std::jthread renewer = keep_renewing([this] { (void)!session.renew(lease, kTurnTtl); });
+};
+
+class RemoteTurn {
+ public:
+  RemoteTurn(client::GatewayUrl url, const ApplyTarget& target)
+      : client_(std::move(url), target.timeout(), true),
+        is_recorded_(target.remote()->has_file_commands()) {}
+
+  // NOLINTNEXTLINE(bugprone-exception-escape): as a kill, after which the lease expires
+  ~RemoteTurn() {
+    renewer_ = {};
+    // The lease counts each time that this owner has asked for it.
+    for (int64_t left = INT64_MAX; token_ != Position{} && left > 0;) {
+      const auto reply = client_.call({{"CASBOOK.UNLOCK", name_, owner_}});
+      left = reply && reply->integer < left ? reply->integer : 0;
+    }
+  }
+
+  // Ends when the other runs have.
+  Result<Position> take() {
+    for (bool has_told = false;; std::this_thread::sleep_for(kTurnPause)) {
+      const auto taken = try_take();
+      if (!taken) return taken.error();
+      if (*taken) break;
+      if (!std::exchange(has_told, true)) print_error(service::kWaitingForMessage);
+    }
+    renewer_ = keep_renewing([this] { (void)!send("CASBOOK.RENEW"); });
+    return token_;
+  }
+
+ private:
+  Result<client::RespValue> send(const char* command) {
+    return client_.call({{command, name_, owner_, "TTL", std::to_string(kTurnTtl.count())}});
+  }
+
+  Result<bool> try_take() {
+    if (token_ != Position{}) {
+      const auto renewed = send("CASBOOK.RENEW");
+      if (!renewed) return renewed.error();
+      if (renewed->integer != 1) token_ = {};
+    }
+    if (token_ == Position{}) {
+      const auto token = client::read_reply(send("CASBOOK.LOCK"), [](client::ReplyPart reply) {
+        return reply.is_nil() ? Position{} : reply.position();
+      });
+      if (!token) return token.error();
+      token_ = *token;
+    }
+    if (token_ == Position{}) return false;
+    // This also waits until no failover can undo the grant, and give its token to another run.
+    std::vector<std::string> words{"CASBOOK.APPLYING", "LEVEL", "best"};
+    if (is_recorded_) words.insert(words.begin() + 1, "RECORDED");
+    return client::read_reply(client_.call({words}),
+                              [](client::ReplyPart reply) { return !reply.flag(); });
+  }
+
+  client::GatewayClient client_;
+  const bool is_recorded_;
+  const std::string name_{service::kMessageLease};
+  const std::string owner_ = "casbook apply " + std::to_string(base::random_word());
+  Position token_;
+  std::jthread renewer_;
+};
+
+Result<FileTurn> take_local_turn(const ApplyTarget& target) {
+  auto book = Book::attach(target.book(), target.directory());
+  if (!book) return book.error();
+  if (auto leading = expect_leading(*book, target); !leading) return leading.error();
+  auto session = book->open_session();
+  if (!session) return session.error();
+  auto grant = session->try_acquire(service::kMessageLease, {.ttl = kTurnTtl});
+  if (!grant && grant.error().code == Code::lease_held) {
+    print_error(service::kWaitingForMessage);
+    grant = session->wait_acquire(service::kMessageLease, {.ttl = kTurnTtl}, kLeaseTtlMax);
+  }
+  if (!grant) return grant.error();
+  const FileTurn turn{grant->lease.token,
+                      std::make_shared<LocalTurn>(std::move(*session), grant->lease)};
+  const auto core = BookAccess::core_of(*book);
+  // Ends when the runs of release 0.3 have.
+  for (;; std::this_thread::sleep_for(kTurnPause)) {
+    const auto is_locked = service::is_any_message_locked(core->mapping->path());
+    if (!is_locked) return is_locked.error();
+    if (!*is_locked) break;
+  }
+  if (auto leading = expect_leading(*book, target); !leading) return leading.error();
+  return turn;
+}
+
+}  // namespace
+
+Result<FileTurn> take_file_turn(const ApplyTarget& target) {
+  if (!target.remote()) return take_local_turn(target);
+  auto url = client::parse_gateway_url(target.book());
+  if (!url) return url.error();
+  const auto turn = std::make_shared<RemoteTurn>(std::move(*url), target);
+  const auto token = turn->take();
+  if (!token) return token.error();
+  target.remote()->forget_missing_accounts();  // Another run may have opened some meanwhile.
+  return FileTurn{*token, turn};
+}
+
+}  // namespace casbook::cli

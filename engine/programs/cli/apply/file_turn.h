@@ -1,0 +1,19 @@
+// The turn of a command that pays or reports a pain.001 or a batch: see service/message_lock.h.
+//
+// It is a lease with a TTL, which a thread renews. If the lease is lost all the same, its token
+// makes the book refuse this run's further payments.
+#pragma once
+
+#include "cli/apply/apply_target.h"
+
+namespace casbook::cli {
+
+struct FileTurn {
+  Position token{};
+  std::shared_ptr<void> lease{};
+};
+
+// Waits for the turn, and then until this host has all that the earlier runs have paid.
+Result<FileTurn> take_file_turn(const ApplyTarget& target);
+
+}  // namespace casbook::cli

@@ -1,0 +1,134 @@
+// CASBOOK.FILEREAD, .FILEWRITE, .FILETAGS and .APPLYING: how the command keeps the record of files.
+#include "api/session_impl.h"
+#include "book/pay/file_blocks.h"
+#include "gateway/cluster/forwarding.h"
+#include "gateway/commands/query.h"
+#include "service/history/known_ids.h"
+#include "service/message_lock.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+Result<book::FileBlockKey> parse_block_key(const Call& call) {
+  const auto series = parse_integer<uint64_t>(call.words[1]);
+  if (!series) return bad_word("series", "a whole number", call.words[1]);
+  const auto index = parse_integer<uint64_t>(call.words[2]);
+  if (!index) return bad_word("index", "a whole number", call.words[2]);
+  return book::FileBlockKey{*series, *index};
+}
+
+Result<void> run_file_read(Call& call) {
+  Query query{call};
+  const auto first = parse_block_key(call);
+  if (!first) return first.error();
+  if (auto parsed =
+          parse_within("count", call.words[3], 1, book::kFileBlocksInCallMax, query.count);
+      !parsed)
+    return parsed;
+  const auto allowed = expect_unrestricted_read(call.user());
+  if (auto begun = begin_reading_here(query, 4, level_options_and(), allowed); !begun) return begun;
+  const auto blocks =
+      call.offload(call.service.journal_jobs, std::to_string(call.service.file_number),
+                   [core = call.file->share_core(), key = *first, count = query.count] {
+                     return book::read_file_blocks(core->store, core->tables, key, count);
+                   });
+  if (!blocks) return blocks.error();
+  call.reply.array(blocks->size());
+  for (const book::FileBlock& block : *blocks)
+    call.reply.array(2).position(block.position).text(block.bytes);
+  return {};
+}
+
+Result<void> expect_keeper_of_files(const User& user) {
+  if (!user.has_over_lease(Right::lease, service::kMessageLease))
+    return user.lacks(Right::lease, service::kMessageLease);
+  return user.has(Right::pay) ? expect_unrestricted_read(user) : user.lacks(Right::pay);
+}
+
+// Replies with 0.
+Result<void> write_blocks(Call& call, book::FileBlockKey first, std::string_view bytes) {
+  if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
+  const auto write = [](Reply& reply, const Result<void>& done) {
+    return done ? answered(reply.integer(0)) : done;
+  };
+  if (!call.is_forwarded)
+    return write(call.reply, SessionAccess::impl_of(call.file->session())
+                                 .write_file_blocks(first, bytes, {.timeout = {}}));
+  const api::CallPtr sent =
+      forward_payments(call, api::FileBlocksCall{first, std::string(bytes)}, 1);
+  answer_when_forwarded(call,
+                        [write, sent](Reply& reply) { return write(reply, sent->answer<void>()); });
+  return {};
+}
+
+Result<void> run_file_write(Call& call) {
+  Query query{call};
+  const auto first = parse_block_key(call);
+  if (!first) return first.error();
+  if (auto parsed = parse_options(call.words.subspan(4), level_options_and(), query); !parsed)
+    return parsed;
+  if (call.words[3].size() > book::kFileBlocksInCallMax * book::kFileBlockBytes)
+    return base::bad_argument("blocks: expected at most 512");
+  const bool is_mark = first->series == service::kUnrecordedSeries &&
+                       call.words[3] == std::string(book::kFileBlockBytes, '\0');
+  const auto allowed =
+      is_mark ? expect_right(call.user(), Right::pay) : expect_keeper_of_files(call.user());
+  return allowed ? write_blocks(call, *first, call.words[3]) : allowed;
+}
+
+Result<void> run_applying(Call& call) {
+  Query query{call};
+  const auto allowed = expect_unrestricted_read(call.user());
+  const Option<Query> recorded{"recorded", 0, [](Query& into, Words) {
+                                 into.is_recorded = true;
+                                 return Result<void>();
+                               }};
+  if (auto begun = begin_reading_here(query, 1, level_options_and(recorded), allowed); !begun)
+    return begun;
+  // A command of release 0.3 is about to pay a file, which later runs can find only by a scan.
+  if (!query.is_recorded && expect_keeper_of_files(call.user())) {
+    const api::Core& core = call.file->core();
+    const auto scanned =
+        book::read_file_blocks(core.store, core.tables, {service::kOlderFilesSeries}, 1);
+    if (!scanned && scanned.error().code != Code::format_older) return scanned.error();
+    if (scanned && !scanned->empty())
+      return write_blocks(call, {service::kUnrecordedSeries, service::kAnyFile},
+                          std::string(book::kFileBlockBytes, '\0'));
+  }
+  // There, every run takes the lease, and may hold the file's lock while it waits for that.
+  if (call.file->core().forwards()) return answered(call.reply.integer(0));
+  const auto is_locked =
+      call.offload(call.service.ring_jobs, std::to_string(call.service.file_number),
+                   [book = call.file->share_book()] {
+                     return service::is_any_message_locked(book->status().path);
+                   });
+  return is_locked ? answered(call.reply.integer(*is_locked)) : is_locked.error();
+}
+
+Result<void> run_file_tags(Call& call) {
+  Query query{call};
+  const auto allowed = expect_unrestricted_read(call.user());
+  if (auto begun = begin_reading_here(query, 1, level_options_and(), allowed); !begun) return begun;
+  const auto tags = call.offload(
+      call.service.search_jobs, std::to_string(call.service.file_number),
+      [core = call.file->share_core()] { return service::LocalKnownIds(core).list_files(); });
+  if (!tags) return tags.error();
+  call.reply.array(tags->size());
+  for (const auto& [tag, lsn] : *tags)
+    call.reply.array(2).text(std::to_string(tag)).text(std::to_string(lsn));
+  return {};
+}
+
+constexpr Command kFileCommands[] = {
+    {"casbook.fileread", -4, run_file_read},
+    {"casbook.filewrite", -4, run_file_write, kWrites},
+    {"casbook.filetags", -1, run_file_tags},
+    {"casbook.applying", -1, run_applying},
+};
+
+}  // namespace
+
+Commands file_commands() { return kFileCommands; }
+
+}  // namespace casbook::gateway

@@ -1,0 +1,32 @@
+#include "service/history/file_payment_ids.h"
+
+#include <algorithm>
+
+#include "base/hash.h"
+#include "book/ids/retry_id.h"
+
+namespace casbook::service {
+
+std::optional<std::string> find_file_in_id(const PaymentId& id) {
+  constexpr size_t kHashDigits = 16;
+  if (id.value.kind() != ExternalId::Kind::text) return {};
+  std::string text = id.value.text();
+  if (text.ends_with(book::kRetrySuffix)) text.resize(text.size() - book::kRetrySuffix.size());
+  const size_t slash = text.find('/');
+  const size_t before_number = text.find_last_not_of("0123456789");
+  if (slash == text.npos || before_number + 1 == text.size()) return {};
+  if (text[before_number] == '/' && std::ranges::count(text, '/') == 2)
+    return text.substr(0, slash);
+  if (text[before_number] == '-' && before_number == slash + 1 + kHashDigits &&
+      text.find_first_not_of("0123456789abcdef", slash + 1) == before_number)
+    return text.substr(0, slash + 1);
+  return {};
+}
+
+bool may_be_hashed_id(const PaymentId& id) {
+  return id.value.kind() == ExternalId::Kind::uuid && (id.value.words()[1] & 0xf000) == 0x8000;
+}
+
+uint64_t tag_of_file(std::string_view name) { return base::hash_bytes(name.data(), name.size()); }
+
+}  // namespace casbook::service

@@ -1,0 +1,22 @@
+// What the payment IDs that `casbook apply` generates show of the file that they are from.
+#pragma once
+
+#include <optional>
+#include <string>
+
+#include <casbook/payment.h>
+
+namespace casbook::service {
+
+// Returns the MsgId of an ID like MsgId/PmtInfId/N, and "BATCH/" of an ID like BATCH/HASH-N. The ID
+// may also be the retry ID of one of these.
+std::optional<std::string> find_file_in_id(const PaymentId& id);
+
+// Returns whether the ID looks like the hash that replaces a long generated ID.
+bool may_be_hashed_id(const PaymentId& id);
+
+// Returns the number that stands for a result of find_file_in_id(). For a message, it is the first
+// word of its transfer keys.
+uint64_t tag_of_file(std::string_view name);
+
+}  // namespace casbook::service

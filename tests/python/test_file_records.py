@@ -1,0 +1,263 @@
+"""The book knows its payment files and their orders, and asking about them pays nothing."""
+import os
+import re
+import shutil
+import signal
+import unittest
+
+from payment_files import HEADER, FileScene, Transfer, batch, message
+from scene import BUILD, PATIENCE, Process, main, until
+from small_table import SmallHost
+
+from casbook import Book, Level, Payment
+
+RETRY = "--retry-refused"
+CHOSEN = "--column", "payment_id=end_to_end_id"
+PAYOUT = "--debit", "bank", "--ledger", "EUR"
+ALICE, BOB, LATE = Transfer("alice", 1, "E1"), Transfer("bob", 2, "E2"), Transfer("late", 4, "E3")
+LONG = "PAYROLL-2025-01-31-000001"
+
+
+def pain(*transfers, name="M", **options):
+    return message(name, batch(list(transfers), options.pop("part", "B"), **options))
+
+
+class Served(FileScene):
+    def start_book(self):
+        self.host = SmallHost(self).start()
+
+    def states(self, name, options=""):
+        return [order["state"] for order in self.host.ask(f"file show till {name} {options}")]
+
+    def report(self, name="M"):
+        self.host.run(f"file report till {name} --status-report {self.folder}/status")
+        return re.findall("<TxSts>(.*?)<", (self.folder / "status").read_text())
+
+    def limit_firm(self, minimum):
+        self.host.run("account open till firm --ledger EUR", None)
+        self.host.run(f"account set till firm --min-available={minimum}")
+
+
+class Orders(Served):
+    def test_versions_are_listed_and_each_order_has_its_state(self):
+        future = batch([BOB], "C", "2999-01-01")
+        for late in LATE, LATE, LATE._replace(amount=5):
+            self.apply(message("M", batch([ALICE, late]), future))
+        self.assertEqual([(file["name"], file["senders"], file["version"]) for file in self.host.ask("file list till")],
+                         [("M", ["bank"], 1), ("M", ["bank"], 2)])
+        self.assertEqual(self.states("M"), ["paid", "rejected", "waiting", "superseded"])
+        self.assertIn("casbook file list", self.host.run("file show till N", 2).stderr)
+
+    def test_a_reported_rejection_is_paid_only_on_request(self):
+        for number, name in enumerate(("M", "N")):
+            late = LATE._replace(payee=f"late{name}")
+            self.apply(pain(ALICE, late, name=name), *["--status-report", "first"] * number)
+            rejects = self.rejects.read_text()
+            self.open(late.payee)
+            if number == 0:
+                self.assertEqual(self.report(name), ["ACSC", "RJCT"])
+            self.host.reboot()
+            corrected = pain(ALICE, late._replace(amount=5), name=name)
+            for content in pain(ALICE, late, name=name), rejects, corrected:
+                applied = self.apply(content)
+                self.assertEqual((applied.counts("executed"), RETRY in applied.errors), ((0,), True))
+            self.assertEqual(self.apply(corrected, RETRY).counts(), (1, 1))
+            self.assertEqual(self.report(name), ["ACSC", "ACSC"])
+
+    def test_a_report_that_cannot_be_made_leaves_the_earlier_one(self):
+        self.apply(pain(ALICE))
+        self.report()
+        earlier = (self.folder / "status").read_text()
+        self.assertIn("another file", self.host.run(f"file report till M --rejects {self.file}", 2).stderr)
+        self.host.daemon.end()
+        self.apply(pain(ALICE, BOB))
+        self.assertNotEqual(self.host.run(f"file report till M --status-report {self.folder}/status", None).returncode, 0)
+        self.assertEqual((self.folder / "status").read_text(), earlier)
+
+    def test_old_rejects_do_not_pay_a_superseded_order(self):
+        self.limit_firm(0)
+        self.apply(pain(ALICE, payer="firm"))
+        rejects = self.rejects.read_text()
+        self.limit_firm(-100)
+        self.assertEqual(self.apply(pain(ALICE, payer="firm", day="2020-01-07")).counts(), (1, 0))
+        self.assertIn("superseded", self.apply(rejects, RETRY).errors)
+        self.apply("Payee,Amount\nlate,100\n", *PAYOUT, "--batch", "b")
+        rejects = self.rejects.read_text()
+        self.apply("Payee,Amount\nlate,110\n", *PAYOUT, "--batch", "b", "--open-accounts")
+        self.assertIn("superseded", self.apply(rejects).errors)
+        self.assertEqual(self.received(), {"alice": 1, "late": 110})
+
+    def test_a_lost_rejects_file_is_written_again_and_can_be_corrected(self):
+        for name, content in ("M", pain(ALICE, LATE)), ("orders", f"{HEADER}\na,bank,alice,1,EUR\nb,bank,late,4,EUR\n"):
+            self.apply(content)
+            again = self.folder / "again.csv"
+            self.host.run(f"file report till {name} --rejects {again}")
+            self.assertEqual(again.read_text(), self.rejects.read_text())
+            again.write_text(again.read_text().replace(",late,", ",bob,"))
+            self.assertEqual(self.apply_path(again).counts(), (1, 0))
+        self.assertEqual((self.states("M"), self.states("orders")), (["paid", "paid"], ["paid", "superseded"]))
+
+    def test_neither_a_reboot_nor_other_options_pay_a_message_again(self):
+        for name, first, second in (LONG, (), CHOSEN), ("N", CHOSEN, ()):
+            self.apply(pain(ALICE, name=name, part="BATCH-20250131-090000"), *first)
+            self.host.reboot()
+            self.assertEqual(self.apply(pain(ALICE, name=name, part="BATCH-20250201-090000"), *second).counts(), (0, 1))
+            self.expect_refused(pain(ALICE, name=name, part="another-long-name", day="2020-02-01"), "changed or missing")
+
+    def test_two_debtors_may_use_one_message_id(self):
+        self.open("firm")
+        for counts in (1, 0), (0, 1):
+            for amount, payer in enumerate(("bank", "firm"), 1):
+                transfers = ALICE._replace(amount=amount), LATE._replace(amount=amount)
+                self.assertEqual(self.apply(pain(*transfers, payer=payer)).counts(), counts)
+        self.assertEqual(self.apply(self.rejects.read_text(), "--open-accounts").counts(), (1, 0))
+        self.assertIn("--sender", self.host.run("file show till M", 2).stderr)
+        self.assertEqual([self.states("M", f"--sender {payer}")[1] for payer in ("bank", "firm")], ["rejected", "paid"])
+
+    def test_another_debtor_account_does_not_pay_the_same_transfers_again(self):
+        self.apply(pain(ALICE, payer="firm"))
+        rejects = self.rejects.read_text()
+        self.assertEqual(self.apply(pain(ALICE)).counts(), (1, 0))
+        self.assertIn("superseded", self.apply(rejects, "--open-accounts").errors)
+        self.expect_refused(pain(ALICE, payer="bob"), "--new-message")
+        self.assertEqual(self.apply(pain(ALICE, payer="bob"), "--new-message").counts(), (1, 0))
+
+    def test_an_edited_row_of_a_rejects_file_remains_its_order(self):
+        self.limit_firm(-10)
+        self.apply(pain(Transfer("alice", 10), Transfer("late", 10), Transfer("bob", 7), payer="firm"))
+        rejects = self.rejects.read_text()
+        self.limit_firm(-100)
+        edited = rejects.replace(",late,", ",alice,").replace(",7,", ",6,").replace("M/B/3", "M/B/103", 1)
+        self.assertEqual([self.apply(edited).counts() for _ in range(2)], [(2, 0), (0, 2)])
+        self.assertEqual(self.apply(rejects, RETRY, "--open-accounts").counts("rejected"), (2,))
+        self.assertEqual((self.received(), self.states("M")), ({"alice": 20, "bob": 6}, ["paid"] * 3))
+
+    def test_a_paused_run_cannot_pay_after_a_correction_has_taken_its_turn(self):
+        self.file.write_text(pain(ALICE, BOB))
+        paused = Process(self, BUILD / "tests/casbook-instrumented", "apply", "till", self.file,
+                         env={**self.host.env, "CASBOOK_FAULT": "payment_committed:1:stop"})
+        until(lambda: self.received() == {"alice": 1})
+        self.assertEqual(self.states("M"), ["paid", "waiting"])
+        self.host.run("lease revoke till casbook.apply.pain.001 --grace 0s")
+        self.assertEqual(self.apply(pain(ALICE, BOB._replace(amount=3), part="C")).counts(), (1, 1))
+        until(lambda: paused.poll() is not None or os.killpg(paused.pid, signal.SIGCONT))
+        self.assertEqual((paused.wait(PATIENCE), self.received()), (4, {"alice": 1, "bob": 3}))
+        self.assertEqual(self.states("M"), ["paid", "paid", "superseded"])
+
+    def test_a_record_larger_than_the_tables_survives_lost_runs_and_a_renumbering(self):
+        transfers = [Transfer("alice", 1, os.urandom(12).hex()) for _ in range(1500)]
+        self.assertEqual(self.apply(pain(*transfers, LATE), "--wait", "60s").counts(), (1500, 0))
+        expected = self.host.ask("file show till M")
+        self.host.daemon.stop()
+        shutil.rmtree(self.host.runs)
+        self.host.reboot().daemon.await_words("event=ids_repaired")
+        self.assertEqual(self.host.ask("file show till M"), expected)
+        self.host.daemon.stop()
+        self.host.run(f"journal renumber {self.host.journal} {self.folder}/backup")
+        self.host = SmallHost(self)
+        self.host.run(f"restore {self.folder}/backup --dir {self.host.journal}")
+        self.assertEqual(self.host.start().ask("file show till M"), expected)
+        self.host.run("audit till")
+
+    def test_an_orders_own_id_leads_to_its_retry(self):
+        for id in "order-1", "x" * 40:
+            self.limit_firm(0)
+            self.apply(f"{HEADER}\n{id},firm,alice,5,EUR\n")
+            self.limit_firm(-100)
+            self.apply_path(self.rejects, RETRY)
+            (shown,) = self.host.ask(f"payment show till {id}")
+            self.assertEqual(shown["outcome"], "executed")
+            self.assertEqual(self.host.ask("file show till orders")[0]["payment_id"], shown["id"])
+            again = self.host.run(f"pay till --id {id} --debit firm=5 --credit alice=5", 1).stderr
+            self.assertEqual((shown["id"] in again, "new payment ID" in again), (True, False))
+            row = f"{HEADER},payment_kind,related_id\nrow-{id},alice,firm,1,EUR,refund,{id}\n"
+            for replayed in False, True:
+                self.assertEqual(self.host.ask(f"refund till {id} --id r-{id} --amount 1")[0]["replayed"], replayed)
+                self.assertEqual(self.apply(row, "--check").counts("would_replay would_refuse"), (replayed, 0))
+                self.assertEqual(self.apply(row).counts(), (not replayed, replayed))
+                with Book.attach("till", self.host.shm) as book:
+                    self.assertEqual(book.refund(id, Payment(f"l-{id}"), amount=100, level=Level.BEST).replayed, replayed)
+            self.assertEqual(len(self.host.ask(f"payment search till --id {id}")), 4)
+        self.assertEqual(self.received(), {"alice": 4})
+
+
+class OtherOrders(Served):
+    def test_row_numbers_do_not_make_next_months_salaries_a_replay(self):
+        january = "ID,Payee,Amount,Month\n1,alice,10,Jan\n2,late,20,Jan\n"
+        self.apply(january, *PAYOUT)
+        self.apply_path(self.rejects, "--open-accounts")
+        self.assertEqual(self.apply(january, *PAYOUT).counts(), (0, 2))
+        self.expect_refused(january.replace("Jan", "Feb"), "--batch", *PAYOUT)
+        self.file = self.folder / "february"
+        self.expect_refused(january + "3,bob,5,Jan\n", '"orders"', *PAYOUT)
+        self.assertEqual(self.apply(january, *PAYOUT, "--column", "payment_id=ID").counts(), (0, 2))
+        self.assertEqual(self.apply(january, *PAYOUT, "--column", "payment_id=", "--batch", "feb").counts(), (2, 0))
+
+    def test_higher_row_numbers_and_refused_rows_are_protected_too(self):
+        self.limit_firm(0)
+        for row in "1001,bank", "1,firm":
+            content = f"ID,From,To,Amount,Currency,Month\n{row},alice,1,EUR,Jan\n"
+            self.file = self.folder / "january"
+            self.apply(content)
+            self.file = self.folder / "february"
+            self.expect_refused(content.replace("Jan", "Feb"), '"january"')
+
+    def test_a_batch_does_not_withdraw_the_orders_of_another_payer(self):
+        self.apply("Payee,Amount\nlate,1\n", *PAYOUT, "--batch", "b")
+        self.expect_refused("From,To,Amount,Currency\nbob,alice,2,EUR\n", "another payer", "--batch", "b")
+        self.assertIn("removes 1 of the unpaid", self.apply("Payee,Amount\nbob,1\n", *PAYOUT, "--batch", "b").errors)
+
+    def test_an_id_that_is_due_on_another_day_is_a_conflict(self):
+        for month, counts in ("01", (1, 0, {})), ("02", (0, 0, {"payment_conflict": 1})), ("01", (0, 1, {})):
+            day = f"2020-{month}-25"
+            for content, options in ((f"{HEADER},Value date\nrent,bank,bob,1,EUR,{day}\n", ()),
+                                     (pain(ALICE, name=month, day=day), CHOSEN)):
+                self.assertEqual(self.apply(content, *options).counts("executed replayed reasons"), counts)
+        self.assertEqual(self.states("02"), ["rejected"])
+        self.assertEqual(self.apply(pain(ALICE, name="02", day="2020-02-25")).counts(), (1, 0))
+
+    def test_a_repeated_id_does_not_satisfy_a_total(self):
+        self.expect_refused(HEADER + "\na,bank,bob,1,EUR" * 2 + "\n", "lines 2 and 3", "--expect-total", "2")
+
+    def test_the_same_orders_under_another_name_get_a_warning(self):
+        for name, rows, is_same in ("one", "alice,1\nbob,2", False), ("two", "bob,2.00\nalice,1", True), ("3", "bob,2", False):
+            for check in ("--check",), ():
+                errors = self.apply(f"Payee,Amount\n{rows}\n", *PAYOUT, "--batch", name, *check).errors
+                self.assertEqual('the same orders as "one"' in errors, is_same)
+
+
+@unittest.skipUnless(os.environ.get("CASBOOK_RELEASE_03"), "CASBOOK_RELEASE_03 names no command")
+class PaidByRelease03(Served):
+    def start_book(self):
+        self.host = SmallHost(self)
+        self.path = self.host.env["PATH"]
+        self.host.program = os.environ["CASBOOK_RELEASE_03"]
+        self.host.env["PATH"] = f"{os.path.dirname(self.host.program)}:{self.path}"
+        self.host.start()
+
+    def test_its_files_are_recognised_after_the_upgrade(self):
+        self.limit_firm(0)
+        options = "--debit", "firm", "--ledger", "EUR", "--batch", "a-name-of-16-byt", RETRY
+        self.apply("Payee,Amount\nbob,8\n", *options)
+        self.limit_firm(-100)
+        self.apply("Payee,Amount\nbob,8\n", *options)
+        self.apply(pain(BOB, name="chosen"), *CHOSEN)
+        self.apply(pain(ALICE, LATE, name=LONG, part="BATCH-20250131-090000"))
+        rejects = self.rejects.read_text()
+        self.host.daemon.stop()
+        self.host.program, self.host.env["PATH"] = BUILD / "casbook", self.path
+        self.host.run("upgrade till")
+        self.host.start()
+        self.apply(pain(Transfer("bob", 16, "E9")))
+        self.expect_refused("Payee,Amount\nbob,9\n", "changed or missing", *options)
+        self.assertEqual(self.apply("Payee,Amount\nbob,8\n", *options).counts(), (0, 1))
+        self.expect_refused(pain(BOB, name="chosen"), "--new-message")
+        self.assertEqual(self.apply(pain(BOB, name="chosen"), *CHOSEN).counts(), (0, 1))
+        self.expect_refused(pain(ALICE, name=LONG, part="BATCH-20250201-090000", day="2020-02-01"), "changed or missing")
+        self.assertEqual(self.apply(rejects, "--open-accounts").counts(), (1, 0))
+        self.assertEqual(self.apply(pain(LATE, ALICE, name=LONG)).counts(), (0, 2))
+        self.assertEqual((self.states(LONG), self.received()), (["paid", "paid"], {"alice": 1, "bob": 26, "late": 4}))
+
+
+if __name__ == "__main__":
+    main()

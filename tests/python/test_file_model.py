@@ -1,0 +1,222 @@
+"""Files are edited, reordered, generated again, retried and interrupted at random, with reboots and failovers.
+
+The model knows each order by its payee, and sees only balances. No order may be paid twice, in a form that its sender
+has withdrawn, or against a report. Each payable order of a finished run must be paid, and each answer must be true.
+"""
+import collections
+import csv
+import itertools
+import json
+import os
+import random
+import re
+from pathlib import Path
+from typing import NamedTuple
+
+from payment_files import Transfer, batch, message
+from scene import BUILD, Group, Process, Scene, main, until
+from small_table import SmallHost
+
+RETRY = " --retry-refused"
+
+
+class Order(NamedTuple):
+    payee: str
+    amount: int
+    day: str = "2020-01-06"
+
+
+class File:
+    def __init__(self, kind, name, payer):
+        self.kind, self.name, self.payer = kind, name, payer
+        self.orders, self.versions, self.rejects = [], [], []
+        self.paid = {}
+
+    def write(self, orders, chance):
+        """Returns the text and the options of one generation of the file."""
+        if self.kind == "pain.001":
+            days = itertools.groupby(orders, lambda order: order.day)
+            parts = [batch([Transfer(order.payee, order.amount, f"E{order.payee}") for order in some],
+                           f"{chance.choice(['B', 'a-batch-with-a-long-name'])}{n}", day, self.payer)
+                     for n, (day, some) in enumerate(days)]
+            return message(self.name, *parts), chance.choice(["", "", "--column payment_id=end_to_end_id"])
+        rows = "".join(f"T{order.payee},{order.payee},{order.amount},{order.day}\n" for order in orders)
+        ids = f"--batch {self.name}" if self.kind == "batch" else "--column payment_id=key"
+        return f"key,Payee,Amount,execution_date\n{rows}", f"--debit {self.payer} --ledger EUR {ids}"
+
+
+class Model(Scene):
+    def play(self, hosts):
+        self.hosts, self.seen = hosts, collections.Counter()
+        seed = int(os.environ.get("CASBOOK_SEED", "59"))
+        print("seed", seed)
+        self.chance = chance = random.Random(seed)
+        self.numbers, self.unopened, self.reported, self.tried = itertools.count(), set(), set(), set()
+        self.is_frozen = False
+        self.insist("ledger open till EUR --scale 2")
+        self.insist("account open till one two --ledger EUR")
+        files = [File("pain.001", "PAYROLL-2025-01-31", "one"), File("pain.001", "PAYROLL-2025-01-31", "two"),
+                 File("batch", "may", "one"), File("table", "list.csv", "one")]
+        for file in files:
+            self.submit(file, [self.invent() for _ in range(4)])
+        actions = [self.edit] * 6 + [self.apply_rejects] * 3 + [self.resend, self.report, self.change_accounts] * 2
+        for step in range(120 * int(os.environ.get("CASBOOK_SCALE", "1"))):
+            chance.choice(actions)(chance.choice(files))
+            if step % 30 == 29:
+                self.reboot()
+        self.insist(f"account open till {' '.join(self.unopened)} spare --ledger EUR")
+        self.insist("account unfreeze till one")
+        self.unopened, self.is_frozen = set(), False
+        for file in files:
+            self.submit(file, file.orders, RETRY)
+            self.assertEqual(set(file.paid) | {order.payee for order in file.orders}, set(file.paid))
+        print(dict(self.seen))
+        self.assertLessEqual({"interrupted", "refused", "reported", "superseded"}, set(self.seen))
+
+    def insist(self, line):
+        def attempt():
+            done = self.leader().run(line + " --json", None)
+            self.last = done
+            return done.returncode == 0 and [list(map(json.loads, done.stdout.splitlines()))]
+        return until(attempt, lambda: self.last)[0]
+
+    def leader(self):
+        return self.hosts.leader() if len(self.hosts) > 1 else self.hosts[0]
+
+    def reboot(self):
+        rebooted = self.leader().reboot()
+        until(lambda: rebooted.run("balance till one --linearizable" if rebooted.node else "health till", None).returncode == 0)
+        # The next run would wait for the TTL of a turn that was held, or whose release was lost.
+        self.leader().run("lease revoke till casbook.apply.pain.001 --grace 0s", None)
+
+    def invent(self):
+        payee = f"p{next(self.numbers)}"
+        if self.chance.random() < 0.5:
+            self.unopened.add(payee)
+        else:
+            self.insist(f"account open till {payee} --ledger EUR")
+        return Order(payee, 100)
+
+    def change_accounts(self, _):
+        self.is_frozen = not self.is_frozen
+        self.insist(f"account {'freeze' if self.is_frozen else 'unfreeze'} till one")
+        for payee in sorted(self.unopened)[::2]:
+            self.insist(f"account open till {payee} --ledger EUR")
+            self.unopened.remove(payee)
+
+    def edit(self, file):
+        chance, orders = self.chance, [self.invent()]
+        for order in file.orders:
+            if chance.random() < (0.01 if order.payee in file.paid else 0.4):
+                orders += chance.choice([[], [order._replace(amount=chance.randrange(100, 199))],
+                                         [order._replace(day=f"2020-02-{chance.randrange(10, 28)}")]])
+            else:
+                orders.append(order)
+        chance.shuffle(orders)
+        self.submit(file, orders, chance.choice(["", RETRY]), interrupts=chance.random() < 0.2)
+
+    def resend(self, file):
+        self.submit(file, self.chance.choice(file.versions[-3:]), self.chance.choice(["", RETRY]))
+
+    def run_file(self, file, name, text, options, interrupts=False):
+        """Returns the exit code, or None if the run was killed after one of its payments."""
+        path = self.make_folder("/dev/shm") / name
+        path.write_text(text)
+        host = self.chance.choice(self.hosts)
+        line = f"apply till {path} --wait 30s {options}"
+        if interrupts:
+            run = Process(self, BUILD / "tests/casbook-instrumented", *line.split(),
+                          env={**self.leader().env, "CASBOOK_FAULT": "payment_committed:1:stop"})
+            until(lambda: run.poll() is not None or has_stopped_child(run.pid))
+            if run.poll() is None:
+                self.seen["interrupted"] += 1
+                self.insist(f"account open till sync{next(self.numbers)} --ledger EUR --durable")
+                run.end()
+                self.reboot()
+                return None
+            code, self.last = run.poll(), run.said()
+        else:
+            self.last = host.run(line, None)
+            code = self.last.returncode
+        self.said = self.last
+        if code == 1:
+            file.rejects.append(Path(f"{path}.rejects.csv").read_text())
+        return code
+
+    def submit(self, file, orders, retry="", interrupts=False):
+        text, options = file.write(orders, self.chance)
+        must_refuse = file.kind != "table" and not set(file.paid.values()) <= set(orders)
+        code = self.run_file(file, file.name, text, options + retry, interrupts)
+        self.assertIn(code, [2] if must_refuse else [0, 1, None], self.said)
+        if must_refuse:
+            self.seen["refused"] += 1
+            return self.compare(file, [], retry)
+        file.orders = orders
+        file.versions.append(orders)
+        self.compare(file, orders, retry)
+        for order in orders if code is not None else []:
+            is_payable = order.payee not in self.unopened and not (self.is_frozen and file.payer == "one")
+            if code == 0 or (is_payable and (retry or order.payee not in self.tried)):
+                self.assertIn(order.payee, file.paid, self.said)
+        self.tried |= {order.payee for order in orders}
+
+    def apply_rejects(self, file):
+        if file.rejects:
+            retry, text = self.chance.choice(["", RETRY]), self.chance.choice(file.rejects[-5:])
+            if file.kind == "pain.001" and self.chance.random() < 0.3:
+                text = re.sub(r"(?m)^(\d+),[^,]*", lambda row: f"{row[1]},new-id-{next(self.numbers)}", text)
+            self.assertIn(self.run_file(file, "rejects.csv", text, retry), [0, 1], self.said)
+            listed = [Order(row.get("Payee") or row["credit_account"], int(row.get("Amount") or row["amount"]),
+                            row["execution_date"]) for row in csv.DictReader(text.splitlines())]
+            self.compare(file, [order for order in listed if file.kind == "table" or order in file.orders], retry)
+
+    def report(self, file):
+        path = self.folder / f"report-{file.kind}"
+        if file.kind != "pain.001":
+            self.insist(f"file report till {file.name} --rejects {path}")
+            file.rejects.append(path.read_text())
+            return self.compare(file, [], "")
+        self.insist(f"file report till {file.name} --sender {file.payer} --status-report {path}")
+        statuses = re.findall("<OrgnlEndToEndId>E(.*?)<.*?<TxSts>(.*?)<", path.read_text())
+        self.assertEqual([(payee, status == "ACSC") for payee, status in statuses],
+                         [(order.payee, order.payee in file.paid) for order in file.orders])
+        self.reported |= {payee for payee, status in statuses if status == "RJCT"}
+        self.seen.update("reported" for _, status in statuses if status == "RJCT")
+        self.compare(file, [], "")
+
+    def compare(self, file, payable, retry):
+        """Takes note of new payments, which must be among `payable`."""
+        balances = {each["account"]: int(float(each["available"])) for each in self.insist("account list till")}
+        for order in payable:
+            if balances.get(order.payee) and (retry or order.payee not in self.reported):
+                file.paid.setdefault(order.payee, order)
+        payees = {order.payee for version in file.versions for order in version}
+        self.assertEqual({payee: balances[payee] for payee in payees if balances.get(payee)},
+                         {payee: order.amount for payee, order in file.paid.items()}, self.said)
+        shown = self.insist(f"file show till {file.name} --sender {file.payer}")
+        self.seen.update({order["state"] for order in shown})
+        self.assertEqual([(order["credit_account"], order["state"] == "paid") for order in shown[:len(file.orders)]],
+                         [(order.payee, file.paid.get(order.payee) == order) for order in file.orders], self.said)
+
+    def test_on_one_host(self):
+        self.play([SmallHost(self).start()])
+
+    def test_on_any_host_of_a_cluster(self):
+        group = Group(SmallHost(self, node) for node in (1, 2, 3))
+        group.configure(election_timeout="2s")
+        for host in group:
+            host.configure("forward = true\n")
+            host.start()
+        self.play(group)
+
+
+def has_stopped_child(pid):
+    try:
+        children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+        return any(") T " in Path(f"/proc/{child}/stat").read_text() for child in children)
+    except OSError:
+        return False
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,93 @@
+#!/usr/bin/env python3
+"""Times `casbook apply` from start to exit, for each of the programs in turn, with the window and archive of `init`.
+
+  bench/files/measure.py build/release/casbook [OTHER_CASBOOK] [--rows 200000] [--age 1000000] [--rounds 3]
+"""
+import argparse
+import collections
+import os
+import random
+import statistics
+import sys
+import time
+import uuid
+from collections.abc import Iterator
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.append(str(Path(__file__).resolve().parents[2] / "scripts"))
+from harness.host import Host
+from harness.workspace import Workspace
+
+ACCOUNTS = 1000
+SMALL_ROWS = 100
+
+
+def write_file(path: Path, kind: str, count: int) -> None:
+    draw = random.Random(path.name)
+    orders = ((n, f"a{draw.randrange(1, ACCOUNTS)}", f"{draw.randrange(1, 99999) / 100:.2f}") for n in range(count))
+    with path.open("w") as file:
+        if kind == "table":
+            file.write("payment_id,debit_account,credit_account,amount,ledger\n")
+            file.writelines(f"{uuid.UUID(int=draw.getrandbits(128), version=4)},b{n % ACCOUNTS},{payee},{amount},EUR\n"
+                            for n, payee, amount in orders)
+        elif kind == "batch":
+            file.write("Payer,Payee,Amount,Currency,Reference\n")
+            file.writelines(f"b0,{payee},{amount},EUR,Invoice {n}\n" for n, payee, amount in orders)
+        else:
+            file.write(f"<Document><CstmrCdtTrfInitn><GrpHdr><MsgId>{path.name}</MsgId></GrpHdr><PmtInf>"
+                       "<PmtInfId>B</PmtInfId><DbtrAcct><Id><Othr><Id>b0</Id></Othr></Id></DbtrAcct>\n")
+            file.writelines(f"<CdtTrfTxInf><PmtId><EndToEndId>E{n}</EndToEndId></PmtId><Amt><InstdAmt Ccy='EUR'>"
+                            f"{amount}</InstdAmt></Amt><CdtrAcct><Id><Othr><Id>{payee}</Id></Othr></Id></CdtrAcct>"
+                            "</CdtTrfTxInf>\n" for n, payee, amount in orders)
+            file.write("</PmtInf></CstmrCdtTrfInitn></Document>\n")
+    os.utime(path, (0, 0))  # The command waits for a file that may still be growing.
+
+
+def time_apply(host: Host, name: str, kind: str, count: int) -> float:
+    write_file(path := host.folder / name, kind, count)
+    begun = time.monotonic()
+    host.run(f"apply b {path}" + (f" --batch {name}" if kind == "batch" else ""), timeout=None)
+    return time.monotonic() - begun
+
+
+def measure(host: Host, rows: int, age: int) -> Iterator[tuple[str, float]]:
+    host.configure_table("arena", accounts=4 * ACCOUNTS, payments=min(500_000, 10 * rows),
+                         holds=min(256_000, 10 * rows), window="forever")
+    host.configure_table("journal", archive=True)
+    host.start().run("ledger open b EUR --scale 2")
+    host.run(f"account open b {' '.join(f'a{n} b{n}' for n in range(ACCOUNTS))} --ledger EUR")
+    for n in range(5):
+        yield f"pain.001 of {SMALL_ROWS} rows, new book", time_apply(host, f"young{n}", "pain.001", SMALL_ROWS)
+    for kind in "table", "batch", "pain.001":
+        yield f"{kind} of {rows:,} rows", time_apply(host, kind, kind, rows)
+    yield f"table of {age:,} rows", time_apply(host, "age", "table", age)
+    host.run("checkpoint b", timeout=None)
+    time.sleep(age / 200_000)  # The daemon finishes its index and its merges.
+    for n in range(5):
+        yield f"pain.001 of {SMALL_ROWS} rows, after those", time_apply(host, f"old{n}", "pain.001", SMALL_ROWS)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("casbook", nargs="+", type=lambda text: Path(text).resolve())
+    parser.add_argument("--rows", type=int, default=200_000)
+    parser.add_argument("--age", type=int, default=1_000_000, help="further payments before the last files")
+    parser.add_argument("--rounds", type=int, default=3)
+    options = parser.parse_args()
+    if min(options.rows, options.age) < SMALL_ROWS or options.rounds < 1:
+        parser.error("expected at least 100 rows and one round")
+    seconds: dict[str, dict[Path, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
+    for program in options.casbook * options.rounds:
+        with Workspace(options.casbook[0].parent) as workspace:
+            for name, taken in measure(Host(workspace, program, "b"), options.rows, options.age):
+                seconds[name][program].append(taken)
+                print(f"{program}: {name}: {taken:.3f} s", file=sys.stderr)
+    print("| file | median seconds of each program | first to last |\n|---|---|---|")
+    for name, by_program in seconds.items():
+        medians = [statistics.median(times) for times in by_program.values()]
+        print(f"| {name} | {', '.join(f'{each:.3f}' for each in medians)} | {medians[0] / medians[-1]:.2f} |")
+
+
+if __name__ == "__main__":
+    main()

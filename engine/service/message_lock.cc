@@ -11,7 +11,6 @@ constexpr uint64_t kLocks = 4096;
 
 }  // namespace
 
-
 Result<bool> is_any_message_locked(const std::string& book_path) {
   const arena::OsFile file(open(book_path.c_str(), O_RDONLY | O_CLOEXEC));
   if (!file.is_open()) return arena::os_error(errno, "open", book_path);

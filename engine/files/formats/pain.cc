@@ -79,7 +79,6 @@ std::optional<Remittance::Part> find_remittance_part(std::string_view path) {
   return {};
 }
 
-
 class PainReader {
  public:
   PainReader(InputFile& input, FileForm& form, const RowSink& sink)

@@ -35,8 +35,8 @@ struct FileForm {
   std::string first_decoded;                 // that field
   std::vector<PainBatch> batches;            // of a pain.001, in the order of its rows
   std::string message_version = "pain.001";  // from its namespace, such as pain.001.001.09
-  std::vector<std::string> warnings;  // a few, for stderr
-  std::string objection;              // the first reason not to begin this file: see objection.h
+  std::vector<std::string> warnings;         // a few, for stderr
+  std::string objection;  // the first reason not to begin this file: see objection.h
 };
 
 // An error ends the reading.

@@ -161,7 +161,6 @@ class PaidBeforeCheck {
         "into a message with a new MsgId, or pass --paid-before pay to pay all of them");
   }
 
-
   Plan& plan_;
   service::PaidHistory& history_;
   service::Names names_;

@@ -26,7 +26,6 @@ std::string hash_to_digits(std::string_view text) {
   return digits;
 }
 
-
 size_t find_batch_column(const FileHeader& header) {
   return static_cast<size_t>(std::ranges::find(header.columns, kBatchColumn, &FileColumn::name) -
                              header.columns.begin());

@@ -1,5 +1,5 @@
 // A report that is written beside its path, synced, and then renamed, so that a reader never sees a
-// part of it. A path that is no regular file, such as /dev/null, is written directly.
+// part of it. A path that is not a regular file, like /dev/null, is written directly.
 #pragma once
 
 #include <cstdio>

@@ -9,7 +9,7 @@
 
 namespace casbook::files {
 
-// Returns whether the plan is of a pain.001, a batch, or a rejects file of one of these.
+// Returns whether the file is a pain.001, a batch, or a rejects file of one of these.
 bool has_generated_ids(const Plan& plan);
 
 class FileRun {
@@ -32,7 +32,7 @@ class FileRun {
   bool needs_begin() const { return is_recorded_ || is_unchecked_; }
   uint64_t count_message_entries() const { return parts_.front().index.value_or(0); }
   bool is_recorded() const { return is_recorded_; }
-  // Precondition: the plan is of one message.
+  // Precondition: the file has one message.
   RecordedFile& message() { return parts_.front().file; }
 
  private:

@@ -26,7 +26,7 @@ struct OrderMatch {
   bool may_be_unrecorded = false;  // The file may have been paid without a record.
 };
 
-// Errors: bad_argument if rule 2 refuses the file; those of find_older_orders().
+// Errors: bad_argument if rule 2 refuses the file; any from find_older_orders().
 Result<void> match_orders(Plan& plan, service::LedgerService& book, const OlderFiles& older,
                           const MatchOptions& options, OrderMatch& match);
 

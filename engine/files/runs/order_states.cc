@@ -12,7 +12,7 @@ namespace casbook::files {
 
 namespace {
 
-// Makes a recorded step ready to be looked up. Returns false if it is no valid request.
+// Makes a recorded step ready to be looked up. Returns false if it is not a valid request.
 bool try_reopen(const Plan& plan, Step& step) {
   for (PlannedRow& row : step.rows) {
     if (plan.find_ledger(row.text(plan.form.header).ledger) != row.ledger) return false;

@@ -120,7 +120,6 @@ class Worker {
     return rules_.needs_confirmation ? Result<void>() : confirm();
   }
 
-
   bool is_answer(const Result<Receipt>& answer) const {
     if (answer) return true;
     const Code code = answer.error().code;

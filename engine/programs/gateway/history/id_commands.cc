@@ -258,8 +258,10 @@ Result<void> run_tagged(Call& call) {
 }
 
 constexpr Command kIdCommands[] = {
-    {"casbook.used", -2, run_used},         {"casbook.paidbefore", -2, run_paid_before},
-    {"casbook.ids", -3, run_ids},           {"casbook.tagged", -2, run_tagged},
+    {"casbook.used", -2, run_used},
+    {"casbook.paidbefore", -2, run_paid_before},
+    {"casbook.ids", -3, run_ids},
+    {"casbook.tagged", -2, run_tagged},
 };
 
 }  // namespace

@@ -223,6 +223,13 @@ class Messages(ApplyCase):
         for options in "--id a", f"--id b --position {shown['position']}", "--id c --debit shop --credit alice":
             self.assertEqual([ask(f"refund B x --amount 1 {options}", self.url)["replayed"] for _ in range(2)], [False, True])
 
+    def test_old_rejects_do_not_pay_a_row_that_a_table_has_withdrawn(self) -> None:
+        path = self.write(HEADER + "\na,bank,alice,1,EUR\nb,bank,late,2,EUR\n")
+        self.counts(path, self.url, 1, f"--rejects {path}.old")
+        path.write_text(path.read_text().replace("\nb,", "\nc,"))
+        self.assertEqual(self.counts(path, self.url, 0, "--open-accounts"), (1, 1))
+        self.assertEqual(self.counts(f"{path}.old", self.url, 1), (0, 0))
+
     def test_the_record_is_the_same_by_url_and_needs_full_permissions(self) -> None:
         path = self.write(message("M", batch([ALICE, BAD])))
         self.counts(path, self.url, 1)

@@ -31,6 +31,15 @@ class File:
         self.kind, self.name, self.payer = kind, name, payer
         self.orders, self.versions, self.rejects = [], [], []
         self.paid = {}
+        self.paid_by_last_run, self.withdrawn = set(), set()
+
+    def take_version(self, orders):
+        """A table is a correction only if it repeats what its last run found paid."""
+        if self.kind != "table" or set() < self.paid_by_last_run <= {order.payee for order in orders}:
+            self.withdrawn |= set(self.orders)
+        self.withdrawn -= set(orders)
+        self.orders = orders
+        self.versions.append(orders)
 
     def write(self, orders, chance):
         """Returns the text and the options of one generation of the file."""
@@ -151,9 +160,9 @@ class Model(Scene):
         if must_refuse:
             self.seen["refused"] += 1
             return self.compare(file, [], retry)
-        file.orders = orders
-        file.versions.append(orders)
+        file.take_version(orders)
         self.compare(file, orders, retry)
+        file.paid_by_last_run = {order.payee for order in orders if order in file.paid.values() and code is not None}
         for order in orders if code is not None else []:
             is_payable = order.payee not in self.unopened and not (self.is_frozen and file.payer == "one")
             if code == 0 or (is_payable and (retry or order.payee not in self.tried)):
@@ -168,7 +177,7 @@ class Model(Scene):
             self.assertIn(self.run_file(file, "rejects.csv", text, retry), [0, 1], self.said)
             listed = [Order(row.get("Payee") or row["credit_account"], int(row.get("Amount") or row["amount"]),
                             row["execution_date"]) for row in csv.DictReader(text.splitlines())]
-            self.compare(file, [order for order in listed if file.kind == "table" or order in file.orders], retry)
+            self.compare(file, [order for order in listed if order not in file.withdrawn], retry)
 
     def report(self, file):
         path = self.folder / f"report-{file.kind}"

@@ -6,7 +6,7 @@ import signal
 import unittest
 
 from payment_files import HEADER, FileScene, Transfer, batch, message
-from scene import BUILD, PATIENCE, Process, main, until
+from scene import BUILD, PATIENCE, Etcd, Process, main, need, until
 from small_table import SmallHost
 
 from casbook import Book, Level, Payment
@@ -111,7 +111,7 @@ class Orders(Served):
                 transfers = ALICE._replace(amount=amount), LATE._replace(amount=amount)
                 self.assertEqual(self.apply(pain(*transfers, payer=payer)).counts(), counts)
         self.assertEqual(self.apply(self.rejects.read_text(), "--open-accounts").counts(), (1, 0))
-        self.assertIn("--sender", self.host.run("file show till M", 2).stderr)
+        self.assertIn('--sender "firm"', self.host.run("file show till M", 2).stderr)
         self.assertEqual([self.states("M", f"--sender {payer}")[1] for payer in ("bank", "firm")], ["rejected", "paid"])
 
     def test_another_debtor_account_does_not_pay_the_same_transfers_again(self):
@@ -179,6 +179,88 @@ class Orders(Served):
                     self.assertEqual(book.refund(id, Payment(f"l-{id}"), amount=100, level=Level.BEST).replayed, replayed)
             self.assertEqual(len(self.host.ask(f"payment search till --id {id}")), 4)
         self.assertEqual(self.received(), {"alice": 4})
+
+
+class Tables(Served):
+    def apply_rows(self, rows, *options):
+        """Applies rows of the form ID,PAYEE,AMOUNT, and returns the rejects."""
+        self.applied = self.apply("payment_id,Payee,Amount\n" + rows.replace(" ", "\n") + "\n", *PAYOUT, *options)
+        return self.rejects.read_text()
+
+    def test_old_rejects_pay_only_what_the_correction_has_kept(self):
+        rejects = self.apply_rows("a,alice,1 renamed,late,2 changed,late,4 removed,late,8 kept,late,16")
+        self.apply(rejects)
+        current = self.apply_rows("a,alice,1 new,bob,2 changed,late,32 kept,late,16")
+        self.assertIn("removes 3 of the rows", self.applied.errors)
+        self.assertEqual(self.states("orders", "--table-version 1"), ["paid"] + ["superseded"] * 3 + ["rejected"])
+        self.apply_rows("tomorrow,alice,1")
+        self.host.reboot()
+        self.open("late")
+        self.assertEqual(self.apply(rejects, "--check").counts("would_execute rejected"), (1, 3))
+        self.assertEqual(self.apply(rejects.replace(",8", ",9"), RETRY).errors.count('version 3 of "orders"'), 3)
+        self.assertEqual(self.apply(current).counts(), (1, 1))
+        self.assertEqual(self.received(), {"alice": 2, "bob": 2, "late": 48})
+
+    def test_a_wholly_rejected_table_may_be_sent_again_with_new_ids(self):
+        rejects = self.apply_rows(" ".join(f"a{n},late,1" for n in range(700)))
+        self.apply_rows(" ".join(f"b{n},late,1" for n in range(700)), "--open-accounts", "--wait", "60s")
+        self.assertEqual((self.apply(rejects).counts("rejected"), self.received()), ((700,), {"late": 700}))
+
+    def test_other_orders_under_the_same_name_withdraw_nothing(self):
+        days = "a,alice,1 b,bob,1 c,late,1 d,late,2", "b,bob,1 d,late,2 e,late,1", "f,late,4", "g,late,8"
+        for rejects in [self.apply_rows(rows) for rows in days]:
+            self.assertEqual(self.apply(rejects, "--open-accounts").code, 0)
+        self.assertEqual(self.received()["late"], 16)
+
+    def test_a_check_withdraws_nothing_and_a_paid_row_remains_a_replay(self):
+        rejects = self.apply_rows("a,alice,1 b,late,2")
+        self.apply_rows("a,alice,1", "--check")
+        self.assertEqual(self.apply(rejects, "--open-accounts").counts(), (1, 0))
+        self.apply_rows("a,alice,1")
+        self.assertEqual(self.apply(rejects).counts(), (0, 1))
+
+    def test_a_table_brings_a_withdrawn_row_back(self):
+        for rows in "a,alice,1 b,late,2", "a,alice,1", "b,late,2":
+            rejects = self.apply_rows(rows)
+        self.assertEqual(self.states("orders"), ["rejected"])
+        self.assertEqual(self.apply(rejects, "--open-accounts").counts(), (1, 0))
+
+    def test_a_correction_has_withdrawn_its_rows_before_it_pays(self):
+        (old := self.folder / "old").write_text(self.apply_rows("a,alice,1 b,late,2"))
+        self.file.write_text(f"{HEADER}\na,bank,alice,1,EUR\nc,bank,bob,2,EUR\n")
+        Process(self, BUILD / "tests/casbook-instrumented", "apply", "till", self.file,
+                env={**self.host.env, "CASBOOK_FAULT": "payment_committed:1:stop"})
+        until(lambda: "bob" in self.received())
+        self.assertEqual(self.apply_path(old, "--open-accounts").counts("executed rejected"), (0, 1))
+
+    def test_no_row_overtakes_its_funding(self):
+        self.limit_firm(0)
+        gateway = self.host.start_gateway("--listen", "127.0.0.1:0")
+        for name, book, options in ("a", "till", ""), ("b", "till", "--processes 8"), ("c", f"redis://{gateway.endpoint}", ""):
+            self.file.write_text(HEADER + "\n" + "".join(
+                f"{name}-in{n},bank,firm,1,EUR\n{name}-out{n},firm,bob,1,EUR\n" for n in range(1500)))
+            self.assertEqual(self.host.ask(f"apply {book} {self.file} --wait 60s {options}")[0]["executed"], 3000)
+
+
+class ShardedLater(Served):
+    def test_a_recorded_message_is_not_paid_again_after_its_accounts_have_moved(self):
+        need("etcd")
+        self.apply(pain(ALICE, LATE))
+        rejects = self.rejects.read_text()
+        self.apply(pain(ALICE, BOB))
+        etcd = f"--etcd {Etcd(self).url}"
+        first, second = self.host, SmallHost(self).start()
+        second.run("ledger open till EUR --scale 2")
+        for number, host in enumerate((first, second), 1):
+            gateway = host.start_gateway("--listen", host.gateway_endpoint, *etcd.split())
+            host.run(f"groups add {number} {gateway.endpoint} {etcd}")
+            host.run(f"groups apply {etcd}" + " --drain 1" * (host is second))
+            self.host = host
+            self.assertEqual(self.apply(pain(BOB, ALICE, part="C")).counts(), (0, 2))
+            self.assertIn("changed or missing", self.apply(pain(ALICE, BOB._replace(amount=3))).errors)
+            self.assertFalse(self.apply(rejects, "--open-accounts").summary.get("executed"))
+            self.assertIn("sharded", host.run("file show till M", None).stderr)
+            self.assertEqual(self.received(), {"alice": 1, "bob": 2})
 
 
 class OtherOrders(Served):

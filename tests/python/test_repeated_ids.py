@@ -266,6 +266,17 @@ class RepeatedIds(Scene):
         for book in "till", "redis://%s:%d" % host.start_gateway("--listen", "127.0.0.1:0").address:
             self.assertEqual(host.run(f"apply {book} {path} --check").stderr.count("no archive"), 1)
 
+    def test_the_record_of_a_table_stands_in_for_a_missing_archive(self):
+        host = ForgetfulHost(self)
+        host.config.write_text(host.config.read_text().replace("archive = true", "archive = false"))
+        open_accounts(host.start())
+        path = self.write_file(("sale", 2))
+        host.run(f"apply till {path}")
+        pay_until_forgotten(host, "sale")
+        host.run("resize till --accounts 3000 --drop-history")
+        self.assertIn('"sale" was paid, and its ID has left', host.run(f"apply till {path}", 2).stderr)
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "2.00")
+
     def test_a_new_leader_finds_them_through_its_own_index(self):
         group = Group(RoomyHost(self, node) for node in (1, 2, 3))
         group.configure()

@@ -7,6 +7,7 @@
 #include "api/book_impl.h"
 #include "base/error.h"
 #include "base/hash.h"
+#include "base/quote.h"
 #include "book/accounts/slot_table.h"
 #include "service/history/file_payment_ids.h"
 #include "service/message_lock.h"
@@ -35,6 +36,12 @@ bool is_sharded(const service::LedgerService& book) {
 
 uint64_t tag_of_table(std::string_view name) {
   return service::tag_of_file(std::string(1, '\0').append(name));
+}
+
+Error refuse_superseded(const std::string& name, uint64_t version, const char* remedy) {
+  return base::error_of(Code::payment_conflict,
+                        "this order is superseded: version " + std::to_string(version) + " of " +
+                            base::quoted(name) + " does not have it. " + remedy);
 }
 
 Result<Blob> FileRecords::write_blob(std::string_view bytes) {
@@ -92,8 +99,8 @@ Result<void> FileRecords::store_orders(RecordedFile& file) {
   return store_each(file.entry.states, [](const Order& order) { return pack(order.state); });
 }
 
-Result<std::vector<std::string>> FileRecords::read_items(std::span<const Blob> blobs) {
-  std::vector<std::string> items;
+Result<void> FileRecords::visit_items(std::span<const Blob> blobs,
+                                      const std::function<bool(std::string_view)>& visit) {
   std::string bytes;
   for (const Blob& blob : blobs) {
     show_progress("reading the record", &blob - blobs.data(), blobs.size());
@@ -103,28 +110,52 @@ Result<std::vector<std::string>> FileRecords::read_items(std::span<const Blob> b
     for (uint32_t size = 0; rest.size() >= sizeof size; rest.remove_prefix(sizeof size + size)) {
       std::memcpy(&size, rest.data(), sizeof size);
       if (rest.size() < sizeof size + size) break;
-      items.emplace_back(rest.substr(sizeof size, size));
+      if (!visit(rest.substr(sizeof size, size))) return {};
     }
     bytes.erase(0, bytes.size() - rest.size());
   }
   if (!bytes.empty()) return damaged_record();
-  return items;
+  return {};
+}
+
+Result<void> FileRecords::visit_states(const FileEntry& entry,
+                                       const std::function<void(OrderState&)>& visit) {
+  bool is_sound = true;
+  const auto read = visit_items(entry.states, [&](std::string_view bytes) {
+    OrderState state;
+    is_sound = try_unpack(bytes, state) && state.status <= Status::paid;
+    if (is_sound) visit(state);
+    return is_sound;
+  });
+  return is_sound ? read : damaged_record();
+}
+
+Result<void> FileRecords::visit_steps(const FileEntry& entry, size_t count,
+                                      const std::function<bool(size_t, const Step&)>& visit) {
+  Step step;
+  size_t place = 0;
+  bool is_sound = true;
+  bool wants_more = true;
+  auto read = visit_items(entry.steps, [&](std::string_view bytes) {
+    is_sound = place < count && try_unpack(bytes, step) && !step.rows.empty();
+    wants_more = is_sound && visit(place++, step);
+    return wants_more;
+  });
+  if (read && (!is_sound || (wants_more && place != count))) return damaged_record();
+  return read;
 }
 
 Result<RecordedFile> FileRecords::read_file(const FileEntry& entry) {
-  auto steps = read_items(entry.steps);
-  const auto states = steps ? read_items(entry.states) : steps.error();
-  if (!states) return states.error();
-  if (steps->size() != states->size()) return damaged_record();
   RecordedFile file{entry};
-  Step step;
-  for (size_t i = 0; i < steps->size(); ++i) {
-    Order& order = file.orders.emplace_back(Order{std::move((*steps)[i])});
-    if (!try_unpack(order.packed, step) || step.rows.empty() ||
-        !try_unpack((*states)[i], order.state) || order.state.status > Status::paid)
-      return damaged_record();
-  }
-  return file;
+  auto read = visit_states(entry, [&](OrderState& state) {
+    file.orders.push_back({"", std::move(state)});
+  });
+  if (!read) return read.error();
+  read = visit_steps(entry, file.orders.size(), [&](size_t place, const Step& step) {
+    file.orders[place].packed = pack(step);
+    return true;
+  });
+  return read ? Result(std::move(file)) : read.error();
 }
 
 Result<std::vector<EntryLink>> FileRecords::read_links(uint64_t tag, uint64_t first,
@@ -164,8 +195,9 @@ Result<FileEntry> FileRecords::read_entry(const EntryLink& link) {
   return entry;
 }
 
-Result<std::vector<FileEntry>> FileRecords::read_entries(uint64_t tag, uint64_t first) {
-  const auto links = read_links(tag, first, UINT64_MAX);
+Result<std::vector<FileEntry>> FileRecords::read_entries(uint64_t tag, uint64_t first,
+                                                         uint64_t count_max) {
+  const auto links = read_links(tag, first, count_max);
   if (!links) return links.error();
   std::vector<FileEntry> entries;
   for (const EntryLink& link : *links) {

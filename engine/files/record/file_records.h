@@ -17,6 +17,9 @@ bool is_sharded(const service::LedgerService& book);
 
 uint64_t tag_of_table(std::string_view name);
 
+// Returns the reason for a row of a rejects file that this version of its file does not have.
+Error refuse_superseded(const std::string& name, uint64_t version, const char* remedy);
+
 // A block that refers to an entry.
 struct EntryLink {
   uint64_t format = 1;
@@ -46,8 +49,14 @@ class FileRecords {
   Result<uint64_t> count_entries(uint64_t tag, uint64_t before_lsn = UINT64_MAX);
   Result<std::vector<EntryLink>> read_links(uint64_t tag, uint64_t first, uint64_t count_max);
   Result<FileEntry> read_entry(const EntryLink& link);
-  Result<std::vector<FileEntry>> read_entries(uint64_t tag, uint64_t first = 0);
+  Result<std::vector<FileEntry>> read_entries(uint64_t tag, uint64_t first = 0,
+                                              uint64_t count_max = UINT64_MAX);
   Result<RecordedFile> read_file(const FileEntry& entry);
+  // These two read a file without keeping it in memory. `count` is the number of its states, and
+  // the steps end early if `visit` returns false.
+  Result<void> visit_states(const FileEntry& entry, const std::function<void(OrderState&)>& visit);
+  Result<void> visit_steps(const FileEntry& entry, size_t count,
+                           const std::function<bool(size_t, const Step&)>& visit);
   // Returns the first file with this content, if there is one.
   Result<std::vector<FileEntry>> find_content(uint64_t content) { return read_entries(content); }
   // Scans the book, unless store_older_files() has been called for it and that result will do.
@@ -67,7 +76,8 @@ class FileRecords {
  private:
   Result<Blob> write_blob(std::string_view bytes);
   Result<std::string> read_blob(const Blob& blob);
-  Result<std::vector<std::string>> read_items(std::span<const Blob> blobs);
+  Result<void> visit_items(std::span<const Blob> blobs,
+                           const std::function<bool(std::string_view)>& visit);
   Result<void> write_link(uint64_t tag, std::optional<uint64_t> index, const EntryLink& link);
 
   service::LedgerService& book_;

@@ -12,6 +12,7 @@
 #include "files/plan/batch_ids.h"
 #include "files/reports/status_report.h"
 #include "files/runs/order_states.h"
+#include "files/runs/table_corrections.h"
 #include "service/history/file_payment_ids.h"
 #include "support/time_text.h"
 
@@ -207,6 +208,7 @@ Result<void> FileRun::match(service::LedgerService& book,
             : count.error();
   if (!last && !is_without_records(last.error())) return last.error();
   is_unchecked_ = !options;
+  has_records_ = last && *count > 0;
   is_recorded_ =
       last && options && plan_.rows > 0 && (!is_sharded(book) || (!is_table_ && *count > 0));
   if (is_table_ && !is_recorded_) return {};
@@ -242,8 +244,20 @@ Result<void> FileRun::match(service::LedgerService& book,
   });
 }
 
+Result<void> FileRun::check_table(service::LedgerService& book) {
+  if (!is_table_ || !has_records_) return {};
+  if (is_recorded_ && plan_.lacks_history)
+    if (auto checked = reject_forgotten_rows(book); !checked) return checked;
+  if (plan_.form.header.is_of_rejects) return reject_withdrawn_rows(plan_, book);
+  if (!is_recorded_) return {};
+  auto keys = find_withdrawn_keys(plan_, book, parts_[0].file.entry);
+  if (!keys) return keys.error();
+  withdrawn_keys_ = std::move(*keys);
+  return {};
+}
+
+// Takes the place of a missing history, for the rows that the last table of this name has paid.
 Result<void> FileRun::reject_forgotten_rows(service::LedgerService& book) {
-  if (!is_table_ || !is_recorded_ || !plan_.lacks_history) return {};
   const auto file = FileRecords(book).read_file(parts_[0].previous);
   if (!file) return file.error();
   const auto identify = [](const FileHeader& header, const PlannedRow& row) {
@@ -262,17 +276,26 @@ Result<void> FileRun::reject_forgotten_rows(service::LedgerService& book) {
   });
 }
 
+void FileRun::note_step(uint64_t place, const Step& step, const Error* why) {
+  if (is_table_) {
+    OrderState state;
+    note_answer(state, step, why);
+    if (is_recorded_ && noted_) noted_ = table_states_.add(pack(state));
+  } else if (const auto& at = places_[place]) {
+    Part& part = parts_[at->first];
+    if (const size_t order = part.places[at->second]; order != OrderMatch::kNoOrder)
+      note_answer(part.file.orders[order].state, step, why);
+  }
+}
+
 StepSink FileRun::note_answers() {
   table_states_ = {};
   return [this](uint64_t place, const Step& step, const Error* why) {
-    if (is_table_) {
-      OrderState state;
-      note_answer(state, step, why);
-      if (is_recorded_ && noted_) noted_ = table_states_.add(pack(state));
-    } else if (const auto& at = places_[place]) {
-      Part& part = parts_[at->first];
-      if (const size_t order = part.places[at->second]; order != OrderMatch::kNoOrder)
-        note_answer(part.file.orders[order].state, step, why);
+    note_step(place, step, why);
+    if (!why || !is_table_ || !is_recorded_ || plan_.form.header.is_of_rejects) return;
+    for (const PlannedRow& row : step.rows) {
+      const RowKeys keys(plan_.form.header, row);
+      unpaid_keys_.insert(unpaid_keys_.end(), {keys.id, keys.form});
     }
   };
 }
@@ -305,20 +328,28 @@ Result<void> FileRun::begin(const Result<std::shared_ptr<service::LedgerService>
   }
   number_ = base::random_word();
   uint64_t place = 0;
-  const StepSink note = note_answers();
   auto done = read_steps(plan_, [&](const Step& step) {
     const Error why = why_unpaid(step.rows[0], {});
-    note(place++, step, &why);
+    note_step(place++, step, &why);
     return noted_;
   });
   if (!book) done = book.error();
   if (done && !is_table_) done = FileRecords(**book).store_older_files(older_);
+  // This comes first, because the next run compares itself only with the latest entry.
+  const FileEntry* const table = withdrawn_keys_.empty() ? nullptr : &parts_[0].file.entry;
+  if (done && table)
+    done = Withdrawals(**book).withdraw(withdrawn_keys_, {table->tag, table->version});
   if (done) done = append(**book, false);
   is_recorded_ = static_cast<bool>(done);
   // A cluster that refuses the record for its format has never had one.
   const bool is_dispensable = !done && (is_table_ ? is_without_records(done.error())
                                                   : done.error().code == Code::format_older);
   return is_dispensable ? Result<void>() : done;
+}
+
+Result<void> FileRun::end(service::LedgerService& book) {
+  const auto reinstated = Withdrawals(book).reinstate(unpaid_keys_);
+  return reinstated ? append(book, true) : reinstated;
 }
 
 }  // namespace casbook::files

@@ -19,17 +19,19 @@ class FileRun {
 
   // Gives each step the ID of its order. Without options, it neither compares nor records the file.
   Result<void> match(service::LedgerService& book, const std::optional<MatchOptions>& options);
-  // Takes the place of a missing history, for the rows that the last table of this name has paid.
-  Result<void> reject_forgotten_rows(service::LedgerService& book);
+  // Rejects the rows of a table that the record has as withdrawn, or as paid before the window.
+  Result<void> check_table(service::LedgerService& book);
   // Records the orders before any of them is sent.
   Result<void> begin(const Result<std::shared_ptr<service::LedgerService>>& book);
   // Returns the sink for what became of the steps.
   StepSink note_answers();
   // Precondition: is_recorded(), and no crash can undo those answers.
-  Result<void> end(service::LedgerService& book) { return append(book, true); }
+  Result<void> end(service::LedgerService& book);
 
   // Returns whether begin() has anything to write.
   bool needs_begin() const { return is_recorded_ || is_unchecked_; }
+  // A table's own IDs protect it, unless it withdraws earlier orders.
+  bool may_pay_unrecorded() const { return is_table_ && withdrawn_keys_.empty(); }
   uint64_t count_message_entries() const { return parts_.front().index.value_or(0); }
   bool is_recorded() const { return is_recorded_; }
   // Precondition: the file has one message.
@@ -45,6 +47,8 @@ class FileRun {
   Result<void> split();
   Result<void> find_version(service::LedgerService& book, Part& part, bool is_new_message);
   Result<void> warn_of_same_content(service::LedgerService& book, const FileEntry& entry);
+  Result<void> reject_forgotten_rows(service::LedgerService& book);
+  void note_step(uint64_t place, const Step& step, const Error* why);
   Result<void> append(service::LedgerService& book, bool is_end);
 
   Plan& plan_;
@@ -54,8 +58,11 @@ class FileRun {
   std::vector<std::optional<std::pair<size_t, size_t>>> places_;  // of each step: part and row
   OlderFiles older_;
   Spool table_states_;  // A table is never held in memory.
+  std::vector<uint64_t> withdrawn_keys_;
+  std::vector<uint64_t> unpaid_keys_;  // The rejects file of this run must be able to pay them.
   Result<void> noted_;
   uint64_t number_ = 0;
+  bool has_records_ = false;
   bool is_recorded_ = false;
   bool is_unchecked_ = false;
 };

@@ -325,11 +325,8 @@ class OrderMatcher {
       const size_t place = std::exchange(places_[i], OrderMatch::kNoOrder);
       if (step.is_rejected() && step.rows[0].reject != Code::payment_from_future) continue;
       if (place == OrderMatch::kNoOrder) {
-        step.reject(base::error_of(
-            Code::payment_conflict,
-            "this order is superseded: version " + std::to_string(file_.entry.version) + " of " +
-                base::quoted(file_.entry.name) +
-                " does not have it. Get the current rejects from casbook file report"));
+        step.reject(refuse_superseded(file_.entry.name, file_.entry.version,
+                                      "Get the current rejects from casbook file report"));
       } else if (row_keys_[i].content != keys_[place].content &&
                  !file_.orders[place].state.is_open()) {
         step.reject(refuse_paid_row(find_paid_id(place)));

@@ -7,6 +7,7 @@
 #include "files/plan/id_uses.h"
 #include "files/plan/retry_ids.h"
 #include "files/record/file_records.h"
+#include "files/runs/table_corrections.h"
 
 namespace casbook::files {
 
@@ -81,6 +82,7 @@ Result<RecordedFile> read_current_file(service::LedgerService& book, const FileE
   });
   for (Order* const order : unmatched)
     if (done) done = supersede_if_used(book, entry, *order);
+  if (done && entry.kind == FileKind::table) done = supersede_withdrawn_orders(*file, book);
   if (!done) return done.error();
   return file;
 }

@@ -81,7 +81,7 @@ Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& tar
   if (!book) return book.error();
   if (arguments.paid_before != "pay")
     if (auto checked = files::reject_paid_before(plan, **book); !checked) return checked;
-  if (auto checked = run.reject_forgotten_rows(**book); !checked) return checked;
+  if (auto checked = run.check_table(**book); !checked) return checked;
   if (arguments.paid_before == "refuse")
     if (auto checked = files::expect_none_paid_before(plan); !checked) return checked;
   const auto retries = files::assign_retry_ids(plan, **book, arguments.retries_refused);
@@ -273,12 +273,11 @@ Result<std::optional<service::LevelWait>> begin_level(const ApplyArguments& argu
   return std::make_optional<service::LevelWait>(*book, arguments.book, common.directory, arguments.level);
 }
 
-// A table's own IDs protect it, so it is paid even if it cannot be recorded.
-Result<void> record_orders(const ApplyTarget& target, const files::Plan& plan, files::FileRun& run) {
+Result<void> record_orders(const ApplyTarget& target, files::FileRun& run) {
   if (!run.needs_begin()) return {};
   auto begun = run.begin(target.observe(service::Access::write));
   if (begun) return {};
-  if (files::has_generated_ids(plan))
+  if (!run.may_pay_unrecorded())
     return base::error_of(begun.error().code, "cannot record the file, so this run paid nothing: " + base::cause_of(begun.error()));
   if (begun.error().code != Code::not_leader)
     print_error("warning: casbook file will not show this run, because it could not be recorded: " + begun.error().message());
@@ -317,7 +316,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
     opened = book ? files::open_missing_accounts(**book, plan, arguments.limits) : book.error();
   }
   if (!opened) return refuse(common, opened.error());
-  if (auto recorded = record_orders(target, plan, run); !recorded) return refuse(common, recorded.error());
+  if (auto recorded = record_orders(target, run); !recorded) return refuse(common, recorded.error());
   const WorkerReport worker = run_worker_process({[&] { return target.open_again(arguments.level); }, plan, board,
                              arguments.level.timeout, message_token, target.remote() != nullptr});
   const bool has_lost_leader = board.flags().lost_leader.load_relaxed() != 0;

@@ -96,9 +96,14 @@ Result<files::RecordedFile> read_named_file(const FileArguments& arguments,
     }
   }
   if (found.size() == 1) return files::read_current_file(book, found.begin()->second);
+  std::string choices;
+  for (const auto& [key, file] : found)
+    choices += std::string(choices.empty() ? "" : ", or ") + "--kind " +
+               kFileKindNames[static_cast<size_t>(file.kind)] +
+               (file.senders.empty() ? "" : " --sender " + base::quoted(file.senders[0]));
   if (found.size() > 1)
     return base::bad_argument("NAME: several files are called " + base::quoted(name) +
-                              ". Choose one with --sender or --kind");
+                              ". Choose one with " + choices);
   return base::bad_argument(std::string("NAME: the book has recorded no such ") +
                             (arguments.version == 0 ? "file" : "version of a table") + " as " +
                             base::quoted(name) + ". Expected a name from casbook file list");

@@ -1,0 +1,35 @@
+// The orders that corrected tables have withdrawn. The rejects file of a table does not say where
+// it comes from, so these orders are found by keys that are computed from a row.
+#pragma once
+
+#include "files/record/recorded_file.h"
+
+namespace casbook::files {
+
+// Names the table that has withdrawn a key. Version 0 means that the key is in force.
+struct Withdrawal {
+  uint64_t tag = 0;
+  uint64_t version = 0;
+};
+
+// Each call may fail as the service's calls for blocks do.
+class Withdrawals {
+ public:
+  explicit Withdrawals(service::LedgerService& book) : book_(book) {}
+
+  Result<Withdrawal> find(uint64_t key);
+  // Precondition: `by` has a version.
+  Result<void> withdraw(std::span<const uint64_t> keys, Withdrawal by);
+  // Writes nothing for the keys that are in force.
+  Result<void> reinstate(std::span<const uint64_t> keys);
+
+ private:
+  Result<void> read_new_blocks(uint64_t series);
+  Result<void> append(std::span<const uint64_t> keys, Withdrawal by);
+
+  service::LedgerService& book_;
+  std::unordered_map<uint64_t, uint64_t> block_counts_;  // for each series that has been read
+  std::unordered_map<uint64_t, Withdrawal> latest_;
+};
+
+}  // namespace casbook::files

@@ -1,0 +1,31 @@
+// Keeps an old rejects file from paying what a corrected table has changed or removed.
+//
+// A name such as payments.csv is also used for new orders every day. So a table corrects the last
+// one of its name only if it has the IDs of all rows that were paid. If none was paid, it must
+// repeat half of the rows: by their IDs, or a rejected row by what it pays.
+#pragma once
+
+#include "files/record/withdrawals.h"
+
+namespace casbook::files {
+
+// The keys under which a row is withdrawn. They are a stored format.
+struct RowKeys {
+  RowKeys(const FileHeader& header, const PlannedRow& row);
+
+  uint64_t id;       // It is withdrawn if the row is removed.
+  uint64_t payment;  // It covers what the row pays and when, and is never withdrawn.
+  uint64_t form;     // It covers both, and is withdrawn if the row is changed or removed.
+};
+
+// Returns the keys that the plan withdraws, and warns of them. `table` is the plan's entry.
+Result<std::vector<uint64_t>> find_withdrawn_keys(Plan& plan, service::LedgerService& book,
+                                                  const FileEntry& table);
+
+// Rejects each unpaid step that has a withdrawn row. Precondition: the plan is of a rejects file.
+Result<void> reject_withdrawn_rows(Plan& plan, service::LedgerService& book);
+
+// Marks the open orders that have been withdrawn since this table was applied.
+Result<void> supersede_withdrawn_orders(RecordedFile& table, service::LedgerService& book);
+
+}  // namespace casbook::files

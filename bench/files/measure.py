@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Times `casbook apply` from start to exit, for each of the programs in turn, with the window and archive of `init`.
+"""Times `casbook apply` from start to exit, for each of the programs in turn, in a book from `casbook init`.
 
   bench/files/measure.py build/release/casbook [OTHER_CASBOOK] [--rows 200000] [--age 1000000] [--rounds 3]
 """
@@ -15,7 +15,10 @@ from collections.abc import Iterator
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-sys.path.append(str(Path(__file__).resolve().parents[2] / "scripts"))
+ROOT = Path(__file__).resolve().parents[2]
+sys.path += [str(ROOT), str(ROOT / "scripts")]
+from bench.speed.init_book import BOOK, adapt_config
+from bench.speed.rows import Row, Scale
 from harness.host import Host
 from harness.workspace import Workspace
 
@@ -47,22 +50,22 @@ def write_file(path: Path, kind: str, count: int) -> None:
 def time_apply(host: Host, name: str, kind: str, count: int) -> float:
     write_file(path := host.folder / name, kind, count)
     begun = time.monotonic()
-    host.run(f"apply b {path}" + (f" --batch {name}" if kind == "batch" else ""), timeout=None)
+    host.run(f"apply {BOOK} {path}" + (f" --batch {name}" if kind == "batch" else ""), timeout=None)
     return time.monotonic() - begun
 
 
 def measure(host: Host, rows: int, age: int) -> Iterator[tuple[str, float]]:
-    host.configure_table("arena", accounts=4 * ACCOUNTS, payments=min(500_000, 10 * rows),
-                         holds=min(256_000, 10 * rows), window="forever")
-    host.configure_table("journal", archive=True)
-    host.start().run("ledger open b EUR --scale 2")
-    host.run(f"account open b {' '.join(f'a{n} b{n}' for n in range(ACCOUNTS))} --ledger EUR")
+    files = host.folder / "init"
+    host.run(f"init {BOOK} --dir {files}")
+    adapt_config(host, files, Row("files"), Scale())
+    host.start().run(f"ledger open {BOOK} EUR --scale 2")
+    host.run(f"account open {BOOK} {' '.join(f'a{n} b{n}' for n in range(ACCOUNTS))} --ledger EUR")
     for n in range(5):
         yield f"pain.001 of {SMALL_ROWS} rows, new book", time_apply(host, f"young{n}", "pain.001", SMALL_ROWS)
     for kind in "table", "batch", "pain.001":
         yield f"{kind} of {rows:,} rows", time_apply(host, kind, kind, rows)
     yield f"table of {age:,} rows", time_apply(host, "age", "table", age)
-    host.run("checkpoint b", timeout=None)
+    host.run(f"checkpoint {BOOK}", timeout=None)
     time.sleep(age / 200_000)  # The daemon finishes its index and its merges.
     for n in range(5):
         yield f"pain.001 of {SMALL_ROWS} rows, after those", time_apply(host, f"old{n}", "pain.001", SMALL_ROWS)
@@ -80,7 +83,7 @@ def main() -> None:
     seconds: dict[str, dict[Path, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
     for program in options.casbook * options.rounds:
         with Workspace(options.casbook[0].parent) as workspace:
-            for name, taken in measure(Host(workspace, program, "b"), options.rows, options.age):
+            for name, taken in measure(Host(workspace, program, BOOK), options.rows, options.age):
                 seconds[name][program].append(taken)
                 print(f"{program}: {name}: {taken:.3f} s", file=sys.stderr)
     print("| file | median seconds of each program | first to last |\n|---|---|---|")

@@ -227,6 +227,9 @@ class Messages(ApplyCase):
         path = self.write(HEADER + "\na,bank,alice,1,EUR\nb,bank,late,2,EUR\n")
         self.counts(path, self.url, 1, f"--rejects {path}.old")
         path.write_text(path.read_text().replace("\nb,", "\nc,"))
+        limited = start_with_users(self.host, "default nopass read pay\n", "--socket", "none")
+        self.assertIn("this run paid nothing", casbook(f"apply B {path}", f"redis://{limited.endpoint}").stderr)
+        self.assertIn("cannot see", casbook(f"apply B {path}.old", url_of(self.gateway, user="till")).stderr)
         self.assertEqual(self.counts(path, self.url, 0, "--open-accounts"), (1, 1))
         self.assertEqual(self.counts(f"{path}.old", self.url, 1), (0, 0))
 

@@ -162,7 +162,7 @@ class Model(Scene):
             return self.compare(file, [], retry)
         file.take_version(orders)
         self.compare(file, orders, retry)
-        file.paid_by_last_run = {order.payee for order in orders if order in file.paid.values() and code is not None}
+        file.paid_by_last_run = {order.payee for order in orders if order in file.paid.values()}
         for order in orders if code is not None else []:
             is_payable = order.payee not in self.unopened and not (self.is_frozen and file.payer == "one")
             if code == 0 or (is_payable and (retry or order.payee not in self.tried)):

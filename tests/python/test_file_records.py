@@ -95,7 +95,7 @@ class Orders(Served):
             self.assertEqual(again.read_text(), self.rejects.read_text())
             again.write_text(again.read_text().replace(",late,", ",bob,"))
             self.assertEqual(self.apply_path(again).counts(), (1, 0))
-        self.assertEqual((self.states("M"), self.states("orders")), (["paid", "paid"], ["paid", "superseded"]))
+        self.assertEqual((self.states("M"), self.states("orders")), (["paid", "paid", "superseded"], ["paid", "superseded"]))
 
     def test_neither_a_reboot_nor_other_options_pay_a_message_again(self):
         for name, first, second in (LONG, (), CHOSEN), ("N", CHOSEN, ()):
@@ -130,7 +130,20 @@ class Orders(Served):
         edited = rejects.replace(",late,", ",alice,").replace(",7,", ",6,").replace("M/B/3", "M/B/103", 1)
         self.assertEqual([self.apply(edited).counts() for _ in range(2)], [(2, 0), (0, 2)])
         self.assertEqual(self.apply(rejects, RETRY, "--open-accounts").counts("rejected"), (2,))
-        self.assertEqual((self.received(), self.states("M")), ({"alice": 20, "bob": 6}, ["paid"] * 3))
+        self.assertEqual((self.received(), self.states("M")), ({"alice": 20, "bob": 6}, ["paid"] * 3 + ["superseded"] * 2))
+
+    def test_old_rejects_do_not_undo_an_edit_that_is_still_unpaid(self):
+        self.apply(pain(LATE))
+        rejects = self.rejects.read_text()
+        self.apply(edited := rejects.replace(",late,", ",later,"))
+        self.open("late", "later")
+        self.assertIn("superseded", self.apply(rejects).errors)
+        self.assertEqual((self.apply(edited).code, self.received(), self.report()), (0, {"later": 4}, ["ACSC"]))
+
+    def test_opening_the_account_at_its_bank_is_not_an_edit(self):
+        self.apply(pain(Transfer("42345678", 1, bank="200000")))
+        self.apply_path(self.rejects, "--open-accounts")
+        self.assertEqual((self.received(), self.states("M")), ({"200000/42345678": 1}, ["paid"]))
 
     def test_a_paused_run_cannot_pay_after_a_correction_has_taken_its_turn(self):
         self.file.write_text(pain(ALICE, BOB))
@@ -201,13 +214,25 @@ class Tables(Served):
         self.assertEqual(self.apply(current).counts(), (1, 1))
         self.assertEqual(self.received(), {"alice": 2, "bob": 2, "late": 48})
 
-    def test_a_wholly_rejected_table_may_be_sent_again_with_new_ids(self):
-        rejects = self.apply_rows(" ".join(f"a{n},late,1" for n in range(700)))
-        self.apply_rows(" ".join(f"b{n},late,1" for n in range(700)), "--open-accounts", "--wait", "60s")
-        self.assertEqual((self.apply(rejects).counts("rejected"), self.received()), ((700,), {"late": 700}))
+    def test_a_run_that_has_not_recorded_its_answers_can_be_corrected(self):
+        rejects = self.apply_rows(" ".join(f"a{n},late,1" for n in range(700)) + " paid,bob,1", "--memory")
+        self.apply_rows(" ".join(f"b{n},late,1" for n in range(700)) + " paid,bob,1", "--open-accounts", "--wait", "60s")
+        self.assertEqual((self.apply(rejects).counts("rejected"), self.received()), ((700,), {"late": 700, "bob": 1}))
+
+    def test_any_changed_cell_withdraws_a_row_whatever_is_opened_later(self):
+        for n, change in enumerate([("5.00", "6"), ("Approved", "Cancelled"), ("200000", "300000"), ("03/04", "04/04")]):
+            table = f"{HEADER},credit_bank,Status,Due_date\nr{n},b{n},4234{n},5.00,USD,200000,Approved,03/04/2020\n"
+            self.apply(table, "--dates", "dmy")
+            rejects = self.rejects.read_text().replace("5.00", "5")
+            if n == 0:
+                self.host.run("ledger open till USD --scale 2")
+            self.assertNotIn("changes", self.apply(table, "--dates", "dmy").errors)
+            self.assertIn(f'beginning with "r{n}"', self.apply(table.replace(*change), "--dates", "dmy").errors)
+            self.assertIn("superseded", self.apply(rejects, "--open-accounts").errors)
+        self.assertEqual(self.received(), {})
 
     def test_other_orders_under_the_same_name_withdraw_nothing(self):
-        days = "a,alice,1 b,bob,1 c,late,1 d,late,2", "b,bob,1 d,late,2 e,late,1", "f,late,4", "g,late,8"
+        days = "a,alice,1 b,bob,1 c,late,1 d,late,2", "b,bob,1 d,late,2 e,late,1", "f,late,4", "g,late,4 h,late,4", "h,late,4"
         for rejects in [self.apply_rows(rows) for rows in days]:
             self.assertEqual(self.apply(rejects, "--open-accounts").code, 0)
         self.assertEqual(self.received()["late"], 16)

@@ -209,6 +209,11 @@ Result<void> FileRun::match(service::LedgerService& book,
   if (!last && !is_without_records(last.error())) return last.error();
   is_unchecked_ = !options;
   has_records_ = last && *count > 0;
+  if (is_table_ && plan_.form.header.is_of_rejects && !last &&
+      last.error().code == Code::no_permission)
+    plan_.warnings.emplace_back(
+        "this user cannot see whether a later table has withdrawn these rows. That needs the "
+        "permission read for everything");
   is_recorded_ =
       last && options && plan_.rows > 0 && (!is_sharded(book) || (!is_table_ && *count > 0));
   if (is_table_ && !is_recorded_) return {};
@@ -253,6 +258,8 @@ Result<void> FileRun::check_table(service::LedgerService& book) {
   auto keys = find_withdrawn_keys(plan_, book, parts_[0].file.entry);
   if (!keys) return keys.error();
   withdrawn_keys_ = std::move(*keys);
+  // The hash of the content does not cover all cells.
+  if (!withdrawn_keys_.empty()) parts_[0].file.entry.version = parts_[0].previous.version + 1;
   return {};
 }
 
@@ -342,8 +349,9 @@ Result<void> FileRun::begin(const Result<std::shared_ptr<service::LedgerService>
   if (done) done = append(**book, false);
   is_recorded_ = static_cast<bool>(done);
   // A cluster that refuses the record for its format has never had one.
-  const bool is_dispensable = !done && (is_table_ ? is_without_records(done.error())
-                                                  : done.error().code == Code::format_older);
+  const bool is_dispensable =
+      !done && (is_table_ ? may_pay_unrecorded() && is_without_records(done.error())
+                          : done.error().code == Code::format_older);
   return is_dispensable ? Result<void>() : done;
 }
 

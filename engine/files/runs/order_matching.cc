@@ -1,11 +1,13 @@
 #include "files/runs/order_matching.h"
 
+#include <set>
 #include "base/error.h"
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
 #include "files/formats/pain.h"
 #include "files/matching/older_payments.h"
 #include "files/matching/paid_before.h"
+#include "files/runs/table_corrections.h"
 #include "service/history/file_payment_ids.h"
 
 namespace casbook::files {
@@ -81,9 +83,11 @@ class OrderMatcher {
       plan_.warnings.push_back("an earlier file with this MsgId paid " + std::to_string(moved_) +
                                " of the transfers under other IDs. They are not paid again");
     if (reported_ > 0)
-      plan_.warnings.push_back("a status report has called " + std::to_string(reported_) +
-                               " of the transfers rejected, so the sender may have ordered them "
-                               "again. They are paid only with --retry-refused");
+      plan_.warnings.push_back(
+          "a status report has called " + std::to_string(reported_) +
+          " of the transfers rejected, so the sender may have ordered them "
+          "again" +
+          (options_.retries_refused ? "" : ". They are paid only with --retry-refused"));
     return lookups_;
   }
 
@@ -320,22 +324,28 @@ class OrderMatcher {
   }
 
   Result<void> take_rejects() {
+    std::set<std::pair<uint64_t, uint64_t>> earlier_forms;
+    for (size_t i = 0; i < keys_.size(); ++i)
+      if (file_.orders[i].state.status == Status::superseded)
+        earlier_forms.emplace(keys_[i].order_key, keys_[i].content);
     for (size_t i = 0; i < places_.size(); ++i) {
       Step step = input_.orders[i].step();
       const size_t place = std::exchange(places_[i], OrderMatch::kNoOrder);
       if (step.is_rejected() && step.rows[0].reject != Code::payment_from_future) continue;
-      if (place == OrderMatch::kNoOrder) {
+      const OrderKeys& keys = row_keys_[i];
+      const bool is_edited = place != OrderMatch::kNoOrder && keys.content != keys_[place].content;
+      if (is_edited && !file_.orders[place].state.is_open()) {
+        step.reject(refuse_paid_row(find_paid_id(place)));
+      } else if (place == OrderMatch::kNoOrder ||
+                 (is_edited && earlier_forms.contains({keys.order_key, keys.content}))) {
         step.reject(refuse_superseded(file_.entry.name, file_.entry.version,
                                       "Get the current rejects from casbook file report"));
-      } else if (row_keys_[i].content != keys_[place].content &&
-                 !file_.orders[place].state.is_open()) {
-        step.reject(refuse_paid_row(find_paid_id(place)));
       } else {
         places_[i] = place;
         bind(step, place);
         guard(step, file_.orders[place].state);
         if (!step.is_rejected() && input_.entry.kind == FileKind::message)
-          replace_row(file_.orders[place], step.rows[0]);
+          replace_row(place, step.rows[0], is_edited);
       }
       input_.orders[i].packed = pack(step);
     }
@@ -346,13 +356,18 @@ class OrderMatcher {
   }
 
   // The record must have exactly what is sent.
-  void replace_row(Order& order, const PlannedRow& sent) const {
+  void replace_row(size_t place, const PlannedRow& sent, bool is_edited) {
+    Order& order = file_.orders[place];
     if (!order.state.is_open()) return;
     const PlannedRow known = std::move(order.step().rows[0]);
     PlannedRow row = move_columns(sent, header_, file_.entry.header);
     row.line = known.line;
     row.names = known.names;
-    order.packed = pack(Step{{row}});
+    std::string earlier = std::exchange(order.packed, pack(Step{{row}}));
+    // The content also changes if the row's ledger or account has been opened since.
+    const FileHeader& header = file_.entry.header;
+    if (is_edited && RowKeys(header, row).form != RowKeys(header, known).form)
+      file_.orders.push_back({std::move(earlier), {Status::superseded}});
   }
 
   Plan& plan_;

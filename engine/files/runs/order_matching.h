@@ -4,7 +4,7 @@
 //  2. A whole file must have every paid order. The unpaid orders that it lacks are superseded.
 //  3. Any other row of a whole file is a new order. It gets an ID that no other order has.
 //  4. A row of a rejects file can only name an order that is not superseded. A transfer does that
-//     by its order key, and may have been edited.
+//     by its order key, and may have been edited. That supersedes its earlier form.
 //  5. An order that was reported as rejected, or its correction, is sent only on request.
 #pragma once
 

@@ -3,12 +3,27 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
+#include "files/formats/local_forms.h"
+#include "files/plan/account_names.h"
 #include "files/plan/id_uses.h"
 #include "files/record/file_records.h"
 
 namespace casbook::files {
 
 namespace {
+
+// A row must have the same key in its rejects file, whichever accounts have been opened since.
+uint64_t hash_stable_cell(OrderPart part, std::string_view cell, const OrderText& row) {
+  if (part == &OrderText::amount)
+    return hash_texts({to_plain_amount(cell, find_decimal_mark(cell), 0)}, 1);
+  const bool is_debit = part == &OrderText::debit_account;
+  if (!is_debit && part != &OrderText::credit_account) return hash_texts({cell});
+  const auto account = AccountId::parse(cell);
+  const bool names_its_bank =
+      cell.find('/') != cell.npos && (is_debit ? row.debit_bank : row.credit_bank).empty();
+  return hash_texts({account && !names_its_bank ? strip_account_form(*account) : std::string(cell)},
+                    is_debit ? 2 : 3);
+}
 
 // Returns an entry without orders if the name has had only rejects files.
 Result<FileEntry> find_last_table(FileRecords& records, uint64_t tag) {
@@ -27,7 +42,7 @@ Result<std::vector<uint64_t>> list_sorted_keys(const Plan& plan) {
   const auto read = read_steps(plan, [&](const Step& step) {
     for (const PlannedRow& row : step.rows) {
       const RowKeys keys(plan.form.header, row);
-      all.insert(all.end(), {keys.id, keys.payment, keys.form});
+      all.insert(all.end(), {keys.id, keys.form});
     }
     return Result<void>();
   });
@@ -35,34 +50,85 @@ Result<std::vector<uint64_t>> list_sorted_keys(const Plan& plan) {
   return read ? Result(std::move(all)) : read.error();
 }
 
-// Compares the rows of the earlier table, one at a time, with the keys of the later one.
-struct TableComparison {
-  std::vector<uint64_t> later;
-  std::vector<uint64_t> withdrawn{};
-  uint64_t rows = 0;
-  uint64_t repeated_rows = 0;
-  uint64_t withdrawn_rows = 0;
-  bool has_paid_row = false;
-  bool lacks_paid_row = false;
+struct WithdrawnRows {
+  std::vector<uint64_t> keys;
+  uint64_t count = 0;
+  std::string first_id;
 
-  bool has(uint64_t key) const { return std::ranges::binary_search(later, key); }
+  void add(std::string_view id, std::initializer_list<uint64_t> own) {
+    if (count++ == 0) first_id = id;
+    keys.insert(keys.end(), own);
+  }
+};
 
-  void add(const RowKeys& keys, Status status) {
-    const bool has_id = has(keys.id);
-    ++rows;
-    repeated_rows += has_id || (status == Status::rejected && has(keys.payment));
-    if (status == Status::paid) {
-      (has_id ? has_paid_row : lacks_paid_row) = true;
-    } else if (!has(keys.form)) {
-      ++withdrawn_rows;
-      withdrawn.push_back(keys.form);
-      if (!has_id) withdrawn.push_back(keys.id);
+// Compares the rows of the earlier table, one at a time, with the sorted keys of the later one.
+class TableComparison {
+ public:
+  TableComparison(service::LedgerService& book, const FileHeader& header,
+                  std::vector<uint64_t> later)
+      : book_(book), header_(header), later_(std::move(later)) {}
+
+  // Returns false once further rows cannot change the result.
+  bool add(const Step& step, Status status) {
+    for (const PlannedRow& row : step.rows) {
+      const auto id = PaymentId::parse(row.text(header_).payment_id);
+      if (!id || status != Status::waiting || step.is_rejected()) {
+        compare(row, status == Status::paid);
+        continue;
+      }
+      unanswered_rows_.push_back(row);
+      unanswered_ids_.push_back(*id);
+    }
+    if (unanswered_ids_.size() >= kIdsInQuery) compare_unanswered();
+    return lookups_ && !lacks_paid_row_;
+  }
+
+  Result<WithdrawnRows> finish() {
+    if (!unanswered_ids_.empty()) compare_unanswered();
+    if (!lookups_) return lookups_.error();
+    if (lacks_paid_row_) return WithdrawnRows{};
+    return std::move(has_paid_row_ || 2 * repeated_rows_ > rows_ ? changed_or_removed_ : changed_);
+  }
+
+ private:
+  void compare(const PlannedRow& row, bool is_paid) {
+    const std::string_view id = row.own_id(header_);
+    if (id.empty()) return;
+    const RowKeys keys(header_, row);
+    const bool has_id = std::ranges::binary_search(later_, keys.id);
+    ++rows_;
+    repeated_rows_ += has_id;
+    if (is_paid) {
+      (has_id ? has_paid_row_ : lacks_paid_row_) = true;
+    } else if (!has_id) {
+      changed_or_removed_.add(id, {keys.id, keys.form});
+    } else if (!std::ranges::binary_search(later_, keys.form)) {
+      changed_or_removed_.add(id, {keys.form});
+      changed_.add(id, {keys.form});
     }
   }
 
-  bool is_correction() const {
-    return !lacks_paid_row && (has_paid_row || 2 * repeated_rows >= rows);
+  // A run that was interrupted has not recorded which rows it paid.
+  void compare_unanswered() {
+    const auto uses = find_id_uses(book_, std::exchange(unanswered_ids_, {}));
+    if (!uses) lookups_ = uses.error();
+    for (size_t i = 0; uses && i < uses->size(); ++i)
+      compare(unanswered_rows_[i], (*uses)[i] == IdUse::taken);
+    unanswered_rows_.clear();
   }
+
+  service::LedgerService& book_;
+  const FileHeader& header_;
+  const std::vector<uint64_t> later_;
+  std::vector<PlannedRow> unanswered_rows_;
+  std::vector<PaymentId> unanswered_ids_;
+  Result<void> lookups_;
+  WithdrawnRows changed_;
+  WithdrawnRows changed_or_removed_;
+  uint64_t rows_ = 0;
+  uint64_t repeated_rows_ = 0;
+  bool has_paid_row_ = false;
+  bool lacks_paid_row_ = false;
 };
 
 Result<Withdrawal> find_withdrawal(Withdrawals& withdrawals, const FileHeader& header,
@@ -78,9 +144,14 @@ Result<Withdrawal> find_withdrawal(Withdrawals& withdrawals, const FileHeader& h
 }  // namespace
 
 RowKeys::RowKeys(const FileHeader& header, const PlannedRow& row)
-    : id(hash_texts({key_of(row.own_id(header))})), payment(row.hash_payment(header)) {
-  for (const std::string& day : row.due_days) payment = hash_texts({day}, payment);
-  form = id ^ payment;
+    : id(hash_texts({key_of(row.own_id(header))})), form(~id) {
+  const OrderText text = header.text_of(row.fields);
+  const size_t end = std::min(row.fields.size(), header.columns.size());
+  for (size_t i = header.is_of_rejects ? std::size(kRejectColumns) : 0; i < end; ++i) {
+    const OrderPart part = header.columns[i].part;
+    const std::string_view cell = trim_blanks(row.fields[i]);
+    if (part != &OrderText::payment_id && !cell.empty()) form += hash_stable_cell(part, cell, text);
+  }
 }
 
 Result<std::vector<uint64_t>> find_withdrawn_keys(Plan& plan, service::LedgerService& book,
@@ -89,7 +160,6 @@ Result<std::vector<uint64_t>> find_withdrawn_keys(Plan& plan, service::LedgerSer
   FileRecords records(book);
   const auto last = find_last_table(records, table.tag);
   if (!last) return last.error();
-  if (last->content == table.content) return std::vector<uint64_t>();
   std::vector<Status> statuses;
   auto read =
       records.visit_states(*last, [&](OrderState& state) { statuses.push_back(state.status); });
@@ -98,19 +168,18 @@ Result<std::vector<uint64_t>> find_withdrawn_keys(Plan& plan, service::LedgerSer
     return std::vector<uint64_t>();
   auto later = list_sorted_keys(plan);
   if (!later) return later;
-  TableComparison compared{std::move(*later)};
+  TableComparison comparison(book, last->header, std::move(*later));
   read = records.visit_steps(*last, statuses.size(), [&](size_t place, const Step& step) {
-    for (const PlannedRow& row : step.rows)
-      if (!row.own_id(last->header).empty()) compared.add({last->header, row}, statuses[place]);
-    return !compared.lacks_paid_row;
+    return comparison.add(step, statuses[place]);
   });
-  if (!read) return read.error();
-  if (!compared.is_correction() || compared.withdrawn.empty()) return std::vector<uint64_t>();
-  plan.warnings.push_back("this version changes or removes " +
-                          std::to_string(compared.withdrawn_rows) + " of the rows that version " +
-                          std::to_string(last->version) + " of " + base::quoted(table.name) +
-                          " did not pay");
-  return std::move(compared.withdrawn);
+  auto rows = read ? comparison.finish() : read.error();
+  if (!rows) return rows.error();
+  if (rows->count > 0)
+    plan.warnings.push_back("this version changes or removes " + std::to_string(rows->count) +
+                            " of the rows that version " + std::to_string(last->version) + " of " +
+                            base::quoted(table.name) + " did not pay, beginning with " +
+                            base::quoted(rows->first_id));
+  return std::move(rows->keys);
 }
 
 Result<void> reject_withdrawn_rows(Plan& plan, service::LedgerService& book) {

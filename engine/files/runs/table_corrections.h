@@ -2,7 +2,7 @@
 //
 // A name such as payments.csv is also used for new orders every day. So a table corrects the last
 // one of its name only if it has the IDs of all rows that were paid. If none was paid, it must
-// repeat half of the rows: by their IDs, or a rejected row by what it pays.
+// have most of the IDs, or else it corrects only the rows whose IDs it has.
 #pragma once
 
 #include "files/record/withdrawals.h"
@@ -13,9 +13,8 @@ namespace casbook::files {
 struct RowKeys {
   RowKeys(const FileHeader& header, const PlannedRow& row);
 
-  uint64_t id;       // It is withdrawn if the row is removed.
-  uint64_t payment;  // It covers what the row pays and when, and is never withdrawn.
-  uint64_t form;     // It covers both, and is withdrawn if the row is changed or removed.
+  uint64_t id;    // It is withdrawn if the row is removed.
+  uint64_t form;  // It covers all cells, and is withdrawn if the row is changed or removed.
 };
 
 // Returns the keys that the plan withdraws, and warns of them. `table` is the plan's entry.

@@ -1,5 +1,5 @@
 // What `apply` shares with its worker beside the book. It is made before the first fork, so it
-// outlives a killed worker, whose successor then knows what was answered.
+// outlives a killed worker, whose successor then knows which steps are done.
 //
 // Every word has one writer at a time, because a successor is forked after the worker was reaped.
 #pragma once
@@ -27,7 +27,7 @@ struct AnsweredStep {
 };
 
 struct SendingProgress {
-  uint64_t steps, offset;       // up to which the plan is answered
+  uint64_t steps, offset;       // up to which the steps have answers
   uint64_t executed, replayed;  // rows
   Position position;            // the latest of those answers
   uint64_t refusal_bytes;       // Anything after these in the file was never noted.

@@ -231,6 +231,12 @@ class Tables(Served):
             self.assertIn("superseded", self.apply(rejects, "--open-accounts").errors)
         self.assertEqual(self.received(), {})
 
+    def test_old_rejects_from_a_spreadsheet_do_not_pay_a_withdrawn_amount(self):
+        self.apply(table := f"{HEADER},execution_date\na,bank,late,500,EUR,2020-01-25\n")
+        saved = self.rejects.read_text().replace("2020-01-25", "25.01.2020")
+        self.apply(table.replace("500", "5"))
+        self.assertIn("superseded", self.apply(saved, "--open-accounts").errors)
+
     def test_other_orders_under_the_same_name_withdraw_nothing(self):
         days = "a,alice,1 b,bob,1 c,late,1 d,late,2", "b,bob,1 d,late,2 e,late,1", "f,late,4", "g,late,4 h,late,4", "h,late,4"
         for rejects in [self.apply_rows(rows) for rows in days]:

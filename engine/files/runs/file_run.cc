@@ -300,10 +300,8 @@ StepSink FileRun::note_answers() {
   return [this](uint64_t place, const Step& step, const Error* why) {
     note_step(place, step, why);
     if (!why || !is_table_ || !is_recorded_ || plan_.form.header.is_of_rejects) return;
-    for (const PlannedRow& row : step.rows) {
-      const RowKeys keys(plan_.form.header, row);
-      unpaid_keys_.insert(unpaid_keys_.end(), {keys.id, keys.form});
-    }
+    for (const PlannedRow& row : step.rows)
+      std::ranges::copy(RowKeys(plan_.form.header, row).all(), std::back_inserter(unpaid_keys_));
   };
 }
 

@@ -40,10 +40,8 @@ Result<FileEntry> find_last_table(FileRecords& records, uint64_t tag) {
 Result<std::vector<uint64_t>> list_sorted_keys(const Plan& plan) {
   std::vector<uint64_t> all;
   const auto read = read_steps(plan, [&](const Step& step) {
-    for (const PlannedRow& row : step.rows) {
-      const RowKeys keys(plan.form.header, row);
-      all.insert(all.end(), {keys.id, keys.form});
-    }
+    for (const PlannedRow& row : step.rows)
+      std::ranges::copy(RowKeys(plan.form.header, row).all(), std::back_inserter(all));
     return Result<void>();
   });
   std::ranges::sort(all);
@@ -55,9 +53,9 @@ struct WithdrawnRows {
   uint64_t count = 0;
   std::string first_id;
 
-  void add(std::string_view id, std::initializer_list<uint64_t> own) {
+  void add(std::string_view id, std::span<const uint64_t> own) {
     if (count++ == 0) first_id = id;
-    keys.insert(keys.end(), own);
+    keys.insert(keys.end(), own.begin(), own.end());
   }
 };
 
@@ -100,12 +98,14 @@ class TableComparison {
     repeated_rows_ += has_id;
     if (is_paid) {
       (has_id ? has_paid_row_ : lacks_paid_row_) = true;
-    } else if (!has_id) {
-      changed_or_removed_.add(id, {keys.id, keys.form});
-    } else if (!std::ranges::binary_search(later_, keys.form)) {
-      changed_or_removed_.add(id, {keys.form});
-      changed_.add(id, {keys.form});
+      return;
     }
+    std::vector<uint64_t> missing;
+    for (const uint64_t key : keys.all())
+      if (!std::ranges::binary_search(later_, key)) missing.push_back(key);
+    if (missing.empty()) return;
+    changed_or_removed_.add(id, missing);
+    if (has_id) changed_.add(id, missing);
   }
 
   // A run that was interrupted has not recorded which rows it paid.
@@ -135,7 +135,7 @@ Result<Withdrawal> find_withdrawal(Withdrawals& withdrawals, const FileHeader& h
                                    const Step& step) {
   for (const PlannedRow& row : step.rows) {
     const RowKeys keys(header, row);
-    for (const uint64_t key : {keys.form, keys.id})
+    for (const uint64_t key : keys.all())
       if (auto found = withdrawals.find(key); !found || found->version != 0) return found;
   }
   return Withdrawal{};
@@ -144,13 +144,18 @@ Result<Withdrawal> find_withdrawal(Withdrawals& withdrawals, const FileHeader& h
 }  // namespace
 
 RowKeys::RowKeys(const FileHeader& header, const PlannedRow& row)
-    : id(hash_texts({key_of(row.own_id(header))})), form(~id) {
+    : id(hash_texts({key_of(row.own_id(header))})), movement(id + 1), form(id + 2) {
   const OrderText text = header.text_of(row.fields);
   const size_t end = std::min(row.fields.size(), header.columns.size());
   for (size_t i = header.is_of_rejects ? std::size(kRejectColumns) : 0; i < end; ++i) {
     const OrderPart part = header.columns[i].part;
     const std::string_view cell = trim_blanks(row.fields[i]);
-    if (part != &OrderText::payment_id && !cell.empty()) form += hash_stable_cell(part, cell, text);
+    if (part == &OrderText::payment_id || cell.empty()) continue;
+    const uint64_t hash = hash_stable_cell(part, cell, text);
+    form += hash;
+    if (part == &OrderText::debit_account || part == &OrderText::credit_account ||
+        part == &OrderText::amount)
+      movement += hash;
   }
 }
 

@@ -9,19 +9,22 @@
 
 namespace casbook::files {
 
-// The keys under which a row is withdrawn. They are a stored format.
+// A correction withdraws the keys that none of its own rows has. They are a stored format.
 struct RowKeys {
   RowKeys(const FileHeader& header, const PlannedRow& row);
 
-  uint64_t id;    // It is withdrawn if the row is removed.
-  uint64_t form;  // It covers all cells, and is withdrawn if the row is changed or removed.
+  std::array<uint64_t, 3> all() const { return {form, movement, id}; }
+
+  uint64_t id;
+  uint64_t movement;  // It adds the accounts and the amount, which survive a spreadsheet.
+  uint64_t form;      // It covers all cells.
 };
 
 // Returns the keys that the plan withdraws, and warns of them. `table` is the plan's entry.
 Result<std::vector<uint64_t>> find_withdrawn_keys(Plan& plan, service::LedgerService& book,
                                                   const FileEntry& table);
 
-// Rejects each unpaid step that has a withdrawn row. Precondition: the plan is of a rejects file.
+// Rejects each unpaid step that has a withdrawn row. Precondition: the input is a rejects file.
 Result<void> reject_withdrawn_rows(Plan& plan, service::LedgerService& book);
 
 // Marks the open orders that have been withdrawn since this table was applied.

@@ -62,6 +62,7 @@ struct HostedArena::Arena : ServedArena {
   std::unique_ptr<replicate::Replica> replica;  // null: it has led, and waits to be replaced
   uint64_t first_lsn = 0;                       // the end of its log when this daemon took it
   std::optional<raft::LogEntry> resize_order;   // behind its last record; under the node's mutex
+  bool awaits_log = false;                      // Its callers wait. The node's mutex guards this.
 
   Position without_resize_order(Position position) const {
     return resize_order ? std::min(position, Position{resize_order->last().value - 1}) : position;
@@ -153,13 +154,20 @@ Result<bool> HostedArena::attach() {
 Result<void> HostedArena::serve_until_rebuilt(const raft::Log& log) {
   const auto arena = current();
   if (!arena || arena->replica || !arena->store().is_replicated() || !config_.cluster.forwards) return {};
-  if (!replicate::continues_arena(log, arena->store())) return {};
   replicate::announce_role(arena->store(), ReplicaRole::sealed);
-  arena->core()->attachment->take_over_the_dead();
+  arena->awaits_log = true;
+  return admit_callers(*arena, log);
+}
+
+// The followers alone can make an entry durable, so a former leader's log may still lack it.
+Result<void> HostedArena::admit_callers(Arena& arena, const raft::Log& log) {
+  if (!arena.awaits_log || !replicate::continues_arena(log, arena.store())) return {};
+  arena.awaits_log = false;
+  arena.core()->attachment->take_over_the_dead();
   // Callers take the journal's subscription as the proof that a daemon lives.
-  if (auto held = arena->hold_ring(log::Follower::Start::end); !held) return held;
-  introduce_daemon(arena->mapping().journal(), storage_.describe());
-  arena->publish_state(arena::JournalState::serving);
+  if (auto held = arena.hold_ring(log::Follower::Start::end); !held) return held;
+  introduce_daemon(arena.mapping().journal(), storage_.describe());
+  arena.publish_state(arena::JournalState::serving);
   return {};
 }
 
@@ -539,7 +547,10 @@ void HostedArena::tell_durable(Position position) {
 }
 
 void HostedArena::tell_committed(const raft::Log& log, uint64_t index) {
-  if (const auto arena = current()) replicate::announce_committed(arena->store(), log, index);
+  const auto arena = current();
+  if (!arena) return;
+  (void)!admit_callers(*arena, log);  // After a failure, they wait for the rebuilt arena.
+  replicate::announce_committed(arena->store(), log, index);
 }
 
 void HostedArena::tell_leader(const std::optional<raft::Server>& leader, uint64_t term) {

@@ -97,6 +97,7 @@ class HostedArena : public replicate::HostedBook {
   std::shared_ptr<Arena> current() const;
   Result<std::shared_ptr<Arena>> open_arena();
   Result<void> begin_following(Arena& arena);
+  Result<void> admit_callers(Arena& arena, const raft::Log& log);
   Result<void> retry_for_room(const std::function<Result<void>()>& step);
   Result<void> apply_resize_order(Arena& arena, const raft::LogEntry& entry);
   Result<journal::Replayed> replace(const ArenaSource& source, arena::ReplicaRole role);

@@ -60,6 +60,8 @@ Result<void> save_runs(const std::string& from, const std::string& to, Position 
     auto copied =
         range == run.range() ? copy_run(run, **storage) : copy_part_of_run(run, range, **storage);
     if (!copied) return copied.error();
+    // If only a later run survived a loss of power, the folder would seem to have lost this one.
+    if (auto synced = (*storage)->sync_directory(); !synced) return synced;
     copied->first_checkpoint = checkpoint;
     files[kRunsFolder + range.name()] = *copied;
   }
@@ -74,7 +76,7 @@ Result<void> save_runs(const std::string& from, const std::string& to, Position 
     file.first_checkpoint = std::min(file.first_checkpoint, checkpoint);
     file.last_checkpoint = checkpoint;
   }
-  return (*storage)->sync_directory();
+  return {};
 }
 
 void thin_checkpoints(FileList& files) {

@@ -91,7 +91,10 @@ LedgerOutcome LedgerRun::compare(const Book& book, const LedgerRequestPtr& reque
   ModelVerdict verdict = model_.judge(request, read_model_time_for(book, *request));
   if (before.term() > 1) verdict.ignore_lease_places();  // A resize may have moved them.
   if (!verdict.allows(answer)) {
-    if (is_transient_refusal(answer.code))
+    // A new leader refuses the first use of a feature until it has heard from all hosts.
+    const bool awaits_hosts = answer.code == Code::format_older &&
+                              answer.detail.find("needs every host") != std::string::npos;
+    if (is_transient_refusal(answer.code) || awaits_hosts)
       return {.refusal = Error{.code = answer.code, .detail = answer.detail}};
     return {describe_request(*request) + ": the book answers " + describe_answer(answer) +
             ", but the model " + describe_answer(verdict.answer)};

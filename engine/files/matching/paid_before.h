@@ -7,7 +7,7 @@
 namespace casbook::files {
 
 // Looks for executed payments that have the ID or the retry ID and the postings of a step, and
-// whose IDs have left the window. Errors: bad_argument for a changed message; those of the history.
+// whose IDs have left the window. Errors: bad_argument for a changed message; any history error.
 Result<void> reject_paid_before(Plan& plan, service::LedgerService& book, uint64_t from_lsn = 0);
 
 // Rejects one such step, and counts it.

@@ -1,6 +1,7 @@
 #include "machine/support/site.h"
 
 #include "machine/support/simulation.h"
+#include "maintenance/host/troubles.h"
 #include "transport/key_file.h"
 
 namespace casbook::machine {
@@ -57,6 +58,10 @@ Site::Site(const std::string& directory, const SiteOptions& options)
       client_(scheduler().random().next()) {}
 
 void Site::restart_daemons() {
+  // A host whose last entry is torn must ask the absent host, which may have the only other copy.
+  if (kept_down_ &&
+      std::ranges::count(daemon::standing_troubles(), "repair_waiting", &daemon::Trouble::name) > 0)
+    kept_down_ = nullptr;
   for (Host& host : hosts_) {
     const Command& former = host.daemon();
     if (former.is_running() || &host == kept_down_) continue;

@@ -43,7 +43,7 @@ class Site {
   // Waits until the daemons have no background work that is due.
   void await_jobs();
 
-  // The supervisor leaves this host's daemon alone. Null ends that.
+  // The supervisor leaves this host's daemon alone, until a repair waits for it. Null ends that.
   void keep_down(const Host* host) { kept_down_ = host; }
 
  private:

@@ -72,7 +72,7 @@ class Backups(Scene):
 
     def test_a_missing_short_or_damaged_file_is_noticed(self) -> None:
         host = self.serve()
-        self.pay(host, TABLE)
+        self.pay(host, 2 * TABLE)
         host.run("resize till --accounts 3000")
         self.pay(host, 5)
         host.run(f"backup till {self.backup}")

@@ -7,6 +7,8 @@ from scene import Host, until
 import casbook
 from casbook import Payment
 
+# The table has spare room, and the daemon spills in the background. A test that needs an ID run must wait for one, or
+# pay at least 2 * TABLE sales, which cannot all succeed before a spill has finished.
 TABLE = 1000
 
 

@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Times `casbook apply` from start to exit, for each of the programs in turn, in a book from `casbook init`.
+Then it measures the disk space of an order, in a book whose tables are so small that nearly everything moves to disk.
 
   bench/files/measure.py build/release/casbook [OTHER_CASBOOK] [--rows 200000] [--age 1000000] [--rounds 3]
 """
@@ -24,6 +25,8 @@ from harness.workspace import Workspace
 
 ACCOUNTS = 1000
 SMALL_ROWS = 100
+KINDS = "table", "batch", "pain.001"
+SMALL_TABLES = Row("files", arena={"payments": 10_000, "holds": 10_000})
 
 
 def write_file(path: Path, kind: str, count: int) -> None:
@@ -54,15 +57,30 @@ def time_apply(host: Host, name: str, kind: str, count: int) -> float:
     return time.monotonic() - begun
 
 
-def measure(host: Host, rows: int, age: int) -> Iterator[tuple[str, float]]:
+def serve_book(host: Host, row: Row) -> None:
     files = host.folder / "init"
     host.run(f"init {BOOK} --dir {files}")
-    adapt_config(host, files, Row("files"), Scale())
+    adapt_config(host, files, row, Scale())
     host.start().run(f"ledger open {BOOK} EUR --scale 2")
     host.run(f"account open {BOOK} {' '.join(f'a{n} b{n}' for n in range(ACCOUNTS))} --ledger EUR")
+
+
+def measure_order_bytes(host: Host, kind: str, rows: int) -> list[int]:
+    """Returns the bytes of one order and its payment in the ID runs, and in the archive."""
+    serve_book(host, SMALL_TABLES)
+    time_apply(host, kind, kind, rows)
+    host.run(f"checkpoint {BOOK}", timeout=None)
+    time.sleep(rows / 50_000)  # The daemon finishes its merges.
+    host.daemon.stop()
+    return [sum(path.stat().st_size for path in host.journal.glob(pattern)) // rows
+            for pattern in ("ids/*.ids", "archive/records-*")]
+
+
+def measure_times(host: Host, rows: int, age: int) -> Iterator[tuple[str, float]]:
+    serve_book(host, Row("files"))
     for n in range(5):
         yield f"pain.001 of {SMALL_ROWS} rows, new book", time_apply(host, f"young{n}", "pain.001", SMALL_ROWS)
-    for kind in "table", "batch", "pain.001":
+    for kind in KINDS:
         yield f"{kind} of {rows:,} rows", time_apply(host, kind, kind, rows)
     yield f"table of {age:,} rows", time_apply(host, "age", "table", age)
     host.run(f"checkpoint {BOOK}", timeout=None)
@@ -83,13 +101,18 @@ def main() -> None:
     seconds: dict[str, dict[Path, list[float]]] = collections.defaultdict(lambda: collections.defaultdict(list))
     for program in options.casbook * options.rounds:
         with Workspace(options.casbook[0].parent) as workspace:
-            for name, taken in measure(Host(workspace, program, BOOK), options.rows, options.age):
+            for name, taken in measure_times(Host(workspace, program, BOOK), options.rows, options.age):
                 seconds[name][program].append(taken)
                 print(f"{program}: {name}: {taken:.3f} s", file=sys.stderr)
     print("| file | median seconds of each program | first to last |\n|---|---|---|")
     for name, by_program in seconds.items():
         medians = [statistics.median(times) for times in by_program.values()]
         print(f"| {name} | {', '.join(f'{each:.3f}' for each in medians)} | {medians[0] / medians[-1]:.2f} |")
+    print("\n| file, with the first program | bytes per order in ID runs | in the archive |\n|---|---|---|")
+    for kind in KINDS:
+        with Workspace(options.casbook[0].parent) as workspace:
+            in_runs, in_archive = measure_order_bytes(Host(workspace, options.casbook[0], BOOK), kind, options.rows)
+        print(f"| {kind} | {in_runs} | {in_archive} |")
 
 
 if __name__ == "__main__":

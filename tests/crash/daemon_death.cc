@@ -2,6 +2,7 @@
 // durable is there for the next daemon, each once, with memory as it was or with memory lost.
 #include <filesystem>
 #include <fstream>
+#include <set>
 
 #include <gtest/gtest.h>
 
@@ -67,11 +68,29 @@ void await_first_tick(const ServedBook& served, DaemonProcess& daemon) {
   }));
 }
 
+// The daemon borrows whichever session the payers leave free. Closing it passes the fault points of
+// that session's last commit, so every session needs one.
+void commit_in_every_session(ServedBook& served) {
+  served.payers().stop();
+  {
+    Book book = must(Book::attach(served.place().book, served.place().shm));
+    std::vector<Session> sessions;
+    while (auto session = book.open_session()) {
+      const auto grant = must(session->try_acquire("used", {.ttl = std::chrono::hours(1)}));
+      EXPECT_TRUE(session->release(grant.lease));
+      sessions.push_back(std::move(*session));
+    }
+  }
+  served.payers().start();
+}
+
 // Up to where the daemon of that course begins.
 void prepare(ServedBook& served, Course course) {
   if (course == Course::create) return;
   if (course == Course::adopt) return create_unjournaled(served);
-  served.expect_kept(course == Course::reopen ? ServedBook::End::stop : ServedBook::End::kill);
+  served.expect_kept(ServedBook::End::kill);
+  if (course != Course::recover) commit_in_every_session(served);
+  if (course == Course::reopen) served.expect_kept(ServedBook::End::stop);
   if (course != Course::recover) return;
   served.go_on_in_memory();
   served.lose_arena();
@@ -141,8 +160,8 @@ TEST_P(DaemonDeath, LosesNothingThatWasDurable) {
   uint64_t deaths = 0, strikes = 0;
   std::string missed;
   for (const Passage& passage : passages_of(GetParam()))
-    for (const uint64_t nth : {uint64_t{1}, passage.times / 2}) {
-      if (nth == 0 || (nth == 1 && passage.times / 2 == 1 && strikes % 2)) continue;
+    for (const uint64_t nth : std::set{uint64_t{1}, passage.times / 2}) {
+      if (nth == 0) continue;
       const bool is_lost = ++strikes % 2;
       if (strike_until_death(passage.point, nth, is_lost))
         ++deaths;

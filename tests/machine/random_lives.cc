@@ -52,7 +52,11 @@ class MutantInRandomLife : public testing::TestWithParam<base::Mutant> {};
 
 TEST_P(MutantInRandomLife, IsFound) {
   constexpr uint64_t kSeedsMax = 200;
-  for (uint64_t seed = 1; seed <= kSeedsMax; ++seed) {
+  // Few lives expose a forgetful rebuild, so that search begins with a seed that is known to. If a
+  // change of the schedules makes this test slow, enter the seed that it prints.
+  const uint64_t first = GetParam() == base::Mutant::rebuilt_run_forgets ? 174 : 1;
+  for (uint64_t tried = 0; tried < kSeedsMax; ++tried) {
+    const uint64_t seed = (first - 1 + tried) % kSeedsMax + 1;
     const std::string violation = simulate_life(seed, {.mutant = GetParam()}).violation;
     if (violation.empty()) continue;
     std::puts(violation.substr(0, violation.find('\n')).c_str());

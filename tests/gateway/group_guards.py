@@ -127,6 +127,21 @@ class MovedLocks(ClusterCase):
         self.assertFalse((self.folder / "ran").exists())
         self.assertEqual(self.ask("GET {shop}job"), "client")
 
+    def test_the_lease_of_a_local_process_holds_its_slot_back(self) -> None:
+        self.found()
+        token = self.one.ask_one("lease acquire b {shop}job --ttl 1h")["token"]
+        until(lambda: 'the lease "{shop}job" is held' in self.groups("apply --drain 1 --timeout 2s", 4))
+        self.assertEqual(self.rows("show")[0]["slots"], 1)
+        self.assertIsNone(self.ask("SET {shop}job client NX"))
+        self.one.casbook(f"lease release b {{shop}}job --token {token}")
+        self.groups("apply --drain 1")
+        self.assertEqual(self.ask("SET {shop}job client NX"), "OK")
+
+    def test_a_local_process_gets_no_lease_of_another_group(self) -> None:
+        self.found()
+        self.assertEqual(self.ask("SET {shop}job client NX"), "OK")
+        self.assertRegex(self.two.casbook("lease acquire b {shop}job --ttl 1h", 1), "slot_moved.*group 1.*tag")
+
     def test_a_revocation_moves_with_its_lock(self) -> None:
         self.found()
         self.assertEqual(self.ask("SET {shop}job client NX EX 3600"), "OK")

@@ -129,6 +129,30 @@ TEST(GroupRaces, FindAPaymentThatDoesNotGuardTheSlots) {
   EXPECT_NE(found.violation, "");
 }
 
+// The process sleeps after each of its accesses in turn, while the whole move is attempted.
+TEST(GroupRaces, GrantALeaseOnlyIfItsSlotStays) {
+  for (uint64_t steps = 0;; ++steps) {
+    const GroupFiles files(2);
+    base::tuning.spins_before_helping = 0;
+    GroupBooks books(files);
+    GroupBooks own(files);
+    books.found();
+    books.want("{a}", 2, 1);
+    Code told = kDone;
+    Schedule schedule;
+    schedule.spawn(0, [&] { told = code_of(own[1].session.try_acquire("{a}", {.ttl = 1h})); });
+    Process& caller = *schedule.processes()[0];
+    for (uint64_t step = 0; step < steps && caller.can_run(); ++step) schedule.step(caller);
+    const bool has_returned = !caller.can_run();
+    (void)books.try_move();
+    ASSERT_TRUE(schedule.finish(caller));
+    const bool has_stayed = books.group_of("{a}") == 1;
+    ASSERT_EQ(told, has_stayed ? kDone : Code::slot_moved) << steps;
+    ASSERT_EQ(books[1].book.leases().empty(), !has_stayed) << steps;
+    if (has_returned) break;
+  }
+}
+
 // Two requests for the same money, or the same request twice. One sleeps at any of its accesses,
 // also while it delivers, and the other runs meanwhile.
 struct Rivals {

@@ -1,5 +1,6 @@
 // The calls of a session that change leases.
 #include "api/forward/lease_forwarding.h"
+#include "base/quote.h"
 #include "base/random_word.h"
 #include "lease/arguments.h"
 #include "lease/step.h"
@@ -37,30 +38,60 @@ Result<Revoked> revoke_in_slot(Place& at, std::string_view name, Revoke revoke) 
   return revoked;
 }
 
-// Gives grants back if a lock that the caller waited for has left with its slot. Its holder has not
-// released it then, but holds it in another group.
-template <class Place>
-Result<void> check_awaited_locks(Place& at, std::span<const std::string_view> awaited,
-                                 std::span<const Grant> grants) {
-  for (const std::string_view name : awaited) {
-    auto served = check_slot_served(*at.core, name);
+// Each group grants this lease, service::kMessageLease, for the files that are applied on its
+// hosts.
+constexpr std::string_view kLeaseOfEachGroup = "casbook.apply.pain.001";
+
+// Fails unless this group serves the slots of the names. It skips `exempt` and invalid names.
+[[gnu::noinline]] Result<void> check_names_served(const api::Core& core,
+                                                  std::span<const std::string_view> names,
+                                                  std::string_view exempt) {
+  for (const std::string_view name : names) {
+    if (name == exempt || !lease::check_name(name)) continue;
+    const auto served = check_slot_served(core, name);
     if (served) continue;
-    // If that fails, the grant expires unused.
-    for (const Grant& grant : grants)
-      (void)at.leases.release(at.writer, grant.lease, 0, base::wall_clock_ms());
-    return served;
+    Error refusal = served.error();
+    if (refusal.code == Code::slot_moved)
+      refusal.detail += ". Acquire the lease " + base::quoted(name) +
+                        " there, or give its name the {tag} of an account in this group";
+    return refusal;
   }
   return {};
 }
 
-template <class Place>
-[[gnu::noinline]] Result<Grant> wait_for_slot_lock(Place& at, std::string_view name,
-                                                   const AcquireOptions& options, int64_t date_ms) {
-  auto grant = at.leases.acquire(at.writer, name, options, date_ms);
-  if (!grant) return grant;
-  if (auto stayed = check_awaited_locks(at, {&name, 1}, {&*grant, 1}); !stayed)
-    return stayed.error();
-  return grant;
+std::span<const Grant> span_of_grants(const Grant& grant) { return {&grant, 1}; }
+std::span<const Grant> span_of_grants(const std::vector<Grant>& grants) { return grants; }
+
+// Runs an acquisition, and keeps its grants only if this group serves the slots of the names.
+//
+// A mover fences a slot and then looks for its holders. This function commits the grant and then
+// looks at the slot, so at least one of the two sees the other. If the process dies in between, or
+// the release fails, no caller has the token and the grant lapses unused.
+template <class Place, class Acquire>
+auto acquire_in_slots(Place& at, std::span<const std::string_view> names, Acquire acquire) {
+  const book::SlotTable table(at.core->store);
+  std::string_view exempt = kLeaseOfEachGroup;
+  auto grants = [&]() -> decltype(acquire()) {
+    if (table.version() != 0) [[unlikely]] {
+      // A lock that leaves with its slot is still held, so its waiter must not get it here.
+      if (std::ranges::count(names, exempt) != 0 && is_slot_lock(*at.core, at.leases, exempt))
+        exempt = {};
+      if (auto served = check_names_served(*at.core, names, exempt); !served) return served.error();
+    }
+    return acquire();
+  }();
+  if (!grants || table.version() == 0) [[likely]]
+    return grants;
+  if (auto served = check_names_served(*at.core, names, exempt); !served) {
+    const std::span<const Grant> made = span_of_grants(*grants);
+    // A re-entry adds no holder, and its retry would be replayed if it were undone here.
+    if (made[0].count > 1) return grants;
+    for (const Grant& grant : made)
+      if (!grant.replayed)
+        (void)at.leases.release(at.writer, grant.lease, 0, base::wall_clock_ms());
+    grants = served.error();
+  }
+  return grants;
 }
 
 // The options of an acquisition that a resize may interrupt: all its attempts share one wait.
@@ -168,7 +199,9 @@ Result<Revoked> revoke_anywhere(SessionAccess::Impl& session, const api::RevokeC
 Result<Grant> Session::try_acquire(std::string_view lease, const AcquireOptions& options) {
   const auto acquire_here = [&] {
     return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
-      return at.leases.try_acquire(at.writer, lease, options, date_ms);
+      return acquire_in_slots(at, {&lease, 1}, [&] {
+        return at.leases.try_acquire(at.writer, lease, options, date_ms);
+      });
     });
   };
   const api::SessionEntry entry(impl_->user);
@@ -183,9 +216,8 @@ Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions
   const auto acquire_here = [&] {
     return impl_->commit_dated([&](Impl::Place& at, int64_t date_ms) {
       const AcquireOptions& now = remaining.as_of(date_ms);
-      if (is_slot_lock(*at.core, at.leases, lease)) [[unlikely]]
-        return wait_for_slot_lock(at, lease, now, date_ms);
-      return at.leases.acquire(at.writer, lease, now, date_ms);
+      return acquire_in_slots(at, {&lease, 1},
+                              [&] { return at.leases.acquire(at.writer, lease, now, date_ms); });
     });
   };
   const api::SessionEntry entry(impl_->user);
@@ -276,13 +308,9 @@ Result<std::vector<Grant>> Session::wait_acquire_all(std::span<const std::string
                                                      const AcquireOptions& options) {
   RemainingWait remaining(options);
   const auto work = [&](Impl::Place& at) -> Result<std::vector<Grant>> {
-    std::vector<std::string_view> awaited;
-    for (const std::string_view name : leases)
-      if (is_slot_lock(*at.core, at.leases, name)) awaited.push_back(name);
-    auto grants = at.leases.acquire_all(at.writer, leases, remaining.as_of(base::wall_clock_ms()));
-    if (!grants) return grants;
-    if (auto stayed = check_awaited_locks(at, awaited, *grants); !stayed) return stayed.error();
-    return grants;
+    const AcquireOptions& now = remaining.as_of(base::wall_clock_ms());
+    return acquire_in_slots(at, leases,
+                            [&] { return at.leases.acquire_all(at.writer, leases, now); });
   };
   const auto acquire_here = [&] { return impl_->commit(work); };
   const api::SessionEntry entry(impl_->user);

@@ -104,12 +104,26 @@ uint32_t Mover::count_leaving(const Layout& wanted) const {
   return count;
 }
 
-std::vector<uint32_t> Mover::choose_slots(const Layout& wanted, const book::SlotHead& head) const {
+// Returns the leaving slots that no lease holds back, so that the others are not fenced in vain.
+// Fails with lease_held if only such others remain.
+Result<book::SlotSet> Mover::find_movable(const Layout& wanted, uint32_t group) {
+  book::SlotSet slots;
+  for (uint32_t slot = 0; slot < kSlotCount; ++slot) slots[slot] = is_leaving(wanted, slot, group);
+  if (slots.none()) return slots;
+  const auto unmovable = sweep_unmovable_leases(session_, slots);
+  if (!unmovable) return unmovable.error();
+  for (const auto& [slot, refusal] : *unmovable) slots.reset(slot);
+  if (slots.none()) return unmovable->begin()->second;
+  return slots;
+}
+
+std::vector<uint32_t> Mover::choose_slots(const Layout& wanted, const book::SlotHead& head,
+                                          const book::SlotSet& movable) const {
   std::vector<uint32_t> slots;
   for (uint32_t i = 0; i < kSlotCount && slots.size() < slots_per_move_; ++i) {
     const uint32_t slot = (next_slot_ + i) % kSlotCount, target = wanted.owners[slot];
     if (!slots.empty() && target != wanted.owners[slots[0]]) continue;
-    if (is_leaving(wanted, slot, head.group)) slots.push_back(slot);
+    if (movable[slot] && is_leaving(wanted, slot, head.group)) slots.push_back(slot);
   }
   return slots;
 }
@@ -130,7 +144,9 @@ Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
 
 Result<bool> Mover::move_next(const Layout& wanted) {
   const book::SlotHead before = session_.slots().head();
-  std::vector<uint32_t> slots = choose_slots(wanted, before);
+  const auto movable = find_movable(wanted, before.group);
+  if (!movable) return movable.error();
+  std::vector<uint32_t> slots = choose_slots(wanted, before, *movable);
   if (slots.empty()) return false;
   const uint32_t target = wanted.owners[slots[0]];
   if (auto same = compare_terms(before, target); !same) {
@@ -139,7 +155,7 @@ Result<bool> Mover::move_next(const Layout& wanted) {
   }
   const auto begun = session_.edit([&](book::SlotEdit& edit) {
     book::SlotHead& head = edit.head();
-    slots = choose_slots(wanted, head);
+    slots = choose_slots(wanted, head, *movable);
     if (head.move.phase != MovePhase::none || (!slots.empty() && wanted.owners[slots[0]] != target))
       slots.clear();
     if (slots.empty()) return false;

@@ -41,7 +41,9 @@ class Mover {
   using Clock = std::chrono::steady_clock;
 
   bool is_leaving(const Layout& wanted, uint32_t slot, uint32_t group) const;
-  std::vector<uint32_t> choose_slots(const Layout& wanted, const book::SlotHead& head) const;
+  Result<book::SlotSet> find_movable(const Layout& wanted, uint32_t group);
+  std::vector<uint32_t> choose_slots(const Layout& wanted, const book::SlotHead& head,
+                                     const book::SlotSet& movable) const;
   Result<void> compare_terms(const book::SlotHead& head, uint32_t target);
   Result<bool> move_next(const Layout& wanted);
   Result<void> copy_and_give(const std::vector<uint32_t>& slots);

@@ -15,9 +15,23 @@ std::vector<LeaseInfo> list_holders(const api::Core& core, const book::SlotSet& 
   return holders;
 }
 
-// The gateway grants these only until its book joins. They have their owner as their value.
-bool is_gateway_share(const LeaseInfo& holder) {
-  return holder.shared && holder.detached && !holder.value.empty() && holder.remaining.count() > 0;
+// Returns whether the lease is still held. Reading a shared lease evicts its lapsed shares.
+Result<bool> evict_unless_held(PinnedSession& session, std::string_view name) {
+  return lease::retry_conflicts([&]() -> Result<bool> {
+    lease::Step step(session.leases(), session.writer());
+    const auto view = step.read(name);
+    if (view && !view->held) step.release(name);
+    if (auto done = step.finish(); !done) return done.error();
+    CASBOOK_ASSERT(view);
+    return view->held;
+  });
+}
+
+Error refuse_move_of(const lease::Slot& cell) {
+  const std::string kind = cell.is_shared() ? "the shared lock " : "the lease ";
+  return base::error_of(Code::lease_held, kind + base::quoted(cell.name()) +
+                                              " is held, so its slot cannot move. Wait until it is "
+                                              "released, or run casbook lease revoke");
 }
 
 int64_t read_grace_ms(PinnedSession& session, const std::string& name) {
@@ -47,14 +61,31 @@ Result<Position> change_moved_lease(PinnedSession& session, const book::Move& mo
 
 }  // namespace
 
+Result<std::map<uint32_t, Error>> sweep_unmovable_leases(PinnedSession& session,
+                                                         const book::SlotSet& slots) {
+  const lease::Table& table = session.leases().table();
+  std::map<uint32_t, Error> refusals;
+  lease::Slot cell;
+  for (uint64_t index = 0; index < table.count(); ++index) {
+    cell.read(session.core().store, &session.writer().executor(), table.at(index));
+    // Seat 0 stays taken while a downgrade moves the holder to a cell that the scan has passed.
+    if (cell.is_free() || cell.seat() != 0 || !slots[slot_of(cell.name())]) continue;
+    if (!cell.is_shared() && (cell[lease::kTraits] & lease::kByStepBit) != 0) continue;
+    const auto is_held = evict_unless_held(session, cell.name());
+    if (!is_held) return is_held.error();
+    if (*is_held) refusals.emplace(slot_of(cell.name()), refuse_move_of(cell));
+  }
+  return refusals;
+}
+
 Result<std::vector<book::MovedLease>> load_leases(PinnedSession& session,
                                                   const book::SlotSet& slots) {
+  const auto unmovable = sweep_unmovable_leases(session, slots);
+  if (!unmovable) return unmovable.error();
+  if (!unmovable->empty()) return unmovable->begin()->second;
   std::vector<book::MovedLease> leases;
   for (const LeaseInfo& holder : list_holders(session.core(), slots)) {
     const std::string& name = holder.name;
-    if (is_gateway_share(holder))
-      return base::error_of(Code::lease_held, "the shared lock " + base::quoted(name) +
-                                                  " cannot move. Wait until it is released");
     if (holder.shared) continue;
     Result<LeaseView> view = Code::lease_superseded;
     // Progress: another round follows a commit on a lease.

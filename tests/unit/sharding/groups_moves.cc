@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "protocol/member.h"
+#include "service/message_lock.h"
 #include "support/group_books.h"
 #include "unit/support/aging.h"
 
@@ -169,7 +170,6 @@ TEST_F(SlotMove, BringsHoldsAndLocksWithTheTimeThatTheyHaveLeft) {
   must(session().change_leases([](LeaseStep& step) {
     step.grant("{a}soon", "one", 10min), step.grant("{a}never", "two", kNoEnd);
   }));
-  must(session().try_acquire("{a}of a process", {.ttl = 1h}));
   step_time(6 * 60'000);
   for (const uint32_t group : {2, 1, 2}) move_to(group);
   EXPECT_EQ(books.funds_of("{a}1"), "70/30");
@@ -178,8 +178,7 @@ TEST_F(SlotMove, BringsHoldsAndLocksWithTheTimeThatTheyHaveLeft) {
   EXPECT_EQ(
       code_of(books[1].session.change_leases([](LeaseStep& step) { (void)step.read("{a}soon"); })),
       Code::slot_moved);
-  EXPECT_THAT(books[1].book.leases(),
-              testing::ElementsAre(testing::Field(&LeaseInfo::name, "{a}of a process")));
+  EXPECT_THAT(books[1].book.leases(), testing::IsEmpty());
   step_time(3 * 60'000);
   EXPECT_EQ(must(session().expire_holds()), 0u);
   EXPECT_GT(must(books[2].book.lease("{a}soon")).remaining, 0s);
@@ -189,6 +188,44 @@ TEST_F(SlotMove, BringsHoldsAndLocksWithTheTimeThatTheyHaveLeft) {
   EXPECT_EQ(must(books[2].book.lease("{a}never")).value, "two");
   must(session().capture(payment_id("never"), payment("capture", 15)));
   EXPECT_EQ(books.funds_of("{a}1") + books.find_problems(), "85/0");
+}
+
+TEST_F(SlotMove, GoesBackIfAProcessTakesALeaseDuringTheCopy) {
+  books.want("{a}", 2, 1);
+  for (const uint32_t permits : {1u, kSharedLease}) {
+    std::optional<Grant> grant;
+    during(book::MovePhase::copying, [&] {
+      if (!grant) grant = must(session().try_acquire("{a}job", {.ttl = 1h, .permits = permits}));
+    });
+    ASSERT_EQ(code_of(books.try_move()), Code::lease_held);
+    EXPECT_EQ(books.group_of("{a}"), 1u);
+    must(session().release(grant.value().lease));
+  }
+}
+
+TEST_F(SlotMove, EndsTheTokensOfExpiredLeases) {
+  const Grant grants[] = {must(session().try_acquire("{a}job", {.ttl = 1min})),
+                          must(session().try_acquire("{a}readers", {.ttl = 1min, .permits = 2}))};
+  step_time(2 * 60'000);
+  move_to(2);
+  for (const Grant& grant : grants)
+    EXPECT_EQ(code_of(books[1].session.release(grant.lease)), Code::lease_missing);
+}
+
+TEST_F(SlotMove, LeavesTheGrantsOfItsNamesToTheTarget) {
+  Session& source = books[1].session;
+  Code fenced = kDone;
+  during(book::MovePhase::fenced, [&] { fenced = code_of(source.try_acquire("{a}job")); });
+  move_to(2);
+  EXPECT_EQ(fenced, Code::slot_moving);
+  const std::string_view names[] = {"{bank}job", "{a}job"};
+  EXPECT_EQ(code_of(source.try_acquire("{a}readers", {.permits = 2})), Code::slot_moved);
+  EXPECT_EQ(code_of(source.wait_acquire("{a}job", {}, 1s)), Code::slot_moved);
+  EXPECT_EQ(code_of(source.wait_acquire_all(names, {})), Code::slot_moved);
+  EXPECT_THAT(books[1].book.leases(), testing::IsEmpty());
+  must(session().try_acquire("{a}job"));
+  for (const uint32_t group : {1, 2})
+    must(books[group].session.try_acquire(service::kMessageLease));
 }
 
 TEST_F(SlotMove, BringsWhatIsDoneToAHoldBeforeAndWhileItIsCopied) {

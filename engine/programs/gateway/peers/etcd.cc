@@ -16,6 +16,8 @@ namespace {
 constexpr long kEtcdTimeoutMs = 3000, kWatchTimeoutMs = 30'000;
 constexpr size_t kEtcdAnswerBytesMax = 4 << 20;
 constexpr int kBase64 = sodium_base64_VARIANT_ORIGINAL;
+// The result of a login while etcd needs none.
+constexpr Code kAuthenticationOff = Code::setting_missing;
 
 std::string to_base64(std::string_view bytes) {
   std::string text(sodium_base64_encoded_len(bytes.size(), kBase64), '\0');
@@ -53,9 +55,14 @@ Error explain_status(long status, const std::string& body) {
     return base::error_of(Code::io_error,
                           text + ". Set enable-grpc-gateway to true in etcd's configuration");
   const auto mentions = [&](const char* words) { return said.find(words) != said.npos; };
+  if (mentions("authentication is not enabled")) return base::error_of(kAuthenticationOff, text);
   if (status == 401 || status == 403 || mentions("auth") || mentions("user name"))
     return base::error_of(Code::no_permission, text + ". Check etcd_user and etcd_password_file");
   return base::error_of(Code::io_error, text);
+}
+
+bool concerns_login(const Error& error) {
+  return error.code == Code::no_permission || error.code == kAuthenticationOff;
 }
 
 }  // namespace
@@ -120,13 +127,14 @@ Result<std::string> Etcd::post_to(const std::string& url, const std::string& bod
   return failure;
 }
 
+// Succeeds without a token while etcd's authentication is off.
 Result<void> Etcd::log_in() try {
   token_.clear();
   const auto password = read_password("etcd_password_file", password_file_);
   if (!password) return password.error();
   const nlohmann::json request{{"name", user_}, {"password", *password}};
   const auto answer = post_to_any("/v3/auth/authenticate", request.dump(), false);
-  if (!answer) return answer.error();
+  if (!answer) return answer.error().code == kAuthenticationOff ? Result<void>() : answer.error();
   const auto token = nlohmann::json::parse(*answer).at("token").get<std::string>();
   if (token.find_first_of("\r\n") != token.npos) throw std::invalid_argument("invalid token");
   token_ = token;
@@ -135,12 +143,14 @@ Result<void> Etcd::log_in() try {
   return not_etcd(failure);
 }
 
-// Logs in again if the token has expired or the users changed. etcd has then executed nothing.
+// Logs in again if the token has expired, the users have changed, or authentication has been turned
+// on or off. etcd has then executed nothing.
 Result<std::string> Etcd::post(const char* path, const std::string& body, bool is_watch) {
-  if (user_.empty() || !token_.empty()) {
-    auto answer = post_to_any(path, body, is_watch);
-    if (answer || user_.empty() || answer.error().code != Code::no_permission) return answer;
-  }
+  if (user_.empty()) return post_to_any(path, body, is_watch);
+  if (token_.empty())
+    if (auto known = log_in(); !known) return known.error();
+  auto answer = post_to_any(path, body, is_watch);
+  if (answer || !concerns_login(answer.error())) return answer;
   if (auto known = log_in(); !known) return known.error();
   return post_to_any(path, body, is_watch);
 }
@@ -149,8 +159,7 @@ Result<std::string> Etcd::post_to_any(const char* path, const std::string& body,
   Result<std::string> answer = base::bad_argument("etcd: expected the URL of a member");
   for (size_t tries = 0; tries < urls_.size(); ++tries, ++member_) {
     answer = post_to(urls_[member_ % urls_.size()] + path, body, is_watch);
-    if (answer || answer.error().code == Code::no_permission || (is_cancelled_ && is_cancelled_()))
-      break;
+    if (answer || concerns_login(answer.error()) || (is_cancelled_ && is_cancelled_())) break;
   }
   return answer;
 }
@@ -174,10 +183,17 @@ Result<StoredLayout> Etcd::read() try {
 Result<void> Etcd::write(const sharding::Layout& layout, const StoredLayout& read) try {
   nlohmann::json request;
   request["compare"].push_back({{"key", key_}, {"target", "MOD"}, {"mod_revision", read.changed}});
-  request["success"][0]["request_put"] = {{"key", key_}, {"value", to_base64(layout.text())}};
+  const std::string value = to_base64(layout.text());
+  request["success"][0]["request_put"] = {{"key", key_}, {"value", value}};
+  request["failure"][0]["request_range"] = {{"key", key_}};
+  const size_t first_member = member_;
   const auto answer = post("/v3/kv/txn", request.dump(), false);
   if (!answer) return answer.error();
-  if (nlohmann::json::parse(*answer).value("succeeded", false)) return {};
+  const auto json = nlohmann::json::parse(*answer);
+  if (json.value("succeeded", false)) return {};
+  // A member whose reply was lost may have executed this very write.
+  const nlohmann::json::json_pointer stored("/responses/0/response_range/kvs/0/value");
+  if (member_ != first_member && json.value(stored, "") == value) return {};
   return base::error_of(Code::settings_changed,
                         "another command changed the layout in etcd. Run this command again");
 } catch (const std::exception& failure) {

@@ -1,13 +1,18 @@
 """The links of a sharded deployment to etcd and between its groups, while their credentials change."""
 import http.server
 import json
+import os
 import ssl
 import threading
 import urllib.request
 from typing import Any, Callable, Optional
+from unittest import mock
 
-from cases import CASBOOK, run_for_text
+from access import reload
+from cases import CASBOOK, needs, payment, run_for_text
 from groups import ClusterCase
+from harness.wire import fields
+from scene import run
 
 
 class LinkCase(ClusterCase):
@@ -66,3 +71,51 @@ class EtcdChanges(LinkCase):
 
     def test_a_lost_write_conflicts_with_that_of_another_command(self) -> None:
         self.assertIn("another command", self.add_without_reply(lambda *_: self.want_slots((0, 16383, 1)), 1))
+
+
+@needs("openssl")
+class RevokedServers(LinkCase):
+    def setUp(self) -> None:
+        super().setUp()
+        addresses = f"DNS:localhost,IP:127.0.0.1,IP:{self.one.address},IP:{self.two.address}"
+        for name, more in ("ca", ""), ("host", f"-CA ca.pem -CAkey ca.key -addext subjectAltName={addresses}"):
+            run(*f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key -out {name}.pem "
+                f"{more}".split(), cwd=self.folder)
+        (self.folder / "index").touch()
+        (self.folder / "ca.cnf").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=default\n")
+        self.trusted = self.folder / "trusted.pem"
+        self.publish_list()
+        self.options = ("--tls-certificate", self.folder / "host.pem", "--tls-key", self.folder / "host.key",
+                        "--peer-ca", self.trusted)
+
+    def publish_list(self, *steps: str) -> None:
+        for step in *steps, "-gencrl -crldays 1 -out crl.pem":
+            run(*f"openssl ca -config ca.cnf -cert ca.pem -keyfile ca.key {step}".split(), cwd=self.folder)
+        self.trusted.write_text((self.folder / "ca.pem").read_text() + (self.folder / "crl.pem").read_text())
+
+    def assert_refused_once_revoked(self, variable: str, *words: Any) -> None:
+        with mock.patch.dict(os.environ, {variable: str(self.trusted)}):
+            run_for_text(CASBOOK, *words)
+            self.publish_list("-revoke host.pem")
+            self.assertIn("certificate revoked", run_for_text(CASBOOK, *words, status=3))
+
+    def test_sighup_ends_an_open_link_to_another_group(self) -> None:
+        self.found()
+        wire = self.two.gateway.connect(ssl.create_default_context(cafile=self.folder / "ca.pem"))
+        fields(wire(payment("p")))
+        self.publish_list("-revoke host.pem")
+        reload(self.two.gateway)
+        wire(payment("q") + " TIMEOUT 100")
+        self.two.gateway.expect("group=1 error=.*certificate revoked")
+
+    def test_the_command_refuses_a_gateway(self) -> None:
+        self.one.open_accounts()
+        url = f"rediss://{self.start_gateway(self.one).endpoint}"
+        self.assert_refused_once_revoked("CASBOOK_TLS_CA", "balance", url, "alice")
+
+    def test_the_command_refuses_a_member_of_etcd(self) -> None:
+        self.groups(f"add 1 {self.start_gateway(self.one).endpoint}")
+        tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+        tls.load_cert_chain(self.folder / "host.pem", self.folder / "host.key")
+        url = self.start_member(self.post, tls)
+        self.assert_refused_once_revoked("ETCDCTL_CACERT", "groups", "show", "--etcd", url, *self.options)

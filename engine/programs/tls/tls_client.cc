@@ -7,6 +7,7 @@
 
 #include "base/error.h"
 #include "base/quote.h"
+#include "tls/revocation_lists.h"
 
 namespace casbook::tls {
 
@@ -32,13 +33,14 @@ Result<TlsContext> make_tls_context(const TlsFiles& files) {
   if (!context) return Code::no_memory;
   SSL_CTX* const tls = context.get();
   SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
-  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, nullptr);
+  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, allow_missing_revocation_list);
   // Without this, OpenSSL would ask at the terminal for the passphrase of an encrypted key.
   SSL_CTX_set_default_passwd_cb(tls, [](char*, int, int, void*) { return -1; });
   if (files.authority.empty())
     SSL_CTX_set_default_verify_paths(tls);
   else if (SSL_CTX_load_verify_file(tls, files.authority.c_str()) != 1)
     return refuse_tls_file(files.variable_prefix + "CA", "certificates", files.authority);
+  if (!files.authority.empty()) check_revocation_lists(tls);
   if (files.certificate.empty()) return context;
   if (SSL_CTX_use_certificate_chain_file(tls, files.certificate.c_str()) != 1)
     return refuse_tls_file(files.variable_prefix + "CERT", "a certificate", files.certificate);

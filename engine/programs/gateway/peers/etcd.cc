@@ -1,5 +1,6 @@
 #include "gateway/peers/etcd.h"
 
+#include <fstream>
 #include <memory>
 
 #include <curl/curl.h>
@@ -65,6 +66,13 @@ bool concerns_login(const Error& error) {
   return error.code == Code::no_permission || error.code == kAuthenticationOff;
 }
 
+bool has_revocation_list(const char* path) {
+  std::ifstream file(path);
+  for (std::string line; std::getline(file, line);)
+    if (line.starts_with("-----BEGIN X509 CRL-----")) return true;
+  return false;
+}
+
 }  // namespace
 
 struct Etcd::Transfer {
@@ -94,6 +102,7 @@ Etcd::Etcd(const GatewayConfig& config, std::function<bool()> is_cancelled)
       is_cancelled_(std::move(is_cancelled)) {}
 
 Result<std::string> Etcd::post_to(const std::string& url, const std::string& body, bool is_watch) {
+  char reason[CURL_ERROR_SIZE] = "";
   const std::unique_ptr<CURL, void (*)(CURL*)> handle(curl_easy_init(), curl_easy_cleanup);
   if (!handle) return Code::no_memory;
   Transfer transfer{*this, is_watch};
@@ -111,6 +120,9 @@ Result<std::string> Etcd::post_to(const std::string& url, const std::string& bod
                                          {CURLOPT_SSLCERT, "ETCDCTL_CERT"},
                                          {CURLOPT_SSLKEY, "ETCDCTL_KEY"}})
     if (const char* const path = getenv(variable)) set(option, path);
+  const char* const authorities = getenv("ETCDCTL_CACERT");
+  if (authorities && has_revocation_list(authorities)) set(CURLOPT_CRLFILE, authorities);
+  set(CURLOPT_ERRORBUFFER, reason);
   const std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers(
       token_.empty() ? nullptr : curl_slist_append(nullptr, ("Authorization: " + token_).c_str()),
       curl_slist_free_all);
@@ -123,6 +135,7 @@ Result<std::string> Etcd::post_to(const std::string& url, const std::string& bod
     return std::move(transfer.answer);
   Error failure = done != CURLE_OK ? base::error_of(Code::io_error, curl_easy_strerror(done))
                                    : explain_status(status, transfer.answer);
+  if (done == CURLE_PEER_FAILED_VERIFICATION) failure.detail += ": " + base::visible(reason);
   failure.detail.insert(0, "etcd at " + url + ": ");
   return failure;
 }

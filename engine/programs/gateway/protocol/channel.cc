@@ -7,12 +7,11 @@
 #include <sys/socket.h>
 
 #include "base/assert.h"
+#include "tls/revocation_lists.h"
 
 namespace casbook::gateway {
 
 namespace {
-
-constexpr auto kRevocationChecks = X509_V_FLAG_CRL_CHECK | X509_V_FLAG_CRL_CHECK_ALL;
 
 Error tls_file_error(const std::string& key, const std::string& path) {
   char reason[256];
@@ -62,15 +61,8 @@ Result<void> load_revocations(SSL_CTX* tls, const std::string& path) {
     return base::bad_argument("tls_client_crl: cannot load " + path +
                               ". Expected a readable PEM file of certificate revocation lists");
   }
-  X509_STORE_set_flags(store, kRevocationChecks);
+  tls::check_revocation_lists(tls);
   return {};
-}
-
-// Another gateway's certificate may come from an authority that signs no clients and has no list.
-int allow_missing_revocation_list(int is_valid, X509_STORE_CTX* check) {
-  if (X509_STORE_CTX_get_error(check) != X509_V_ERR_UNABLE_TO_GET_CRL) return is_valid;
-  X509_STORE_CTX_set_error(check, X509_V_OK);
-  return 1;
 }
 
 // Returns one of OpenSSL's own texts, which contain nothing that the peer has sent.
@@ -107,11 +99,10 @@ Result<TlsContext> load_client_tls(const TlsFiles& files, const std::string& aut
   const int is_loaded = authorities.empty() ? SSL_CTX_set_default_verify_paths(tls)
                                             : SSL_CTX_load_verify_file(tls, authorities.c_str());
   if (is_loaded != 1) return tls_file_error("peer_ca", authorities);
-  // The file of authorities may contain their lists.
-  if (!authorities.empty()) X509_STORE_set_flags(SSL_CTX_get_cert_store(tls), kRevocationChecks);
+  if (!authorities.empty()) tls::check_revocation_lists(tls);
   if (!files.client_crl.empty())
     if (auto loaded = load_revocations(tls, files.client_crl); !loaded) return loaded.error();
-  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, allow_missing_revocation_list);
+  SSL_CTX_set_verify(tls, SSL_VERIFY_PEER, tls::allow_missing_revocation_list);
   return context;
 }
 

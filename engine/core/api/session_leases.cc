@@ -38,16 +38,31 @@ Result<Revoked> revoke_in_slot(Place& at, std::string_view name, Revoke revoke) 
   return revoked;
 }
 
-// Each group grants this lease, service::kMessageLease, for the files that are applied on its
-// hosts.
-constexpr std::string_view kLeaseOfEachGroup = "casbook.apply.pain.001";
+bool has_slot_tag(std::string_view name) {
+  const size_t opening = name.find('{');
+  const size_t closing = name.find('}', opening);
+  return closing != std::string_view::npos && closing > opening + 1;
+}
 
-// Fails unless this group serves the slots of the names. It skips `exempt` and invalid names.
+// Leaves out the names that have no tag and whose slots are in other groups. Since release 0.2,
+// each group grants those to its own processes.
+template <class Place>
+[[gnu::noinline]] std::vector<std::string_view> list_slot_names(
+    Place& at, std::span<const std::string_view> names) {
+  const book::SlotTable table(at.core->store);
+  std::vector<std::string_view> kept;
+  for (const std::string_view name : names)
+    if (has_slot_tag(name) || table.state(slot_of(name)).group == table.head().group ||
+        is_slot_lock(*at.core, at.leases, name))
+      kept.push_back(name);
+  return kept;
+}
+
+// Fails unless this group serves the slots of the names. It skips invalid names.
 [[gnu::noinline]] Result<void> check_names_served(const api::Core& core,
-                                                  std::span<const std::string_view> names,
-                                                  std::string_view exempt) {
+                                                  std::span<const std::string_view> names) {
   for (const std::string_view name : names) {
-    if (name == exempt || !lease::check_name(name)) continue;
+    if (!lease::check_name(name)) continue;
     const auto served = check_slot_served(core, name);
     if (served) continue;
     Error refusal = served.error();
@@ -70,19 +85,18 @@ std::span<const Grant> span_of_grants(const std::vector<Grant>& grants) { return
 template <class Place, class Acquire>
 auto acquire_in_slots(Place& at, std::span<const std::string_view> names, Acquire acquire) {
   const book::SlotTable table(at.core->store);
-  std::string_view exempt = kLeaseOfEachGroup;
+  std::vector<std::string_view> slot_names;
   auto grants = [&]() -> decltype(acquire()) {
     if (table.version() != 0) [[unlikely]] {
-      // A lock that leaves with its slot is still held, so its waiter must not get it here.
-      if (std::ranges::count(names, exempt) != 0 && is_slot_lock(*at.core, at.leases, exempt))
-        exempt = {};
-      if (auto served = check_names_served(*at.core, names, exempt); !served) return served.error();
+      slot_names = list_slot_names(at, names);
+      names = slot_names;
+      if (auto served = check_names_served(*at.core, names); !served) return served.error();
     }
     return acquire();
   }();
   if (!grants || table.version() == 0) [[likely]]
     return grants;
-  if (auto served = check_names_served(*at.core, names, exempt); !served) {
+  if (auto served = check_names_served(*at.core, names); !served) {
     const std::span<const Grant> made = span_of_grants(*grants);
     // A re-entry adds no holder, and its retry would be replayed if it were undone here.
     if (made[0].count > 1) return grants;

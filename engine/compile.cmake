@@ -28,7 +28,7 @@ endfunction()
 set(casbook_hot_folders base arena commit log book.* lease api.* journal history.* spill raft transport node
     maintenance/rebuild maintenance/upkeep daemon/serving daemon/cluster gateway
     "gateway/(accounts|cluster|commands|history|keys|limits|locks|lua|payments|protocol)" service.* files.*
-    client "client/(calls|local|remote|wire)" python/native workload)
+    client "client/(calls|local|remote|wire)" python/native workload crossing)
 set(casbook_cold_options $<$<CONFIG:Release>:-O1>)
 # No test times the instrumented parts above the library. With a sanitizer, -Og compiles a third faster.
 set(casbook_twin_options -O1 -g1)
@@ -44,7 +44,7 @@ set(casbook_apart_sources journal/format.cc journal/segment_records.cc journal/s
 # Sources whose paths begin with the same one of these prefixes share a unit, and the first match counts. The
 # other sources of a target share one more. Add a prefix when a unit takes much more than a minute.
 set(casbook_unit_prefixes api/ book/pay/ book/ lease/ journal/ history/ node/ daemon/cluster/ daemon/serving/
-    client/wire/ client/remote/ client/ service/requests/ support/redis_url support/time_text
+    client/wire/ client/remote/ client/ service/requests/ support/redis_url support/time_text protocol/messages
     support/ledger/ unit/client/ unit/core/book unit/core/ unit/programs/command unit/programs/ unit/replication/)
 
 # Adds to `target` the sources, which are named relative to `root`, one of its include directories.

@@ -1,5 +1,7 @@
 #include "service/names.h"
 
+#include "book/payment_kinds.h"
+
 namespace casbook::service {
 
 std::string position_text(Position position) {
@@ -15,6 +17,10 @@ const Names::Known& Names::of(Account account) {
   else
     place->second = {"#" + std::to_string(account.index), "-", 0};
   return place->second;
+}
+
+std::string Names::party(const PaymentInfo& payment, size_t posting) {
+  return book::name_party(payment, posting, of(payment.postings[posting].account).id);
 }
 
 std::string Names::amount(Account account, Amount amount) {

@@ -31,6 +31,8 @@ class Names {
   // By index alone, for records name accounts so. "#17" for an index that is no account, as in a
   // refusal that named an account which was missing.
   const Known& of(Account account);
+  // Returns the account of a posting, even if it is in another group.
+  std::string party(const PaymentInfo& payment, size_t posting);
   std::string amount(Account account, Amount amount);
   // Returns whether a gateway has withheld the account's balance.
   bool hides_balance(Account account) const { return is_hidden_ && is_hidden_(account); }

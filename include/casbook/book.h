@@ -205,7 +205,8 @@ class CASBOOK_EXPORT Book {
   // The open holds of an account, or of all, oldest first; each as of its own moment.
   Result<std::vector<HoldInfo>> holds(std::optional<Account> account = {}) const;
   // What was given back of an executed payment, per posting; of several on one account the first
-  // has it all. Errors: payment_too_old: see Session::forget_refunds().
+  // has it all. Errors: payment_too_old: see Session::forget_refunds(). slot_moved: another group
+  // counts some of these refunds, so ask a gateway.
   Result<std::array<Amount, kPaymentPostingsMax>> refunded(const PaymentInfo& payment) const;
   // Conservation at one position, and the chain of the records in the ring: of the newest, where
   // writers overwrite the oldest before they are read. Errors: overrun: try again.

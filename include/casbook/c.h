@@ -127,6 +127,7 @@ typedef struct {
   char counterparty[136];  // the account in another group of a sharded deployment, or empty
   // A history or statement sets these for its account. `held` is -1 if this host cannot tell it.
   int64_t change, held_change, available, held;
+  char remote_accounts[8][72];  // per posting, the ID of an account in another group, or empty
 } casbook_payment_info;
 typedef struct {  // Any operation that has a payment ID. See <casbook/payment_request.h>.
   uint32_t size, kind, flags, unused;

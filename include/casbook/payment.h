@@ -172,6 +172,9 @@ struct PaymentInfo {
   HoldEffect hold{};  // of an executed payment that concerns a hold
   Counterparty counterparty{};
   uint64_t original_lsn = 0;  // of the payment that a refund concerns, or 0 if it is not recorded
+  // For each posting that another group has booked, the ID of its account, which a zero ends. Such
+  // a posting has the handle of the transit account. The ID is empty for any other posting.
+  std::array<std::array<char, kAccountIdBytesMax + 1>, kPaymentPostingsMax> remote_accounts{};
 
   std::string_view reference() const { return reference_bytes.data(); }
   // Returns the name from Payment::user(), which is empty if none was recorded.

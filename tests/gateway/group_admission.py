@@ -58,7 +58,7 @@ class Drill(RestoreCase):
         self.assert_mute(copy)
         self.assertEqual(fields(copy.gateway.connect()(f"CASBOOK.BALANCE {ALICE}"))["available"], "100.00")
         copy.casbook("audit b")
-        copy.casbook(f"pay b --id trial --debit {ALICE} --credit {SHOP} --amount 1 --ledger EUR")
+        self.assertIn("not_admitted", copy.casbook(f"pay b --id trial --debit {ALICE} --credit {SHOP} --amount 1", 1))
         self.assertIn("not_admitted", self.groups(f"add 1 {copy.gateway.endpoint}", 1))
         self.assertIn("group 1 is still served at", self.admit(f"1 {copy.gateway.endpoint} --accept-differences", 1)["obstacles"][0])
         self.assertEqual(self.read_layout(), layout)

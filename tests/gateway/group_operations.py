@@ -101,7 +101,7 @@ class Losses(RestoreCase):
         self.stop(self.one)
         self.one = self.restore(backup)
         line = f"reconcile 1 {self.one.gateway.endpoint}"
-        self.assertIn('the payee of payment "c"', self.groups(line, 1))
+        self.assertIn('account "{alice}new" of payment "c"', self.groups(line, 1))
         self.one.casbook("account open b {alice}new --ledger EUR")
         self.assertEqual([each["payment"] for each in self.rows(line)[0]["repairs"]], ["c"])
         self.assertEqual((self.funds(ALICE), self.funds("{alice}new")), ("101.00/0.00", "5.00/0.00"))
@@ -126,42 +126,49 @@ class Losses(RestoreCase):
         self.assertIn("no group has an unfinished payment", self.groups("end open", 1))
 
 
-class PartialLosses(RestoreCase):
+class WholeLosses(RestoreCase):
     host_class = ArchivingHost
 
-    def test_a_reconciliation_lists_the_payments_that_it_knows_only_in_part(self):
+    def test_a_reconciliation_restores_fees_payers_holds_and_refunded_sums(self):
         fields(self.ask(payment("sale", "10", BANK)))
         fields(self.ask(f"CASBOOK.HOLD auth EUR DEBIT {ALICE} 6 TTL forever"))
         other = "{alice}other"
         self.one.casbook(f"account open b {other} --ledger EUR")
         backup = self.back_up(self.one)
-        partial = [f"CASBOOK.REFUND back EUR OF sale ACCOUNT {ALICE}",
-                   f"CASBOOK.PAY split EUR DEBIT {ALICE} 4 DEBIT {other} 9 CREDIT {BOB} 13",
-                   f"CASBOOK.CAPTURE take EUR OF auth DEBIT {ALICE} 6 CREDIT {BOB} 6",
-                   f"CASBOOK.PAY fee EUR DEBIT {ALICE} 5 CREDIT {BOB} 4 CREDIT {other} 1"]
-        plain = [payment("plain", "1", ALICE, BOB) + " CODE 7 REFERENCE rent USERDATA 1 2",
-                 f"CASBOOK.PAY turned EUR CREDIT {BOB} 2 DEBIT {ALICE} 2"]
-        for request in partial + plain:
+        lost = [f"CASBOOK.REFUND back EUR OF sale ACCOUNT {ALICE}",
+                f"CASBOOK.CAPTURE take EUR OF auth DEBIT {ALICE} 6 CREDIT {BOB} 6",
+                f"CASBOOK.PAY split EUR DEBIT {ALICE} 4 DEBIT {other} 9 CREDIT {BOB} 13",
+                f"CASBOOK.PAY fee EUR DEBIT {ALICE} 5 CREDIT {BOB} 4 CREDIT {other} 1",
+                f"CASBOOK.REFUND whole EUR OF fee ACCOUNT {BOB}",
+                f"CASBOOK.HOLD later EUR DEBIT {ALICE} 8 TTL 600000",
+                f"CASBOOK.CAPTURE part EUR OF later DEBIT {ALICE} 3 CREDIT {BOB} 3 PARTIAL",
+                payment("plain", "1", ALICE, BOB) + " CODE 7 REFERENCE rent USERDATA 1 2",
+                f"CASBOOK.PAY turned EUR CREDIT {BOB} 2 DEBIT {ALICE} 2"]
+        for request in lost:
             fields(self.ask(request))
         before = [self.funds(each) for each in (ALICE, other, BOB, BANK)]
         self.stop(self.one)
         self.one = self.restore(backup)
-        line = f"reconcile 1 {self.one.gateway.endpoint}"
-        self.assertIn("not_admitted", self.groups(line + " --check", 1))
-        report = json.loads(self.groups(line + " --json", None))
-        self.assertEqual([[each["payment"] for each in report[key]] for key in ("repairs", "unbooked")],
-                         [["plain", "turned"], ["back", "split", "take", "fee"]])
-        self.assert_mute(self.one)
-        self.assertRegex(self.groups(line + " --accept-differences"), "none +back .* it is a refund")
-        self.assertEqual((self.funds(ALICE), self.funds(other)), ("101.00/6.00", "0.00/0.00"))
-        # These are the steps of the manual.
-        self.assertEqual([fields(self.ask(request))["replayed"] for request in partial + plain], [0] * 4 + [1] * 2)
-        self.two.casbook("account open b {bob}correction --ledger EUR")
-        for each in report["unbooked"]:
-            fields(self.ask(payment("correct-" + each["payment"], each["amount"], each["payee"], "{bob}correction")))
+        for line in f"pay b --id early --debit {ALICE} --credit {other} --amount 1", "hold void b auth":
+            self.assertIn("not_admitted", self.one.casbook(line + " --json", None))
+        report, = self.rows(f"reconcile 1 {self.one.gateway.endpoint}")
+        self.assertEqual((len(report["repairs"]), report["unbooked"]), (len(lost) - 1, []))
+        self.assertEqual([fields(self.ask(request))["replayed"] for request in lost], [1] * len(lost))
         self.assertEqual([self.funds(each) for each in (ALICE, other, BOB, BANK)], before)
-        self.assert_refused(self.ask(partial[0].replace("back", "again")), "refund_exceeded")
-        self.assert_refused(self.ask(partial[2].replace("take", "again")), "hold_ended")
+        for request in lost[0].replace("back", "again"), f"CASBOOK.REFUND again EUR OF fee DEBIT {other} 1 CREDIT {ALICE} 1":
+            self.assert_refused(self.ask(request), "refund_exceeded")
+        self.assert_refused(self.ask(lost[1].replace("take", "again")), "hold_ended")
+        self.assertEqual(self.rows("audit")[0]["problems"], [])
+
+    def test_the_audit_names_lost_payments_whose_amounts_cancel_out(self):
+        backup = self.back_up(self.one)
+        for request in payment("out", "5", ALICE, BOB), payment("in", "5"):
+            fields(self.ask(request))
+        self.stop(self.one)
+        self.one = self.restore(backup)
+        self.admit(f"1 {self.one.gateway.endpoint} --accept-differences")
+        self.assertEqual(json.loads(self.groups("audit --json", None))["problems"],
+                         [f'payment "{id}" is booked in group 2, but not in group 1' for id in ("out", "in")])
 
 
 class TinyHost(Host):

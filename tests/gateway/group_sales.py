@@ -63,6 +63,41 @@ class Sales(SaleCase):
         self.assertEqual([self.pay(request)["time_ms"] for request in requests], [each["time_ms"] for each in receipts])
         self.assertEqual(self.all_funds(), after[-1])
 
+    def test_a_sale_is_refunded_as_a_whole_and_every_record_shows_what_was_sent(self):
+        url = f"redis://{self.one.gateway.endpoint}"
+        sent = [(ALICE, "50.00"), (BOB, "47.00"), (SHOP, "3.00")]
+
+        def list_postings(record, field="amount"):
+            return [(each["account"], each[field].lstrip("-")) for each in record["postings"]]
+
+        self.assertEqual(fields(self.pay(f"CASBOOK.PAY sale EUR {SALE} BALANCES")["balances"]), {ALICE: "50.00", SHOP: "3.00"})
+        self.assertEqual(list_postings(self.one.ask_one(f"refund {url} sale --id back")), sent)
+        self.assertEqual(self.all_funds(), "100.00/0.00 0.00/0.00 0.00/0.00")
+        self.assertEqual(list_postings(self.one.ask_one(f"payment show {url} sale"), "refunded"), sent)
+        found = self.pay(f"CASBOOK.PAYMENT sale ACCOUNT {ALICE} REFUNDED")
+        self.assertEqual((found["kind"], found["related"], found["refunded"]), ("payment", "", ["50.00", "47.00", "3.00"]))
+        for host, remote in (self.one, [BOB]), (self.two, [ALICE, SHOP]):
+            shown = host.ask_one("payment show b sale")
+            self.assertEqual((list_postings(shown), shown.get("kind"), shown["refunded"]), (sent, None, "unknown"))
+            self.assertEqual([each["account"] for each in shown["postings"] if "available" not in each], remote)
+            rows = [json.loads(line) for line in host.casbook("feed b --to - --once").splitlines()]
+            _, sale, back = (row for row in rows if "postings" in row)
+            self.assertEqual([(row["kind"], list_postings(row)) for row in (sale, back)], [("payment", sent), ("refund", sent)])
+            self.assertEqual([each["account"] for each in sale["postings"] if each.get("remote")], remote)
+            self.assertNotIn("transit", host.casbook("payment search b --csv"))
+        self.swap_groups()
+        self.assertEqual(list_postings(self.one.ask_one(f"payment show {url} sale"), "refunded"), sent)
+        for account in BOB, SHOP:
+            self.assert_refused(self.ask(f"CASBOOK.REFUND again EUR OF sale ACCOUNT {account}"), "refund_exceeded")
+        self.assertEqual(self.rows("audit --all")[0]["crossings_compared"], 3)
+
+    def test_the_command_refunds_the_rest_of_a_sale_whose_first_payee_has_returned_all(self):
+        self.pay(f"CASBOOK.PAY sale EUR {SALE}")
+        self.pay(f"CASBOOK.REFUND part EUR OF sale DEBIT {BOB} 47 CREDIT {ALICE} 47")
+        line = f"refund redis://{self.one.gateway.endpoint} sale --id rest"
+        self.assertEqual([self.one.ask_one(line)["replayed"] for _ in range(2)], [False, True])
+        self.assertEqual(self.all_funds(), "100.00/0.00 0.00/0.00 0.00/0.00")
+
     def test_a_refusal_by_the_payee_leaves_the_hold_the_fee_and_the_refund_as_they_were(self):
         self.pay(f"CASBOOK.PAY first EUR DEBIT {ALICE} 10 CREDIT {BOB} 10")
         self.pay(f"CASBOOK.HOLD h EUR DEBIT {ALICE} 60 TTL forever")
@@ -94,7 +129,6 @@ class Sales(SaleCase):
         for request, reason in {f"PAY x EUR DEBIT {ALICE} 2 CREDIT {BOB} 1 CREDIT {BANK} 1": "more than one credit",
                                 f"PAY x EUR DEBIT {ALICE} 1 DEBIT {BOB} 1 CREDIT {SHOP} 2": "debits both",
                                 f"PAY x EUR DEBIT {ALICE} 1 CREDIT {BOB} 1 BALANCING DEBIT": "balancing",
-                                f"REFUND x EUR OF sale ACCOUNT {BOB}": "several groups",
                                 f"REFUND x EUR OF sale DEBIT {BOB} 1 CREDIT {BANK} 1": "can only credit",
                                 f"REFUND x EUR OF other DEBIT {BOB} 1 CREDIT {ALICE} 1": "payment_missing"}.items():
             self.assert_refused(self.ask("CASBOOK." + request), reason)
@@ -192,7 +226,7 @@ class AfterMoves(SaleCase):
     def test_the_records_name_both_parties_and_say_where_a_hold_and_a_balance_went(self):
         self.pay(f"CASBOOK.PAY sale EUR {SALE}")
         self.pay(f"CASBOOK.HOLD h EUR DEBIT {ALICE} 20 TTL forever")
-        for host, account, others in (self.one, ALICE, [BOB, SHOP]), (self.two, BOB, [ALICE]):
+        for host, account, others in (self.one, ALICE, [BOB, SHOP]), (self.two, BOB, [ALICE, SHOP]):
             lines = [line for line in host.ask(f"statement b {account}") if line.get("payment") == "sale"]
             self.assertEqual(lines[-1]["with"], others)
         self.assertEqual(self.pay(f"CASBOOK.PAYMENT sale ACCOUNT {ALICE}")["counterparty"], BOB)
@@ -257,6 +291,19 @@ class Owners(ClusterCase):
         fields(self.ask(payment("sale", "5", SHOP, BOB)))
         self.one.run(f"refund redis://{self.one.gateway.endpoint} sale --id back")
         self.assertEqual(self.funds(BOB), "0.00/0.00")
+
+    def test_a_whole_refund_needs_the_permission_for_the_payees_of_both_groups(self):
+        users = self.folder / "users"
+        users.write_text(f"default nopass pay read operate cluster\nbo {hashed('b')} pay:EUR:bob read:EUR:bob\n")
+        self.found("--users", users)
+        for request in payment("funds", "50"), f"CASBOOK.PAY sale EUR {SALE}":
+            fields(self.ask(request))
+        wire = self.two.gateway.connect()
+        wire("AUTH bo b")
+        for words in f"ACCOUNT {BOB}", f"DEBIT {BOB} 1 DEBIT {SHOP} 1 CREDIT {ALICE} 2":
+            self.assert_refused(wire(f"CASBOOK.REFUND back EUR OF sale {words}"), "NOPERM")
+        fields(wire(f"CASBOOK.REFUND back EUR OF sale AMOUNT 47 ACCOUNT {BOB}"))
+        self.assertEqual((self.funds(ALICE), self.funds(SHOP)), ("47.00/0.00", "3.00/0.00"))
 
     def test_a_payer_looks_up_its_payment_after_a_move_and_a_stranger_refunds_nothing(self):
         users = self.folder / "users"

@@ -394,7 +394,9 @@ class Shards(ClusterCase):
                      f"hold place B --id h2 --debit {BOB} --amount 3 --ttl 1h", "hold void B h2",
                      "payment show B within", "payment show B across", f"statement B {BOB}"):
             casbook(line, url, 0)
-        self.assertEqual(ask("payment show B across", url), ask("payment show B across", self.two))
+        local = ask("payment show B across", self.two)
+        self.assertEqual(local.pop("refunded"), "unknown")  # The payee's group counts the refunds.
+        self.assertEqual(ask("payment show B across", url), local)
         self.assertEqual(ask("refund B across --id back-2", url)["related"], "across")
         rows = "".join(f"a{n},{BANK},{SHOP},2,EUR\nb{n},{SHOP},{BOB},1,EUR\n" for n in range(20))
         (self.folder / "rows").write_text(HEADER + "\n" + rows)

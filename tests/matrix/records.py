@@ -152,15 +152,12 @@ class Feed(State):
         entries = [entry for entry in model.log[model.marks.get(cursor.mark, 0):]
                    if entry.outcome == EXECUTED and entry.request.kind in ("payment", "capture", "refund")
                    and cursor.group in entry.groups.values()]
-        actual = [(canonical(id), sorted(each for each in postings if not is_internal(each.account)))
-                  for id, postings in delivery.payments if not is_internal(id)]
+        actual = [(canonical(id), sorted(postings)) for id, postings in delivery.payments if not is_internal(id)]
         delivered = {id for id, _ in actual}
         is_sent = [entry.index >= model.history_start or canonical(entry.request.id) in delivered for entry in entries]
         self._check_gaps(cursor, delivery, is_sent)
         sent = list(itertools.compress(entries, is_sent))
-        expected = [(canonical(entry.request.id),
-                     sorted(each for each in entry.postings if entry.groups[each.account] == cursor.group))
-                    for entry in sent]
+        expected = [(canonical(entry.request.id), sorted(entry.postings)) for entry in sent]
         self.trial.expect(self.trial.interfaces["command"], f"the feed from {cursor.target}", lambda: actual, expected)
         return Cursor(cursor.group, model.mark(), target)
 
@@ -216,7 +213,8 @@ class PostgresFeed(Feed):
         if self.run_feed(host, f"--to {self.postgres.url} --schema {target}") is None:
             return "undone", target
         gap_row, *rows = self.postgres.sql(f"""SELECT to_json(ARRAY(SELECT first_lsn FROM {target}.gaps ORDER BY 1));
-            SELECT position, id, account, amount FROM {target}.statements ORDER BY position, item, line""")
+            SELECT position, id, account, amount FROM {target}.postings JOIN {target}.payments USING (position, item)
+            ORDER BY position, item, line""")
         payments = [(id, tuple(Posting(account, minor_units(amount)) for _, _, account, amount in postings))
                     for (_, id), postings in itertools.groupby(map(str.split, rows), lambda row: row[:2])]
         payments_before, gaps_before = self._row_counts.get(target, (0, 0))

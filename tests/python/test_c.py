@@ -15,7 +15,7 @@ def read_code(header: str) -> str:
 
 
 def structs_in(code: str) -> dict[str, list[str]]:
-    return {name: re.findall(r"(\w+)(?:\[\d+\])?[,;]", body)
+    return {name: re.findall(r"(\w+)(?:\[\d+\])*[,;]", body)
             for body, name in re.findall(r"typedef struct (?:\w+ )?\{(.*?)\} (\w+);", code, re.S)}
 
 

@@ -82,7 +82,7 @@ class ToPostgres(Scene):
         self.assertRaises(Refused, book.pay, Payment("refused").debit("bob", 999).credit("bank", 999))
         book.freeze("bob", credits=False)
         self.sql("""DROP VIEW statements; ALTER TABLE feed DROP incarnation;
-                    ALTER TABLE payments DROP made_by, DROP counterparty;
+                    ALTER TABLE payments DROP made_by, DROP counterparty; ALTER TABLE postings DROP remote;
                     ALTER TABLE holds DROP made_by, DROP ended_by; UPDATE feed SET version = 1""")
         host.run(self.feed + " --once")
         self.assertEqual(self.sql("SELECT id, kind, amount FROM statements WHERE account = 'bob' ORDER BY position, item"),

@@ -1,7 +1,10 @@
 #include "support/group_books.h"
 
 #include "log/log_reader.h"
+#include "protocol/half_comparison.h"
+#include "protocol/halves.h"
 #include "protocol/member.h"
+#include "protocol/original_search.h"
 
 namespace casbook::test_support {
 
@@ -84,20 +87,27 @@ Result<Receipt> GroupBooks::pay(const PaymentId& id, std::string_view from, std:
   return answer;
 }
 
-std::optional<sharding::RecordedPayment> GroupBooks::find_recorded(const PaymentId& id,
-                                                                   std::string_view account) {
-  for (Group& group : groups_) {
-    const api::Core& core = group.pinned_session->core();
-    const auto handle = core.accounts.find(account_id(account));
-    log::Record record;
-    for (uint64_t lsn = log::log_end(core.store);
-         handle && log::fetch(core.store, --lsn, record) == log::Fetch::got;)
-      for (const PaymentInfo& payment : book::read_payments(core.tables, record))
-        if (payment.id == id && sharding::is_refundable_by(payment, *handle))
-          return must(sharding::describe_recorded(core, payment,
-                                                  book::read_crossing_note(core.tables, record)));
-  }
-  return std::nullopt;
+static Result<sharding::FoundPayment> find_in_ring(const api::Core& core,
+                                                   const sharding::FindPayment& request) {
+  const auto handle = core.accounts.find({request.account});
+  log::Record record;
+  for (uint64_t lsn = log::log_end(core.store);
+       handle && log::fetch(core.store, --lsn, record) == log::Fetch::got;)
+    for (const PaymentInfo& payment : book::read_payments(core.tables, record))
+      if (payment.id.value == request.id && sharding::may_be_wanted(request, *handle, payment))
+        return sharding::FoundPayment{{must(sharding::describe_recorded(
+            core, payment, book::read_crossing_note(core.tables, record)))}};
+  return sharding::FoundPayment{};
+}
+
+static sharding::Halves list_in_ring(const api::Core& core, const sharding::ListHalves& request) {
+  sharding::Halves listed{.first_lsn = std::max(request.first_lsn, log::log_floor(core.store))};
+  log::Record record;
+  for (uint64_t lsn = listed.first_lsn; log::fetch(core.store, lsn, record) == log::Fetch::got;
+       ++lsn)
+    if (auto half = sharding::read_half(core, record, request))
+      listed.halves.push_back(std::move(*half));
+  return listed;
 }
 
 Result<Receipt> GroupBooks::order(std::string_view id, const Legs& legs,
@@ -111,17 +121,21 @@ Result<Receipt> GroupBooks::order(std::string_view id, const Legs& legs,
     order.payment.add({any, amount < 0 ? Side::debit : Side::credit, std::abs(amount)});
   }
   if (auto first = sharding::find_answer(core, order)) return *first;
-  order.asked_at = log::last_position(core.store);
-  const auto original = terms.kind == PaymentKind::refund
-                            ? find_recorded(terms.related, legs[0].first)
-                            : std::nullopt;
-  if (original) order.original = &*original;
+  if (terms.kind != PaymentKind::refund) return send(home, order);
+  const sharding::OriginalSearch search{
+      core, *this, {}, std::bind_front(find_in_ring, std::cref(core)), [](uint32_t) {
+        return Result<void>();
+      }};
+  const auto original = search.find({terms.related.value, order.accounts[0].value}, order);
+  if (!original) return original.error();
+  if (*original) order.original = &**original;
   return send(home, order);
 }
 
 Code GroupBooks::settle(std::string_view id, const Legs& legs, const PaymentTerms& terms) {
   Code code = code_of(order(id, legs, terms));
-  for (int tries = 0; tries < 5 && code == Code::outcome_unknown; ++tries) {
+  for (int tries = 0;
+       tries < 5 && (code == Code::outcome_unknown || code == Code::group_unavailable); ++tries) {
     (void)deliver();
     code = code_of(order(id, legs, terms));
   }
@@ -164,7 +178,10 @@ void GroupBooks::move(std::string_view account, uint32_t group, uint32_t revisio
 
 std::string GroupBooks::find_problems() {
   std::string text;
-  for (const std::string& problem : must(sharding::audit_cluster(*this, layout, {})).problems)
+  const sharding::ClusterAudit audit = must(sharding::audit_cluster(*this, layout, {}));
+  for (const std::string& problem : audit.problems) text += problem + "; ";
+  for (const std::string& problem :
+       must(sharding::compare_halves(*this, kTestCluster, audit, UINT64_MAX, {})).problems)
     text += problem + "; ";
   for (const Group& group : groups_)
     for (const std::string& problem : group.book.check().problems) text += problem + "; ";
@@ -177,6 +194,10 @@ std::string GroupBooks::answer(uint32_t group, const std::string& request) {
   if (!envelope) return sharding::encode(envelope.error());
   if (auto own = sharding::check_addressee(pinned_session.core(), *envelope); !own)
     return sharding::encode(own.error());
+  if (const auto* asked = std::get_if<sharding::FindPayment>(&envelope->request))
+    return sharding::encode(sharding::as_answer(find_in_ring(pinned_session.core(), *asked)));
+  if (const auto* asked = std::get_if<sharding::ListHalves>(&envelope->request))
+    return sharding::encode(sharding::Answer(list_in_ring(pinned_session.core(), *asked)));
   return sharding::encode(
       sharding::is_slow(envelope->request)
           ? sharding::answer_slow(pinned_session.core(), envelope->request,

@@ -81,9 +81,6 @@ class GroupBooks : public sharding::Link {
   Result<std::string> exchange(uint32_t group, const std::string& request,
                                std::chrono::milliseconds timeout) override;
 
-  std::optional<sharding::RecordedPayment> find_recorded(const PaymentId& id,
-                                                         std::string_view account);
-
   std::deque<Group> groups_;
 };
 

@@ -75,6 +75,7 @@ casbook_payment_info info_for_c(HandleTable& handles, const PaymentInfo& info) {
     const auto& [account, side, amount] = info.postings[i];
     ours.postings[i] = {handles.for_c(account), CASBOOK_DEBIT + static_cast<uint64_t>(side),
                         amount};
+    put_text(ours.remote_accounts[i], info.remote_accounts[i].data());
   }
   put_id(ours.id, ours.whole_id, info.id.value);
   put_id(ours.related, ours.whole_related, info.related.value);

@@ -46,7 +46,8 @@ Result<PaymentView> view_payment(const api::Core& core, const PaymentInfo& payme
     const auto account = core.accounts.info(posting.account);
     if (!account) return account.error();
     view.postings.push_back(
-        {posting.side, account->id.value.text(), account->ledger, account->scale, posting.amount});
+        {posting.side, book::name_party(payment, view.postings.size(), account->id.value.text()),
+         account->ledger, account->scale, posting.amount});
   }
   for (const auto& [index, line] : lines) {
     const auto account = core.accounts.info({index, 0});
@@ -139,7 +140,7 @@ Result<PaymentView> LocalReader::read(const FindPayment& request) {
   auto payment = view_payment(*file.core, found->payment, {});
   if (!payment || payment->postings.empty()) return payment;
   const auto refunded = file.book.refunded(found->payment);
-  if (!refunded && refunded.error().code != Code::payment_too_old) return refunded.error();
+  if (!refunded && !api::lacks_sums(refunded.error())) return refunded.error();
   for (size_t i = 0; refunded && i < payment->postings.size(); ++i)
     payment->postings[i].refunded = (*refunded)[i];
   return payment;

@@ -35,13 +35,6 @@ const AccountDirectory::Entry& AccountDirectory::entry(Account account) const {
   return entries_[account.index];
 }
 
-Account AccountDirectory::party_of(const PaymentInfo& payment, Account account) {
-  if (payment.counterparty.group == 0 || !is_transit(account)) return account;
-  const Account party{handle_of(payment.counterparty.account).index, account.ledger};
-  entries_[party.index].ledger = party.ledger;
-  return party;
-}
-
 bool AccountDirectory::is_transit(Account account) const {
   return entry(account).id.value.text().starts_with(book::kTransitPrefix);
 }
@@ -111,8 +104,9 @@ HoldInfo AccountDirectory::read_hold(const ReplyPart& reply) {
   return hold;
 }
 
-void AccountDirectory::read_postings(const ReplyPart& postings, const ReplyPart& available,
-                                     PaymentInfo& into) {
+void AccountDirectory::read_postings(const ReplyPart& details, PaymentInfo& into) {
+  const ReplyPart postings = details["payment"]["postings"];
+  const ReplyPart available = details["available"];
   for (const ReplyPart& posting : postings.items(kPaymentPostingsMax)) {
     const uint32_t i = into.posting_count++;
     const uint32_t scale = posting.at(2).scale();
@@ -120,7 +114,15 @@ void AccountDirectory::read_postings(const ReplyPart& postings, const ReplyPart&
                         posting.at(0).named(side_name, Side::debit, Side::credit),
                         posting.at(2).amount(scale)};
     posting.expect(into.postings[i].amount >= 0);
-    if (available.at(i).is_nil())
+    // A gateway of release 0.3 names the transit account in place of the counterparty.
+    const bool is_transit_named =
+        into.counterparty.group != 0 && is_transit(into.postings[i].account);
+    if (is_transit_named)
+      into.postings[i].account =
+          add_account(details["payment"]["counterparty"], posting.at(3), scale);
+    if (is_transit_named || (details.has("remote") && details["remote"].at(i).flag()))
+      book::name_remote_account(into, i, entry(into.postings[i].account).id.value.text());
+    else if (available.at(i).is_nil())
       hide_balance(into.postings[i].account);
     else
       into.available[i] = available.at(i).amount(scale);
@@ -138,7 +140,6 @@ PaymentInfo AccountDirectory::read_payment_details(const ReplyPart& reply) {
   payment.time_ms = form["time_ms"].time_ms();
   payment.record_held = form.has("postings");
   if (!payment.record_held) return payment;
-  read_postings(form["postings"], reply["available"], payment);
   payment.kind =
       form["kind"].named(payment_kind_name, PaymentKind::payment, PaymentKind::hold_move);
   if (!form["related"].text().empty()) payment.related = form["related"].id<PaymentId>();
@@ -149,6 +150,8 @@ PaymentInfo AccountDirectory::read_payment_details(const ReplyPart& reply) {
   if (form.has("counterparty"))
     payment.counterparty = {form["counterparty"].id<AccountId>(),
                             form["counterparty_group"].count()};
+  read_postings(reply, payment);
+  book::correct_kind_of_half(payment);
   payment.linked = reply["linked"].flag();
   const int64_t ttl_ms = reply["ttl_ms"].integer(-1);
   payment.ttl = ttl_ms < 0 ? kHoldForever : std::chrono::milliseconds(ttl_ms);

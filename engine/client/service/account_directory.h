@@ -25,9 +25,6 @@ class AccountDirectory {
   const Entry& entry(Account account) const;
   // Returns whether the account stands for the accounts of the other groups.
   bool is_transit(Account account) const;
-  // Returns the counterparty of a payment across groups for its transit account, and any other
-  // account as it is.
-  Account party_of(const PaymentInfo& payment, Account account);
   // Returns the handle of this spelling of an ID, whether or not such an account exists.
   Account handle_of(const AccountId& id);
   void hide_balance(Account account);
@@ -41,7 +38,7 @@ class AccountDirectory {
  private:
   Account add_account(const ReplyPart& id, const ReplyPart& ledger, uint32_t scale);
   void read_terms(const ReplyPart& reply, PaymentInfo& into);
-  void read_postings(const ReplyPart& postings, const ReplyPart& available, PaymentInfo& into);
+  void read_postings(const ReplyPart& details, PaymentInfo& into);
 
   std::deque<LedgerInfo> ledgers_;
   std::deque<Entry> entries_;

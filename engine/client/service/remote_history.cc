@@ -141,14 +141,15 @@ Result<service::PaymentReport> RemoteService::report_payment(const api::PaymentS
     reply.expect(report.found.payment.id == id);
     return report;
   };
-  // The payee's group has a payment across groups too, with its transit account as the payer.
-  // A group to which the payer has moved has only the ID.
+  // The payee's group has a payment across groups too, but has not booked its first debit. A group
+  // to which the payer has moved has only the ID.
   const auto is_arrival = [this](const service::PaymentReport& report) {
-    return !report.found.payment.record_held ||
-           std::ranges::any_of(
-               book::postings_of(report.found.payment), [this](const Posting& posting) {
-                 return posting.side == Side::debit && directory_.is_transit(posting.account);
-               });
+    const PaymentInfo& payment = report.found.payment;
+    const auto postings = book::postings_of(payment);
+    const auto debit = std::ranges::find(postings, Side::debit, &Posting::side);
+    if (debit == postings.end()) return !payment.record_held;
+    return book::is_booked_elsewhere(payment, debit - postings.begin()) ||
+           directory_.is_transit(debit->account);
   };
   return ask_owning_group(request, Code::payment_missing, read, is_arrival);
 }

@@ -65,8 +65,8 @@ class RemotePaidHistory final : public service::PaidHistory {
     const bool is_replayed = answer.executed || answer.refusal == Code::outcome_unknown;
     if (!is_replayed || !answer.is_in_window || answer.content == 0 || debit == postings.end())
       return false;
-    const Account payer = book_.directory().party_of(paid, debit->account);
-    return book::slot_in_content(answer.content) == slot_of(book_.directory().entry(payer).id);
+    return book::slot_in_content(answer.content) ==
+           slot_of(book_.directory().entry(debit->account).id);
   }
 
   Found read_found(const ReplyPart& reply) {

@@ -15,6 +15,16 @@ auto read_receipts(const Result<RespValue>& reply, Read read) {
   return receipts;
 }
 
+std::optional<Account> find_payee_with_rest(const service::PaymentReport& report) {
+  const auto postings = book::postings_of(report.found.payment);
+  for (size_t i = 0; report.refunded && i < postings.size(); ++i) {
+    const Account account = postings[i].account;
+    const bool is_first = std::ranges::count(postings.first(i), account, &Posting::account) == 0;
+    if (is_first && book::net_of(postings, account.index) > (*report.refunded)[i]) return account;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 // Gives a request the handles by which it is compared with a record. It asks the gateway nothing.
@@ -46,16 +56,27 @@ Result<Account> RemoteService::find_routing_account(const service::NamedRequest&
     for (const Posting& posting : book::postings_of(found->payment))
       if (!is_refund || (side == Side::debit ? posting.side == side
                                              : service::is_payee_of(found->payment, posting)))
-        return directory_.party_of(found->payment, posting.account);
+        return posting.account;
     return base::error_of(Code::overrun, "the record of the payment to refund");
   };
   const auto find_holder = [&]() -> Result<Account> {
     const auto held = hold(request.has_own_id() ? request.terms.related : request.id());
     return held ? Result(held->account) : held.error();
   };
-  auto account = is_refund ? find_party(find_payment({request.terms.related, request.original_at}),
-                                        Side::credit)
-                           : find_holder();
+  // The rest of a sale is refunded in the group of the first payee that has anything left.
+  const auto find_payee = [&]() -> Result<Account> {
+    const auto report = report_payment({request.terms.related, request.original_at});
+    if (!report) return report.error();
+    auto first = find_party(report->found, Side::credit);
+    if (!first || request.amount || report->found.payment.posting_count == 2) return first;
+    const std::optional<Account> owing = find_payee_with_rest(*report);
+    if (report->refunded && owing == *first) return first;
+    const auto earlier = find_payment({request.id()});
+    if (earlier && earlier->payment.refusal == Code::outcome_unknown) return Code::outcome_unknown;
+    if (earlier && earlier->payment.record_held) return find_party(earlier, Side::debit);
+    return owing.value_or(*first);
+  };
+  auto account = is_refund ? find_payee() : find_holder();
   if (!account && request.has_own_id()) {
     const auto first = find_in_window(request.id());
     if (api::Lookup(first).is_unknown()) return first.error();

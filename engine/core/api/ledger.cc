@@ -262,6 +262,11 @@ Result<book::Refunded> Book::refunded(const PaymentInfo& payment) const {
   const auto own = book::read_sums(table, book::HoldKey::of_refunds(payment));
   auto sums = own ? book::read_moved_refunds(core->store, core->tables, payment) : own.error();
   if (sums) *sums = book::add_sums(*sums, own->sums);
+  // Release 0.3 has recorded only these two postings of any credit from another group.
+  if (sums && payment.posting_count == 2 && book::is_booked_elsewhere(payment, 0))
+    (*sums)[0] = (*sums)[1];
+  if (auto here = book::check_sums_are_here(core->store, core->tables, payment); !here)
+    sums = here.error();
   if (payment.position.value < table.refund_floor()) sums = book::refunds_forgotten();
   return api::read_in(*core, std::move(sums));
 }

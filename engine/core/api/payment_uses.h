@@ -67,6 +67,11 @@ inline Error refund_of_another(Position original) {
                             std::to_string(original.value));
 }
 
+// Returns whether Book::refunded() has failed only because this book does not have the sums.
+inline bool lacks_sums(const Error& error) {
+  return error.code == Code::payment_too_old || error.code == Code::slot_moved;
+}
+
 // A refund's content has the ID of its original, but not the position. So this checks that the
 // replayed `refund` concerned the chosen payment. If its record does not tell, the payment must at
 // least be older, and have been refunded.
@@ -76,7 +81,7 @@ inline Result<void> expect_refund_of(const Book& book, const PaymentInfo& origin
   if (refund.original_lsn != 0 || refund.position < original.position)
     return refund_of_another(original.position);
   const auto sums = book.refunded(original);
-  if (!sums && sums.error().code != Code::payment_too_old) return sums.error();
+  if (!sums && !lacks_sums(sums.error())) return sums.error();
   if (!sums || std::ranges::any_of(*sums, [](Amount sum) { return sum != 0; })) return {};
   return refund_of_another(original.position);
 }

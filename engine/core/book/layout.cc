@@ -1,5 +1,7 @@
 #include "book/layout.h"
 
+#include "base/assert.h"
+
 namespace casbook::book {
 
 using arena::CellTable;
@@ -16,6 +18,14 @@ Tables::Tables(const commit::Store& store) : mapping_(&store.mapping()) {
   holds_ = mapping.first_cells(CellTable::holds).first_unit;
   id_bucket_ = commit::kIdBuckets[mapping.geometry().id_buckets];
   bucket_units_ = commit::units_of(id_bucket_.words);
+}
+
+bool Tables::is_transit(uint32_t index) const {
+  CASBOOK_ASSERT(index < account_count());
+  std::byte* const cells = mapping_->region<std::byte>(arena::Region::cells);
+  auto& cell = *reinterpret_cast<commit::Cell*>(cells + account(index) * commit::kUnitBytes);
+  // Relaxed: the flag is set when the account is opened, and never changes.
+  return (cell.word(kTraits).lo.load_relaxed() & kTransit) != 0;
 }
 
 }  // namespace casbook::book

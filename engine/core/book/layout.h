@@ -113,6 +113,8 @@ class Tables {
   uint64_t account_of(Unit unit) const {
     return unit - accounts_ < account_count() ? unit - accounts_ : UINT64_MAX;
   }
+  // Precondition: a record or the directory has named the account.
+  bool is_transit(uint32_t index) const;
 
  private:
   const arena::Mapping* mapping_;

@@ -29,10 +29,11 @@ inline bool has_own_id(const PaymentInfo& payment) {
   return has_own_id(payment.kind, payment.related);
 }
 
-// A refund across groups captures the hold that was placed under its own ID.
+// A payment across groups ends a hold in the group where it began, whatever its kind, and none in
+// the other group.
 inline bool concerns_hold(const PaymentInfo& payment) {
-  if (payment.kind == PaymentKind::refund) return payment.hold.held_change != 0;
-  return payment.kind != PaymentKind::payment;
+  if (payment.counterparty.group != 0) return payment.hold.account.index != Account{}.index;
+  return payment.kind != PaymentKind::payment && payment.kind != PaymentKind::refund;
 }
 
 // Precondition: concerns_hold().
@@ -76,9 +77,24 @@ inline std::optional<Amount> moved_by(const PaymentInfo& payment) {
 
 inline const PaymentTerms kPlainTerms{};
 
-// Returns whether the account is the transit account that stands for one in another group.
-inline bool stands_for_counterparty(const PaymentInfo& payment, std::string_view account) {
-  return payment.counterparty.group != 0 && account.starts_with(kTransitPrefix);
+// Release 0.3 recorded a payment across groups as the capture of the hold that has its ID.
+inline void correct_kind_of_half(PaymentInfo& payment) {
+  const bool is_own_capture = payment.kind == PaymentKind::capture && payment.related == payment.id;
+  if (payment.counterparty.group == 0 || !is_own_capture) return;
+  payment.kind = PaymentKind::payment;
+  payment.related = {};
+}
+
+inline bool is_booked_elsewhere(const PaymentInfo& payment, size_t posting) {
+  return payment.remote_accounts[posting][0] != 0;
+}
+inline void name_remote_account(PaymentInfo& payment, size_t posting, std::string_view account) {
+  account.copy(payment.remote_accounts[posting].data(), kAccountIdBytesMax);
+}
+// Returns the account that the caller has named in a posting. `booked` is the ID of its handle.
+inline std::string name_party(const PaymentInfo& payment, size_t posting, std::string booked) {
+  if (is_booked_elsewhere(payment, posting)) return payment.remote_accounts[posting].data();
+  return booked;
 }
 
 }  // namespace casbook::book

@@ -79,7 +79,6 @@ Result<PaymentInfo> DrySource::find_original(const Refund& refund) {
 }
 
 Result<book::Refunded> DrySource::find_refunded(const PaymentInfo& original) {
-  if (book_.local()) return book_.local()->refunded(original);
   const auto report = book_.report_payment({original.id, original.position});
   if (!report) return report.error();
   return report->refunded ? Result(*report->refunded) : book::refunds_forgotten();

@@ -28,7 +28,7 @@ class DrySource {
   // Returns them oldest first.
   virtual Result<std::deque<PaymentId>> list_due_holds(uint32_t account);
   virtual Result<PaymentInfo> find_original(const Refund& refund);
-  Result<book::Refunded> find_refunded(const PaymentInfo& original);
+  virtual Result<book::Refunded> find_refunded(const PaymentInfo& original);
 
   // Returns the answer that the book has under the ID. If that is for the same payment, its content
   // is book::content_of() of the request. `hold` is the hold with that ID, or no cell.

@@ -3,6 +3,7 @@
 #include "book/accounts/accounts.h"
 #include "book/ids/long_ids.h"
 #include "book/pay/pay.h"
+#include "book/pay/refunded_sums.h"
 #include "files/forecast/dry_source.h"
 
 namespace casbook::files {
@@ -90,8 +91,17 @@ class LocalDrySource final : public DrySource {
     return admitted ? Result<void>() : admitted.error();
   }
 
+  // A refund within this group does not depend on the sums that other groups count.
+  Result<book::Refunded> find_refunded(const PaymentInfo& original) override {
+    const auto own = book::read_sums(hold_table_, book::HoldKey::of_refunds(original));
+    const auto moved =
+        own ? book::read_moved_refunds(core_->store, core_->tables, original) : own.error();
+    if (original.position.value < hold_table_.refund_floor()) return book::refunds_forgotten();
+    return moved ? book::add_sums(own->sums, *moved) : moved;
+  }
+
   Result<void> admit_account(uint32_t index) override {
-    const auto admitted = slots_.admit_account(index);
+    const auto admitted = slots_.admit_money(index);
     return admitted ? Result<void>() : admitted.error();
   }
 

@@ -35,19 +35,12 @@ Account hash_account(const AccountId& id) {
   return {static_cast<uint32_t>(std::hash<std::string>()(strip_account_form(id))), 0};
 }
 
-// A row has the maximum of a balancing payment, and not what it moved. The payer's group records a
-// payment across groups as the capture of a hold with the same ID.
+// A row has the maximum of a balancing payment, and not what it moved.
 std::string describe_movement(PaymentInfo paid, service::Names& names) {
-  if (paid.counterparty.group != 0 && paid.kind == PaymentKind::capture &&
-      paid.related == paid.id) {
-    paid.kind = PaymentKind::payment;
-    paid.related = {};
-  }
-  for (Posting& posting : std::span(paid.postings).first(paid.posting_count)) {
-    const auto parsed = AccountId::parse(names.of(posting.account).id);
-    const AccountId booked = parsed ? *parsed : AccountId{};
-    const bool is_remote = book::stands_for_counterparty(paid, booked.value.text());
-    posting.account = hash_account(is_remote ? paid.counterparty.account : booked);
+  for (uint32_t i = 0; i < paid.posting_count; ++i) {
+    Posting& posting = paid.postings[i];
+    const auto parsed = AccountId::parse(names.party(paid, i));
+    posting.account = hash_account(parsed ? *parsed : AccountId{});
     if (paid.balanced != BalancedSide::none) posting.amount = paid.asked;
   }
   return describe_movement(paid.id, paid.kind, paid.related, book::postings_of(paid));

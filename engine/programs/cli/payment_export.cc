@@ -67,14 +67,14 @@ bool PaymentExport::add(const PaymentInfo& payment) {
       postings[0].account.index != postings[1].account.index;
   for (const Posting& posting : is_transfer ? postings.first(1) : postings) {
     Json row = describe(payment);
-    row[column_of(posting)] = names_.of(posting.account).id;
+    row[column_of(posting)] = names_.party(payment, &posting - postings.data());
     row["amount"] = names_.amount(posting.account, posting.amount);
     row["ledger"] = names_.of(posting.account).ledger;
     if (payment.asked != 0)
       row["asked_amount"] = payment.balanced == BalancedSide::none
                                 ? names_.amount(posting.account, payment.asked)
                                 : format_maximum(payment.asked, names_.of(posting.account).scale);
-    if (is_transfer) row[column_of(postings[1])] = names_.of(postings[1].account).id;
+    if (is_transfer) row[column_of(postings[1])] = names_.party(payment, 1);
     if (!is_transfer && postings.size() > 1) row["postings"] = postings.size();
     if (!table_.add(row)) return false;
   }

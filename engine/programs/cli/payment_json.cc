@@ -9,12 +9,6 @@ namespace casbook::cli {
 
 namespace {
 
-// Names the account in another group in place of the transit account that stands for it.
-std::string name_party(const PaymentInfo& payment, const Posting& posting, service::Names& names) {
-  const std::string id = names.of(posting.account).id;
-  return book::stands_for_counterparty(payment, id) ? payment.counterparty.account.value.text() : id;
-}
-
 Json user_data_json(const std::array<uint64_t, 2>& user_data) {
   return Json::array({std::to_string(user_data[0]), std::to_string(user_data[1])});
 }
@@ -49,9 +43,9 @@ void add_terms(const PaymentInfo& payment, service::Names& names, Json& object) 
 
 Json others_json(const PaymentInfo& payment, Account account, service::Names& names) {
   Json others = Json::array();
-  for (const Posting& other : postings_of(payment)) {
-    if (other.account.index == account.index) continue;
-    const std::string name = name_party(payment, other, names);
+  for (uint32_t i = 0; i < payment.posting_count; ++i) {
+    if (payment.postings[i].account.index == account.index) continue;
+    const std::string name = names.party(payment, i);
     if (std::ranges::count(others, Json(name)) == 0) others.push_back(name);
   }
   return others;
@@ -71,7 +65,16 @@ Json payment_json(const PaymentInfo& payment, service::Names& names) {
   const std::span postings(payment.postings.data(), payment.posting_count);
   const Amount* available = payment.executed ? payment.available.data() : nullptr;
   object["postings"] = postings_json(postings, available, names);
+  name_remote_parties(payment, object["postings"]);
   return object;
+}
+
+void name_remote_parties(const PaymentInfo& payment, Json& postings) {
+  for (uint32_t i = 0; i < payment.posting_count; ++i) {
+    if (!book::is_booked_elsewhere(payment, i)) continue;
+    postings[i]["account"] = payment.remote_accounts[i].data();
+    postings[i].erase("available");
+  }
 }
 
 Json postings_json(std::span<const Posting> postings, const Amount* available, service::Names& names) {
@@ -96,12 +99,12 @@ std::string postings_text(const PaymentInfo& payment, service::Names& names) {
   };
   const bool is_transfer = payment.posting_count == 2 && postings[0].side == Side::debit;
   if (is_transfer)
-    return name_party(payment, postings[0], names) + " -> " + name_party(payment, postings[1], names) + " " +
+    return names.party(payment, 0) + " -> " + names.party(payment, 1) + " " +
            amount_text(postings[0]);
   for (uint32_t i = 0; i < payment.posting_count; ++i) {
     text += text.empty() ? "" : ", ";
     text += side_name(postings[i].side);
-    text += " " + name_party(payment, postings[i], names) + " " + amount_text(postings[i]);
+    text += " " + names.party(payment, i) + " " + amount_text(postings[i]);
   }
   return text;
 }

@@ -24,6 +24,8 @@ Json others_json(const PaymentInfo& payment, Account account, service::Names& na
 Json payment_json(const PaymentInfo& payment, service::Names& names);
 // `available` may be null.
 Json postings_json(std::span<const Posting> postings, const Amount* available, service::Names& names);
+// Corrects that list for the postings that another group has booked, whose balances are not known.
+void name_remote_parties(const PaymentInfo& payment, Json& postings);
 // "alice -> bob 12.50 CZK"; of more than two postings each with its side.
 std::string postings_text(const PaymentInfo& payment, service::Names& names);
 

@@ -92,10 +92,12 @@ void RowMaker::add_payment(const PaymentInfo& payment, uint32_t item) {
   Json postings = Json::array();
   for (const Posting& posting : book::postings_of(payment)) {
     const AccountInfo account = describe(posting.account.index);
-    postings += Json{{"line", postings.size()},
-                     {"account", cell_of(account.id.value)},
+    const size_t line = postings.size();
+    postings += Json{{"line", line},
+                     {"account", as_utf8(book::name_party(payment, line, account.id.value.text()))},
                      {"ledger", account.ledger},
                      {"amount", cell_of(book::signed_amount(posting), account)}};
+    if (book::is_booked_elsewhere(payment, line)) postings.back()["remote"] = true;
   }
   add(RowKind::payment,
       {{"position", cell_of(payment.position)},

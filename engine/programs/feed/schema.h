@@ -56,7 +56,13 @@ constexpr std::array kMigrations{
   CREATE OR REPLACE VIEW @.statements AS
     SELECT account, booked_at, id, kind, amount, ledger, reference, position, item, line, made_by,
       counterparty
-    FROM @.postings JOIN @.payments USING (position, item))"};
+    FROM @.postings JOIN @.payments USING (position, item))",
+    R"(
+  ALTER TABLE @.postings ADD COLUMN remote boolean NOT NULL DEFAULT false;
+  CREATE OR REPLACE VIEW @.statements AS
+    SELECT account, booked_at, id, kind, amount, ledger, reference, position, item, line, made_by,
+      counterparty
+    FROM @.postings JOIN @.payments USING (position, item) WHERE NOT remote)"};
 
 // One statement per RowKind, with an array of rows as $1. Payments have no ON CONFLICT, because a
 // duplicate is a defect. Other rows may be older than a snapshot, and then change nothing.
@@ -91,10 +97,11 @@ constexpr std::array kRowStatements{// The snapshot that follows has each hold t
       position bigint, item int, id text, canonical_id text, kind text, related text,
       booked_at timestamptz, code bigint, user_data text, reference text, made_by text,
       counterparty text))
-  INSERT INTO @.postings (position, item, line, account, ledger, amount)
-  SELECT position, item, line, account, ledger, amount
+  INSERT INTO @.postings (position, item, line, account, ledger, amount, remote)
+  SELECT position, item, line, account, ledger, amount, remote IS TRUE
   FROM json_to_recordset($1) AS payment (position bigint, item int, postings json),
-    json_to_recordset(postings) AS posting (line int, account text, ledger text, amount numeric))",
+    json_to_recordset(postings) AS posting (
+      line int, account text, ledger text, amount numeric, remote boolean))",
                                     R"(
   INSERT INTO @.holds AS kept (
     position, id, canonical_id, account, amount, code, placed_at, state, captured, ended_position,

@@ -3,6 +3,7 @@
 
 #include "groups/command_context.h"
 #include "protocol/admission.h"
+#include "protocol/half_comparison.h"
 #include "shared/output.h"
 
 namespace casbook::groups {
@@ -22,10 +23,17 @@ Result<cli::ExitCode> audit_groups(CommandContext& context) {
   for (const auto& [group, book] : audit->books)
     if (std::string why = sharding::describe_exclusion(group, audit->books); !why.empty())
       audit->problems.push_back(std::move(why));
+  constexpr uint64_t kNewestRecords = 200'000;
+  const auto compared =
+      sharding::compare_halves(context.link, context.layout.cluster, *audit,
+                               context.compares_all ? UINT64_MAX : kNewestRecords, context.timeout);
+  if (!compared) return compared.error();
+  std::ranges::copy(compared->problems, std::back_inserter(audit->problems));
   cli::Json report{{"ok", audit->problems.empty()},
                    {"groups", context.layout.groups.size()},
                    {"accounts", audit->accounts},
                    {"crossings_open", audit->crossings_open},
+                   {"crossings_compared", compared->payments},
                    {"problems", audit->problems}};
   cli::Json lines = cli::Json::array();
   for (const auto& [ledger, sum] : audit->ledgers) {

@@ -27,6 +27,7 @@ struct CommandContext {
   bool only_checks = false, accepts_differences = false;  // of admit and reconcile
   gateway::PeerAccess access{};                           // for further links
   std::string assumed{};                                  // of end: paid, refused, or empty
+  bool compares_all = false;                              // of audit
 };
 
 // Returns GroupHosts::hosts for these gateways. Errors: bad_argument.

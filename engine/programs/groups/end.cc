@@ -45,7 +45,8 @@ Result<book::Decision> find_decision_in_history(CommandContext& context,
     const auto is_its_credit = [&](const sharding::Half& half) {
       return half.is_credit && (half.peer == 0 || half.credit.attempt >= stuck.open.attempt);
     };
-    if (std::ranges::any_of(found->halves, is_its_credit)) return book::Decision{};
+    const auto credit = std::ranges::find_if(found->halves, is_its_credit);
+    if (credit != found->halves.end()) return book::Decision{{}, group, credit->credit.attempt};
     if (!found->is_complete) incomplete = group;
   }
   if (incomplete && context.assumed.empty())

@@ -43,6 +43,7 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
   const auto timeouts = take_key(keys, "timeout"), files = take_key(keys, "config");
   const bool only_checks = !take_key(keys, "check").empty();
   const bool accepts_differences = !take_key(keys, "accept-differences").empty();
+  const bool compares_all = !take_key(keys, "all").empty();
   const auto assumed = take_key(keys, "assume");
   const bool is_brief = command == "admit" || command == "remove" || command == "cancel";
   const char* const usual_timeout = is_brief ? "30s" : "10m";
@@ -78,7 +79,8 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
                          operands,    *groups,
                          *timeout,    as_json,
                          only_checks, accepts_differences,
-                         *access,     assumed.empty() ? "" : assumed[0]};
+                         *access,     assumed.empty() ? "" : assumed[0],
+                         compares_all};
   return kCommands.at(command)(context);
 }
 

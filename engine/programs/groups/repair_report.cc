@@ -6,7 +6,7 @@ namespace {
 
 using Kind = sharding::Repair::Kind;
 
-// The other group has recorded only its own posting.
+// Under release 0.3, the other group has recorded only its own posting.
 const char* explain_unbooked(const book::Credit& credit) {
   if (credit.refunded) return "it is a refund";
   if (credit.payer_debit < credit.amount) return "it had several payers";

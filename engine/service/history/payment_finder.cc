@@ -77,7 +77,7 @@ Result<PaymentReport> PaymentFinder::report(api::PaymentSelector selector) {
   if (!payment.record_held || !payment.executed || payment.kind > PaymentKind::capture)
     return report;
   const auto refunded = book_.refunded(payment);
-  if (!refunded && refunded.error().code != Code::payment_too_old) return refunded.error();
+  if (!refunded && !api::lacks_sums(refunded.error())) return refunded.error();
   report.refunded = refunded ? std::optional(*refunded) : std::nullopt;
   return report;
 }

@@ -9,7 +9,7 @@ namespace casbook::service {
 struct PaymentReport {
   api::FoundPayment found;
   std::vector<std::optional<std::string>> lease_names{};  // of found.guards, where known
-  // For each posting. It is absent if the book has discarded these sums.
+  // For each posting. It is absent if the book has discarded these sums, or has only some.
   std::optional<std::array<Amount, kPaymentPostingsMax>> refunded{std::in_place};
 };
 

@@ -2,7 +2,7 @@
 // who makes them when, and why it happens once.
 //
 //   payer's group   begin    holds the money; the ID answers outcome_unknown. See order_payer.h
-//   payee's group   decide   a credit from the transit account, or a refusal
+//   payee's group   decide   books its postings against the transit account, or refuses
 //   payer's group   finish   books the payment against the transit account, or releases the money
 //
 // An attempt is a crossing with the one group that it is sent to. It is known by the position at
@@ -16,39 +16,24 @@
 
 #include "book/accounts/accounts.h"
 #include "book/accounts/slot_check.h"
+#include "book/ids/long_ids.h"
+#include "book/pay/refunded_sums.h"
 #include "book/pay/running_balances.h"
 #include "crossing/order_cells.h"
+#include "crossing/transit.h"
 
 namespace casbook::book {
 
 enum DecisionWord : uint32_t { kDecided = 1, kDecidedAmount, kDecidedLedger };
 
-// What the payee's group is asked.
-struct Credit {
-  uint64_t attempt = 0;
-  ExternalId id, payee;
-  std::string ledger;
-  uint32_t scale = 0;
-  Amount amount = 0;
-  uint32_t code = 0;
-  std::array<uint64_t, 2> user_data{};
-  std::string reference;
-  std::string user{};
-  // Release 0.2 sends none of these four. CrossingNote explains the numbers.
-  std::optional<ExternalId> payer{};
-  uint64_t content = 0;
-  Amount payer_debit = 0;
-  std::optional<ExternalId> refunded{};  // the payment that this one refunds
-  std::optional<ExternalId> hold{};      // that has the order, unless that is `id`; it is not sent
-};
-
-// Returns the credit as a payment between two accounts of this book.
-Payment payment_of(const Credit& credit, Account from, Account to);
+constexpr LaterFeature kWholeCrossings{"whole payments across groups", 10};
 
 struct Decision {
   // Code{}: credited. slot_moved: this attempt is void; ask `group`. Else a recorded refusal.
   Code code{};
   uint32_t group = 0;
+  // After a restore, `group` may have credited the payment in a later attempt than the open one.
+  uint64_t later_attempt = 0;
 };
 
 // How an attempt is decided if it has no decision yet.
@@ -68,7 +53,8 @@ class Crossings {
         ids_(store_, tables),
         holds_(writer, tables, ids_.age()),
         balances_(writer, tables),
-        slots_(store_, tables) {}
+        slots_(store_, tables),
+        transits_(writer, tables) {}
 
   struct OpenCredit {
     Credit credit;
@@ -90,18 +76,38 @@ class Crossings {
   // Returns the same for each call with one attempt. Errors, after which it is undecided:
   // slot_moving, book_full; payment_too_old: the source has finished it; for Ruling::credit also
   // account_missing.
-  Result<Decision> decide(const PeerIdentity& identity, Credit credit,
+  Result<Decision> decide(const PeerIdentity& identity, const Credit& credit,
                           Ruling ruling = Ruling::by_limits);
+  bool has_decided(uint32_t source, uint64_t attempt) const;
   // Lets the decisions below that attempt be forgotten.
   Result<void> settle(const PeerIdentity& source, uint64_t below);
 
  private:
-  Result<void> begin_attempt(const PeerIdentity& identity);
-  // Returns `note` if the book may record it, and otherwise null.
-  Result<const CrossingNote*> admit_note(const CrossingNote& note);
-  // Adds `change` at any version of the account. Errors: amount_overflow.
-  Result<void> add_available(uint32_t account, WideAmount change);
+  enum class NoteForm { none, half, whole };  // that of release 0.2, of 0.3, or of today
 
+  Result<void> begin_attempt(const PeerIdentity& identity);
+  // Returns the latest form that all hosts of this group can read.
+  Result<NoteForm> admit_note();
+  // Returns the payment with the transit account in place of the other group's accounts.
+  // Errors: account_missing; ledger_missing for a ledger in which only the other group books.
+  Result<Payment> resolve(const Credit& credit, std::span<const CreditLine> lines, bool is_target);
+  Result<Account> resolve_account(const CreditLine& line, bool is_own);
+  // The note points into `lines`.
+  static CrossingNote make_note(const Credit& credit, std::span<const CreditLine> lines,
+                                uint32_t peer, bool is_target);
+  // These two add at any version of an account, whatever its limits. Errors: amount_overflow.
+  Result<void> add_funds(uint32_t account, WideAmount net, Amount held_change);
+  Result<void> add_postings(const Payment& payment, const HoldEffect& hold = {},
+                            std::span<const HoldCell> legs = {});
+  // Returns one group's cells of refunded sums, after its shares are added with that sign.
+  Result<std::vector<SumsCell>> count_shares(const Payment& refund,
+                                             std::span<const RefundShare> shares, bool is_target,
+                                             Amount sign) const;
+  Result<void> add_sums_cells(const Result<std::vector<SumsCell>>& cells);
+
+  std::vector<uint64_t> pack_details(const HoldCell& hold, const CrossingOrder& order) const;
+  Result<std::optional<CrossingNote>> make_note(const HoldCell& hold, const CrossingOrder& order,
+                                                const Decision& decision);
   Result<bool> try_finish(const HoldCell& hold, const Decision& decision);
   Result<bool> try_answer(const PaymentId& id, const IdAnswer& answer);
   Result<std::vector<HoldCell>> find_legs(const HoldCell& hold, const CrossingOrder& order) const;
@@ -111,9 +117,19 @@ class Crossings {
   Result<void> add_refusal(const HoldCell& hold, const CrossingOrder& order, Code code,
                            const CrossingNote* note);
   Result<void> add_release(const HoldCell& hold, std::string_view user);
-  Result<void> take_back_sums(const CrossingOrder& order);
 
-  Result<Decision> judge_credit(const Credit& credit, Ruling ruling, const CrossingNote* note);
+  static Error name_lost_payment(Error error, const Credit& credit);
+  Result<bool> try_restore_debit(uint32_t target, const Credit& credit);
+  Result<bool> try_restore_hold(const PaymentId& id, Account account, const CapturedHold& lost,
+                                const HoldCell& home);
+  HoldEffect add_restored_capture(const HoldCell& hold, const Payment& capture, Amount amount,
+                                  bool keeps_hold);
+
+  Result<Decision> judge_credit(uint32_t source, const Credit& credit, Ruling ruling,
+                                NoteForm form);
+  Result<Decision> judge_slots(const Credit& credit, std::span<const CreditLine> lines) const;
+  Code judge_shares(std::span<const RefundShare> shares, std::span<const SumsCell> after);
+  Result<Decision> judge_balances(const Payment& payment);
   Result<void> add_decision(uint32_t source, const Credit& credit, const Decision& decision,
                             const HoldCell& home);
 
@@ -125,6 +141,8 @@ class Crossings {
   Holds holds_;
   RunningBalances balances_;
   SlotCheck slots_;
+  TransitAccounts transits_;
+  NoteForm note_form_ = NoteForm::none;
   commit::WriteSet set_;
 };
 

@@ -8,43 +8,6 @@
 
 namespace casbook::sharding {
 
-bool is_refundable_by(const PaymentInfo& payment, Account account) {
-  return book::check_refundable(payment) &&
-         book::net_of(book::postings_of(payment), account.index) > 0;
-}
-
-Result<RecordedPayment> describe_recorded(const api::Core& core, const PaymentInfo& payment,
-                                          const std::optional<book::CrossingNote>& note) {
-  const book::HoldTable table(core.store, core.tables);
-  const auto sums = book::read_sums(table, book::HoldKey::of_refunds(payment));
-  if (!sums) return sums.error();
-  if (payment.position.value < table.refund_floor()) return book::refunds_forgotten();
-  RecordedPayment recorded{book::SlotTable(core.store).head().group,
-                           payment.id.value,
-                           payment.position.value,
-                           payment.time_ms,
-                           {},
-                           sums->sums};
-  for (const Posting& posting : book::postings_of(payment)) {
-    const auto account = core.accounts.info(posting.account);
-    if (!account) return account.error();
-    RecordedPayment::Line line{account->id.value, account->ledger, posting.side, posting.amount};
-    if (account->id.value.text().starts_with(book::kTransitPrefix)) {
-      if (!note)
-        return base::bad_argument(
-            "the record of this payment across groups does not name its payer, as under release "
-            "0.2. Return the money with an ordinary payment");
-      line.account = note->counterparty.account.value;
-      line.is_remote = true;
-      if (line.side == Side::debit) line.amount = std::min(line.amount, note->payer_debit);
-      recorded.is_part =
-          line.side == Side::credit ? posting.amount != 0 : note->payer_debit != posting.amount;
-    }
-    recorded.lines.push_back(std::move(line));
-  }
-  return recorded;
-}
-
 uint64_t Order::content() const {
   uint64_t names[kPaymentPostingsMax] = {};
   for (uint32_t i = 0; i < payment.posting_count(); ++i) names[i] = book::name_of(accounts[i]);

@@ -10,7 +10,7 @@ namespace casbook::book {
 namespace {
 
 constexpr uint32_t kPartWords = 8;
-constexpr uint32_t kOrderWordsMax = 16 * kPartWords;
+constexpr uint32_t kOrderWordsMax = 27 * kPartWords;
 enum OrderWord : uint32_t { kOrderInfo = 0, kOrderPayee = 1, kOrderUserData = 6, kOrderText = 8 };
 
 using OrderWords = std::array<uint64_t, kOrderWordsMax>;
@@ -18,7 +18,8 @@ using OrderWords = std::array<uint64_t, kOrderWordsMax>;
 constexpr uint32_t count_words(size_t bytes) { return static_cast<uint32_t>((bytes + 7) / 8); }
 constexpr uint32_t kIdWordsMax = 1 + count_words(kPaymentIdBytesMax);
 static_assert(kOrderText + count_words(kReferenceBytesMax + kUserNameBytesMax) + 2 +
-                  3 * kIdWordsMax + 5 * kPaymentPostingsMax <=
+                  3 * kIdWordsMax + 1 +
+                  (8 + count_words(kAccountIdBytesMax)) * kPaymentPostingsMax <=
               kOrderWordsMax);
 
 HoldKey key_of_order(const PaymentId& id, uint32_t part) {
@@ -72,19 +73,42 @@ void put_extension(OrderCursor& cursor, const CrossingOrder& order) {
                   uint64_t{payment.code()} << 32;
   cursor.next() = order.content;
   cursor.put_id(payment.id().value);
-  cursor.put_id(order.related.value, order.original_lsn);
+  cursor.put_id(order.related.value, order.details.original_lsn);
   for (const Posting& posting : postings_of(payment)) {
     cursor.next() = uint64_t{posting.account.index} << 32 | posting.account.ledger << 1 |
                     static_cast<uint64_t>(posting.side);
     cursor.next() = static_cast<uint64_t>(posting.amount);
   }
   if (order.kind != PaymentKind::refund) return;
-  for (const SumsEntry& entry : std::span(order.sums).first(payment.posting_count()))
-    for (const uint64_t word : {entry.key.words[0], entry.key.words[1], uint64_t{entry.index}})
+  for (const RefundShare& share : order.details.shares)
+    for (const uint64_t word : {share.key.words[0], share.key.words[1], share.pack_place()})
       cursor.next() = word;
+  cursor.next() = order.details.original_attempt;
+  for (const RefundShare& share : order.details.shares)
+    if (share.is_of_target) cursor.next() = static_cast<uint64_t>(share.limit);
+  for (const auto& [posting, account] : order.further_remote) {
+    cursor.next() = posting;
+    cursor.put_id(account);
+  }
 }
 
-CrossingOrder take_extension(OrderCursor& cursor) {
+void take_refund(OrderCursor& cursor, uint32_t end, CrossingOrder& order) {
+  order.details.shares.resize(order.payment.posting_count());
+  for (RefundShare& share : order.details.shares) {
+    share.key = {{cursor.next(), cursor.next()}, 0};
+    share.unpack_place(cursor.next());
+  }
+  if (cursor.at() >= end) return;
+  order.details.original_attempt = cursor.next();
+  for (RefundShare& share : order.details.shares)
+    if (share.is_of_target) share.limit = static_cast<Amount>(cursor.next());
+  while (cursor.at() < end) {
+    const auto posting = static_cast<uint32_t>(cursor.next());
+    order.further_remote.emplace_back(posting, cursor.take_id().value);
+  }
+}
+
+CrossingOrder take_extension(OrderCursor& cursor, uint32_t end) {
   const uint64_t head = cursor.next();
   const uint64_t content = cursor.next();
   const PaymentId id = cursor.take_id();
@@ -95,7 +119,7 @@ CrossingOrder take_extension(OrderCursor& cursor) {
                       .keeps_hold = (head >> 8 & 1) != 0,
                       .remote = static_cast<uint32_t>(head >> 24) % kPaymentPostingsMax,
                       .content = content,
-                      .original_lsn = original_lsn};
+                      .details = {.original_lsn = original_lsn}};
   order.payment.code(static_cast<uint32_t>(head >> 32));
   const uint32_t count = std::min<uint32_t>(head >> 16 & 0xff, kPaymentPostingsMax);
   for (uint32_t i = 0; i < count; ++i) {
@@ -103,10 +127,7 @@ CrossingOrder take_extension(OrderCursor& cursor) {
     const Account account{static_cast<uint32_t>(word >> 32), static_cast<uint32_t>(word) >> 1};
     order.payment.add({account, static_cast<Side>(word & 1), static_cast<Amount>(cursor.next())});
   }
-  for (SumsEntry& entry :
-       std::span(order.sums).first(order.kind == PaymentKind::refund ? count : 0))
-    entry = {{{cursor.next(), cursor.next()}, 0},
-             static_cast<uint32_t>(cursor.next() % kPaymentPostingsMax)};
+  if (order.kind == PaymentKind::refund) take_refund(cursor, end, order);
   return order;
 }
 
@@ -134,8 +155,19 @@ struct OrderSizes {
 
 }  // namespace
 
-std::vector<uint32_t> CrossingOrder::list_debited() const {
-  std::vector<uint32_t> debited;
+const ExternalId* CrossingOrder::find_remote_account(uint32_t posting) const {
+  for (const auto& [index, account] : further_remote)
+    if (index == posting) return &account;
+  return posting == remote ? &payee.value : nullptr;
+}
+
+bool CrossingOrder::is_more_than_credit() const {
+  return !further_remote.empty() || payment.postings()[remote].side == Side::debit ||
+         std::ranges::any_of(details.shares, &RefundShare::is_of_target);
+}
+
+CrossingOrder::Indexes CrossingOrder::list_debited() const {
+  Indexes debited;
   for (uint32_t i = 0; i < payment.posting_count(); ++i)
     if (is_first_of_account(payment, i) && debit_of(i) > 0) debited.push_back(i);
   return debited;
@@ -145,10 +177,12 @@ uint32_t CrossingOrder::find_payer() const {
   const auto postings = postings_of(payment);
   for (uint32_t i = 0; i < postings.size(); ++i)
     if (postings[i].account.ledger == postings[remote].account.ledger && debit_of(i) > 0) return i;
-  return 0;
+  const Indexes debited = list_debited();
+  return debited.empty() ? 0 : debited.front();
 }
 
 Amount CrossingOrder::debit_of(uint32_t posting) const {
+  if (find_remote_account(posting)) return 0;
   return static_cast<Amount>(
       -net_of(postings_of(payment), payment.postings()[posting].account.index));
 }
@@ -224,15 +258,15 @@ std::optional<StoredOrder> read_order(const commit::Store& store, const Tables& 
       bytes > kIdBytesMax
           ? cursor.take_id().value
           : ExternalId::of_words(static_cast<ExternalId::Kind>(info), bytes, short_payee);
-  CrossingOrder order =
-      sizes.end > cursor.at() ? take_extension(cursor) : order_of_hold(store, tables, table, hold);
+  CrossingOrder order = sizes.end > cursor.at() ? take_extension(cursor, sizes.end)
+                                                : order_of_hold(store, tables, table, hold);
   if (table.read(hold.index).image.word_version[kHoldInfo] != hold.image.word_version[kHoldInfo])
     return std::nullopt;
   order.payee = {payee};
   const char* const text = reinterpret_cast<const char*>(&words[kOrderText]);
   order.payment.user_data(words[kOrderUserData], words[kOrderUserData + 1]);
   order.payment.reference({text, sizes.reference}).user({text + sizes.reference, sizes.user});
-  return StoredOrder{order, std::move(cells)};
+  return StoredOrder{std::move(order), std::move(cells)};
 }
 
 }  // namespace casbook::book

@@ -8,41 +8,46 @@
 //   6      user data, 2 words
 //   8      the reference followed by the user, filled up to whole words
 //   ..     the whole payee, if it has more than 40 bytes
-//   ..     the extension, unless the payment has one debit and one credit, as in release 0.2:
+//   ..     the extension, unless the payment has one debit and then one credit, as in release 0.2:
 //            PaymentKind | keeps the hold << 8 | postings << 16 | remote posting << 24 | code << 32
 //            the content, the payment's ID, and the related ID with the original's LSN << 16
 //            for each posting, account << 32 | ledger << 1 | side, and the amount
-//            of a refund, for each posting the three words of a SumsEntry
+//            of a refund, for each posting the key and the place of its RefundShare, and then,
+//            unless release 0.3 wrote it: the original's attempt, the limit of each share of the
+//            target, and for each further remote posting its index and its account
 #pragma once
 
 #include <vector>
 
+#include <boost/container/static_vector.hpp>
+
 #include "book/pay/holds.h"
+#include "crossing/credit.h"
 
 namespace casbook::book {
 
-// Where a posting of a refund has been added to the refunded sums.
-struct SumsEntry {
-  HoldKey key{};
-  uint32_t index = 0;
-};
-
 struct CrossingOrder {
+  using Indexes = boost::container::static_vector<uint32_t, kPaymentPostingsMax>;
+
   Payment payment;
   PaymentKind kind = PaymentKind::payment;
   PaymentId related{};
   bool keeps_hold = false;
-  uint32_t remote = 1;  // the posting that credits the payee; only its ledger is known here
+  uint32_t remote = 1;  // the posting of the payee; only its ledger is known here
   AccountId payee{};
   uint64_t content = 0;
-  uint64_t original_lsn = 0;  // of a refund, in the group that has recorded its original
-  std::array<SumsEntry, kPaymentPostingsMax> sums{};
+  CreditDetails details{};                                        // without the hold
+  std::vector<std::pair<uint32_t, ExternalId>> further_remote{};  // of a refund, by posting
 
+  // Returns null if this group books the posting.
+  const ExternalId* find_remote_account(uint32_t posting) const;
+  // As Credit::is_more_than_credit().
+  bool is_more_than_credit() const;
   bool has_extension() const {
-    return kind != PaymentKind::payment || payment.posting_count() != 2;
+    return kind != PaymentKind::payment || payment.posting_count() != 2 || remote != 1;
   }
-  // Returns the indexes of the first postings of the accounts that lose money.
-  std::vector<uint32_t> list_debited() const;
+  // Returns the indexes of the first postings of this group's accounts that lose money.
+  Indexes list_debited() const;
   // Returns the posting of the account that the payee sees as its payer.
   uint32_t find_payer() const;
   Amount debit_of(uint32_t posting) const;

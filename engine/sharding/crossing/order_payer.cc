@@ -1,9 +1,11 @@
 #include "crossing/order_payer.h"
 
+#include <boost/container/small_vector.hpp>
+
 #include "base/error.h"
 #include "book/ids/long_ids.h"
 #include "book/pay/compound.h"
-#include "crossing/transit.h"
+#include "crossing/crossings.h"
 
 namespace casbook::sharding {
 
@@ -25,6 +27,7 @@ struct OrderPayer::Attempt {
   book::PlannedPayment planned{payment, terms};
   std::optional<uint32_t> remote{};
   Counterparty payee{};
+  std::vector<std::pair<uint32_t, ExternalId>> further_remote{};
   HoldCell captured{};
   book::Verdict verdict{};
   book::PaymentIds::Key key{};
@@ -36,6 +39,11 @@ Error cannot_cross(const std::string& what) {
   return base::bad_argument(
       "the accounts are in different groups, and " + what +
       " cannot cross groups. Give accounts that must share a group the same {tag}");
+}
+
+Error refund_separately(const std::string& accounts) {
+  return base::bad_argument("one refund cannot have accounts " + accounts +
+                            ". Refund each part separately, with postings");
 }
 
 Result<void> check_order(const Order& order) {
@@ -122,10 +130,7 @@ OrderPayer::Tried OrderPayer::try_pay(Attempt& now, const AdmitCrossing& admit) 
   slots_.add_to(set_);
   book::add_guards(set_, now.guards);
   if (now.verdict.code != Code{} || !now.remote) return commit_here(now);
-  const auto feature =
-      find_feature_to_cross(now.refund ? now.refund->made : now.order, *now.remote);
-  if (auto admitted = admit(now.payee.group, feature); !admitted) return admitted.error();
-  return commit_crossing(now);
+  return commit_crossing(now, admit);
 }
 
 // Returns false if the ID has an answer, or has to be read again.
@@ -172,24 +177,47 @@ Result<void> OrderPayer::resolve_accounts(Attempt& now, const Order& made) {
     if (group == slots_.head().group) {
       const auto account = core_.accounts.find(made.accounts[i]);
       posting.account.index = account ? account->index : Account{}.index;
-      if (auto admitted = slots_.admit_account(posting.account.index); !admitted) return admitted;
+      if (auto admitted = slots_.admit_money(posting.account.index); !admitted) return admitted;
       continue;
     }
-    if (posting.side == Side::debit) return cannot_cross("a payment that debits both");
-    if (now.remote) return cannot_cross("more than one credit of a payment");
+    if (!now.refund && posting.side == Side::debit)
+      return cannot_cross("a payment that debits both");
+    if (!now.refund && now.payee.group != 0)
+      return cannot_cross("more than one credit of a payment");
+    if (now.payee.group != 0 && now.payee.group != group)
+      return refund_separately("in three groups");
     if (made.accounts[i].value.has_digest())
       if (auto ok = book::admit_long_ids(writer_, core_.tables, book::kLongAccountIds); !ok)
         return ok;
     // Now, while the payment can still be refused for want of room.
-    const auto transit = book::open_transit(writer_, core_.tables, posting.account.ledger);
+    const auto transit = transits_.open(posting.account.ledger);
     if (!transit) return transit.error();
     posting.account = *transit;
-    now.remote = i;
-    now.payee = {made.accounts[i], group};
+    now.further_remote.emplace_back(i, made.accounts[i].value);
+    now.payee.group = group;
   }
-  if (!now.remote && !now.refund) return Code::slot_moving;
+  if (now.payee.group == 0 && !now.refund) return Code::slot_moving;
   now.payment = book::with_postings(made.payment, {postings.data(), made.payment.posting_count()});
   if (!now.may_note_names) now.payment.user({});
+  return now.payee.group == 0 ? Result<void>() : choose_payee(now);
+}
+
+// Takes the payee out of the remote postings. It is in the ledger in which money crosses, because
+// a decision tells the audit of that ledger only.
+Result<void> OrderPayer::choose_payee(Attempt& now) {
+  const auto postings = book::postings_of(now.payment);
+  const auto rank = [&](const auto& remote) {
+    const Posting& posting = postings[remote.first];
+    return std::pair(book::net_of(postings, posting.account.index) != 0,
+                     posting.side == Side::credit);
+  };
+  const auto payee = std::ranges::max_element(now.further_remote, {}, rank);
+  for (const auto& other : now.further_remote)
+    if (rank(other).first && postings[other.first].account != postings[payee->first].account)
+      return refund_separately("of two ledgers in two groups");
+  now.remote = payee->first;
+  now.payee.account = {payee->second};
+  now.further_remote.erase(payee);
   return {};
 }
 
@@ -248,7 +276,13 @@ OrderPayer::Tried OrderPayer::commit_here(Attempt& now) {
   };
   ids_.insert(set_, static_cast<uint8_t>(code), now.content, now.date_ms);
   set_.describe(is_refused ? commit::Kind::refusal : commit::Kind::payment, now.date_ms);
-  const book::CrossingNote note{now.payee, 0, now.content};
+  book::CrossingNote note{now.payee, 0, now.content};
+  if (!now.further_remote.empty() &&
+      book::has_admitted(core_.store, core_.tables, book::kWholeCrossings)) {
+    note.remote_accounts[*now.remote] = &now.payee.account.value;
+    for (const auto& [posting, account] : now.further_remote)
+      note.remote_accounts[posting] = &account;
+  }
   book::note_plainly(set_, now.payment, code,
                      {.terms = now.terms,
                       .crossing = now.remote && now.may_note_names ? &note : nullptr,
@@ -275,12 +309,31 @@ OrderPayer::Tried OrderPayer::commit_here(Attempt& now) {
   return std::optional(OrderOutcome{receipt});
 }
 
-OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now) {
+OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now, const AdmitCrossing& admit) {
   book::CrossingOrder order{
-      now.payment, now.terms.kind,    now.terms.related, now.terms.keeps_hold,
-      *now.remote, now.payee.account, now.content,       now.order.original_lsn()};
+      now.payment,       now.terms.kind,    now.terms.related, now.terms.keeps_hold,
+      *now.remote,       now.payee.account, now.content,       {},
+      now.further_remote};
   if (order.list_debited().empty()) return cannot_cross("a payment that changes no balance");
-  if (now.refund) order.sums = now.refund->entries;
+  if (now.refund)
+    order.details = {{},
+                     now.order.original_lsn(),
+                     now.order.original->records.front().attempt,
+                     now.refund->shares};
+  auto feature = find_feature_to_cross(now.refund ? now.refund->made : now.order, *now.remote);
+  if (order.is_more_than_credit()) {
+    feature = book::kWholeCrossings;
+    if (auto admitted = book::admit_long_ids(writer_, core_.tables, *feature); !admitted)
+      return admitted.error();
+  }
+  if (auto admitted = admit(now.payee.group, feature); !admitted) return admitted.error();
+  // Release 0.2 reads only an order without an extension, which has its debit first.
+  if (!now.may_note_names && order.kind == PaymentKind::payment &&
+      order.payment.posting_count() == 2 && order.remote == 0) {
+    const Posting turned[] = {now.payment.postings()[1], now.payment.postings()[0]};
+    now.payment = order.payment = book::with_postings(now.payment, turned);
+    order.remote = 1;
+  }
   ids_.insert(set_, book::kCrossing, now.content, now.date_ms);
   const bool is_capture = now.terms.kind == PaymentKind::capture;
   if (is_capture) {
@@ -308,8 +361,8 @@ OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now) {
 Result<bool> OrderPayer::add_holds(const Attempt& now, const book::CrossingOrder& order) {
   static const PaymentTerms hold_terms{.kind = PaymentKind::hold, .ttl = kHoldForever};
   const bool is_capture = order.kind == PaymentKind::capture;
-  const std::vector<uint32_t> debited = order.list_debited();
-  std::vector<Payment> holds;
+  const auto debited = order.list_debited();
+  boost::container::small_vector<Payment, 1> holds;
   for (auto posting = debited.rbegin(); posting != debited.rend(); ++posting) {
     const Posting debit{now.payment.postings()[*posting].account, Side::debit,
                         order.debit_of(*posting)};
@@ -321,12 +374,12 @@ Result<bool> OrderPayer::add_holds(const Attempt& now, const book::CrossingOrder
         !added)
       return added.error();
   }
-  std::vector<book::PlannedPayment> planned;
+  boost::container::small_vector<book::PlannedPayment, 1> planned;
   for (const Payment& hold : holds) {
     const Posting& debit = hold.postings()[0];
     planned.emplace_back(hold, hold_terms).hold = {debit.account, debit.amount, debit.amount};
   }
-  const Code code = held_balances_.judge(planned).code;
+  const Code code = held_balances_.judge({planned.data(), planned.size()}).code;
   if (code == Code::amount_overflow) return code;
   if (code != Code{}) return false;
   held_balances_.add_changes(set_);

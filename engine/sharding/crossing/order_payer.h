@@ -12,7 +12,9 @@
 #include "book/ids/long_ids.h"
 #include "book/pay/pay.h"
 #include "book/pay/running_balances.h"
+#include "crossing/order_cells.h"
 #include "crossing/order_refund.h"
+#include "crossing/transit.h"
 
 namespace casbook::sharding {
 
@@ -37,7 +39,8 @@ class OrderPayer {
         holds_(writer, core.tables, ids_.age()),
         balances_(writer, core.tables),
         held_balances_(writer, core.tables),
-        slots_(core.store, core.tables) {}
+        slots_(core.store, core.tables),
+        transits_(writer, core.tables) {}
 
   // `guards` replace the payment's guards. Errors: any from Session::submit() or `admit`;
   // bad_argument for a payment that cannot cross groups; slot_moving if the order should be made
@@ -52,12 +55,13 @@ class OrderPayer {
   Tried try_pay(Attempt& now, const AdmitCrossing& admit);
   Result<void> plan(Attempt& now);
   Result<void> resolve_accounts(Attempt& now, const Order& made);
+  static Result<void> choose_payee(Attempt& now);
   Result<void> plan_capture(Attempt& now);
   Result<void> judge(Attempt& now);
   Result<bool> check_id(Attempt& now, book::IdPlan& planned);
   Result<void> add_sums(const Attempt& now);
   Tried commit_here(Attempt& now);
-  Tried commit_crossing(Attempt& now);
+  Tried commit_crossing(Attempt& now, const AdmitCrossing& admit);
   Result<bool> add_holds(const Attempt& now, const book::CrossingOrder& order);
   Result<void> add_hold(const Attempt& now, const Payment& hold, uint32_t payee_group);
   Result<std::optional<commit::CommitResult>> commit();
@@ -69,6 +73,7 @@ class OrderPayer {
   book::Holds holds_;
   book::RunningBalances balances_, held_balances_;
   book::SlotCheck slots_;
+  book::TransitAccounts transits_;
   commit::WriteSet set_;
 };
 

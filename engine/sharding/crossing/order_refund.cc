@@ -9,165 +9,181 @@ namespace {
 
 using Line = RecordedPayment::Line;
 
-// The rules of refunds compare handles. Here an account is the index of its first line, and so is a
-// ledger. An account that the payment lacks is the number of lines.
-Account handle_in(const RecordedPayment& original, const ExternalId& account) {
-  const auto& lines = original.lines;
-  const auto line = std::ranges::find(lines, account, &Line::account);
-  const auto ledger =
-      line == lines.end() ? line : std::ranges::find(lines, line->ledger, &Line::ledger);
-  return {static_cast<uint32_t>(line - lines.begin()),
-          static_cast<uint32_t>(ledger - lines.begin())};
-}
-
-PaymentInfo info_of(const RecordedPayment& original) {
-  PaymentInfo info{
-      .id = {original.id}, .position = {original.position}, .time_ms = original.time_ms};
-  for (const Line& line : original.lines)
-    info.postings[info.posting_count++] = {handle_in(original, line.account), line.side,
-                                           line.amount};
-  return info;
-}
-
 Error refund_in_parts() {
   return base::bad_argument(
-      "the payment has credited accounts in several groups. Refund what each account received "
-      "separately, with postings");
+      "release 0.3 has recorded only a part of this payment across groups. Refund what each "
+      "account received separately, with postings that credit the first payer");
 }
 
 class RefundPlanner {
  public:
-  RefundPlanner(const api::Core& core, const book::HoldTable& table, const book::SlotHead& head,
-                const Order& order)
+  RefundPlanner(const api::Core& core, const book::SlotHead& head, const Order& order)
       : core_(core),
-        table_(table),
+        slots_(core.store),
         head_(head),
         order_(order),
         original_(*order.original),
-        info_(info_of(original_)),
+        whole_(original_.whole()),
+        info_(whole_.as_info()),
+        refund_(list_asked_postings(order, original_)),
         plan_{order} {}
 
-  Result<RefundPlan> run() {
-    if (auto read = read_cells(); !read) return read.error();
-    const auto refund = judge();
-    if (!refund) return refund.error();
+  Result<RefundPlan> run(const book::HoldTable& table) {
+    const std::vector<uint32_t> counted = original_.list_counted(book::postings_of(refund_));
+    for (const uint32_t line : counted)
+      if (slots_.changed_at(slot_of_line(line)) > original_.asked_at) return Code::slot_moving;
+    auto sums = add_up_refunds(core_, table, original_, counted);
+    if (!sums) return sums.error();
+    sums_ = std::move(*sums);
+    plan_.floor_version = sums_.floor_version;
+    if (auto judged = judge(); !judged) return judged.error();
     if (order_.payment.posting_count() == 0)
-      if (auto named = name_postings(*refund); !named) return named.error();
-    if (auto added = add_to_cells(*refund); !added) return added.error();
+      if (auto named = name_postings(); !named) return named.error();
+    for (const Posting& posting : book::postings_of(refund_)) {
+      const auto share = posting.amount == 0 ? book::RefundShare{} : count(posting);
+      if (!share) return share.error();
+      plan_.shares.push_back(*share);
+    }
     return plan_;
   }
 
  private:
-  bool is_own() const { return original_.group == head_.group; }
-  bool is_served(const Line& line) const {
-    return book::SlotTable(core_.store).state(slot_of(AccountId{line.account})).group ==
-           head_.group;
+  uint32_t slot_of_line(uint32_t line) const {
+    return slot_of(AccountId{whole_.lines[line].account});
   }
-  book::HoldKey key_of(uint32_t line) const {
-    if (is_own()) return book::HoldKey::of_refunds(info_);
-    return book::HoldKey::of_moved_refunds(info_, book::name_of({original_.lines[line].account}));
+  book::WideAmount net_of_line(uint32_t line) const {
+    return book::net_of(book::postings_of(info_), line);
   }
 
-  Result<void> take_cell(const book::HoldKey& key) {
-    const auto cell = book::read_sums(table_, key);
-    if (!cell) return cell.error();
-    sums_ = book::add_sums(sums_, cell->sums);
-    cells_.push_back(*cell);
-    return {};
+  // While a refund crosses, only one of its groups has counted it.
+  bool are_sums_balanced() const {
+    std::array<book::WideAmount, kPaymentPostingsMax> by_ledger{};
+    for (uint32_t i = 0; i < info_.posting_count; ++i)
+      by_ledger[info_.postings[i].account.ledger] +=
+          net_of_line(i) < 0 ? -sums_.total[i] : sums_.total[i];
+    return by_ledger == decltype(by_ledger){};
   }
 
-  Result<void> read_cells() {
-    if (is_own()) {
-      // Before the sums, whose cell another key may take as soon as the floor has passed them.
-      const book::HoldCell floor = table_.read(0);
-      plan_.floor_version = floor.image.version;
-      if (original_.position < floor.image.value[book::kRefundFloor])
-        return book::refunds_forgotten();
-      if (auto taken = take_cell(key_of(0)); !taken) return taken;
-    } else {
-      sums_ = original_.refunded;
-    }
-    for (uint32_t i = 0; i < original_.lines.size(); ++i) {
-      const Line& line = original_.lines[i];
-      if (info_.postings[i].account.index != i || line.is_remote || !is_served(line)) continue;
-      const auto key = book::HoldKey::of_moved_refunds(info_, book::name_of({line.account}));
-      if (auto taken = take_cell(key); !taken) return taken;
-    }
-    return {};
-  }
-
-  Result<Payment> judge() {
-    Payment refund(order_.payment.id());
-    for (uint32_t i = 0; i < order_.payment.posting_count(); ++i) {
-      const Posting& sent = order_.payment.postings()[i];
-      refund.add({handle_in(original_, order_.accounts[i].value), sent.side, sent.amount});
-    }
+  Result<void> judge() {
     Refund terms{order_.relation.related};
     if (order_.relation.term != 0) terms.amount = order_.relation.term;
-    if (original_.is_part && refund.posting_count() == 0 && !terms.amount) return refund_in_parts();
-    if (auto added = book::add_refund(info_, terms, refund, sums_); !added) return added.error();
-    const book::SlotTable slots(core_.store);
-    for (const Posting& posting : book::postings_of(refund)) {
-      const Line& line = original_.lines[posting.account.index];
-      if (posting.side != Side::debit) continue;
-      if (line.is_remote || !is_served(line)) return refund_in_parts();
-      if (!is_own() && slots.changed_at(slot_of(AccountId{line.account})) > order_.asked_at)
-        return Code::slot_moving;
+    if (refund_.posting_count() == 0 && !terms.amount) {
+      if (!whole_.has_all_lines && whole_.is_part) return refund_in_parts();
+      if (!are_sums_balanced())
+        return base::error_of(Code::slot_moving, "another refund of this payment is unfinished");
     }
-    return refund;
+    book::Refunded after = sums_.total;
+    return book::add_refund(info_, terms, refund_, after);
   }
 
-  Result<void> name_postings(const Payment& refund) {
-    for (const Posting& posting : book::postings_of(refund)) {
-      const Line& line = original_.lines[posting.account.index];
+  // The refund's ID belongs to the order's slot, which only a held debit keeps from moving.
+  Result<void> name_postings() {
+    bool has_debit_in_slot = false;
+    for (const Posting& posting : book::postings_of(refund_)) {
+      const Line& line = whole_.lines[posting.account.index];
       const auto ledger = core_.accounts.find_ledger(line.ledger);
       if (!ledger) return ledger.error();
       plan_.made.accounts[plan_.made.payment.posting_count()] = {line.account};
       plan_.made.payment.add({{Account{}.index, ledger->index}, posting.side, posting.amount});
+      has_debit_in_slot |=
+          posting.side == Side::debit && slot_of_line(posting.account.index) == order_.slot;
     }
-    return {};
+    const auto is_served = [this](const Posting& posting) {
+      return slots_.state(slot_of_line(posting.account.index)).group == head_.group;
+    };
+    if (has_debit_in_slot || std::ranges::all_of(book::postings_of(refund_), is_served)) return {};
+    return base::bad_argument(
+        "ACCOUNT has returned all that it received. Name an account that has not, or give "
+        "postings");
   }
 
-  // A debit counts in the cell of its account, and a credit in the cell of the first debit.
-  Result<void> add_to_cells(const Payment& refund) {
-    const auto postings = book::postings_of(refund);
-    const auto first_debit = std::ranges::find_if(
-        postings, [](const Posting& one) { return one.side == Side::debit && one.amount != 0; });
-    CASBOOK_ASSERT(first_debit != postings.end());
-    for (uint32_t i = 0; i < postings.size(); ++i) {
-      const Posting& owner = postings[i].side == Side::debit ? postings[i] : *first_debit;
-      const book::HoldKey key = key_of(owner.account.index);
-      auto cell = std::ranges::find(plan_.cells, key, &book::SumsCell::key);
-      if (cell == plan_.cells.end()) {
-        const auto read = std::ranges::find(cells_, key, &book::SumsCell::key);
-        if (read == cells_.end()) return Code::slot_moving;
-        cell = plan_.cells.insert(cell, *read);
-      }
-      cell->sums[postings[i].account.index] += postings[i].amount;
-      plan_.entries[i] = {key, postings[i].account.index};
+  // Returns the line of the account in whose cell a posting counts.
+  uint32_t find_owner(const Posting& posting) const {
+    if (posting.side == Side::debit || original_.needs_payer_limits(posting.account.index))
+      return posting.account.index;
+    const auto postings = book::postings_of(refund_);
+    const auto debit = std::ranges::find_if(postings, [&](const Posting& one) {
+      return one.side == Side::debit && one.amount != 0 &&
+             one.account.ledger == posting.account.ledger;
+    });
+    CASBOOK_ASSERT(debit != postings.end());
+    return debit->account.index;
+  }
+
+  Result<book::RefundShare> count(const Posting& posting) {
+    const uint32_t line = posting.account.index;
+    const uint32_t owner = find_owner(posting);
+    const RecordedPayment& record = *original_.find_booking(owner);
+    const book::SlotState slot = slots_.state(slot_of_line(owner));
+    const bool has_moved = slot.group != record.group;
+    book::RefundShare share{.key = has_moved ? record.key_of_moved_sums(whole_.lines[owner].account)
+                                             : book::HoldKey::of_refunds(record.as_info()),
+                            .index = record.find_line(whole_.lines[line].account),
+                            .is_of_target = slot.group != head_.group};
+    if (share.index == record.lines.size()) return refund_in_parts();
+    if (!share.is_of_target) return count_here(share, posting.amount);
+    const book::Refunded* const there =
+        has_moved ? original_.find_moved_sums(share.key) : &record.refunded;
+    if (!there) return Code::slot_moving;
+    const book::WideAmount paid = std::max(net_of_line(line), -net_of_line(line));
+    share.slot = slot_of_line(owner);
+    share.epoch = slot.epoch;
+    share.limit = static_cast<Amount>(paid - sums_.total[line] + (*there)[share.index]);
+    return share;
+  }
+
+  Result<book::RefundShare> count_here(const book::RefundShare& share, Amount amount) {
+    auto cell = std::ranges::find(plan_.cells, share.key, &book::SumsCell::key);
+    if (cell == plan_.cells.end()) {
+      const auto read = std::ranges::find(sums_.own, share.key, &book::SumsCell::key);
+      if (read == sums_.own.end()) return Code::slot_moving;
+      cell = plan_.cells.insert(cell, *read);
     }
-    return {};
+    cell->sums[share.index] += amount;
+    return share;
   }
 
   const api::Core& core_;
-  const book::HoldTable& table_;
+  const book::SlotTable slots_;
   const book::SlotHead& head_;
   const Order& order_;
-  const RecordedPayment& original_;
+  const Original& original_;
+  const RecordedPayment& whole_;
   const PaymentInfo info_;
+  Payment refund_;
+  OriginalSums sums_;
   RefundPlan plan_;
-  std::vector<book::SumsCell> cells_;
-  book::Refunded sums_{};
 };
 
 }  // namespace
 
+Payment list_asked_postings(const Order& order, const Original& original) {
+  const RecordedPayment& whole = original.whole();
+  Payment refund(order.payment.id());
+  for (uint32_t i = 0; i < order.payment.posting_count(); ++i) {
+    const Posting& sent = order.payment.postings()[i];
+    refund.add({whole.handle_of(order.accounts[i].value), sent.side, sent.amount});
+  }
+  // Since release 0.3, the payee of a payment across groups can return an amount to the first
+  // payer, however many postings the payment has.
+  const std::vector<Line>& found = original.records.front().lines;
+  const Amount amount = order.relation.term;
+  if (refund.posting_count() != 0 || amount == 0 || whole.lines.size() == 2 ||
+      std::ranges::count(found, false, &Line::is_remote) != 1)
+    return refund;
+  const Account payee = whole.handle_of(std::ranges::find(found, false, &Line::is_remote)->account);
+  const PaymentInfo info = whole.as_info();
+  for (const Posting& posting : book::postings_of(info))
+    if (posting.account.ledger == payee.ledger &&
+        book::net_of(book::postings_of(info), posting.account.index) < 0)
+      return refund.credit(posting.account, amount).debit(payee, amount);
+  return refund;
+}
+
 Result<RefundPlan> plan_refund(const api::Core& core, const book::HoldTable& table,
                                const book::SlotHead& head, const Order& order) {
   CASBOOK_ASSERT(order.original && order.relation.kind == PaymentKind::refund);
-  if (order.original->lines.size() > kPaymentPostingsMax)
-    return base::error_of(Code::damaged, "another group has described a payment wrongly");
-  return RefundPlanner(core, table, head, order).run();
+  return RefundPlanner(core, head, order).run(table);
 }
 
 }  // namespace casbook::sharding

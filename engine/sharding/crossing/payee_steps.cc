@@ -4,22 +4,16 @@
 #include "base/quote.h"
 #include "book/ids/long_ids.h"
 #include "crossing/crossings.h"
-#include "crossing/transit.h"
+#include "log/incarnations.h"
+#include "log/log_reader.h"
 
 namespace casbook::book {
 
-Result<Decision> Crossings::decide(const PeerIdentity& identity, Credit credit, Ruling ruling) {
+Result<Decision> Crossings::decide(const PeerIdentity& identity, const Credit& credit,
+                                   Ruling ruling) {
   const uint32_t source = identity.group;
-  const CrossingNote about{{{credit.payer.value_or(ExternalId{})}, source},
-                           credit.attempt,
-                           credit.content,
-                           credit.payer_debit};
-  const auto note = admit_note(about);
-  if (!note) return note.error();
-  if (!*note) credit.user.clear();
-  // With this note, the group still accepts such credits while one of its hosts is down.
-  if (credit.payer && (credit.amount == 0 || credit.payer->has_digest()))
-    (void)admit_long_ids(writer_, tables_, kZeroAmounts);
+  const auto form = admit_note();
+  if (!form) return form.error();
   const SlotTable table(store_);
   // Progress: another round follows a commit on the payee, or on one of the two tables.
   for (;;) {
@@ -33,12 +27,11 @@ Result<Decision> Crossings::decide(const PeerIdentity& identity, Credit credit, 
     const HoldCell found = holds_.table().find({{source, credit.attempt}, kDecisionState}, home);
     if (const uint64_t word = found.image.value[kDecided]; found.index != 0)
       return Decision{static_cast<Code>(word & 0xffff), static_cast<uint32_t>(word >> 16)};
-    auto decision = judge_credit(credit, ruling, credit.payer ? *note : nullptr);
-    if (!decision) return decision;
+    auto decision = judge_credit(source, credit, ruling, *form);
+    if (!decision) return name_lost_payment(decision.error(), credit);
     if (ruling == Ruling::credit && decision->code != Code{})
-      return base::error_of(
-          decision->code == Code::payee_missing ? Code::account_missing : decision->code,
-          "the payee of payment " + base::quoted(credit.id.text()));
+      return base::error_of(decision->code,
+                            "the payee of payment " + base::quoted(credit.id.text()));
     if (auto added = add_decision(source, credit, *decision, home); !added) return added.error();
     set_.guard(table.unit(source), settled.version);
     const auto done = try_commit(writer_, set_);
@@ -47,51 +40,129 @@ Result<Decision> Crossings::decide(const PeerIdentity& identity, Credit credit, 
   }
 }
 
-// Plans the credit, or what makes its refusal true at the commit.
-Result<Decision> Crossings::judge_credit(const Credit& credit, Ruling ruling,
-                                         const CrossingNote* note) {
-  set_.describe(commit::Kind::place_slots, base::wall_clock_ms());
-  if (ruling == Ruling::refuse) return Decision{Code::payee_missing};
-  const SlotState slot = SlotTable(store_).state(slot_of(AccountId{credit.payee}));
-  const SlotStanding standing = standing_of(slots_.head(), slot);
-  if (standing == SlotStanding::fenced) return Code::slot_moving;
-  if (standing != SlotStanding::served) return Decision{Code::slot_moved, slot.group};
-  const auto payee = accounts_.find({credit.payee});
-  const auto ledger = accounts_.find_ledger(credit.ledger);
-  if (!payee || !ledger || ledger->index != payee->ledger || ledger->scale != credit.scale ||
-      !slots_.admit_account(payee->index))
-    return Decision{Code::payee_missing};
-  const auto transit = open_transit(writer_, tables_, payee->ledger);
-  if (!transit) return transit.error();
-  const Payment payment = payment_of(credit, *transit, *payee);
-  Code code{};
-  if (ruling == Ruling::credit) {
-    if (auto added = add_available(transit->index, -credit.amount); !added) return added.error();
-    if (auto added = add_available(payee->index, credit.amount); !added) return added.error();
-  } else {
-    balances_.clear();
-    PlannedPayment planned(payment, kPlainTerms);
-    code = balances_.judge({&planned, 1}).code;
-    const auto owed = commit::peek_word(store_, tables_.account(transit->index), kAvailable).value;
-    if (code == Code::amount_overflow ||
-        WideAmount{static_cast<Amount>(owed)} - credit.amount < kTransitMin)
-      return Decision{Code::ceiling_exceeded};
-    code == Code{} ? balances_.add_changes(set_) : balances_.add_refusal(set_, code);
-  }
-  set_.describe(code == Code{} ? commit::Kind::payment : commit::Kind::refusal,
-                base::wall_clock_ms());
-  const PaymentTerms terms = note && credit.refunded
-                                 ? PaymentTerms{PaymentKind::refund, {*credit.refunded}}
-                                 : PaymentTerms{};
-  note_plainly(set_, payment, code, {.terms = terms, .crossing = note});
-  return Decision{code};
+bool Crossings::has_decided(uint32_t source, uint64_t attempt) const {
+  return holds_.table().find({{source, attempt}, kDecisionState}).index != 0 ||
+         attempt < SlotTable(store_).group_word(source, kSettled);
 }
 
+// Plans this group's postings, or what makes their refusal true at the commit.
+Result<Decision> Crossings::judge_credit(uint32_t source, const Credit& credit, Ruling ruling,
+                                         NoteForm form) {
+  const int64_t date_ms = base::wall_clock_ms();
+  set_.describe(commit::Kind::place_slots, date_ms);
+  if (ruling == Ruling::refuse) return Decision{Code::payee_missing};
+  const std::vector<CreditLine> lines = credit.list_lines();
+  if (auto placed = judge_slots(credit, lines); !placed || placed->code != Code{}) return placed;
+  auto payment = credit.is_whole() && form != NoteForm::whole ? Code::format_older
+                                                              : resolve(credit, lines, true);
+  if (!payment) {
+    const Code code = payment.error().code;
+    if (code == Code::account_missing && ruling != Ruling::credit)
+      return Decision{Code::payee_missing};
+    // The payee need not wait for an upgrade, or for a ledger that only the payer uses.
+    if ((code == Code::format_older || code == Code::ledger_missing) && credit.is_whole() &&
+        !credit.is_more_than_credit())
+      return judge_credit(source, credit.make_half(), ruling, form);
+    return payment.error();
+  }
+  const std::vector<RefundShare> shares = credit.unpack_details().shares;
+  const auto sums = count_shares(*payment, shares, true, 1);
+  if (!sums) return sums.error();
+  Result<Decision> decision = Decision{};
+  if (ruling == Ruling::credit) {
+    if (auto added = add_postings(*payment); !added) return added.error();
+  } else {
+    if (const Code refusal = judge_shares(shares, *sums); refusal != Code{})
+      return Decision{refusal};
+    decision = judge_balances(*payment);
+    if (!decision) return decision;
+    if (decision->code == Code::amount_overflow) return Decision{Code::ceiling_exceeded};
+  }
+  const bool is_paid = decision->code == Code{};
+  if (is_paid)
+    if (auto added = add_sums_cells(sums); !added) return added.error();
+  set_.describe(is_paid ? commit::Kind::payment : commit::Kind::refusal, date_ms);
+  if (form == NoteForm::none) payment->user({});
+  if (form == NoteForm::none || !credit.payer) {
+    note_plainly(set_, *payment, decision->code, {});
+    return decision;
+  }
+  const PaymentTerms terms = credit.terms();
+  const CrossingNote note = make_note(credit, lines, source, true);
+  note_plainly(set_, *payment, decision->code, {.terms = terms, .crossing = &note});
+  return decision;
+}
+
+// Only a single credit follows its account. Several accounts may have parted, and the limits of a
+// refund hold only in this group.
+Result<Decision> Crossings::judge_slots(const Credit& credit,
+                                        std::span<const CreditLine> lines) const {
+  for (const CreditLine& line : lines) {
+    if (!line.is_of_target) continue;
+    const SlotState slot = SlotTable(store_).state(slot_of(AccountId{line.account}));
+    const SlotStanding standing = standing_of(slots_.head(), slot);
+    if (standing == SlotStanding::fenced) return Code::slot_moving;
+    if (standing == SlotStanding::served) continue;
+    return credit.is_more_than_credit() ? Decision{Code::payee_missing}
+                                        : Decision{Code::slot_moved, slot.group};
+  }
+  return Decision{};
+}
+
+// The floor is read after the sums, so it has passed any that were missed because they are gone.
+Code Crossings::judge_shares(std::span<const RefundShare> shares, std::span<const SumsCell> after) {
+  if (after.empty()) return {};
+  const HoldCell floor = holds_.table().read(0);
+  set_.guard(tables_.hold(0), floor.image.version);
+  for (const RefundShare& share : shares) {
+    const auto cell = std::ranges::find(after, share.key, &SumsCell::key);
+    if (!share.is_of_target || cell == after.end()) continue;
+    const uint64_t position = share.position();
+    const bool is_gone = position != 0 && (position < floor.image.value[kRefundFloor] ||
+                                           log::Ancestry(store_).has_dropped({position}));
+    if (is_gone || SlotTable(store_).state(share.slot).epoch != share.epoch)
+      return Code::payee_missing;
+    if (cell->sums[share.index] > share.limit) return Code::refund_exceeded;
+  }
+  return {};
+}
+
+// Adds nothing to the commit if the decision is amount_overflow.
+Result<Decision> Crossings::judge_balances(const Payment& payment) {
+  PlannedPayment planned(payment, kPlainTerms);
+  Verdict verdict;
+  balances_.clear();
+  // Progress: another round follows the end of a hold.
+  for (Result<bool> was_due = true; *was_due;) {
+    verdict = balances_.judge({&planned, 1});
+    was_due = expire_needed_hold({&planned, 1}, verdict,
+                                 [&](uint32_t index) { return holds_.expire_first_due(index); });
+    if (!was_due) return was_due.error();
+  }
+  for (const Posting& posting : postings_of(payment)) {
+    const uint32_t account = posting.account.index;
+    const WideAmount net = net_of(postings_of(payment), account);
+    if (net >= 0 || !tables_.is_transit(account)) continue;
+    const uint64_t owed = commit::peek_word(store_, tables_.account(account), kAvailable).value;
+    if (static_cast<Amount>(owed) + net < kTransitMin) return Decision{Code::amount_overflow};
+  }
+  if (verdict.code == Code{})
+    balances_.add_changes(set_);
+  else if (verdict.code != Code::amount_overflow)
+    balances_.add_refusal(set_, verdict.code);
+  return Decision{verdict.code};
+}
+
+// Money crosses only in the ledger of the payee.
 Result<void> Crossings::add_decision(uint32_t source, const Credit& credit,
                                      const Decision& decision, const HoldCell& home) {
+  WideAmount received = credit.lines.empty() ? credit.amount : 0;
+  for (const CreditLine& line : credit.lines)
+    if (line.is_of_target && line.ledger == credit.ledger)
+      received += signed_amount({{}, line.side, line.amount});
   const auto ledger = accounts_.find_ledger(credit.ledger);
   const uint64_t words[] = {static_cast<uint64_t>(decision.code) | decision.group << 16,
-                            static_cast<uint64_t>(credit.amount), ledger ? ledger->index : 0};
+                            static_cast<uint64_t>(received), ledger ? ledger->index : 0};
   return add_keyed(holds_, set_, {{source, credit.attempt}, kDecisionState}, home, words);
 }
 

@@ -16,21 +16,14 @@ uint64_t with_payee_group(uint64_t info, uint32_t group) {
   return (info & ~(uint64_t{0xff} << 24)) | group << 24;
 }
 
-// A payment is recorded as the capture of the hold that has its ID.
-PaymentTerms recorded_terms_of(const CrossingOrder& order) {
-  if (order.kind == PaymentKind::payment) return {PaymentKind::capture, order.payment.id()};
+// Earlier releases read a payment only as the capture of the hold that has its ID.
+PaymentTerms recorded_terms_of(const CrossingOrder& order, const CrossingNote* note) {
+  if (order.kind == PaymentKind::payment && (!note || note->details.empty()))
+    return {PaymentKind::capture, order.payment.id()};
   return {.kind = order.kind, .related = order.related, .keeps_hold = order.keeps_hold};
 }
 
 }  // namespace
-
-Payment payment_of(const Credit& credit, Account from, Account to) {
-  Payment payment({credit.id});
-  payment.debit(from, credit.amount).credit(to, credit.amount).code(credit.code);
-  payment.user_data(credit.user_data[0], credit.user_data[1]).reference(credit.reference);
-  payment.user(credit.user);
-  return payment;
-}
 
 std::optional<Crossings::OpenCredit> Crossings::read_credit(uint32_t cell, uint32_t group) const {
   const HoldCell hold = holds_.table().read(cell);
@@ -55,33 +48,56 @@ std::optional<Crossings::OpenCredit> Crossings::read_credit(uint32_t cell, uint3
                  .user = std::string(payment.user()),
                  .payer = accounts_.id_at(payment.postings()[payer].account.index),
                  .content = order.content,
-                 .payer_debit = order.debit_of(payer)},
+                 .payer_debit = order.debit_of(payer),
+                 .keeps_hold = order.keeps_hold,
+                 .details = pack_details(hold, order)},
       .since_ms = hold.crossing_since_ms(),
       .cells = static_cast<uint32_t>(stored->cells.size() + order.list_debited().size())};
   if (order.kind == PaymentKind::refund) open.credit.refunded = order.related.value;
   if (order.kind == PaymentKind::capture) open.credit.hold = order.related.value;
+  if (payment.posting_count() == 2 && order.remote == 1) return open;
+  for (uint32_t i = 0; i < payment.posting_count(); ++i) {
+    const Posting& posting = payment.postings()[i];
+    const ExternalId* const remote = order.find_remote_account(i);
+    const auto in = accounts_.ledger_at(posting.account.ledger);
+    if (!in) return std::nullopt;
+    open.credit.lines.push_back({remote ? *remote : accounts_.id_at(posting.account.index),
+                                 in->name, in->scale, posting.side, posting.amount,
+                                 remote != nullptr});
+  }
   return open;
 }
 
-Result<void> Crossings::begin_attempt(const PeerIdentity& identity) {
-  set_.clear();
-  slots_.begin();
-  slots_.add_to(set_);
-  return SlotTable(store_).check_current(identity);
+std::vector<uint64_t> Crossings::pack_details(const HoldCell& hold,
+                                              const CrossingOrder& order) const {
+  if (order.kind != PaymentKind::capture) return order.details.pack(order.kind, false);
+  const uint64_t* const words = hold.image.value;
+  CreditDetails details{.hold = {first_posting_of(postings_of(order.payment), hold.account()),
+                                 hold.amount(), words[kHoldContent], words[kHoldCode]}};
+  if (words[kHoldDue] != kNeverDue)
+    details.hold.expires_ms =
+        base::wall_clock_ms() + (static_cast<int64_t>(words[kHoldDue]) - ids_.age().now_ms());
+  return details.pack(order.kind, false);
 }
 
-Result<const CrossingNote*> Crossings::admit_note(const CrossingNote& note) {
-  const Result<bool> is_admitted = admit_users(writer_, tables_);
-  if (!is_admitted) return is_admitted.error();
-  return *is_admitted ? &note : nullptr;
-}
-
-// It is written even if it stays, because a statement reads it from the record.
-Result<void> Crossings::add_available(uint32_t account, WideAmount change) {
-  if (!fits_amount(change) || !can_take(store_, tables_, {account, 0}, static_cast<Amount>(change)))
-    return Code::amount_overflow;
-  set_.add(tables_.account(account), kAvailable, static_cast<Amount>(change), INT64_MIN, INT64_MAX);
-  return {};
+// The note points into `order`.
+Result<std::optional<CrossingNote>> Crossings::make_note(const HoldCell& hold,
+                                                         const CrossingOrder& order,
+                                                         const Decision& decision) {
+  const auto form = admit_note();
+  if (!form) return form.error();
+  if (*form == NoteForm::none && !order.has_extension()) return std::optional<CrossingNote>();
+  const bool is_later = decision.later_attempt != 0;
+  CrossingNote note{{order.payee, is_later ? decision.group : hold.payee_group()},
+                    is_later ? decision.later_attempt : hold.image.word_version[kHoldInfo],
+                    order.content,
+                    order.debit_of(order.find_payer())};
+  if (*form == NoteForm::whole) {
+    note.details = pack_details(hold, order);
+    for (uint32_t i = 0; i < order.payment.posting_count(); ++i)
+      note.remote_accounts[i] = order.find_remote_account(i);
+  }
+  return std::optional(std::move(note));
 }
 
 Result<void> Crossings::finish(const PeerIdentity& target, const Credit& credit,
@@ -122,18 +138,15 @@ Result<bool> Crossings::try_finish(const HoldCell& hold, const Decision& decisio
     return released ? Result<bool>(false) : released;
   }
   auto postings = order.payment.postings();
-  const auto transit = open_transit(writer_, tables_, postings[order.remote].account.ledger);
+  const auto transit = transits_.open(postings[order.remote].account.ledger);
   if (!transit) return transit.error();
   postings[order.remote].account = *transit;
   order.payment = with_postings(order.payment, {postings.data(), order.payment.posting_count()});
-  const CrossingNote about{{order.payee, hold.payee_group()},
-                           hold.image.word_version[kHoldInfo],
-                           order.content,
-                           order.debit_of(order.find_payer())};
-  const auto note = order.has_extension() ? &about : admit_note(about);
-  if (!note) return note.error();
-  const auto added = is_paid ? add_payment(hold, order, *legs, *note)
-                             : add_refusal(hold, order, decision.code, *note);
+  const auto made = make_note(hold, order, decision);
+  if (!made) return made.error();
+  const CrossingNote* const note = *made ? &**made : nullptr;
+  const auto added = is_paid ? add_payment(hold, order, *legs, note)
+                             : add_refusal(hold, order, decision.code, note);
   if (!added) return added.error();
   for (const HoldCell& part : stored->cells) holds_.put(set_, part, kHoldInfo, kSpentState);
   return try_answer(order.payment.id(), {.code = static_cast<uint8_t>(decision.code),
@@ -175,16 +188,7 @@ Result<void> Crossings::add_payment(const HoldCell& hold, const CrossingOrder& o
                           order.keeps_hold ? -debited : -hold.held(),
                           hold.amount(),
                           hold.captured() + debited};
-  for (uint32_t i = 0; i < postings.size(); ++i) {
-    if (!is_first_of_account(payment, i)) continue;
-    const uint32_t account = postings[i].account.index;
-    const WideAmount net = net_of(postings, account);
-    const Amount released = account == hold.account()
-                                ? -effect.held_change
-                                : static_cast<Amount>(std::max<WideAmount>(-net, 0));
-    if (auto added = add_available(account, net + released); !added) return added;
-    if (released != 0) set_.add(tables_.account(account), kHeld, -released, 0, INT64_MAX);
-  }
+  if (auto added = add_postings(payment, effect, legs); !added) return added;
   const bool is_list = !legs.empty();
   set_.describe(is_list ? commit::Kind::linked_payments : commit::Kind::payment, date_ms);
   if (is_list) set_.note(legs.size() + 1);
@@ -195,13 +199,13 @@ Result<void> Crossings::add_payment(const HoldCell& hold, const CrossingOrder& o
     const HoldEffect back = effect_of_return(leg);
     note_plainly(set_, Payment(leg.id()).add(posting_of(back)), {}, {void_terms, back, 0, true});
   }
-  const PaymentTerms terms = recorded_terms_of(order);
+  const PaymentTerms terms = recorded_terms_of(order, note);
   note_plainly(set_, payment, {},
                {.terms = terms,
                 .hold = effect,
                 .is_in_list = is_list,
                 .crossing = note,
-                .original_lsn = order.original_lsn});
+                .original_lsn = order.details.original_lsn});
   if (hold.is_being_captured()) {
     add_captured_state(hold, effect, hold_state_after(order.kind, order.keeps_hold, effect));
     return {};
@@ -228,11 +232,11 @@ Result<void> Crossings::add_refusal(const HoldCell& hold, const CrossingOrder& o
                                     const CrossingNote* note) {
   if (!hold.is_being_captured()) {
     if (auto added = add_release(hold, order.payment.user()); !added) return added;
-    return order.kind == PaymentKind::refund ? take_back_sums(order) : Result<void>();
+    return add_sums_cells(count_shares(order.payment, order.details.shares, false, -1));
   }
   set_.describe(commit::Kind::refusal, base::wall_clock_ms());
   add_captured_state(hold, {.captured = hold.captured()}, HoldState::open);
-  const PaymentTerms terms = recorded_terms_of(order);
+  const PaymentTerms terms = recorded_terms_of(order, note);
   note_plainly(set_, order.payment, code, {.terms = terms, .crossing = note});
   return {};
 }
@@ -242,57 +246,6 @@ Result<void> Crossings::add_release(const HoldCell& hold, std::string_view user)
   holds_.add_return(set_, hold, HoldState::voided, user);
   holds_.put(set_, hold, kHoldInfo, kSpentState);
   return {};
-}
-
-Result<void> Crossings::take_back_sums(const CrossingOrder& order) {
-  const auto entries = std::span(order.sums).first(order.payment.posting_count());
-  for (const SumsEntry& entry : entries) {
-    if (std::ranges::find(entries, entry.key, &SumsEntry::key) !=
-        entries.begin() + (&entry - entries.data()))
-      continue;
-    auto cell = read_sums(holds_.table(), entry.key);
-    if (!cell) return cell.error();
-    if (cell->sums == Refunded{}) continue;  // The book has discarded them.
-    for (size_t i = 0; i < entries.size(); ++i)
-      if (entries[i].key == entry.key)
-        cell->sums[entries[i].index] -= order.payment.postings()[i].amount;
-    if (auto written = write_sums(holds_, set_, *cell); !written) return written;
-  }
-  return {};
-}
-
-Result<void> Crossings::restore_debit(const PeerIdentity& target, const Credit& credit) {
-  const auto payer = accounts_.find({credit.payer.value_or(ExternalId{})});
-  const auto ledger = accounts_.find_ledger(credit.ledger);
-  if (!payer || !ledger || ledger->index != payer->ledger)
-    return base::error_of(Code::account_missing,
-                          "the payer of payment " + base::quoted(credit.id.text()));
-  const auto transit = open_transit(writer_, tables_, payer->ledger);
-  if (!transit) return transit.error();
-  const CrossingNote about{
-      {{credit.payee}, target.group}, credit.attempt, credit.content, credit.payer_debit};
-  if (auto admitted = admit_long_ids(writer_, tables_, {"reconciliation"}); !admitted)
-    return admitted;
-  PaymentIds::Key key;
-  ids_.make_key({credit.id}, key);
-  // Progress: another round follows a commit on the table of slots, or on the id's bucket.
-  for (;;) {
-    ids_.keep_age(writer_, base::wall_clock_ms());
-    if (auto begun = begin_attempt(target); !begun) return begun;
-    const auto known =
-        ids_.find_in_slot(key, {slot_in_content(credit.content), slots_.head().placed});
-    if (is_unreadable(known)) return spill_unreadable();
-    if (known && known->code == 0 && known->content == credit.content) return {};
-    if (auto served = slots_.admit_account(payer->index); !served) return served;
-    if (auto added = add_available(payer->index, -credit.amount); !added) return added;
-    if (auto added = add_available(transit->index, credit.amount); !added) return added;
-    describe_payment(set_, commit::Kind::payment, payment_of(credit, *payer, *transit),
-                     {.crossing = &about});
-    const auto done = try_answer(
-        {credit.id}, {.time_ms = static_cast<int64_t>(set_.time_ms()), .content = credit.content});
-    if (!done) return done.error();
-    if (*done) return {};
-  }
 }
 
 }  // namespace casbook::book

@@ -26,6 +26,13 @@ Result<Account> open_transit(log::LogWriter& writer, const Tables& tables, uint3
                         id->value.text() + " is reserved for payments across groups");
 }
 
+Result<Account> TransitAccounts::open(uint32_t ledger) {
+  if (const auto known = by_ledger_.find(ledger); known != by_ledger_.end()) return known->second;
+  auto account = open_transit(writer_, tables_, ledger);
+  if (account) by_ledger_.emplace(ledger, *account);
+  return account;
+}
+
 void add_to_transit(commit::WriteSet& set, const Tables& tables, Account transit, Amount change) {
   set.add(tables.account(transit.index), kAvailable, change, INT64_MIN, INT64_MAX);
 }

@@ -3,6 +3,8 @@
 // zero, and the transit accounts of all groups sum to minus the money in flight.
 #pragma once
 
+#include <map>
+
 #include <casbook/slots.h>
 
 #include "book/accounts/accounts.h"
@@ -16,6 +18,20 @@ constexpr Amount kTransitMin = INT64_MIN / kGroupsMax;
 
 // Returns the ledger's transit account, and opens it if need be. Errors: those of Accounts::open().
 Result<Account> open_transit(log::LogWriter& writer, const Tables& tables, uint32_t ledger);
+
+// Remembers the transit accounts of one file, for one thread.
+class TransitAccounts {
+ public:
+  TransitAccounts(log::LogWriter& writer, const Tables& tables)
+      : writer_(writer), tables_(tables) {}
+  // As open_transit().
+  Result<Account> open(uint32_t ledger);
+
+ private:
+  log::LogWriter& writer_;
+  const Tables& tables_;
+  std::map<uint32_t, Account> by_ledger_;
+};
 
 // Adds `change` to the transit account in `set`, at any version. The commit requires can_take().
 void add_to_transit(commit::WriteSet& set, const Tables& tables, Account transit, Amount change);

@@ -28,20 +28,27 @@ class CreditSender {
   Result<size_t> deliver(const std::function<void()>& finished = {});
 
  private:
-  Result<void> deliver_batch(const Credits& request, size_t& decided);
+  using Batch = std::span<const book::Credit* const>;
+
+  Result<void> deliver_batches(const Credits& head, size_t& decided,
+                               const std::function<void()>& finished);
+  Result<void> finish_batch(const book::PeerIdentity& target, Batch batch, const Decisions& answer,
+                            size_t& decided);
 
   PinnedSession& session_;
   Link& link_;
   const uint32_t target_;
   book::CellChanges changes_;
   std::set<uint32_t> cells_;  // the hold cells that may have a crossing to the target
-  std::vector<book::Credit> credits_;
+  std::vector<book::Credit> found_;
+  std::vector<const book::Credit*> credits_;  // those, oldest first
   std::chrono::steady_clock::time_point asked_at_;
   // The target has settled the attempts up to this one. If a restore has brought such an attempt
   // back, it cannot be decided again. The audit reports it, and it must not hold up later ones.
   uint64_t stranded_until_ = 0;
-  bool is_collected_ = false;  // since the last delivery
-  bool is_settled_ = false;    // the target keeps no decision for this book
+  bool takes_pipelines_ = false;  // as in the last answer
+  bool is_collected_ = false;     // since the last delivery
+  bool is_settled_ = false;       // the target keeps no decision for this book
 };
 
 }  // namespace casbook::sharding

@@ -1,6 +1,6 @@
 #include "protocol/halves.h"
 
-#include "book/accounts/reading.h"
+#include "base/error.h"
 #include "book/postings.h"
 #include "crossing/order.h"
 
@@ -8,72 +8,101 @@ namespace casbook::sharding {
 
 namespace {
 
-std::optional<uint32_t> find_transit_posting(const api::Core& core, const PaymentInfo& payment) {
-  for (uint32_t i = 0; i < payment.posting_count; ++i) {
-    const book::Unit account = core.tables.account(payment.postings[i].account.index);
-    if (commit::peek_word(core.store, account, book::kTraits).value & book::kTransit) return i;
+// Returns none if the payment has no posting to a transit account.
+std::vector<book::CreditLine> read_lines(const api::Core& core, const PaymentInfo& payment,
+                                         const book::CrossingNote& note, bool& is_target) {
+  const auto postings = book::postings_of(payment);
+  const auto is_remote = [&](const Posting& one) {
+    return core.tables.is_transit(one.account.index);
+  };
+  const auto transit = std::ranges::find_if(postings, is_remote);
+  if (transit == postings.end()) return {};
+  is_target = note.details.empty() ? transit->side == Side::debit : note.details[0] != 0;
+  std::vector<book::CreditLine> lines;
+  for (const Posting& posting : postings) {
+    const auto account = core.accounts.info(posting.account);
+    if (!account) return {};
+    AccountId id = account->id;
+    if (book::is_booked_elsewhere(payment, lines.size()))
+      if (const auto remote = AccountId::parse(payment.remote_accounts[lines.size()].data()))
+        id = *remote;
+    lines.push_back({id.value, account->ledger, account->scale, posting.side, posting.amount,
+                     is_remote(posting) != is_target});
   }
-  return std::nullopt;
+  return lines;
 }
 
-ExternalId name_own_party(const api::Core& core, PaymentInfo payment, uint32_t transit) {
-  if (payment.postings[transit].side == Side::debit)
-    return core.accounts.id_at(payment.postings[transit ^ 1].account.index);
-  book::add_ledgers(core.store, core.tables, payment);
-  const book::CrossingOrder order{
-      .payment = book::with_postings(Payment(payment.id), book::postings_of(payment)),
-      .remote = transit};
-  return core.accounts.id_at(payment.postings[order.find_payer()].account.index);
+// Chooses the payee and the payer as the source has done.
+void name_parties(book::Credit& credit) {
+  using book::CreditLine;
+  const auto sum = [&](auto is_counted) {
+    book::WideAmount net = 0;
+    for (const CreditLine& line : credit.lines)
+      if (is_counted(line)) net += book::signed_amount({{}, line.side, line.amount});
+    return net;
+  };
+  const auto payee = std::ranges::max_element(credit.lines, {}, [&](const CreditLine& line) {
+    const auto crosses = [&](const CreditLine& one) {
+      return one.is_of_target && one.ledger == line.ledger;
+    };
+    return std::tuple(line.is_of_target, sum(crosses) != 0, line.side == Side::credit);
+  });
+  const auto payer = std::ranges::max_element(credit.lines, {}, [&](const CreditLine& line) {
+    const auto is_own = [&](const CreditLine& one) { return one.account == line.account; };
+    return std::tuple(!line.is_of_target, sum(is_own) < 0, line.ledger == payee->ledger);
+  });
+  credit.payee = payee->account;
+  credit.ledger = payee->ledger;
+  credit.scale = payee->scale;
+  credit.amount = payee->amount;
+  credit.payer = payer->account;
 }
 
 }  // namespace
 
 std::optional<Half> read_half(const api::Core& core, const log::Record& record,
                               const ListHalves& request) {
+  const bool takes_unnamed = request.id || request.is_of_any_peer;
   const bool may_have_note = record.kind == log::Kind::linked_payments ||
                              (record.kind == log::Kind::payment && book::has_noted_terms(record));
-  if (!may_have_note && !(request.id && record.kind == log::Kind::payment)) return std::nullopt;
+  if (!may_have_note && !(takes_unnamed && record.kind == log::Kind::payment)) return std::nullopt;
   const std::vector<PaymentInfo> payments = book::read_payments(core.tables, record);
   if (payments.empty() || (request.id && payments.back().id.value != *request.id))
     return std::nullopt;
   const PaymentInfo& payment = payments.back();
-  const auto transit = find_transit_posting(core, payment);
-  const auto note = book::read_crossing_note(core.tables, record);
-  if (!transit || (note ? note->counterparty.group != request.peer : !request.id))
+  const uint32_t peer = payment.counterparty.group;
+  if (peer == 0 ? !takes_unnamed : peer != request.peer && !request.is_of_any_peer)
     return std::nullopt;
-  const Posting& posting = payment.postings[*transit];
-  const auto account = core.accounts.info(posting.account);
-  if (!account) return std::nullopt;
-  const bool is_credit = posting.side == Side::debit;
-  const ExternalId own = name_own_party(core, payment, *transit);
-  const ExternalId other = note ? note->counterparty.account.value : account->id.value;
-  const book::CrossingNote about = note.value_or(book::CrossingNote{});
-  Half half{is_credit,
-            about.counterparty.group,
-            {.attempt = about.attempt,
-             .id = payment.id.value,
-             .payee = is_credit ? own : other,
-             .ledger = account->ledger,
-             .scale = account->scale,
-             .amount = posting.amount,
-             .code = payment.code,
-             .user_data = payment.user_data,
-             .reference = std::string(payment.reference()),
-             .user = std::string(payment.user()),
-             .payer = is_credit ? other : own,
-             .content = about.content,
-             .payer_debit = about.payer_debit}};
-  if (payment.kind == PaymentKind::refund) half.credit.refunded = payment.related.value;
-  return half;
+  const book::CrossingNote note =
+      peer == 0 ? book::CrossingNote{} : *book::read_crossing_note(core.tables, record);
+  bool is_target = false;
+  std::vector<book::CreditLine> lines = read_lines(core, payment, note, is_target);
+  if (lines.empty()) return std::nullopt;
+  book::Credit credit{.attempt = note.attempt,
+                      .id = payment.id.value,
+                      .code = payment.code,
+                      .user_data = payment.user_data,
+                      .reference = std::string(payment.reference()),
+                      .user = std::string(payment.user()),
+                      .content = note.content,
+                      .payer_debit = note.payer_debit,
+                      .keeps_hold = payment.keeps_hold,
+                      .lines = std::move(lines),
+                      .details = note.details};
+  name_parties(credit);
+  if (payment.kind == PaymentKind::refund) credit.refunded = payment.related.value;
+  if (payment.kind == PaymentKind::capture) credit.hold = payment.related.value;
+  return Half{is_target, peer, credit.is_whole() ? credit : credit.make_half(),
+              record.position.value};
 }
 
 bool determines_other_half(const Half& half) {
-  if (!half.is_credit) return true;
   const book::Credit& credit = half.credit;
+  if (!half.is_credit || credit.is_whole()) return true;
   if (!credit.payer) return false;
   const AccountId payer{*credit.payer};
   const AccountId payee{credit.payee};
-  const Payment plain = book::payment_of(credit, {}, {});
+  const Payment plain = credit.make_head().debit({}, credit.amount).credit({}, credit.amount);
   const Posting credit_first[] = {plain.postings()[1], plain.postings()[0]};
   return credit.content == Order{plain, {payer, payee}}.content() ||
          credit.content ==
@@ -83,9 +112,13 @@ bool determines_other_half(const Half& half) {
 Result<Halves> ask_for_halves(Link& link, uint64_t cluster, uint32_t group, ListHalves request,
                               std::chrono::milliseconds timeout) {
   Halves all;
+  request.reads_lines = true;
   do {
     const auto page = link.ask(cluster, group, request, timeout);
     if (!page) return page.error();
+    if (!std::ranges::all_of(page->halves, &book::Credit::is_sound, &Half::credit))
+      return base::error_of(Code::damaged,
+                            "group " + std::to_string(group) + " has described a payment wrongly");
     all.halves.insert(all.halves.end(), page->halves.begin(), page->halves.end());
     all.is_complete &= page->is_complete;
     request.first_lsn = page->next_lsn;

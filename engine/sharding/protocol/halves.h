@@ -11,7 +11,8 @@ std::optional<Half> read_half(const api::Core& core, const log::Record& record,
                               const ListHalves& request);
 
 // Returns whether the half tells all that the other group has booked. A debit always does. A credit
-// does only if the content hash proves a plain payment from its payer to its payee.
+// that release 0.3 has recorded does only if the content hash proves a plain payment from its payer
+// to its payee.
 bool determines_other_half(const Half& half);
 
 // Asks a group for all pages of a list.

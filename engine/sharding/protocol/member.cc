@@ -5,6 +5,7 @@
 #include "protocol/admission.h"
 #include "protocol/book_audit.h"
 #include "protocol/halves.h"
+#include "protocol/original_search.h"
 #include "protocol/receiver.h"
 
 namespace casbook::sharding {
@@ -66,7 +67,8 @@ Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
   const Request& request = envelope.request;
   if (!std::holds_alternative<Join>(request) && !std::holds_alternative<Credits>(request) &&
       !std::holds_alternative<MoveStep>(request) && !std::holds_alternative<FindPayment>(request) &&
-      !std::holds_alternative<CancelAttempt>(request))
+      !std::holds_alternative<CancelAttempt>(request) &&
+      !std::holds_alternative<ReadMovedSums>(request))
     return {};
   if (envelope.to_admission > book::SlotTable(core.store).head().admission &&
       book::check_admitted(core.store))
@@ -74,23 +76,18 @@ Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
   return book::check_admitted(core.store);
 }
 
-bool is_sound(const book::Credit& credit) {
-  return credit.amount >= 0 && credit.reference.size() <= kReferenceBytesMax &&
-         credit.reference.find('\0') == std::string::npos && !book::defect_of_user(credit.user) &&
-         (!credit.payer || credit.payer->size() <= kAccountIdBytesMax) &&
-         credit.payee.size() <= kAccountIdBytesMax;
-}
-
 Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_t admission) {
   const book::PeerIdentity source{request.source, admission};
-  if (!is_group(request.source) || !std::ranges::all_of(request.credits, is_sound))
+  if (!is_group(request.source) || !std::ranges::all_of(request.credits, &book::Credit::is_sound))
     return base::bad_argument("malformed list of credits from another group");
   if (auto done = session.crossings().settle(source, request.settled); !done) return done.error();
   if (!request.credits.empty() && read_terms(session.core()).best_level < request.level)
     return base::error_of(Code::level_unavailable,
                           "the payee's group has no journal, but the payer's group promises the "
                           "level durable. Run casbook serve for the payee's book");
-  Decisions answer;
+  Decisions answer{.takes_pipelines = true};
+  if (request.after != 0 && !session.crossings().has_decided(request.source, request.after))
+    return Decisions{{}, Code::backpressure, true};
   for (const book::Credit& credit : request.credits) {
     const auto decision = session.crossings().decide(source, credit);
     if (!decision) return answer.stop_reason = decision.error().code, answer;
@@ -116,15 +113,27 @@ Result<void> end_attempt(PinnedSession& session, const EndAttempt& request) {
   const CrossingLine& open = request.open;
   const Code code = request.decision.code;
   const bool is_decision = code == Code{} || code == Code::slot_moved ||
-                           code == Code::payee_missing || book::is_recorded(code);
-  if (!is_group(open.peer) || !open.hold || !is_decision)
+                           code == Code::payee_missing || code == Code::refund_exceeded ||
+                           book::is_recorded(code);
+  if (!is_group(open.peer) || !open.hold || !is_decision ||
+      (request.decision.later_attempt != 0 && !is_group(request.decision.group)))
     return base::bad_argument("malformed end of a payment across groups");
   return session.crossings().finish(identify(session, open.peer),
                                     {.attempt = open.attempt, .hold = open.hold}, request.decision);
 }
 
+Halves read_open_credit(PinnedSession& session, const CrossingLine& open) {
+  const book::HoldTable table(session.core().store, session.core().tables);
+  const book::HoldCell hold =
+      table.find(book::HoldKey::of_hold({open.hold.value_or(ExternalId{})}));
+  const auto found = session.crossings().read_credit(hold.index, open.peer);
+  if (!found || found->credit.attempt != open.attempt) return {};
+  return {{Half{false, open.peer, found->credit}}};
+}
+
 Result<void> mend(PinnedSession& session, const Mend& request) {
-  if (!is_group(request.peer) || !std::ranges::all_of(request.halves, is_sound, &Half::credit))
+  if (!is_group(request.peer) ||
+      !std::ranges::all_of(request.halves, &book::Credit::is_sound, &Half::credit))
     return base::bad_argument("malformed list of payments to reconcile");
   if (!std::ranges::all_of(request.halves, determines_other_half))
     return base::bad_argument(
@@ -207,6 +216,10 @@ Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope) {
   if (const auto* asked = std::get_if<EndAttempt>(&request))
     return as_answer(end_attempt(session, *asked));
   if (const auto* asked = std::get_if<Mend>(&request)) return as_answer(mend(session, *asked));
+  if (const auto* asked = std::get_if<ReadMovedSums>(&request))
+    return as_answer(read_moved_sums(session.core(), *asked));
+  if (const auto* asked = std::get_if<ReadOpenCredit>(&request))
+    return Answer(read_open_credit(session, asked->open));
   if (const auto* asked = std::get_if<Join>(&request))
     return as_answer(join(session, envelope, *asked));
   if (std::holds_alternative<ReadTransit>(request))

@@ -5,7 +5,7 @@
 #include "base/error.h"
 #include "log/incarnations.h"
 
-// A struct is an array of its fields, so a later release may append some. Release 0.2 sends only
+// A struct is an array of its fields, so a later release may append some. An earlier one sends only
 // the first `required` ones, and the others keep their defaults then.
 #define CASBOOK_GROWN_FIELDS(Type, required, ...)                                                \
   inline void to_json(nlohmann::json& json, const Type& of) {                                    \
@@ -20,6 +20,18 @@
     std::apply([&](auto&... field) { (take(field), ...); }, std::tie(__VA_ARGS__));              \
   }
 #define CASBOOK_FIELDS(Type, ...) CASBOOK_GROWN_FIELDS(Type, SIZE_MAX, __VA_ARGS__)
+
+template <>
+struct nlohmann::adl_serializer<std::vector<std::byte>> {
+  static void to_json(json& into, const std::vector<std::byte>& bytes) {
+    const auto* const first = reinterpret_cast<const uint8_t*>(bytes.data());
+    into = json::binary({first, first + bytes.size()});
+  }
+  static void from_json(const json& from, std::vector<std::byte>& bytes) {
+    const auto read = std::as_bytes(std::span<const uint8_t>(from.get_binary()));
+    bytes.assign(read.begin(), read.end());
+  }
+};
 
 namespace casbook {
 
@@ -58,10 +70,11 @@ namespace book {
 
 CASBOOK_FIELDS(Move, of.phase, of.peer, of.epoch, of.attempt, of.page)
 CASBOOK_FIELDS(GroupHosts, of.hosts, of.revision)
+CASBOOK_FIELDS(CreditLine, of.account, of.ledger, of.scale, of.side, of.amount, of.is_of_target)
 CASBOOK_GROWN_FIELDS(Credit, 9, of.attempt, of.id, of.payee, of.ledger, of.scale, of.amount,
                      of.code, of.user_data, of.reference, of.user, of.payer, of.content,
-                     of.payer_debit, of.refunded)
-CASBOOK_FIELDS(Decision, of.code, of.group)
+                     of.payer_debit, of.refunded, of.hold, of.keeps_hold, of.lines, of.details)
+CASBOOK_GROWN_FIELDS(Decision, 2, of.code, of.group, of.later_attempt)
 CASBOOK_FIELDS(MovedAccount, of.id, of.ledger, of.scale, of.code, of.traits, of.min_available,
                of.max_available, of.available, of.held, of.user_data, of.opened_ms)
 CASBOOK_GROWN_FIELDS(MovedHold, 10, of.id, of.account, of.state, of.amount, of.captured,
@@ -90,8 +103,8 @@ CASBOOK_GROWN_FIELDS(Description, 9, of.cluster, of.changes, of.accounts, of.gro
                      of.move, of.groups, of.runs, of.trouble, of.terms, of.admission)
 CASBOOK_GROWN_FIELDS(Describe, 1, of.known_changes, of.known_ledgers)
 CASBOOK_FIELDS(Join, of.groups)
-CASBOOK_FIELDS(Decisions, of.decided, of.stop_reason)
-CASBOOK_GROWN_FIELDS(Credits, 3, of.source, of.settled, of.credits, of.level)
+CASBOOK_GROWN_FIELDS(Decisions, 2, of.decided, of.stop_reason, of.takes_pipelines)
+CASBOOK_GROWN_FIELDS(Credits, 3, of.source, of.settled, of.credits, of.level, of.after, of.packed)
 CASBOOK_GROWN_FIELDS(MoveStep, 7, of.kind, of.source, of.epoch, of.attempt, of.slots, of.page,
                      of.contents, of.terms)
 CASBOOK_FIELDS(Pause, of.moves_ms, of.crossings_ms)
@@ -104,15 +117,20 @@ CASBOOK_GROWN_FIELDS(TransitReport, 3, of.transit, of.open, of.credited, of.redi
 CASBOOK_FIELDS(ReadTransit, of.lists_crossings)
 CASBOOK_FIELDS(CancelAttempt, of.source, of.attempt)
 CASBOOK_FIELDS(EndAttempt, of.open, of.decision)
-CASBOOK_FIELDS(Half, of.is_credit, of.peer, of.credit)
+CASBOOK_GROWN_FIELDS(Half, 3, of.is_credit, of.peer, of.credit, of.position)
 CASBOOK_FIELDS(Mend, of.peer, of.settled, of.halves)
 CASBOOK_FIELDS(RecordedPayment::Line, of.account, of.ledger, of.side, of.amount, of.is_remote)
-CASBOOK_FIELDS(RecordedPayment, of.group, of.id, of.position, of.time_ms, of.lines, of.refunded,
-               of.is_part)
+CASBOOK_GROWN_FIELDS(RecordedPayment, 7, of.group, of.id, of.position, of.time_ms, of.lines,
+                     of.refunded, of.is_part, of.peer, of.attempt, of.has_all_lines)
 CASBOOK_FIELDS(FoundPayment, of.found)
-CASBOOK_FIELDS(FindPayment, of.id, of.account, of.position)
-CASBOOK_FIELDS(Halves, of.halves, of.next_lsn, of.is_complete)
-CASBOOK_FIELDS(ListHalves, of.peer, of.since_ms, of.first_lsn, of.id)
+CASBOOK_GROWN_FIELDS(FindPayment, 3, of.id, of.account, of.position, of.is_of_any_party, of.attempt)
+CASBOOK_GROWN_FIELDS(Halves, 3, of.halves, of.next_lsn, of.is_complete, of.first_lsn, of.last_lsn,
+                     of.first_position)
+CASBOOK_GROWN_FIELDS(ListHalves, 4, of.peer, of.since_ms, of.first_lsn, of.id, of.is_of_any_peer,
+                     of.last_lsn, of.reads_lines)
+CASBOOK_FIELDS(ReadOpenCredit, of.open)
+CASBOOK_FIELDS(MovedSumsReport, of.sums)
+CASBOOK_FIELDS(ReadMovedSums, of.slot, of.epoch, of.hash)
 CASBOOK_FIELDS(BackupState, of.position, of.path)
 CASBOOK_FIELDS(TakeCheckpoint, of.name)
 CASBOOK_FIELDS(CopyBackup, of.name, of.position, of.cut)
@@ -146,6 +164,16 @@ Variant unpack_message(const json& message) {
     else
       return message.at("body").get<Body>();
   }
+}
+
+Request unpack_request(const json& message) {
+  auto request = unpack_message<Request>(message);
+  auto* const batch = std::get_if<Credits>(&request);
+  if (!batch || batch->packed.empty()) return request;
+  auto credits = book::unpack_credits(std::exchange(batch->packed, {}));
+  if (!credits) throw std::invalid_argument("the packed credits cannot be read");
+  batch->credits = std::move(*credits);
+  return request;
 }
 
 std::string to_bytes(const json& message) {
@@ -211,7 +239,7 @@ Result<Envelope> decode_request(std::string_view bytes) try {
     throw std::invalid_argument("unsupported message format");
   return Envelope{.cluster = message.at("cluster"),
                   .to = message.at("to"),
-                  .request = unpack_message<Request>(message),
+                  .request = unpack_request(message),
                   .incarnation = message.value("incarnation", uint64_t{0}),
                   .admission = message.value("admission", uint32_t{0}),
                   .to_admission = message.value("to_admission", uint32_t{0})};

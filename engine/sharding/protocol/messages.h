@@ -16,6 +16,9 @@
 
 namespace casbook::sharding {
 
+// The credits of one request take at most so much, which every gateway accepts.
+constexpr size_t kCreditBytesPerMessage = 60 << 10;
+
 struct Done {};
 
 using Admissions = std::map<uint32_t, uint32_t>;  // by group: book::PeerIdentity::admission
@@ -62,13 +65,16 @@ struct Admit {
 struct Decisions {
   std::vector<book::Decision> decided;
   Code stop_reason{};
+  bool takes_pipelines = false;  // It knows Credits::after and ::packed, unlike release 0.3.
 };
 struct Credits {
   using Answer = Decisions;
   uint32_t source = 0;
   uint64_t settled = 0;
   std::vector<book::Credit> credits;
-  Level level = Level::memory;  // the source's best level, which its receipts promise
+  Level level = Level::memory;      // the source's best level, which its receipts promise
+  uint64_t after = 0;               // Nothing is decided unless this attempt has been.
+  std::vector<std::byte> packed{};  // sent in place of `credits`, and unpacked by the decoder
 };
 
 // A step of a slot move, sent by the source group.
@@ -149,9 +155,10 @@ struct EndAttempt {
 
 // What one group has booked of a payment across groups.
 struct Half {
-  bool is_credit = false;
-  uint32_t peer = 0;  // 0: the record does not name it, and has only the ID and the amount
+  bool is_credit = false;  // It is the target's.
+  uint32_t peer = 0;       // 0: the record does not name it, and has only the ID and the amount
   book::Credit credit;
+  uint64_t position = 0;  // of the record
 };
 
 // Has a restored book make up for the lost counterparts of another group's halves.
@@ -162,7 +169,18 @@ struct Mend {
   std::vector<Half> halves;  // as the peer has them
 };
 
-// The next four need the book's history or its daemon, so the gateway answers them.
+struct MovedSumsReport {
+  book::Refunded sums{};
+};
+// Asks for refunded sums that move with a slot. Fails with slot_moving at any other epoch.
+struct ReadMovedSums {
+  using Answer = MovedSumsReport;
+  uint32_t slot = 0;
+  uint32_t epoch = 0;
+  uint64_t hash = 0;  // as in book::MovedSums
+};
+
+// The gateway answers those of the following that need the book's history or its daemon.
 
 struct FoundPayment {
   std::vector<RecordedPayment> found;  // at most one
@@ -171,13 +189,18 @@ struct FoundPayment {
 struct FindPayment {
   using Answer = FoundPayment;
   ExternalId id, account;
-  uint64_t position = 0;  // 0: any
+  uint64_t position = 0;         // 0: any
+  bool is_of_any_party = false;  // It may also have debited the account.
+  uint64_t attempt = 0;          // 0: any
 };
 
 struct Halves {
   std::vector<Half> halves;
-  uint64_t next_lsn = 0;    // at which to ask again; 0: these are the last
-  bool is_complete = true;  // the history has no gap since that time
+  uint64_t next_lsn = 0;                 // at which to ask again; 0: these are the last
+  bool is_complete = true;               // the history has no gap since that time
+  uint64_t first_lsn = 0;                // of this page; 0 if the group has no history
+  uint64_t last_lsn = 0;                 // of the whole list
+  uint64_t first_position = UINT64_MAX;  // of the record at first_lsn
 };
 struct ListHalves {
   using Answer = Halves;
@@ -185,6 +208,15 @@ struct ListHalves {
   int64_t since_ms = 0;
   uint64_t first_lsn = 0;          // in place of the time
   std::optional<ExternalId> id{};  // only this payment's halves
+  bool is_of_any_peer = false;     // Such a list begins after the last gap.
+  uint64_t last_lsn = 0;           // 0: the end of the history
+  bool reads_lines = false;        // Release 0.3 would take any half for a single credit.
+};
+
+// Asks the source for the credit of a crossing, if that is still open. It needs no history.
+struct ReadOpenCredit {
+  using Answer = Halves;
+  CrossingLine open;
 };
 
 struct BackupState {
@@ -205,9 +237,9 @@ struct CopyBackup {
 // Add at the end only: the index is the type on the wire.
 using Request = std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook,
                              ReadTransit, Admit, CancelAttempt, EndAttempt, Mend, FindPayment,
-                             ListHalves, TakeCheckpoint, CopyBackup>;
+                             ListHalves, TakeCheckpoint, CopyBackup, ReadMovedSums, ReadOpenCredit>;
 using Answer = std::variant<Done, Description, Decisions, book::SlotWeights, BookReport,
-                            TransitReport, FoundPayment, Halves, BackupState>;
+                            TransitReport, FoundPayment, Halves, BackupState, MovedSumsReport>;
 
 template <class Value>
 Result<Answer> as_answer(Result<Value> result) {
@@ -257,12 +289,40 @@ class Link {
     return send<Question>(*envelope, timeout);
   }
 
+  // Sends all questions at once, and passes their answers to `take` until that or one of them
+  // fails.
+  template <class Question, class Take>
+  Result<void> ask_in_order(const api::Core& sender, uint32_t group,
+                            std::vector<Question> questions, std::chrono::milliseconds timeout,
+                            Take take) {
+    std::vector<std::string> requests;
+    for (Question& question : questions) {
+      const auto envelope = address_from(sender, group, std::move(question));
+      if (!envelope) return envelope.error();
+      requests.push_back(encode(*envelope));
+    }
+    Result<void> outcome;
+    exchange_all(group, requests, timeout, [&](const Result<std::string>& bytes) {
+      if (!outcome) return;
+      const auto answer = read_answer<Question>(group, bytes);
+      outcome = answer ? take(*answer) : answer.error();
+    });
+    return outcome;
+  }
+
+ protected:
+  using TakeReply = std::function<void(const Result<std::string>&)>;
+
  private:
   template <class Question>
   Result<typename Question::Answer> send(const Envelope& envelope,
                                          std::chrono::milliseconds timeout) {
-    const uint32_t group = envelope.to;
-    const auto bytes = exchange(group, encode(envelope), timeout);
+    return read_answer<Question>(envelope.to, exchange(envelope.to, encode(envelope), timeout));
+  }
+
+  template <class Question>
+  static Result<typename Question::Answer> read_answer(uint32_t group,
+                                                       const Result<std::string>& bytes) {
     auto answer = bytes ? decode_answer(*bytes) : bytes.error();
     if (!answer) return of_group(group, answer.error());
     auto* const typed = std::get_if<typename Question::Answer>(&*answer);
@@ -274,6 +334,11 @@ class Link {
 
   virtual Result<std::string> exchange(uint32_t group, const std::string& request,
                                        std::chrono::milliseconds timeout) = 0;
+  // May stop after a reply that is an error.
+  virtual void exchange_all(uint32_t group, std::span<const std::string> requests,
+                            std::chrono::milliseconds timeout, const TakeReply& take) {
+    for (const std::string& request : requests) take(exchange(group, request, timeout));
+  }
   static Error of_group(uint32_t group, Error error);
 };
 

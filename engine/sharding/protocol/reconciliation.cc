@@ -1,12 +1,11 @@
 #include "protocol/reconciliation.h"
 
+#include "base/error.h"
 #include "protocol/halves.h"
 
 namespace casbook::sharding {
 
 namespace {
-
-constexpr size_t kHalvesPerMend = 64;
 
 // Plans the repairs of one restored book.
 class RepairPlanner {
@@ -32,14 +31,53 @@ class RepairPlanner {
       compare(peer, theirs->halves, repaired->halves);
     }
     for (const CrossingLine& open : own_.open)
-      if (is_complete && is_stuck(open) && !captured_.contains(open.attempt))
-        plan_.repairs.push_back({Repair::Kind::release, group_, open.peer, {}, open});
+      if (!captured_.contains(open.attempt)) plan_uncredited(open, is_complete);
+    for (const auto& [peer, report] : audit_.transits)
+      for (const CrossingLine& open : report.open) {
+        if (!is_refunded_and_lost(peer, open)) continue;
+        const auto found = link.ask(cluster, peer, ReadOpenCredit{open}, timeout);
+        if (!found) return found.error();
+        if (found->halves.empty() || !found->halves[0].credit.is_sound())
+          return base::error_of(Code::backpressure, "payment " + open.id + " has just ended");
+        plan_.repairs.push_back({Repair::Kind::credit, group_, peer, found->halves[0]});
+      }
     return {};
   }
 
  private:
   bool is_stuck(const CrossingLine& open) const {
     return is_stranded(audit_, group_, open) || is_redirected(audit_, group_, open);
+  }
+
+  // A lost capture of the same hold proves that the crossing had ended, and has to wait for its
+  // end.
+  void plan_uncredited(const CrossingLine& open, bool is_complete) {
+    const auto is_later_capture = [&](const Repair& repair) {
+      return repair.group == group_ && repair.kind == Repair::Kind::debit && open.hold &&
+             repair.half.credit.hold == open.hold;
+    };
+    if (!is_complete) {
+      std::ranges::copy_if(plan_.repairs, std::back_inserter(plan_.unbooked), is_later_capture);
+      std::erase_if(plan_.repairs, is_later_capture);
+    } else if (is_stuck(open) || std::ranges::any_of(plan_.repairs, is_later_capture)) {
+      plan_.repairs.push_back({Repair::Kind::release, group_, open.peer, {}, open});
+    }
+  }
+
+  // A payee can refund a payment before its source has heard of the credit. If that credit were
+  // left to the source's next request, it would lack the refunded sum.
+  bool is_refunded_and_lost(uint32_t source, const CrossingLine& open) const {
+    const auto is_its_credit = [&](const CrossingLine& line) {
+      return line.peer == source && line.attempt == open.attempt;
+    };
+    const auto is_its_refund = [&](const Repair& repair) {
+      const book::Credit& credit = repair.half.credit;
+      return repair.group == group_ && credit.refunded && credit.refunded == open.payment &&
+             credit.unpack_details().original_attempt == open.attempt;
+    };
+    return open.peer == group_ && !is_stranded(audit_, source, open) &&
+           std::ranges::none_of(own_.credited, is_its_credit) &&
+           std::ranges::any_of(plan_.repairs, is_its_refund);
   }
 
   void compare(uint32_t peer, std::span<const Half> theirs, std::span<const Half> repaired) {
@@ -60,14 +98,13 @@ class RepairPlanner {
     }
   }
 
-  // An open crossing that is not stuck gets its decision again by itself.
+  // A crossing that would end by itself is ended too, because later repairs may depend on it.
   void find_debit(uint32_t peer, const Half& credit) {
     const auto open = std::ranges::find_if(own_.open, [&](const CrossingLine& line) {
       return line.payment == credit.credit.id && line.attempt <= credit.credit.attempt;
     });
     if (open != own_.open.end() && !captured_.contains(open->attempt)) {
-      if (is_stuck(*open))
-        plan_.repairs.push_back({Repair::Kind::capture, group_, peer, credit, *open});
+      plan_.repairs.push_back({Repair::Kind::capture, group_, peer, credit, *open});
       captured_.insert(open->attempt);
     } else if (credit.credit.attempt > own_.shared_position) {
       auto& list = determines_other_half(credit) ? plan_.repairs : plan_.unbooked;
@@ -82,15 +119,6 @@ class RepairPlanner {
   std::set<uint64_t> captured_;  // the attempts of open crossings that have been credited
 };
 
-// Decisions below the result can be forgotten, because the peer will not ask for them again.
-uint64_t find_settled(const ClusterAudit& audit, const Repair& next) {
-  if (next.kind != Repair::Kind::credit) return 0;
-  uint64_t settled = next.half.credit.attempt;
-  for (const CrossingLine& open : audit.transits.at(next.peer).open)
-    if (open.peer == next.group) settled = std::min(settled, open.attempt);
-  return settled;
-}
-
 }  // namespace
 
 Result<RepairPlan> plan_repairs(Link& link, uint64_t cluster, const ClusterAudit& audit,
@@ -104,31 +132,6 @@ Result<RepairPlan> plan_repairs(Link& link, uint64_t cluster, const ClusterAudit
     return std::tuple(repair.group, repair.peer, repair.kind);
   });
   return plan;
-}
-
-Result<void> make_repairs(Link& link, uint64_t cluster, const ClusterAudit& audit,
-                          std::span<const Repair> repairs, std::chrono::milliseconds timeout) {
-  while (!repairs.empty()) {
-    const Repair& first = repairs.front();
-    if (first.kind == Repair::Kind::capture || first.kind == Repair::Kind::release) {
-      const book::Decision decision{first.kind == Repair::Kind::capture ? Code{}
-                                                                        : Code::payee_missing};
-      if (auto ended = link.ask(cluster, first.group, EndAttempt{first.open, decision}, timeout);
-          !ended)
-        return ended.error();
-      repairs = repairs.subspan(1);
-      continue;
-    }
-    Mend mend{first.peer, find_settled(audit, first), {}};
-    for (const Repair& repair : repairs.first(std::min(repairs.size(), kHalvesPerMend))) {
-      if (repair.group != first.group || repair.peer != first.peer || repair.kind != first.kind)
-        break;
-      mend.halves.push_back(repair.half);
-    }
-    if (auto mended = link.ask(cluster, first.group, mend, timeout); !mended) return mended.error();
-    repairs = repairs.subspan(mend.halves.size());
-  }
-  return {};
 }
 
 }  // namespace casbook::sharding

@@ -7,19 +7,20 @@
 
 namespace casbook::book {
 
-void CellChanges::look() {
+void CellChanges::look(const IsWanted& is_wanted) {
   since_ = std::exchange(until_, std::max(until_, log::last_position(store_)));
-  units_ = read_units();
+  units_ = read_units(is_wanted);
 }
 
-std::optional<std::vector<commit::Unit>> CellChanges::read_units() const {
+std::optional<std::vector<commit::Unit>> CellChanges::read_units(const IsWanted& is_wanted) const {
   if (since_.value == 0) return std::nullopt;
   std::vector<commit::Unit> units;
   log::Record record;
   for (uint64_t lsn = since_.lsn() + 1; lsn <= until_.lsn(); ++lsn) {
     if (log::fetch(store_, lsn, record) != log::Fetch::got) return std::nullopt;
     for (const log::Change& change : std::span(record.changes, record.change_count))
-      if (change.writes() && (units.empty() || units.back() != change.unit()))
+      if (change.writes() && (units.empty() || units.back() != change.unit()) &&
+          (!is_wanted || is_wanted(change)))
         units.push_back(change.unit());
   }
   std::ranges::sort(units);

@@ -6,16 +6,19 @@
 #include <optional>
 #include <vector>
 
-#include "commit/store.h"
+#include "log/log_reader.h"
 
 namespace casbook::book {
 
 class CellChanges {
  public:
+  using IsWanted = std::function<bool(const log::Change&)>;
+
   explicit CellChanges(const commit::Store& store) : store_(store) {}
 
   // Advances to the end of the log. The first call finds every cell that was ever written.
-  void look();
+  // It may leave out a cell unless one of its changes `is_wanted`.
+  void look(const IsWanted& is_wanted = {});
   // Every commit up to `until()` is in this look or an earlier one; later ones may be too.
   Position since() const { return since_; }
   Position until() const { return until_; }
@@ -24,7 +27,7 @@ class CellChanges {
              uint64_t count = UINT64_MAX) const;
 
  private:
-  std::optional<std::vector<commit::Unit>> read_units() const;
+  std::optional<std::vector<commit::Unit>> read_units(const IsWanted& is_wanted) const;
 
   const commit::Store& store_;
   Position since_, until_;

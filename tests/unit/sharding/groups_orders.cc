@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "daemon/serving/resize_book.h"
+#include "protocol/halves.h"
 #include "support/group_books.h"
 
 namespace casbook::groups_orders_test {
@@ -112,6 +113,7 @@ TEST_F(Orders, MayHaveSevenPayers) {
   legs.emplace_back("bob", 7);
   EXPECT_EQ(books->settle(std::string(128, 'x'), legs), kDone);
   EXPECT_EQ(books->funds_of("{alice}6") + " " + books->funds_of("bob"), "-1/0 7/0");
+  EXPECT_FALSE(must((*books)[1].book.lookup(payment_id(std::string(128, 'x')))).linked);
 }
 
 TEST_F(Orders, CountARefundFromItsBeginningUntilItIsRefused) {
@@ -155,6 +157,109 @@ TEST_F(Orders, LetTheLibraryCountWhatAnAccountRefundedWhileItWasAway) {
   EXPECT_EQ(books->settle("x", {{"fee", -6}, {"alice", 6}}, refund_of("sale")),
             Code::refund_exceeded);
   EXPECT_EQ(books->settle("x", {{"fee", -5}, {"alice", 5}}, refund_of("sale")), kDone);
+}
+
+TEST_F(Orders, AreRecordedWholeInBothGroups) {
+  hold(80, 1h);
+  EXPECT_EQ(books->settle("sale", kSale, part_of("h")), kDone);
+  for (const char* account : {"alice", "bob"}) {
+    const Book& book = books->home_of(account).book;
+    const PaymentInfo sale = must(book.history(books->handle_of(account))).back().payment;
+    Legs legs;
+    for (const Posting& posting : book::postings_of(sale))
+      legs.emplace_back(book::name_party(sale, legs.size(),
+                                         must(book.account_info(posting.account)).id.value.text()),
+                        book::signed_amount(posting));
+    EXPECT_EQ(legs, kSale);
+    EXPECT_EQ(std::tuple(sale.kind, sale.related, sale.keeps_hold),
+              std::tuple(PaymentKind::capture, payment_id("h"), true));
+  }
+}
+
+TEST_F(Orders, RefundFromTwoGroupsAtOnceOrNotAtAll) {
+  const Legs back{{"bob", -47}, {"fee", -3}, {"alice", 50}};
+  EXPECT_EQ(books->settle("sale", kSale), kDone);
+  must(books->pay(payment_id("spent"), "fee", "bank", 1));
+  EXPECT_EQ(books->settle("r1", back, refund_of("sale")), Code::insufficient_available);
+  EXPECT_EQ(funds(), "50/0 47/0 2/0");
+  must(books->pay(payment_id("more"), "bank", "fee", 10));
+  EXPECT_EQ(books->settle("r2", back, refund_of("sale")), kDone);
+  EXPECT_EQ(books->settle("r3", {{"fee", -1}, {"alice", 1}}, refund_of("sale")),
+            Code::refund_exceeded);
+  EXPECT_EQ(funds(), "100/0 0/0 9/0");
+}
+
+TEST_F(Orders, GiveNoPayerMoreThanItPaidWhenRefundsOfTwoGroupsRace) {
+  EXPECT_EQ(books->settle("sale", {{"alice", -10}, {"bank", -10}, {"bob", 10}, {"fee", 10}}),
+            kDone);
+  EXPECT_EQ(code_of(books->order("far", {{"bob", -6}, {"alice", 6}}, refund_of("sale"))),
+            Code::outcome_unknown);
+  EXPECT_EQ(books->settle("near", {{"fee", -6}, {"alice", 6}}, refund_of("sale")), kDone);
+  EXPECT_EQ(refund("far", 6), Code::refund_exceeded);
+  EXPECT_EQ(refund("rest", 4), kDone);
+  EXPECT_EQ(books->settle("x", {{"fee", -1}, {"alice", 1}}, refund_of("sale")),
+            Code::refund_exceeded);
+  EXPECT_EQ(funds(), "100/0 6/0 4/0");
+}
+
+TEST_F(Orders, RefuseARefundWhoseLimitAMoveHasOutdated) {
+  const Legs back{{"bob", -47}, {"fee", -3}, {"alice", 50}};
+  EXPECT_EQ(books->settle("sale", kSale), kDone);
+  must(books->pay(payment_id("more"), "bank", "fee", 10));
+  EXPECT_EQ(code_of(books->order("late", back, refund_of("sale"))), Code::outcome_unknown);
+  books->move("fee", 3, 2);
+  books->fate = [](const sharding::Envelope& sent) {
+    const auto* credits = std::get_if<sharding::Credits>(&sent.request);
+    return credits && credits->source == 2 ? GroupBooks::Fate::request_lost
+                                           : GroupBooks::Fate::arrives;
+  };
+  EXPECT_EQ(books->settle("away", {{"fee", -3}, {"alice", 3}}, refund_of("sale")), kDone);
+  books->move("fee", 1, 3);
+  books->fate = [](const sharding::Envelope&) { return GroupBooks::Fate::arrives; };
+  EXPECT_EQ(books->settle("late", back, refund_of("sale")), Code::payee_missing);
+  EXPECT_EQ(funds(), "53/0 47/0 10/0");
+}
+
+// Sends the open crossing to group 2 after `change` has altered it.
+void send_altered(GroupBooks& books, const std::function<void(sharding::Credits&)>& change) {
+  books.fate = [](const sharding::Envelope&) { return GroupBooks::Fate::request_lost; };
+  (void)sharding::CreditSender(*books[1].pinned_session, books, 2).deliver();
+  books.fate = [](const sharding::Envelope&) { return GroupBooks::Fate::arrives; };
+  sharding::Envelope sent = must(sharding::decode_request(books.requests.back().second));
+  change(std::get<sharding::Credits>(sent.request));
+  must(sharding::decode_answer(books.answer(2, sharding::encode(sent))));
+}
+
+TEST_F(Orders, ThatTheTargetHasRecordedAsReleaseThreeDidAreRefundedWhole) {
+  EXPECT_EQ(code_of(books->order("sale", kSale)), Code::outcome_unknown);
+  send_altered(*books, [](auto& sent) { sent.credits[0] = sent.credits[0].make_half(); });
+  EXPECT_EQ(books->settle("sale", kSale), kDone);
+  const auto halves = must(books->ask(kTestCluster, 2, sharding::ListHalves{1}, {})).halves;
+  EXPECT_FALSE(sharding::determines_other_half(halves.at(0)));
+  EXPECT_EQ(refund("part", 7), kDone);
+  EXPECT_EQ(books->settle("rest", {{"bob", -40}, {"fee", -3}, {"alice", 43}}, refund_of("sale")),
+            kDone);
+  EXPECT_EQ(refund("x", 1), Code::refund_exceeded);
+  EXPECT_EQ(funds(), "100/0 0/0 0/0");
+}
+
+TEST_F(Orders, AreNotDecidedBeforeTheBatchThatPrecedesThem) {
+  EXPECT_EQ(code_of(books->order("sale", kSale)), Code::outcome_unknown);
+  send_altered(*books, [](auto& sent) { sent.after = --sent.settled; });
+  EXPECT_EQ(books->funds_of("bob"), "0/0");
+}
+
+class AlteredOrders : public Orders {
+  void TearDown() override {}
+};
+
+TEST_F(AlteredOrders, FailTheAuditAlthoughTheLedgerSumsToZero) {
+  EXPECT_EQ(code_of(books->order("sale", kSale)), Code::outcome_unknown);
+  send_altered(*books,
+               [](auto& sent) { sent.credits[0].lines[2].account = account_id("bank").value; });
+  EXPECT_EQ(books->settle("sale", kSale), kDone);
+  EXPECT_EQ(books->find_problems(),
+            "payment \"sale\" is recorded differently in group 1 and group 2; ");
 }
 
 TEST_F(Orders, LeaveNoIdsInTheTargetOfAMoveThatWentBack) {

@@ -87,7 +87,7 @@ class PaymentInfo(Sized):
                        (c_char * 48, "id related"), (c_char * 144, "reference"), (c_uint64, "incarnation"),
                        (c_char * 136, "whole_id whole_related"), (c_char * 72, "user"),
                        (c_uint32, "flags unused"), (c_int64, "ttl_ms asked"), (c_char * 136, "counterparty"),
-                       (c_int64, "change held_change available held"))
+                       (c_int64, "change held_change available held"), (c_char * 72 * 8, "remote_accounts"))
 
 
 class Request(Sized):

@@ -39,8 +39,9 @@ def decode_hold(book: Attachment, info: _c.HoldInfo) -> Hold:
 
 
 def decode_payment(book: Attachment, info: _c.PaymentInfo) -> PaymentInfo:
-    postings = tuple(Posting(_id_of(book, each.account), "debit" if each.side == _c.DEBIT else "credit", each.amount)
-                     for each in info.postings[:info.posting_count])
+    postings = tuple(Posting(_c.decoded(remote.value) or _id_of(book, each.account),
+                             "debit" if each.side == _c.DEBIT else "credit", each.amount)
+                     for each, remote in zip(info.postings[:info.posting_count], info.remote_accounts))
     refusal = _c.code_name(info.refusal).decode() if info.refusal else None
     # A refused change or void of a hold has a record, but no postings.
     kind = _KINDS.get(info.kind) if postings or info.whole_related else None

@@ -62,7 +62,7 @@ def encode_request(book: Attachment, request: Payment | Request, until: Until) -
     if request.ttl is not None:
         encoded.ttl_ms = milliseconds(request.ttl, "ttl", POSITIVE)
     if isinstance(request.related, PaymentInfo):
-        _set_original(book, encoded, request.related)
+        _set_original(book, encoded, request.related, until)
     elif request.related is not None:
         encoded.related = identifier(request.related, "of" if request.kind == "refund" else "hold")
     if request.amount is not None:
@@ -97,12 +97,17 @@ def _encode_terms(terms: Request | PaymentInfo) -> tuple[int, int]:
     return _c.KINDS.index(terms.kind), flags
 
 
-def _set_original(book: Attachment, request: _c.Request, info: PaymentInfo) -> None:
+def _set_original(book: Attachment, request: _c.Request, info: PaymentInfo, until: Until) -> None:
     if info.refusal or info.kind not in ("payment", "capture"):
         raise BadArgument("of: expected an executed payment or capture, with its postings")
     kind, flags = _encode_terms(info)
     high, low = divmod(info.user_data, 2**64)
     request.related = text(info.id, "of")
+    if info.counterparty:
+        # Only the record has the handles under which this group has booked the postings.
+        _c.find_payment(book.handle, request.related, info.position, until.timeout_ms, found := _c.PaymentInfo())
+        request.original = ctypes.pointer(found)
+        return
     request.original = ctypes.pointer(_c.PaymentInfo(
         kind=kind, code=info.code, position=info.position, posting_count=len(info.postings), user_data=(low, high),
         time_ms=info.time_ms, postings=tuple(_encode_postings(book, info.postings)),
@@ -120,5 +125,5 @@ def _find_related_scale(book: Attachment, request: _c.Request, until: Until) -> 
         _c.find_payment(book.handle, request.related, 0, until.timeout_ms, found := _c.PaymentInfo())
         if not found.refusal and not found.posting_count:
             raise _c.make_own_error(_c.OVERRUN, "a Decimal amount needs the record of the payment to refund")
-        _set_original(book, request, decode_payment(book, found))
+        _set_original(book, request, decode_payment(book, found), until)
     return book.scale_of(request.original.contents.postings[0].account)

@@ -56,7 +56,7 @@ bool has_ttl(PaymentKind kind) {
 }
 
 constexpr uint64_t kKindInTerms = 7;
-constexpr uint32_t kTermsWords = 5, kBalancedShift = 11;
+constexpr uint32_t kTermsWords = 5, kCrossingWords = 3, kBalancedShift = 11;
 enum TermsFlag : uint64_t {
   kHasRelated = 1 << 8,
   kKeepsHold = 1 << 9,
@@ -92,10 +92,21 @@ void note_terms(commit::WriteSet& set, const NoteContext& context) {
 
 void note_crossing(commit::WriteSet& set, const CrossingNote& note) {
   const ExternalId& account = note.counterparty.account.value;
-  set.note(id_head(account) | uint64_t{note.counterparty.group} << 16);
+  uint64_t remote_bits = 0;
+  for (uint32_t i = 0; i < kPostingsMax; ++i)
+    remote_bits |= uint64_t{note.remote_accounts[i] != nullptr} << i;
+  set.note(id_head(account) | uint64_t{note.counterparty.group} << 16 | remote_bits << 24 |
+           note.details.size() << 32);
   note_id_words(set, account);
   for (const uint64_t word : {note.attempt, note.content, static_cast<uint64_t>(note.payer_debit)})
     set.note(word);
+  for (const uint64_t word : note.details) set.note(word);
+  for (const ExternalId* const remote : note.remote_accounts) {
+    if (!remote) continue;
+    const bool is_counterparty = *remote == account;
+    set.note(is_counterparty ? 0 : id_head(*remote));
+    if (!is_counterparty) note_id_words(set, *remote);
+  }
 }
 
 // Takes the payments of a record one after the other. Its notes are input.
@@ -117,7 +128,8 @@ class PaymentReader {
   // Precondition: `last` is what next() has filled last, and has a counterparty.
   CrossingNote crossing_note(const PaymentInfo& last) const {
     const uint64_t* const words = record_.notes + crossing_at_;
-    return {last.counterparty, words[0], words[1], static_cast<Amount>(words[2])};
+    return {last.counterparty, words[0], words[1], static_cast<Amount>(words[2]),
+            std::vector(words + kCrossingWords, words + kCrossingWords + detail_count_)};
   }
 
   // Returns false at the end, and for notes that nobody wrote.
@@ -200,11 +212,27 @@ class PaymentReader {
   }
 
   void take_crossing(PaymentInfo& info) {
-    constexpr uint32_t kNumberWords = 3;
     const uint64_t head = take();
     info.counterparty = {{take_id(head).value}, static_cast<uint32_t>(head >> 16 & 0xff)};
+    info.linked = false;  // Its record is a list only to end the holds of its further payers.
     crossing_at_ = at_;
-    at_ += kNumberWords;
+    detail_count_ = head >> 32 & 0xff;
+    at_ += kCrossingWords + detail_count_;
+    const uint64_t remote_bits = head >> 24 & 0xff;
+    if (remote_bits == 0) return complete_half(info);
+    for (uint32_t i = 0; i < info.posting_count; ++i) {
+      if (!(remote_bits >> i & 1)) continue;
+      const uint64_t id = take();
+      name_remote_account(info, i, (id ? take_id(id).value : info.counterparty.account.value).text());
+    }
+  }
+
+  // Release 0.3 did not mark the posting to the transit account.
+  void complete_half(PaymentInfo& info) const {
+    for (uint32_t i = 0; i < info.posting_count; ++i)
+      if (tables_.is_transit(info.postings[i].account.index))
+        name_remote_account(info, i, info.counterparty.account.value.text());
+    correct_kind_of_half(info);
   }
 
   void derive_hold_effect(PaymentInfo& info) const {
@@ -268,7 +296,7 @@ class PaymentReader {
   const log::Record& record_;
   bool is_list_, is_refused_;
   uint64_t left_;
-  uint32_t at_ = 0, so_far_ = 0, crossing_at_ = 0;
+  uint32_t at_ = 0, so_far_ = 0, crossing_at_ = 0, detail_count_ = 0;
   uint64_t user_[commit::kUserWordsMax] = {};  // the last one that was read
   Move moves_[2 * kLinkedPostingsMax];  // one for each posting, and one more for each capture
 };

@@ -13,8 +13,10 @@
 //             PaymentInfo::asked
 //        .. of a capture and a refund, or as the terms say, the related id:
 //           kind | bytes << 8 | PaymentInfo::original_lsn << 16, and its words
-//        .. of a payment across groups, its counterparty: kind | bytes << 8 | group << 16, and its
-//           words; then the other three fields of CrossingNote
+//        .. of a payment across groups, its counterparty: kind | bytes << 8 | group << 16 |
+//           a bit for each remote posting << 24 | the number of details << 32, and its words; then
+//           the three numbers of CrossingNote, its details, and the ID of each remote posting's
+//           account, or one zero if that is the counterparty. Release 0.3 wrote no bits or details
 //        .. the reference, with 1 to 8 zeros that fill its last word
 //        .. the name of the user, filled up with zeros
 //        .. of a hold and of its change the TTL, in ms
@@ -75,6 +77,9 @@ struct CrossingNote {
   uint64_t attempt = 0;    // the same in both halves; 0 in a refusal by the payer's group
   uint64_t content = 0;    // as stored with the ID in the payer's group
   Amount payer_debit = 0;  // what the whole payment takes from the payer that the payee sees
+  // These two are empty unless the record has the whole payment. Only writers set the second.
+  std::vector<uint64_t> details{};  // see sharding/crossing/credit.h
+  std::array<const ExternalId*, kPostingsMax> remote_accounts{};
 };
 
 struct NoteContext {

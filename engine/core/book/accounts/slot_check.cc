@@ -78,11 +78,19 @@ Result<void> SlotCheck::admit_account(uint32_t account) const {
   return traits & kNamed ? admit_slot(slot_in_traits(traits)) : Result<void>();
 }
 
+Result<void> SlotCheck::admit_money(uint32_t account) const {
+  if (is_member() && admitted_version_ != head_.version) {
+    if (auto admitted = check_admitted(store_); !admitted) return admitted;
+    admitted_version_ = head_.version;
+  }
+  return admit_account(account);
+}
+
 Result<void> SlotCheck::admit(const Payment& payment) const {
   for (uint32_t i = 0; is_member() && i < postings_of(payment).size(); ++i) {
     const Account account = payment.postings()[i].account;
     const auto admitted = is_remote(account) ? admit_slot(name_in_handle(account) >> kPrintBits)
-                                             : admit_account(account.index);
+                                             : admit_money(account.index);
     if (!admitted) return at_posting(admitted.error(), payment, i);
   }
   return {};

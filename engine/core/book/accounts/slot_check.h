@@ -59,6 +59,9 @@ class SlotCheck {
   // account.
   Result<void> admit_slot(uint32_t slot) const;
   Result<void> admit_account(uint32_t account) const;
+  // These two also fail with not_admitted in a restored book, in which accounts can be opened and
+  // changed but no money moves. A file's incarnation never changes, so that needs no guard.
+  Result<void> admit_money(uint32_t account) const;
   Result<void> admit(const Payment& payment) const;
   // Fails with account_missing if a handle of the payment identifies no account. The payment that
   // was `found` under its id may then be the same one, so payment_conflict could be false.
@@ -80,6 +83,7 @@ class SlotCheck {
   const Tables& tables_;
   const SlotTable table_;
   SlotHead head_;
+  mutable uint64_t admitted_version_ = 0;  // of the head, when the book was last found admitted
 };
 
 }  // namespace casbook::book

@@ -169,7 +169,7 @@ Result<bool> Holds::try_end(const HoldCell& hold, HoldState state, std::string_v
   if (hold.account() >= tables_.account_count() || !hold.has_sound_amounts()) return Code::damaged;
   SlotCheck slots(writer_.store(), tables_);
   slots.begin();
-  if (auto admitted = slots.admit_account(hold.account()); !admitted) return admitted.error();
+  if (auto admitted = slots.admit_money(hold.account()); !admitted) return admitted.error();
   WriteSet set;
   add_return(set, hold, state, user);
   slots.add_in_any_book(set);
@@ -200,7 +200,7 @@ Result<HoldInfo> Holds::void_hold(const PaymentId& id, std::string_view user) {
     if (!allowed && allowed.error().code != Code::hold_ended) return allowed.error();
     SlotCheck slots(writer_.store(), tables_);
     slots.begin();
-    const auto admitted = slots.admit_account(hold.account());
+    const auto admitted = slots.admit_money(hold.account());
     if (!admitted && !has_ended_it) return admitted.error();
     if (table_.read(hold.index).image.version != hold.image.version) continue;
     if (!allowed) return allowed.error();
@@ -249,6 +249,8 @@ Result<uint64_t> Holds::expire_all_due() {
     const Result<bool> ended = expire_if_due(hold.index, age_ms);
     count += ended && *ended;
     if (ended || is_slot_refusal(ended.error())) return true;  // The account's group expires it.
+    if (ended.error().code == Code::not_admitted)
+      return false;  // A lost payment may have captured it.
     failure = ended.error();
     return failure->code == Code::amount_overflow;
   });

@@ -1,5 +1,7 @@
 #include "book/pay/refunded_sums.h"
 
+#include "base/error.h"
+#include "book/accounts/reading.h"
 #include "book/accounts/slot_check.h"
 
 namespace casbook::book {
@@ -32,6 +34,24 @@ Result<Refunded> read_moved_refunds(const commit::Store& store, const Tables& ta
     sums = add_sums(sums, moved->sums);
   }
   return sums;
+}
+
+Result<void> check_sums_are_here(const commit::Store& store, const Tables& tables,
+                                 const PaymentInfo& original) {
+  const SlotTable slots(store);
+  const SlotHead head = slots.head();
+  if (!head.is_placed() || !check_refundable(original)) return {};
+  const auto postings = postings_of(original);
+  const bool do_payers_count = std::ranges::count(postings, Side::debit, &Posting::side) > 1 &&
+                               std::ranges::count(postings, Side::credit, &Posting::side) > 1;
+  for (const Posting& posting : postings) {
+    if (posting.amount == 0 || (posting.side == Side::debit && !do_payers_count)) continue;
+    const uint64_t traits = peek_traits(store, tables, posting.account.index);
+    if (traits & kTransit || slots.state(slot_in_traits(traits)).group != head.group)
+      return base::error_of(Code::slot_moved,
+                            "another group counts refunds of this payment. Ask a gateway");
+  }
+  return {};
 }
 
 Result<void> write_sums(Holds& holds, commit::WriteSet& set, const SumsCell& after) {

@@ -3,6 +3,7 @@
 // The group that has the record of a payment keeps one cell for it. An account that has moved to
 // another group keeps its further refunds in a cell of its own, which moves with its slot. Only the
 // group that serves an account adds to its sum, so the parts never change at the same time.
+// sharding/PROTOCOL.md says in which cell a refund's credit counts.
 #pragma once
 
 #include "book/pay/holds.h"
@@ -24,6 +25,9 @@ Result<SumsCell> read_sums(const HoldTable& table, const HoldKey& key);
 Result<Refunded> read_moved_refunds(const commit::Store& store, const Tables& tables,
                                     const PaymentInfo& original);
 
+// Fails with slot_moved if another group may count some of the payment's refunds.
+Result<void> check_sums_are_here(const commit::Store& store, const Tables& tables,
+                                 const PaymentInfo& original);
 // Adds `after.sums` to `set`, at the versions that read_sums() has seen. Errors: book_full.
 Result<void> write_sums(Holds& holds, commit::WriteSet& set, const SumsCell& after);
 

@@ -33,8 +33,8 @@ constexpr CommandText kGroupsReconcileText{
     "The other groups have records of the payments that they exchanged with this\n"
     "group after its backup. The command lists them, books their lost halves under\n"
     "their own IDs, and then admits the book as casbook groups admit does. Payments\n"
-    "within the group cannot be recovered in this way. A lost debit of a capture, a\n"
-    "refund or a payment with more than two postings is only listed, as a difference.\n"
+    "within the group cannot be recovered in this way. A payment that release 0.3 has\n"
+    "recorded only in part is listed as a difference.\n"
     "\n"
     "Examples:\n"
     "  casbook groups reconcile 2 10.0.4.1:7379 --check --config /etc/casbook/demo.toml\n"
@@ -99,6 +99,7 @@ constexpr CommandText kGroupsApplyText{
     "  casbook groups apply --config /etc/casbook/demo.toml --drain 2"};
 constexpr CommandText kGroupsAuditText{
     "audit", "Check that the balances of all groups sum to zero",
+    "It also compares what two groups have recorded of each payment between them.\n"
     "Payments within a group continue during the audit. Payments across groups pause\n"
     "for a few milliseconds, and slot moves wait until the audit ends. The exit\n"
     "status is 1 if the audit finds a problem.\n"
@@ -181,7 +182,10 @@ void add_groups_commands(Menu& menu) {
   add_groups_command(menu, group, kGroupsShowText, {});
   add_groups_command(menu, group, kGroupsPlanText, {kDrain});
   add_groups_command(menu, group, kGroupsApplyText, {kDrain, kTimeout});
-  add_groups_command(menu, group, kGroupsAuditText, {kTimeout});
+  add_groups_command(
+      menu, group, kGroupsAuditText,
+      {{"all", nullptr, "Compare the payments of the whole history, not only the newest"},
+       kTimeout});
   add_groups_command(menu, group, kGroupsWhereText, {}, "ACCOUNT", "IDs of the accounts");
 }
 

@@ -252,6 +252,7 @@ Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::str
   service::Names names = draft.book.names();
   object["postings"] =
       postings_json(postings, receipt.balances_known ? receipt.available.data() : nullptr, names);
+  if (made && request.postings.empty()) name_remote_parties(made->payment, object["postings"]);
   for (size_t i = 0; i < request.postings.size(); ++i) {
     const service::NamedPosting& named = request.postings[i];
     if (const auto ledger = draft.book.find_ledger(named.ledger);

@@ -64,6 +64,7 @@ struct SearchArguments {
 
 void add_refunded(const service::PaymentReport& report, service::Names& names, Json& object) {
   const PaymentInfo& payment = report.found.payment;
+  if (!report.refunded) object["refunded"] = "unknown";
   for (uint32_t i = 0; report.refunded && i < payment.posting_count; ++i)
     if (const Amount refunded = (*report.refunded)[i]; refunded != 0)
       object["postings"][i]["refunded"] = names.amount(payment.postings[i].account, refunded);

@@ -1,6 +1,7 @@
 // Implements ASKING, and CASBOOK.GROUP for messages from other groups and from `casbook groups`.
 #include "gateway/commands/commands.h"
-#include "gateway/peers/stored_answers.h"
+#include "gateway/peers/group_backup.h"
+#include "gateway/peers/history_answers.h"
 #include "protocol/member.h"
 
 namespace casbook::gateway {
@@ -26,6 +27,17 @@ JobQueue& choose_queue(Service& service, const sharding::Request& request) {
   const bool is_backup = std::holds_alternative<sharding::TakeCheckpoint>(request) ||
                          std::holds_alternative<sharding::CopyBackup>(request);
   return is_backup ? service.backup_jobs : service.ring_jobs;
+}
+
+Result<sharding::Answer> answer_slow_request(const GatewayConfig& config,
+                                             const std::shared_ptr<api::Core>& core,
+                                             const sharding::Request& request) {
+  const uint32_t group = book::SlotTable(core->store).head().group;
+  if (const auto* asked = std::get_if<sharding::TakeCheckpoint>(&request))
+    return sharding::as_answer(take_checkpoint(config, group, *asked));
+  if (const auto* asked = std::get_if<sharding::CopyBackup>(&request))
+    return sharding::as_answer(copy_backup(config, group, *asked));
+  return answer_from_history({config.book, config.directory}, core, request);
 }
 
 Result<sharding::Answer> answer_group(Call& call, const sharding::Envelope& envelope) {

@@ -34,6 +34,8 @@ struct PaymentWriter {
     const auto is_sound = [](const auto& id) { return base::is_utf8(id.value.text()); };
     return base::is_utf8(payment.reference()) && is_sound(payment.id) &&
            is_sound(payment.related) && is_sound(payment.counterparty.account) &&
+           std::ranges::all_of(payment.remote_accounts,
+                               [](const auto& id) { return base::is_utf8(id.data()); }) &&
            std::ranges::all_of(accounts, [&](const auto& one) { return is_sound(one.second.id); });
   }
 
@@ -42,20 +44,25 @@ struct PaymentWriter {
     for (const Posting& posting : book::postings_of(payment)) {
       const AccountInfo& account = accounts[posting.account.index];
       reply.array(4).text(side_name(posting.side));
-      text(account.id.value.text())
+      text(book::name_party(payment, &posting - payment.postings.data(), account.id.value.text()))
           .text(format_amount(posting.amount, account.scale))
           .text(account.ledger);
     }
   }
 
-  void write_record(const PaymentForm& form, std::span<const Amount> refunded) {
+  void write_refunded(const std::optional<book::Refunded>& sums) {
+    reply.text("refunded");
+    sums ? reply.array(payment.posting_count) : reply.nil();
+    for (size_t i = 0; sums && i < payment.posting_count; ++i)
+      reply.text(format_amount((*sums)[i], accounts[payment.postings[i].account.index].scale));
+  }
+
+  void write_record(const PaymentForm& form) {
     reply.text("kind").text(payment_kind_name(payment.kind)).text("related");
     text(payment.related.value.text()).text("code").integer(payment.code).text("reference");
     text(payment.reference());
     form.line ? write_changes(reply, *form.line, form.scale) : write_postings();
-    if (form.wants_refunded) reply.text("refunded").array(payment.posting_count);
-    for (size_t i = 0; form.wants_refunded && i < payment.posting_count; ++i)
-      reply.text(format_amount(refunded[i], accounts[payment.postings[i].account.index].scale));
+    if (form.wants_refunded) write_refunded(form.refunded);
     reply.text("user_data").array(payment.user_data.size());
     for (const uint64_t word : payment.user_data) reply.text(std::to_string(word));
     reply.text("user").text(payment.user());
@@ -111,10 +118,6 @@ Result<void> write_payment(Call& call, const PaymentInfo& payment, const Payment
     if (!account) return account.error();
     writer.accounts.emplace(posting.account.index, *account);
   }
-  const auto refunded = form.wants_refunded && payment.record_held
-                            ? call.file->book().refunded(payment)
-                            : std::array<Amount, kPaymentPostingsMax>{};
-  if (!refunded) return refunded.error();
   writer.is_escaped = !form.keeps_bytes && !writer.is_all_utf8();
   const uint32_t of_record = 7 + (form.line ? 5 : 0) + (form.item ? 2 : 0) + form.wants_refunded +
                              (payment.counterparty.group != 0 ? 2 : 0);
@@ -124,7 +127,7 @@ Result<void> write_payment(Call& call, const PaymentInfo& payment, const Payment
   reply.text("outcome").text(payment.executed ? "executed" : code_name(payment.refusal));
   reply.text("position").position(payment.position);
   reply.text("time_ms").integer(payment.time_ms);
-  if (payment.record_held) writer.write_record(form, *refunded);
+  if (payment.record_held) writer.write_record(form);
   if (writer.is_escaped) reply.text("escaped").integer(1);
   return {};
 }
@@ -133,18 +136,24 @@ Result<void> write_payment_details(Call& call, const PaymentInfo& payment) {
   CASBOOK_ASSERT(call.file);
   const auto flags =
       std::ranges::count_if(service::request_fields(), &service::RequestField::reply_name);
-  Reply& reply = call.reply.map(7 + static_cast<uint32_t>(flags)).text("payment");
+  const bool is_across = payment.counterparty.group != 0;
+  Reply& reply = call.reply.map(7 + is_across + static_cast<uint32_t>(flags)).text("payment");
   if (auto written = write_payment(call, payment, {.keeps_bytes = true}); !written) return written;
   reply.text("linked").integer(payment.linked);
   reply.text("ttl_ms").integer(payment.ttl == kHoldForever ? -1 : payment.ttl.count());
   reply.text("available").array(payment.posting_count);
   for (uint32_t i = 0; i < payment.posting_count; ++i) {
-    if (const auto account = check_account(call, payment.postings[i].account, Right::read))
+    if (const auto account = check_account(call, payment.postings[i].account, Right::read);
+        account && !book::is_booked_elsewhere(payment, i))
       reply.text(format_amount(payment.available[i], account->scale));
     else
       reply.nil();
   }
-  return write_terms(call, payment);
+  if (auto written = write_terms(call, payment); !written || !is_across) return written;
+  reply.text("remote").array(payment.posting_count);
+  for (uint32_t i = 0; i < payment.posting_count; ++i)
+    reply.integer(book::is_booked_elsewhere(payment, i));
+  return {};
 }
 
 Result<void> write_payment_details(Call& call, std::span<const PaymentInfo> payments) {

@@ -11,6 +11,7 @@ struct PaymentForm {
   std::optional<uint32_t> item{};
   std::map<uint32_t, const HistoryLine*> followed{};
   bool wants_refunded = false;
+  std::optional<book::Refunded> refunded{};  // if they are known
   bool keeps_bytes = false;  // Otherwise texts are escaped if one of them is not UTF-8.
   uint32_t scale = 0;        // of `line`
 };

@@ -5,6 +5,7 @@
 #include "gateway/commands/query.h"
 #include "gateway/history/payment_reply.h"
 #include "gateway/payments/disclosure.h"
+#include "gateway/payments/group_search.h"
 #include "gateway/payments/lookups.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
@@ -141,6 +142,15 @@ Result<void> run_statement(Call& call) {
   return write_lines(call, page->lines, account->scale);
 }
 
+Result<std::optional<book::Refunded>> read_refunded(Call& call, const PaymentInfo& payment) {
+  const auto own = call.file->book().refunded(payment);
+  if (own) return std::optional(*own);
+  if (own.error().code != Code::slot_moved) return own.error();
+  return call.offload(
+      call.service.peer_jobs, "refunded " + std::to_string(payment.position.value),
+      [groups = GroupSearch(call), payment] { return Result(groups.sum_refunds(payment)); });
+}
+
 Result<void> run_payment(Call& call) {
   Query query{call};
   PaymentId id;
@@ -152,7 +162,11 @@ Result<void> run_payment(Call& call) {
   const bool is_own = !found->payment.record_held && call.slot && query.account &&
                       find_account(call, *query.account, Right::read);
   if (!is_own && !may_read_payment(call, found->payment)) return call.user().lacks(Right::read);
-  return write_payment(call, found->payment, {.wants_refunded = query.wants_refunded});
+  if (!query.wants_refunded || !found->payment.record_held)
+    return write_payment(call, found->payment, {});
+  const auto refunded = read_refunded(call, found->payment);
+  if (!refunded) return refunded.error();
+  return write_payment(call, found->payment, {.wants_refunded = true, .refunded = *refunded});
 }
 
 // Defaults to the best level, even if the connection has selected a lower one.

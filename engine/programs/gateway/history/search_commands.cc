@@ -3,6 +3,7 @@
 #include "gateway/commands/query.h"
 #include "gateway/history/payment_reply.h"
 #include "gateway/payments/disclosure.h"
+#include "gateway/payments/group_search.h"
 #include "gateway/payments/lookups.h"
 #include "service/history/asked_past.h"
 #include "service/history/payment_finder.h"
@@ -54,13 +55,16 @@ Result<void> run_find_payment(Call& call) {
     return base::bad_argument("RECENT, POSITION: expected at most one of them");
   Service& service = call.service;
   // A search of the whole history must not delay the lookups of refunds.
-  JobQueue& queue = query.is_recent ? service.journal_jobs : service.search_jobs;
+  JobQueue& brief_jobs = slots_of(service) ? service.peer_jobs : service.journal_jobs;
+  JobQueue& queue = query.is_recent ? brief_jobs : service.search_jobs;
   const api::PaymentSelector selector{
       id, query.position == Position{} ? std::nullopt : query.position, query.is_recent};
-  const auto report = call.offload(queue, std::to_string(service.file_number),
-                                   [book = call.file->share_book(), selector] {
-                                     return service::PaymentFinder(*book).report(selector);
-                                   });
+  const auto search = [book = call.file->share_book(), groups = GroupSearch(call), selector] {
+    auto made = service::PaymentFinder(*book).report(selector);
+    if (made && !made->refunded) made->refunded = groups.sum_refunds(made->found.payment);
+    return made;
+  };
+  const auto report = call.offload(queue, std::to_string(service.file_number), search);
   if (!report) return report.error();
   const api::FoundPayment& found = report->found;
   if (!may_read_payment(call, found.payment)) return call.user().lacks(Right::read);

@@ -1,15 +1,13 @@
 #include "gateway/payments/across.h"
 
 #include "book/accounts/reading.h"
+#include "gateway/payments/group_search.h"
 #include "gateway/payments/lookups.h"
-#include "gateway/peers/stored_answers.h"
-#include "log/log_reader.h"
 
 namespace casbook::gateway {
 
 struct SoughtOriginal {
-  Result<sharding::FoundPayment> found;
-  Position asked_at;
+  Result<std::optional<sharding::Original>> found;
   uint64_t file_number = 0;
 };
 
@@ -26,6 +24,21 @@ book::HoldCell find_hold(const api::Core& core, const PaymentId& id) {
   return book::HoldTable(core.store, core.tables).find(book::HoldKey::of_hold(id));
 }
 
+bool is_elsewhere(const api::Core& core, const AccountId& account) {
+  const book::SlotTable table(core.store);
+  return table.state(slot_of(account)).group != table.head().group;
+}
+
+std::string describe_payee(const api::Core& core, const sharding::Order& order) {
+  std::string text;
+  for (uint32_t i = 0; i < order.payment.posting_count(); ++i) {
+    if (!is_elsewhere(core, order.accounts[i])) continue;
+    text.append(text.empty() ? "" : " or ").append(side_name(order.payment.postings()[i].side));
+    text += " account " + base::quoted(order.accounts[i].value.text());
+  }
+  return text.empty() ? "an account in the other group" : text;
+}
+
 struct AwaitedCrossing {
   const api::Core& core;  // A3 of answer_queue.h
   const SharedPeerState& peer_state;
@@ -34,7 +47,6 @@ struct AwaitedCrossing {
   Protocol protocol;
   Level level;
   bool is_replay;
-  std::string payee;
   WantedDetails details;
 
   std::optional<LateAnswer> operator()() const {
@@ -46,7 +58,7 @@ struct AwaitedCrossing {
       Error refusal = answer->error();
       refusal.replayed &= is_replay;
       // Once the money is held, only the payee's group can refuse the payment.
-      if (refusal.recorded) refusal.detail = payee;
+      if (refusal.recorded) refusal.detail = describe_payee(core, order);
       return LateAnswer{std::string(reply.error(error_line(refusal)).bytes()),
                         lsn_of({refusal.position})};
     }
@@ -71,18 +83,6 @@ struct AwaitedCrossing {
     return LateAnswer{std::string(Reply().error(error_line(unknown)).bytes()), 0};
   }
 };
-
-bool is_elsewhere(const api::Core& core, const AccountId& account) {
-  const book::SlotTable table(core.store);
-  return table.state(slot_of(account)).group != table.head().group;
-}
-
-std::string describe_payee(const api::Core& core, const sharding::Order& order) {
-  for (uint32_t i = 0; i < order.payment.posting_count(); ++i)
-    if (is_elsewhere(core, order.accounts[i]))
-      return "credit account " + base::quoted(order.accounts[i].value.text());
-  return "the credit account in the other group";
-}
 
 Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& order) {
   Service& service = call.service;
@@ -111,68 +111,33 @@ Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& orde
   return may_get_room || awaits_first_poll ? call.postpone(error) : error;
 }
 
-// Looks in this group's history, and then asks the others. It runs as a job.
-struct OriginalSearch {
-  const GatewayConfig& config;
-  SharedPeerState& peer_state;
-  std::shared_ptr<api::Core> core;
-  sharding::FindPayment request;
-  std::chrono::milliseconds timeout;
-
-  Result<sharding::FoundPayment> operator()() const {
-    auto own = find_recorded_payment(config, request, timeout);
-    if (own ? !own->found.empty() : own.error().code != Code::past_missing) return own;
-    const book::SlotTable table(core->store);
-    PeerLink link(peer_state.with([](auto& state) { return state.access; }),
-                  [&table](uint32_t group) { return table.hosts(group).hosts; });
-    std::optional<Error> failure;
-    for (uint32_t group = 1; group <= kGroupsMax; ++group) {
-      if (group == table.head().group || table.hosts(group).hosts.empty()) continue;
-      auto theirs = peer_state.is_down(group) ? group_unavailable(group)
-                                              : link.ask(*core, group, request, timeout);
-      if (theirs && !theirs->found.empty() && theirs->found[0].group == group) return theirs;
-      if (!theirs && theirs.error().code == Code::past_missing) {
-        own = base::error_of(Code::past_missing, theirs.error().detail);
-        continue;
-      }
-      if (theirs || failure) continue;
-      const bool is_final = theirs.error().code == Code::payment_too_old;
-      failure = is_final ? theirs.error()
-                         : base::error_of(Code::group_unavailable, theirs.error().detail);
-    }
-    return failure ? Result<sharding::FoundPayment>(*failure) : own;
-  }
-};
-
 // Searches once for each request, unless the book changes its file or the account its group.
 Result<const SoughtOriginal*> seek_original(Call& call, const NamedRequest& request) {
   Service& service = call.service;
   auto& sought = call.client.sought_original;
   if (sought && sought->file_number == service.file_number) return sought.get();
-  const OriginalSearch search{service.config,
-                              service.peer_state,
-                              call.file->share_core(),
-                              {request.terms.related.value, request.find_payer()->value,
-                               request.original_at.value_or(Position{}).value},
-                              call.wait_policy.timeout};
+  const sharding::FindPayment wanted{request.terms.related.value, request.find_payer()->value,
+                                     request.original_at.value_or(Position{}).value};
   const uint64_t number = service.file_number;
-  const auto done =
-      call.offload(service.peer_jobs, "original " + std::to_string(number), [search, number] {
-        const Position asked_at = log::last_position(search.core->store);
-        return Result(SoughtOriginal{search(), asked_at, number});
-      });
+  const auto search = [groups = GroupSearch(call), wanted, order = order_of(call, request),
+                       number] {
+    return Result(SoughtOriginal{groups.find_original(wanted, order), number});
+  };
+  const auto done = call.offload(service.peer_jobs, "original " + std::to_string(number), search);
   if (!done) return done.error();
   call.client.job.reset();
+  if (!done->found && done->found.error().code == Code::slot_moving) return done->found.error();
   sought = std::make_shared<const SoughtOriginal>(*done);
   return sought.get();
 }
 
 // A refund without postings takes money from the accounts that the payment has credited.
 Result<void> check_returning_accounts(Call& call, const NamedRequest& request,
-                                      const sharding::RecordedPayment& original) {
+                                      const sharding::Original& original) {
   const User& user = call.user();
-  for (const auto& line : original.lines) {
-    if (line.side != Side::credit || line.amount == 0 || line.is_remote) continue;
+  for (const auto& line : (request.amount ? original.records.front() : original.whole()).lines) {
+    if (line.side != Side::credit || line.amount == 0 || (request.amount && line.is_remote))
+      continue;
     if (!user.has_over_account(Right::pay, line.ledger, {line.account}))
       return user.lacks(Right::pay);
     if (request.amount && line.ledger != request.ledger)
@@ -195,8 +160,8 @@ Result<void> check_ledger_by_original(Call& call, const NamedRequest& request,
                           "a refund with this ID was paid, but its ledger cannot be read. Retry "
                           "with an ACCOUNT in the ledger of the amount");
   // A later payment may have reused the original's ID.
-  if (search->found.empty() || search->found.front().time_ms > first.time_ms) return {};
-  return check_returning_accounts(call, request, search->found.front());
+  if (!*search || (*search)->records.front().time_ms > first.time_ms) return {};
+  return check_returning_accounts(call, request, **search);
 }
 
 // The content under the ID of a refund has its amount, but neither a ledger nor an account.
@@ -239,8 +204,7 @@ Result<void> answer_across(Call& call, const sharding::Order& order, const Wante
   const bool is_capture = order.relation.kind == PaymentKind::capture;
   call.condition.promise = std::make_shared<Promise>(AwaitedCrossing{
       core, call.service.peer_state, order, is_capture ? order.relation.related : id,
-      call.client.protocol, call.condition.level, outcome->group == 0, describe_payee(core, order),
-      details});
+      call.client.protocol, call.condition.level, outcome->group == 0, details});
   return {};
 }
 
@@ -284,14 +248,13 @@ std::optional<Result<void>> try_refund_across(Submission& sent) {
   if (!sought) return sought.error();
   const auto& found = (*sought)->found;
   if (!found) return found.error();
-  if (found->found.empty() && !has_posting_elsewhere(call, request)) return std::nullopt;
-  if (found->found.empty())
+  if (!*found && !has_posting_elsewhere(call, request)) return std::nullopt;
+  if (!*found)
     return base::error_of(Code::payment_missing,
                           "no group has a payment " +
                               base::quoted(request.terms.related.value.text()) + " that credited " +
                               base::quoted(request.find_payer()->value.text()));
-  order.original = &found->found.front();
-  order.asked_at = (*sought)->asked_at;
+  order.original = &**found;
   if (request.postings.empty())
     if (auto allowed = check_returning_accounts(call, request, *order.original); !allowed)
       return allowed;

@@ -19,9 +19,9 @@ Result<bool> was_answered_before_joining(const Call& call, const NamedRequest& r
     if (hold.is_unknown() && hold.error().code != Code::slot_moved) return hold.error();
     return hold.is_found() && hold->state != HoldState::open && hold->ended.value <= joined;
   }
-  const api::Lookup first(book.lookup(request.id()));
-  if (first.is_unknown()) return first.error();
-  return first.is_found() && first->position.value != 0 && first->position.value <= joined;
+  const auto first = call.file->core().ids.find(request.id());
+  if (book::is_unreadable(first)) return book::spill_unreadable();
+  return first && first->position != 0 && first->position <= joined;
 }
 
 Result<void> route_by_payer(Call& call, const AccountId* payer) {

@@ -43,6 +43,7 @@ void ReceiptDetails::write_balances(Reply& reply, const api::Core& core,
                                     const PaymentInfo& payment) const {
   std::map<std::string, std::string> shown;
   for (uint32_t i = 0; i < payment.posting_count; ++i) {
+    if (book::is_booked_elsewhere(payment, i)) continue;
     const auto account = core.accounts.info(payment.postings[i].account);
     if (account && user_->has_over_account(Right::read, account->ledger, account->id))
       shown[account->id.value.text()] = format_amount(payment.available[i], account->scale);

@@ -18,31 +18,68 @@ constexpr size_t kPeerAnswerBytesMax = 64 << 20;
 
 Error peer_error(std::string why) { return base::error_of(Code::io_error, std::move(why)); }
 
-Result<client::RespValue> send_and_receive(Channel& channel, std::string_view request,
-                                           PeerClock::time_point deadline) {
-  const auto broken = [&] {
-    return peer_error("the connection was closed" + channel.describe_failure());
-  };
+Error broken_link(Channel& channel) {
+  return peer_error("the connection was closed" + channel.describe_failure());
+}
+
+Result<void> send_all(Channel& channel, std::string_view request, PeerClock::time_point deadline) {
   while (!request.empty()) {
     const auto sent = channel.write(request);
-    if (sent.has_ended) return broken();
+    if (sent.has_ended) return broken_link(channel);
     request.remove_prefix(sent.bytes);
     if (sent.bytes == 0 &&
         !client::await_socket(channel.fd(), channel.must_read_to_write() ? POLLIN : POLLOUT,
                               deadline))
       return peer_error("timed out while sending the request");
   }
-  client::RespParser parser(kPeerAnswerBytesMax);
-  std::vector<client::RespValue> replies;
-  for (std::array<char, 32 << 10> buffer;;) {
+  return {};
+}
+
+// Appends at least one reply.
+Result<void> receive_some(Channel& channel, client::RespParser& parser,
+                          std::vector<client::RespValue>& replies, PeerClock::time_point deadline) {
+  CASBOOK_ASSERT(replies.empty());
+  for (std::array<char, 32 << 10> buffer; replies.empty();) {
     if (!client::await_socket(channel.fd(), channel.must_write_to_read() ? POLLOUT : POLLIN,
                               deadline))
       return peer_error("timed out while waiting for the reply");
     const auto got = channel.read(buffer);
-    if (got.has_ended) return broken();
+    if (got.has_ended) return broken_link(channel);
     if (auto fed = parser.feed({buffer.data(), got.bytes}, replies); !fed) return fed.error();
-    if (!replies.empty()) return std::move(replies[0]);
   }
+  return {};
+}
+
+Result<client::RespValue> send_and_receive(Channel& channel, std::string_view request,
+                                           PeerClock::time_point deadline) {
+  if (auto sent = send_all(channel, request, deadline); !sent) return sent.error();
+  client::RespParser parser(kPeerAnswerBytesMax);
+  std::vector<client::RespValue> replies;
+  if (auto got = receive_some(channel, parser, replies, deadline); !got) return got.error();
+  return std::move(replies[0]);
+}
+
+// The replies are small, so they fit into the buffers until all requests are written.
+Result<void> pipeline_requests(Channel& channel, std::span<const std::string> requests,
+                               std::chrono::milliseconds timeout,
+                               const std::function<void(const std::string&)>& take) {
+  Reply commands;
+  for (const std::string& request : requests) commands.array(2).text("CASBOOK.GROUP").text(request);
+  if (auto sent = send_all(channel, commands.bytes(), PeerClock::now() + timeout); !sent)
+    return sent;
+  client::RespParser parser(kPeerAnswerBytesMax);
+  for (size_t left = requests.size(); left != 0;) {
+    std::vector<client::RespValue> replies;
+    if (auto got = receive_some(channel, parser, replies, PeerClock::now() + timeout); !got)
+      return got;
+    if (replies.size() > left) return peer_error("the gateway sent more replies than were due");
+    left -= replies.size();
+    for (const client::RespValue& reply : replies) {
+      if (reply.type != client::RespValue::Type::text) return peer_error(reply.text);
+      take(reply.text);
+    }
+  }
+  return {};
 }
 
 }  // namespace
@@ -118,6 +155,23 @@ Result<std::string> PeerLink::exchange(uint32_t group, const std::string& reques
     if (tries > 1) std::this_thread::sleep_for(kPeerRetryPause);
   }
   return peer_error("the addresses of the group's gateways are not known yet");
+}
+
+// Only exchange() looks for the leader, so a pipeline needs the connection that it has left.
+void PeerLink::exchange_all(uint32_t group, std::span<const std::string> requests,
+                            std::chrono::milliseconds timeout, const TakeReply& take) {
+  CASBOOK_ASSERT(!requests.empty());
+  PeerConnection& peer = peers_[group];
+  if (requests.size() == 1 || !peer.channel || hosts_of_(group) != peer.hosts) {
+    const auto reply = exchange(group, requests.front(), timeout);
+    take(reply);
+    requests = requests.subspan(1);
+    if (!reply || requests.empty()) return;
+  }
+  const auto done = pipeline_requests(*peer.channel, requests, timeout, take);
+  if (done) return;
+  peer.channel.reset();
+  take(done.error());
 }
 
 }  // namespace casbook::gateway

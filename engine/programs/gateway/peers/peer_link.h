@@ -38,6 +38,8 @@ class PeerLink final : public sharding::Link {
 
   Result<std::string> exchange(uint32_t group, const std::string& request,
                                std::chrono::milliseconds timeout) override;
+  void exchange_all(uint32_t group, std::span<const std::string> requests,
+                    std::chrono::milliseconds timeout, const TakeReply& take) override;
   Result<client::RespValue> try_exchange(PeerConnection& peer, const std::string& request,
                                          Deadline deadline);
   void take_next_host(uint32_t group, PeerConnection& peer);

@@ -5,7 +5,7 @@
 
 #include "base/random_word.h"
 #include "gateway/peers/etcd.h"
-#include "gateway/peers/stored_answers.h"
+#include "gateway/peers/history_answers.h"
 #include "protocol/admission.h"
 #include "protocol/credit_sender.h"
 #include "protocol/member.h"

@@ -1,20 +1,25 @@
-// The answers to other groups, and to `casbook groups`, that come from this host's disk. Blocking.
+// The answers to other groups, and to `casbook groups`, that come from this host's history.
+// Blocking.
 #pragma once
 
-#include "gateway/protocol/config.h"
 #include "protocol/messages.h"
 
 namespace casbook::gateway {
 
+struct HostedBook {
+  std::string name;
+  std::string directory;
+};
+
 // Returns a source that has the ring, the journal and the archive.
 book::RecordSource records_in_history(std::shared_ptr<api::Core> core);
 
-Result<sharding::FoundPayment> find_recorded_payment(const GatewayConfig& config,
+Result<sharding::FoundPayment> find_recorded_payment(const HostedBook& hosted,
                                                      const sharding::FindPayment& request,
                                                      std::chrono::milliseconds timeout);
 
-// Precondition: sharding::is_slow().
-Result<sharding::Answer> answer_slow_request(const GatewayConfig& config,
+// Precondition: sharding::is_slow(), and the request is no step of a backup.
+Result<sharding::Answer> answer_from_history(const HostedBook& hosted,
                                              const std::shared_ptr<api::Core>& core,
                                              const sharding::Request& request);
 

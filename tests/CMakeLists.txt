@@ -115,6 +115,10 @@ foreach(kind IN LISTS kinds)
   endif()
 endforeach()
 
+if(TARGET machine_support)
+  target_sources(machine_support PRIVATE ${PROJECT_SOURCE_DIR}/engine/programs/gateway/peers/history_answers.cc)
+endif()
+
 # Each line of seeds.txt runs another test again. The inner CTest fails if that test no longer exists.
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS seeds.txt)
 file(STRINGS seeds.txt seed_lines REGEX "^[^# ]")

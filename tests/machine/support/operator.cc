@@ -22,6 +22,8 @@ Result<void> run_checkpoint(const Host& host) {
   return position ? Result<void>() : position.error();
 }
 
+}  // namespace
+
 Result<void> run_backup(const Host& host, const std::string& target, uint64_t rounds,
                         const std::function<void(Position)>& acknowledge) {
   auto position =
@@ -54,8 +56,6 @@ Result<void> run_restore(const Host& host, const std::string& source, const std:
                                                       .limit = {until_ms.value_or(INT64_MAX)}});
   return restored ? unwarned : restored.error();
 }
-
-}  // namespace
 
 Result<void> Operator::run_beside_client(Host& host, const std::string& name,
                                          std::function<Result<void>()> main,

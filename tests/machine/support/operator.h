@@ -6,6 +6,12 @@
 
 namespace casbook::machine {
 
+// These two are what `casbook backup` and `casbook restore` do on a host.
+Result<void> run_backup(const Host& host, const std::string& target, uint64_t rounds,
+                        const std::function<void(Position)>& acknowledge);
+Result<void> run_restore(const Host& host, const std::string& source, const std::string& target,
+                         std::optional<int64_t> until_ms);
+
 class Operator {
  public:
   explicit Operator(Site& site) : site_(site) {}

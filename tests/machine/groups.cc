@@ -1,0 +1,336 @@
+// One random history goes to a single book and to three groups, with moves, kills and a restore.
+#include <filesystem>
+
+#include <gtest/gtest.h>
+
+#include <casbook/casbook.h>
+
+#include "machine/support/deployment.h"
+#include "machine/support/simulation.h"
+#include "support/run_settings.h"
+
+namespace casbook::machine::groups_test {
+namespace {
+
+using Gateway = Deployment::Gateway;
+using Legs = std::vector<std::pair<std::string, Amount>>;  // A negative amount is a debit.
+
+constexpr const char* kAccounts[] = {"ann", "{ann}2", "ben", "{ben}2", "cy", "{cy}2", "di", "ed"};
+
+struct Request {
+  PaymentId id;
+  std::string payer;  // whose group gets it
+  Legs legs{};
+  PaymentTerms terms{};
+
+  // An account that the book lacks gets no handle.
+  Payment make_payment(const Book& book) const {
+    Payment payment(id);
+    for (const auto& [name, amount] : legs) {
+      const auto account = book.find_account(*AccountId::parse(name));
+      payment.add({account ? *account : Account{Account{}.index, 0},
+                   amount < 0 ? Side::debit : Side::credit, std::abs(amount)});
+    }
+    return payment;
+  }
+};
+
+// Returns an error if the request has to be sent again.
+Result<std::string> tell_outcome(const Result<Receipt>& answer) {
+  if (answer) return std::string("executed");
+  const Error& error = answer.error();
+  if (error.code == Code::payee_missing || error.detail.find("ACCOUNT has returned") == 0 ||
+      (error.code == Code::bad_argument && error.detail.find(" groups") != std::string::npos))
+    return std::string("unsupported");
+  for (const Code code : {Code::insufficient_available, Code::refund_exceeded, Code::hold_exceeded,
+                          Code::hold_ended, Code::bad_argument, Code::payment_conflict})
+    if (error.code == code) return std::string(code_name(code));
+  return error;
+}
+
+Result<Receipt> submit(Gateway& gateway, const Request& request) {
+  const AccountId payer = *AccountId::parse(request.payer);
+  sharding::Order order{request.make_payment(gateway.book),
+                        {},
+                        book::relation_of(request.terms),
+                        request.terms.keeps_hold,
+                        slot_of(payer)};
+  bool is_here = request.terms.kind != PaymentKind::refund;
+  for (size_t i = 0; i < request.legs.size(); ++i) {
+    order.accounts[i] = *AccountId::parse(request.legs[i].first);
+    is_here &= gateway.pinned.slots().state(slot_of(order.accounts[i])).group ==
+               gateway.pinned.slots().head().group;
+  }
+  if (auto first = sharding::find_answer(gateway.pinned.core(), order)) return *first;
+  if (is_here) return gateway.session.submit({order.payment, request.terms});
+  const auto original = request.terms.kind == PaymentKind::refund
+                            ? gateway.search.find({request.terms.related.value, payer.value}, order)
+                            : std::optional<sharding::Original>();
+  if (!original) return original.error();
+  if (*original) order.original = &**original;
+  const auto outcome = gateway.pinned.pay(order, [](uint32_t, auto) { return Result<void>(); });
+  if (!outcome) return outcome.error();
+  return outcome->receipt ? Result(*outcome->receipt) : Code::outcome_unknown;
+}
+
+Result<std::string> open_account(Session& session, const std::string& name) {
+  if (auto opened = session.open_ledger("EUR", 2); !opened) return opened.error();
+  const auto opened = session.open_account(*AccountId::parse(name),
+                                           {.ledger = "EUR", .limits = {.min_available = -150}});
+  return opened ? Result(name) : opened.error();
+}
+
+Result<std::string> tell_balance(const Book& book, const std::string& name) {
+  const auto account = book.find_account(*AccountId::parse(name));
+  const auto balance = account ? book.balance(*account) : account.error();
+  if (!balance) return balance.error();
+  return std::to_string(balance->available) + "/" + std::to_string(balance->held);
+}
+
+Result<std::string> tell_hold(const Book& book, const PaymentId& id) {
+  const auto hold = book.hold(id);
+  if (!hold) return hold.error();
+  return hold_state_name(hold->state) + (" " + std::to_string(hold->captured));
+}
+
+// Returns the postings of a sale and their refunded sums.
+Result<std::string> tell_sale(Gateway& gateway, const Request& sale) {
+  const api::Core& core = gateway.pinned.core();
+  const auto found = gateway.search.find(
+      {sale.id.value, *ExternalId::parse(sale.legs.back().first)}, {Payment(sale.id)});
+  if (!found || !*found) return found ? Error{.code = Code::payment_missing} : found.error();
+  const sharding::Original& original = **found;
+  const auto sums = sharding::add_up_refunds(core, {core.store, core.tables}, original,
+                                             original.list_counted({}));
+  if (!sums) return sums.error();
+  Legs legs;
+  for (const auto& line : original.records.front().lines)
+    legs.emplace_back(line.account.text(), line.side == Side::debit ? -line.amount : line.amount);
+  return testing::PrintToString(std::pair(legs, sums->total));
+}
+
+Book create_single(const std::string& directory) {
+  std::filesystem::create_directory(directory);
+  CreateOptions options = make_tiny_config().create;
+  options.directory = directory;
+  options.payments = options.records = options.holds = 4096;
+  return must(Book::create("single", options), "create");
+}
+
+class Comparison {
+ public:
+  explicit Comparison(const std::string& directory)
+      : single_(create_single(directory + "/single")),
+        session_(must(single_.open_session(), "open_session")),
+        groups_(directory) {}
+
+  void run() {
+    for (const char* name : kAccounts) {
+      must(open_account(session_, name), "opening");
+      groups_.call(name, [name](Gateway& gateway) { return open_account(gateway.session, name); });
+    }
+    groups_.move("ben", 2);
+    groups_.move("cy", 3);
+    send_with_faults(50);
+    lose_and_reconcile(draw_group());
+    compare();
+    send_with_faults(30);
+    compare();
+  }
+
+ private:
+  uint32_t draw_group() { return 1 + random_.below(Deployment::kGroups); }
+  Amount draw_amount(Amount most) { return 1 + static_cast<Amount>(random_.below(most)); }
+  const Request& draw_recent(const std::vector<Request>& from) {
+    return from[from.size() - 1 - random_.below(std::min<size_t>(from.size(), 5))];
+  }
+
+  // The last account may be anywhere. The others are mostly in the payer's group.
+  Legs draw_sale(const std::string& payer) {
+    Legs legs{{payer, -10 - draw_amount(30)}};
+    const auto is_new = [&](const char* name) {
+      return std::ranges::count(legs, name, &Legs::value_type::first) == 0;
+    };
+    Amount rest = -legs[0].second;
+    for (const char* name : kAccounts) {
+      if (!is_new(name) || legs.size() == 4 || groups_.group_of(name) != groups_.group_of(payer) ||
+          random_.one_in(2))
+        continue;
+      legs.emplace_back(name, random_.one_in(2) ? draw_amount(3) : -draw_amount(9));
+      rest -= legs.back().second;
+    }
+    const char* payee = payer.c_str();
+    while (!is_new(payee)) payee = kAccounts[random_.below(std::size(kAccounts))];
+    legs.emplace_back(payee, rest);
+    return legs;
+  }
+
+  Request draw_refund(const PaymentId& id, const Request& sale) {
+    const auto draw_leg = [&](Amount sign) {
+      for (;;)
+        if (const auto& leg = sale.legs[random_.below(sale.legs.size())]; leg.second * sign > 0)
+          return leg;
+    };
+    const auto [payee, received] = draw_leg(1);
+    Request refund{id, payee, {}, {PaymentKind::refund, sale.id}};
+    const Amount amount = draw_amount(received);
+    if (!random_.one_in(3)) refund.legs = {{payee, -amount}, {draw_leg(-1).first, amount}};
+    return refund;
+  }
+
+  Request draw() {
+    const PaymentId id = *PaymentId::parse((random_.one_in(5) ? std::string(60, 'x') : "p") +
+                                           std::to_string(++drawn_));
+    const std::string payer = kAccounts[random_.below(std::size(kAccounts))];
+    const uint64_t kind = random_.below(10);
+    if (kind == 0)
+      return {id,
+              payer,
+              {{payer, -30 - draw_amount(40)}},
+              {.kind = PaymentKind::hold, .ttl = std::chrono::hours(9)}};
+    if (kind < 4 && !holds_.empty()) {
+      const Request& hold = draw_recent(holds_);
+      return {id,
+              hold.payer,
+              draw_sale(hold.payer),
+              {.kind = PaymentKind::capture, .related = hold.id, .keeps_hold = !random_.one_in(3)}};
+    }
+    return kind < 6 || sales_.empty() ? Request{id, payer, draw_sale(payer)}
+                                      : draw_refund(id, draw_recent(sales_));
+  }
+
+  static void expect_same(const std::string& what, const std::string& sharded,
+                          const Result<std::string>& single) {
+    require(sharded == must(single, what),
+            what + ": " + sharded + " in the groups, but " + must(single, what));
+  }
+
+  std::string send_to_groups(const Request& request) {
+    return groups_.call(request.payer, [request](Gateway& gateway) {
+      return tell_outcome(submit(gateway, request));
+    });
+  }
+
+  void send(const Request& request) {
+    const std::string outcome = send_to_groups(request);
+    const PaymentKind kind = request.terms.kind;
+    note(payment_kind_name(kind) + (" " + outcome));
+    if (outcome == "unsupported") return;
+    expect_same(request.id.value.text(), outcome,
+                tell_outcome(session_.submit({request.make_payment(single_), request.terms})));
+    if (outcome != "executed") return;
+    (kind == PaymentKind::hold     ? holds_
+     : kind == PaymentKind::refund ? refunds_
+                                   : sales_)
+        .push_back(request);
+  }
+
+  void send_with_faults(uint32_t count) {
+    for (uint32_t i = 0; i < count; ++i) {
+      if (random_.one_in(10))
+        groups_.move(kAccounts[random_.below(std::size(kAccounts))], draw_group());
+      if (random_.one_in(16)) groups_.strike();
+      send(draw());
+    }
+    groups_.await_strikes();
+    groups_.await_moves();
+  }
+
+  // No other group can restore what stays within the group. Only holds are resent in any order.
+  bool may_stay_within(const Request& request, uint32_t group) {
+    const auto is_within = [&](const auto& leg) { return groups_.group_of(leg.first) == group; };
+    if (request.terms.kind == PaymentKind::hold || groups_.group_of(request.payer) != group)
+      return false;
+    if (!request.legs.empty()) return std::ranges::all_of(request.legs, is_within);
+    const Request& sale = *std::ranges::find(sales_, request.terms.related, &Request::id);
+    return std::ranges::any_of(sale.legs,
+                               [&](const auto& leg) { return leg.second < 0 && is_within(leg); });
+  }
+
+  // The group credits a sale and refunds it, while the payer's group still waits for the decision.
+  void refund_unfinished_sale(uint32_t group) {
+    const auto is_within = [&](const char* name) { return groups_.group_of(name) == group; };
+    const auto* const payee = std::ranges::find_if(kAccounts, is_within);
+    const auto* const payer = std::ranges::find_if_not(kAccounts, is_within);
+    if (payee == std::end(kAccounts) || payer == std::end(kAccounts)) return;
+    const Request sale{*PaymentId::parse("unfinished"), *payer, {{*payer, -1}, {*payee, 1}}};
+    if (!session_.pay(sale.make_payment(single_))) return;
+    groups_.lose_decisions(group);
+    groups_.call(sale.payer, [sale](Gateway& gateway) -> Result<std::string> {
+      const Error error = submit(gateway, sale).error();
+      return error.code == Code::outcome_unknown ? Result(std::string()) : error;
+    });
+    sales_.push_back(sale);
+    send({*PaymentId::parse("hasty"), *payee, {}, {PaymentKind::refund, sale.id}});
+  }
+
+  void lose_and_reconcile(uint32_t group) {
+    groups_.back_up(group);
+    for (uint32_t i = 0; i < 50; ++i)
+      if (const Request request = draw(); !may_stay_within(request, group)) send(request);
+    refund_unfinished_sale(group);
+    groups_.restore(group, [](Host& host) {
+      Book book = must(Book::attach(host.config().book, host.shared_memory()), "attach");
+      if (!book.account_info({0, 0})) return;  // No slot with accounts has come to this group.
+      const Payment payment =
+          Payment(*PaymentId::parse("early")).debit({0, 0}, 1).credit({1, 0}, 1);
+      const auto paid = must(book.open_session(), "open_session").pay(payment);
+      require(!paid && paid.error().code == Code::not_admitted, "a restored book pays");
+    });
+  }
+
+  void compare() {
+    for (const auto* executed : {&holds_, &sales_, &refunds_})
+      for (const Request& request : *executed)
+        expect_same("the retry of " + request.id.value.text(), send_to_groups(request),
+                    std::string("executed"));
+    for (const char* name : kAccounts)
+      expect_same(
+          name,
+          groups_.call(name, [name](Gateway& gateway) { return tell_balance(gateway.book, name); }),
+          tell_balance(single_, name));
+    for (const Request& hold : holds_)
+      expect_same(
+          hold.id.value.text(),
+          groups_.call(hold.payer,
+                       [hold](Gateway& gateway) { return tell_hold(gateway.book, hold.id); }),
+          tell_hold(single_, hold.id));
+    for (const Request& sale : sales_) {
+      const auto sums = must(single_.refunded(must(single_.lookup(sale.id), "lookup")), "refunded");
+      expect_same(
+          sale.id.value.text(),
+          groups_.call(sale.payer, [sale](Gateway& gateway) { return tell_sale(gateway, sale); }),
+          testing::PrintToString(std::pair(sale.legs, sums)));
+    }
+    require(groups_.audit() != 0, "the audit has compared no payment");
+  }
+
+  test::Random& random_ = scheduler().random();
+  Book single_;
+  Session session_;
+  Deployment groups_;
+  uint64_t drawn_ = 0;
+  std::vector<Request> holds_, sales_, refunds_;  // that were executed
+};
+
+// The deployment's processes still run when the scene ends, so it is never destroyed.
+Outcome compare_with_one_book(uint64_t seed) {
+  static std::optional<Comparison> comparison;
+  return simulate(seed, [](const std::string& directory) { comparison.emplace(directory).run(); });
+}
+
+TEST(ThreeGroups, AnswerAsOneBookDoes) {
+  Counts counts;
+  for (uint64_t i = 0; i < test_support::scaled_count(8); ++i) {
+    const uint64_t seed = test_support::first_seed() + i;
+    const Outcome outcome = compare_with_one_book(seed);
+    EXPECT_EQ(outcome.violation, "") << "seed " << seed;
+    for (const auto& [event, count] : outcome.counts) counts[event] += count;
+  }
+  for (const char* event :
+       {"move", "strike", "repaired payment", "refund executed", "refund refund_exceeded"})
+    EXPECT_GT(counts[event], 0u) << event;
+}
+
+}  // namespace
+}  // namespace casbook::machine::groups_test

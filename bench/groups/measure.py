@@ -2,6 +2,7 @@
 """Payments within a group and across two, in turns; then moves of slots beside a payer. Prints medians.
 
   bench/groups/measure.py build/release/casbook [--rounds 5] [--only payments|moves] [--ids N] [--dir DIR] [--tiny]
+                          [--former OTHER_BUILD/casbook]
 """
 import argparse
 import concurrent.futures
@@ -65,6 +66,24 @@ def compare_payments(options: argparse.Namespace, host_count: int) -> None:
         deployment.groups("audit")
 
 
+def compare_with_former(options: argparse.Namespace, host_count: int) -> None:
+    count = 100 if options.tiny else 50_000
+
+    def measure(casbook: pathlib.Path) -> float:
+        with Workspace(options.dir or "/var/tmp") as workspace:
+            deployment = ShardedDeployment(workspace, casbook, host_count, payments=3 * count + 10_000, holds=5000)
+            found(deployment)
+            deployment.groups("apply")
+            for group, account in (1, NEAR + "bank"), (2, FAR + "shop"):
+                deployment.on_leader(group, "ledger", "open", "shop", "EUR", "--scale", 2)
+                deployment.on_leader(group, "account", "open", "shop", account, "--ledger", "EUR")
+            return measure_rate(deployment.leader(1).gateway, "p", FAR, 50, 16, count)
+
+    turns = [(measure(options.former), measure(options.casbook)) for _ in range(options.rounds)]
+    former, present = (statistics.median(rates) for rates in zip(*turns))
+    print(f"| {host_count} | {former:,.0f} | {present:,.0f} | {present / former:.2f} |", flush=True)
+
+
 def find_longest_wait_ms(gateways: list[str], accounts: int, stop: threading.Event) -> float:
     client, longest = Client(gateways), 0.0
     for number in range(50_000):
@@ -113,6 +132,8 @@ def main() -> None:
     parser.add_argument("--ids", type=int, default=1_000_000, help="that group 1 remembers; it has a tenth as many accounts")
     parser.add_argument("--hosts", type=int, nargs="+", default=[1, 3], help="of each group")
     parser.add_argument("--dir", help="on the disk that counts; default: /var/tmp")
+    parser.add_argument("--former", type=lambda text: pathlib.Path(text).resolve(),
+                        help="another build, with which to compare the pipelined rate across groups")
     parser.add_argument("--tiny", action="store_true", help="only to see that it runs")
     options = parser.parse_args()
     if not (shutil.which("etcd") and shutil.which("redis-benchmark")):
@@ -122,6 +143,10 @@ def main() -> None:
         print_head("| hosts a group | clients x pipeline | no cluster /s | within /s | across /s | across to within |")
         for host_count in options.hosts:
             compare_payments(options, host_count)
+    if options.former:
+        print_head("| hosts a group | former, across /s | present, across /s | present to former |")
+        for host_count in options.hosts:
+            compare_with_former(options, host_count)
     if options.only != "payments":
         print_head("| hosts a group | accounts | ids | all, s | moves | pause, ms | longest | a payment's longest wait | audit, s |")
         for host_count in options.hosts:

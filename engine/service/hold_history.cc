@@ -15,7 +15,8 @@ std::optional<HoldInfo> find_hold_of(LedgerService& book, const PaymentInfo& pla
   std::optional<HoldInfo> ended;
   const auto take = [&](const PaymentInfo& step) {
     if (!step.executed || step.position <= placing.position || !book::concerns_hold(step) ||
-        book::hold_id_of(step) != placing.id)
+        book::hold_id_of(step) != placing.id ||
+        step.hold.account.index != placing.postings[0].account.index)
       return true;
     if (step.kind == PaymentKind::hold) return false;  // The ID names another hold from here on.
     if (book::hold_state_after(step) == HoldState::open) return true;

@@ -1,9 +1,39 @@
 #include "service/ledger_service.h"
 
+#include "api/book_impl.h"
 #include "book/accounts/payment_record.h"
+#include "book/accounts/slot_table.h"
 #include "service/requests/request_fields.h"
 
 namespace casbook::service {
+
+Result<book::PayerSlot> find_slot_of_id(const api::Core& core, const PaymentId& id) {
+  const book::SlotHead head = book::SlotTable(core.store).head();
+  book::PayerSlot slot;
+  while (head.is_placed() && slot != kSlotCount) {
+    const auto use =
+        core.ids.find(id, {slot.value_or(kSlotCount), head.placed, book::IdScope::kOthers});
+    if (book::is_unreadable(use)) return book::spill_unreadable();
+    if (!use) break;
+    slot = slot ? kSlotCount : book::slot_in_content(use->content);
+  }
+  return slot;
+}
+
+bool LedgerService::is_sharded() const {
+  return local() && book::SlotTable(BookAccess::core_of(*local())->store).own_group() != 0;
+}
+
+std::optional<AccountId> LedgerService::find_payer(const PaymentId& id) const {
+  for (const auto& [named, payer] : payers_)
+    if (named == id) return payer;
+  return std::nullopt;
+}
+
+book::PayerSlot LedgerService::find_slot(const PaymentId& id) const {
+  const auto payer = find_payer(id);
+  return payer ? book::PayerSlot(slot_of(*payer)) : std::nullopt;
+}
 
 Error LedgerService::explain_conflict(const NamedRequest& request, Error error) {
   if (error.code != Code::payment_conflict) return error;

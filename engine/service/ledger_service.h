@@ -68,10 +68,15 @@ struct StoredAnswer {
   Code refusal{};  // With neither of these two, the user may not read the payment.
   Position position{};
   int64_t time_ms = 0;
-  // Only a gateway tells the last two.
+  // Only a gateway tells these two.
   uint64_t content = 0;  // only for a user who may read everything
   bool is_in_window = false;
+  book::PayerSlot slot{};  // as find_slot_of_id() returns it
 };
+
+// Returns the slot whose payer has used the ID, or kSlotCount for several. Returns nothing if no
+// use has a slot, as in a book that is not sharded.
+Result<book::PayerSlot> find_slot_of_id(const api::Core& core, const PaymentId& id);
 
 // One request, or a linked list.
 using RequestStep = std::span<NamedRequest>;
@@ -97,6 +102,10 @@ class LedgerService {
 
   // Returns null for a book behind a gateway.
   virtual const Book* local() const { return nullptr; }
+  virtual bool is_sharded() const;
+  // In a sharded deployment, makes later calls take the ID for that of this payer.
+  void name_payer(const PaymentId& id, const AccountId& payer) { payers_.emplace_back(id, payer); }
+  std::optional<AccountId> find_payer(const PaymentId& id) const;
   // The result must not outlive the service.
   virtual Names names() = 0;
 
@@ -183,8 +192,10 @@ class LedgerService {
  protected:
   // Says in which field a request differs from the first use of its ID, if the book has not.
   Error explain_conflict(const NamedRequest& request, Error error);
+  book::PayerSlot find_slot(const PaymentId& id) const;
 
  private:
+  std::vector<std::pair<PaymentId, AccountId>> payers_;
   uint32_t conflict_searches_left_ = 10;  // Each reads the journal.
 };
 

@@ -82,7 +82,9 @@ Result<std::vector<Receipt>> LocalService::submit(RequestStep requests, bool is_
 }
 
 Result<HoldInfo> LocalService::void_hold(const PaymentId& id) {
-  auto hold = session().void_hold(id, level_.to_send_in(book_));
+  if (auto own = expect_no_other_holder(book_, id, find_slot(id)); !own) return own.error();
+  auto hold =
+      SessionAccess::impl_of(session()).void_hold(id, level_.to_send_in(book_), {}, find_slot(id));
   return hold ? hold : explain_refusal(NamedRequest(PaymentKind::hold_void, id), hold.error());
 }
 

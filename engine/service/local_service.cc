@@ -97,11 +97,9 @@ Result<BalanceReading> LocalService::read_balance(const AccountId& id, const Bal
   if (!account) return account.error();
   auto balance = read_ring_balance(book_, *account, at);
   const bool has_left_ring = !balance && balance.error().code == Code::overrun;
-  if (query.at.before_ms || (has_left_ring && !query.at.is_now())) {
-    const auto route = book_.route(id);
-    balance = only_balance_of(read_past_balances(name_, directory_, {&*account, 1}, query.at,
-                                                 route && route->group != 0 ? &id : nullptr));
-  }
+  if (query.at.before_ms || (has_left_ring && !query.at.is_now()))
+    balance =
+        only_balance_of(read_past_balances(name_, directory_, {&*account, 1}, query.at, true));
   if (!balance) return balance.error();
   const bool is_plain = !query.is_linearizable && query.at.is_now();
   return BalanceReading{*account, *balance, is_plain ? book_.staleness() : std::nullopt};
@@ -138,7 +136,9 @@ Result<void> LocalService::list_accounts(const AccountQuery& query, const Accoun
   return {};
 }
 
-Result<HoldInfo> LocalService::hold(const PaymentId& id) { return book_.hold(id); }
+Result<HoldInfo> LocalService::hold(const PaymentId& id) {
+  return api::read_hold(book_, id, find_slot(id));
+}
 
 Result<std::vector<HoldInfo>> LocalService::holds(std::optional<Account> account) {
   return book_.holds(account);
@@ -149,7 +149,7 @@ Result<std::vector<LeaseInfo>> LocalService::leases() { return book_.leases(); }
 Result<Settings> LocalService::settings() { return book_.settings(); }
 
 api::Lookup<PaymentInfo> LocalService::lookup(const PaymentId& id) {
-  return api::Lookup(book_.lookup(id));
+  return api::Lookup(api::look_up(book_, id, find_slot(id)));
 }
 
 Result<std::vector<std::optional<StoredAnswer>>> LocalService::find_answers(
@@ -157,15 +157,29 @@ Result<std::vector<std::optional<StoredAnswer>>> LocalService::find_answers(
   std::vector<std::optional<StoredAnswer>> answers(ids.size());
   for (size_t i = 0; i < ids.size(); ++i) {
     const auto answer = lookup(ids[i]);
-    if (answer.is_unknown()) return answer.error();
-    if (answer.is_found())
-      answers[i] = {answer->executed, answer->refusal, answer->position, answer->time_ms};
+    if (answer.is_absent()) continue;
+    if (answer.is_unknown() && answer.error().code != Code::bad_argument) return answer.error();
+    const auto slot = find_slot_of_id(*BookAccess::core_of(book_), ids[i]);
+    if (!slot) return slot.error();
+    answers[i] = answer.is_found() ? StoredAnswer{answer->executed,
+                                                  answer->refusal,
+                                                  answer->position,
+                                                  answer->time_ms,
+                                                  0,
+                                                  false,
+                                                  *slot}
+                                   : StoredAnswer{.slot = kSlotCount};
   }
   return answers;
 }
 
+api::PaymentSelector LocalService::add_payer(api::PaymentSelector selector) const {
+  if (!selector.slot) selector.slot = find_slot(selector.id);
+  return selector;
+}
+
 Result<api::FoundPayment> LocalService::find_payment(const api::PaymentSelector& selector) {
-  return finder_.find(selector);
+  return finder_.find(add_payer(selector));
 }
 
 std::unique_ptr<PaidHistory> LocalService::open_paid_history() {
@@ -177,13 +191,13 @@ std::unique_ptr<KnownIds> LocalService::open_known_ids() {
 }
 
 Result<PaymentReport> LocalService::report_payment(const api::PaymentSelector& selector) {
-  auto report = finder_.report(selector);
+  auto report = finder_.report(add_payer(selector));
   if (report || report.error().code != Code::payment_missing || !book_.activity().cluster.clustered)
     return report;
   // A user who may only read cannot attach the book.
   if (auto attached = Book::attach(name_, directory_)) book_ = std::move(*attached);
   if (auto current = api::confirm_current(book_, level_.timeout); !current) return current.error();
-  return finder_.report(selector);
+  return finder_.report(add_payer(selector));
 }
 
 Result<void> LocalService::search_payments(const PaymentQuery& query, const PaymentSink& sink) {
@@ -212,8 +226,9 @@ Result<void> LocalService::read_statement(const AccountId& id, const AskedPeriod
   if (!past) return past.error();
   const auto account = past->book().find_account(id);
   if (!account) return account.error();
-  const auto records = find_period(*past, period);
+  auto records = find_period(*past, period);
   if (!records) return records.error();
+  if (auto here = keep_within_stay(*past, *account, period, records->period); !here) return here;
   const auto opening = read_opening(*past, *account, records->period);
   if (!opening) return opening.error();
   sink.begin(*opening, !period.from_ms && records->period.after != 0);

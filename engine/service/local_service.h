@@ -66,6 +66,7 @@ class LocalService final : public LedgerService {
   LocalService(Book book, std::string name, std::string directory, const LevelOptions& level);
 
   Session& session();
+  api::PaymentSelector add_payer(api::PaymentSelector selector) const;
   Result<void> resolve_names(RequestStep requests, bool is_list);
   Result<void> send(RequestStep requests, bool is_list, Until until, std::span<Receipt> receipts);
   Result<Receipt> send_step(RequestStep step);

@@ -132,6 +132,19 @@ class Admission(RestoreCase):
 
 
 class Misfits(RestoreCase):
+    def test_an_heir_from_before_the_removal_is_not_admitted_silently(self) -> None:
+        self.groups("apply --drain 2")
+        backup = self.back_up(self.one)
+        self.groups("remove 2")
+        for host in self.one, self.two:
+            self.stop(host)
+        copy = self.restore(backup)
+        endpoint = copy.gateway.endpoint
+        self.assertIn("history of the removed group 2", self.admit(f"1 {endpoint}", 1)["differences"][0])
+        self.groups(f"reconcile 1 {endpoint}", 1)
+        self.groups(f"admit 1 {endpoint} --accept-differences")
+        self.assert_refused(copy.gateway.connect()(f"CASBOOK.STATEMENT {BANK}"), "past_missing")
+
     def test_slots_that_have_moved_since_the_backup_are_an_obstacle(self) -> None:
         backup = self.back_up(self.one)
         self.want_slots((0, 999, 2), (1000, 8191, 1), (8192, 16383, 2))

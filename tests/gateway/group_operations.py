@@ -206,8 +206,8 @@ class Obstacles(ClusterCase):
 class Changes(ClusterCase):
     def test_a_move_that_cannot_end_is_cancelled(self):
         self.found()
-        for account in SHOP, BOB:
-            fields(self.ask(f"CASBOOK.HOLD h EUR DEBIT {account} 1 TTL forever"))
+        fields(self.ask(f"CASBOOK.HOLD h EUR DEBIT {BOB} 1 TTL forever"))
+        self.two.casbook(f"lease acquire b {{{BOB}}}job --ttl 1h")
         self.groups("apply --drain 2 --timeout 1s", 4)
         until(lambda: "a move of slots is failing" in str(self.two.ask_one("health b")["warnings"]))
         self.assertGreater(self.rows("cancel")[0]["cancelled_slots"], 0)

@@ -238,10 +238,10 @@ class AfterMoves(SaleCase):
         rows = [json.loads(line) for line in self.one.casbook("feed b --to - --once").splitlines()]
         self.assertEqual([row["state"] for row in rows if row.get("canonical_id") == "h"], ["open", "moved"])
         self.assertIn(BOB, [row.get("counterparty") for row in rows])
-        self.assertIn("hold_move", [line["kind"] for line in self.one.ask(f"statement b {ALICE}")])
+        self.assertIn("hold_move", self.one.casbook(f"history b {ALICE}"))
         self.assertEqual(self.one.ask_one(f"balance b {ALICE} --at {moment}")["available"], "30.00")
         for at in moment, position:
-            self.assertIn("was in group 1", self.two.casbook(f"balance b {ALICE} --at {at}", 1))
+            self.assertIn("slot_moved", self.two.casbook(f"balance b {ALICE} --at {at}", 1))
 
 
 class Joining(ClusterCase):

@@ -151,7 +151,7 @@ class Routing(ClusterCase):
         self.one.casbook(f"account unfreeze b {BOB}")
         fields(self.ask(f"CASBOOK.REFUND r EUR OF q ACCOUNT {BOB}"))
         self.assertEqual((self.funds(BOB), self.funds(ALICE)), ("0.00/0.00", "71.00/0.00"))
-        self.assert_refused(self.ask(f"CASBOOK.VOID h ACCOUNT {BANK}"), "hold_missing")
+        self.assertEqual(fields(self.ask(f"CASBOOK.VOID h ACCOUNT {BANK}"))["replayed"], 1)
         self.assertEqual([fields(self.ask(f"CASBOOK.PAYMENT p ACCOUNT {payer}"))["outcome"] for payer in (BOB, SHOP)],
                          ["account_frozen", "executed"])
         self.assertEqual(self.funds(SHOP), "-80.00/9.00")
@@ -292,11 +292,11 @@ class Placement(ClusterCase):
 
     def test_a_move_that_cannot_end_says_why_and_goes_on_when_it_can(self) -> None:
         self.found()
-        for account in (SHOP, BOB):
-            fields(self.ask(f"CASBOOK.HOLD h EUR DEBIT {account} 1 TTL forever"))
-        until(lambda: 'both groups have an open hold "h"' in self.groups("apply --drain 2 --timeout 2s", 4))
+        fields(self.ask(f"CASBOOK.HOLD h EUR DEBIT {BOB} 1 TTL forever"))
+        token = self.two.ask_one(f"lease acquire b {{{BOB}}}job --ttl 1h")["token"]
+        until(lambda: 'job" is held' in self.groups("apply --drain 2 --timeout 2s", 4))
         fields(self.ask(payment("p", payer=BOB)))
-        fields(self.ask(f"CASBOOK.VOID h ACCOUNT {SHOP}"))
+        self.two.casbook(f"lease release b {{{BOB}}}job --token {token}")
         until(lambda: self.rows("show")[1]["slots"] == 0)
         self.assertTrue(self.rows("audit")[0]["ok"])
         self.assertEqual(self.funds(BOB), "-2.00/1.00")

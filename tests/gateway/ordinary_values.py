@@ -137,10 +137,16 @@ class DuringUpgrade(ClusterCase):
     def test_a_group_of_release_03_gets_none_of_them(self):
         if not os.environ.get("CASBOOK_RELEASE_03"):
             self.skipTest("scripts/test-upgrade builds the earlier releases")
-        self.lose_disk(self.two)
-        self.two.program = Path(os.environ["CASBOOK_RELEASE_03"])
-        self.two.start()
+        for host in self.one, self.two:
+            self.lose_disk(host)
+            host.program = Path(os.environ["CASBOOK_RELEASE_03"])
+            host.start()
         self.found()
+        self.one.kill()
+        self.one.program = CASBOOK
+        self.one.start().casbook("upgrade b")
+        self.start_gateway(self.one)
+        until(lambda: self.rows("audit")[0]["ok"])
         sell(self.one)
         sales = [payment("long", "2", CUSTOMER, BOB), payment("free", "1", SHOP, ALICE) + f" CREDIT {BOB} 0"]
         for request in *sales, payment("nobody", "1", SHOP, UUID + "-is-not-{bob}"):

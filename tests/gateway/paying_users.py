@@ -98,7 +98,6 @@ class InGroups(ClusterCase):
         fields(log_in(self.two.gateway, LONGEST)(f"{payment('p', payer=BANK, payee=ALICE)} REFERENCE {'r' * 140}"))
         self.assert_refused(log_in(self.one.gateway)(payment("q", payer=ALICE, payee=f"{{{BOB}}}none")), "payee_missing")
         until(lambda: self.funds(BANK) == "-1.00/0.00")
-        self.assertEqual(users_of(self.ask(f"CASBOOK.HISTORY {BANK}")), [("hold", "p", LONGEST), ("payment", "p", LONGEST)])
-        self.assertEqual(users_of(self.ask(f"CASBOOK.HISTORY {ALICE}")),
-                         [("payment", "p", LONGEST), ("hold", "q", "till"), ("hold_void", "q", "till")])
+        self.assertEqual(users_of(self.ask(f"CASBOOK.HISTORY {BANK}")), [("payment", "p", LONGEST)])
+        self.assertEqual(users_of(self.ask(f"CASBOOK.HISTORY {ALICE}")), [("payment", "p", LONGEST)])
         self.assertEqual(fields(self.ask(f"CASBOOK.HISTORY {ALICE}")[0])["reference"], "r" * 140)

@@ -1,12 +1,17 @@
-// One random history goes to a single book and to three groups, with moves, kills and a restore.
+// One random history goes to a single book and to three groups, with moves, kills, a restore and
+// removals. Payers of different slots often use the same IDs, which the single book gets with a
+// prefix.
 #include <filesystem>
+#include <numeric>
 
 #include <gtest/gtest.h>
 
 #include <casbook/casbook.h>
 
+#include "api/payment_search.h"
 #include "machine/support/deployment.h"
 #include "machine/support/simulation.h"
+#include "protocol/statement_search.h"
 #include "support/run_settings.h"
 
 namespace casbook::machine::groups_test {
@@ -17,11 +22,24 @@ using Legs = std::vector<std::pair<std::string, Amount>>;  // A negative amount 
 
 constexpr const char* kAccounts[] = {"ann", "{ann}2", "ben", "{ben}2", "cy", "{cy}2", "di", "ed"};
 
+PaymentId add_slot(const PaymentId& id, const std::string& payer) {
+  return *PaymentId::parse(std::to_string(slot_of(payer)) + "/" + id.value.text());
+}
+
 struct Request {
   PaymentId id;
   std::string payer;  // whose group gets it
   Legs legs{};
   PaymentTerms terms{};
+  std::string related_payer = payer;
+
+  Request make_unique() const {
+    Request unique = *this;
+    unique.id = add_slot(id, payer);
+    if (book::is_given(terms.related))
+      unique.terms.related = add_slot(terms.related, related_payer);
+    return unique;
+  }
 
   // An account that the book lacks gets no handle.
   Payment make_payment(const Book& book) const {
@@ -39,6 +57,7 @@ struct Request {
 Result<std::string> tell_outcome(const Result<Receipt>& answer) {
   if (answer) return std::string("executed");
   const Error& error = answer.error();
+  if (error.detail.find("several payers") == 0) return std::string("ambiguous");
   if (error.code == Code::payee_missing || error.detail.find("ACCOUNT has returned") == 0 ||
       (error.code == Code::bad_argument && error.detail.find(" groups") != std::string::npos))
     return std::string("unsupported");
@@ -64,7 +83,8 @@ Result<Receipt> submit(Gateway& gateway, const Request& request) {
   if (auto first = sharding::find_answer(gateway.pinned.core(), order)) return *first;
   if (is_here) return gateway.session.submit({order.payment, request.terms});
   const auto original = request.terms.kind == PaymentKind::refund
-                            ? gateway.search.find({request.terms.related.value, payer.value}, order)
+                            ? sharding::find_original(
+                                  gateway.groups, {request.terms.related.value, payer.value}, order)
                             : std::optional<sharding::Original>();
   if (!original) return original.error();
   if (*original) order.original = &**original;
@@ -87,8 +107,8 @@ Result<std::string> tell_balance(const Book& book, const std::string& name) {
   return std::to_string(balance->available) + "/" + std::to_string(balance->held);
 }
 
-Result<std::string> tell_hold(const Book& book, const PaymentId& id) {
-  const auto hold = book.hold(id);
+Result<std::string> tell_hold(const Book& book, const Request& placing) {
+  const auto hold = api::read_hold(book, placing.id, slot_of(placing.payer));
   if (!hold) return hold.error();
   return hold_state_name(hold->state) + (" " + std::to_string(hold->captured));
 }
@@ -96,8 +116,11 @@ Result<std::string> tell_hold(const Book& book, const PaymentId& id) {
 // Returns the postings of a sale and their refunded sums.
 Result<std::string> tell_sale(Gateway& gateway, const Request& sale) {
   const api::Core& core = gateway.pinned.core();
-  const auto found = gateway.search.find(
-      {sale.id.value, *ExternalId::parse(sale.legs.back().first)}, {Payment(sale.id)});
+  const auto found = sharding::find_original(gateway.groups,
+                                             {.id = sale.id.value,
+                                              .account = *ExternalId::parse(sale.legs.back().first),
+                                              .payer = *ExternalId::parse(sale.payer)},
+                                             {Payment(sale.id)});
   if (!found || !*found) return found ? Error{.code = Code::payment_missing} : found.error();
   const sharding::Original& original = **found;
   const auto sums = sharding::add_up_refunds(core, {core.store, core.tables}, original,
@@ -107,6 +130,23 @@ Result<std::string> tell_sale(Gateway& gateway, const Request& sale) {
   for (const auto& line : original.records.front().lines)
     legs.emplace_back(line.account.text(), line.side == Side::debit ? -line.amount : line.amount);
   return testing::PrintToString(std::pair(legs, sums->total));
+}
+
+// A reconciliation books payments in another order, so after one the lines are sorted.
+std::string tell_statement(const std::vector<HistoryLine>& lines, bool is_ordered) {
+  std::vector<std::string> texts;
+  Amount balance = 0;
+  for (const HistoryLine& line : lines) {
+    const std::string id = line.payment.id.value.text();
+    balance += line.change + line.held_change;
+    require(line.held_after && balance == line.available_after + *line.held_after,
+            "the balance after " + id);
+    texts.push_back(testing::PrintToString(std::tuple(
+        id.substr(id.find('/') + 1), std::string(payment_kind_name(line.payment.kind)), line.change,
+        line.held_change, line.payment.posting_count, is_ordered ? line.available_after : 0)));
+  }
+  if (!is_ordered) std::ranges::sort(texts);
+  return std::accumulate(texts.begin(), texts.end(), std::string());
 }
 
 Book create_single(const std::string& directory) {
@@ -132,14 +172,20 @@ class Comparison {
     groups_.move("ben", 2);
     groups_.move("cy", 3);
     send_with_faults(50);
-    lose_and_reconcile(draw_group());
+    compare_statements(true);
+    lose_and_reconcile(groups_.draw_group());
     compare();
-    send_with_faults(30);
+    send_with_faults(20);
+    groups_.remove(3, 1 + random_.below(2));
+    compare_statements(false);
+    send_with_faults(20);
+    if (random_.one_in(2)) groups_.remove(2, 1);
+    send_with_faults(5);
     compare();
+    compare_statements(false);
   }
 
  private:
-  uint32_t draw_group() { return 1 + random_.below(Deployment::kGroups); }
   Amount draw_amount(Amount most) { return 1 + static_cast<Amount>(random_.below(most)); }
   const Request& draw_recent(const std::vector<Request>& from) {
     return from[from.size() - 1 - random_.below(std::min<size_t>(from.size(), 5))];
@@ -172,13 +218,29 @@ class Comparison {
           return leg;
     };
     const auto [payee, received] = draw_leg(1);
-    Request refund{id, payee, {}, {PaymentKind::refund, sale.id}};
+    Request refund{id, payee, {}, {PaymentKind::refund, sale.id}, sale.payer};
     const Amount amount = draw_amount(received);
-    if (!random_.one_in(3)) refund.legs = {{payee, -amount}, {draw_leg(-1).first, amount}};
+    if (!random_.one_in(3))
+      refund.legs = {
+          {payee, -amount},
+          {std::ranges::count(sales_, sale.id, &Request::id) > 1 ? sale.payer : draw_leg(-1).first,
+           amount}};
     return refund;
   }
 
   Request draw() {
+    Request request = draw_with_new_id();
+    if (random_.one_in(3) && book::is_given(last_id_) && last_id_ != request.terms.related &&
+        !used_.contains(add_slot(last_id_, request.payer).value.text())) {
+      request.id = last_id_;
+      note("shared ID");
+    }
+    used_.insert(request.make_unique().id.value.text());
+    last_id_ = request.id;
+    return request;
+  }
+
+  Request draw_with_new_id() {
     const PaymentId id = *PaymentId::parse((random_.one_in(5) ? std::string(60, 'x') : "p") +
                                            std::to_string(++drawn_));
     const std::string payer = kAccounts[random_.below(std::size(kAccounts))];
@@ -215,9 +277,12 @@ class Comparison {
     const std::string outcome = send_to_groups(request);
     const PaymentKind kind = request.terms.kind;
     note(payment_kind_name(kind) + (" " + outcome));
+    if (outcome == "ambiguous")
+      return require(std::ranges::count(sales_, request.terms.related, &Request::id) > 1, outcome);
     if (outcome == "unsupported") return;
+    const Request unique = request.make_unique();
     expect_same(request.id.value.text(), outcome,
-                tell_outcome(session_.submit({request.make_payment(single_), request.terms})));
+                tell_outcome(session_.submit({unique.make_payment(single_), unique.terms})));
     if (outcome != "executed") return;
     (kind == PaymentKind::hold     ? holds_
      : kind == PaymentKind::refund ? refunds_
@@ -228,7 +293,7 @@ class Comparison {
   void send_with_faults(uint32_t count) {
     for (uint32_t i = 0; i < count; ++i) {
       if (random_.one_in(10))
-        groups_.move(kAccounts[random_.below(std::size(kAccounts))], draw_group());
+        groups_.move(kAccounts[random_.below(std::size(kAccounts))], groups_.draw_group());
       if (random_.one_in(16)) groups_.strike();
       send(draw());
     }
@@ -242,7 +307,9 @@ class Comparison {
     if (request.terms.kind == PaymentKind::hold || groups_.group_of(request.payer) != group)
       return false;
     if (!request.legs.empty()) return std::ranges::all_of(request.legs, is_within);
-    const Request& sale = *std::ranges::find(sales_, request.terms.related, &Request::id);
+    const Request& sale =
+        *std::ranges::find(sales_, request.make_unique().terms.related,
+                           [](const Request& one) { return one.make_unique().id; });
     return std::ranges::any_of(sale.legs,
                                [&](const auto& leg) { return leg.second < 0 && is_within(leg); });
   }
@@ -254,14 +321,14 @@ class Comparison {
     const auto* const payer = std::ranges::find_if_not(kAccounts, is_within);
     if (payee == std::end(kAccounts) || payer == std::end(kAccounts)) return;
     const Request sale{*PaymentId::parse("unfinished"), *payer, {{*payer, -1}, {*payee, 1}}};
-    if (!session_.pay(sale.make_payment(single_))) return;
+    if (!session_.pay(sale.make_unique().make_payment(single_))) return;
     groups_.lose_decisions(group);
     groups_.call(sale.payer, [sale](Gateway& gateway) -> Result<std::string> {
       const Error error = submit(gateway, sale).error();
       return error.code == Code::outcome_unknown ? Result(std::string()) : error;
     });
     sales_.push_back(sale);
-    send({*PaymentId::parse("hasty"), *payee, {}, {PaymentKind::refund, sale.id}});
+    send({*PaymentId::parse("hasty"), *payee, {}, {PaymentKind::refund, sale.id}, sale.payer});
   }
 
   void lose_and_reconcile(uint32_t group) {
@@ -279,6 +346,38 @@ class Comparison {
     });
   }
 
+  // The account may move between two pages.
+  std::vector<HistoryLine> read_statement(const std::string& name) {
+    sharding::StatementQuery query{.is_newest_first = random_.one_in(2),
+                                   .count = static_cast<uint32_t>(3 + draw_amount(20))};
+    std::vector<HistoryLine> lines;
+    do {
+      const auto pages = std::make_shared<std::vector<sharding::GroupStatement>>();
+      const std::string index = groups_.call(name, [=](Gateway& gateway) -> Result<std::string> {
+        const auto page =
+            sharding::StatementSearch(gateway.groups, *ExternalId::parse(name)).read_page(query);
+        if (!page) return page.error();
+        pages->push_back(*page);
+        return std::to_string(pages->size() - 1);
+      });
+      const sharding::GroupStatement& page = pages->at(std::stoul(index));
+      for (const auto& line : page.lines) lines.push_back(line.effect);
+      query.cursor = page.next;
+      if (random_.one_in(10)) groups_.move(name, groups_.draw_group());
+    } while (query.cursor.group != 0);
+    if (query.is_newest_first) std::ranges::reverse(lines);
+    return lines;
+  }
+
+  void compare_statements(bool is_ordered) {
+    for (const char* name : kAccounts) {
+      const Account account = must(single_.find_account(*AccountId::parse(name)), name);
+      expect_same(name, tell_statement(read_statement(name), is_ordered),
+                  tell_statement(must(single_.history(account, {}, 1000), name), is_ordered));
+    }
+    groups_.await_moves();
+  }
+
   void compare() {
     for (const auto* executed : {&holds_, &sales_, &refunds_})
       for (const Request& request : *executed)
@@ -290,19 +389,19 @@ class Comparison {
           groups_.call(name, [name](Gateway& gateway) { return tell_balance(gateway.book, name); }),
           tell_balance(single_, name));
     for (const Request& hold : holds_)
-      expect_same(
-          hold.id.value.text(),
-          groups_.call(hold.payer,
-                       [hold](Gateway& gateway) { return tell_hold(gateway.book, hold.id); }),
-          tell_hold(single_, hold.id));
+      expect_same(hold.id.value.text(),
+                  groups_.call(hold.payer,
+                               [hold](Gateway& gateway) { return tell_hold(gateway.book, hold); }),
+                  tell_hold(single_, hold.make_unique()));
     for (const Request& sale : sales_) {
-      const auto sums = must(single_.refunded(must(single_.lookup(sale.id), "lookup")), "refunded");
+      const auto sums =
+          must(single_.refunded(must(single_.lookup(sale.make_unique().id), "lookup")), "refunded");
       expect_same(
           sale.id.value.text(),
           groups_.call(sale.payer, [sale](Gateway& gateway) { return tell_sale(gateway, sale); }),
           testing::PrintToString(std::pair(sale.legs, sums)));
     }
-    require(groups_.audit() != 0, "the audit has compared no payment");
+    if (groups_.audit() != 0) note("halves compared");
   }
 
   test::Random& random_ = scheduler().random();
@@ -310,6 +409,8 @@ class Comparison {
   Session session_;
   Deployment groups_;
   uint64_t drawn_ = 0;
+  PaymentId last_id_;
+  std::set<std::string> used_;
   std::vector<Request> holds_, sales_, refunds_;  // that were executed
 };
 
@@ -327,8 +428,8 @@ TEST(ThreeGroups, AnswerAsOneBookDoes) {
     EXPECT_EQ(outcome.violation, "") << "seed " << seed;
     for (const auto& [event, count] : outcome.counts) counts[event] += count;
   }
-  for (const char* event :
-       {"move", "strike", "repaired payment", "refund executed", "refund refund_exceeded"})
+  for (const char* event : {"move", "strike", "shared ID", "halves compared", "repaired payment",
+                            "refund executed", "refund refund_exceeded"})
     EXPECT_GT(counts[event], 0u) << event;
 }
 

@@ -32,32 +32,26 @@ class History(State):
     name = "history"
 
     def check(self) -> None:
-        for group in self.trial.deployment.leaders():
-            for account in self.trial.model.funds:
-                entries = [entry for entry in self.trial.model.log
-                           if account in entry.funds and entry.groups[account] == group]
-                if entries:
-                    self.trial.steadily(lambda: self._check_statement(group, account, entries))
+        for account in self.trial.model.funds:
+            if entries := [entry for entry in self.trial.model.log if account in entry.funds]:
+                self.trial.steadily(lambda: self._check_statement(account, entries))
         payments = [entry for entry in self.trial.model.log if entry.state == "ids"]
         for interface, entry in itertools.product(self.trial.interfaces_with("record"), payments[:7] + payments[7:][-2:]):
             self._check_record(interface, entry)
 
-    def _check_statement(self, group: int, account: str, entries: list[Entry]) -> None:
-        host = self.trial.deployment.leaders()[group]
-        opening, *lines, _ = host.ask(f"statement {host.book} {account}")
+    def _check_statement(self, account: str, entries: list[Entry]) -> None:
+        host = self.trial.deployment.leaders()[self.trial.deployment.group_of(account)]
+        book = f"redis://{host.gateway.endpoint}" if self.trial.deployment.is_sharded else host.book
+        opening, *lines, _ = host.ask(f"statement {book} {account}")
         if not self.trial.deployment.is_sharded:
             package = self.trial.interfaces["package"]
             self.trial.expect(package, f"the pages of {account}", lambda: package.page_through(host, account),
                               [line["payment"] for line in lines if "payment" in line])
         lines = [line for line in lines if "payment" in line or minor_units(line["amount"])]
-        if self.trial.deployment.is_sharded:
-            # Moves and payments across groups add holds of their own, and transfer each balance.
-            lines = [line for line in lines if minor_units(line["amount"]) and not is_internal(line["payment"])]
-            entries = [entry for entry in entries if entry.request.kind not in ("hold", "hold_change", "hold_void")]
         shown = required_part(entries, len(lines), self.trial.model.history_start)
         actual = [(line.get("payment"), Funds(minor_units(line["available"]), minor_units(line["held"]))) for line in lines]
         command = self.trial.interfaces["command"]
-        self.trial.expect(command, f"the statement of {account} in group {group}",
+        self.trial.expect(command, f"the statement of {account}",
                           lambda: [(id and canonical(id), funds) for id, funds in actual],
                           [(canonical(entry.request.id), entry.funds[account]) for entry in shown])
         if missing := entries[:len(entries) - len(shown)]:

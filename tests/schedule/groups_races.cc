@@ -87,6 +87,11 @@ std::string race(Random random, base::Mutant mutant) {
   set_up(books, crosses);
   // A handle is valid only in its own book, so it is taken before the move.
   const Payment payment = to_second(own, "p");
+  // The retry makes the session take the short path from now on.
+  if (!crosses && random.one_in(2))
+    must(own[1].session.pay(Payment(payment_id("funds"))
+                                .debit(own.handle_of("bank"), 100)
+                                .credit(own.handle_of("{a}1"), 100)));
   base::probes.mutant = mutant;
   Code told = kDone;
   Schedule schedule;

@@ -87,19 +87,6 @@ Result<Receipt> GroupBooks::pay(const PaymentId& id, std::string_view from, std:
   return answer;
 }
 
-static Result<sharding::FoundPayment> find_in_ring(const api::Core& core,
-                                                   const sharding::FindPayment& request) {
-  const auto handle = core.accounts.find({request.account});
-  log::Record record;
-  for (uint64_t lsn = log::log_end(core.store);
-       handle && log::fetch(core.store, --lsn, record) == log::Fetch::got;)
-    for (const PaymentInfo& payment : book::read_payments(core.tables, record))
-      if (payment.id.value == request.id && sharding::may_be_wanted(request, *handle, payment))
-        return sharding::FoundPayment{{must(sharding::describe_recorded(
-            core, payment, book::read_crossing_note(core.tables, record)))}};
-  return sharding::FoundPayment{};
-}
-
 static sharding::Halves list_in_ring(const api::Core& core, const sharding::ListHalves& request) {
   sharding::Halves listed{.first_lsn = std::max(request.first_lsn, log::log_floor(core.store))};
   log::Record record;
@@ -122,11 +109,9 @@ Result<Receipt> GroupBooks::order(std::string_view id, const Legs& legs,
   }
   if (auto first = sharding::find_answer(core, order)) return *first;
   if (terms.kind != PaymentKind::refund) return send(home, order);
-  const sharding::OriginalSearch search{
-      core, *this, {}, std::bind_front(find_in_ring, std::cref(core)), [](uint32_t) {
-        return Result<void>();
-      }};
-  const auto original = search.find({terms.related.value, order.accounts[0].value}, order);
+  const auto original =
+      sharding::find_original(make_reader(*home.pinned_session, *this),
+                              {terms.related.value, order.accounts[0].value}, order);
   if (!original) return original.error();
   if (*original) order.original = &**original;
   return send(home, order);
@@ -194,8 +179,8 @@ std::string GroupBooks::answer(uint32_t group, const std::string& request) {
   if (!envelope) return sharding::encode(envelope.error());
   if (auto own = sharding::check_addressee(pinned_session.core(), *envelope); !own)
     return sharding::encode(own.error());
-  if (const auto* asked = std::get_if<sharding::FindPayment>(&envelope->request))
-    return sharding::encode(sharding::as_answer(find_in_ring(pinned_session.core(), *asked)));
+  if (sharding::is_history_request(envelope->request))
+    return sharding::encode(make_reader(pinned_session, *this).answer_here(envelope->request));
   if (const auto* asked = std::get_if<sharding::ListHalves>(&envelope->request))
     return sharding::encode(sharding::Answer(list_in_ring(pinned_session.core(), *asked)));
   return sharding::encode(

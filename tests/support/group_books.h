@@ -7,6 +7,7 @@
 #include "protocol/audit.h"
 #include "protocol/credit_sender.h"
 #include "protocol/mover.h"
+#include "support/group_reading.h"
 #include "support/small_book.h"
 
 namespace casbook::test_support {

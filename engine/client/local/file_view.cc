@@ -41,7 +41,8 @@ Result<AccountInfo> FileView::describe_account(const std::string& id) {
 }
 
 Result<api::FoundPayment> FileView::find_payment(const api::PaymentSelector& selector) {
-  auto found = api::find_payment(*file_.core, *this, selector, book().lookup(selector.id));
+  auto found = api::find_payment(*file_.core, *this, selector,
+                                 api::look_up(book(), selector.id, selector.slot));
   if (is_postponed_) return Code::backpressure;
   // The client waits for a restart or a fetch, and does not answer without the record.
   if (found && found->record_error && is_temporary(*found->record_error))

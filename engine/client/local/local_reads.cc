@@ -98,6 +98,10 @@ Result<api::ScannedPayments> sift(const api::Core& core, api::PaymentSieve& siev
   return api::read_in<api::ScannedPayments>(core, std::move(page));
 }
 
+book::PayerSlot slot_of_payer(const std::string& payer) {
+  return payer.empty() ? std::nullopt : book::PayerSlot(slot_of(checked_account(payer)));
+}
+
 }  // namespace
 
 Result<AccountView> LocalReader::read(const ReadAccount& request) {
@@ -117,7 +121,8 @@ Result<AccountView> LocalReader::read(const ReadAccount& request) {
 }
 
 Result<HoldView> LocalReader::read(const ReadHold& request) {
-  const auto hold = file.book.hold(checked_payment(request.id));
+  const auto hold =
+      api::read_hold(file.book, checked_payment(request.id), slot_of_payer(request.payer));
   const auto account = hold ? file.book.account_info(hold->account) : hold.error();
   if (!account) return account.error();
   return view_hold(*hold, *account);
@@ -135,7 +140,8 @@ Result<HoldList> LocalReader::read(const ListHolds& request) {
 }
 
 Result<PaymentView> LocalReader::read(const FindPayment& request) {
-  const auto found = view.find_payment({checked_payment(request.id)});
+  const auto found =
+      view.find_payment({.id = checked_payment(request.id), .slot = slot_of_payer(request.payer)});
   if (!found) return found.error();
   auto payment = view_payment(*file.core, found->payment, {});
   if (!payment || payment->postings.empty()) return payment;

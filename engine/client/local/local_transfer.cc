@@ -18,9 +18,9 @@ Error LocalTransfer::at_member(Error error, size_t index) const {
 Result<void> LocalTransfer::resolve(FileView& view) {
   if (auto named = name_transfers(request_, view, members_); !named) return named;
   if (!members_[0].has_own_id()) {
-    const auto before = file_.book.hold(members_[0].id());
+    const auto before = api::read_hold(file_.book, members_[0].id(), members_[0].find_slot());
     had_hold_ended_ = before && before->state != HoldState::open;
-    return {};
+    return service::expect_no_other_holder(file_.book, members_[0].id(), members_[0].find_slot());
   }
   for (size_t i = 0; i < members_.size(); ++i) {
     service::NamedRequest& member = members_[i];
@@ -38,7 +38,9 @@ Result<void> LocalTransfer::resolve(FileView& view) {
 Result<AnyAnswer> LocalTransfer::commit(Session& session) {
   CASBOOK_ASSERT(!members_.empty());
   constexpr Until kAtOnce{.timeout = {}};
-  if (!members_[0].has_own_id()) return answer_void(session.void_hold(members_[0].id(), kAtOnce));
+  if (!members_[0].has_own_id())
+    return answer_void(SessionAccess::impl_of(session).void_hold(members_[0].id(), kAtOnce, {},
+                                                                 members_[0].find_slot()));
   boost::container::small_vector<Receipt, 1> room(members_.size());
   const std::span receipts(room.data(), room.size());
   const service::CommitRequest request({members_.data(), members_.size()}, is_list_);

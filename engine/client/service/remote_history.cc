@@ -9,12 +9,25 @@ namespace {
 std::optional<service::StoredAnswer> read_id_answer(const ReplyPart& reply) {
   if (!reply.is_list()) return reply.flag() ? std::optional(service::StoredAnswer{}) : std::nullopt;
   const Code refusal = read_outcome(reply["outcome"]);
-  return service::StoredAnswer{refusal == Code{},
-                               refusal,
-                               reply["position"].position(),
-                               reply["time_ms"].time_ms(),
-                               reply["content"].number(),
-                               reply["in_window"].flag()};
+  return service::StoredAnswer{
+      refusal == Code{},
+      refusal,
+      reply["position"].position(),
+      reply["time_ms"].time_ms(),
+      reply["content"].number(),
+      reply["in_window"].flag(),
+      reply.has("slot") ? book::PayerSlot(reply["slot"].count()) : std::nullopt};
+}
+
+// An ID that several payers have used has no outcome.
+void merge_id_answers(std::optional<service::StoredAnswer>& known,
+                      const std::optional<service::StoredAnswer>& next) {
+  if (!known) known = next;
+  if (!next || !next->slot) return;
+  if (next->slot == kSlotCount || known->slot.value_or(*next->slot) != next->slot)
+    known = {.slot = kSlotCount};
+  else
+    known->slot = next->slot;
 }
 
 service::PaymentReport read_payment_report(const ReplyPart& reply, AccountDirectory& directory) {
@@ -106,7 +119,7 @@ Result<std::vector<std::optional<service::StoredAnswer>>> RemoteService::find_an
       if (request.is_optional && is_unavailable(reply)) continue;
       const auto read = read_reply(reply, [&](ReplyPart uses) {
         for (size_t i = 0; i < count; ++i)
-          if (!answers[first + i]) answers[first + i] = read_id_answer(uses.at(i));
+          merge_id_answers(answers[first + i], read_id_answer(uses.at(i)));
         return true;
       });
       if (!read && failure_) failure_ = read.error();
@@ -143,15 +156,23 @@ Result<service::PaymentReport> RemoteService::report_payment(const api::PaymentS
   };
   // The payee's group has a payment across groups too, but has not booked its first debit. A group
   // to which the payer has moved has only the ID.
-  const auto is_arrival = [this](const service::PaymentReport& report) {
+  const auto claim_of = [this](const service::PaymentReport& report) {
     const PaymentInfo& payment = report.found.payment;
-    const auto postings = book::postings_of(payment);
-    const auto debit = std::ranges::find(postings, Side::debit, &Posting::side);
-    if (debit == postings.end()) return !payment.record_held;
-    return book::is_booked_elsewhere(payment, debit - postings.begin()) ||
-           directory_.is_transit(debit->account);
+    if (!payment.record_held) return Claim{{}, false, payment.time_ms};
+    const size_t debit = book::find_first_debit(payment);
+    const Account payer = payment.postings[debit].account;
+    return Claim{slot_of(directory_.entry(payer).id),
+                 !book::is_booked_elsewhere(payment, debit) && !directory_.is_transit(payer),
+                 payment.time_ms};
   };
-  return ask_owning_group(request, Code::payment_missing, read, is_arrival);
+  // Gateways of release 0.3 do not know ACCOUNT, so it is sent only if it makes a difference.
+  auto found = ask_owning_group(request, Code::payment_missing, read, claim_of);
+  const auto payer = is_sharded_ ? find_payer(id) : std::nullopt;
+  if (!payer || (found ? claim_of(*found).slot.value_or(slot_of(*payer)) == slot_of(*payer)
+                       : found.error().code != Code::bad_argument))
+    return found;
+  request.words.insert(request.words.end(), {"ACCOUNT", payer->value.text()});
+  return ask_owning_group(request, Code::payment_missing, read, claim_of);
 }
 
 Result<api::FoundPayment> RemoteService::find_payment(const api::PaymentSelector& selector) {

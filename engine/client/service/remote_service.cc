@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "base/limits.h"
 #include "base/quote.h"
+#include "book/accounts/slot_check.h"
 #include "book/posting_sums.h"
 
 namespace casbook::client {
@@ -127,8 +128,7 @@ std::vector<Result<RespValue>> RemoteService::ask_groups(const GatewayRequest& r
 }
 
 Error RemoteService::refuse_shared_id(const std::string& id) {
-  return base::bad_argument("payers in several groups have used the ID " + base::quoted(id) +
-                            ". Run the command on a host of the payer's group");
+  return book::refuse_shared_id(*PaymentId::parse(id));
 }
 
 std::vector<std::string> RemoteService::join_lists(std::span<const std::string> items) const {
@@ -322,8 +322,16 @@ Result<HoldInfo> RemoteService::hold(const PaymentId& id) {
     hold.expect(hold["id"].id<PaymentId>() == id);
     return directory_.read_hold(hold);
   };
-  return ask_owning_group({{"CASBOOK.HOLDINFO", id.value.text(), "HERE"}}, Code::hold_missing, read,
-                          [](const HoldInfo&) { return false; });
+  if (const auto payer = is_sharded_ ? find_payer(id) : std::nullopt)
+    return note_failure(read_reply(
+        client_.call({{"CASBOOK.HOLDINFO", id.value.text(), "ACCOUNT", payer->value.text()},
+                      slot_of(*payer)}),
+        read));
+  return ask_owning_group(
+      {{"CASBOOK.HOLDINFO", id.value.text(), "HERE"}}, Code::hold_missing, read,
+      [this](const HoldInfo& hold) {
+        return Claim{slot_of(directory_.entry(hold.account).id), true, hold.placed_ms};
+      });
 }
 
 Result<std::vector<HoldInfo>> RemoteService::holds(std::optional<Account> account) {

@@ -67,7 +67,7 @@ class RemoteService final : public service::LedgerService {
 
   GatewayClient& client() { return client_; }
   AccountDirectory& directory() { return directory_; }
-  bool is_sharded() const { return is_sharded_; }
+  bool is_sharded() const override { return is_sharded_; }
   const std::string& best_level() const { return best_level_; }
   bool reads_all() const { return reads_all_; }
   bool has_file_commands() const { return has_file_commands_; }
@@ -93,13 +93,19 @@ class RemoteService final : public service::LedgerService {
 
   Result<void> describe_book();
   Result<void> refuse_if_sharded(const char* what) const;
-  // Returns what `read` makes of the reply of the one group that has the ID in `request`. It passes
-  // over a value that `is_copy`, unless there is no other. It waits for a group that is down only
-  // if no other group has the ID.
-  template <class Read, class IsCopy>
-  auto ask_owning_group(GatewayRequest request, Code if_missing, Read read, IsCopy is_copy) {
+  // What one group has under an ID.
+  struct Claim {
+    book::PayerSlot slot;  // It is unknown without a record.
+    bool is_own;           // The group has booked the payer's side.
+    int64_t time_ms;
+  };
+  // Returns what `read` makes of the reply of the group that has the ID in `request`. It prefers
+  // the latest Claim that is a group's own, and waits for a group that is down only if there is
+  // none.
+  template <class Read, class ClaimOf>
+  auto ask_owning_group(GatewayRequest request, Code if_missing, Read read, ClaimOf claim_of) {
     using Value = decltype(read_reply(Code{}, read));
-    const auto is_own = [&](const Value& value) { return value && !is_copy(*value); };
+    const auto is_own = [&](const Value& value) { return value && claim_of(*value).is_own; };
     const auto is_in_gap = [](const Value& value) { return api::Lookup(value).is_in_gap(); };
     std::vector<Value> found;
     for (const bool is_optional : {is_sharded_ && !needs_all_groups_, false}) {
@@ -114,18 +120,22 @@ class RemoteService final : public service::LedgerService {
       }
       if (found.size() == replies.size() || std::ranges::any_of(found, is_own)) break;
     }
-    if (std::ranges::count_if(found, is_own) > 1)
-      found.assign(1, refuse_shared_id(request.words[1]));
-    auto chosen = std::ranges::find_if(found, is_own);
-    if (chosen == found.end())
-      chosen = std::ranges::find_if(found, [](const auto& value) { return !!value; });
-    if (chosen == found.end()) chosen = std::ranges::find_if(found, is_in_gap);
-    return chosen == found.end() ? found.front() : *chosen;
+    const Value& best = *std::ranges::max_element(found, {}, [&](const Value& value) {
+      const Claim claim = value ? claim_of(*value) : Claim{};
+      return std::tuple(claim.is_own, claim.slot.has_value(), claim.time_ms, !!value,
+                        is_in_gap(value));
+    });
+    const auto is_of_other_payer = [&](const Value& value) {
+      return is_own(value) && claim_of(*value).slot != claim_of(*best).slot;
+    };
+    if (std::ranges::none_of(found, is_of_other_payer)) return best;
+    return Value(refuse_shared_id(request.words[1]));
   }
+  static Error refuse_shared_id(const std::string& id);
   static bool is_unavailable(const Result<RespValue>& reply) {
     return !reply && reply.error().code == Code::group_unavailable;
   }
-  static Error refuse_shared_id(const std::string& id);
+
   template <class T>
   Result<T> note_failure(Result<T> result) {
     if (!result && result.error().code == Code::io_error && failure_) failure_ = result.error();

@@ -7,6 +7,7 @@
 #include "base/incarnation_text.h"
 #include "book/accounts/payment_record.h"
 #include "book/accounts/reading.h"
+#include "book/accounts/shown_payments.h"
 #include "book/posting_sums.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
@@ -71,7 +72,7 @@ PaymentSieve::PaymentSieve(const Core& core, Position after, size_t count_max,
 }
 
 bool PaymentSieve::take(const log::Record& record) {
-  const std::vector<PaymentInfo> payments = book::read_payments(core_.tables, record);
+  const std::vector<PaymentInfo> payments = book::read_shown_payments(core_.tables, record);
   for (uint32_t item = 0; item < payments.size() && payments[item].executed; ++item) {
     std::map<uint32_t, size_t> places;
     for (const Posting& posting : book::postings_of(payments[item])) {
@@ -96,19 +97,18 @@ Result<void> PaymentSieve::read_ring(uint64_t last_lsn) {
   return {};
 }
 
-// One read at the last position serves all accounts whose slots have not moved.
+// One read at the last position serves all accounts, unless the book is sharded and has holds
+// without a line.
 ScannedPayments PaymentSieve::finish(const HeldReader& read_held) {
+  const bool is_sharded = book::SlotTable(core_.store).version() != 0;
   std::vector<Account> changed;
   for (const auto& [index, lines] : found_.lines)
-    if (!peek_held(core_, {index, 0}, last()) &&
-        find_last_move(core_, {index, 0}) < lines.back().payment.position)
-      changed.push_back({index, 0});
+    if (!is_sharded && !peek_held(core_, {index, 0}, last())) changed.push_back({index, 0});
   HeldBalances at_last = read_held(changed, last());
   for (auto& entry : found_.lines) {
     const Account account{entry.first, 0};
     add_held_balances(core_, account, entry.second, [&](Position at) {
-      const auto known =
-          at == entry.second.back().payment.position ? at_last[account.index] : std::nullopt;
+      const std::optional<Amount> known = at_last[account.index];
       return known ? known : read_held({&account, 1}, at)[account.index];
     });
   }

@@ -5,6 +5,7 @@
 
 #include "api/core.h"
 #include "book/accounts/slot_table.h"
+#include "book/posting_sums.h"
 
 #include <casbook/slots.h>
 
@@ -16,30 +17,24 @@ inline std::optional<Amount> peek_held(const Core& core, Account account, Positi
   return now.version <= at.value ? std::optional(static_cast<Amount>(now.value)) : std::nullopt;
 }
 
-// The holds that arrive with a slot change a held balance without a payment.
-inline Position find_last_move(const Core& core, Account account) {
-  const book::SlotTable slots(core.store);
-  if (!slots.head().is_placed()) return {};
-  return slots.changed_at(slot_of(AccountId{core.accounts.id_at(account.index)}));
+// Sets `held_after` of consecutive lines of an account, which are oldest first. It goes back from
+// the last line by the sum of available and held, which the holds without a line leave unchanged.
+inline void add_held_balances(std::span<HistoryLine> lines, Amount last_held) {
+  CASBOOK_ASSERT(!lines.empty());
+  book::WideAmount total = book::WideAmount{lines.back().available_after} + last_held;
+  for (auto line = lines.rbegin(); line != lines.rend(); ++line) {
+    line->held_after = static_cast<Amount>(total - line->available_after);
+    total -= book::WideAmount{line->change} + line->held_change;
+  }
 }
 
-// Sets `held_after` of consecutive lines of the account, which are oldest first. It calls `read`
-// only for the last position, unless the account's slot has moved since the first.
+// Calls `read` for the last line's position if the held balance has changed since.
 inline void add_held_balances(const Core& core, Account account, std::span<HistoryLine> lines,
                               const std::function<std::optional<Amount>(Position)>& read) {
-  const Position moved = find_last_move(core, account);
-  std::optional<Amount> held;
-  Position later;
-  for (auto line = lines.rbegin(); line != lines.rend(); ++line) {
-    const Position at = line->payment.position;
-    if (later == Position{} || (at != later && at < moved)) {
-      held = peek_held(core, account, at);
-      if (!held) held = read(at);
-    }
-    later = at;
-    line->held_after = held;
-    if (held) *held -= line->held_change;
-  }
+  if (lines.empty()) return;
+  std::optional<Amount> held = peek_held(core, account, lines.back().payment.position);
+  if (!held) held = read(lines.back().payment.position);
+  if (held) add_held_balances(lines, *held);
 }
 
 }  // namespace casbook::api

@@ -96,7 +96,9 @@ Result<std::vector<HistoryLine>> read_whole_history(const Core& core, Account ac
   const int64_t until_ns =
       base::monotonic_ns() + StatementOptions{}.timeout.count() * base::kNsPerMs;
   std::vector<HistoryLine> lines;
-  uint64_t next_lsn = std::max<uint64_t>(from.lsn(), 1);
+  // The first record is no payment. A cursor without a term tells the daemon that this is no
+  // statement.
+  uint64_t next_lsn = std::max<uint64_t>(from.lsn(), 2);
   while (lines.size() < count_max) {
     const auto left = static_cast<uint32_t>(count_max - lines.size());
     if (!reaches_beyond_ring(core, account, next_lsn)) {

@@ -135,9 +135,12 @@ Result<void> Session::Impl::submit(book::Compound request, Until until,
     // Only an ID that has left the window can stand for two originals.
     const bool may_search =
         core_for_history(until) && (lacks_amount || core->ids.age().peek_forgotten_horizon() != 0);
+    book::SlotCheck slots(core->store, core->tables);
+    slots.begin();
+    const book::PayerSlot slot = slots.find_payer_slot(request.payments[p]);
     const api::Lookup first(may_search
                                 ? api::find_payment(*core, id, receipt.position, until.timeout)
-                                : book::look_up(core->store, core->tables, core->ids, id));
+                                : book::look_up(core->store, core->tables, core->ids, id, slot));
     if (first.has_failed()) return api::amount_unknown(first.error());
     // An ID that has moved here has no record, and its original has a position of another group.
     const bool has_record = first.is_found() && first->record_held;
@@ -199,14 +202,19 @@ Result<Receipt> Session::refund(const Refund& refund, const Payment& payment, Un
   return submit(PaymentRequest::refund(refund, payment), until);
 }
 
-Result<HoldInfo> Session::void_hold(const PaymentId& hold, Until until, std::string_view user) {
-  const auto work = [&](Impl::Place& at) { return at.payer.holds().void_hold(hold, user); };
+Result<HoldInfo> Session::Impl::void_hold(const PaymentId& hold, Until until, std::string_view by,
+                                          book::PayerSlot slot) {
+  const auto work = [&](Place& at) { return at.payer.holds().void_hold(hold, by, slot); };
   const auto void_here = [&] {
-    return impl_->at_level(until, &HoldInfo::ended, [&] { return impl_->commit(work); });
+    return at_level(until, &HoldInfo::ended, [&] { return commit(work); });
   };
-  return impl_->here_or_forwarded(until.timeout, void_here, [&] {
-    return api::VoidCall{hold, std::string(user)};
+  return here_or_forwarded(until.timeout, void_here, [&] {
+    return api::VoidCall{hold, std::string(by)};
   });
+}
+
+Result<HoldInfo> Session::void_hold(const PaymentId& hold, Until until, std::string_view user) {
+  return impl_->void_hold(hold, until, user, {});
 }
 
 Result<uint64_t> Session::expire_holds() {

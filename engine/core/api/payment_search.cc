@@ -1,9 +1,11 @@
 #include "api/payment_search.h"
 
+#include "api/book_impl.h"
 #include "api/history_client.h"
 #include "api/log_impl.h"
 #include "api/retry_search.h"
 #include "book/accounts/reading.h"
+#include "book/pay/hold_reading.h"
 #include "log/log_reader.h"
 
 namespace casbook::api {
@@ -28,14 +30,23 @@ void add_record(const Core& core, HistorySource& source, FoundPayment& found) {
   if (use && use->payment.executed == known.executed) known = use->payment;
 }
 
+bool may_have_same_payer(const Core& core, const PaymentInfo& one, const PaymentInfo& other) {
+  return !book::SlotTable(core.store).head().is_placed() || !other.record_held ||
+         find_payer_slot(core, one) == find_payer_slot(core, other);
+}
+
 Result<FoundPayment> select_use(const Core& core, HistorySource& source,
                                 const PaymentSelector& selector, const Result<PaymentInfo>& known) {
-  const auto& [id, position, is_recent, wants_guards] = selector;
-  if (!known && known.error().code != Code::payment_missing) return known.error();
+  const auto& [id, position, is_recent, wants_guards, slot] = selector;
+  const bool is_told_apart = position && !known && known.error().code == Code::bad_argument;
+  if (!known && known.error().code != Code::payment_missing && !is_told_apart) return known.error();
   if (position && (!known || known->position != *position))
     return find_use_in(fetch_record(core, source, id, *position), id, *position);
   if (!known) {
     auto older = is_recent ? Code::payment_missing : source.search(id);
+    if (older && slot && book::SlotTable(core.store).head().is_placed() &&
+        find_payer_slot(core, older->payment) != slot)
+      return base::bad_argument("another payer has used the ID last. Ask a gateway");
     if (older || older.error().code != Code::payment_missing) return older;
     Error missing = known.error();
     missing.detail = "the book has no payment " + base::quoted(id.value.text()) +
@@ -49,7 +60,8 @@ Result<FoundPayment> select_use(const Core& core, HistorySource& source,
   if (position || is_recent || !may_be_late_duplicate(*known)) return last;
 
   const Lookup paid(source.search(id));
-  if (paid.is_found() && paid->payment.executed && book::is_transfer(paid->payment.kind))
+  if (paid.is_found() && paid->payment.executed && book::is_transfer(paid->payment.kind) &&
+      may_have_same_payer(core, paid->payment, last->payment))
     return FoundPayment{paid->payment, paid->guards, {}, last->payment};
   if (!paid.has_failed()) return last;
   const Code code = paid.error().code;
@@ -59,6 +71,31 @@ Result<FoundPayment> select_use(const Core& core, HistorySource& source,
 }
 
 }  // namespace
+
+Result<PaymentInfo> look_up(const Book& book, const PaymentId& id, book::PayerSlot slot) {
+  auto any = book.lookup(id);  // It also waits for this process's own writes.
+  if (!slot || (!any && any.error().code != Code::bad_argument)) return any;
+  const auto core = BookAccess::core_of(book);
+  if (book::SlotTable(core->store).version() == 0) return any;
+  return read_in(*core, book::look_up(core->store, core->tables, core->ids, id, slot));
+}
+
+Result<HoldInfo> read_hold(const Book& book, const PaymentId& id, book::PayerSlot slot) {
+  auto any = book.hold(id);
+  if (!slot ||
+      (!any && any.error().code != Code::bad_argument && any.error().code != Code::slot_moved))
+    return any;
+  const auto core = BookAccess::core_of(book);
+  return read_in(*core, book::read_hold(core->store, core->tables, id, slot));
+}
+
+uint32_t find_payer_slot(const Core& core, const PaymentInfo& payment) {
+  CASBOOK_ASSERT(payment.record_held);
+  const size_t payer = book::find_first_debit(payment);
+  const auto remote = AccountId::parse(payment.remote_accounts[payer].data());
+  return slot_of(remote ? *remote
+                        : AccountId{core.accounts.id_at(payment.postings[payer].account.index)});
+}
 
 Result<LogRecord> DaemonHistory::fetch(const PaymentId& id, Position position) {
   HistoryRequest request{.kind = HistoryKind::payment, .position = position};

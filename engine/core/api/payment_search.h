@@ -1,8 +1,10 @@
 // The search for a payment of any age, for the library and the ledger service alike.
 #pragma once
 
+#include <casbook/book.h>
 #include "api/lookup.h"
 #include "api/payment_uses.h"
+#include "book/payment_kinds.h"
 
 namespace casbook::api {
 
@@ -15,6 +17,7 @@ struct PaymentSelector {
   std::optional<Position> position{};
   bool is_recent = false;  // selects only the use that a retry is answered with
   bool wants_guards = false;
+  book::PayerSlot slot{};
 };
 
 struct FoundPayment {
@@ -25,6 +28,12 @@ struct FoundPayment {
 
   bool has_failed_read() const { return record_error && Lookup<bool>(*record_error).has_failed(); }
 };
+
+// These work as Book::lookup() and Book::hold() do, for the payers of one slot.
+Result<PaymentInfo> look_up(const Book& book, const PaymentId& id, book::PayerSlot slot);
+Result<HoldInfo> read_hold(const Book& book, const PaymentId& id, book::PayerSlot slot);
+// Returns the slot of a recorded payment's first debit, or else of its only posting.
+uint32_t find_payer_slot(const Core& core, const PaymentInfo& payment);
 
 // The records that have left the ring. A gap is past_missing, and never payment_missing.
 class HistorySource {

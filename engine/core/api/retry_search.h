@@ -17,10 +17,11 @@ auto find_order(const PaymentSelector& selector, const auto& find, const auto& p
                                     : own && book::may_be_retried(std::invoke(payment_of, *own));
   if (selector.is_recent || !may_be_elsewhere) return own;
   // A retry is later than its refusal, so it is in the window if the refusal is.
-  auto recent = selector.position ? own : find({.id = selector.id, .is_recent = true});
+  auto recent =
+      selector.position ? own : find({.id = selector.id, .is_recent = true, .slot = selector.slot});
   if (Lookup(recent).has_failed()) return recent;
-  auto retry =
-      find({book::make_retry_id(selector.id), selector.position, static_cast<bool>(recent)});
+  auto retry = find({book::make_retry_id(selector.id), selector.position, static_cast<bool>(recent),
+                     false, selector.slot});
   return Lookup(retry).has_failed() || (retry && std::invoke(payment_of, *retry).executed) ? retry
                                                                                            : own;
 }

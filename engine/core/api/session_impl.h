@@ -101,6 +101,8 @@ struct Session::Impl {
   // The same, but asks the daemon for what the record ring has lost: the originals of refunds, and
   // the amounts of balancing payments that are replayed.
   Result<void> submit(book::Compound request, Until until, std::span<Receipt> receipts);
+  // A forwarded call has no slot, so the leader refuses it if the ID is ambiguous.
+  Result<HoldInfo> void_hold(const PaymentId& hold, Until until, std::string_view by, book::PayerSlot slot);
   Result<Receipt> submit_one(const Payment& payment, const PaymentTerms& terms, Until until);
   Result<std::vector<Receipt>> submit_list(const book::Compound& list, Until until);
   // Returns null if the book has no history, or the caller has no time to wait for it.

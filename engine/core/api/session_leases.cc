@@ -44,15 +44,16 @@ bool has_slot_tag(std::string_view name) {
   return closing != std::string_view::npos && closing > opening + 1;
 }
 
-// Leaves out the names that have no tag and whose slots are in other groups. Since release 0.2,
-// each group grants those to its own processes.
+// Leaves out the names that have no tag and whose slots have always been in other groups. Since
+// release 0.2, each group grants those to its own processes. casbook's own locks concern one book.
 template <class Place>
 [[gnu::noinline]] std::vector<std::string_view> list_slot_names(
     Place& at, std::span<const std::string_view> names) {
   const book::SlotTable table(at.core->store);
   std::vector<std::string_view> kept;
   for (const std::string_view name : names)
-    if (has_slot_tag(name) || table.state(slot_of(name)).group == table.head().group ||
+    if (has_slot_tag(name) || table.is_own(slot_of(name)) ||
+        (table.has_left(slot_of(name)) && !name.starts_with("casbook.")) ||
         is_slot_lock(*at.core, at.leases, name))
       kept.push_back(name);
   return kept;

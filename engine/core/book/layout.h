@@ -107,6 +107,9 @@ class Tables {
   uint64_t reserved_accounts() const {
     return arena::extent_of(mapping_->header(), arena::CellTable::accounts).count;
   }
+  uint64_t reserved_hold_cells() const {
+    return arena::extent_of(mapping_->header(), arena::CellTable::holds).count;
+  }
   uint64_t payment_buckets() const { return payment_buckets_; }
   const commit::IdBucket& id_bucket() const { return id_bucket_; }
   // The account whose hot cell is `unit`, or UINT64_MAX.

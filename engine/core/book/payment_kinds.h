@@ -8,6 +8,10 @@ namespace casbook::book {
 // Begins the ID of the account that stands for the accounts of the other groups in one ledger.
 constexpr std::string_view kTransitPrefix = "casbook:transit:";
 
+// In a sharded deployment, the slot to which a payment ID or a hold belongs. Without a value, the
+// caller has not named it.
+using PayerSlot = std::optional<uint32_t>;
+
 // Returns whether money changes its owner. Such postings balance, and can be refunded or summed up.
 constexpr bool is_transfer(PaymentKind kind) { return kind <= PaymentKind::refund; }
 

@@ -20,6 +20,13 @@ inline std::span<const Posting> postings_of(const PaymentInfo& payment) {
   return {payment.postings.data(), std::min(payment.posting_count, kPaymentPostingsMax)};
 }
 
+// Returns 0 for the end of a hold, which has only a credit.
+inline size_t find_first_debit(const PaymentInfo& payment) {
+  const auto postings = postings_of(payment);
+  const auto debit = std::ranges::find(postings, Side::debit, &Posting::side);
+  return debit == postings.end() ? 0 : static_cast<size_t>(debit - postings.begin());
+}
+
 inline bool has_zero_posting(const Payment& payment) {
   return std::ranges::count(postings_of(payment), 0, &Posting::amount) != 0;
 }

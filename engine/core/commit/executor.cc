@@ -445,7 +445,7 @@ Loaded Executor::copy_payment(BodyCopy& copy) const {
     return loaded;
   body.epoch = term_of(payment.words);
   body.count = entries_of(store_.paid_cells(), payment, copy.entries);
-  body.judged_count = body.count != 0 && !is_strict(copy.entries[body.count - 1].mode());
+  body.judged_count = body.count != 0 && places_of(payment.words).lease_plus_1 != 0;
   return body.count != 0 ? Loaded::whole : Loaded::damaged;
 }
 

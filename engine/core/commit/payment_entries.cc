@@ -55,6 +55,7 @@ bool has_extension_places(const PaidCells& paid, const PaymentImage& payment) {
   if (!shape.is_valid() || shape.slots() != places.extension_slots ||
       shape.is_credit(0) != is_credit_first(payment.words))
     return false;
+  if (shape.is_placed && paid.slot_head <= paid.first_lease) return false;
   const uint32_t rest = rest_entry_of(payment.words);
   if (shape.has_id_rest && (rest >= paid.id_bucket.entries || rest == places.entry)) return false;
   const std::span further(extension.further, shape.postings - 2);
@@ -86,6 +87,8 @@ class EntryWriter {
     if (places_.lease_plus_1 != 0)
       add({make_where(paid_.lease(places_.lease_plus_1 - 1), kPaidHolder, Mode::check),
            words_.token, 0, 0});
+    if (extension_ && extension_->shape.is_placed)
+      add({make_where(paid_.slot_head, kNoWord, Mode::guard), extension_->slots_version, 0, 0});
     return count_;
   }
 
@@ -173,6 +176,7 @@ uint64_t* write_id_notes(const PaymentImage& payment, uint64_t* notes) {
 PaidCells paid_cells_of(const arena::FixedHeader& header) {
   const auto table = [&](arena::CellTable of) { return arena::extent_of(header, of); };
   const IdBucket& bucket = kIdBuckets[header.geometry.id_buckets];
+  const arena::CellTableExtent slots = table(arena::CellTable::slots);
   return {.first_account = table(arena::CellTable::accounts).first_unit,
           .first_bucket = table(arena::CellTable::payments).first_unit,
           .first_lease = table(arena::CellTable::leases).first_unit,
@@ -180,7 +184,8 @@ PaidCells paid_cells_of(const arena::FixedHeader& header) {
           .buckets = table(arena::CellTable::payments).count,
           .leases = table(arena::CellTable::leases).count,
           .id_bucket = bucket,
-          .bucket_units = units_of(bucket.words)};
+          .bucket_units = units_of(bucket.words),
+          .slot_head = slots.count != 0 ? slots.first_unit : 0};
 }
 
 void set_postings(std::span<const PaidPosting> postings, PaymentWords& words,
@@ -221,6 +226,7 @@ void set_postings(std::span<const PaidPosting> postings, PaymentWords& words,
 
 [[CASBOOK_FLATTEN]] uint64_t hash_content(const PaymentWords& words,
                                           const PaymentExtension* extension) {
+  if (extension && extension->shape.is_placed) return extension->placed_content;
   uint64_t content[kContentWordsMax];
   const uint32_t count = write_content(words, extension, content);
   if (!extension)

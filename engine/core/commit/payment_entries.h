@@ -107,8 +107,8 @@ inline const PaymentExtension* find_changing_extension(const PaymentImage& payme
   return extension && !adds_only_user(payment.words, *extension) ? extension : nullptr;
 }
 
-// The accounts, GONE, the prints, two entries and a lease.
-constexpr uint32_t kPaymentEntriesMax = kPostingsMax + 2 + 2 * kPaidEntryWords + 1;
+// The accounts, GONE, the prints, two entries, a lease and the table of slots.
+constexpr uint32_t kPaymentEntriesMax = kPostingsMax + 2 + 2 * kPaidEntryWords + 2;
 // Writes the entries of the write set that the payment stands for, in order, and returns their
 // number. The payment may be any: returns 0 unless has_places() holds.
 uint32_t entries_of(const PaidCells& paid, const PaymentImage& payment, uint64_t* entry_words);

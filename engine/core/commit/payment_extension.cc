@@ -12,7 +12,8 @@ constexpr ExtensionShape kLargestShape{.postings = kPostingsMax,
                                        .id_text_bytes = kPaymentIdBytesMax,
                                        .reference_bytes = kReferenceBytesMax,
                                        .has_id_rest = true,
-                                       .user_words = kUserWordsMax};
+                                       .user_words = kUserWordsMax,
+                                       .is_placed = true};
 constexpr uint32_t kExtensionSlotsMax = kLargestShape.slots();
 static_assert(kExtensionSlotsMax == 4 && kLargestShape.is_valid());
 static_assert(ExtensionShape::unpack(kLargestShape.pack()).words() == kLargestShape.words());
@@ -39,6 +40,9 @@ void visit_extension_words(Extension& extension, Each each) {
   for (auto& word : std::span(extension.reference, count_reference_words(shape.reference_bytes)))
     each(word);
   for (auto& word : std::span(extension.user, shape.user_words)) each(word);
+  if (!shape.is_placed) return;
+  each(extension.placed_content);
+  each(extension.slots_version);
 }
 
 uint64_t link_of(uint64_t slot_status, uint64_t reference) { return slot_status ^ reference; }

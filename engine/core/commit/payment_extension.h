@@ -1,6 +1,6 @@
 // What a payment on the short path has beyond the 22 words of its record: postings after the first
-// debit and the first credit, the second entry of a long ID, the ID's text, a reference, and the
-// name of its user.
+// debit and the first credit, the second entry of a long ID, the ID's text, a reference, the name
+// of its user, and what a payment in a sharded deployment needs.
 //
 // The extension is stored in the one to four record slots before its record, in the same block:
 //
@@ -54,18 +54,24 @@ struct ExtensionShape {
   uint32_t reference_bytes = 0;  // 0 without a reference
   bool has_id_rest = false;
   uint32_t user_words = 0;  // an even number
+  bool is_placed = false;   // in a sharded deployment
+
+  // All 32 bits are taken, so a placed payment adds this to its number of postings.
+  static constexpr uint32_t kPlacedBias = kPostingsMax - 1;
 
   static constexpr ExtensionShape unpack(uint32_t bits) {
-    return {.postings = bits & 15,
+    const bool is_biased = (bits & 15) > kPostingsMax;
+    return {.postings = (bits & 15) - is_biased * kPlacedBias,
             .sides = bits >> 4 & 255,
             .id_text_bytes = bits >> 12 & 255,
             .reference_bytes = bits >> 20 & 255,
             .has_id_rest = (bits >> 28 & 1) != 0,
-            .user_words = (bits >> 29) * 2};
+            .user_words = (bits >> 29) * 2,
+            .is_placed = is_biased};
   }
   constexpr uint32_t pack() const {
-    return postings | sides << 4 | id_text_bytes << 12 | reference_bytes << 20 |
-           uint32_t{has_id_rest} << 28 | user_words / 2 << 29;
+    return (postings + is_placed * kPlacedBias) | sides << 4 | id_text_bytes << 12 |
+           reference_bytes << 20 | uint32_t{has_id_rest} << 28 | user_words / 2 << 29;
   }
   // The other methods require this.
   constexpr bool is_valid() const {
@@ -80,7 +86,7 @@ struct ExtensionShape {
   }
   constexpr uint32_t words() const {
     return 2 + 4 * (postings - 2) + (has_id_rest ? kIdRestWords + kPaidEntryWords : 0) +
-           id_text_words() + count_reference_words(reference_bytes) + user_words;
+           id_text_words() + count_reference_words(reference_bytes) + user_words + 2 * is_placed;
   }
   constexpr uint32_t slots() const { return (words() + kPaymentWords - 1) / kPaymentWords; }
 };
@@ -95,6 +101,8 @@ struct PaymentExtension {
   uint64_t id_text[kIdTextWordsMax];      // all three are filled up with zeros
   uint64_t reference[kReferenceWordsMax];
   uint64_t user[kUserWordsMax];
+  uint64_t placed_content;  // for the ID's entry: see ../book/accounts/slot_check.h
+  uint64_t slots_version;   // at which the commit guards the head of the table of slots
 };
 
 // A private copy of a whole payment. The extension is filled only if count_extension_slots() > 0.
@@ -114,7 +122,7 @@ constexpr bool is_extended(const PaymentWords& words) { return count_extension_s
 constexpr bool adds_only_user(const PaymentWords& words, const PaymentExtension& extension) {
   const ExtensionShape& shape = extension.shape;
   return shape.postings == 2 && extension.credited_amount == words.amount && !shape.has_id_rest &&
-         shape.id_text_bytes == 0 && shape.reference_bytes == 0;
+         shape.id_text_bytes == 0 && shape.reference_bytes == 0 && !shape.is_placed;
 }
 
 // Writes the extension for `record`, which has been begun under `reference` and is not published.

@@ -5,7 +5,7 @@
 // helper would. That run finds the locks already taken, or finds that a helper has finished.
 //
 // The fast path never reads the status. A helper may have decided the payment and released a cell
-// to its old version (a lease that is only checked, or any cell if the term has ended). The owner
+// to its old version (a cell that is only checked, or any cell if the term has ended). The owner
 // may then lock it again, and the release below or run() removes that lock. The owner cannot claim
 // a log slot for a payment that a helper has decided:
 // - After a conflict, a cell has permanently left its version, so one of the locks fails.
@@ -120,6 +120,10 @@ namespace casbook::commit {
          !base::mutated(base::Mutant::payment_lease_unjudged)))
       return 0;
   }
+  Cell* const slots = extension && extension->shape.is_placed
+                          ? &store_.cell(store_.paid_cells().slot_head)
+                          : nullptr;
+  if (slots && !slots->state.cas_acq_rel(extension->slots_version, reference)) return 0;  // [lock]
   base::fault_point(FaultPoint::commit_after_locks);
   const uint64_t lsn = claim_payment(reference, from);
   if (lsn == 0) return 0;
@@ -129,6 +133,8 @@ namespace casbook::commit {
   pass_own_claim(lsn);
   base::fault_point(FaultPoint::commit_after_decide);
 
+  // [release] This comes first, because every payment of a sharded book needs the cell.
+  if (slots) slots->state.cas_acq_rel(reference, extension->slots_version);
   if (extension) {
     for (const AccountMoves::Move& move : moves)
       release_account(store_.cell(store_.paid_cells().account(move.account)), move.after, reference,

@@ -28,6 +28,7 @@ struct PaidCells {
   uint64_t accounts = 0, buckets = 0, leases = 0;
   IdBucket id_bucket{};
   uint64_t bucket_units = 0;
+  Unit slot_head = 0;
 
   Unit account(uint64_t index) const { return first_account + index; }
   Unit bucket(uint64_t index) const { return first_bucket + bucket_units * index; }

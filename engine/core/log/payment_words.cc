@@ -26,6 +26,7 @@ class PaymentGuess {
     words_ = {};
     shape_ = {};
     if (!split_notes() || !take_postings() || !take_bucket()) return false;
+    take_slots();
     take_lease();
     if (!take_texts() || !shape_.is_valid()) return false;
     commit::set_postings({postings_, shape_.postings}, words_, extension_);
@@ -109,7 +110,15 @@ class PaymentGuess {
     words_.id[0] = entry[0].new_value;
     words_.id[1] = entry[1].new_value;
     words_.answer = entry[2].new_value;
+    extension_.placed_content = entry[3].new_value;
     places_.entry = (entry[0].word() - commit::kPaidEntry) / kPaidEntryWords;
+  }
+
+  void take_slots() {
+    shape_.is_placed = !changes_.empty() && changes_.back().unit() == paid_.slot_head;
+    if (!shape_.is_placed) return;
+    extension_.slots_version = changes_.back().prior;
+    changes_ = changes_.first(changes_.size() - 1);
   }
 
   void take_lease() {
@@ -141,7 +150,7 @@ class PaymentGuess {
 
   bool needs_extension() const {
     return shape_.postings > 2 || shape_.has_id_rest || shape_.id_text_bytes != 0 ||
-           shape_.reference_bytes != 0 || shape_.user_words != 0;
+           shape_.reference_bytes != 0 || shape_.user_words != 0 || shape_.is_placed;
   }
 
   const commit::PaidCells& paid_;

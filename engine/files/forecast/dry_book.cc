@@ -113,7 +113,8 @@ Result<bool> DryBook::expire_first_due(uint32_t account) {
   return false;
 }
 
-Result<book::HoldCell> DryBook::read_hold(const PaymentId& id) {
+Result<book::HoldCell> DryBook::read_hold(const book::PlannedPayment& step) {
+  const PaymentId& id = step.terms->related;
   auto hold = find_hold(id);
   if (!hold || !hold->is_due(age_ms_)) return hold;
   if (auto returned = return_hold(*hold, HoldState::expired); !returned) return returned.error();

@@ -38,7 +38,7 @@ class DryBook final : book::PlanSource {
   Result<void> put_hold(const book::HoldCell& hold);
   Result<void> remember(const book::Compound& request);
 
-  Result<book::HoldCell> read_hold(const PaymentId& id) override;
+  Result<book::HoldCell> read_hold(const book::PlannedPayment& step) override;
   uint32_t read_ledger(uint32_t account) override;
   Result<PaymentInfo> read_original(const Refund& refund) override;
   Result<void> read_refunds(book::PlannedRefunds& refunds) override;

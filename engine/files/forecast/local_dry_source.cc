@@ -26,7 +26,7 @@ class LocalDrySource final : public DrySource {
 
   Result<book::HoldCell> recall_hold(const PaymentId& id) override {
     if (hold_table_.count() == 0) return book::HoldCell{};
-    return hold_table_.recall(book::HoldKey::of_hold(id));
+    return hold_table_.recall_hold(id, {});
   }
 
   Result<std::deque<PaymentId>> list_due_holds(uint32_t account) override {
@@ -49,8 +49,10 @@ class LocalDrySource final : public DrySource {
   Result<std::optional<book::IdAnswer>> find_answer(const book::Compound& request, size_t index,
                                                     const book::HoldCell& hold) override {
     const Payment& payment = request.payments[index];
-    auto answer = core_->ids.find(payment.id());
-    if (hold.index != 0) answer = book::answer_of_hold(hold);
+    const book::PayerSlot slot = slots_.find_payer_slot(payment);
+    auto answer = core_->ids.find(payment.id(), slots_.scope_of(slot));
+    if (hold.index != 0 && (!slot || hold_table_.slot_of_hold(hold) == slot))
+      answer = book::answer_of_hold(hold);
     if (!answer || !slots_.is_placed()) return answer;
     const uint64_t content = book::content_of(request, index);
     const uint64_t placed = book::placed_content(core_->store, core_->tables, payment,

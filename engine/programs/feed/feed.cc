@@ -193,7 +193,8 @@ Result<void> Feed::write_holds() {
   Result<void> written;
   uint64_t count = 0;
   table.visit_all([&](const book::HoldCell& cell) {
-    if (cell.is_hold() && has_whole_id(table, cell)) rows_.add_hold(table.describe(cell, 0));
+    if (cell.is_hold() && !cell.is_internal() && has_whole_id(table, cell))
+      rows_.add_hold(table.describe(cell, 0));
     if (++count % kBatchCountMax == 0) written = write_rows();
     return static_cast<bool>(written);
   });

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "book/accounts/payment_record.h"
+#include "book/accounts/shown_payments.h"
 #include "support/amount_text.h"
 #include "support/time_text.h"
 #include "support/words.h"
@@ -67,7 +68,7 @@ void RowMaker::add_record(const log::Record& record) {
       add_change(static_cast<uint32_t>(account), change, record);
   if (only_balances_) return;
   uint32_t item = 0;
-  for (const PaymentInfo& payment : book::read_payments(core_.tables, record)) {
+  for (const PaymentInfo& payment : book::read_shown_payments(core_.tables, record)) {
     if (!payment.executed) continue;
     if (book::is_transfer(payment.kind)) add_payment(payment, item++);
     if (book::concerns_hold(payment)) add_hold_step(payment);

@@ -114,16 +114,17 @@ constexpr std::array kRowStatements{// The snapshot that follows has each hold t
     amount = excluded.amount, captured = excluded.captured,
     ended_position = excluded.ended_position, ended_at = excluded.ended_at
   WHERE kept.ended_position IS NULL)",
-                                    // An id may name another hold after the window.
+                                    // An id may name another hold, of any account.
                                     R"(
   UPDATE @.holds AS kept SET amount = sent.amount, captured = sent.captured
   FROM (
     SELECT DISTINCT ON (canonical_id, placed) canonical_id, amount, captured, (
       SELECT max(position) FROM @.holds
-      WHERE canonical_id = change.canonical_id AND position < changed_position) AS placed
+      WHERE canonical_id = change.canonical_id AND account = change.account
+        AND position < changed_position) AS placed
     FROM ROWS FROM (json_to_recordset($1) AS (
-        canonical_id text, amount numeric, captured numeric, changed_position bigint))
-      WITH ORDINALITY AS change (canonical_id, amount, captured, changed_position, line)
+        canonical_id text, account text, amount numeric, captured numeric, changed_position bigint))
+      WITH ORDINALITY AS change (canonical_id, account, amount, captured, changed_position, line)
     ORDER BY canonical_id, placed, line DESC) AS sent
   WHERE kept.state = 'open' AND kept.canonical_id = sent.canonical_id
     AND kept.position = sent.placed)",
@@ -132,10 +133,11 @@ constexpr std::array kRowStatements{// The snapshot that follows has each hold t
     ended_position = sent.ended_position, ended_at = sent.ended_at, ended_by = sent.ended_by
   FROM json_to_recordset($1) AS sent (
     canonical_id text, state text, amount numeric, captured numeric, ended_position bigint,
-    ended_at timestamptz, ended_by text)
+    ended_at timestamptz, ended_by text, account text)
   WHERE kept.state = 'open' AND kept.canonical_id = sent.canonical_id AND kept.position = (
     SELECT max(position) FROM @.holds
-    WHERE canonical_id = sent.canonical_id AND position < sent.ended_position))",
+    WHERE canonical_id = sent.canonical_id AND account = sent.account
+      AND position < sent.ended_position))",
                                     R"(
   INSERT INTO @.balances AS kept (account, ledger, available, held, position)
   SELECT account, sent.ledger, coalesce(sent.available, was.available),

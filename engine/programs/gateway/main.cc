@@ -43,7 +43,7 @@ int main(int count, char** words) {
   constexpr int kUsage = 2, kEnvironment = 3;  // as the command's exit codes
   signal(SIGPIPE, SIG_IGN);
   // With libuv's four threads, busy queues of jobs could keep a login waiting.
-  setenv("UV_THREADPOOL_SIZE", "8", 0);  // NOLINT(concurrency-mt-unsafe): there is no thread yet
+  setenv("UV_THREADPOOL_SIZE", "9", 0);  // NOLINT(concurrency-mt-unsafe): there is no thread yet
   const auto ran = casbook::gateway::run_program({words, words + count});
   if (ran) return 0;
   const bool is_usage = ran.error().code == casbook::Code::bad_argument;

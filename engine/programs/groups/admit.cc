@@ -198,8 +198,10 @@ class Admission {
     }
     news.groups = layout_.groups;
     const sharding::Layout& former = context_.stored.layout ? *context_.stored.layout : layout_;
-    for (const auto& [group, hosts] : former.groups) {
-      if (layout_.groups.contains(group)) continue;
+    std::set<uint32_t> removed = sharding::list_forgotten_removals(audit_);
+    for (const auto& [group, hosts] : former.groups)
+      if (!layout_.groups.contains(group)) removed.insert(group);
+    for (const uint32_t group : removed) {
       news.groups[group] = {"", layout_.revision};
       news.admissions[group] = layout_.revision;
     }

@@ -43,7 +43,7 @@ Result<book::Decision> find_decision_in_history(CommandContext& context,
                                                 request, context.timeout);
     if (!found) return found.error();
     const auto is_its_credit = [&](const sharding::Half& half) {
-      return half.is_credit && (half.peer == 0 || half.credit.attempt >= stuck.open.attempt);
+      return half.is_credit && (half.peer == 0 || stuck.open.may_have_led_to(half.credit));
     };
     const auto credit = std::ranges::find_if(found->halves, is_its_credit);
     if (credit != found->halves.end()) return book::Decision{{}, group, credit->credit.attempt};

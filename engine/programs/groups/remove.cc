@@ -2,6 +2,7 @@
 #include <thread>
 
 #include "groups/command_context.h"
+#include "protocol/inheritance.h"
 #include "shared/output.h"
 
 namespace casbook::groups {
@@ -42,6 +43,40 @@ Result<sharding::ClusterAudit> audit_when_independent(CommandContext& context, u
   }
 }
 
+// The heir must keep the history as safely as any group does.
+Result<uint32_t> choose_heir(const CommandContext& context, const Books& books, uint32_t group) {
+  for (const auto& [other, book] : books)
+    if (auto known = sharding::check_group_knows(other, book.terms.format, sharding::kInheritance);
+        !known)
+      return known.error();
+  const auto histories =
+      sharding::ask_all(context.link, context.layout, sharding::DescribeHistory{}, kAnswerTimeout);
+  if (!histories) return histories.error();
+  const auto rank = [&](const Books::value_type& one) {
+    return std::tuple(one.first != group, histories->at(one.first).has_archive,
+                      one.second.terms.is_replicated);
+  };
+  const uint32_t heir = std::ranges::max_element(books, {}, rank)->first;
+  if (histories->at(heir).has_archive || !histories->at(group).has_archive) return heir;
+  return base::bad_argument(
+      "no other group has an archive, so none could keep this group's history");
+}
+
+// The timeout applies to each page, because the copy takes as long as the history is large.
+Result<void> transfer_history(const CommandContext& context, sharding::HistoryTransfer& transfer) {
+  for (auto deadline = std::chrono::steady_clock::now() + context.timeout;;) {
+    const Result<bool> is_done = transfer.advance(context.timeout);
+    if (is_done && *is_done) return {};
+    if (is_done) deadline = std::chrono::steady_clock::now() + context.timeout;
+    if (is_done) continue;
+    const Code code = is_done.error().code;
+    if (code == Code::bad_argument || code == Code::damaged ||
+        std::chrono::steady_clock::now() > deadline)
+      return is_done.error();
+    std::this_thread::sleep_for(std::chrono::milliseconds(100));
+  }
+}
+
 }  // namespace
 
 // A book without slots has no money, so its transit accounts are zero and leave the sum as it is.
@@ -52,16 +87,34 @@ Result<cli::ExitCode> remove_group(CommandContext& context) {
     return bad_word("group", "the number of one existing group", context.operands[0]);
   const auto audit = audit_when_independent(context, *group);
   if (!audit) return audit.error();
+  // An interrupted run may have told some groups already, which it does only after the copy.
+  uint32_t told_heir = 0;
+  for (const auto& [other, book] : audit->books)
+    if (book.groups.contains(*group)) told_heir = std::max(told_heir, book.groups.at(*group).heir);
+  const auto heir = told_heir != 0 ? told_heir : choose_heir(context, audit->books, *group);
+  if (!heir) return heir.error();
+  sharding::HistoryTransfer transfer(context.link, layout.cluster, *group, *heir);
+
+  if (auto copied = told_heir != 0 ? Result<void>() : transfer_history(context, transfer); !copied)
+    return copied.error();
+  const auto stored = context.etcd.read();
+  if (!stored) return stored.error();
+  if (stored->changed != context.stored.changed)
+    return base::error_of(Code::undone, "the layout has changed meanwhile. Run the command again");
   const book::GroupHosts hosts = layout.groups.at(*group);
   catch_up(layout, audit->books);
   layout.groups[*group] = hosts;
   ++layout.revision;
-  const sharding::Admit news{{{*group, {"", layout.revision}}}, {{*group, layout.revision}}};
+  const sharding::Admit news{{{*group, {"", layout.revision, *heir}}}, {{*group, layout.revision}}};
   if (auto told = sharding::ask_all(context.link, layout, news, kAnswerTimeout); !told)
     return told.error();
   layout.groups.erase(*group);
   if (auto written = context.etcd.write(layout, context.stored); !written) return written.error();
-  cli::print_object({{"removed", *group}, {"revision", layout.revision}}, context.as_json);
+  cli::print_object({{"removed", *group},
+                     {"revision", layout.revision},
+                     {"heir", *heir},
+                     {"missing_records", transfer.count_missing_records()}},
+                    context.as_json);
   return cli::ExitCode::done;
 }
 

@@ -58,6 +58,9 @@ bool matches_extension(const commit::Store& store, const commit::PaymentExtensio
   for (const commit::PaidPosting& posting :
        std::span(extension.further, extension.shape.postings - 2))
     if (!has_balance(store, posting.account, posting.version, posting.before)) return false;
+  if (extension.shape.is_placed &&
+      !has_version(store.cell(store.paid_cells().slot_head), extension.slots_version))
+    return false;
   return !extension.shape.has_id_rest ||
          has_former_words(
              commit::first_word_of_entry(*run.bucket, commit::rest_entry_of(run.words)),

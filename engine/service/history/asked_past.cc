@@ -3,6 +3,7 @@
 #include "base/error.h"
 #include "book/ids/retry_id.h"
 #include "book/posting_sums.h"
+#include "history/account_stays.h"
 #include "support/notices.h"
 
 namespace casbook::service {
@@ -64,6 +65,20 @@ Result<void> PaymentSearch::read(past::Past& past, past::Period period,
   return done ? done : explain_past(past, done.error());
 }
 
+Result<void> keep_within_stay(past::Past& past, Account account, const AskedPeriod& asked,
+                              past::Period& period) {
+  const auto stays = past::list_stays(past.timeline(), account);
+  const auto stay = stays ? past::find_stay(*stays, period.until + 1) : stays.error();
+  if (!stay) return explain_past(past, stay.error());
+  if (stay->after <= period.after) return {};
+  if (asked.from_ms) return past::find_stay(*stays, stay->after).error();
+  period.after = stay->after;
+  notify_user("warning: the output begins when the account came from group " +
+              std::to_string(stay->source) +
+              ". For the whole statement, give a gateway's URL in place of the book");
+  return {};
+}
+
 Result<AccountBalance> read_opening(past::Past& past, Account account, past::Period period) {
   const auto before = past.read_balances({&account, 1}, period.after);
   if (!before) return explain_past(past, before.error());
@@ -72,14 +87,14 @@ Result<AccountBalance> read_opening(past::Past& past, Account account, past::Per
 
 Result<BookSnapshot> read_past_balances(const std::string& book, const std::string& directory,
                                         std::span<const Account> accounts, const AskedMoment& at,
-                                        const AccountId* served) {
+                                        bool must_be_served) {
   auto past = past::Past::open(book, directory);
   // A caller that cannot read the journal gets the ring's error for a position.
   if (!past && !at.before_ms) return base::error_of(Code::overrun, base::cause_of(past.error()));
   if (!past) return past.error();
   const auto lsn = find_lsn(*past, at);
-  if (lsn && served)
-    if (auto here = past->check_served(*served, *lsn); !here)
+  if (lsn && must_be_served)
+    if (auto here = past->check_served(accounts.front(), *lsn); !here)
       return explain_past(*past, here.error());
   if (lsn && at.before_ms) warn_of_omissions("", find_omitted_tail(*past, *lsn));
   auto balances = lsn ? past->read_balances(accounts, *lsn) : lsn.error();

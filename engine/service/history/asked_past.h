@@ -32,6 +32,11 @@ struct PaymentSearch {
                     const past::Past::RecordSink& sink) const;
 };
 
+// Keeps the period of a statement within one stay of the account in this group. A period without a
+// start begins when the account has arrived, with a warning. Errors: slot_moved.
+Result<void> keep_within_stay(past::Past& past, Account account, const AskedPeriod& asked,
+                              past::Period& period);
+
 // Returns the balance with which a statement for the period opens.
 Result<AccountBalance> read_opening(past::Past& past, Account account, past::Period period);
 
@@ -41,11 +46,11 @@ struct AskedMoment {
 
   bool is_now() const { return position.value == 0 && !before_ms; }
 };
-// Returns the balances of the accounts that were open at that moment. Fails with slot_moved, naming
-// the group, if another group had the account `served` then.
+// Returns the balances of the accounts that were open at that moment. If `must_be_served`, it fails
+// with slot_moved if another group had the first account then.
 Result<BookSnapshot> read_past_balances(const std::string& book, const std::string& directory,
                                         std::span<const Account> accounts, const AskedMoment& at,
-                                        const AccountId* served = nullptr);
+                                        bool must_be_served = false);
 
 // Returns the balance of the only account that was asked for.
 inline Result<Balance> only_balance_of(const Result<BookSnapshot>& then) {

@@ -43,7 +43,8 @@ Result<api::FoundPayment> PaymentFinder::search(const PaymentId& id) {
   if (auto opened = open_past(true); !opened)
     return unless_unserved(
         api::DaemonHistory(*core_, std::min(timeout_, Until{}.timeout)).search(id), opened.error());
-  auto found = past_->find_payment(id, [until_ns] { return base::monotonic_ns() > until_ns; });
+  auto found = past_->find_payment(
+      id, [until_ns] { return base::monotonic_ns() > until_ns; }, slot_);
   if (found || found.error().code != Code::past_missing) return found;
   return base::error_of(Code::past_missing,
                         "payment " + base::quoted(id.value.text()) +
@@ -54,6 +55,7 @@ Result<api::FoundPayment> PaymentFinder::find(const api::PaymentSelector& select
                                               const Result<PaymentInfo>& known) {
   const auto core = BookAccess::core_of(book_);
   if (std::exchange(core_, core) != core) past_.reset();
+  slot_ = selector.slot;
   return api::find_payment(*core_, *this, selector, known);
 }
 
@@ -68,6 +70,9 @@ Result<PaymentReport> PaymentFinder::report(api::PaymentSelector selector) {
         earlier->payment.executed == found->payment.executed) {
       found = *earlier;
       book::add_ledgers(core_->store, core_->tables, found->payment);
+    } else if (book::SlotTable(core_->store).head().is_placed() && found->payment.executed) {
+      found->record_error->detail = "another group has the record. Ask a gateway";
+      found->record_error->reason = base::Reason::verbatim;
     }
   }
   PaymentReport report{std::move(*found)};

@@ -25,7 +25,7 @@ class PaymentFinder final : api::HistorySource {
   Result<api::FoundPayment> find(const api::PaymentSelector& selector,
                                  const Result<PaymentInfo>& known);
   Result<api::FoundPayment> find(const api::PaymentSelector& selector) {
-    return find(selector, book_.lookup(selector.id));
+    return find(selector, api::look_up(book_, selector.id, selector.slot));
   }
   Result<PaymentReport> report(api::PaymentSelector selector);
 
@@ -39,6 +39,7 @@ class PaymentFinder final : api::HistorySource {
   const std::chrono::milliseconds timeout_;
   std::shared_ptr<api::Core> core_;
   std::optional<past::Past> past_;
+  book::PayerSlot slot_;  // of the last selector
 };
 
 }  // namespace casbook::service

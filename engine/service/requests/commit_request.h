@@ -10,7 +10,8 @@ namespace casbook::service {
 // It refers to a single request, and copies those of a list.
 class CommitRequest {
  public:
-  CommitRequest(std::span<const NamedRequest> requests, bool is_list) {
+  // `slot` is the one by which a gateway has routed them.
+  CommitRequest(std::span<const NamedRequest> requests, bool is_list, book::PayerSlot slot = {}) {
     CASBOOK_ASSERT(is_list ? !requests.empty() : requests.size() == 1);
     const auto is_plain = [](const NamedRequest& one) { return book::is_plain(one.terms); };
     is_plain_ = std::ranges::all_of(requests, is_plain);
@@ -20,6 +21,7 @@ class CommitRequest {
     }
     compound_ = is_list ? book::Compound::of_list(payments_, terms_)
                         : book::Compound::of_one(requests[0].payment, requests[0].terms);
+    compound_.slot = slot || is_list || !requests[0].account ? slot : requests[0].find_slot();
   }
   CommitRequest(const CommitRequest&) = delete;
 

@@ -9,6 +9,7 @@
 #include "support/words.h"
 
 #include <casbook/account.h>
+#include <casbook/slots.h>
 
 namespace casbook::service {
 
@@ -70,6 +71,14 @@ struct NamedRequest {
     const auto debit = std::ranges::find(postings, Side::debit, &NamedPosting::side);
     if (debit != postings.end()) return &debit->account;
     return account ? &*account : nullptr;
+  }
+
+  // Returns the slot to which its ID belongs, if that is certain. A refund without postings debits
+  // what its original has credited, whichever account it names.
+  book::PayerSlot find_slot() const {
+    const bool is_certain =
+        find_payer() && (!postings.empty() || terms.kind != PaymentKind::refund);
+    return is_certain ? book::PayerSlot(slot_of(*find_payer())) : std::nullopt;
   }
 
   // Adds a posting in `ledger`. Errors: bad_argument, which names `field`.

@@ -40,7 +40,7 @@ Result<void> check_ledger(std::span<const Posting> related, NamedRequest& reques
   if (!ledger) return ledger.error();
   if (ledger->empty() || *ledger == request.ledger) return {};
   // Since the first attempt of a retry, the related ID may have been used in another ledger.
-  const api::Lookup first(view.find_payment({.id = request.id(), .is_recent = true}));
+  const api::Lookup first(view.find_first_attempt(request));
   if (first.is_unknown()) return first.error();
   const Error mismatch = refuse_ledger_of_amount(request, *ledger);
   if (first.is_absent()) return mismatch;
@@ -64,21 +64,24 @@ bool may_have_refunded_retry(const PaymentInfo& first, const NamedRequest& reque
 }
 
 Result<void> resolve_refund(NamedRequest& request, BookView& view) {
-  const api::Lookup own(view.book().lookup(request.id()));
-  if (own.is_unknown()) return own.error();
-  const bool is_retry = own.is_found();
+  const api::Lookup own(api::look_up(view.book(), request.id(), view.find_slot(request)));
+  // If several payers have used the ID, the book finds out whether this is one of them.
+  const bool is_shared =
+      own.is_unknown() && own.error().code == Code::bad_argument && request.postings.empty();
+  if (own.is_unknown() && !is_shared) return own.error();
+  const bool is_retry = !own.is_absent();
   const auto is_sure_retry =
       is_retry && request.original_at ? check_first_refund(request, view) : Result(is_retry);
   if (!is_sure_retry) return is_sure_retry.error();
   // The permissions for its postings are checked, so such a retry needs no search.
-  if (is_retry && !request.original_at && !request.postings.empty() && !view.is_routed_by_slot() &&
+  if (is_retry && !request.original_at && !request.postings.empty() && !view.routed_slot() &&
       !may_have_refunded_retry(*own, request, view.book()))
     return {};
 
   // A sharded gateway has already looked for a first attempt with the related ID as it was sent.
   const api::PaymentSelector related{request.terms.related, request.original_at};
-  const api::Lookup found(view.is_routed_by_slot() ? view.find_payment(related)
-                                                   : api::find_order(view, related));
+  const api::Lookup found(view.routed_slot() ? view.find_payment(related)
+                                             : api::find_order(view, related));
   if (found.has_failed() && (view.is_postponed() || !*is_sure_retry)) return found.error();
   if (found.is_found()) {
     const PaymentInfo& original = found->payment;
@@ -102,19 +105,21 @@ Result<void> resolve_refund(NamedRequest& request, BookView& view) {
 }
 
 Result<void> resolve_hold_step(NamedRequest& request, BookView& view) {
-  const api::Lookup hold(view.book().hold(request.terms.related));
+  const api::Lookup hold(
+      api::read_hold(view.book(), request.terms.related, view.find_slot(request)));
   if (hold.is_unknown() && hold.error().code != Code::slot_moved) return hold.error();
   const Result<bool> is_meant = hold.is_found() ? view.check_hold(*hold) : Result(false);
   if (!is_meant) return is_meant.error();
   if (*is_meant) return check_ledger(std::array{Posting{hold->account}}, request, view);
-  if (view.must_see_related(request))
+  if (view.must_see_related(request) ||
+      !expect_no_other_holder(view.book(), request.terms.related, request.find_slot()))
     refuse_unless_retry(request, book::hold_missing(request.terms.related));
   return {};
 }
 
 Result<void> resolve_balancing(NamedRequest& request, BookView& view) {
   if (auto allowed = view.check_balancing(request); !allowed) return allowed;
-  const api::Lookup first(view.find_payment({.id = request.id(), .is_recent = true}));
+  const api::Lookup first(view.find_first_attempt(request));
   if (!first.is_found()) return first.is_absent() ? Result<void>() : first.error();
   if (first->has_failed_read() && first->payment.executed)
     return api::amount_unknown(*first->record_error);
@@ -142,6 +147,12 @@ std::string describe_rest(const NamedRequest& request, const Error& refusal) {
 }
 
 }  // namespace
+
+Result<void> expect_no_other_holder(const Book& book, const PaymentId& hold, book::PayerSlot slot) {
+  if (!slot || !book.hold(hold)) return {};
+  const auto own = api::read_hold(book, hold, slot);
+  return own ? Result<void>() : own.error();
+}
 
 FoundGuard lease_by_name(const Book& book, std::string_view name, Position token) {
   Lease stale{.token = token};
@@ -225,7 +236,7 @@ Result<void> resolve_terms(NamedRequest& request, BookView& view) {
 
 Result<bool> check_first_refund(const NamedRequest& request, BookView& view) {
   CASBOOK_ASSERT(request.original_at);
-  const api::Lookup first(view.find_payment({.id = request.id(), .is_recent = true}));
+  const api::Lookup first(view.find_first_attempt(request));
   if (first.is_unknown()) return first.error();
   if (first.is_found() && first->has_failed_read() && first->payment.executed)
     return api::amount_unknown(*first->record_error);
@@ -265,7 +276,7 @@ Result<void> complete_receipt(const Book& book, const NamedRequest& request, Rec
   if (!receipt.moved && receipt.position == request.findings.first_position)
     receipt.moved = request.findings.first_moved;
   if (!request.original_at || !request.terms.original) return {};
-  const api::Lookup refund(book.lookup(request.id()));
+  const api::Lookup refund(api::look_up(book, request.id(), request.find_slot()));
   if (refund.is_unknown()) return api::amount_unknown(refund.error());
   return api::expect_refund_of(
       book, *request.terms.original,

@@ -43,7 +43,15 @@ class BookView : public NameView {
   virtual Result<void> check_balancing(const NamedRequest&) { return {}; }
   // Returns whether the request may only be executed on a hold or payment that has been checked.
   virtual bool must_see_related(const NamedRequest&) const { return false; }
-  virtual bool is_routed_by_slot() const { return false; }
+  // Returns the slot by which a gateway has routed the request.
+  virtual book::PayerSlot routed_slot() const { return {}; }
+
+  book::PayerSlot find_slot(const NamedRequest& request) const {
+    return routed_slot() ? routed_slot() : request.find_slot();
+  }
+  Result<api::FoundPayment> find_first_attempt(const NamedRequest& request) {
+    return find_payment({.id = request.id(), .is_recent = true, .slot = find_slot(request)});
+  }
 };
 
 // Returns whether the posting's account is a payee, which a fee of zero does not make it. A
@@ -52,6 +60,10 @@ inline bool is_payee_of(const PaymentInfo& payment, const Posting& posting) {
   return posting.side == Side::credit &&
          (posting.amount != 0 || payment.balanced != BalancedSide::none);
 }
+
+// A call that is forwarded to the leader names no slot. So this fails with hold_missing if the
+// book would take the hold of another slot's payer for the wanted one.
+Result<void> expect_no_other_holder(const Book& book, const PaymentId& hold, book::PayerSlot slot);
 
 // Returns the lease with that name and token, whether or not it is held.
 FoundGuard lease_by_name(const Book& book, std::string_view name, Position token);

@@ -18,11 +18,12 @@ uint64_t Order::content() const {
 std::optional<Result<Receipt>> find_answer(const api::Core& core, const Order& order) {
   book::PaymentIds::Key key;
   core.ids.make_key(order.payment.id(), key);
-  const auto found = core.ids.find(key);
-  if (!found) return std::nullopt;
+  if (!core.ids.find(key)) return std::nullopt;
   book::SlotCheck slots(core.store, core.tables);
   slots.begin();
   const uint64_t content = order.content();
+  const auto found = core.ids.find(key, slots.scope_of(book::slot_in_content(content)));
+  if (!found) return std::nullopt;
   const book::IdAnswer answer = slots.recognise(core.ids, key, *found, content, content);
   if (answer.code == book::kUnreadable) return book::spill_unreadable();
   Error refusal{.code = static_cast<Code>(answer.code),

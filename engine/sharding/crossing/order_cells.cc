@@ -230,7 +230,10 @@ Result<uint32_t> add_order(Holds& holds, commit::WriteSet& set, const PaymentId&
         "a shorter reference");
   for (uint32_t part = 0; part < parts; ++part) {
     const HoldKey key = key_of_order(hold, part);
-    const HoldCell home = holds.table().read(holds.table().probe(key));
+    HoldCell home;
+    if (holds.table().find(key, home).index != 0)
+      return base::error_of(Code::slot_moving,
+                            "another payment with this ID is on its way to another group");
     const auto content = std::span(words).subspan(size_t{part} * kPartWords, kPartWords);
     if (auto added = add_keyed(holds, set, key, home, content); !added) return added.error();
   }

@@ -17,6 +17,7 @@ struct OrderPayer::Attempt {
   std::span<const book::Guard> guards;
   uint64_t content = 0;
   bool may_note_names = false;  // of the user and the counterparty
+  uint32_t slot = book::slot_in_content(content);
   int64_t date_ms = base::wall_clock_ms();
 
   std::optional<RefundPlan> refund{};
@@ -112,7 +113,7 @@ OrderPayer::Tried OrderPayer::try_pay(Attempt& now, const AdmitCrossing& admit) 
   if (!*is_new) {
     const auto first = find_answer(core_, now.order);
     const bool is_crossing = first ? !*first && first->error().code == Code::outcome_unknown
-                                   : holds_.table().has_crossing(now.payment.id());
+                                   : holds_.table().has_crossing(now.payment.id(), now.slot);
     if (is_crossing) return std::optional(OrderOutcome{});
     if (!first) return std::optional<OrderOutcome>();
     return *first ? Tried(OrderOutcome{**first}) : first->error();
@@ -138,13 +139,15 @@ Result<bool> OrderPayer::check_id(Attempt& now, book::IdPlan& planned) {
   using Kind = book::IdPlan::Kind;
   const PaymentId& id = now.payment.id();
   ids_.make_key(id, now.key);
-  planned = ids_.plan(writer_.executor(), now.key, now.date_ms, set_);
-  older_.plan(id, now.key, now.date_ms, planned);
+  const book::IdScope scope = slots_.scope_of(now.slot);
+  planned = ids_.plan(writer_.executor(), now.key, now.date_ms, set_, scope);
+  older_.plan(id, now.key, now.date_ms, planned, scope);
   // Its content has this book's handles, so the request is another payment than that one.
   if (planned.kind == Kind::found && planned.answer.position != 0 &&
       planned.answer.position <= slots_.head().placed)
     return Code::payment_conflict;
-  if (planned.kind == Kind::raced || planned.kind == Kind::found || holds_.table().has_crossing(id))
+  if (planned.kind == Kind::raced || planned.kind == Kind::found ||
+      holds_.table().has_crossing(id, now.slot))
     return false;
   slots_.judge_date(now.key, planned);
   if (planned.kind == Kind::too_old) return Code::payment_too_old;
@@ -153,7 +156,7 @@ Result<bool> OrderPayer::check_id(Attempt& now, book::IdPlan& planned) {
 }
 
 Result<void> OrderPayer::plan(Attempt& now) {
-  if (auto served = slots_.admit_slot(book::slot_in_content(now.content)); !served) return served;
+  if (auto served = slots_.admit_slot(now.slot); !served) return served;
   if (now.terms.kind == PaymentKind::refund) {
     if (!now.order.original) return Code::payment_missing;
     auto refund = plan_refund(core_, holds_.table(), slots_.head(), now.order);
@@ -225,7 +228,7 @@ Result<void> OrderPayer::plan_capture(Attempt& now) {
   const PaymentId& id = now.terms.related;
   // Progress: another round follows a commit on the account's holds, this one's or another's.
   for (bool is_due = true; is_due;) {
-    const auto found = holds_.table().recall(HoldKey::of_hold(id));
+    const auto found = holds_.table().recall_captured(id, now.payment);
     if (!found) return found.error();
     now.captured = *found;
     is_due = holds_.is_due(now.captured);
@@ -397,7 +400,9 @@ Result<bool> OrderPayer::add_holds(const Attempt& now, const book::CrossingOrder
 Result<void> OrderPayer::add_hold(const Attempt& now, const Payment& hold, uint32_t payee_group) {
   const HoldKey key = HoldKey::of_hold(hold.id());
   HoldCell home;
-  const auto found = holds_.table().recall(key, home);
+  const bool is_scoped = payee_group != book::kFurtherLeg && slots_.has_scopes();
+  const auto found = holds_.table().recall(
+      key, home, holds_.table().in_slot(is_scoped ? book::PayerSlot(now.slot) : std::nullopt));
   if (!found) return found.error();
   // The same request may have begun since its ID was read.
   if (found->payee_group() != 0) return Code::slot_moving;

@@ -33,40 +33,29 @@ bool is_refundable_by(const PaymentInfo& payment, Account account) {
          book::net_of(book::postings_of(payment), account.index) > 0;
 }
 
-Result<RecordedPayment> describe_recorded(const api::Core& core, const PaymentInfo& payment,
-                                          const std::optional<book::CrossingNote>& note) {
-  const book::HoldTable table(core.store, core.tables);
-  const auto sums = book::read_sums(table, book::HoldKey::of_refunds(payment));
-  if (!sums) return sums.error();
-  if (payment.position.value < table.refund_floor()) return book::refunds_forgotten();
-  RecordedPayment recorded{.group = book::SlotTable(core.store).head().group,
-                           .id = payment.id.value,
-                           .position = payment.position.value,
+Result<RecordedPayment> describe_recorded(const PastPayment& payment) {
+  if (payment.are_refunds_forgotten) return book::refunds_forgotten();
+  RecordedPayment recorded{.group = payment.group,
+                           .id = payment.id,
+                           .position = payment.position,
                            .time_ms = payment.time_ms,
-                           .refunded = sums->sums,
-                           .peer = payment.counterparty.group,
-                           .attempt = note ? note->attempt : 0,
+                           .refunded = payment.refunded,
+                           .peer = payment.peer,
+                           .attempt = payment.attempt,
                            .has_all_lines = true};
-  for (uint32_t i = 0; i < payment.posting_count; ++i) {
-    const Posting& posting = payment.postings[i];
-    const auto account = core.accounts.info(posting.account);
-    if (!account) return account.error();
-    recorded.lines.push_back({account->id.value, account->ledger, posting.side, posting.amount});
-    if (!core.tables.is_transit(posting.account.index)) continue;
-    const auto remote = AccountId::parse(payment.remote_accounts[i].data());
-    if (!note || !remote)
+  for (const PastPayment::Line& line : payment.lines) {
+    recorded.lines.push_back({line.account, line.ledger, line.side, line.amount, line.is_remote});
+    if (!line.is_remote) continue;
+    if (!payment.counterparty)
       return base::bad_argument(
           "the record of this payment across groups does not name its payer, as under release "
           "0.2. Return the money with an ordinary payment");
-    RecordedPayment::Line& line = recorded.lines.back();
-    line.account = remote->value;
-    line.is_remote = true;
     recorded.is_part |= line.side == Side::credit && line.amount != 0;
-    if (line.side == Side::credit || !note->details.empty()) continue;
+    if (line.side == Side::credit || payment.half_debit < 0) continue;
     // Under release 0.3, the payee's group has recorded only its credit and the first payer.
     recorded.has_all_lines = false;
-    recorded.is_part = note->payer_debit != line.amount;
-    line.amount = std::min(line.amount, note->payer_debit);
+    recorded.is_part = payment.half_debit != line.amount;
+    recorded.lines.back().amount = std::min(line.amount, payment.half_debit);
   }
   return recorded;
 }

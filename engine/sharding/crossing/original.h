@@ -4,6 +4,7 @@
 
 #include "api/core.h"
 #include "book/pay/refunded_sums.h"
+#include "crossing/past_payment.h"
 
 namespace casbook::sharding {
 
@@ -40,10 +41,9 @@ struct RecordedPayment {
 
 // Returns whether the account has received money by the payment, so that it can refund it.
 bool is_refundable_by(const PaymentInfo& payment, Account account);
-// `note` is that of the payment's record. Errors: payment_too_old if the book has discarded the
-// sums; bad_argument for half of a payment that does not name the other.
-Result<RecordedPayment> describe_recorded(const api::Core& core, const PaymentInfo& payment,
-                                          const std::optional<book::CrossingNote>& note);
+// Errors: payment_too_old if its book has discarded the sums; bad_argument for half of a payment
+// that does not name the other.
+Result<RecordedPayment> describe_recorded(const PastPayment& payment);
 
 struct Original {
   std::vector<RecordedPayment> records;  // the one that was found first, and perhaps the other

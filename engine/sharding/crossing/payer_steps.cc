@@ -102,11 +102,11 @@ Result<std::optional<CrossingNote>> Crossings::make_note(const HoldCell& hold,
 
 Result<void> Crossings::finish(const PeerIdentity& target, const Credit& credit,
                                const Decision& decision) {
-  const HoldKey key = HoldKey::of_hold({credit.hold.value_or(credit.id)});
+  const PaymentId id{credit.hold.value_or(credit.id)};
   // Progress: another round follows a commit on the account's holds, or on the id's bucket.
   for (;;) {
     ids_.keep_age(writer_, base::wall_clock_ms());
-    const HoldCell hold = holds_.table().find(key);
+    const HoldCell hold = holds_.table().find_crossing(id);
     if (!hold.is_crossing() || hold.image.word_version[kHoldInfo] != credit.attempt) return {};
     if (auto begun = begin_attempt(target); !begun) return begun;
     const auto done = try_finish(hold, decision);
@@ -171,7 +171,9 @@ Result<std::vector<HoldCell>> Crossings::find_legs(const HoldCell& hold,
     if (account >= tables_.account_count()) return Code::damaged;
     if (account == hold.account()) continue;
     const HoldCell leg = holds_.table().find(HoldKey::of_hold(order.id_of_leg(posting)));
-    if (leg.is_open() && leg.payee_group() == kFurtherLeg) legs.push_back(leg);
+    if (leg.is_open() && leg.payee_group() == kFurtherLeg &&
+        leg.image.value[kHoldContent] == order.content)
+      legs.push_back(leg);
   }
   return legs;
 }

@@ -17,8 +17,7 @@ Result<void> Crossings::restore_debit(const PeerIdentity& target, const Credit& 
   for (;;) {
     ids_.keep_age(writer_, base::wall_clock_ms());
     if (auto begun = begin_attempt(target); !begun) return begun;
-    const auto known =
-        ids_.find_in_slot(key, {slot_in_content(credit.content), slots_.head().placed});
+    const auto known = ids_.find(key, {slot_in_content(credit.content), slots_.head().placed});
     if (is_unreadable(known)) return spill_unreadable();
     if (known && known->code == 0 && known->content == credit.content) return {};
     const auto done = try_restore_debit(target.group, credit);
@@ -45,7 +44,9 @@ Result<bool> Crossings::try_restore_debit(uint32_t target, const Credit& credit)
   if (terms.kind == PaymentKind::capture) {
     const Account account = payment->postings()[details.hold.line].account;
     HoldCell home;
-    const auto hold = holds_.table().recall(HoldKey::of_hold(terms.related), home);
+    const HoldTable& table = holds_.table();
+    const auto hold = table.recall(HoldKey::of_hold(terms.related), home,
+                                   table.in_slot(table.slot_of_account(account.index)));
     if (!hold) return hold.error();
     if (hold->index == 0) {
       const auto placed = try_restore_hold(terms.related, account, details.hold, home);

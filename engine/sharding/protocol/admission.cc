@@ -79,6 +79,20 @@ void find_redirected_payments(const ClusterAudit& audit, uint32_t candidate,
   }
 }
 
+void find_lost_inheritances(const ClusterAudit& audit, uint32_t candidate,
+                            AdmissionProblems& problems) {
+  const Directory& own = audit.books.at(candidate).groups;
+  std::set<uint32_t> lost = list_forgotten_removals(audit);
+  for (const auto& [group, book] : audit.books)
+    for (const auto& [removed, hosts] : book.groups)
+      if (hosts.heir == candidate && (!own.contains(removed) || own.at(removed).heir == 0))
+        lost.insert(removed);
+  for (const uint32_t removed : lost)
+    problems.differences.push_back("the backup of " + name_group(candidate) +
+                                   " is too old to have the history of the removed " +
+                                   name_group(removed));
+}
+
 }  // namespace
 
 AdmissionState read_admission(const api::Core& core) {
@@ -134,6 +148,17 @@ std::string describe_exclusion(uint32_t group, const std::map<uint32_t, Descript
   return {};
 }
 
+std::set<uint32_t> list_forgotten_removals(const ClusterAudit& audit) {
+  std::set<uint32_t> removed;
+  for (const auto& [group, book] : audit.books)
+    for (const auto& [other, hosts] : book.groups)
+      if (!audit.books.contains(other)) removed.insert(other);
+  for (const auto& [group, book] : audit.books)
+    for (const auto& [other, hosts] : book.groups)
+      if (hosts.hosts.empty()) removed.erase(other);
+  return removed;
+}
+
 AdmissionProblems find_admission_problems(const ClusterAudit& audit,
                                           const std::set<uint32_t>& candidates) {
   AdmissionProblems problems;
@@ -151,6 +176,7 @@ AdmissionProblems find_admission_problems(const ClusterAudit& audit,
   }
   for (const uint32_t candidate : candidates) {
     find_returned_slots(audit, candidate, problems);
+    find_lost_inheritances(audit, candidate, problems);
     if (find_later_attempts(audit, candidate, problems))
       find_redirected_payments(audit, candidate, problems);
   }

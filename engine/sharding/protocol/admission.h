@@ -30,4 +30,7 @@ struct AdmissionProblems {
 AdmissionProblems find_admission_problems(const ClusterAudit& audit,
                                           const std::set<uint32_t>& candidates);
 
+// Returns the groups that have left the layout, if all books were restored from before that.
+std::set<uint32_t> list_forgotten_removals(const ClusterAudit& audit);
+
 }  // namespace casbook::sharding

@@ -45,7 +45,9 @@ CrossingLine describe_open(const api::Core& core, const book::HoldTable& table,
           .id = base::quoted(id.value.text()),
           .payment = id.value,
           .hold = cell.id().value,
-          .since_ms = cell.crossing_since_ms()};
+          .since_ms = cell.crossing_since_ms(),
+          .content = stored ? stored->order.content : 0,
+          .hold_content = cell.image.value[book::kHoldContent]};
 }
 
 void note_decision(const book::HoldCell& cell, const std::vector<std::string>& ledgers,

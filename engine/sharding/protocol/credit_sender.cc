@@ -15,6 +15,7 @@ constexpr std::chrono::milliseconds kSettlePause{50};
 
 // Sorts the credits oldest first, so that a payee sees them in the order of sending.
 CreditSender::Backlog CreditSender::collect() {
+  // A payment record may end a crossing, which is then in `cells_`, but it never begins one.
   changes_.look([this](const log::Change& change) {
     return change.word() == book::kHoldInfo && (change.new_value >> 24 & 0xff) == target_;
   });

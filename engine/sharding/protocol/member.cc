@@ -5,6 +5,7 @@
 #include "protocol/admission.h"
 #include "protocol/book_audit.h"
 #include "protocol/halves.h"
+#include "protocol/inheritance.h"
 #include "protocol/original_search.h"
 #include "protocol/receiver.h"
 
@@ -65,10 +66,8 @@ Result<void> admit(PinnedSession& session, const Admit& request) {
 // A book that is not admitted still answers the requests needed to audit and admit it.
 Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
   const Request& request = envelope.request;
-  if (!std::holds_alternative<Join>(request) && !std::holds_alternative<Credits>(request) &&
-      !std::holds_alternative<MoveStep>(request) && !std::holds_alternative<FindPayment>(request) &&
-      !std::holds_alternative<CancelAttempt>(request) &&
-      !std::holds_alternative<ReadMovedSums>(request))
+  if (!is_one_of<Join, Credits, MoveStep, CancelAttempt, ReadMovedSums, Inherit>(request) &&
+      !is_history_request(request))
     return {};
   if (envelope.to_admission > book::SlotTable(core.store).head().admission &&
       book::check_admitted(core.store))
@@ -124,8 +123,7 @@ Result<void> end_attempt(PinnedSession& session, const EndAttempt& request) {
 
 Halves read_open_credit(PinnedSession& session, const CrossingLine& open) {
   const book::HoldTable table(session.core().store, session.core().tables);
-  const book::HoldCell hold =
-      table.find(book::HoldKey::of_hold({open.hold.value_or(ExternalId{})}));
+  const book::HoldCell hold = table.find_crossing({open.hold.value_or(ExternalId{})});
   const auto found = session.crossings().read_credit(hold.index, open.peer);
   if (!found || found->credit.attempt != open.attempt) return {};
   return {{Half{false, open.peer, found->credit}}};
@@ -187,11 +185,8 @@ Result<void> check_addressee(const api::Core& core, const Envelope& envelope) {
 
 bool is_slow(const Request& request) {
   const auto* const transit = std::get_if<ReadTransit>(&request);
-  return std::holds_alternative<Weigh>(request) || std::holds_alternative<AuditBook>(request) ||
-         (transit && transit->lists_crossings) || std::holds_alternative<FindPayment>(request) ||
-         std::holds_alternative<ListHalves>(request) ||
-         std::holds_alternative<TakeCheckpoint>(request) ||
-         std::holds_alternative<CopyBackup>(request);
+  return is_one_of<Weigh, AuditBook, ListHalves, TakeCheckpoint, CopyBackup>(request) ||
+         (transit && transit->lists_crossings) || is_history_request(request);
 }
 
 Result<Answer> answer_slow(const api::Core& core, const Request& request,
@@ -220,6 +215,8 @@ Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope) {
     return as_answer(read_moved_sums(session.core(), *asked));
   if (const auto* asked = std::get_if<ReadOpenCredit>(&request))
     return Answer(read_open_credit(session, asked->open));
+  if (const auto* asked = std::get_if<Inherit>(&request))
+    return as_answer(inherit(session, *asked));
   if (const auto* asked = std::get_if<Join>(&request))
     return as_answer(join(session, envelope, *asked));
   if (std::holds_alternative<ReadTransit>(request))
@@ -230,7 +227,10 @@ Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope) {
 Result<void> learn_hosts(PinnedSession& session, const Directory& groups) {
   for (const auto& entry : groups) {
     const auto is_news = [&] {
-      return entry.second.revision > session.slots().hosts(entry.first).revision;
+      // Release 0.3 passes a removal on without the heir.
+      const book::GroupHosts known = session.slots().hosts(entry.first);
+      return std::pair(entry.second.revision, entry.second.heir) >
+             std::pair(known.revision, known.heir);
     };
     if (!is_group(entry.first) || !is_news()) continue;
     auto learnt = session.edit([&](book::SlotEdit& edit) {

@@ -69,7 +69,11 @@ inline void from_json(const nlohmann::json& json, std::optional<ExternalId>& id)
 namespace book {
 
 CASBOOK_FIELDS(Move, of.phase, of.peer, of.epoch, of.attempt, of.page)
-CASBOOK_FIELDS(GroupHosts, of.hosts, of.revision)
+CASBOOK_GROWN_FIELDS(GroupHosts, 2, of.hosts, of.revision, of.heir)
+CASBOOK_FIELDS(Handover, of.slot, of.is_arrival, of.peer, of.former_epoch, of.epoch, of.lsn,
+               of.time_ms)
+CASBOOK_FIELDS(Stay, of.group, of.epoch, of.after, of.until, of.source, of.began_ms, of.next_epoch)
+CASBOOK_FIELDS(Stays, of.known, of.unknown_until, of.unbroken_after)
 CASBOOK_FIELDS(CreditLine, of.account, of.ledger, of.scale, of.side, of.amount, of.is_of_target)
 CASBOOK_GROWN_FIELDS(Credit, 9, of.attempt, of.id, of.payee, of.ledger, of.scale, of.amount,
                      of.code, of.user_data, of.reference, of.user, of.payer, of.content,
@@ -111,7 +115,7 @@ CASBOOK_FIELDS(Pause, of.moves_ms, of.crossings_ms)
 CASBOOK_FIELDS(BookReport, of.accounts, of.problems)
 CASBOOK_FIELDS(TransitLine, of.ledger, of.scale, of.balance, of.version)
 CASBOOK_GROWN_FIELDS(CrossingLine, 4, of.peer, of.attempt, of.ledger, of.amount, of.id, of.payment,
-                     of.hold, of.since_ms)
+                     of.hold, of.since_ms, of.content, of.hold_content)
 CASBOOK_GROWN_FIELDS(TransitReport, 3, of.transit, of.open, of.credited, of.redirected, of.settled,
                      of.heard, of.position, of.shared_position, of.shared_ms)
 CASBOOK_FIELDS(ReadTransit, of.lists_crossings)
@@ -123,7 +127,8 @@ CASBOOK_FIELDS(RecordedPayment::Line, of.account, of.ledger, of.side, of.amount,
 CASBOOK_GROWN_FIELDS(RecordedPayment, 7, of.group, of.id, of.position, of.time_ms, of.lines,
                      of.refunded, of.is_part, of.peer, of.attempt, of.has_all_lines)
 CASBOOK_FIELDS(FoundPayment, of.found)
-CASBOOK_GROWN_FIELDS(FindPayment, 3, of.id, of.account, of.position, of.is_of_any_party, of.attempt)
+CASBOOK_GROWN_FIELDS(FindPayment, 3, of.id, of.account, of.position, of.is_of_any_party, of.attempt,
+                     of.payer, of.group)
 CASBOOK_GROWN_FIELDS(Halves, 3, of.halves, of.next_lsn, of.is_complete, of.first_lsn, of.last_lsn,
                      of.first_position)
 CASBOOK_GROWN_FIELDS(ListHalves, 4, of.peer, of.since_ms, of.first_lsn, of.id, of.is_of_any_peer,
@@ -134,6 +139,28 @@ CASBOOK_FIELDS(ReadMovedSums, of.slot, of.epoch, of.hash)
 CASBOOK_FIELDS(BackupState, of.position, of.path)
 CASBOOK_FIELDS(TakeCheckpoint, of.name)
 CASBOOK_FIELDS(CopyBackup, of.name, of.position, of.cut)
+CASBOOK_FIELDS(PastPayment::Line, of.account, of.ledger, of.scale, of.side, of.amount, of.available,
+               of.is_remote)
+CASBOOK_FIELDS(PastPayment, of.group, of.id, of.refusal, of.position, of.time_ms, of.kind,
+               of.related, of.lines, of.code, of.user_data, of.reference, of.user, of.ttl_ms,
+               of.linked, of.keeps_hold, of.balanced, of.closes_account, of.asked, of.hold_line,
+               of.hold, of.counterparty, of.peer, of.attempt, of.half_debit, of.refunded,
+               of.are_refunds_forgotten)
+CASBOOK_FIELDS(PastPayments, of.payments, of.held, of.may_have_more)
+CASBOOK_FIELDS(FindUses, of.group, of.id)
+CASBOOK_FIELDS(ListStays, of.group, of.account)
+CASBOOK_FIELDS(ReadLines, of.group, of.account, of.after, of.until, of.is_newest_first, of.count)
+CASBOOK_FIELDS(TimeCut, of.lsn)
+CASBOOK_FIELDS(FindCut, of.group, of.account, of.time_ms)
+CASBOOK_FIELDS(PastBalance, of.available, of.held, of.position)
+CASBOOK_FIELDS(ReadPastBalance, of.group, of.account, of.lsn)
+CASBOOK_FIELDS(PastRecord, of.kind, of.position, of.time_ms, of.payment, of.before, of.handover)
+CASBOOK_FIELDS(BequestItem, of.number, of.group, of.tags, of.past_record)
+CASBOOK_FIELDS(BequestPage, of.edition, of.items, of.next_lsn, of.missing_records)
+CASBOOK_FIELDS(ReadBequest, of.first_lsn)
+CASBOOK_FIELDS(HistoryTerms, of.has_archive)
+CASBOOK_FIELDS(Inherited, of.number)
+CASBOOK_FIELDS(Inherit, of.group, of.edition, of.after, of.items)
 
 namespace {
 
@@ -255,9 +282,32 @@ std::string encode(const Result<Answer>& answer) {
 Result<Answer> decode_answer(std::string_view bytes) try {
   const json message = from_bytes(bytes);
   if (message.contains("error")) return base::error_of(message.at("error"), message.at("detail"));
-  return unpack_message<Answer>(message);
+  auto answer = unpack_message<Answer>(message);
+  const auto* const past = std::get_if<PastPayments>(&answer);
+  if (past && !std::ranges::all_of(past->payments, &PastPayment::is_sound))
+    throw std::invalid_argument("invalid payment");
+  return answer;
 } catch (const std::exception& failure) {
   return bad_message(failure);
+}
+
+std::vector<std::byte> encode(const PastRecord& past_record) {
+  const std::string text = to_bytes(past_record);
+  const auto bytes = std::as_bytes(std::span(text));
+  return {bytes.begin(), bytes.end()};
+}
+
+Result<PastRecord> decode_past_record(std::span<const std::byte> bytes) try {
+  auto record =
+      from_bytes({reinterpret_cast<const char*>(bytes.data()), bytes.size()}).get<PastRecord>();
+  const bool is_sound =
+      record.kind > PastRecord::Kind::internal_step ||
+      (record.payment.at(0).is_sound() && record.before.size() == record.payment[0].lines.size());
+  if (!is_sound) throw std::invalid_argument("invalid payment");
+  return record;
+} catch (const std::exception& failure) {
+  return base::error_of(Code::damaged,
+                        std::string("a record of a removed group: ") + failure.what());
 }
 
 Error Link::of_group(uint32_t group, Error error) {

@@ -9,6 +9,7 @@
 #include <chrono>
 
 #include "crossing/crossings.h"
+#include "protocol/history_messages.h"
 #include "slots/layout.h"
 #include "slots/slot_contents.h"
 #include "slots/slot_weights.h"
@@ -123,6 +124,15 @@ struct CrossingLine {
   std::string id{};  // quoted
   std::optional<ExternalId> payment{}, hold{};
   int64_t since_ms = 0;
+  // Release 0.3 sends neither of these. Other payers may have the same IDs.
+  uint64_t content = 0;
+  uint64_t hold_content = 0;
+
+  // Returns whether the credit may be from this attempt, or from a later one of the same payment.
+  bool may_have_led_to(const book::Credit& credit) const {
+    return payment == credit.id && attempt <= credit.attempt &&
+           (content == 0 || credit.content == 0 || content == credit.content);
+  }
 };
 struct TransitReport {
   std::vector<TransitLine> transit;
@@ -182,18 +192,6 @@ struct ReadMovedSums {
 
 // The gateway answers those of the following that need the book's history or its daemon.
 
-struct FoundPayment {
-  std::vector<RecordedPayment> found;  // at most one
-};
-// Asks for the latest payment with that ID that has credited the account in this group.
-struct FindPayment {
-  using Answer = FoundPayment;
-  ExternalId id, account;
-  uint64_t position = 0;         // 0: any
-  bool is_of_any_party = false;  // It may also have debited the account.
-  uint64_t attempt = 0;          // 0: any
-};
-
 struct Halves {
   std::vector<Half> halves;
   uint64_t next_lsn = 0;                 // at which to ask again; 0: these are the last
@@ -235,11 +233,26 @@ struct CopyBackup {
 };
 
 // Add at the end only: the index is the type on the wire.
-using Request = std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook,
-                             ReadTransit, Admit, CancelAttempt, EndAttempt, Mend, FindPayment,
-                             ListHalves, TakeCheckpoint, CopyBackup, ReadMovedSums, ReadOpenCredit>;
-using Answer = std::variant<Done, Description, Decisions, book::SlotWeights, BookReport,
-                            TransitReport, FoundPayment, Halves, BackupState, MovedSumsReport>;
+using Request =
+    std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook, ReadTransit, Admit,
+                 CancelAttempt, EndAttempt, Mend, FindPayment, ListHalves, TakeCheckpoint,
+                 CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListStays, ReadLines, FindCut,
+                 ReadPastBalance, DescribeHistory, ReadBequest, Inherit>;
+using Answer =
+    std::variant<Done, Description, Decisions, book::SlotWeights, BookReport, TransitReport,
+                 FoundPayment, Halves, BackupState, MovedSumsReport, PastPayments, book::Stays,
+                 TimeCut, PastBalance, HistoryTerms, BequestPage, Inherited>;
+
+template <class... Question>
+bool is_one_of(const Request& request) {
+  return (std::holds_alternative<Question>(request) || ...);
+}
+
+// Returns whether the request is one of those that HostHistory answers.
+inline bool is_history_request(const Request& request) {
+  return is_one_of<FindPayment, FindUses, ListStays, ReadLines, FindCut, ReadPastBalance,
+                   DescribeHistory, ReadBequest>(request);
+}
 
 template <class Value>
 Result<Answer> as_answer(Result<Value> result) {

@@ -60,6 +60,11 @@ Result<bool> Mover::advance(const Layout* wanted) {
   const book::SlotHead head = session_.slots().head();
   if (auto admitted = book::check_admitted(session_.core().store); !admitted)
     return admitted.error();
+  if (head.is_member()) {
+    const auto scoped =
+        book::admit_long_ids(session_.writer(), session_.core().tables, book::kSlotScopes);
+    if (!scoped && scoped.error().code != Code::format_older) return scoped.error();
+  }
   if (!head.is_placed()) return head.is_member() ? as_progress(join()) : false;
   move_ = head.move;
   switch (move_.phase) {
@@ -133,8 +138,7 @@ Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
   if (!theirs) return theirs.error();
   is_target_current_ = theirs->terms.is_known();
   // Such a target would refuse the retry of a payment that was made here.
-  constexpr book::LaterFeature kValues{"this group's amounts of zero or long account IDs",
-                                       book::kZeroAmounts.format};
+  constexpr book::LaterFeature kValues{"the slots of an upgraded group", book::kZeroAmounts.format};
   if (book::has_admitted(session_.core().store, session_.core().tables, kValues))
     if (auto known = check_group_knows(target, theirs->terms.format, kValues); !known) return known;
   Terms own = read_terms(session_.core());

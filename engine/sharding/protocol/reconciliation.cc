@@ -54,7 +54,9 @@ class RepairPlanner {
   void plan_uncredited(const CrossingLine& open, bool is_complete) {
     const auto is_later_capture = [&](const Repair& repair) {
       return repair.group == group_ && repair.kind == Repair::Kind::debit && open.hold &&
-             repair.half.credit.hold == open.hold;
+             repair.half.credit.hold == open.hold &&
+             (open.hold_content == 0 ||
+              open.hold_content == repair.half.credit.unpack_details().hold.content);
     };
     if (!is_complete) {
       std::ranges::copy_if(plan_.repairs, std::back_inserter(plan_.unbooked), is_later_capture);
@@ -100,9 +102,8 @@ class RepairPlanner {
 
   // A crossing that would end by itself is ended too, because later repairs may depend on it.
   void find_debit(uint32_t peer, const Half& credit) {
-    const auto open = std::ranges::find_if(own_.open, [&](const CrossingLine& line) {
-      return line.payment == credit.credit.id && line.attempt <= credit.credit.attempt;
-    });
+    const auto open = std::ranges::find_if(
+        own_.open, [&](const CrossingLine& line) { return line.may_have_led_to(credit.credit); });
     if (open != own_.open.end() && !captured_.contains(open->attempt)) {
       plan_.repairs.push_back({Repair::Kind::capture, group_, peer, credit, *open});
       captured_.insert(open->attempt);

@@ -17,6 +17,7 @@ std::optional<std::vector<commit::Unit>> CellChanges::read_units(const IsWanted&
   std::vector<commit::Unit> units;
   log::Record record;
   for (uint64_t lsn = since_.lsn() + 1; lsn <= until_.lsn(); ++lsn) {
+    if (is_wanted && log::peek_kind(store_, lsn) == log::Kind::payment) continue;
     if (log::fetch(store_, lsn, record) != log::Fetch::got) return std::nullopt;
     for (const log::Change& change : std::span(record.changes, record.change_count))
       if (change.writes() && (units.empty() || units.back() != change.unit()) &&

@@ -17,7 +17,7 @@ class CellChanges {
   explicit CellChanges(const commit::Store& store) : store_(store) {}
 
   // Advances to the end of the log. The first call finds every cell that was ever written.
-  // It may leave out a cell unless one of its changes `is_wanted`.
+  // With `is_wanted`, it may leave out the changes that it rejects and those of payment records.
   void look(const IsWanted& is_wanted = {});
   // Every commit up to `until()` is in this look or an earlier one; later ones may be too.
   Position since() const { return since_; }

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "book/accounts/shown_payments.h"
 #include "book/ids/id_entry.h"
 #include "book/ids/long_ids.h"
 #include "book/ids/window_fill.h"
@@ -18,7 +19,7 @@ namespace casbook::book {
 
 namespace {
 
-PaymentId slot_move_id() { return *PaymentId::parse("casbook:slot-move"); }
+PaymentId slot_move_id() { return *PaymentId::parse(kSlotMoveId); }
 
 std::chrono::milliseconds ttl_of(const MovedHold& moved) {
   return std::chrono::milliseconds(std::max<int64_t>(moved.remaining_ms, -1));
@@ -165,10 +166,13 @@ Result<SlotStore::Planned> SlotStore::plan_hold(const MovedHold& moved) {
   const HoldKey key = HoldKey::of_hold({moved.id});
   const bool is_open = moved.state == HoldState::open;
   HoldCell home;
-  Result<HoldCell> cell = holds_.table().find(key, home);
-  if (cell->index != 0 && cell->account() != account->index && !is_open) return Planned::nothing;
+  const PayerSlot slot =
+      slots_.has_scopes() ? holds_.table().slot_of_account(account->index) : std::nullopt;
+  Result<HoldCell> cell = holds_.table().find(key, home, holds_.table().in_slot(slot));
+  if (cell->index != 0 && cell->account() != account->index && !is_open && !slot)
+    return Planned::nothing;
   if (cell->index != 0 && cell->is_open()) {
-    if (cell->account() != account->index)
+    if (cell->account() != account->index && !slot)
       return base::error_of(Code::payment_conflict,
                             "both groups have an open hold " + base::quoted(moved.id.text()));
     const bool is_same = cell->image.value[kHoldContent] == moved.content &&

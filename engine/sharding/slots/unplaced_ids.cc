@@ -76,7 +76,8 @@ Result<void> place_ids(const commit::Store& store, const Tables& tables,
     for (const PaymentInfo& payment : read_payments(tables, record)) {
       PaymentIds::Key key;
       ids.make_key(payment.id, key);
-      auto answer = has_own_id(payment) ? ids.find(key) : std::nullopt;
+      auto answer = has_own_id(payment) ? ids.find(key, {0, range.last.value, IdScope::kOlder})
+                                        : std::nullopt;
       is_readable &= !is_unreadable(answer);
       if (!answer || answer->position != record.position.value) continue;
       const auto content = find_placed_content(store, tables, payment, answer->content);

@@ -152,7 +152,7 @@ Result<AccountPage> read_account_page(Timeline& timeline, const PageRequest& req
   if (meets_gap && reader.last() == Position{})
     return base::error_of(Code::past_missing, "this host lacks a part of the account's history");
   return AccountPage{reader.take_words(),
-                     meets_gap || reader.is_full() ? reader.last() : Position{}};
+                     meets_gap || reader.is_full() ? reader.last() : Position{}, reader.last()};
 }
 
 }  // namespace casbook::past

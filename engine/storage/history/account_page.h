@@ -16,7 +16,8 @@ struct PageRequest {
 
 struct AccountPage {
   std::vector<uint64_t> records;  // encoded, back to back
-  Position next{};                // the last of them, if more may follow
+  Position next{};                // `last`, if more may follow
+  Position last{};
 };
 
 // Returns the records from the account's opening to its last change. A gap elsewhere hides none of

@@ -7,11 +7,15 @@
 #include "api/lookup.h"
 #include "api/payment_uses.h"
 #include "base/error.h"
+#include "book/accounts/shown_payments.h"
 #include "book/accounts/slot_table.h"
 #include "book/ids/retry_id.h"
 #include "history/account_page.h"
+#include "history/account_stays.h"
 #include "history/balances.h"
+#include "history/holdings.h"
 #include "history/time_cuts.h"
+#include "journal/directory_storage.h"
 
 namespace casbook::past {
 
@@ -19,6 +23,14 @@ namespace {
 
 Result<void> expect_no_gap(const Timeline& timeline, Range range) {
   return timeline.has(range) ? Result<void>() : Code::past_missing;
+}
+
+LogRecord show_record(const api::Core& core, const log::Record& record) {
+  LogRecord shown = api::translate(core, record);
+  if (!book::is_step_of_crossing(core.tables, record)) return shown;
+  if (!shown.linked.empty()) shown.payment = std::exchange(shown.linked, {}).back();
+  if (!book::hide_internal_hold(shown.payment)) shown.payment = {};
+  return shown;
 }
 
 }  // namespace
@@ -109,29 +121,26 @@ Result<BookSnapshot> Past::read_balances(std::span<const Account> accounts, uint
   return find_balances(*timeline_, accounts, lsn);
 }
 
-Result<void> Past::check_served(const AccountId& account, uint64_t lsn) {
-  const book::SlotTable slots(timeline_->core().store);
-  if (account.value.text().starts_with(book::kTransitPrefix)) return {};
-  const uint32_t slot = slot_of(account);
-  book::SlotState then = slots.state(slot);
-  const Range later{lsn + 1, slots.changed_at(slot).lsn()};
-  if (later.first <= later.last) {
-    if (auto whole = expect_no_gap(*timeline_, later); !whole) return whole;
-    auto read = timeline_->read(later, [&](const log::Record& record) {
-      const auto before = slots.state_before(slot, record);
-      then = before.value_or(then);
-      return !before;
-    });
-    if (!read) return read;
-  }
-  return book::check_served_then(slots.head(), slot, then);
+Result<void> Past::check_served(Account account, uint64_t lsn) {
+  const auto stays = list_stays(*timeline_, account);
+  const auto stay = stays ? find_stay(*stays, lsn + 1) : stays.error();
+  return stay ? Result<void>() : stay.error();
+}
+
+bool Past::is_fetching() const {
+  const Contents& contents = timeline_->contents();
+  if (!timeline_->core().store.is_replicated() || !contents.is_archive_active) return false;
+  const RangeSet gaps =
+      subtract_ranges({{contents.dropped_lsn + 1, end().lsn()}}, timeline_->runs());
+  const auto journal = journal::DirectoryStorage::at(timeline_->directory());
+  return !subtract_ranges(gaps, read_absent_records(journal)).empty();
 }
 
 Result<void> Past::read_records(Period period, const RecordSink& sink) {
   const Range range{period.after + 1, period.until};
   if (auto whole = expect_no_gap(*timeline_, range); !whole) return whole;
   return timeline_->read(range, [&](const log::Record& record) {
-    return sink(api::translate(timeline_->core(), record));
+    return sink(show_record(timeline_->core(), record));
   });
 }
 
@@ -140,7 +149,7 @@ Result<void> Past::read_listed(std::span<const IndexKey> keys, Period period,
   const Range range{period.after + 1, period.until};
   if (auto whole = expect_no_gap(*timeline_, range); !whole) return whole;
   return Index(*timeline_).read(keys, range, [&](const log::Record& record) {
-    return sink(api::translate(timeline_->core(), record));
+    return sink(show_record(timeline_->core(), record));
   });
 }
 
@@ -175,7 +184,11 @@ Result<void> Past::read_movements(const AccountBalance& opening, Period period,
       is_moved = record.kind != log::Kind::open_account;
     }
     if (broken_at != Position{}) return false;
-    return !is_moved || sink({api::translate(core, record), before, balance});
+    if (!is_moved) return true;
+    const Movement movement{show_record(core, record), before, balance};
+    const bool is_internal =
+        !movement.record.payment.record_held && book::is_step_of_crossing(core.tables, record);
+    return is_internal || sink(movement);
   });
   if (broken_at == Position{}) return read;
   return base::error_of(Code::damaged, "the record at position " + std::to_string(broken_at.value) +
@@ -209,11 +222,16 @@ Result<std::optional<LogRecord>> Past::find_last(
 }
 
 Result<api::FoundPayment> Past::find_payment(const PaymentId& id,
-                                             const std::function<bool()>& must_stop) {
+                                             const std::function<bool()>& must_stop,
+                                             book::PayerSlot slot) {
+  const api::Core& core = timeline_->core();
+  const bool is_sharded = book::SlotTable(core.store).head().is_placed();
   const std::string name = "payment " + base::quoted(id.value.text());
   const auto search = [&](bool must_have_paid) -> Result<api::FoundPayment> {
     const auto is_wanted = [&](const LogRecord& record) {
-      return must_have_paid ? api::has_paid(record, id) : api::find_use(record, id).has_value();
+      const auto use = api::find_use(record, id);
+      if (!use || (is_sharded && slot && api::find_payer_slot(core, *use) != slot)) return false;
+      return !must_have_paid || api::has_paid(record, id);
     };
     const auto record = find_last(id, is_wanted, must_stop);
     if (!record) return record.error();
@@ -222,6 +240,7 @@ Result<api::FoundPayment> Past::find_payment(const PaymentId& id,
   };
   auto last = search(false);
   if (!last || !api::may_be_late_duplicate(last->payment)) return last;
+  slot = api::find_payer_slot(core, last->payment);
   const api::Lookup paid(search(true));
   if (paid.has_failed()) return paid.error();
   return paid.is_found() ? api::FoundPayment{paid->payment, paid->guards, {}, last->payment}

@@ -47,6 +47,8 @@ class Past {
   Position end() const;
   bool has_undurable_tail() const;
   std::vector<Gap> list_gaps();
+  // Returns whether this host lacks records that another member of its cluster may have.
+  bool is_fetching() const;
   // Returns the period after the last gap.
   Period unbroken() const;
 
@@ -61,9 +63,9 @@ class Past {
   Result<LogRecord> fetch(Position position, std::vector<uint64_t>* encoded = nullptr);
   // Returns the balances after that record, omitting accounts that were opened later.
   Result<BookSnapshot> read_balances(std::span<const Account> accounts, uint64_t lsn);
-  // Fails with slot_moved, naming the group, if another group had the account after that record.
-  Result<void> check_served(const AccountId& account, uint64_t lsn);
-  // Sinks return whether to go on.
+  // Fails with slot_moved if another group had the account after that record.
+  Result<void> check_served(Account account, uint64_t lsn);
+  // Sinks return whether to go on. Their records have book::read_shown_payments().
   using RecordSink = std::function<bool(const LogRecord&)>;
   Result<void> read_records(Period period, const RecordSink& sink);
   // These two use the index. They pass on every record that names the ID or has a posting to the
@@ -81,7 +83,8 @@ class Past {
   // Returns the last use of the ID, or an earlier payment if that use may be its refused duplicate.
   // Errors also: payment_missing; wait_timeout if it must stop.
   Result<api::FoundPayment> find_payment(const PaymentId& id,
-                                         const std::function<bool()>& must_stop);
+                                         const std::function<bool()>& must_stop,
+                                         book::PayerSlot slot = {});
 
  private:
   Result<void> read_listed(std::span<const uint64_t> keys, Period period, const RecordSink& sink);

@@ -5,8 +5,8 @@
 #include "api/book_impl.h"
 #include "api/payment_uses.h"
 #include "history/account_page.h"
+#include "history/account_stays.h"
 #include "history/catalog_calls.h"
-#include "history/holdings.h"
 #include "history/past.h"
 #include "log/terms.h"
 
@@ -36,7 +36,7 @@ Result<HistoryReply> answer_payment(Past& past, const HistoryRequest& request,
 
 Result<Range> find_page_records(Past& past, const HistoryRequest& request) {
   const api::Core& core = past.timeline().core();
-  Range records = intersect(find_account_records(core, request.account), {1, past.end().lsn()});
+  Range records{1, UINT64_MAX};
   // The library's own cursors have no term, and are not kept.
   const Position cursor = request.position;
   if (cursor.term() != 0 && log::standing_of(core.store, cursor) == log::Standing::undone)
@@ -66,14 +66,27 @@ Result<HistoryReply> answer_page(Past& past, const HistoryRequest& request,
     return base::bad_argument("count_max: expected 1 to " + std::to_string(kStatementLinesMax));
   const auto records = find_page_records(past, request);
   if (!records) return records.error();
-  auto page = read_account_page(past.timeline(),
-                                {.account = {static_cast<uint32_t>(request.account), 0},
-                                 .records = *records,
-                                 .is_newest_first = request.kind == HistoryKind::newest_first,
-                                 .lines_max = request.count_max,
-                                 .must_stop = must_stop});
+  if (records->is_empty()) return HistoryReply{.end = past.end()};
+  const Account account{static_cast<uint32_t>(request.account), 0};
+  const bool is_backward = request.kind == HistoryKind::newest_first;
+  // Book::history() shows the whole log of this book, and has a cursor without a term.
+  const bool is_statement = request.position.term() != 0 || request.position.lsn() == 0;
+  const auto stays =
+      is_statement ? list_stays(past.timeline(), account) : book::Stays{{book::Stay{}}};
+  if (!stays) return stays.error();
+  const auto stay = find_stay(*stays, is_backward ? records->last : records->first);
+  if (!stay) return stay.error();
+  const Range here = intersect(*records, {stay->after + 1, stay->until});
+  const Range durable =
+      intersect(find_account_records(past.timeline().core(), account.index), {1, past.end().lsn()});
+  auto page = read_account_page(past.timeline(), {account, intersect(here, durable), is_backward,
+                                                  request.count_max, must_stop});
   if (!page) return page.error();
-  return HistoryReply{std::move(page->records), page->next, past.end()};
+  if (here == *records) return HistoryReply{std::move(page->records), page->next, past.end()};
+  // The next page reports that the statement goes on in another group.
+  if (page->last != Position{})
+    return HistoryReply{std::move(page->records), page->last, past.end()};
+  return find_stay(*stays, is_backward ? stay->after : stay->until + 1).error();
 }
 
 Result<HistoryReply> answer_held(Past& past, Position at, std::span<const uint64_t> indexes) {
@@ -118,19 +131,9 @@ Result<HistoryReply> answer_kind(Past& past, const HistoryRequest& request,
   return answer_page(past, request, must_stop);
 }
 
-// Returns whether this host lacks records that another member of its cluster may have.
-bool is_fetching(const Timeline& timeline) {
-  const Contents& contents = timeline.contents();
-  if (!timeline.core().store.is_replicated() || !contents.is_archive_active) return false;
-  const RangeSet gaps =
-      subtract_ranges({{contents.dropped_lsn + 1, timeline.end().lsn()}}, timeline.runs());
-  const auto journal = journal::DirectoryStorage::at(timeline.directory());
-  return !subtract_ranges(gaps, read_absent_records(journal)).empty();
-}
-
 Error explain_gap(Past& past, Error error) {
   // This comes first, because a later read may list the files again and find the gap filled.
-  if (is_fetching(past.timeline()))
+  if (past.is_fetching())
     error = base::error_for(base::Reason::fetching_history,
                             error.detail.empty() ? "" : error.detail + ". ");
   const std::vector<Gap> gaps = past.list_gaps();

@@ -25,6 +25,7 @@ using CommonNumbers = std::array<uint64_t, 14>;
 using EvictedNumbers = std::array<uint64_t, 4>;
 using RareNumbers = std::array<uint64_t, 8>;
 using ShapeNumbers = std::array<uint64_t, 2>;
+using PlacedNumbers = std::array<uint64_t, 2>;
 using PostingNumbers = std::array<uint64_t, 4>;
 using IdRestNumbers = std::array<uint64_t, 8>;
 
@@ -158,6 +159,10 @@ std::byte* PaymentCoder::encode_extension(const commit::PaymentImage& payment, P
     std::ranges::copy(extension.former_rest, rest.begin() + commit::kIdRestWords);
     to = put_numbers(rest, to);
   }
+  if (shape.is_placed)
+    to = put_numbers(PlacedNumbers{extension.placed_content,
+                                   subtract_from(position.value, extension.slots_version)},
+                     to);
   to = put_text(extension.id_text, shape.id_text_bytes, to);
   to = put_text(extension.reference, shape.reference_bytes, to);
   return encode_user({extension.user, shape.user_words}, to);
@@ -186,6 +191,12 @@ bool PaymentCoder::decode_extension(std::span<const std::byte>& bytes, Position 
     for (size_t i = 0; i < commit::kIdRestWords; ++i) extension.id_rest[i] = id_rest_[i] ^= rest[i];
     std::copy_n(rest.begin() + commit::kIdRestWords, commit::kPaidEntryWords,
                 extension.former_rest);
+  }
+  if (shape.is_placed) {
+    PlacedNumbers placed;
+    if (!take_numbers(bytes, placed)) return false;
+    extension.placed_content = placed[0];
+    extension.slots_version = subtract_from(position.value, placed[1]);
   }
   return take_text(bytes, shape.id_text_bytes, {extension.id_text, shape.id_text_words()}) &&
          take_text(bytes, shape.reference_bytes,

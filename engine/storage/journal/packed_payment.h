@@ -17,7 +17,7 @@ namespace casbook::journal {
 // With 8 bytes to spare, because each number is stored as a whole word.
 constexpr size_t kPackedWordsBytesMax = 1 + 13 + 26 * 8 + 8;
 constexpr size_t kPackedExtensionBytesMax =
-    17 + 34 * 8 + kPaymentIdBytesMax + kReferenceBytesMax + 1 + kUserNameBytesMax;
+    2 * 17 + 34 * 8 + kPaymentIdBytesMax + kReferenceBytesMax + 1 + kUserNameBytesMax;
 constexpr size_t packed_bytes_max(const commit::PaymentWords& words) {
   return kPackedWordsBytesMax + (commit::is_extended(words) ? kPackedExtensionBytesMax : 0);
 }

@@ -17,7 +17,7 @@ static_assert(kPackedFormat != log::kRecordFormat);
 struct PackedHead {
   uint64_t checksum;  // of all that follows, to the end of the body
   uint8_t id_buckets;
-  uint8_t reserved[6];
+  uint8_t slot_head[6];  // zeros unless a payment needs it, because older readers refuse it
   uint8_t format;
   Position first;
   uint64_t first_account;
@@ -37,6 +37,10 @@ uint64_t sum_packed_body(std::span<const std::byte> body) {
 // In a packed body, an encoded record begins at the next word boundary after a zero byte.
 size_t count_zeros_before_record(const std::byte* at) {
   return kWordBytes - reinterpret_cast<uintptr_t>(at) % kWordBytes;
+}
+
+bool is_placed(const commit::PaymentImage& payment) {
+  return commit::is_extended(payment.words) && payment.extension.shape.is_placed;
 }
 
 bool is_word_aligned(const std::byte* at) {
@@ -100,6 +104,8 @@ bool BodyWriter::add(const commit::PaymentImage& payment, uint64_t lsn, size_t b
   const size_t bytes = coder.encode(payment, position, room_.subspan(used_));
   if (!accept(position, used_ + bytes, bytes_max)) return false;
   coder_ = coder;
+  has_placed_ |= is_placed(payment);
+
   return true;
 }
 
@@ -108,6 +114,7 @@ bool BodyWriter::copy(const BodyRecord& record, size_t bytes_max) {
   if (coder_ == record.coder_before) {
     if (!add_item(record.item, record.position, bytes_max)) return false;
     coder_ = record.coder_after;
+    has_placed_ |= is_placed(record.payment);
     return true;
   }
   PaymentCoder decoder = coder_;
@@ -139,6 +146,7 @@ size_t BodyWriter::finish() {
                   .first_account = paid_.first_account,
                   .first_bucket = paid_.first_bucket,
                   .first_lease = paid_.first_lease};
+  if (has_placed_) std::memcpy(head.slot_head, &paid_.slot_head, sizeof head.slot_head);
   std::memcpy(room_.data(), &head, sizeof head);
   head.checksum = sum_packed_body(room_.first(used_));
   std::memcpy(room_.data(), &head.checksum, sizeof head.checksum);
@@ -154,9 +162,10 @@ bool BodyReader::read_head() {
   PackedHead head;
   if (rest_.size() <= sizeof head) return false;
   std::memcpy(&head, rest_.data(), sizeof head);
+  uint64_t slot_head = 0;
+  std::memcpy(&slot_head, head.slot_head, sizeof head.slot_head);
   if (head.checksum != sum_packed_body(rest_) || head.id_buckets >= std::size(commit::kIdBuckets) ||
-      (head.first_account | head.first_bucket | head.first_lease) >= kUnitsMax ||
-      std::ranges::count(head.reserved, 0) != std::ssize(head.reserved))
+      (head.first_account | head.first_bucket | head.first_lease | slot_head) >= kUnitsMax)
     return false;
   // The sizes of the tables are not known here. A reader that has a book checks each cell.
   const commit::IdBucket& bucket = commit::kIdBuckets[head.id_buckets];
@@ -167,7 +176,8 @@ bool BodyReader::read_head() {
            .buckets = commit::kBucketMask + 1,
            .leases = commit::kLeaseMask,
            .id_bucket = bucket,
-           .bucket_units = commit::units_of(bucket.words)};
+           .bucket_units = commit::units_of(bucket.words),
+           .slot_head = slot_head};
   next_ = head.first;
   rest_ = rest_.subspan(sizeof head);
   return true;
@@ -239,7 +249,8 @@ std::span<const uint64_t> BodyReader::expand(const BodyRecord& record,
 bool BodyReader::has_layout(const commit::PaidCells& paid) const {
   return paid_ && paid_->first_account == paid.first_account &&
          paid_->first_bucket == paid.first_bucket && paid_->first_lease == paid.first_lease &&
-         paid_->id_bucket.entries == paid.id_bucket.entries;
+         paid_->id_bucket.entries == paid.id_bucket.entries &&
+         (paid_->slot_head == 0 || paid_->slot_head == paid.slot_head);
 }
 
 }  // namespace casbook::journal

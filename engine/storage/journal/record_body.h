@@ -62,6 +62,7 @@ class BodyWriter {
 
   const BodyForm form_;
   const commit::PaidCells paid_;
+  bool has_placed_ = false;
   const std::span<std::byte> room_;
   size_t used_;
   uint32_t count_ = 0;

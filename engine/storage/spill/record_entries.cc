@@ -127,7 +127,7 @@ Result<void> RecordEntries::take_cell(HoldCell cell) {
   if (cell.state() == book::kRefundsState) {
     refunded_positions_[cell.image.value[book::kHoldKey + 1]] = cell.image.value[book::kHoldKey];
   } else if (cell.is_open() && is_written(book::kHoldContent)) {
-    open_holds_[book::hash_spilled_cell(HoldKey::of(cell), hash_seed_)] = cell.image;
+    open_holds_[book::hash_spilled_cell(HoldKey::of(cell), cell.account())] = cell.image;
   } else if (cell.is_spillable() && !is_written(book::kHoldContent)) {
     return {};  // take_hold_step() has the rest of the cell
   } else if (!is_written(book::kHoldInfo)) {
@@ -141,7 +141,7 @@ Result<void> RecordEntries::take_cell(HoldCell cell) {
 // no entry.
 void RecordEntries::take_hold_step(const PaymentInfo& step, bool is_spent) {
   const HoldKey key = HoldKey::of_hold(book::hold_id_of(step));
-  const auto open = open_holds_.find(book::hash_spilled_cell(key, hash_seed_));
+  const auto open = open_holds_.find(book::hash_spilled_cell(key, step.hold.account.index));
   if (open == open_holds_.end()) return;
   commit::CellImage& image = open->second;
   image.value[book::kHoldAmount] = static_cast<uint64_t>(step.hold.amount);

@@ -25,15 +25,16 @@ bool places_hold(const PaymentInfo& payment) {
 Result<std::vector<past::IndexKey>> list_earlier_holds(past::Timeline& timeline,
                                                        past::Range records,
                                                        const std::function<bool()>& must_stop) {
-  std::set<std::string> open;
+  std::set<std::pair<std::string, uint32_t>> open;
   std::vector<past::IndexKey> keys;
   const auto read = timeline.read(records, [&](const log::Record& record) {
     for (const PaymentInfo& step : book::read_payments(timeline.core().tables, record)) {
       if (!step.executed || !book::concerns_hold(step)) continue;
       const PaymentId id = book::hold_id_of(step);
+      const std::pair hold(id.value.text(), step.hold.account.index);
       if (places_hold(step))
-        open.insert(id.value.text());
-      else if (book::hold_state_after(step) != HoldState::open && open.erase(id.value.text()) == 0)
+        open.insert(hold);
+      else if (book::hold_state_after(step) != HoldState::open && open.erase(hold) == 0)
         keys.push_back(past::key_of_payment(id));
     }
     return record.position.lsn() % kRebuiltBetweenLooks != 0 || !must_stop();

@@ -10,6 +10,7 @@
 #include "protocol/member.h"
 #include "protocol/mover.h"
 #include "protocol/reconciliation.h"
+#include "support/group_reading.h"
 
 namespace casbook::machine {
 
@@ -67,7 +68,7 @@ void Deployment::supervise() {
     --strikes_due_;
   }
   for (uint32_t group = 1; group <= kGroups; ++group) {
-    if (group == kept_down_) continue;
+    if (group == kept_down_ || !layout_.groups.contains(group)) continue;
     Host& host = host_of(group);
     if (const auto& ended = host.daemon().result) must(*ended, "the daemon");
     if (!host.daemon().is_running()) host.start_daemon();
@@ -94,13 +95,8 @@ void Deployment::keep_running(uint32_t group, const std::string& name, const Rol
     if (!pinned) return pinned.error();
     if (sharding::read_terms((*pinned)->core()).best_level == Level::memory)
       return Code::not_served;
-    const auto find_here = [&](const sharding::FindPayment& request) {
-      return gateway::find_recorded_payment({host.config().book, host.shared_memory()}, request,
-                                            kGroupTimeout);
-    };
-    const sharding::OriginalSearch search{(*pinned)->core(), *this, kGroupTimeout, find_here,
-                                          [](uint32_t) { return Result<void>(); }};
-    Gateway gateway{**pinned, *book, *session, search};
+    const sharding::GroupReader reader = test_support::make_reader(**pinned, *this);
+    Gateway gateway{**pinned, *book, *session, reader};
     role(gateway);
     return {};
   });
@@ -159,7 +155,7 @@ void Deployment::deliver_credits(Gateway& gateway, uint32_t target) {
   sharding::CreditSender sender(session, *this, target);
   sharding::Describe known;
   for (; !session.core().has_moved(); scheduler().sleep(draw_delay(30 * kMillisecond))) {
-    if (!session.slots().head().is_placed()) continue;
+    if (!session.slots().head().is_placed() || !layout_.groups.contains(target)) continue;
     (void)sender.deliver();
     if (!scheduler().random().one_in(8)) continue;
     const auto other = ask(session.core(), target, known, kGroupTimeout);
@@ -195,7 +191,7 @@ std::string Deployment::call(const std::string& account, const Work& work) {
   uint32_t group = group_of(account);
   std::string answer = repeat_until_done("a request of " + account, [&] {
     auto reply = post(groups_[group].from_clients, routed);
-    if (!reply && reply.error().code == Code::slot_moved) group = group % kGroups + 1;
+    if (!reply && reply.error().code == Code::slot_moved) group = draw_group();
     return reply;
   });
   *is_awaited = false;
@@ -291,6 +287,34 @@ void Deployment::restore(uint32_t group, const std::function<void(Host&)>& befor
   unheard_ = 0;
   news.incarnation = first.books.at(group).admission.incarnation;
   tell(group);
+}
+
+uint32_t Deployment::draw_group() const {
+  return std::next(layout_.groups.begin(), draw_delay(std::ssize(layout_.groups)))->first;
+}
+
+// These are the steps of `casbook groups remove`, which is interrupted once.
+void Deployment::remove(uint32_t group, uint32_t heir) {
+  for (uint32_t& owner : layout_.owners)
+    while (owner == group) owner = draw_group();
+  ++layout_.revision;
+  await_moves();
+  for (const bool is_interrupted : {true, false}) {
+    sharding::HistoryTransfer transfer(*this, layout_.cluster, group, heir);
+    strike();
+    repeat_until_done("the transfer", [&]() -> Result<void> {
+      const Result<bool> is_done = transfer.advance(kGroupTimeout);
+      if (is_done ? *is_done : is_interrupted) return {};
+      return is_done ? Error{.code = Code::wait_timeout} : is_done.error();
+    });
+  }
+  await_strikes();
+  const uint32_t revision = ++layout_.revision;
+  const sharding::Admit news{{{group, {"", revision, heir}}}, {{group, revision}}};
+  repeat_until_done("the removal",
+                    [&] { return sharding::ask_all(*this, layout_, news, kGroupTimeout); });
+  layout_.groups.erase(group);
+  host_of(group).kill_processes();
 }
 
 }  // namespace casbook::machine

@@ -18,7 +18,7 @@ class Deployment final : public sharding::Link {
     sharding::PinnedSession& pinned;
     Book& book;
     Session& session;
-    const sharding::OriginalSearch& search;
+    const sharding::GroupReader& groups;
   };
   using Work = std::function<Result<std::string>(Gateway&)>;
 
@@ -41,6 +41,9 @@ class Deployment final : public sharding::Link {
   void back_up(uint32_t group);
   // Restores that backup, reconciles the book twice, and admits it.
   void restore(uint32_t group, const std::function<void(Host&)>& before_admission);
+  // Drains a group other than the first, copies its history with strikes, and stops it for good.
+  void remove(uint32_t group, uint32_t heir);
+  uint32_t draw_group() const;
   // Returns the number of compared payments.
   uint64_t audit();
 

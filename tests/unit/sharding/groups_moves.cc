@@ -151,7 +151,7 @@ TEST_F(SlotMove, KeepsTwoPaymentsApartThatHadOneIdInTwoGroups) {
   EXPECT_TRUE(must(session().pay(payment("same", 1))).replayed);
   EXPECT_TRUE(must(books.pay(payment_id("same"), "bank", "{bank}2", 5)).replayed);
   EXPECT_THAT(session().refund({payment_id("same")}, Payment(payment_id("back"))).error().detail,
-              HasSubstr("two slots"));
+              HasSubstr("several payers"));
   EXPECT_EQ(books.find_problems(), "");
 }
 
@@ -326,11 +326,7 @@ TEST_F(SlotMove, GoesBackWhileOneOfItsPaymentsWaitsForAnotherGroup) {
 TEST_F(SlotMove, GoesBackAndSaysWhyWhereTheTargetCannotTakeIt) {
   books.move("bob", 2, 1);
   books.open("bob", {});
-  must(books[2].session.hold(Payment(payment_id("h")).debit(books.handle_of("bob"), 1), 1h));
-  must(session().hold(hold("h", 10), 1h));
   books.want("{a}", 2, 2);
-  EXPECT_THAT(books.try_move().error().message(), HasSubstr("both groups have an open hold \"h\""));
-  must(session().void_hold(payment_id("h")));
   for (int n = 0; books[2].session.open_account(account_id("{bob}" + std::to_string(n)), {"EUR"});)
     ++n;
   books.open("{a}3");

@@ -84,7 +84,24 @@ void HoldTable::put_reach(const HoldKey& key, commit::Probe at, uint64_t version
                    commit::Reach{home.image.value[kReach]}.including(at).word, version);
 }
 
-HoldCell HoldTable::find(const HoldKey& key, HoldCell& home) const {
+PayerSlot HoldTable::slot_of_account(uint32_t account) const {
+  if (account >= tables_.account_count()) return std::nullopt;
+  const uint64_t traits = commit::peek_word(store_, tables_.account(account), kTraits).value;
+  return traits & kNamed ? PayerSlot(slot_in_traits(traits)) : std::nullopt;
+}
+
+PayerSlot HoldTable::slot_of_hold(const HoldCell& hold) const {
+  return hold.is_internal() ? slot_in_content(hold.image.value[kHoldContent])
+                            : slot_of_account(hold.account());
+}
+
+HoldTable::Filter HoldTable::in_slot(PayerSlot slot) const {
+  if (!slot) return {};
+  return
+      [this, own = *slot](const HoldCell& hold) { return slot_of_hold(hold).value_or(own) == own; };
+}
+
+HoldCell HoldTable::find(const HoldKey& key, HoldCell& home, const Filter& accepts) const {
   // The home is read first. Every key that it knows is then in a part that this thread sees.
   home = read(probe(key));
   HoldCell cell;
@@ -94,23 +111,25 @@ HoldCell HoldTable::find(const HoldKey& key, HoldCell& home) const {
       cell.image = home.image;
     else
       read_unit(tables_.hold(cell.index), cell.image);
-    return cell.state() != 0 && HoldKey::of(cell) == key;
+    return cell.state() != 0 && HoldKey::of(cell) == key && (!accepts || accepts(cell));
   };
   if (!commit::Reach{home.image.value[kReach]}.search(doublings(), has_key)) cell = {};
   return cell;
 }
 
-HoldCell HoldTable::find(const HoldKey& key) const {
+HoldCell HoldTable::find(const HoldKey& key, const Filter& accepts) const {
   HoldCell home;
-  return find(key, home);
+  return find(key, home, accepts);
 }
 
-Result<HoldCell> HoldTable::recall(const HoldKey& key, HoldCell& home) const {
-  const HoldCell in_table = find(key, home);
+Result<HoldCell> HoldTable::recall(const HoldKey& key, HoldCell& home,
+                                   const Filter& accepts) const {
+  const HoldCell in_table = find(key, home, accepts);
   if (in_table.index != 0) return in_table;
   const uint64_t hash = hash_spilled_cell(key, store_.mapping().geometry().hash_seed);
-  const auto search = find_spilled(store_, {hash}, [&key](const SpillEntry& entry) {
-    return !entry.is_id() && HoldKey::of(cell_of(entry)) == key;
+  const auto search = find_spilled(store_, {hash}, [&key, &accepts](const SpillEntry& entry) {
+    return !entry.is_id() && HoldKey::of(cell_of(entry)) == key &&
+           (!accepts || accepts(cell_of(entry)));
   });
   if (!search) return search.error();
   if (search->entry.empty()) return in_table;
@@ -121,9 +140,33 @@ Result<HoldCell> HoldTable::recall(const HoldKey& key, HoldCell& home) const {
   return has_expired ? in_table : cell;
 }
 
-Result<HoldCell> HoldTable::recall(const HoldKey& key) const {
+Result<HoldCell> HoldTable::recall(const HoldKey& key, const Filter& accepts) const {
   HoldCell home;
-  return recall(key, home);
+  return recall(key, home, accepts);
+}
+
+Result<HoldCell> HoldTable::recall_hold(const PaymentId& id, PayerSlot slot) const {
+  const HoldKey key = HoldKey::of_hold(id);
+  auto found = recall(key, in_slot(slot));
+  const PayerSlot first = !slot && found && found->index != 0 ? slot_of_hold(*found) : std::nullopt;
+  if (!first) return found;
+  const auto other = recall(key, std::not_fn(in_slot(first)));
+  if (!other) return other.error();
+  return other->index == 0 ? found : refuse_shared_id(id);
+}
+
+Result<HoldCell> HoldTable::recall_captured(const PaymentId& id, const Payment& capture) const {
+  for (const Posting& posting : postings_of(capture)) {
+    if (posting.side != Side::debit) continue;
+    auto found = recall(HoldKey::of_hold(id), in_slot(slot_of_account(posting.account.index)));
+    if (!found || found->index != 0) return found;
+  }
+  return HoldCell{};
+}
+
+bool HoldTable::has_crossing(const PaymentId& id, PayerSlot slot) const {
+  const HoldCell hold = find_crossing(id);
+  return hold.is_internal() && (!slot || slot_of_hold(hold) == slot);
 }
 
 bool HoldTable::is_free(const HoldCell& cell, uint64_t horizon) const {
@@ -137,9 +180,8 @@ bool HoldTable::is_free(const HoldCell& cell, uint64_t horizon) const {
   }
   if (cell.state() >= kIdTextState && cell.state() < kFileBlockState) {
     // A commit that places the hold again also writes this cell, which was read before the hold.
-    const HoldCell hold =
-        find({HoldKey::of(cell).words, static_cast<uint64_t>(ExternalId::Kind::text)});
-    return hold.index == 0 || is_free(hold, horizon);
+    const HoldKey key{HoldKey::of(cell).words, static_cast<uint64_t>(ExternalId::Kind::text)};
+    return find(key, [&](const HoldCell& hold) { return !is_free(hold, horizon); }).index == 0;
   }
   if (cell.state() > kRefundsState) return cell.state() == kSpentState;
   return !cell.is_open() && cell.image.word_version[kHoldInfo] <= horizon;

@@ -13,6 +13,7 @@
 #include <casbook/slots.h>
 
 #include "book/layout.h"
+#include "book/payment_kinds.h"
 #include "commit/read.h"
 #include "commit/table_parts.h"
 
@@ -58,8 +59,9 @@ constexpr uint64_t kSpentState = 8;  // free at once, and found by no key
 // A hold's ID of more than 40 bytes is stored in one or two more cells, which have this state plus
 // their number. Their key has the words of the digest. They are free when the hold's cell is.
 constexpr uint64_t kIdTextState = 9;
-constexpr uint64_t kFileBlockState = 11;  // Its key has two words: see pay/file_blocks.h.
-constexpr uint64_t kHoldStatesEnd = 12;
+constexpr uint64_t kFileBlockState = 11;    // Its key has two words: see pay/file_blocks.h.
+constexpr uint64_t kInheritanceState = 12;  // likewise: see sharding/protocol/inheritance.h
+constexpr uint64_t kHoldStatesEnd = 13;
 constexpr uint32_t kIdTextWords = 8;
 constexpr uint32_t count_id_text_cells(uint32_t id_bytes) {
   return id_bytes <= kIdBytesMax ? 0 : (id_bytes + 8 * kIdTextWords - 1) / (8 * kIdTextWords);
@@ -110,6 +112,8 @@ struct HoldCell {
   }
   // Returns whether that payment captures this hold, rather than having placed it.
   bool is_being_captured() const { return is_crossing() && image.value[kHoldEndedMs] != 0; }
+  // Returns whether such a payment has placed the hold for itself.
+  bool is_internal() const { return payee_group() != 0 && !is_being_captured(); }
   // Precondition: is_crossing().
   int64_t crossing_since_ms() const {
     return static_cast<int64_t>(image.value[is_being_captured() ? kHoldEndedMs : kHoldPlacedMs]);
@@ -180,17 +184,28 @@ class HoldTable {
   }
   // Lets lookups reach a cell that was filled without a commit. No other thread may use the store.
   void put_reach(const HoldKey& key, commit::Probe at, uint64_t version) const;
+  // These two return nothing in a book that is not sharded.
+  PayerSlot slot_of_account(uint32_t account) const;
+  PayerSlot slot_of_hold(const HoldCell& hold) const;
+  // Holds of different slots can have the same key. An empty filter accepts any of them.
+  using Filter = std::function<bool(const HoldCell&)>;
+  Filter in_slot(PayerSlot slot) const;
   // Returns the key's cell, or one with index 0. `home` gets the home cell, which is read first.
-  HoldCell find(const HoldKey& key, HoldCell& home) const;
-  HoldCell find(const HoldKey& key) const;
+  HoldCell find(const HoldKey& key, HoldCell& home, const Filter& accepts = {}) const;
+  HoldCell find(const HoldKey& key, const Filter& accepts = {}) const;
   // As find(), but also searches the disk. A cell from there has the index kOnDisk.
   // Errors: spill_unreadable().
-  Result<HoldCell> recall(const HoldKey& key, HoldCell& home) const;
-  Result<HoldCell> recall(const HoldKey& key) const;
+  Result<HoldCell> recall(const HoldKey& key, HoldCell& home, const Filter& accepts = {}) const;
+  Result<HoldCell> recall(const HoldKey& key, const Filter& accepts = {}) const;
+  // Without a slot, it also fails with refuse_shared_id() if several have such a hold.
+  Result<HoldCell> recall_hold(const PaymentId& id, PayerSlot slot) const;
+  // Looks in the slots of the capture's debits, in their order.
+  Result<HoldCell> recall_captured(const PaymentId& id, const Payment& capture) const;
   // Returns whether a payment across groups is under way with this id. That may outlast the window.
-  bool has_crossing(const PaymentId& id) const {
-    const HoldCell hold = find(HoldKey::of_hold(id));
-    return hold.is_crossing() && !hold.is_being_captured();
+  bool has_crossing(const PaymentId& id, PayerSlot slot) const;
+  // Returns the hold that has the order of such a payment. At most one with an ID has an order.
+  HoldCell find_crossing(const PaymentId& id) const {
+    return find(HoldKey::of_hold(id), &HoldCell::is_crossing);
   }
   // Returns whether another key may reuse the cell. Positions up to `horizon` have left the window.
   bool is_free(const HoldCell& cell, uint64_t horizon) const;

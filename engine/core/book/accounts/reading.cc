@@ -4,6 +4,7 @@
 
 #include "book/accounts/hold_table.h"
 #include "book/accounts/payment_record.h"
+#include "book/accounts/shown_payments.h"
 #include "book/accounts/slot_check.h"
 #include "log/incarnations.h"
 
@@ -66,6 +67,21 @@ Result<void> check_served_at(const commit::Store& store, const Tables& tables,
     if (auto served = check_served_then(slots.head(), slot, *then); !served) return served;
   }
   return {};
+}
+
+// An ID from before the join has a second entry, with the same time, if its slot has been away.
+Result<std::optional<IdAnswer>> find_placed_answer(const PaymentIds& ids, const PaymentId& id,
+                                                   uint64_t placed, PayerSlot slot) {
+  const auto own = ids.find(id, slot ? IdScope{*slot, placed} : IdScope{kSlotCount, placed, IdScope::kOthers});
+  const auto older = ids.find(id, {0, placed, IdScope::kOlder});
+  if (is_unreadable(own) || is_unreadable(older)) return spill_unreadable();
+  if (!own) return older;
+  const bool is_copy = older && older->time_ms == own->time_ms;
+  if (slot) return is_copy ? older : own;
+  const auto other = ids.find(id, {slot_in_content(own->content), placed, IdScope::kOthers});
+  if (is_unreadable(other)) return spill_unreadable();
+  if (other || (older && !is_copy)) return refuse_shared_id(id);
+  return is_copy ? older : own;
 }
 
 }  // namespace
@@ -161,16 +177,13 @@ void add_ledgers(const commit::Store& store, const Tables& tables, PaymentInfo& 
 }
 
 Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, const PaymentIds& ids,
-                            const PaymentId& id, std::optional<uint32_t> slot) {
+                            const PaymentId& id, PayerSlot slot) {
   const SlotHead head = SlotTable(store).head();
   // Before the id, which a crossing that ends writes anew.
-  const bool is_crossing = head.is_placed() && HoldTable(store, tables).has_crossing(id);
-  auto answer = ids.find(id);
-  if (slot && head.is_placed() && answer && answer->position > head.placed) {
-    PaymentIds::Key key;
-    ids.make_key(id, key);
-    answer = ids.find_in_slot(key, {*slot, head.placed});
-  }
+  const bool is_crossing = head.is_placed() && HoldTable(store, tables).has_crossing(id, slot);
+  const auto found = head.is_placed() ? find_placed_answer(ids, id, head.placed, slot) : ids.find(id);
+  if (!found) return found.error();
+  const std::optional<IdAnswer>& answer = *found;
   if (is_unreadable(answer)) return spill_unreadable();
   if (!answer && is_crossing) return PaymentInfo{.id = id, .refusal = Code::outcome_unknown};
   if (!answer) return Code::payment_missing;
@@ -198,7 +211,7 @@ Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, co
 void append_history(const Tables& tables, const log::Record& record, Account account,
                     std::vector<HistoryLine>& lines) {
   if (!find_change(record, tables.account(account.index), kAvailable)) return;
-  for (const PaymentInfo& payment : read_payments(tables, record))
+  for (const PaymentInfo& payment : read_shown_payments(tables, record))
     if (const auto line = line_of(payment, account.index)) lines.push_back(*line);
 }
 

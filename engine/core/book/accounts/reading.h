@@ -9,6 +9,7 @@
 
 #include "book/accounts/accounts.h"
 #include "book/ids/payment_ids.h"
+#include "book/payment_kinds.h"
 #include "log/snapshot.h"
 
 namespace casbook::book {
@@ -32,9 +33,9 @@ void add_ledgers(const commit::Store& store, const Tables& tables, PaymentInfo& 
 uint64_t peek_traits(const commit::Store& store, const Tables& tables, uint32_t account);
 
 // payment_missing: not in the window.
-// With `slot`: in a cluster, the payment of a payer there.
+// In a sharded book, it fails with refuse_shared_id() if it needs `slot` to choose.
 Result<PaymentInfo> look_up(const commit::Store& store, const Tables& tables, const PaymentIds& ids,
-                            const PaymentId& id, std::optional<uint32_t> slot = {});
+                            const PaymentId& id, PayerSlot slot = {});
 
 // Adds a line for each payment of the record that has moved the account.
 void append_history(const Tables& tables, const log::Record& record, Account account,

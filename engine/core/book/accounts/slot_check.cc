@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "base/hash.h"
+#include "book/ids/long_ids.h"
 #include "book/remote_handle.h"
 
 casbook::Account casbook::remote_account(const AccountId& id) {
@@ -49,6 +50,12 @@ uint64_t placed_content(const commit::Store& store, const Tables& tables, const 
   for (size_t i = 0; i < postings.size(); ++i)
     names[i] = read_name(store, tables, postings[i].account);
   return placed_content(payment, names, relation);
+}
+
+Error refuse_shared_id(const PaymentId& id) {
+  return base::bad_argument("several payers have used the ID " + base::quoted(id.value.text()) +
+                            ". Name the payer, with --payer in the command or ACCOUNT in a "
+                            "gateway. A refund needs a gateway and its postings");
 }
 
 std::optional<Result<void>> check_readable(const SlotTable& table, uint64_t version,
@@ -109,18 +116,30 @@ Result<void> SlotCheck::check_comparable(const Payment& payment, const IdAnswer&
   return {};
 }
 
+bool SlotCheck::has_scopes() const {
+  return is_placed() && has_admitted(store_, tables_, kSlotScopes);
+}
+
+PayerSlot SlotCheck::find_payer_slot(const Payment& payment, PayerSlot named) const {
+  if (!has_scopes()) return std::nullopt;
+  const auto postings = postings_of(payment);
+  const auto debit = std::ranges::find(postings, Side::debit, &Posting::side);
+  const uint64_t name = debit == postings.end() ? 0 : read_name(store_, tables_, debit->account);
+  return name == 0 ? named : static_cast<uint32_t>(name >> kPrintBits);
+}
+
 void SlotCheck::judge_date(const PaymentIds::Key& key, IdPlan& plan) const {
   if (!is_placed() || plan.kind != IdPlan::Kind::fresh || head_.date_floor_ms == 0) return;
   const int64_t own_ms = key.form.own_time_ms();
   if (own_ms >= 0 && own_ms <= head_.date_floor_ms) plan.kind = IdPlan::Kind::too_old;
 }
 
-// Payers in two groups may have used one id, and their slots may have met here since.
+// What was found may be from before the join, or of another slot if the search had no scope.
 IdAnswer SlotCheck::recognise(const PaymentIds& ids, const PaymentIds::Key& key, IdAnswer found,
                               uint64_t plain, uint64_t placed) const {
   if (!is_placed() || found.content == plain) return found;
   if (!is_same_placed(found.content, placed))
-    found = ids.find_in_slot(key, {slot_in_content(placed), head_.placed}).value_or(found);
+    found = ids.find(key, {slot_in_content(placed), head_.placed}).value_or(found);
   if (is_same_placed(found.content, placed)) found.content = plain;
   return found;
 }

@@ -2,8 +2,8 @@
 //
 // An account's traits store its name, which is its slot and a hash of its ID. Unlike a handle, a
 // name is the same in every group. The content stored under a payment ID is computed from names,
-// and includes the slot of the first debit. The ID moves with that slot, so the new group
-// recognises a retry.
+// and includes the slot of the first debit. The ID belongs to that slot and moves with it. So the
+// new group recognises a retry, and an entry of another slot never affects a payment.
 //
 //   content = slot:14 | hash:50
 //
@@ -36,6 +36,9 @@ constexpr bool is_same_placed(uint64_t one, uint64_t other) {
   return ((one ^ other) & kContentHashMask) == 0;
 }
 
+// Refuses a request that has only an ID which payers of several slots have used.
+Error refuse_shared_id(const PaymentId& id);
+
 // Fails with slot_moved if another group owns the account. `version` is the slot table's version
 // from before the account was read. Returns nothing if the caller must read again.
 std::optional<Result<void>> check_readable(const SlotTable& table, uint64_t version,
@@ -49,7 +52,9 @@ class SlotCheck {
 
   // Call one of these in each attempt, after reading the book cell or the traits. skip() suffices
   // if no account has a name, because naming an account changes its cell.
-  void begin() { head_ = table_.head(); }
+  void begin() {
+    if (!head_.is_member() || table_.version() != head_.version) head_ = table_.head();
+  }
   void skip() { head_.membership = Membership::none; }
   bool is_member() const { return head_.is_member(); }
   bool is_placed() const { return head_.is_placed(); }
@@ -66,6 +71,15 @@ class SlotCheck {
   // Fails with account_missing if a handle of the payment identifies no account. The payment that
   // was `found` under its id may then be the same one, so payment_conflict could be false.
   Result<void> check_comparable(const Payment& payment, const IdAnswer& found) const;
+  // Returns the slot of the first debit, or else `named`. Returns nothing unless the book has
+  // admitted kSlotScopes. An ID then belongs to the whole book.
+  PayerSlot find_payer_slot(const Payment& payment, PayerSlot named = {}) const;
+  bool has_scopes() const;
+  // Returns the entries with which a payment of that slot competes for its ID.
+  IdScope scope_of(PayerSlot slot) const {
+    return slot && has_scopes() ? IdScope{*slot, head_.placed, IdScope::kOwn | IdScope::kOlder}
+                                : kAnyId;
+  }
   // Marks a new ID as too old if a former owner of the slot may have evicted it.
   void judge_date(const PaymentIds::Key& key, IdPlan& plan) const;
   // Returns the answer that belongs to a payment whose id was `found`. Its content is `plain` if it

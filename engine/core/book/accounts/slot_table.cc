@@ -18,6 +18,8 @@ constexpr uint32_t shift_of_slot(uint32_t slot) { return slot % 2 * 32; }
 constexpr uint32_t word_of_admission(uint32_t group) { return kAdmissions + (group - 1) / 2; }
 constexpr uint32_t shift_of_admission(uint32_t group) { return (group - 1) % 2 * 32; }
 
+constexpr uint64_t kHasLeft = 1 << 5;
+
 SlotState unpack_slot(uint64_t word, uint32_t slot) {
   const auto bits = static_cast<uint32_t>(word >> shift_of_slot(slot));
   return {.group = bits % kGroupsMax + 1, .epoch = bits >> 8, .is_moving = (bits & 0x80) != 0};
@@ -73,6 +75,18 @@ SlotHead SlotTable::head() const {
   return unpack_slot_head(cell);
 }
 
+uint32_t SlotTable::own_group() const {
+  const uint64_t member = exists() ? commit::peek_word(store_, unit(0), kMembership).value : 0;
+  return std::min(static_cast<uint32_t>(member >> 8), kGroupsMax);
+}
+
+bool SlotTable::has_left(uint32_t slot) const {
+  CASBOOK_ASSERT(exists());
+  const uint64_t word =
+      commit::peek_word(store_, unit(cell_of_slot(slot)), word_of_slot(slot)).value;
+  return word >> shift_of_slot(slot) & kHasLeft;
+}
+
 SlotState SlotTable::state(uint32_t slot) const {
   if (!exists()) return {};
   return unpack_slot(commit::peek_word(store_, unit(cell_of_slot(slot)), word_of_slot(slot)).value,
@@ -101,19 +115,42 @@ Result<SlotState> SlotTable::state_at(uint32_t slot, Position at) const {
   return unpack_slot(then->values[word_of_slot(slot)], slot);
 }
 
-std::optional<SlotState> SlotTable::state_before(uint32_t slot, const log::Record& record) const {
-  for (const log::Change& change : std::span(record.changes, record.change_count))
-    if (change.writes() && change.unit() == unit(cell_of_slot(slot)) &&
-        change.word() == word_of_slot(slot))
-      return unpack_slot(change.old_value, slot);
-  return std::nullopt;
+// The changes are in the order of their cells, so the move's peer comes before the slots.
+std::vector<Handover> SlotTable::list_handovers(const log::Record& record) const {
+  std::vector<Handover> handovers;
+  if (record.kind != log::Kind::place_slots) return handovers;
+  const uint32_t own = own_group();
+  uint32_t peer = 0;
+  for (const log::Change& change : std::span(record.changes, record.change_count)) {
+    if (change.unit() == unit(0) && change.word() == kMove) peer = change.new_value >> 8 & 0xff;
+    const Unit first = unit(cell_of_slot(0));
+    if (!change.writes() || change.unit() < first || change.unit() >= unit(arena::kSlotCells))
+      continue;
+    const auto cell =
+        static_cast<uint32_t>((change.unit() - first) / commit::units_of(kCellWordsMax));
+    const uint32_t even = cell * kSlotsPerCell + 2 * change.word();
+    for (const uint32_t slot : {even, even + 1}) {
+      const SlotState before = unpack_slot(change.old_value, slot);
+      const SlotState after = unpack_slot(change.new_value, slot);
+      if ((before.group == own) != (after.group == own))
+        handovers.push_back({slot, after.group == own, peer, before.epoch, after.epoch,
+                             record.position.lsn(), record.time_ms});
+    }
+  }
+  return handovers;
+}
+
+Position SlotTable::find_earlier_change(uint32_t slot, const log::Record& record) const {
+  const std::span changes(record.changes, record.change_count);
+  const auto change = std::ranges::find(changes, unit(cell_of_slot(slot)), &log::Change::unit);
+  return {change != changes.end() && change->prior < record.position.value ? change->prior : 0};
 }
 
 Result<void> check_served_then(const SlotHead& head, uint32_t slot, const SlotState& then) {
   if (!head.is_placed() || then.group == head.group) return {};
   return base::error_of(Code::slot_moved, "slot " + std::to_string(slot) + " was in group " +
                                               std::to_string(then.group) +
-                                              " at that time. Ask that group, by time");
+                                              " at that time. Ask a gateway, by time");
 }
 
 std::vector<SlotState> SlotTable::states() const {
@@ -134,7 +171,8 @@ GroupHosts SlotTable::hosts(uint32_t group) const {
   const uint64_t info = cell.value[kHostsInfo];
   return {{reinterpret_cast<const char*>(cell.value + kHosts),
            std::min<size_t>(info & 0xff, kHostsBytesMax)},
-          static_cast<uint32_t>(info >> 8)};
+          static_cast<uint32_t>(info >> 8),
+          std::min(static_cast<uint32_t>(info >> 40), kGroupsMax)};
 }
 
 uint64_t SlotTable::admitted_incarnation() const {
@@ -191,8 +229,11 @@ void SlotEdit::put_word(uint32_t cell, uint32_t word, uint64_t value) {
 void SlotEdit::put(uint32_t slot, const SlotState& state) {
   const uint32_t cell = cell_of_slot(slot), word = word_of_slot(slot), shift = shift_of_slot(slot);
   const uint64_t bits = (state.group - 1) | (state.is_moving ? 0x80 : 0) | state.epoch << 8;
-  const uint64_t other = image_of(cell).value[word] & ~(uint64_t{UINT32_MAX} << shift);
-  put_word(cell, word, other | bits << shift);
+  const uint64_t before = image_of(cell).value[word];
+  const bool is_leaving =
+      unpack_slot(before, slot).group == head_.group && state.group != head_.group;
+  const uint64_t kept = before & ~((UINT32_MAX & ~kHasLeft) << shift);
+  put_word(cell, word, kept | (bits | (is_leaving ? kHasLeft : 0)) << shift);
 }
 
 void SlotEdit::put_group_word(uint32_t group, uint32_t word, uint64_t value) {
@@ -202,7 +243,7 @@ void SlotEdit::put_group_word(uint32_t group, uint32_t word, uint64_t value) {
 void SlotEdit::put_hosts(uint32_t group, const GroupHosts& hosts) {
   uint64_t words[kHostsBytesMax / 8] = {};
   const size_t bytes = hosts.hosts.copy(reinterpret_cast<char*>(words), kHostsBytesMax);
-  put_word(group, kHostsInfo, bytes | uint64_t{hosts.revision} << 8);
+  put_word(group, kHostsInfo, bytes | uint64_t{hosts.revision} << 8 | uint64_t{hosts.heir} << 40);
   for (uint32_t i = 0; i < std::size(words); ++i) put_word(group, kHosts + i, words[i]);
 }
 

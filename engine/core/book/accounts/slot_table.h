@@ -4,7 +4,8 @@
 //   cell 0        the head: SlotWord. Every change of a slot writes it, so its version is that of
 //                 the whole map, and a commit that guards it is ordered with each of them
 //   1 to 32       a group: GroupWord
-//   from 33 on    62 slots each, two in a word: group - 1 | is moving << 7 | epoch << 8
+//   from 33 on    62 slots each, two in a word:
+//                 group - 1 | has left this group << 5 | is moving << 7 | epoch << 8
 #pragma once
 
 #include <map>
@@ -12,6 +13,7 @@
 
 #include <casbook/slots.h>
 
+#include "book/accounts/stays.h"
 #include "commit/read.h"
 #include "log/log_writer.h"
 #include "log/record.h"
@@ -34,7 +36,7 @@ static_assert(kAdmissions + kGroupsMax / 2 <= kCellWordsMax);
 enum GroupWord : uint32_t {
   kSettled,      // that group's payments to this one are finished below this attempt
   kLastAttempt,  // of its moves to this group
-  kHostsInfo,    // bytes | revision << 8
+  kHostsInfo,    // bytes | revision << 8 | heir << 40
   kHosts,
 };
 constexpr size_t kHostsBytesMax = 8 * (kCellWordsMax - kHosts);
@@ -93,6 +95,7 @@ inline bool is_slot_refusal(const Error& error) {
 struct GroupHosts {
   std::string hosts;  // "HOST:PORT,HOST:PORT": its gateways; empty if it was removed
   uint32_t revision = 0;
+  uint32_t heir = 0;  // the group that has received the history of a removed one
   bool operator==(const GroupHosts&) const = default;
 };
 
@@ -116,6 +119,11 @@ class SlotTable {
   }
   uint64_t version() const;
   SlotHead head() const;
+  // Returns SlotHead::group, which is 0 in a book that is not sharded.
+  uint32_t own_group() const;
+  bool is_own(uint32_t slot) const { return state(slot).group == own_group(); }
+  // Returns whether this group has ever given the slot away. Release 0.3 did not note that.
+  bool has_left(uint32_t slot) const;
   SlotState state(uint32_t slot) const;
   // Reads the slot's state and the head as one consistent snapshot.
   SlotState state(uint32_t slot, SlotHead& head) const;
@@ -124,8 +132,11 @@ class SlotTable {
   Position changed_at(uint32_t slot) const;
   // Returns the state as of a position that the ring has. Errors: as take_snapshot_at().
   Result<SlotState> state_at(uint32_t slot, Position at) const;
-  // Returns the state that the slot had before a record, if that record has written it.
-  std::optional<SlotState> state_before(uint32_t slot, const log::Record& record) const;
+  // Returns the slots that a record has brought to this group or given away.
+  std::vector<Handover> list_handovers(const log::Record& record) const;
+  // Returns the record before this one that may have changed the slot.
+  // Precondition: the record's position came from this function or from changed_at().
+  Position find_earlier_change(uint32_t slot, const log::Record& record) const;
   uint64_t group_word(uint32_t group, GroupWord word) const;
   GroupHosts hosts(uint32_t group) const;
   uint64_t admitted_incarnation() const;

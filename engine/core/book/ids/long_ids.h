@@ -20,6 +20,7 @@ struct LaterFeature {
 constexpr LaterFeature kLongIds{"payment IDs of more than 40 bytes"};
 constexpr LaterFeature kLongAccountIds{"account IDs of more than 40 bytes", 10};
 constexpr LaterFeature kZeroAmounts{"amounts of zero", 10};
+constexpr LaterFeature kSlotScopes{"payment IDs that belong to a slot", 10};
 
 // Returns whether the book has the note for this feature, or for another of its format.
 bool has_admitted(const commit::Store& store, const Tables& tables, LaterFeature what);

@@ -7,14 +7,14 @@ namespace casbook::book {
 using commit::Outcome;
 
 void OlderPayments::plan_slow(const PaymentId& id, const PaymentIds::Key& key, int64_t now_ms,
-                              IdPlan& planned) {
+                              IdPlan& planned, const IdScope& scope) {
   ids_.keep_age(writer_, now_ms);
   if (forms_ == kNotLooked) look_for_forms(now_ms);
   if (planned.kind == IdPlan::Kind::found || planned.kind == IdPlan::Kind::raced) return;
   if (key.is_apart_in_older) {
     ids_.make_older_key(base::OlderIds::sent(id.value), key_);
     entry_.clear();
-    const IdPlan older = ids_.plan(writer_.executor(), key_, now_ms, entry_);
+    const IdPlan older = ids_.plan(writer_.executor(), key_, now_ms, entry_, scope);
     has_entry_ = older.kind == IdPlan::Kind::fresh;
     if (older.kind == IdPlan::Kind::found || older.kind == IdPlan::Kind::raced) {
       planned = older;
@@ -26,7 +26,7 @@ void OlderPayments::plan_slow(const PaymentId& id, const PaymentIds::Key& key, i
   for (const ExternalId& stored : base::OlderIds(id.value)) {
     PaymentIds::Key older;
     ids_.make_older_key(stored, older);
-    const auto answer = ids_.find(older);
+    const auto answer = ids_.find(older, scope);
     if (!answer) continue;
     planned = {IdPlan::Kind::found, *answer};
     return;

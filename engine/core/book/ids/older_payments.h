@@ -18,10 +18,11 @@ class OlderPayments {
       : writer_(writer), tables_(tables), ids_(writer.store(), tables) {}
 
   // Call it after PaymentIds::plan(). It changes the plan if release 0.1 has answered the ID.
-  void plan(const PaymentId& id, const PaymentIds::Key& key, int64_t now_ms, IdPlan& planned) {
+  void plan(const PaymentId& id, const PaymentIds::Key& key, int64_t now_ms, IdPlan& planned,
+            const IdScope& scope) {
     has_entry_ = false;
     if (key.is_apart_in_older || forms_ != kNoneOlder) [[unlikely]]
-      plan_slow(id, key, now_ms, planned);
+      plan_slow(id, key, now_ms, planned, scope);
   }
   // Returns whether plan() and insert() can be skipped for an ID that has only one form.
   bool is_over() const { return forms_ == kNoneOlder; }
@@ -38,7 +39,8 @@ class OlderPayments {
   }
 
  private:
-  void plan_slow(const PaymentId& id, const PaymentIds::Key& key, int64_t now_ms, IdPlan& planned);
+  void plan_slow(const PaymentId& id, const PaymentIds::Key& key, int64_t now_ms, IdPlan& planned,
+                 const IdScope& scope);
   void insert_slow(commit::WriteSet& set, uint8_t code, uint64_t content, int64_t now_ms);
   void look_for_forms(int64_t now_ms);
 

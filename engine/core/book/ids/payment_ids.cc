@@ -35,10 +35,12 @@ bool holds(const CellImage& image, uint32_t entry, const IdForm& id, uint32_t en
          image.value[word_of(rest, kIdContent)] == words[4];
 }
 
-uint32_t find_entry(const CellImage& image, const PaymentIds::Key& key, const IdBucket& bucket) {
+uint32_t find_entry(const CellImage& image, const PaymentIds::Key& key, const IdBucket& bucket,
+                    const IdScope& scope) {
   const uint64_t prints = image.value[kSummary];
   for (uint32_t i = 0; i < bucket.entries; ++i)
-    if (bucket.print_at(prints, i) == key.fingerprint && holds(image, i, key.form, bucket.entries))
+    if (bucket.print_at(prints, i) == key.fingerprint && holds(image, i, key.form, bucket.entries) &&
+        scope.has(answer_of(image, i)))
       return i;
   return kNoEntry;
 }
@@ -87,44 +89,37 @@ Unit PaymentIds::bucket(const Key& key, uint32_t k) const {
   return tables_.payments(index < buckets ? index : index - buckets);
 }
 
-std::optional<IdAnswer> PaymentIds::find(const PaymentId& id) const {
+std::optional<IdAnswer> PaymentIds::find(const PaymentId& id, const IdScope& scope) const {
   Key key;
   make_key(id, key);
-  if (auto answer = find(key)) return answer;
+  if (auto answer = find(key, scope)) return answer;
   // A payer skips the older forms in the same case: see OlderPayments::plan().
   if (!key.is_apart_in_older && commit::peek_word(store_, tables_.book(), kOlderForms).value == kNoneOlder) return std::nullopt;
   for (const ExternalId& older : base::OlderIds(id.value)) {
     make_older_key(older, key);
-    if (auto answer = find(key)) return answer;
+    if (auto answer = find(key, scope)) return answer;
   }
   return std::nullopt;
 }
 
-std::optional<IdAnswer> PaymentIds::find(const Key& key) const {
+std::optional<IdAnswer> PaymentIds::find(const Key& key, const IdScope& scope) const {
   CellImage image;
   int64_t gone_ms = 0;
-  for (uint32_t k = 0; k < kIdChainMax; ++k) {
-    commit::peek_cell(store_, bucket(key, k), kEntries, image);
-    if (bucket_.has(image.value[kSummary], key.fingerprint))
-      commit::peek_cell(store_, bucket(key, k), bucket_.words, image);
-    gone_ms = std::max(gone_ms, static_cast<int64_t>(image.value[kGone]));
-    const uint32_t entry = find_entry(image, key, bucket_);
-    if (entry != kNoEntry) return complete_from_disk(key, gone_ms, answer_of(image, entry)).answer;
-    if (image.value[kOver] == 0) break;
-  }
-  return complete_from_disk(key, gone_ms, std::nullopt).answer;
+  const auto found = locate(key, scope, image, gone_ms);
+  const auto in_table = found ? std::optional(answer_of(image, found->entry)) : std::nullopt;
+  return complete_from_disk(key, gone_ms, in_table, scope).answer;
 }
 
 PaymentIds::DiskAnswer PaymentIds::complete_from_disk(const Key& key, int64_t gone_ms,
                                                       std::optional<IdAnswer> in_table,
-                                                      std::optional<IdScope> scope) const {
+                                                      const IdScope& scope) const {
   // A crossing's final answer is a new entry if its first one could not be reached at that time.
   if ((in_table && in_table->code != kCrossing) || spill_view_.load_spilled() == 0)
     return {in_table};
   const auto is_wanted = [&](const SpillEntry& entry) {
     return entry.is_id() && entry.form().is_same(key.form) &&
            (in_table ? entry.position() > in_table->position && entry.content() == in_table->content
-                     : !scope || scope->has(answer_of(entry)));
+                     : scope.has(answer_of(entry)));
   };
   const auto search = find_spilled(store_, {key.hash, &key.form, gone_ms}, is_wanted);
   if (!search) return {IdAnswer{.code = kUnreadable}};
@@ -135,24 +130,15 @@ PaymentIds::DiskAnswer PaymentIds::complete_from_disk(const Key& key, int64_t go
 std::optional<PaymentIds::Location> PaymentIds::locate(const Key& key, IdScope scope,
                                                        CellImage& image, int64_t& gone_ms) const {
   for (uint32_t k = 0; k < kIdChainMax; ++k) {
-    commit::peek_cell(store_, bucket(key, k), bucket_.words, image);
+    commit::peek_cell(store_, bucket(key, k), kEntries, image);
+    if (bucket_.has(image.value[kSummary], key.fingerprint))
+      commit::peek_cell(store_, bucket(key, k), bucket_.words, image);
     gone_ms = std::max(gone_ms, static_cast<int64_t>(image.value[kGone]));
-    for (uint32_t i = 0; i < bucket_.entries; ++i) {
-      if (bucket_.print_at(image.value[kSummary], i) != key.fingerprint) continue;
-      if (holds(image, i, key.form, bucket_.entries) && scope.has(answer_of(image, i)))
-        return Location{k, i};
-    }
+    const uint32_t entry = find_entry(image, key, bucket_, scope);
+    if (entry != kNoEntry) return Location{k, entry};
     if (image.value[kOver] == 0) break;
   }
   return std::nullopt;
-}
-
-std::optional<IdAnswer> PaymentIds::find_in_slot(const Key& key, IdScope scope) const {
-  CellImage image;
-  int64_t gone_ms = 0;
-  const auto found = locate(key, scope, image, gone_ms);
-  const auto in_table = found ? std::optional(answer_of(image, found->entry)) : std::nullopt;
-  return complete_from_disk(key, gone_ms, in_table, scope).answer;
 }
 
 IdPlan::Kind PaymentIds::put(commit::Executor& executor, const Key& key, uint64_t placed,
@@ -162,7 +148,7 @@ IdPlan::Kind PaymentIds::put(commit::Executor& executor, const Key& key, uint64_
   const auto found = locate(key, {slot_in_content(answer.content), placed}, image, gone_ms);
   if (!found) {
     takes_any_ = true;
-    const IdPlan::Kind planned = plan_slow(executor, key, answer.time_ms, set).kind;
+    const IdPlan::Kind planned = plan_slow(executor, key, answer.time_ms, set, kAnyId).kind;
     takes_any_ = false;
     if (planned == IdPlan::Kind::fresh) insert(set, answer.code, answer.content, answer.time_ms);
     return planned;
@@ -260,25 +246,25 @@ class PaymentIds::SlowPlan {
         needed_(key.form.is_long() ? 2 : 1) {}
 
   // 1. Returns the id's answer if a bucket or a run has it.
-  std::optional<IdAnswer> look_up() {
+  std::optional<IdAnswer> look_up(const IdScope& scope) {
     const bool was_ruled_out = base::mutated(Mutant::spill_read_first) && is_ruled_out(0);
-    const std::optional<IdAnswer> in_table = look_up_in_table();
+    const std::optional<IdAnswer> in_table = look_up_in_table(scope);
     if (ids_.takes_any_ || was_ruled_out) return in_table;
     int64_t gone_ms = 0;
     for (const CellImage& head : std::span(heads_, in_table ? read_ + 1 : read_))
       gone_ms = std::max(gone_ms, static_cast<int64_t>(head.value[kGone]));
     if (!in_table && is_ruled_out(gone_ms)) return std::nullopt;
-    const DiskAnswer found = ids_.complete_from_disk(key_, gone_ms, in_table);
+    const DiskAnswer found = ids_.complete_from_disk(key_, gone_ms, in_table, scope);
     forgotten_ms_ = found.forgotten_ms;
     return found.answer;
   }
 
-  std::optional<IdAnswer> look_up_in_table() {
+  std::optional<IdAnswer> look_up_in_table(const IdScope& scope) {
     do {
       read_bucket(read_, kEntries);
       if (bucket_.has(heads_[read_].value[kSummary], key_.fingerprint) && !ids_.takes_any_) {
         read_bucket(read_, bucket_.words);
-        const uint32_t entry = find_entry(heads_[read_], key_, bucket_);
+        const uint32_t entry = find_entry(heads_[read_], key_, bucket_, scope);
         if (entry != kNoEntry) return answer_of(heads_[read_], entry);
       }
       ++read_;
@@ -443,10 +429,10 @@ class PaymentIds::SlowPlan {
 };
 
 IdPlan PaymentIds::plan_slow(commit::Executor& executor, const Key& key, int64_t now_ms,
-                             commit::WriteSet& set) {
+                             commit::WriteSet& set, const IdScope& scope) {
   spill_view_.refresh();
   SlowPlan plan(*this, executor, key, now_ms);
-  if (const auto answer = plan.look_up()) return {IdPlan::Kind::found, *answer};
+  if (const auto answer = plan.look_up(scope)) return {IdPlan::Kind::found, *answer};
   if (const auto kind = plan.judge_date(); kind != IdPlan::Kind::fresh) return {kind, {}};
   if (const auto kind = plan.choose_bucket(); kind != IdPlan::Kind::fresh) return {kind, {}};
   plan.guard_other_buckets(set);

@@ -53,14 +53,18 @@ inline bool is_unreadable(const std::optional<IdAnswer>& answer) {
 constexpr uint32_t kContentSlotShift = 50;
 constexpr uint32_t slot_in_content(uint64_t content) { return content >> kContentSlotShift; }
 struct IdScope {
+  enum Among : uint8_t { kOwn = 1, kOthers = 2, kOlder = 4 };  // kOlder: those without a slot
+
   uint32_t slot;
   uint64_t placed;
-  bool is_inverse = false;  // any slot but that one
+  uint8_t among = kOwn;
 
   bool has(const IdAnswer& answer) const {
-    return answer.position > placed && (slot_in_content(answer.content) == slot) != is_inverse;
+    if (answer.position <= placed) return among & kOlder;
+    return among & (slot_in_content(answer.content) == slot ? kOwn : kOthers);
   }
 };
+constexpr IdScope kAnyId{0, 0, IdScope::kOwn | IdScope::kOthers | IdScope::kOlder};
 
 struct IdPlan {
   // `raced`: a bucket changed between two looks at it; plan again.
@@ -87,15 +91,16 @@ class PaymentIds {
 
   // Looks the id up; where it is new, adds its insertion to `set` as far as the answer is not
   // needed (guards, OVER), and remembers where the entry goes for insert().
-  IdPlan plan(commit::Executor& executor, const Key& key, int64_t now_ms, commit::WriteSet& set) {
+  IdPlan plan(commit::Executor& executor, const Key& key, int64_t now_ms, commit::WriteSet& set,
+              const IdScope& scope = kAnyId) {
     return plan_common(key, now_ms) ? IdPlan{IdPlan::Kind::fresh, {}}
-                                    : plan_slow(executor, key, now_ms, set);
+                                    : plan_slow(executor, key, now_ms, set, scope);
   }
   // The same in buckets as `earlier` will leave them: for several ids in one commit.
   IdPlan plan_behind(const commit::WriteSet& earlier, commit::Executor& executor, const Key& key,
-                     int64_t now_ms, commit::WriteSet& set) {
+                     int64_t now_ms, commit::WriteSet& set, const IdScope& scope = kAnyId) {
     earlier_ = &earlier;
-    const IdPlan planned = plan_slow(executor, key, now_ms, set);
+    const IdPlan planned = plan_slow(executor, key, now_ms, set, scope);
     earlier_ = nullptr;
     return planned;
   }
@@ -109,9 +114,8 @@ class PaymentIds {
                    const IdAnswer& answer, commit::WriteSet& set);
 
   // Without a session; writes nothing. The answer may be kUnreadable.
-  std::optional<IdAnswer> find_in_slot(const Key& key, IdScope scope) const;
-  std::optional<IdAnswer> find(const PaymentId& id) const;
-  std::optional<IdAnswer> find(const Key& key) const;
+  std::optional<IdAnswer> find(const PaymentId& id, const IdScope& scope = kAnyId) const;
+  std::optional<IdAnswer> find(const Key& key, const IdScope& scope = kAnyId) const;
   // Whether an entry stands under a form in which only release 0.1 keeps it. Looks at all of them.
   bool has_older_forms() const;
 
@@ -148,7 +152,7 @@ class PaymentIds {
   };
   // `in_table` is what the buckets had, which were read before.
   DiskAnswer complete_from_disk(const Key& key, int64_t gone_ms, std::optional<IdAnswer> in_table,
-                                std::optional<IdScope> scope = {}) const;
+                                const IdScope& scope) const;
   bool is_from_future(int64_t own_ms, int64_t now_ms) const;
   IdForm form_to_store(IdForm form, int64_t now_ms) const;
   int64_t latest_date_ms() const { return age_.date_ms() + kFutureToleranceMs; }
@@ -156,7 +160,7 @@ class PaymentIds {
   void put_entry(commit::WriteSet& set, uint32_t entry, uint64_t low, uint64_t high,
                  uint64_t answer, uint64_t content) const;
   IdPlan plan_slow(commit::Executor& executor, const Key& key, int64_t now_ms,
-                   commit::WriteSet& set);
+                   commit::WriteSet& set, const IdScope& scope);
 
   const commit::Store& store_;
   const Tables& tables_;

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "base/inlining.h"
+#include "book/accounts/hold_table.h"
 #include "book/ids/id_home.h"
 #include "book/pay/extension_plan.h"
 #include "book/user_names.h"
@@ -168,7 +169,8 @@ bool begins_on_general_path(const Payment& payment) {
 
 // `side` is that of the posting. It is passed separately so that it can be a constant.
 [[gnu::always_inline]] inline bool CommonPayer::plan_account(Side side, const Posting& posting,
-                                                             PlannedAccount& planned) {
+                                                             PlannedAccount& planned,
+                                                             bool is_named) {
   const Account& account = posting.account;
   Cell& cell = *reinterpret_cast<Cell*>(accounts_ + account.index * kUnitBytes);
   AccountWords read{.version = cell.state.load_acquire(),  // [release]
@@ -182,7 +184,7 @@ bool begins_on_general_path(const Payment& payment) {
   const uint64_t frozen = side == Side::debit ? kDebitsFrozen : kCreditsFrozen;
   // The ledger is compared separately, because a handle can contain any number.
   if ((traits & kLedgerMask) != account.ledger ||
-      (traits & (kOpened | kClosed | kNamed | frozen)) != kOpened)
+      (traits & (kOpened | kClosed | kNamed | frozen)) != (kOpened | is_named * kNamed))
     return false;
   const auto before = static_cast<int64_t>(read.available);
   const Amount amount = posting.amount;
@@ -239,6 +241,21 @@ template <bool kIsLong>
   return true;
 }
 
+// Precondition: the ID is planned. A crossing that ends later writes its bucket.
+[[gnu::noinline]] bool CommonPayer::plan_slots(const Payment& payment, const Key& key) {
+  slots_.begin();
+  IdPlan plan{IdPlan::Kind::fresh, {}};
+  slots_.judge_date(key, plan);
+  if (plan.kind != IdPlan::Kind::fresh || !slots_.admit(payment)) return false;
+  extension_.placed_content = placed_content(store_, tables_, payment);
+  extension_.slots_version = slots_.head().version;
+  const auto has_holds = [this](const Posting& posting) {
+    return commit::peek_word(store_, tables_.account(posting.account.index), kHeld).value != 0;
+  };
+  return std::ranges::none_of(postings_of(payment), has_holds) ||
+         !HoldTable(store_, tables_).has_crossing(payment.id(), {});
+}
+
 // Fills all of the receipt but the balances.
 [[gnu::always_inline]] inline CommonPayer::Paid CommonPayer::commit_plan(
     const commit::PaymentExtension* extension, bool is_pair, int64_t now_ms, Receipt& receipt) {
@@ -272,17 +289,20 @@ template <bool kIsLong>
   for (uint32_t i = 0; i < count; ++i) {
     const Posting& posting = payment.postings()[i];
     PlannedAccount planned;
-    if (!plan_account(posting.side, posting, planned)) return leave_to_general_path();
+    if (!plan_account(posting.side, posting, planned, extension_.shape.is_placed))
+      return leave_to_general_path();
     postings[i] = {posting.account.index, static_cast<uint64_t>(posting.amount), planned.version,
                    planned.before};
     available[i] = static_cast<Amount>(planned.after);
   }
   commit::set_postings({postings, count}, run_.words, extension_);
-  run_.content = commit::hash_content(run_.words, &extension_);
+
   const commit::IdBucket& shape = commit::kIdBuckets[kDenseShape];
   if (!(key.form.is_long() ? plan_id<true>(shape, key, now_ms)
                            : plan_id<false>(shape, key, now_ms)))
     return leave_to_general_path();
+  if (extension_.shape.is_placed && !plan_slots(payment, key)) return leave_to_general_path();
+  run_.content = commit::hash_content(run_.words, &extension_);
   const Paid paid = commit_plan(&extension_, false, now_ms, receipt);
   if (paid != Paid::yes) return paid;
   receipt.balance_count = count;
@@ -360,6 +380,13 @@ CommonPayer::CommonPayer(log::LogWriter& writer, const Tables& tables, PaymentId
       seed_(store_.mapping().geometry().hash_seed),
       is_dense_(store_.mapping().geometry().id_buckets == kDenseShape),
       has_extensions_(is_dense_ && store_.has_payment_extensions()),
-      try_pay_(is_dense_ ? try_pay_in<kDenseShape> : try_pay_in<0>) {}
+      try_pay_(is_dense_ ? try_pay_in<kDenseShape> : try_pay_in<0>),
+      slots_(store_, tables) {}
+
+void CommonPayer::take_placed() {
+  extension_.shape.is_placed = true;
+  try_pay_ = [](CommonPayer& self, const Payment& payment, const Guard* guard, const Key& key,
+                Receipt& receipt) { return self.try_pay_extended(payment, guard, key, receipt); };
+}
 
 }  // namespace casbook::book

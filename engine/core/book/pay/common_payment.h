@@ -1,6 +1,7 @@
 // The short path, which nearly all payments take. It requires different accounts of one ledger and
 // at most one lease. A payment with more than two postings, a reference, a user or an ID of more
-// than 16 bytes gets a record with an extension. One per session.
+// than 16 bytes gets a record with an extension, and so does any in a sharded book. One per
+// session.
 //
 // It has an inlined copy of judge_move() (money_rules.h), and only ever reports success. If a check
 // fails or is undecided, it writes nothing and leaves the payment to Payer. Refusals, their
@@ -11,6 +12,7 @@
 
 #include <casbook/payment.h>
 
+#include "book/accounts/slot_check.h"
 #include "book/ids/payment_ids.h"
 
 namespace casbook::book {
@@ -43,6 +45,8 @@ class CommonPayer {
   // The same holds for a payment with a user, and admit_users().
   bool takes_users() const { return takes_users_; }
   void take_users() { takes_users_ = true; }
+  // Precondition: the book is sharded, and has admitted kSlotScopes.
+  void take_placed();
 
  private:
   using TryPay = Paid (*)(CommonPayer&, const Payment&, const Guard*, const Key&, Receipt&);
@@ -69,7 +73,9 @@ class CommonPayer {
     commit::Cell* cell;
     uint64_t version, before, after;
   };
-  bool plan_account(Side side, const Posting& posting, PlannedAccount& planned);
+  bool plan_account(Side side, const Posting& posting, PlannedAccount& planned,
+                    bool is_named = false);
+  bool plan_slots(const Payment& payment, const Key& key);
   bool plan_one_of_two(Side side, const Posting& posting);
   template <bool kIsLong>
   bool plan_id(const commit::IdBucket& shape, const Key& key, int64_t now_ms);
@@ -91,7 +97,8 @@ class CommonPayer {
   const uint64_t bucket_count_, seed_;
   const bool is_dense_;
   const bool has_extensions_;
-  const TryPay try_pay_;
+  TryPay try_pay_;
+  SlotCheck slots_;
   bool takes_long_ids_ = false;
   bool takes_users_ = false;
   uint64_t last_home_ = 0;

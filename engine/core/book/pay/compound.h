@@ -17,6 +17,7 @@ struct Compound {
   std::span<const Payment> payments;    // only a list has more than one
   std::span<const PaymentTerms> terms;  // one for each payment, or none if all are plain
   bool is_list = false;
+  PayerSlot slot{};  // of its payments that have no postings
 
   static Compound of_one(const Payment& payment, const PaymentTerms& terms) {
     return {{&payment, 1}, {&terms, 1}};

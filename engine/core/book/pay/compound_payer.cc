@@ -29,6 +29,21 @@ Kind record_kind_of(const Compound& request, bool is_refused) {
   }
 }
 
+// A refund without postings that names no account may have been sent for any payee before. If it
+// was not, its ID belongs to its first debit.
+PayerSlot choose_refund_slot(const HoldTable& table, const PaymentIds& ids, const SlotCheck& slots,
+                             const RequestPlan& plan) {
+  const Payment& refund = plan.payments()[0].payment();
+  PayerSlot chosen = slots.find_payer_slot(refund);
+  for (const Posting& posting : postings_of(plan.refunds()[0].original)) {
+    if (posting.side != Side::credit) continue;
+    const PayerSlot slot = table.slot_of_account(posting.account.index);
+    if (ids.find(refund.id(), slots.scope_of(slot))) return slot;
+    if (!chosen) chosen = slot;
+  }
+  return chosen;
+}
+
 }  // namespace
 
 void CompoundPayer::Attempt::refuse(Error error) {
@@ -50,6 +65,7 @@ Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> 
   }
   for (size_t p = 0; p < request.payments.size(); ++p) contents_[p] = content_of(request, p);
   balances_.clear();
+  named_slot_ = request.slot;
   // Progress: each further attempt follows another commit on a cell of this one.
   for (;;) {
     Attempt now{request, guards, receipts, base::wall_clock_ms()};
@@ -75,6 +91,8 @@ Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
   ids_.keep_age(writer_, now.date_ms);
   slots_.begin();
   if (auto planned = plan_.make(now.request, *this); !planned) now.refuse(planned.error());
+  if (slots_.is_placed() && !now.request.slot && !now.request.is_list && !plan_.refunds().empty())
+    named_slot_ = choose_refund_slot(holds_.table(), ids_, slots_, plan_);
   choose_contents(now);
   const Result<bool> was_placed = has_placed_hold(now);
   if (!was_placed) return was_placed.error();
@@ -97,14 +115,16 @@ Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
   return commit(now);
 }
 
-// The hash comes from the request as it was sent, and the slot from the postings that are booked.
+// The hash comes from the request as it was sent. If that names no slot, the booked postings do.
 void CompoundPayer::choose_contents(const Attempt& now) {
   const Compound& request = now.request;
   for (size_t p = 0; p < request.payments.size(); ++p) {
     uint64_t& kept = kept_contents_[p] = contents_[p];
     if (!slots_.is_placed()) continue;
     kept = placed_content(store_, tables_, request.payments[p], relation_of(request.terms_of(p)));
-    if (const std::optional<Payment>& made = plan_.payments()[p].made)
+    if (const PayerSlot slot = slot_of(request.payments[p]))
+      kept = (kept & kContentHashMask) | uint64_t{*slot} << kContentSlotShift;
+    else if (const std::optional<Payment>& made = plan_.payments()[p].made)
       kept =
           (kept & kContentHashMask) | (placed_content(store_, tables_, *made) & ~kContentHashMask);
   }
@@ -116,17 +136,22 @@ Result<bool> CompoundPayer::has_placed_hold(const Attempt& now) {
   for (size_t p = 0; p < request.terms.size(); ++p) {
     if (request.terms[p].kind != PaymentKind::hold) continue;
     homes_.resize(std::max(homes_.size(), p + 1));
-    const auto found = holds_.table().recall(HoldKey::of_hold(request.payments[p].id()), homes_[p]);
+    const Payment& hold = request.payments[p];
+    const auto found = holds_.table().recall(HoldKey::of_hold(hold.id()), homes_[p],
+                                             holds_.table().in_slot(slot_of(hold)));
     if (!found) return found.error();
     if (found->index != 0) return true;
   }
   return false;
 }
 
-Result<HoldCell> CompoundPayer::read_hold(const PaymentId& id) {
+Result<HoldCell> CompoundPayer::read_hold(const PlannedPayment& step) {
+  const PaymentId& id = step.terms->related;
   // Progress: another round follows a commit on the account's holds, this one's or another's.
   for (;;) {
-    auto found = holds_.table().recall(HoldKey::of_hold(id));
+    auto found = slots_.is_placed() && step.terms->kind == PaymentKind::capture
+                     ? holds_.table().recall_captured(id, *step.sent)
+                     : holds_.table().recall_hold(id, named_slot_);
     if (found && found->is_open()) prefetch_neighbours(store_, tables_, *found);
     if (!found || found->index == 0 || !holds_.is_due(*found)) return found;
     // The expiry is committed, so that a session with another clock gives the same answer.
@@ -200,12 +225,15 @@ Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
     PaymentIds::Key key;
     ids_.make_key(now.request.payments[p].id(), key);
     id_set_.clear();
-    IdPlan plan = p == 0 ? ids_.plan(writer_.executor(), key, now.date_ms, id_set_)
-                         : ids_.plan_behind(set_, writer_.executor(), key, now.date_ms, id_set_);
-    older_.plan(now.request.payments[p].id(), key, now.date_ms, plan);
+    const PayerSlot slot = slot_of(now.request.payments[p]);
+    const IdScope scope = slots_.scope_of(slot);
+    IdPlan plan =
+        p == 0 ? ids_.plan(writer_.executor(), key, now.date_ms, id_set_, scope)
+               : ids_.plan_behind(set_, writer_.executor(), key, now.date_ms, id_set_, scope);
+    older_.plan(now.request.payments[p].id(), key, now.date_ms, plan, scope);
     if (plan.kind == IdPlan::Kind::raced) return Step::again;
     if (plan.kind == IdPlan::Kind::found) return replay(now);
-    if (slots_.is_placed() && holds_.table().has_crossing(now.request.payments[p].id()))
+    if (slots_.is_placed() && holds_.table().has_crossing(now.request.payments[p].id(), slot))
       return now.request.at_payment(still_crossing(), p);
     slots_.judge_date(key, plan);
     if (plan.kind == IdPlan::Kind::fresh) {
@@ -295,12 +323,12 @@ Result<CompoundPayer::Step> CompoundPayer::commit(const Attempt& now) {
       verdict.payment);
 }
 
-// Prefers the answer of the payment's own slot: a payer of another slot may have used the id too.
 std::optional<IdAnswer> CompoundPayer::find_answer(const Attempt& now, size_t payment) const {
   const Payment& sent = now.request.payments[payment];
   const PaymentId& id = sent.id();
   if (now.request.terms_of(payment).kind == PaymentKind::hold) {
-    const auto hold = holds_.table().recall(HoldKey::of_hold(id));
+    const auto hold =
+        holds_.table().recall(HoldKey::of_hold(id), holds_.table().in_slot(slot_of(sent)));
     if (!hold) return IdAnswer{.code = kUnreadable};
     if (hold->index != 0) {
       IdAnswer answer = answer_of_hold(*hold);
@@ -309,7 +337,7 @@ std::optional<IdAnswer> CompoundPayer::find_answer(const Attempt& now, size_t pa
       return answer;
     }
   }
-  const auto found = ids_.find(id);
+  const auto found = ids_.find(id, slots_.scope_of(slot_of(sent)));
   if (!found) return found;
   PaymentIds::Key key;
   ids_.make_key(id, key);

@@ -51,6 +51,7 @@ class CompoundPayer final : PlanSource {
   Result<void> pay_without_users(Compound request, std::span<const Guard> guards,
                                  std::span<Receipt> receipts);
   Result<Step> attempt(Attempt& now);
+  PayerSlot slot_of(const Payment& sent) const { return slots_.find_payer_slot(sent, named_slot_); }
   void choose_contents(const Attempt& now);
   Result<bool> has_placed_hold(const Attempt& now);
   void judge(Attempt& now);
@@ -65,7 +66,7 @@ class CompoundPayer final : PlanSource {
   Result<Step> replay(const Attempt& now) const;
   Result<Step> replay_one(const Attempt& now, size_t payment, const IdAnswer& answer) const;
 
-  Result<HoldCell> read_hold(const PaymentId& id) override;
+  Result<HoldCell> read_hold(const PlannedPayment& step) override;
   uint32_t read_ledger(uint32_t account) override;
   Result<PaymentInfo> read_original(const Refund& refund) override;
   Result<void> read_refunds(PlannedRefunds& refunds) override;
@@ -80,6 +81,7 @@ class CompoundPayer final : PlanSource {
   SlotCheck slots_;
   uint64_t contents_[kLinkedPaymentsMax];
   uint64_t kept_contents_[kLinkedPaymentsMax];  // as stored under the IDs: see placed_content()
+  PayerSlot named_slot_;                        // Compound::slot
   RequestPlan plan_;
   std::vector<HoldCell> homes_;  // of the holds to be placed, by payment
   uint64_t floor_version_ =

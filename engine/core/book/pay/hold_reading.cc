@@ -16,7 +16,9 @@ const char* look_at_hold(const commit::Store& store, const Tables& tables, uint3
   const HoldCell cell = table.read(index);
   if (cell.state() >= kHoldStatesEnd) return "has an invalid state";
   if (cell.state() == kSpentState) return nullptr;
-  if (table.find(HoldKey::of(cell)).index != index) return "cannot be found by its ID";
+  const PayerSlot slot = cell.is_hold() ? table.slot_of_hold(cell) : std::nullopt;
+  if (table.find(HoldKey::of(cell), table.in_slot(slot)).index != index)
+    return "cannot be found by its ID";
   if (!cell.is_open()) return nullptr;
   if (cell.account() >= tables.account_count()) return "refers to a nonexistent account";
   const auto links_of = [&](uint32_t neighbour) {
@@ -53,9 +55,10 @@ class ShownHolds {
 
 }  // namespace
 
-Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, const PaymentId& id) {
+Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, const PaymentId& id,
+                           PayerSlot slot) {
   const HoldTable table(store, tables);
-  const auto found = table.recall(HoldKey::of_hold(id));
+  const auto found = table.recall_hold(id, slot);
   if (!found) return found.error();
   const HoldCell& cell = *found;
   if (cell.index == 0) return hold_missing(id);

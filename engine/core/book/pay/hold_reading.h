@@ -6,11 +6,13 @@
 #include "base/findings.h"
 #include "book/accounts/accounts.h"
 #include "book/accounts/hold_table.h"
+#include "book/payment_kinds.h"
 
 namespace casbook::book {
 
 // As Book::hold() and Book::holds().
-Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, const PaymentId& id);
+Result<HoldInfo> read_hold(const commit::Store& store, const Tables& tables, const PaymentId& id,
+                           PayerSlot slot = {});
 Result<std::vector<HoldInfo>> read_holds(const commit::Store& store, const Tables& tables,
                                          std::optional<Account> account);
 

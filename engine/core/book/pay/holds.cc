@@ -185,14 +185,14 @@ Result<bool> Holds::try_end(const HoldCell& hold, HoldState state, std::string_v
   return true;
 }
 
-Result<HoldInfo> Holds::void_hold(const PaymentId& id, std::string_view user) {
+Result<HoldInfo> Holds::void_hold(const PaymentId& id, std::string_view user, PayerSlot slot) {
   if (const char* defect = defect_of_user(user)) return base::bad_argument(defect);
   const Result<bool> names_user = user.empty() ? false : admit_users(writer_, tables_);
   if (!names_user) return names_user.error();
   if (!*names_user) user = {};
   // Progress: another round follows a commit on the account's holds, this one's or another's.
   for (bool has_ended_it = false;;) {
-    const auto found = table_.recall(HoldKey::of_hold(id));
+    const auto found = table_.recall_hold(id, slot);
     if (!found) return found.error();
     const HoldCell& hold = *found;
     const Result<void> allowed = judge_void(hold, id);
@@ -213,6 +213,7 @@ Result<HoldInfo> Holds::void_hold(const PaymentId& id, std::string_view user) {
         is_due(hold) ? try_end(hold, HoldState::expired) : try_end(hold, HoldState::voided, user);
     if (!ended) return ended.error();
     has_ended_it = *ended;
+    slot = table_.slot_of_hold(hold);
   }
 }
 

@@ -62,7 +62,7 @@ class Holds {
                   std::string_view user = {}) const;
 
   // As Session::void_hold().
-  Result<HoldInfo> void_hold(const PaymentId& id, std::string_view user = {});
+  Result<HoldInfo> void_hold(const PaymentId& id, std::string_view user = {}, PayerSlot slot = {});
   // Tries once to void or expire an open hold. Returns false if another commit came first.
   // Errors: those of failure_of(); those of judge_return(); slot_moved, slot_moving.
   Result<bool> try_end(const HoldCell& hold, HoldState state, std::string_view user = {});

@@ -187,8 +187,9 @@ Payer::Step Payer::attempt(const Payment& payment, std::span<const Guard> guards
   begin_slot_check(payment);
   const Judgement judged = judge(payment);
   const Code guarded = check_guards(writer_, guards);
-  IdPlan plan = ids_.plan(writer_.executor(), key, now, set_);
-  older_.plan(payment.id(), key, now, plan);
+  const IdScope scope = slots_.scope_of(slots_.find_payer_slot(payment));
+  IdPlan plan = ids_.plan(writer_.executor(), key, now, set_, scope);
+  older_.plan(payment.id(), key, now, plan, scope);
   if (plan.kind == IdPlan::Kind::raced) return Step::again;
   if (plan.kind == IdPlan::Kind::found) {
     answer = replay(payment, key, plan.answer);
@@ -264,12 +265,14 @@ void Payer::begin_slot_check(const Payment& payment) {
     return slots_.skip();
   slots_.begin();
   if (slots_.is_placed()) kept_content_ = placed_content(store_, tables_, payment);
+  if (slots_.has_scopes()) common_.take_placed();
 }
 
 // A crossing that ends after the id was planned writes its bucket, so this commit fails.
 Result<void> Payer::admit_in_cluster(const Payment& payment, const Key& key, IdPlan& plan) {
   const bool has_holds = std::any_of(legs_, legs_ + leg_count_, std::mem_fn(&Leg::has_holds));
-  if (has_holds && holds_.table().has_crossing(payment.id())) return still_crossing();
+  if (has_holds && holds_.table().has_crossing(payment.id(), slots_.find_payer_slot(payment)))
+    return still_crossing();
   slots_.judge_date(key, plan);
   return slots_.admit(payment);
 }

@@ -100,31 +100,10 @@ uint32_t first_posting_of(std::span<const Posting> postings, uint32_t account) {
   return i;
 }
 
-Result<bool> is_ambiguous(const commit::Store& store, const PaymentIds& ids, const PaymentId& id) {
-  const SlotHead head = SlotTable(store).head();
-  if (!head.is_placed()) return false;
-  PaymentIds::Key key;
-  ids.make_key(id, key);
-  const auto first = ids.find(key);
-  if (!first) return false;
-  if (is_unreadable(first)) return spill_unreadable();
-  const uint32_t slot =
-      first->position > head.placed ? slot_in_content(first->content) : kSlotCount;
-  const auto other = ids.find_in_slot(key, {slot, head.placed, true});
-  if (is_unreadable(other)) return spill_unreadable();
-  return other.has_value();
-}
-
 Result<PaymentInfo> find_original(const commit::Store& store, const Tables& tables,
                                   const PaymentIds& ids, const Refund& refund) {
-  const Result<bool> ambiguous = is_ambiguous(store, ids, refund.of);
-  if (!ambiguous) return ambiguous.error();
-  if (*ambiguous)
-    return base::bad_argument(
-        "payers in two slots have used this payment ID, so only a gateway can tell which payment "
-        "is "
-        "meant. Refund it there, outside a linked list");
   Result<PaymentInfo> found = look_up(store, tables, ids, refund.of);
+  if (!found && found.error().code != Code::payment_missing) return found;
   const bool is_in_ring = found && found->record_held;
   if (refund.original && !(is_in_ring && found->position == refund.original->position)) {
     if (auto same = compare_with_book(store, ids, refund); !same) return same.error();

@@ -13,10 +13,6 @@ using Refunded = std::array<Amount, kPaymentPostingsMax>;
 // Returns the index of the account's first posting, or the number of postings if it has none.
 uint32_t first_posting_of(std::span<const Posting> postings, uint32_t account);
 
-// Returns whether payers of two groups have used the id, and a move has brought them together.
-// Errors: spill_unreadable().
-Result<bool> is_ambiguous(const commit::Store& store, const PaymentIds& ids, const PaymentId& id);
-
 // Returns the payment from the ring, or else the caller's copy after checking it against the book.
 // Errors: payment_missing, overrun, bad_argument.
 Result<PaymentInfo> find_original(const commit::Store& store, const Tables& tables,

@@ -51,18 +51,20 @@ Result<void> RequestPlan::make(const Compound& request, PlanSource& source) {
   return {};
 }
 
-Result<PlannedHold*> RequestPlan::find_hold(const PaymentId& id, PlanSource& source) {
-  const auto known = std::ranges::find(holds_, id, &PlannedHold::id);
-  if (known != holds_.end()) return &*known;
-  const auto cell = source.read_hold(id);
+Result<PlannedHold*> RequestPlan::find_hold(const PlannedPayment& step, PlanSource& source) {
+  const PaymentId& id = step.terms->related;
+
+  const auto cell = source.read_hold(step);
   if (!cell) return cell.error();
   if (cell->index == 0) return hold_missing(id);
+  for (PlannedHold& known : holds_)
+    if (known.id == id && known.read.account() == cell->account()) return &known;
   holds_.push_back({id, *cell, *cell});
   return &holds_.back();
 }
 
 Result<void> RequestPlan::plan_hold_step(PlannedPayment& planned, PlanSource& source) {
-  const auto found = find_hold(planned.terms->related, source);
+  const auto found = find_hold(planned, source);
   if (!found) return found.error();
   PlannedHold& hold = **found;
   const auto effect = judge_hold_step(hold.after, planned);

@@ -33,8 +33,8 @@ struct PlannedRefunds {
 
 class PlanSource {
  public:
-  // Returns the hold or no cell, and expires it first if it is due.
-  virtual Result<HoldCell> read_hold(const PaymentId& id) = 0;
+  // Returns the step's hold or no cell, and expires it first if it is due.
+  virtual Result<HoldCell> read_hold(const PlannedPayment& step) = 0;
   virtual uint32_t read_ledger(uint32_t account) = 0;
   virtual Result<PaymentInfo> read_original(const Refund& refund) = 0;
   // Fills in what has been refunded of `refunds.original` so far.
@@ -57,7 +57,7 @@ class RequestPlan {
 
  private:
   Result<void> plan_hold_step(PlannedPayment& planned, PlanSource& source);
-  Result<PlannedHold*> find_hold(const PaymentId& id, PlanSource& source);
+  Result<PlannedHold*> find_hold(const PlannedPayment& step, PlanSource& source);
   Result<void> plan_refund(PlannedPayment& planned, PlanSource& source);
 
   // They keep their capacity from one request to the next.

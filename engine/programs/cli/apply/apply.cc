@@ -17,6 +17,7 @@
 #include "cli/book_options.h"
 #include "cli/gateway_urls.h"
 #include "files/matching/objection.h"
+#include "files/matching/other_payers.h"
 #include "files/matching/paid_before.h"
 #include "files/matching/reused_ids.h"
 #include "files/plan/batch_ids.h"
@@ -84,6 +85,7 @@ Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& tar
   if (auto checked = run.check_table(**book); !checked) return checked;
   if (arguments.paid_before == "refuse")
     if (auto checked = files::expect_none_paid_before(plan); !checked) return checked;
+  if (auto checked = files::reject_ids_of_other_payers(plan, **book); !checked) return checked;
   const auto retries = files::assign_retry_ids(plan, **book, arguments.retries_refused);
   if (!retries) return retries.error();
   if (auto checked = files::reject_reused_ids(plan, **book, name_table(arguments.file)); !checked) return checked;

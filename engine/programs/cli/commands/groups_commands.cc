@@ -71,9 +71,9 @@ constexpr CommandText kGroupsCancelText{"cancel",
                                         "  casbook groups cancel --config /etc/casbook/demo.toml"};
 constexpr CommandText kGroupsRemoveText{
     "remove", "Remove a drained group",
-    "All groups must be up. The group's number cannot be used again. Payments that\n"
-    "only its history has can no longer be refunded, so keep a drained group for as\n"
-    "long as you accept refunds of them.\n"
+    "All groups must be up. The group's number cannot be used again. The command\n"
+    "first copies the group's history into another group, so that statements, lookups\n"
+    "and refunds keep working. If it is interrupted, run it again.\n"
     "\n"
     "Examples:\n"
     "  casbook groups remove 2 --config /etc/casbook/demo.toml"};

@@ -82,6 +82,7 @@ ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
   const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
   service::LedgerService& book = **opened;
+  name_payer(book, arguments.related, arguments.payer);
   const auto hold = book.void_hold(payment_id(arguments.related));
   if (!hold) return refuse_at_level(common, book, hold.error());
   const auto level = book.finish_level(hold->ended);
@@ -96,6 +97,7 @@ ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
 ExitCode show_hold(const HoldArguments& arguments, const Common& common) {
   const auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
+  name_payer(**book, arguments.related, arguments.payer);
   const auto hold = (*book)->hold(payment_id(arguments.related));
   if (!hold) return refuse(common, hold.error());
   service::Names names = (*book)->names();
@@ -186,6 +188,7 @@ void add_hold_commands(Menu& menu) {
   add_level_options(voiding, arguments->level);
   CLI::App& show = add_with_book(menu, group, kShowHoldText, arguments, show_hold);
   add_payment_id(show, "HOLD", arguments->related, "ID of the hold")->required();
+  add_payer_option(show, arguments->payer);
   CLI::App& list = add_with_book(menu, group, kListHoldsText, arguments, list_holds);
   add_id(list, "--account", arguments->account, "List only the holds on this account");
   list.add_flag("--sum", arguments->as_sums,

@@ -12,6 +12,7 @@ namespace {
 Result<Posting> find_held(Draft& draft, bool takes_all = false) {
   service::LedgerService& book = draft.book;
   const auto hold = book.hold(draft.request.terms.related);
+  if (!hold && hold.error().code == Code::bad_argument) return hold.error();
   const auto earlier = book.lookup(draft.request.payment.id());
   if (earlier.is_unknown()) return earlier.error();
   const bool is_retry = earlier.is_found();
@@ -89,6 +90,7 @@ Result<void> complete_void(Draft&) { return {}; }
 
 void add_hold_argument(CLI::App& command, PayArguments& arguments) {
   add_payment_id(command, "HOLD", arguments.related, "ID of the hold")->required();
+  add_payer_option(command, arguments.payer);
 }
 
 void add_place_options(CLI::App& command, PayArguments& arguments) {

@@ -118,6 +118,15 @@ void add_payment_options(CLI::App& command, PayArguments& arguments, PaymentKind
   add_guard_options(command, arguments);
 }
 
+void add_payer_option(CLI::App& command, std::string& payer) {
+  add_id(command, "--payer", payer,
+         "Debited account, if several in a sharded deployment have used the ID");
+}
+
+void name_payer(service::LedgerService& book, const std::string& id, const std::string& payer) {
+  if (!payer.empty()) book.name_payer(payment_id(id), account_id(payer));
+}
+
 CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::string>& postings,
                       const char* purpose) {
   // CLI11 would split "[a,b]" for a vector option, but that is a valid account ID.
@@ -224,8 +233,13 @@ Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,
   draft.follows_step_of_its_hold = std::ranges::any_of(earlier, [&](const Draft& other) {
     return other.request.terms.related == draft.request.terms.related;
   });
+  for (const std::string& own : {arguments.id, arguments.related})
+    name_payer(book, own, arguments.payer);
   if (auto completed = form.complete(draft); !completed)
     return book.explain_unwritable(completed.error());
+  if (draft.request.postings.empty() && !arguments.payer.empty())
+    draft.request.account = account_id(arguments.payer);
+  if (const AccountId* const payer = draft.request.find_payer()) book.name_payer(id, *payer);
   return draft;
 }
 
@@ -279,6 +293,7 @@ ExitCode run_payment(const RequestForm& form, const PayArguments& arguments, con
         common, draft.error(),
         draft.error().code == Code::bad_argument ? Json{{"id", arguments.id}} : Json::object());
   const auto receipt = book.submit({&draft->request, 1}, false);
+  if (draft->request.account) book.name_payer(draft->request.id(), *draft->request.account);
   if (!receipt) return refuse_draft(common, *draft, receipt.error());
   const auto level = book.finish_level(receipt->front().position);
   if (!level) return refuse(common, level.error(), subject_of(*draft, level.error()));

@@ -10,7 +10,7 @@
 namespace casbook::cli {
 
 struct PayArguments {
-  std::string book, id, related, amount, ledger;
+  std::string book, id, related, amount, ledger, payer;
   std::vector<std::string> debits, credits, leases;
   std::vector<uint64_t> tokens;
   std::map<const service::RequestField*, std::string> fields;  // those that are given
@@ -23,6 +23,9 @@ void add_guard_options(CLI::App& command, PayArguments& arguments);
 Result<std::vector<service::NamedGuard>> read_guards(const PayArguments& arguments);
 // Adds the guard options, --id, and the options that request_fields() has for the kind.
 void add_payment_options(CLI::App& command, PayArguments& arguments, PaymentKind kind);
+void add_payer_option(CLI::App& command, std::string& payer);
+// Tells the book whose ID that is, unless `payer` is empty.
+void name_payer(service::LedgerService& book, const std::string& id, const std::string& payer);
 // Adds --debit or --credit, which may be repeated.
 CLI::Option* add_side(CLI::App& command, const char* name, std::vector<std::string>& postings,
                       const char* purpose);

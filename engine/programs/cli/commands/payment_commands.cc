@@ -6,6 +6,7 @@
 #include "base/visible_text.h"
 #include "cli/answers.h"
 #include "cli/book_options.h"
+#include "cli/commands/paying.h"
 #include "cli/hold_json.h"
 #include "cli/open_book.h"
 #include "cli/payment_export.h"
@@ -87,8 +88,8 @@ void add_hold_state(service::LedgerService& book, const PaymentInfo& payment, bo
 ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
   const auto book = open_book(arguments.book, common, service::Access::read);
   if (!book) return refuse(common, book.error());
-  const auto report =
-      api::find_order({payment_id(arguments.id), arguments.at == Position{} ? std::nullopt : std::optional(arguments.at), arguments.is_recent},
+  name_payer(**book, arguments.id, arguments.account);
+const auto report = api::find_order({payment_id(arguments.id), arguments.at == Position{} ? std::nullopt : std::optional(arguments.at), arguments.is_recent},
 [&](const api::PaymentSelector& one) { return (*book)->report_payment(one); }, [](const service::PaymentReport& one) { return one.found.payment; });
   if (!report) return refuse_about(common, report.error(), "payment ID", arguments.id);
   const api::FoundPayment& found = report->found;
@@ -173,6 +174,7 @@ void add_payment_commands(Menu& menu) {
       menu.group("payment", "Look up, search and export payments, or make linked payments");
   CLI::App& show = add_with_book(menu, group, kShowPaymentText, arguments, show_payment);
   add_payment_id(show, "ID", arguments->id, "ID of the payment")->required();
+add_payer_option(show, arguments->account);
   CLI::Option* recent =
       show.add_flag("--recent", arguments->is_recent,
                     "Look only among the IDs in the window, without searching history");

@@ -60,6 +60,7 @@ class StatementPrinter {
 
   bool add(const past::Movement& movement) {
     const LogRecord& record = movement.record;
+    count_money_under_way(movement);
     bool is_read = true;
     for (const PaymentInfo& payment : record.linked)
       if (const auto line = book::line_of(payment, now_.account.index))
@@ -72,6 +73,13 @@ class StatementPrinter {
     return is_told ? is_read : add_line(record, record.payment, movement.after);
   }
 
+  bool has_seen_money_under_way() const { return has_seen_money_under_way_; }
+  // Takes over what is held at the end of the period, unless later payments have intervened.
+  void settle(const Balance& end) {
+    if (Sum{end.available} + end.held == Sum{now_.available} + now_.held)
+      now_ = {now_.account, end.available, end.held};
+  }
+
   void close(std::optional<int64_t> time_ms) {
     Json line = describe("closing", time_ms);
     line["lines"] = lines_;
@@ -82,6 +90,20 @@ class StatementPrinter {
   }
 
  private:
+  // Money that is on its way to another group is held, but has no line of its own.
+  void count_money_under_way(const past::Movement& movement) {
+    const LogRecord& record = movement.record;
+    const auto payments =
+        record.payment.record_held ? std::span(&record.payment, 1) : std::span(record.linked);
+    Sum held = movement.after.held;
+    for (const PaymentInfo& payment : payments)
+      held -= book::held_change_of(payment, now_.account.index);
+    if (payments.empty() || held == now_.held) return;
+    now_.available = static_cast<Amount>(Sum{now_.available} + now_.held - held);
+    now_.held = static_cast<Amount>(held);
+    has_seen_money_under_way_ = true;
+  }
+
   Json describe(const char* kind, std::optional<int64_t> time_ms) const {
     return {{"kind", kind},
             {"account", account_.id},
@@ -117,6 +139,7 @@ class StatementPrinter {
   Table table_;
   AccountBalance now_;
   uint64_t lines_ = 0;
+  bool has_seen_money_under_way_ = false;
   Sum debits_ = 0, credits_ = 0;
 };
 
@@ -132,6 +155,12 @@ ExitCode print_statement(const StatementArguments& arguments, const Common& comm
   const auto read =
       (*book)->read_statement(account_id(arguments.account), arguments.period, {begin, add});
   if (!read) return refuse(common, read.error());
+  if (printer->has_seen_money_under_way()) {
+    const auto end =
+        (*book)->read_balance(account_id(arguments.account), {{{}, arguments.period.to_ms}});
+    if (!end) return refuse(common, end.error());
+    printer->settle(end->balance);
+  }
   printer->close(arguments.period.to_ms);
   return ExitCode::done;
 }

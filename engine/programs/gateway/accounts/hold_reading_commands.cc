@@ -37,7 +37,7 @@ Result<void> run_hold_info(Call& call) {
   PaymentId id;
   if (auto parsed = parse_id("hold", call.words[1], id); !parsed) return parsed;
   if (auto begun = begin_reading(query, kOptions); !begun) return begun;
-  const auto hold = call.file->book().hold(id);
+  const auto hold = api::read_hold(call.file->book(), id, call.slot);
   // An ID of another slot's payer must not redirect the request.
   if (hold ? !is_of_slot(call, hold->account) : hold.error().code == Code::slot_moved)
     return check_route(call) ? book::hold_missing(id) : Error{.code = Code::slot_moved};
@@ -49,7 +49,7 @@ Result<void> run_hold_info(Call& call) {
   write_hold(call.reply, *hold, *account, shows_content);
   if (!shows_content) return {};
   const api::Core& core = call.file->core();
-  const auto cell = book::HoldTable(core.store, core.tables).recall(book::HoldKey::of_hold(id));
+  const auto cell = book::HoldTable(core.store, core.tables).recall_hold(id, call.slot);
   if (!cell) return cell.error();
   return answered(
       call.reply.text("content").text(std::to_string(book::answer_of_hold(*cell).content)));

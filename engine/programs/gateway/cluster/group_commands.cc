@@ -22,11 +22,12 @@ void keep_pause(SharedPeerState& peer_state, const sharding::Pause& pause) {
 }
 
 JobQueue& choose_queue(Service& service, const sharding::Request& request) {
-  if (std::holds_alternative<sharding::FindPayment>(request)) return service.journal_jobs;
-  if (std::holds_alternative<sharding::ListHalves>(request)) return service.search_jobs;
-  const bool is_backup = std::holds_alternative<sharding::TakeCheckpoint>(request) ||
-                         std::holds_alternative<sharding::CopyBackup>(request);
-  return is_backup ? service.backup_jobs : service.ring_jobs;
+  if (sharding::is_one_of<sharding::TakeCheckpoint, sharding::CopyBackup, sharding::ReadBequest>(
+          request))
+    return service.backup_jobs;
+  if (sharding::is_history_request(request)) return service.journal_jobs;
+  return sharding::is_one_of<sharding::ListHalves>(request) ? service.search_jobs
+                                                            : service.ring_jobs;
 }
 
 Result<sharding::Answer> answer_slow_request(const GatewayConfig& config,

@@ -50,7 +50,7 @@ Error send_to_group(Call& call, const book::SlotTable& table, uint32_t group, bo
 std::optional<book::SlotTable> slots_of(const Service& service) {
   if (!service.file()) return std::nullopt;
   const book::SlotTable& table = service.file()->slots();
-  return table.version() != 0 && table.head().is_member() ? std::optional(table) : std::nullopt;
+  return table.own_group() != 0 ? std::optional(table) : std::nullopt;
 }
 
 Result<void> check_membership(Call& call, bool is_reading) {
@@ -99,14 +99,14 @@ Result<void> check_route(const Call& call) {
   const auto table = call.slot || call.group ? slots_of(call.service) : std::nullopt;
   if (!table) return {};
   const uint32_t group = call.slot ? table->state(*call.slot).group : *call.group;
-  return group == table->head().group ? Result<void>() : Code::slot_moved;
+  return group == table->own_group() ? Result<void>() : Code::slot_moved;
 }
 
 Error reroute(Call& call, const Error& refusal) {
   const auto table = slots_of(call.service);
   if (refusal.code == Code::not_leader) {
     const bool is_lasting =
-        !table || table->state(slot_of(call.routing_key)).group == table->head().group;
+        !table || table->state(slot_of(call.routing_key)).group == table->own_group();
     const auto leader = call.service.observe_topology().find_leader(call.client.here);
     return leader ? send_to(call, leader, is_lasting) : explain_missing_leader(call.service);
   }
@@ -153,11 +153,11 @@ std::vector<Shard> list_shards(Service& service, const Endpoint& here) {
   const std::vector<sharding::SlotRun> runs = sharding::runs_of(owners);
   std::vector<Shard> shards;
   for (uint32_t group = 1; group <= kGroupsMax; ++group) {
-    Shard shard{group == table->head().group ? service.topology.list_peers(here)
-                                             : list_gateways(service, *table, group)};
+    Shard shard{group == table->own_group() ? service.topology.list_peers(here)
+                                            : list_gateways(service, *table, group)};
     std::ranges::copy_if(runs, std::back_inserter(shard.runs),
                          [&](const auto& run) { return run.group == group; });
-    shard.is_down = group != table->head().group && service.peer_state.is_down(group);
+    shard.is_down = group != table->own_group() && service.peer_state.is_down(group);
     if (!shard.peers.empty()) shards.push_back(std::move(shard));
   }
   return shards;

@@ -53,13 +53,13 @@ Result<void> begin_reading(Query& query, std::span<const Option<Query>> options)
   if (!query.is_here)
     if (auto routed = route_by(call, query.account); !routed) return routed;
   if (auto own = check_route(call); !own) return own;
-  if (!call.slot || query.group == slots_of(call.service)->head().group)
+  if (!call.slot || query.group == slots_of(call.service)->own_group())
     return call.enter_to_read(query.after);
   if (query.since.value_or(Position{}).value != 0)
     return base::bad_argument(
         std::string(query.since_keyword) +
         ": expected a position of the group that owns the account, together with GROUP " +
-        std::to_string(slots_of(call.service)->head().group));
+        std::to_string(slots_of(call.service)->own_group()));
   // That position is of another group. The leader has every acknowledged commit.
   return query.after ? call.enter_to_change(Effect::reads) : call.enter_to_read({});
 }

@@ -53,7 +53,7 @@ struct Service {
   JobQueue subscription_jobs{loop};  // those that read the disk
   JobQueue search_jobs{loop};        // they may read the whole history
   JobQueue holding_jobs{loop};
-  JobQueue peer_jobs{loop};  // they wait for other groups
+  JobQueue peer_jobs{loop}, statement_jobs{loop};  // they wait for other groups
   JobQueue backup_jobs{loop};
 
   std::map<uint64_t, Client*> clients{};
@@ -70,7 +70,7 @@ struct Service {
   bool has_jobs() const {
     return !std::ranges::all_of(
         std::array{&password_jobs, &ring_jobs, &journal_jobs, &subscription_jobs, &search_jobs,
-                   &holding_jobs, &peer_jobs, &backup_jobs},
+                   &holding_jobs, &peer_jobs, &statement_jobs, &backup_jobs},
         &JobQueue::is_idle);
   }
   Topology& observe_topology() {

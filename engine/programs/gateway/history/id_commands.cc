@@ -9,6 +9,7 @@
 #include "gateway/payments/disclosure.h"
 #include "service/history/forgotten_payments.h"
 #include "service/history/known_ids.h"
+#include "service/ledger_service.h"
 
 namespace casbook::gateway {
 
@@ -49,6 +50,7 @@ struct IdUse {
   book::IdAnswer answer;
   bool is_in_window = false;
   bool is_readable = false;
+  book::PayerSlot slot{};
 };
 
 Result<std::vector<std::optional<IdUse>>> find_uses(const api::Core& core, const Book& book,
@@ -66,6 +68,9 @@ Result<std::vector<std::optional<IdUse>>> find_uses(const api::Core& core, const
     if (!use.is_readable)
       if (const auto known = book.lookup(id); known && known->position.value == answer->position)
         use.is_readable = may_read_payment(core, user, *known);
+    const auto slot = service::find_slot_of_id(core, id);
+    if (!slot) return slot.error();
+    use.slot = *slot;
     uses.back() = use;
   }
   return uses;
@@ -86,7 +91,7 @@ Result<void> run_used(Call& call) {
       continue;
     }
     const book::IdAnswer& answer = use->answer;
-    reply.map(5).text("outcome");
+    reply.map(5 + use->slot.has_value()).text("outcome");
     reply.text(answer.code == 0 ? "executed" : code_name(static_cast<Code>(answer.code)));
     reply.text("position").position({answer.position});
     reply.text("time_ms").integer(answer.time_ms);
@@ -94,6 +99,7 @@ Result<void> run_used(Call& call) {
     // The hash would let a user try out the indexes of accounts.
     const bool shows_content = call.user().has_everywhere(Right::read);
     reply.text("content").text(std::to_string(shows_content ? answer.content : 0));
+    if (use->slot) reply.text("slot").integer(*use->slot);
   }
   return {};
 }

@@ -20,6 +20,17 @@ void write_amount_and_held(Reply& reply, const HistoryLine& line, uint32_t scale
   line.held_after ? reply.text(format_amount(*line.held_after, scale)) : reply.nil();
 }
 
+Result<AccountInfo> describe_party(const Call& call, Account account,
+                                   const sharding::PastPayment* past) {
+  if (!past) return call.file->core().accounts.info(account);
+  const sharding::PastPayment::Line& line = past->lines.at(account.index);
+  return AccountInfo{.id = {line.account}, .ledger = line.ledger, .scale = line.scale};
+}
+
+bool may_read_party(const Call& call, const Result<AccountInfo>& account) {
+  return account && call.user().has_over_account(Right::read, account->ledger, account->id);
+}
+
 struct PaymentWriter {
   Reply& reply;
   const PaymentInfo& payment;
@@ -50,8 +61,16 @@ struct PaymentWriter {
     }
   }
 
+  Result<void> read_accounts(const Call& call, const PaymentForm& form) {
+    for (const Posting& posting : book::postings_of(payment)) {
+      const auto account = describe_party(call, posting.account, form.past);
+      if (!account) return account.error();
+      accounts.emplace(posting.account.index, *account);
+    }
+    return {};
+  }
+
   void write_refunded(const std::optional<book::Refunded>& sums) {
-    reply.text("refunded");
     sums ? reply.array(payment.posting_count) : reply.nil();
     for (size_t i = 0; sums && i < payment.posting_count; ++i)
       reply.text(format_amount((*sums)[i], accounts[payment.postings[i].account.index].scale));
@@ -62,7 +81,10 @@ struct PaymentWriter {
     text(payment.related.value.text()).text("code").integer(payment.code).text("reference");
     text(payment.reference());
     form.line ? write_changes(reply, *form.line, form.scale) : write_postings();
-    if (form.wants_refunded) write_refunded(form.refunded);
+    if (form.wants_refunded) {
+      reply.text("refunded");
+      write_refunded(form.refunded);
+    }
     reply.text("user_data").array(payment.user_data.size());
     for (const uint64_t word : payment.user_data) reply.text(std::to_string(word));
     reply.text("user").text(payment.user());
@@ -86,10 +108,11 @@ struct PaymentWriter {
 };
 
 // Amounts have the scale of the hold's account, or else of the first posting's.
-Result<void> write_terms(Call& call, const PaymentInfo& payment) {
+Result<void> write_terms(Call& call, const PaymentInfo& payment,
+                         const sharding::PastPayment* past) {
   const bool has_hold = payment.hold.account != Account{};
   const Account of = has_hold ? payment.hold.account : payment.postings[0].account;
-  const auto account = payment.record_held ? call.file->core().accounts.info(of) : AccountInfo{};
+  const auto account = payment.record_held ? describe_party(call, of, past) : AccountInfo{};
   if (!account) return account.error();
   const auto amount_text = [&](Amount amount) { return format_amount(amount, account->scale); };
   Reply& reply = call.reply;
@@ -101,7 +124,7 @@ Result<void> write_terms(Call& call, const PaymentInfo& payment) {
   reply.text("asked").text(amount_text(payment.asked));
   reply.text("hold");
   // A payee sees its capture, but not how much else the payer has authorised.
-  if (!has_hold || !check_account(call, of, Right::read)) return answered(reply.nil());
+  if (!has_hold || !may_read_party(call, account)) return answered(reply.nil());
   reply.map(4).text("account").text(account->id.value.text());
   reply.text("held_change").text(amount_text(payment.hold.held_change));
   reply.text("amount").text(amount_text(payment.hold.amount));
@@ -113,11 +136,7 @@ Result<void> write_terms(Call& call, const PaymentInfo& payment) {
 
 Result<void> write_payment(Call& call, const PaymentInfo& payment, const PaymentForm& form) {
   PaymentWriter writer{call.reply, payment};
-  for (const Posting& posting : book::postings_of(payment)) {
-    const auto account = call.file->core().accounts.info(posting.account);
-    if (!account) return account.error();
-    writer.accounts.emplace(posting.account.index, *account);
-  }
+  if (auto read = writer.read_accounts(call, form); !read) return read;
   writer.is_escaped = !form.keeps_bytes && !writer.is_all_utf8();
   const uint32_t of_record = 7 + (form.line ? 5 : 0) + (form.item ? 2 : 0) + form.wants_refunded +
                              (payment.counterparty.group != 0 ? 2 : 0);
@@ -132,24 +151,33 @@ Result<void> write_payment(Call& call, const PaymentInfo& payment, const Payment
   return {};
 }
 
-Result<void> write_payment_details(Call& call, const PaymentInfo& payment) {
+Result<void> write_refunded(Call& call, const PaymentInfo& payment, const PaymentForm& form) {
+  PaymentWriter writer{call.reply, payment};
+  auto read = writer.read_accounts(call, form);
+  if (read) writer.write_refunded(form.refunded);
+  return read;
+}
+
+Result<void> write_payment_details(Call& call, const PaymentInfo& payment,
+                                   const sharding::PastPayment* past) {
   CASBOOK_ASSERT(call.file);
   const auto flags =
       std::ranges::count_if(service::request_fields(), &service::RequestField::reply_name);
   const bool is_across = payment.counterparty.group != 0;
   Reply& reply = call.reply.map(7 + is_across + static_cast<uint32_t>(flags)).text("payment");
-  if (auto written = write_payment(call, payment, {.keeps_bytes = true}); !written) return written;
+  if (auto written = write_payment(call, payment, {.keeps_bytes = true, .past = past}); !written)
+    return written;
   reply.text("linked").integer(payment.linked);
   reply.text("ttl_ms").integer(payment.ttl == kHoldForever ? -1 : payment.ttl.count());
   reply.text("available").array(payment.posting_count);
   for (uint32_t i = 0; i < payment.posting_count; ++i) {
-    if (const auto account = check_account(call, payment.postings[i].account, Right::read);
-        account && !book::is_booked_elsewhere(payment, i))
+    if (const auto account = describe_party(call, payment.postings[i].account, past);
+        may_read_party(call, account) && !book::is_booked_elsewhere(payment, i))
       reply.text(format_amount(payment.available[i], account->scale));
     else
       reply.nil();
   }
-  if (auto written = write_terms(call, payment); !written || !is_across) return written;
+  if (auto written = write_terms(call, payment, past); !written || !is_across) return written;
   reply.text("remote").array(payment.posting_count);
   for (uint32_t i = 0; i < payment.posting_count; ++i)
     reply.integer(book::is_booked_elsewhere(payment, i));

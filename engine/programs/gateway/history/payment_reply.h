@@ -1,6 +1,7 @@
 // A recorded payment as the reading commands show it.
 #pragma once
 
+#include "crossing/past_payment.h"
 #include "gateway/commands/call.h"
 
 namespace casbook::gateway {
@@ -14,13 +15,19 @@ struct PaymentForm {
   std::optional<book::Refunded> refunded{};  // if they are known
   bool keeps_bytes = false;  // Otherwise texts are escaped if one of them is not UTF-8.
   uint32_t scale = 0;        // of `line`
+  // If it is given, the payment is its as_info(), whose handles are not those of this book.
+  const sharding::PastPayment* past = nullptr;
 };
 
 // Precondition: the user may read the payment.
 Result<void> write_payment(Call& call, const PaymentInfo& payment, const PaymentForm& form);
+// Writes the sum of each posting, or nil.
+Result<void> write_refunded(Call& call, const PaymentInfo& payment, const PaymentForm& form);
+
 // Writes a map that has the form of CASBOOK.PAYMENT as its field `payment`. It shows only the
 // balances that the user may read. Precondition: the user may read the payment.
-Result<void> write_payment_details(Call& call, const PaymentInfo& payment);
+Result<void> write_payment_details(Call& call, const PaymentInfo& payment,
+                                   const sharding::PastPayment* past = nullptr);
 // Writes a list of those maps.
 Result<void> write_payment_details(Call& call, std::span<const PaymentInfo> payments);
 

@@ -3,6 +3,8 @@
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/options.h"
 #include "gateway/commands/query.h"
+#include "gateway/history/group_lookups.h"
+#include "gateway/history/group_statements.h"
 #include "gateway/history/payment_reply.h"
 #include "gateway/payments/disclosure.h"
 #include "gateway/payments/group_search.h"
@@ -37,8 +39,9 @@ constexpr auto kHistoryOptions =
     read_options_and(Option<Query>{"since", 1, take_since}, kCountOption,
                      Option<Query>{"details", 1, take_first_lsn});
 constexpr std::span<const Option<Query>> kWaitOptions{kReadOptions.data(), 3};
-constexpr auto kStatementOptions = read_options_and(
-    kCountOption, kFromOption, kToOption, kCursorOption, Option<Query>{"newest", 0, take_newest});
+constexpr auto kStatementOptions =
+    read_options_and(kCountOption, kFromOption, kToOption, kTextCursorOption,
+                     Option<Query>{"newest", 0, take_newest});
 constexpr auto kPaymentOptions = read_options_and(kAccountOption<Query>, kPositionOption<Query>,
                                                   Option<Query>{"refunded", 0, take_refunded});
 
@@ -53,7 +56,7 @@ Result<void> run_balance(Call& call) {
   const bool is_confirmed = call.needs_confirmation || call.is_forwarded;
   const auto staleness = is_confirmed ? std::nullopt : call.file->book().staleness();
   Reply& reply = call.reply.map(4 + call.slot.has_value() + staleness.has_value());
-  if (call.slot) reply.text("group").integer(slots_of(call.service)->head().group);
+  if (call.slot) reply.text("group").integer(slots_of(call.service)->own_group());
   reply.text("available").text(format_amount(balance->available, account->scale));
   reply.text("held").text(format_amount(balance->held, account->scale));
   reply.text("ledger").text(account->ledger);
@@ -126,6 +129,10 @@ Result<void> run_statement(Call& call) {
   Query query{call};
   const auto account = begin_reading_account(query, kStatementOptions);
   if (!account) return account.error();
+  if (may_have_moved(call, *account)) return write_group_statement(query, *account);
+  if (query.text_cursor)
+    if (auto parsed = parse_position("CURSOR", *query.text_cursor, query.since); !parsed)
+      return parsed;
   const StatementOptions options{.from_ms = query.from_ms,
                                  .to_ms = query.to_ms,
                                  .newest_first = query.is_newest_first,
@@ -142,13 +149,23 @@ Result<void> run_statement(Call& call) {
   return write_lines(call, page->lines, account->scale);
 }
 
-Result<std::optional<book::Refunded>> read_refunded(Call& call, const PaymentInfo& payment) {
-  const auto own = call.file->book().refunded(payment);
-  if (own) return std::optional(*own);
-  if (own.error().code != Code::slot_moved) return own.error();
+// Asks other groups only for what this book lacks.
+Result<GroupReport> complete_payment(const Query& query, const api::FoundPayment& found) {
+  Call& call = query.call;
+  service::PaymentReport report{found, {}, std::nullopt};
+  const bool has_record = found.payment.record_held;
+  if (has_record && query.wants_refunded) {
+    const auto own = call.file->book().refunded(found.payment);
+    if (own) return GroupReport{{found, {}, *own}};
+    if (own.error().code != Code::slot_moved) return own.error();
+  } else if (has_record || !call.slot || slots_of(call.service)->state(*call.slot).epoch == 0) {
+    return GroupReport{report};
+  }
   return call.offload(
-      call.service.peer_jobs, "refunded " + std::to_string(payment.position.value),
-      [groups = GroupSearch(call), payment] { return Result(groups.sum_refunds(payment)); });
+      call.service.peer_jobs, "complete " + std::to_string(found.payment.position.value),
+      [groups = GroupSearch(call), report, slot = call.slot, wants_sums = query.wants_refunded] {
+        return Result(complete_report(groups, report, slot, wants_sums));
+      });
 }
 
 Result<void> run_payment(Call& call) {
@@ -158,15 +175,18 @@ Result<void> run_payment(Call& call) {
   if (auto begun = begin_reading(query, kPaymentOptions); !begun) return begun;
   const auto found = find_payment(call, {id, query.position, !query.position});
   if (!found) return found.error();
-  // A payment that has moved here with its payer has no postings to go by, only its slot.
-  const bool is_own = !found->payment.record_held && call.slot && query.account &&
+  const auto whole = complete_payment(query, *found);
+  if (!whole) return whole.error();
+  PaymentInfo payment = whole->report.found.payment;
+  payment.position = found->payment.position;  // as a retry reports it
+  // Without a record there are no postings to go by, only the slot.
+  const bool is_own = !payment.record_held && call.slot && query.account &&
                       find_account(call, *query.account, Right::read);
-  if (!is_own && !may_read_payment(call, found->payment)) return call.user().lacks(Right::read);
-  if (!query.wants_refunded || !found->payment.record_held)
-    return write_payment(call, found->payment, {});
-  const auto refunded = read_refunded(call, found->payment);
-  if (!refunded) return refunded.error();
-  return write_payment(call, found->payment, {.wants_refunded = true, .refunded = *refunded});
+  if (!is_own && !whole->is_readable_in(call)) return call.user().lacks(Right::read);
+  return write_payment(call, payment,
+                       {.wants_refunded = query.wants_refunded,
+                        .refunded = whole->report.refunded,
+                        .past = whole->find_past()});
 }
 
 // Defaults to the best level, even if the connection has selected a lower one.

@@ -1,6 +1,8 @@
 // CASBOOK.FINDPAYMENT, .SEARCH, .MOVEMENTS and .BALANCESAT. They read the history in a job.
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/query.h"
+#include "gateway/history/group_lookups.h"
+#include "gateway/history/group_statements.h"
 #include "gateway/history/payment_reply.h"
 #include "gateway/payments/disclosure.h"
 #include "gateway/payments/group_search.h"
@@ -26,26 +28,14 @@ void write_readable_guards(Call& call, const service::PaymentReport& report) {
   }
 }
 
-Result<void> write_refunded(Call& call, const service::PaymentReport& report) {
-  if (!report.refunded) return answered(call.reply.nil());
-  const PaymentInfo& payment = report.found.payment;
-  call.reply.array(payment.posting_count);
-  for (uint32_t i = 0; i < payment.posting_count; ++i) {
-    const auto account = call.file->core().accounts.info(payment.postings[i].account);
-    if (!account) return account.error();
-    call.reply.text(format_amount((*report.refunded)[i], account->scale));
-  }
-  return {};
-}
-
 Result<void> take_recent(Query& into, Words) {
   into.is_recent = true;
   return {};
 }
 
 Result<void> run_find_payment(Call& call) {
-  static constexpr auto kOptions =
-      level_options_and(kPositionOption<Query>, Option<Query>{"recent", 0, take_recent});
+  static constexpr auto kOptions = level_options_and(kPositionOption<Query>, kAccountOption<Query>,
+                                                     Option<Query>{"recent", 0, take_recent});
   PaymentId id;
   if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
   Query query{call};
@@ -57,25 +47,26 @@ Result<void> run_find_payment(Call& call) {
   // A search of the whole history must not delay the lookups of refunds.
   JobQueue& brief_jobs = slots_of(service) ? service.peer_jobs : service.journal_jobs;
   JobQueue& queue = query.is_recent ? brief_jobs : service.search_jobs;
-  const api::PaymentSelector selector{
-      id, query.position == Position{} ? std::nullopt : query.position, query.is_recent};
+  api::PaymentSelector selector{id, query.position == Position{} ? std::nullopt : query.position,
+                                query.is_recent};
+  if (query.account) selector.slot = slot_of(*query.account);
   const auto search = [book = call.file->share_book(), groups = GroupSearch(call), selector] {
-    auto made = service::PaymentFinder(*book).report(selector);
-    if (made && !made->refunded) made->refunded = groups.sum_refunds(made->found.payment);
-    return made;
+    return report_in_group(groups, *book, selector);
   };
-  const auto report = call.offload(queue, std::to_string(service.file_number), search);
-  if (!report) return report.error();
-  const api::FoundPayment& found = report->found;
-  if (!may_read_payment(call, found.payment)) return call.user().lacks(Right::read);
+  const auto whole = call.offload(queue, std::to_string(service.file_number), search);
+  if (!whole) return whole.error();
+  const api::FoundPayment& found = whole->report.found;
+  if (!whole->is_readable_in(call)) return call.user().lacks(Right::read);
   call.reply.map(5).text("found");
-  if (auto written = write_payment_details(call, found.payment); !written) return written;
+  if (auto written = write_payment_details(call, found.payment, whole->find_past()); !written)
+    return written;
   call.reply.text("record_missing")
       .text(found.record_error ? found.record_error->message() : "")
       .text("refunded");
-  if (auto written = write_refunded(call, *report); !written) return written;
+  const PaymentForm sums{.refunded = whole->report.refunded, .past = whole->find_past()};
+  if (auto written = write_refunded(call, found.payment, sums); !written) return written;
   call.reply.text("leases");
-  write_readable_guards(call, *report);
+  write_readable_guards(call, whole->report);
   call.reply.text("refused_later");
   if (!found.refused_later || !may_read_payment(call, *found.refused_later))
     return answered(call.reply.nil());
@@ -228,6 +219,7 @@ Result<void> run_movements(Call& call) {
   Query query{call};
   const auto account = begin_reading_account(query, kOptions);
   if (!account) return account.error();
+  if (may_have_moved(call, *account)) return write_group_movements(query, *account);
   const auto request = make_past_request(query);
   if (!request) return request.error();
   const auto page = call.offload(
@@ -264,12 +256,12 @@ Result<void> run_balances_at(Call& call) {
   for (const AccountId& id : *ids) {
     const auto account = find_account(call, id, Right::read);
     if (!account) return account.error();
+    if (query.to_ms && may_have_moved(call, *account)) return write_group_balance(query, *account);
     accounts.push_back(account->account);
   }
   const service::AskedMoment at{query.position.value_or(Position{}), query.to_ms};
-  const auto read = [&config = call.service.config, accounts, at, slot = call.slot,
-                     id = ids->front()] {
-    return read_past_balances(config.book, config.directory, accounts, at, slot ? &id : nullptr);
+  const auto read = [&config = call.service.config, accounts, at, slot = call.slot] {
+    return read_past_balances(config.book, config.directory, accounts, at, slot.has_value());
   };
   const auto then =
       call.offload(call.service.search_jobs, std::to_string(call.service.file_number), read);

@@ -20,13 +20,12 @@ bool is_crossing(const Result<Receipt>& answer) {
   return !answer && answer.error().code == Code::outcome_unknown;
 }
 
-book::HoldCell find_hold(const api::Core& core, const PaymentId& id) {
-  return book::HoldTable(core.store, core.tables).find(book::HoldKey::of_hold(id));
+book::HoldCell find_crossing(const api::Core& core, const PaymentId& id) {
+  return book::HoldTable(core.store, core.tables).find_crossing(id);
 }
 
 bool is_elsewhere(const api::Core& core, const AccountId& account) {
-  const book::SlotTable table(core.store);
-  return table.state(slot_of(account)).group != table.head().group;
+  return !book::SlotTable(core.store).is_own(slot_of(account));
 }
 
 std::string describe_payee(const api::Core& core, const sharding::Order& order) {
@@ -64,7 +63,7 @@ struct AwaitedCrossing {
     }
     Receipt& receipt = **answer;
     receipt.replayed = is_replay;
-    write_receipt(reply, receipt, level, book::SlotTable(core.store).head().group, details);
+    write_receipt(reply, receipt, level, book::SlotTable(core.store).own_group(), details);
     return LateAnswer{std::string(reply.bytes()), lsn_of(receipt.position)};
   }
 
@@ -75,7 +74,7 @@ struct AwaitedCrossing {
   // The later replies of the connection would otherwise wait for this one's timeout.
   std::optional<LateAnswer> give_up_if_down() const {
     if (!peer_state.is_any_down()) return std::nullopt;
-    const book::HoldCell cell = find_hold(core, hold);
+    const book::HoldCell cell = find_crossing(core, hold);
     if (!cell.is_crossing() || !peer_state.is_down(cell.payee_group())) return std::nullopt;
     const Error unknown = base::error_of(
         Code::outcome_unknown, "the money is held until the payee's group " +
@@ -121,7 +120,10 @@ Result<const SoughtOriginal*> seek_original(Call& call, const NamedRequest& requ
   const uint64_t number = service.file_number;
   const auto search = [groups = GroupSearch(call), wanted, order = order_of(call, request),
                        number] {
-    return Result(SoughtOriginal{groups.find_original(wanted, order), number});
+    const auto find = [&](const auto& reader) {
+      return sharding::find_original(reader, wanted, order);
+    };
+    return Result(SoughtOriginal{groups.run(find), number});
   };
   const auto done = call.offload(service.peer_jobs, "original " + std::to_string(number), search);
   if (!done) return done.error();
@@ -144,6 +146,19 @@ Result<void> check_returning_accounts(Call& call, const NamedRequest& request,
       return refuse_ledger_of_amount(request, line.ledger);
   }
   return {};
+}
+
+// Release 0.3 and local processes store the ID of a whole refund with its first debit, whichever
+// payee the request names.
+std::optional<Receipt> find_refund_of_other_payee(const api::Core& core, sharding::Order order) {
+  if (order.payment.posting_count() != 0 || order.relation.term != 0) return std::nullopt;
+  for (const auto& line : order.original->whole().lines) {
+    order.slot = slot_of(AccountId{line.account});
+    const auto first =
+        line.side == Side::credit ? sharding::find_answer(core, order) : std::nullopt;
+    if (first && *first) return **first;
+  }
+  return std::nullopt;
 }
 
 // Without a record of the refund, the request's account nearly always confirms the ledger. But it
@@ -211,9 +226,15 @@ Result<void> answer_across(Call& call, const sharding::Order& order, const Wante
 bool is_refund_within_group(Call& call, const NamedRequest& request) {
   const api::Core& core = call.file->core();
   const auto original = book::look_up(core.store, core.tables, core.ids, request.terms.related);
-  const Result<bool> is_ambiguous = book::is_ambiguous(core.store, core.ids, request.terms.related);
-  if (has_posting_elsewhere(call, request) || !original || !is_ambiguous || *is_ambiguous ||
+
+  if (has_posting_elsewhere(call, request) || !original || !original->record_held ||
       request.original_at.value_or(original->position) != original->position)
+    return false;
+  // Otherwise it could mean a payment from another group, which only the history shows.
+  const AccountId payer{
+      core.accounts.id_at(original->postings[book::find_first_debit(*original)].account.index)};
+  const auto credit = std::ranges::find(request.postings, Side::credit, &NamedPosting::side);
+  if (!request.original_at && (credit == request.postings.end() || credit->account != payer))
     return false;
   const auto returning = core.accounts.find(*request.find_payer());
   const auto is_served = [&](const Posting& posting) {
@@ -242,7 +263,7 @@ std::optional<Result<void>> try_refund_across(Submission& sent) {
     if (auto same = service::check_first_refund(request, sent.view); !same) return same.error();
   if (first && *first && is_by_amount)
     if (auto same = check_retried_amount(call, request, **first); !same) return same;
-  if (first || book::HoldTable(core.store, core.tables).has_crossing(order.payment.id()))
+  if (first || book::HoldTable(core.store, core.tables).has_crossing(order.payment.id(), call.slot))
     return answer_across(call, order, sent.make_details(request));
   const auto sought = seek_original(call, request);
   if (!sought) return sought.error();
@@ -259,6 +280,9 @@ std::optional<Result<void>> try_refund_across(Submission& sent) {
     if (auto allowed = check_returning_accounts(call, request, *order.original); !allowed)
       return allowed;
   auto answered = answer_across(call, order, sent.make_details(request));
+  if (!answered && answered.error().code == Code::refund_exceeded)
+    if (const auto earlier = find_refund_of_other_payee(core, order))
+      return answer_payment(call, *earlier, sent.make_details(request));
   if (!answered && book::is_slot_refusal(answered.error())) call.client.sought_original.reset();
   return answered;
 }
@@ -267,9 +291,9 @@ Error explain_crossing_capture(Call& call, const NamedRequest& request, const Er
   if (refusal.code != Code::backpressure || !call.file ||
       !book::is_step_of_hold(request.terms.kind))
     return refusal;
-  const book::HoldCell hold =
-      find_hold(call.file->core(), book::is_given(request.terms.related) ? request.terms.related
-                                                                         : request.payment.id());
+  const book::HoldCell hold = find_crossing(call.file->core(), book::is_given(request.terms.related)
+                                                                   ? request.terms.related
+                                                                   : request.payment.id());
   const bool is_hopeless =
       hold.is_being_captured() && call.service.peer_state.is_down(hold.payee_group());
   return is_hopeless ? group_unavailable(hold.payee_group()) : refusal;

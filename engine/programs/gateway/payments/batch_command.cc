@@ -225,7 +225,7 @@ Result<void> Batch::resolve_account(std::string_view word, Side side, std::optio
       return call.user().lacks(Right::pay, id.value.text());
     if (call.slot) {
       const book::SlotTable table(call.file->core().store);
-      transfer.is_elsewhere |= table.state(slot_of(id)).group != table.head().group;
+      transfer.is_elsewhere |= !table.is_own(slot_of(id));
     }
   }
   if (!found)

@@ -171,8 +171,8 @@ Result<void> check_hold_quota(Call& call, std::span<const NamedRequest> requests
   const auto count = std::ranges::count(requests, PaymentKind::hold, kind_of);
   const auto claimed = claim_room(call, Holding::holds, static_cast<uint32_t>(count));
   const Book& book = call.file->book();
-  if (claimed || book.hold(first->payment.id())) return {};
-  const api::Lookup earlier(book.lookup(first->payment.id()));
+  if (claimed || api::read_hold(book, first->id(), call.slot)) return {};
+  const api::Lookup earlier(api::look_up(book, first->id(), call.slot));
   if (earlier.is_unknown()) return earlier.error();
   if (earlier.is_found()) return {};
   return confirm_over_quota(call, Holding::holds, claimed.error());

@@ -24,7 +24,7 @@ class CallView final : public service::BookView {
  private:
   const Book& book() const override { return call_.file->book(); }
   bool is_postponed() const override { return !call_.file; }
-  bool is_routed_by_slot() const override { return call_.slot.has_value(); }
+  book::PayerSlot routed_slot() const override { return call_.slot; }
   bool must_see_related(const NamedRequest& request) const override;
   Result<const LedgerInfo*> find_ledger(std::string_view name) override;
   Result<Account> find_account(const NamedPosting& posting) override;

@@ -17,6 +17,12 @@ bool may_read_payment(const api::Core& core, const User& user, const PaymentInfo
          });
 }
 
+bool may_read_payment(const User& user, const sharding::PastPayment& payment) {
+  return std::ranges::any_of(payment.lines, [&](const sharding::PastPayment::Line& line) {
+    return user.has_over_account(Right::read, line.ledger, {line.account});
+  });
+}
+
 bool may_ask_for_refund(const Call& call, const PaymentInfo& original) {
   return call.user().has_everywhere(Right::pay) || may_read_payment(call, original) ||
          std::ranges::any_of(book::postings_of(original), [&](const Posting& posting) {

@@ -2,6 +2,7 @@
 // read everything, so the gateway passes them through these rules.
 #pragma once
 
+#include "crossing/past_payment.h"
 #include "gateway/commands/call.h"
 
 namespace casbook::gateway {
@@ -13,6 +14,7 @@ bool may_read_payment(const Call& call, const PaymentInfo& payment);
 bool may_ask_for_refund(const Call& call, const PaymentInfo& original);
 // Applies the first of these rules without a call, as a job must.
 bool may_read_payment(const api::Core& core, const User& user, const PaymentInfo& payment);
+bool may_read_payment(const User& user, const sharding::PastPayment& payment);
 
 // Removes details that quote the book's amounts or describe another payment, unless the user may
 // read everything.

@@ -1,4 +1,4 @@
-// Runs the searches of protocol/original_search.h over this gateway's history and links.
+// Lets a job read the history of all groups, over this gateway's links.
 #pragma once
 
 #include "gateway/commands/call.h"
@@ -13,16 +13,25 @@ class GroupSearch {
   // Precondition: the call has entered the book.
   explicit GroupSearch(const Call& call);
 
-  Result<std::optional<sharding::Original>> find_original(const sharding::FindPayment& request,
-                                                          const sharding::Order& refund) const;
-  // Returns nothing if a group cannot tell its sums soon.
-  std::optional<book::Refunded> sum_refunds(const PaymentInfo& payment) const;
+  const api::Core& core() const { return *core_; }
+
+  // Returns use(reader).
+  template <class Use>
+  auto run(Use use) const {
+    std::optional<std::invoke_result_t<Use, const sharding::GroupReader&>> result;
+    visit([&](const sharding::GroupReader& reader) { result.emplace(use(reader)); });
+    return std::move(*result);
+  }
+
+  // These two return nothing if a group cannot answer soon.
+  std::optional<book::Refunded> sum_refunds(const sharding::PastPayment& payment) const;
+  std::optional<sharding::PastPayment> find_moved_record(const PaymentInfo& answer,
+                                                         book::PayerSlot slot) const;
 
  private:
-  template <class Use>
-  auto search(std::chrono::milliseconds timeout, Use use) const;
+  GroupSearch make_impatient() const;
+  void visit(const std::function<void(const sharding::GroupReader&)>& use) const;
 
-  const GatewayConfig& config_;
   SharedPeerState& peer_state_;
   std::shared_ptr<api::Core> core_;
   std::chrono::milliseconds timeout_;

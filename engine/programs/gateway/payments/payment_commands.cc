@@ -15,11 +15,11 @@ Result<bool> was_answered_before_joining(const Call& call, const NamedRequest& r
   const Book& book = call.file->book();
   const uint64_t joined = book::SlotTable(call.file->core().store).head().placed;
   if (!request.has_own_id()) {
-    const api::Lookup hold(book.hold(request.id()));
+    const api::Lookup hold(api::read_hold(book, request.id(), call.slot));
     if (hold.is_unknown() && hold.error().code != Code::slot_moved) return hold.error();
     return hold.is_found() && hold->state != HoldState::open && hold->ended.value <= joined;
   }
-  const auto first = call.file->core().ids.find(request.id());
+  const auto first = call.file->core().ids.find(request.id(), {0, joined, book::IdScope::kOlder});
   if (book::is_unreadable(first)) return book::spill_unreadable();
   return first && first->position != 0 && first->position <= joined;
 }
@@ -123,7 +123,8 @@ const AccountId* find_routing_account(const Submission& list) {
 Result<void> resolve_list(Submission& list, bool is_across) {
   Call& call = list.call;
   if (is_across) {
-    const api::Lookup earlier(call.file->book().lookup(list.members[0].id()));
+    const api::Lookup earlier(
+        api::look_up(call.file->book(), list.members[0].id(), list.members[0].find_slot()));
     if (!earlier.is_found()) return earlier.is_absent() ? cross_slot_refusal() : earlier.error();
   }
   for (NamedRequest& member : list.members) {

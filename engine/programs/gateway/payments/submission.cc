@@ -52,7 +52,7 @@ struct ReplyForm {
   explicit ReplyForm(const Submission& sent)
       : is_list(sent.is_list),
         level(sent.call.is_forwarded ? Level::durable : sent.call.condition.level) {
-    if (sent.call.slot) group = book::SlotTable(sent.call.file->core().store).head().group;
+    if (sent.call.slot) group = book::SlotTable(sent.call.file->core().store).own_group();
     for (const NamedRequest& member : sent.members) details.push_back(sent.make_details(member));
   }
 
@@ -107,7 +107,7 @@ Result<void> send_bare_void(Submission& sent) {
     return base::bad_argument(
         "a void without OF takes only the options ACCOUNT, LEVEL and TIMEOUT");
   if (auto current = catch_up(call); !current) return current;
-  const auto before = call.file->book().hold(payment.id());
+  const auto before = api::read_hold(call.file->book(), payment.id(), call.slot);
   const auto is_meant = before ? sent.view.check_hold(*before) : before.error();
   if (!is_meant) return is_meant.error();
   if (!*is_meant) return book::hold_missing(payment.id());
@@ -117,7 +117,8 @@ Result<void> send_bare_void(Submission& sent) {
                               [was_open](const api::ForwardedCall& done) {
                                 return receipt_of_void(done.answer<HoldInfo>(), was_open);
                               });
-  const auto hold = call.file->session().void_hold(payment.id(), {}, call.user().name);
+  const auto hold = SessionAccess::impl_of(call.file->session())
+                        .void_hold(payment.id(), {}, call.user().name, call.slot);
   return answer_payment(call, api::first_answer(receipt_of_void(hold, was_open)), {});
 }
 
@@ -179,7 +180,7 @@ Result<void> Submission::send() {
   if (!is_list && !members[0].has_own_id()) return send_bare_void(*this);
   if (!is_list && view.first_answer())
     return answer_payment(call, *view.first_answer(), make_details(members[0]));
-  const service::CommitRequest commit(requests(), is_list);
+  const service::CommitRequest commit(requests(), is_list, call.slot);
   if (call.is_forwarded && commit.is_single_payment())
     return forward_submission(*this, api::PayCall{{commit.compound().payments}}, [](auto& done) {
       Result<Receipt> receipt = Code::outcome_unknown;

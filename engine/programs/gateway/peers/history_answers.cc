@@ -1,12 +1,11 @@
 #include "gateway/peers/history_answers.h"
 
-#include "api/payment_uses.h"
 #include "base/error.h"
 #include "history/past.h"
 #include "history/timeline.h"
+#include "past/host_history.h"
 #include "protocol/halves.h"
 #include "protocol/member.h"
-#include "protocol/original_search.h"
 
 namespace casbook::gateway {
 
@@ -66,51 +65,13 @@ book::RecordSource records_in_history(std::shared_ptr<api::Core> core) {
   };
 }
 
-Result<sharding::FoundPayment> find_recorded_payment(const HostedBook& hosted,
-                                                     const sharding::FindPayment& request,
-                                                     std::chrono::milliseconds timeout) {
-  const auto deadline = std::chrono::steady_clock::now() + timeout;
-  auto past = past::Past::open(hosted.name, hosted.directory);
-  if (!past) return past.error();
-  const api::Core& core = past->timeline().core();
-  const auto account = core.accounts.find({request.account});
-  if (!account) return sharding::FoundPayment{};
-  const PaymentId id{request.id};
-  PaymentInfo payment{.position = {UINT64_MAX}};
-  std::optional<book::CrossingNote> note;
-  const auto is_wanted = [&](const LogRecord& record) {
-    const auto use = api::find_use(record, id);
-    return use && record.position < payment.position &&
-           sharding::may_be_wanted(request, *account, *use);
-  };
-  // Ends: each round finds an earlier use of the ID.
-  do {
-    const auto record =
-        past->find_last(id, is_wanted, [&] { return std::chrono::steady_clock::now() > deadline; });
-    if (!record) return record.error();
-    if (!*record) return sharding::FoundPayment{};
-    payment = *api::find_use(**record, id);
-    const uint64_t lsn = payment.position.lsn();
-    const auto read = past->timeline().read(past::Range{lsn, lsn}, [&](const log::Record& raw) {
-      note = book::read_crossing_note(core.tables, raw);
-      return false;
-    });
-    if (!read) return read.error();
-  } while (request.attempt != 0 && (!note || note->attempt != request.attempt));
-  const auto recorded = sharding::describe_recorded(core, payment, note);
-  if (!recorded) return recorded.error();
-  // The sums of a file that has been replaced may be old.
-  if (core.has_moved()) return Code::book_moved;
-  return sharding::FoundPayment{{*recorded}};
-}
-
 Result<sharding::Answer> answer_from_history(const HostedBook& hosted,
                                              const std::shared_ptr<api::Core>& core,
                                              const sharding::Request& request) {
   constexpr std::chrono::seconds kSearchTimeMax{30};
   CASBOOK_ASSERT(sharding::is_slow(request));
-  if (const auto* asked = std::get_if<sharding::FindPayment>(&request))
-    return sharding::as_answer(find_recorded_payment(hosted, *asked, kSearchTimeMax));
+  if (sharding::is_history_request(request))
+    return sharding::HostHistory(core, kSearchTimeMax).answer(request);
   const auto* const asked = std::get_if<sharding::ListHalves>(&request);
   if (!asked) return sharding::answer_slow(*core, request, records_in_history(core));
   if (asked->is_of_any_peer && !log::is_journaled(core->store))

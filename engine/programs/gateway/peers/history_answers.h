@@ -14,10 +14,6 @@ struct HostedBook {
 // Returns a source that has the ring, the journal and the archive.
 book::RecordSource records_in_history(std::shared_ptr<api::Core> core);
 
-Result<sharding::FoundPayment> find_recorded_payment(const HostedBook& hosted,
-                                                     const sharding::FindPayment& request,
-                                                     std::chrono::milliseconds timeout);
-
 // Precondition: sharding::is_slow(), and the request is no step of a backup.
 Result<sharding::Answer> answer_from_history(const HostedBook& hosted,
                                              const std::shared_ptr<api::Core>& core,

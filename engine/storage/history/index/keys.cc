@@ -4,6 +4,7 @@
 #include "base/hash.h"
 #include "base/inlining.h"
 #include "book/accounts/payment_record.h"
+#include "book/accounts/stays.h"
 
 namespace casbook::past {
 
@@ -15,8 +16,7 @@ constexpr IndexKey kPaymentKeyBit = IndexKey{1} << (kIndexKeyBits - 1);
 IndexKey key_of_other_posting(uint64_t account_index) { return account_index << 2 | 2; }
 
 IndexKey key_of_canonical_id(ExternalId::Kind kind, const std::array<uint64_t, 5>& words) {
-  const uint64_t hash = base::hash_bytes(words.data(), sizeof words, static_cast<uint64_t>(kind));
-  return kPaymentKeyBit | hash % kPaymentKeyBit;
+  return key_of_tag(base::hash_bytes(words.data(), sizeof words, static_cast<uint64_t>(kind)));
 }
 
 void add_keys_of_payment(const book::Tables& tables, const log::Record& record,
@@ -37,6 +37,8 @@ IndexKey key_of_payment(const PaymentId& id) {
   return key_of_canonical_id(canonical.kind(), canonical.words());
 }
 
+IndexKey key_of_tag(uint64_t tag) { return kPaymentKeyBit | tag % kPaymentKeyBit; }
+
 IndexKey key_of_balance(uint64_t account_index, uint32_t word) {
   CASBOOK_ASSERT(word <= book::kHeld && account_index <= UINT32_MAX);
   return account_index << 2 | word;
@@ -53,6 +55,7 @@ void add_keys(const book::Tables& tables, const log::Record& record, std::vector
     if (account != UINT64_MAX && change.writes() && change.word() <= book::kHeld)
       keys.push_back(key_of_balance(account, change.word()));
   }
+  for (const uint64_t tag : book::list_inherited_tags(record)) keys.push_back(key_of_tag(tag));
   if (PaymentInfo payment; book::read_payment_record(tables, record, payment))
     return add_keys_of_payment(tables, record, payment, keys);
   for (const PaymentInfo& payment : book::read_payments(tables, record))
@@ -64,7 +67,10 @@ void add_keys(const book::Tables& tables, const log::Record& record, std::vector
   const commit::PaymentWords& words = payment.words;
   const auto kind = static_cast<ExternalId::Kind>(commit::id_kind_of(words));
   const bool is_canonical = kind == ExternalId::Kind::number || kind == ExternalId::Kind::uuid;
-  if (!is_canonical || commit::find_changing_extension(payment)) return false;
+  const commit::PaymentExtension* const extension = commit::extension_of(payment);
+  if (!is_canonical ||
+      (extension && (extension->shape.postings != 2 || extension->shape.id_text_bytes != 0)))
+    return false;
   const commit::PaymentPlaces places = commit::places_of(words);
   keys.push_back(key_of_balance(places.debited, book::kAvailable));
   keys.push_back(key_of_balance(places.credited, book::kAvailable));

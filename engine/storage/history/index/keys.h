@@ -16,6 +16,9 @@ constexpr uint32_t kIndexKeyBits = 41;
 // Lists the payments, holds and refusals with this ID, and the captures and refunds that refer to
 // it. The key is a hash, so it may list records of other IDs too.
 IndexKey key_of_payment(const PaymentId& id);
+// Lists the records that have this among their book::list_inherited_tags(), and possibly others.
+IndexKey key_of_tag(uint64_t tag);
+
 // Lists exactly the records that write this word. Precondition: it is kAvailable or kHeld.
 IndexKey key_of_balance(uint64_t account_index, uint32_t word);
 // Returns keys that together list every record that changes the account or has a posting to it.

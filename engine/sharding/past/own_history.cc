@@ -1,0 +1,103 @@
+// The GroupHistory of this host's own book.
+#include "api/history_client.h"
+#include "book/accounts/reading.h"
+#include "book/accounts/shown_payments.h"
+#include "history/account_page.h"
+#include "history/account_stays.h"
+#include "history/index/index.h"
+#include "past/group_history.h"
+
+namespace casbook::sharding {
+
+namespace {
+
+class OwnHistory final : public GroupHistory {
+ public:
+  explicit OwnHistory(const TimedPast& search) : search_(search) {}
+
+  Result<PastPayments> find_uses(const ExternalId& id, const IsEnough& is_enough) override {
+    PastPayments uses{.may_have_more = past_.unbroken().after != 0};
+    auto pieces = past::Index(past_.timeline()).list_pieces();
+    for (; !pieces.empty() && std::ranges::none_of(uses.payments, is_enough); pieces.pop_back()) {
+      Result<void> added;
+      const auto read = search_.read(past::key_of_payment({id}), pieces.back().records,
+                                     [&](const log::Record& record) {
+                                       added = add_use(record, id, uses.payments);
+                                       return static_cast<bool>(added);
+                                     });
+      if (!read || !added) return read ? added.error() : read.error();
+    }
+    std::ranges::sort(uses.payments, std::greater(), &PastPayment::position);
+    return uses;
+  }
+
+  Result<book::Stays> answer(const ListStays& request) override {
+    const auto account = core_.accounts.find({request.account});
+    return account ? past::list_stays(past_.timeline(), *account) : book::Stays{};
+  }
+
+  Result<PastPayments> answer(const ReadLines& request) override {
+    const auto account = core_.accounts.find({request.account});
+    if (!account) return account.error();
+    const past::Range records =
+        past::intersect(past::find_account_records(core_, account->index),
+                        {request.after + 1, std::min(request.until, past_.end().lsn())});
+    auto page = past::read_account_page(past_.timeline(),
+                                        {*account, records, request.is_newest_first, request.count,
+                                         [this] { return search_.must_stop(); }});
+    if (!page) return page.error();
+    std::vector<HistoryLine> lines;
+    const auto read = api::read_reply({std::move(page->records)}, [&](const log::Record& record) {
+      const auto known = std::ssize(lines);
+      book::append_history(core_.tables, record, *account, lines);
+      if (request.is_newest_first) std::reverse(lines.begin() + known, lines.end());
+    });
+    if (!read) return read.error();
+    PastPayments answer{.may_have_more = page->next != Position{}};
+    for (const HistoryLine& line : lines) {
+      auto payment = describe_past(core_, line.payment);
+      if (!payment) return payment.error();
+      answer.payments.push_back(std::move(*payment));
+    }
+    return answer;
+  }
+
+  Result<TimeCut> answer(const FindCut& request) override {
+    const auto lsn = past_.find_cut(request.time_ms);
+    return lsn ? Result(TimeCut{*lsn}) : lsn.error();
+  }
+
+  Result<PastBalance> answer(const ReadPastBalance& request) override {
+    const auto account = core_.accounts.find({request.account});
+    const auto then = account ? past_.read_balances({&*account, 1}, request.lsn) : account.error();
+    if (!then) return then.error();
+    if (then->accounts.empty()) return PastBalance{.position = then->position.value};
+    return PastBalance{then->accounts[0].available, then->accounts[0].held, then->position.value};
+  }
+
+ private:
+  Result<void> add_use(const log::Record& record, const ExternalId& id,
+                       std::vector<PastPayment>& uses) const {
+    for (const PaymentInfo& payment : book::read_shown_payments(core_.tables, record)) {
+      if (payment.id.value != id || !book::has_own_id(payment) ||
+          book::is_step_of_move(core_.tables, record, payment))
+        continue;
+      auto use = describe_past(core_, payment);
+      return use ? add_refund_facts(core_, record, uses.emplace_back(std::move(*use)))
+                 : use.error();
+    }
+    return {};
+  }
+
+  const TimedPast search_;
+  past::Past& past_ = search_.past;
+  const api::Core& core_ = search_.core();
+};
+
+}  // namespace
+
+std::unique_ptr<GroupHistory> open_own_history(const TimedPast& search) {
+  return std::make_unique<OwnHistory>(search);
+}
+
+}  // namespace casbook::sharding

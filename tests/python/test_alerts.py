@@ -152,7 +152,7 @@ class Groups(AlertScene):
         for host, account in (payer, "alice"), (payee, "bob"):
             host.run("ledger open till EUR --scale 2")
             host.run(f"account open till {account} --ledger EUR")
-            host.run(f"hold place till --id twice --debit {account} --amount 1 --ttl forever")
+        payer.run("lease acquire till {alice}job --ttl 1h")
         recording = self.record_sound(payer)
         payer.run(f"groups apply --drain 1 --timeout 1s --etcd {etcd.url}", code=4)
         recording.record(6, when=lambda: recording.read("casbook_gateway_move_failing"))

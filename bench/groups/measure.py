@@ -34,10 +34,10 @@ def measure_rate(gateway: Gateway, turn: str, payee: str, clients: int, pipeline
     return float(list(csv.reader(table.stdout.splitlines()))[-1][1])
 
 
-def found(deployment: ShardedDeployment) -> None:
+def found(deployment: ShardedDeployment, has_archive: bool = False) -> None:
     deployment.start_etcd()
     for group in (1, 2):
-        deployment.start_group(group)
+        deployment.start_group(group, has_archive=has_archive)
         deployment.groups("add", group, *deployment.gateways(group))
     deployment.on_leader(1, "ledger", "open", "shop", "EUR", "--scale", 2)
 
@@ -120,6 +120,19 @@ def measure_moves(options: argparse.Namespace, host_count: int, ids: int) -> Non
               f"{max(pauses):.1f} | {longest.result():.0f} | {audited - moved:.2f} |", flush=True)
 
 
+def measure_removal(options: argparse.Namespace, host_count: int, count: int) -> None:
+    with Workspace(options.dir or "/var/tmp") as workspace:
+        deployment = ShardedDeployment(workspace, options.casbook, host_count, payments=20 * count)
+        found(deployment, has_archive=True)
+        for account in "bank", "shop":
+            deployment.on_leader(1, "account", "open", "shop", NEAR + account, "--ledger", "EUR")
+        measure_rate(deployment.leader(1).gateway, "p", NEAR, 10, 10, count)
+        deployment.groups("apply", "--drain", 1, "--timeout", "1h")
+        began = time.monotonic()
+        deployment.groups("remove", 1, "--timeout", "1h")
+        print(f"| {host_count} | {count:,} | {time.monotonic() - began:.1f} |", flush=True)
+
+
 def print_head(head: str) -> None:
     print(f"\n{head}\n{'|---' * (head.count('|') - 1)}|")
 
@@ -151,6 +164,9 @@ def main() -> None:
         print_head("| hosts a group | accounts | ids | all, s | moves | pause, ms | longest | a payment's longest wait | audit, s |")
         for host_count in options.hosts:
             measure_moves(options, host_count, 1000 if options.tiny else options.ids)
+        print_head("| hosts a group | payments in the history | removal, s |")
+        for host_count in options.hosts:
+            measure_removal(options, host_count, 100 if options.tiny else options.ids // 10)
 
 
 if __name__ == "__main__":

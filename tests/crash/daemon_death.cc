@@ -133,7 +133,10 @@ class DaemonDeath : public testing::TestWithParam<Course> {
       // The wait can take a second, and the points of the journal do not depend on it.
       if (point < FaultPoint::segment_after_create) await_first_tick(served, daemon);
       served.live_through(daemon);
-      EXPECT_TRUE(daemon.has_ended()) << "it neither died nor came to its end";
+      // A killed daemon's lock is released, and calls fail, before waitpid() reports its death.
+      EXPECT_TRUE(await([&] { return daemon.has_ended(); }))
+          << "it neither died nor came to its end\n"
+          << daemon.events();
       is_dead = daemon.kill().exit_code == -1;
     }
     is_lost &= !served.is_unjournaled();

@@ -36,6 +36,9 @@ Result<void> check_inheritance(const book::SlotTable& table, const Inherit& requ
     return base::bad_argument("malformed history of another group");
   if (request.group == table.own_group() || table.hosts(request.group).hosts.empty())
     return base::bad_argument("group: expected another group that has not been removed");
+  // The original is deleted after the removal, so an unreadable item has to fail the copy.
+  for (const BequestItem& item : request.items)
+    if (const auto read = decode_past_record(item.past_record); !read) return read.error();
   return {};
 }
 

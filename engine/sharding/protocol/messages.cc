@@ -232,6 +232,14 @@ json from_bytes(std::string_view bytes) {
   return message;
 }
 
+bool is_sound(const PastRecord& record) {
+  using Kind = PastRecord::Kind;
+  if (record.kind != Kind::payment && record.kind != Kind::internal_step)
+    return record.kind >= Kind::handover && record.kind <= Kind::end && record.payment.empty();
+  return record.payment.size() == 1 && record.payment[0].is_sound() &&
+         record.before.size() == record.payment[0].lines.size();
+}
+
 Error bad_message(const std::exception& failure) {
   return base::bad_argument(std::string("malformed message between groups: ") + failure.what());
 }
@@ -300,10 +308,7 @@ std::vector<std::byte> encode(const PastRecord& past_record) {
 Result<PastRecord> decode_past_record(std::span<const std::byte> bytes) try {
   auto record =
       from_bytes({reinterpret_cast<const char*>(bytes.data()), bytes.size()}).get<PastRecord>();
-  const bool is_sound =
-      record.kind > PastRecord::Kind::internal_step ||
-      (record.payment.at(0).is_sound() && record.before.size() == record.payment[0].lines.size());
-  if (!is_sound) throw std::invalid_argument("invalid payment");
+  if (!is_sound(record)) throw std::invalid_argument("its parts do not fit its kind");
   return record;
 } catch (const std::exception& failure) {
   return base::error_of(Code::damaged,

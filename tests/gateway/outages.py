@@ -167,6 +167,15 @@ class AnyHost(ForwardingCase):
         expect_success(self, wires)
         self.assertEqual(fields(redis("CASBOOK.BALANCE alice"))["available"], "4.00")
 
+    def test_a_quarantined_host_does_not_blame_its_daemon(self):
+        host = self.followers()[0]
+        redis = host.gateway.connect()
+        prepare(self.leader().gateway.connect())
+        host.casbook("quarantine b on")
+        host.daemon.expect("event=book_quarantined")
+        for request in payment("p"), "CASBOOK.BALANCE alice":
+            self.assert_refused(redis(request + " TIMEOUT 50"), "quarantined")
+
     def test_a_deposed_leader_runs_its_unconfirmed_reads_again(self):
         leader, followers = self.leader(), self.followers()
         redis = leader.gateway.connect()

@@ -136,6 +136,8 @@ Error explain_missing_leader(Service& service) {
   };
   const Topology& topology = service.observe_topology();
   if (!service.file()) return down("this host is rebuilding its copy of the book");
+  if (api::role_of(service.file()->core()) == arena::ReplicaRole::quarantined)
+    return down("this host's copy of the book is quarantined");
   if (!service.file()->has_daemon()) return down("this host's daemon is not running");
   if (!topology.has_leader()) return down("no leader is known");
   const std::string leads = "node " + std::to_string(topology.leader()) + " leads";

@@ -12,6 +12,10 @@ from scene import until
 import casbook
 
 
+def format_moment(time_ms):
+    return datetime.fromtimestamp(time_ms / 1000, timezone.utc).isoformat(timespec="milliseconds")
+
+
 class HistoryCase(SaleCase):
     @property
     def url(self):
@@ -56,7 +60,7 @@ class Statements(HistoryCase):
         for before, time_ms in enumerate(self.times, 1):
             self.assertEqual(self.read_statement(f"TO {time_ms} NEWEST")[::-1], self.LINES[:before])
             self.assertEqual(self.read_statement(f"FROM {time_ms} COUNT 2"), self.LINES[before:])
-            moment = datetime.fromtimestamp(time_ms / 1000, timezone.utc).isoformat(timespec="milliseconds")
+            moment = format_moment(time_ms)
             then = self.one.ask_one(f"balance {self.url} {ALICE} --at {moment}")
             opening = self.one.ask(f"statement {self.url} {ALICE} --from {moment}")[0]
             for funds in then, opening:
@@ -79,6 +83,8 @@ class Statements(HistoryCase):
         self.assertIn("came from group 2", self.one.run(f"statement b {ALICE}").stderr)
         self.assertIn("slot_moved", self.one.casbook(f"statement b {ALICE} --from 2020-01-01", 1))
         self.assertIn("slot_moved", self.two.casbook(f"statement b {ALICE}", 1))
+        *_, line, closing = self.two.ask(f"statement b {ALICE} --from {format_moment(self.times[1])} --to {format_moment(self.times[3])}")
+        self.assertEqual((line["payment"], closing["available"]), ("tip", "45.00"))
         with casbook.Client("b", directory=self.one.shm) as client:
             for newest_first, own in (False, ["funds", "h"]), (True, ["last"]):
                 pages = client.statement(ALICE, newest_first=newest_first)
@@ -130,6 +136,19 @@ class MoneyUnderWay(HistoryCase):
             _, _, line, closing = self.one.ask(f"statement {book} {ALICE}")
             self.assertEqual([line[name] for name in ("change", "held_change", "held")], ["5.00", "0.00", "30.00"])
             self.assertEqual((closing["available"], closing["held"]), ("105.00", "0.00"))
+
+    def test_the_closing_balance_has_what_is_held_after_the_last_line(self):
+        self.hold_back(self.one, self.two, payment("stuck", "30", ALICE, BOB))
+        until(lambda: self.funds(ALICE) == "70.00/30.00")
+        moment = format_moment(self.mark_time())
+        self.one.run("account open b {alice}later --ledger EUR")
+        for book in "b", self.url:
+            for period in "", f"--to {moment}", "--to 2099-01-01":
+                closing = self.one.ask(f"statement {book} {ALICE} {period}")[-1]
+                self.assertEqual((closing["available"], closing["held"]), ("70.00", "30.00"))
+            for account, end in (ALICE, "2020-01-01"), ("{alice}later", moment):
+                self.assertEqual(self.one.ask(f"statement {book} {account} --to {end}")[-1]["balance"], "0.00")
+        self.start_gateway(self.two)
 
 
 class SharedIds(HistoryCase):

@@ -73,7 +73,6 @@ class StatementPrinter {
     return is_told ? is_read : add_line(record, record.payment, movement.after);
   }
 
-  bool has_seen_money_under_way() const { return has_seen_money_under_way_; }
   // Takes over what is held at the end of the period, unless later payments have intervened.
   void settle(const Balance& end) {
     if (Sum{end.available} + end.held == Sum{now_.available} + now_.held)
@@ -101,7 +100,6 @@ class StatementPrinter {
     if (payments.empty() || held == now_.held) return;
     now_.available = static_cast<Amount>(Sum{now_.available} + now_.held - held);
     now_.held = static_cast<Amount>(held);
-    has_seen_money_under_way_ = true;
   }
 
   Json describe(const char* kind, std::optional<int64_t> time_ms) const {
@@ -139,7 +137,6 @@ class StatementPrinter {
   Table table_;
   AccountBalance now_;
   uint64_t lines_ = 0;
-  bool has_seen_money_under_way_ = false;
   Sum debits_ = 0, credits_ = 0;
 };
 
@@ -155,11 +152,12 @@ ExitCode print_statement(const StatementArguments& arguments, const Common& comm
   const auto read =
       (*book)->read_statement(account_id(arguments.account), arguments.period, {begin, add});
   if (!read) return refuse(common, read.error());
-  if (printer->has_seen_money_under_way()) {
+  // A payment to another group may have begun or ended since the last line.
+  if ((*book)->is_sharded()) {
     const auto end =
         (*book)->read_balance(account_id(arguments.account), {{{}, arguments.period.to_ms}});
-    if (!end) return refuse(common, end.error());
-    printer->settle(end->balance);
+    if (end) printer->settle(end->balance);
+    if (!end && end.error().code != Code::account_missing) return refuse(common, end.error());
   }
   printer->close(arguments.period.to_ms);
   return ExitCode::done;

@@ -103,7 +103,7 @@ class LedgerService {
   // Returns null for a book behind a gateway.
   virtual const Book* local() const { return nullptr; }
   virtual bool is_sharded() const;
-  // In a sharded deployment, makes later calls take the ID for that of this payer.
+  // In a sharded deployment, tells later calls which payer's ID is meant.
   void name_payer(const PaymentId& id, const AccountId& payer) { payers_.emplace_back(id, payer); }
   std::optional<AccountId> find_payer(const PaymentId& id) const;
   // The result must not outlive the service.

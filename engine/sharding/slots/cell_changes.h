@@ -17,7 +17,7 @@ class CellChanges {
   explicit CellChanges(const commit::Store& store) : store_(store) {}
 
   // Advances to the end of the log. The first call finds every cell that was ever written.
-  // With `is_wanted`, it may leave out the changes that it rejects and those of payment records.
+  // With `is_wanted`, it may skip payment records and the changes that the filter rejects.
   void look(const IsWanted& is_wanted = {});
   // Every commit up to `until()` is in this look or an earlier one; later ones may be too.
   Position since() const { return since_; }

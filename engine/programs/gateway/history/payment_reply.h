@@ -15,7 +15,7 @@ struct PaymentForm {
   std::optional<book::Refunded> refunded{};  // if they are known
   bool keeps_bytes = false;  // Otherwise texts are escaped if one of them is not UTF-8.
   uint32_t scale = 0;        // of `line`
-  // If it is given, the payment is its as_info(), whose handles are not those of this book.
+  // If this is set, the payment comes from its as_info(), and the handles index its lines.
   const sharding::PastPayment* past = nullptr;
 };
 

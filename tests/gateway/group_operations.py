@@ -118,12 +118,65 @@ class Losses(RestoreCase):
         self.assertEqual([self.two.ask_one(f"{show} {id}")["outcome"] for id in ("inside", "other")],
                          ["executed", "past_missing"])
 
+    def test_accepted_differences_are_not_called_reconciled_and_need_not_prevent_a_removal(self):
+        backup = self.back_up(self.one)
+        fields(self.ask(payment("lost", "2", ALICE, BOB)))
+        self.stop(self.one)
+        self.one = self.restore(backup)
+        named = f"1 {self.one.gateway.endpoint}"
+        self.admit(f"{named} --accept-differences")
+        self.assertIn("the differences remain", self.groups(f"reconcile {named}", 1))
+        report, = self.rows(f"reconcile {named} --accept-differences")
+        self.assertEqual((report["admitted"], report["repairs"]), (True, []))
+        self.assertIn("does not sum to zero", report["differences"][0])
+        self.groups("apply --drain 2")
+        self.assertIn("--accept-differences", self.groups("remove 2", 3))
+        self.assertEqual(self.rows("remove 2 --accept-differences")[0]["heir"], 1)
+        self.assertIn("does not sum to zero", self.groups("audit --json", None))
+
     def test_a_stranded_payment_is_ended_as_the_payees_history_has_it(self):
         self.lose_after_backup()
         self.admit(f"1 {self.one.gateway.endpoint} --accept-differences")
         self.assertEqual([self.rows(f"end {name}")[0]["outcome"] for name in ("open", "refused")], ["executed", "payee_missing"])
         self.assertEqual((self.funds(ALICE), self.funds(BOB)), ("93.00/0.00", "9.00/0.00"))
         self.assertIn("no group has an unfinished payment", self.groups("end open", 1))
+
+
+class StrandedPayments(RestoreCase):
+    def setUp(self):
+        """Two payers in group 1 have a stranded payment "p". Group 2 has credited only the one from alice."""
+        super().setUp()
+        fields(self.ask(f"CASBOOK.HOLD h EUR DEBIT {SHOP} 5 TTL forever"))
+        self.hold_back(self.one, self.two, payment("p", "7", ALICE, BOB),
+                       f"CASBOOK.CAPTURE p EUR OF h DEBIT {SHOP} 5 CREDIT {{bob}}none 5")
+        backup = self.back_up(self.one)
+        self.start_gateway(self.two)
+        until(lambda: self.rows("show")[0]["crossings_open"] == 0)
+        fields(self.ask(payment("later", "2", ALICE, BOB)))
+        self.stop(self.one)
+        self.one = self.restore(backup)
+        self.admit(f"1 {self.one.gateway.endpoint} --accept-differences")
+
+    def test_a_shared_id_needs_its_payer(self):
+        self.assertIn("--payer", self.groups("end p", 2))
+        self.assertIn("--payer: expected", self.groups("end p --payer " + "x" * 300, 2))
+        self.assertIn("no group has an unfinished payment", self.groups(f"end p --payer {BANK}", 1))
+        self.assertEqual(self.rows("show")[0]["crossings_open"], 2)
+        self.assertEqual(self.rows(f"end p --payer {SHOP}")[0]["outcome"], "payee_missing")
+        self.assertEqual(self.funds(ALICE), "93.00/7.00")
+        self.assertEqual(self.rows("end p")[0]["outcome"], "executed")
+        self.assertEqual([self.funds(each) for each in (ALICE, SHOP, BOB)], ["93.00/0.00", "-5.00/5.00", "9.00/0.00"])
+
+    def test_an_outcome_in_a_gap_is_assumed_for_the_named_payer_only(self):
+        backup = self.back_up(self.two)
+        self.stop(self.two)
+        self.two = self.restore(backup)
+        self.admit(f"2 {self.two.gateway.endpoint} --accept-differences")
+        self.assertIn("--assume paid", self.groups(f"end p --payer {ALICE}", 1))
+        self.assertIn("--payer", self.groups("end p --assume refused", 2))
+        self.assertEqual(self.rows(f"end p --payer {ALICE} --assume paid")[0]["outcome"], "executed")
+        self.assertEqual(self.rows("end p --assume refused")[0]["outcome"], "payee_missing")
+        self.assertEqual([self.funds(each) for each in (ALICE, SHOP, BOB)], ["93.00/0.00", "-5.00/5.00", "9.00/0.00"])
 
 
 class WholeLosses(RestoreCase):
@@ -175,6 +228,25 @@ class TinyHost(Host):
     arena_limits = {**Host.arena_limits, "accounts": 4}
 
 
+class FewHoldsHost(Host):
+    arena_limits = {**Host.arena_limits, "holds": 1000}
+
+
+class FullHoldTable(ClusterCase):
+    host_class = FewHoldsHost
+
+    def test_the_end_of_a_payment_names_the_resize_that_lets_it_finish(self):
+        self.found()
+        wire = self.two.gateway.connect()
+        for number in range(4000):  # Most are refused, and those that are not find the last free cells.
+            wire(f"CASBOOK.HOLD h{number} EUR DEBIT {BANK} 1 TTL forever LEVEL memory")
+        self.assert_refused(self.ask(payment("p", "5", SHOP, BOB) + " TIMEOUT 300"), "outcome_unknown")
+        self.assertIn("casbook resize --holds", self.groups("end p", 1))
+        self.resize(self.two, "--holds 5000")
+        until(lambda: self.funds(SHOP) == "-5.00/0.00")
+        self.assertEqual(self.funds(BOB), "5.00/0.00")
+
+
 class Obstacles(ClusterCase):
     host_class = TinyHost
 
@@ -191,6 +263,18 @@ class Obstacles(ClusterCase):
         self.assertEqual(self.rows("end p")[0]["outcome"], "payee_missing")
         self.assert_refused(self.ask(request), "payee_missing retry=never")
         self.assertEqual((self.funds(SHOP), self.funds(BOB)), ("0.00/0.00", "0.00/0.00"))
+
+    def test_a_lookup_does_not_confuse_an_unfinished_payment_with_another_payers(self):
+        self.found()
+        self.fill(self.two, BOB)
+        self.assert_refused(self.ask(payment("p", "5", SHOP, BOB) + " TIMEOUT 300"), "outcome_unknown")
+        show = f"payment show redis://{self.one.gateway.endpoint} p"
+        self.assertEqual(self.one.ask_one(show)["outcome"], "outcome_unknown")
+        self.assertEqual(self.one.ask_one(f"{show} --payer {ALICE}")["outcome"], "payment_missing")
+        fields(self.ask(payment("p", "1", BANK, BOB)))
+        self.assertIn("--payer", self.one.run(show, 2).stderr)
+        self.assertEqual([self.one.ask_one(f"{show} --payer {payer}")["outcome"] for payer in (SHOP, BANK)],
+                         ["outcome_unknown", "executed"])
 
     def test_the_plan_names_each_group_that_lacks_room_and_apply_changes_nothing(self):
         self.found()

@@ -6,17 +6,20 @@ namespace casbook::client {
 
 namespace {
 
+book::PayerSlot read_slot(const ReplyPart& reply) {
+  return reply.has("slot") ? book::PayerSlot(reply["slot"].count()) : std::nullopt;
+}
+
 std::optional<service::StoredAnswer> read_id_answer(const ReplyPart& reply) {
   if (!reply.is_list()) return reply.flag() ? std::optional(service::StoredAnswer{}) : std::nullopt;
   const Code refusal = read_outcome(reply["outcome"]);
-  return service::StoredAnswer{
-      refusal == Code{},
-      refusal,
-      reply["position"].position(),
-      reply["time_ms"].time_ms(),
-      reply["content"].number(),
-      reply["in_window"].flag(),
-      reply.has("slot") ? book::PayerSlot(reply["slot"].count()) : std::nullopt};
+  return service::StoredAnswer{refusal == Code{},
+                               refusal,
+                               reply["position"].position(),
+                               reply["time_ms"].time_ms(),
+                               reply["content"].number(),
+                               reply["in_window"].flag(),
+                               read_slot(reply)};
 }
 
 // An ID that several payers have used has no outcome.
@@ -149,16 +152,20 @@ Result<service::PaymentReport> RemoteService::report_payment(const api::PaymentS
     request.words.insert(request.words.end(),
                          {"POSITION", std::to_string(selector.position->value)});
   }
+  struct Answer {
+    service::PaymentReport report;
+    book::PayerSlot slot_of_id;
+  };
   const auto read = [&](ReplyPart reply) {
-    auto report = read_payment_report(reply, directory_);
-    reply.expect(report.found.payment.id == id);
-    return report;
+    Answer answer{read_payment_report(reply, directory_), read_slot(reply)};
+    reply.expect(answer.report.found.payment.id == id);
+    return answer;
   };
   // The payee's group has a payment across groups too, but has not booked its first debit. A group
-  // to which the payer has moved has only the ID.
-  const auto claim_of = [this](const service::PaymentReport& report) {
-    const PaymentInfo& payment = report.found.payment;
-    if (!payment.record_held) return Claim{{}, false, payment.time_ms};
+  // has only the ID if the payer has moved to it, or if the payment is unfinished.
+  const auto claim_of = [this](const Answer& answer) {
+    const PaymentInfo& payment = answer.report.found.payment;
+    if (!payment.record_held) return Claim{{}, false, payment.time_ms, answer.slot_of_id};
     const size_t debit = book::find_first_debit(payment);
     const Account payer = payment.postings[debit].account;
     return Claim{slot_of(directory_.entry(payer).id),
@@ -168,11 +175,12 @@ Result<service::PaymentReport> RemoteService::report_payment(const api::PaymentS
   // Gateways of release 0.3 do not know ACCOUNT, so it is sent only if it makes a difference.
   auto found = ask_owning_group(request, Code::payment_missing, read, claim_of);
   const auto payer = is_sharded_ ? find_payer(id) : std::nullopt;
-  if (!payer || (found ? claim_of(*found).slot.value_or(slot_of(*payer)) == slot_of(*payer)
-                       : found.error().code != Code::bad_argument))
-    return found;
-  request.words.insert(request.words.end(), {"ACCOUNT", payer->value.text()});
-  return ask_owning_group(request, Code::payment_missing, read, claim_of);
+  if (payer && (found ? claim_of(*found).payer_slot().value_or(slot_of(*payer)) != slot_of(*payer)
+                      : found.error().code == Code::bad_argument)) {
+    request.words.insert(request.words.end(), {"ACCOUNT", payer->value.text()});
+    found = ask_owning_group(request, Code::payment_missing, read, claim_of);
+  }
+  return found ? Result(found->report) : found.error();
 }
 
 Result<api::FoundPayment> RemoteService::find_payment(const api::PaymentSelector& selector) {

@@ -98,6 +98,9 @@ class RemoteService final : public service::LedgerService {
     book::PayerSlot slot;  // It is unknown without a record.
     bool is_own;           // The group has booked the payer's side.
     int64_t time_ms;
+    book::PayerSlot slot_of_id{};  // A group that has the ID without a record reports this.
+
+    book::PayerSlot payer_slot() const { return slot ? slot : slot_of_id; }
   };
   // Returns what `read` makes of the reply of the group that has the ID in `request`. It prefers
   // the latest Claim that is a group's own, and waits for a group that is down only if there is
@@ -126,7 +129,9 @@ class RemoteService final : public service::LedgerService {
                         is_in_gap(value));
     });
     const auto is_of_other_payer = [&](const Value& value) {
-      return is_own(value) && claim_of(*value).slot != claim_of(*best).slot;
+      if (!is_own(value) && !(value && claim_of(*value).slot_of_id)) return false;
+      const book::PayerSlot chosen = claim_of(*best).payer_slot();
+      return chosen && claim_of(*value).payer_slot() != chosen;
     };
     if (std::ranges::none_of(found, is_of_other_payer)) return best;
     return Value(refuse_shared_id(request.words[1]));

@@ -77,7 +77,7 @@ class Admission {
 
  private:
   Result<cli::ExitCode> run() {
-    if (candidates_.empty()) return report();
+    if (candidates_.empty()) return repairs_ ? report_remaining_differences() : report();
     if (auto judged = judge(); !judged) return judged.error();
     find_running_originals();
     if (repairs_ && problems_.obstacles.empty() && context_.only_checks)
@@ -100,6 +100,14 @@ class Admission {
       if (auto told = context_.link.ask(layout_.cluster, group, *news, kAnswerTimeout); !told)
         return told.error();
     }
+    return report();
+  }
+
+  // Without this audit, a book that was admitted with differences would appear to be reconciled.
+  Result<cli::ExitCode> report_remaining_differences() {
+    const auto audit = take_audit(context_);
+    if (!audit) return audit.error();
+    problems_.differences.assign(audit->differences.begin(), audit->differences.end());
     return report();
   }
 
@@ -248,7 +256,7 @@ class Admission {
       groups.push_back(group);
       incarnations.push_back(base::format_incarnation(book.admission.incarnation));
     }
-    cli::Json summary{{"admitted", fits && !context_.only_checks},
+    cli::Json summary{{"admitted", (fits || candidates_.empty()) && !context_.only_checks},
                       {"groups", groups},
                       {"incarnations", incarnations},
                       {"obstacles", problems_.obstacles},
@@ -259,16 +267,21 @@ class Admission {
       cli::print_object(summary, context_.as_json);
     if (fits) return cli::ExitCode::done;
     cli::flush_output();
-    cli::print_error(!problems_.obstacles.empty()
-                         ? "not_admitted: remove the listed obstacles, then run the command again. "
-                           "If slots have moved since the backup, restore a later state"
-                     : repairs_ ? "not_admitted: the records of the other groups do not explain "
-                                  "these differences. Restore a later "
-                                  "state, or pass --accept-differences"
-                                : "not_admitted: the restored book does not agree with the other "
-                                  "groups. Run casbook groups "
-                                  "reconcile, restore a later state, or pass --accept-differences");
+    cli::print_error(explain_refusal());
     return cli::ExitCode::refused;
+  }
+
+  const char* explain_refusal() const {
+    if (candidates_.empty())
+      return "the differences remain, because a book cannot be reconciled after its admission";
+    if (!problems_.obstacles.empty())
+      return "not_admitted: remove the listed obstacles, then run the command again. If slots have "
+             "moved since the backup, restore a later state";
+    if (repairs_)
+      return "not_admitted: the records of the other groups do not explain these differences. "
+             "Restore a later state, or pass --accept-differences";
+    return "not_admitted: the restored book does not agree with the other groups. Run casbook "
+           "groups reconcile, restore a later state, or pass --accept-differences";
   }
 
   CommandContext& context_;

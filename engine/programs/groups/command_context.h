@@ -24,10 +24,11 @@ struct CommandContext {
   std::set<uint32_t> drained;
   std::chrono::milliseconds timeout;
   bool as_json;
-  bool only_checks = false, accepts_differences = false;  // of admit and reconcile
+  bool only_checks = false, accepts_differences = false;  // of admit, reconcile and remove
   gateway::PeerAccess access{};                           // for further links
   std::string assumed{};                                  // of end: paid, refused, or empty
   bool compares_all = false;                              // of audit
+  std::optional<std::string> payer{};                     // of end
 };
 
 // Returns GroupHosts::hosts for these gateways. Errors: bad_argument.

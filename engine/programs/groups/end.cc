@@ -1,5 +1,6 @@
 // casbook groups end: finishes a payment across groups that does not finish by itself.
 #include "base/quote.h"
+#include "book/ids/payment_ids.h"
 #include "groups/command_context.h"
 #include "protocol/halves.h"
 #include "protocol/reconciliation.h"
@@ -14,19 +15,52 @@ struct StuckPayment {
   sharding::CrossingLine open;
 };
 
-// Errors: payment_missing if all groups answer and none has it.
-Result<StuckPayment> find_stuck(CommandContext& context, const PaymentId& id) {
-  Error failure = base::error_of(
-      Code::payment_missing, "no group has an unfinished payment " + base::quoted(id.value.text()));
+// Payers in different slots can use one ID.
+struct WantedPayment {
+  PaymentId id;
+  std::optional<uint32_t> payer_slot{};
+  uint32_t payer_group = 0;
+
+  // A group of release 0.3 does not report the content, but has only one payment with each ID.
+  bool matches(uint32_t group, const sharding::CrossingLine& open) const {
+    if (open.payment != id.value) return false;
+    if (!payer_slot) return true;
+    return open.content == 0 ? group == payer_group
+                             : book::slot_in_content(open.content) == *payer_slot;
+  }
+};
+
+Result<WantedPayment> read_wanted(CommandContext& context) {
+  if (context.operands.size() != 1) return base::bad_argument("expected the ID of one payment");
+  const auto id = PaymentId::parse(context.operands[0]);
+  if (!id) return id.error();
+  if (!context.payer) return WantedPayment{*id};
+  const auto payer = AccountId::parse(*context.payer);
+  if (!payer) return bad_word("--payer", "the ID of an account", *context.payer);
+  const uint32_t slot = slot_of(*payer);
+  return WantedPayment{*id, slot, merge_owners(describe_reachable(context)).at(slot)};
+}
+
+// Errors: payment_missing if all groups answer and none has it; bad_argument if several match.
+Result<StuckPayment> find_stuck(CommandContext& context, const WantedPayment& wanted) {
+  const std::string name = base::quoted(wanted.id.value.text());
+  Result<StuckPayment> found =
+      base::error_of(Code::payment_missing, "no group has an unfinished payment " + name +
+                                                (context.payer ? " of this payer" : ""));
   for (const auto& [group, hosts] : context.layout.groups) {
     const auto report = context.link.ask(context.layout.cluster, group, sharding::ReadTransit{true},
                                          kAnswerTimeout);
-    if (!report) failure = report.error();
+    if (!report && !found) found = report.error();
     if (!report) continue;
-    for (const sharding::CrossingLine& open : report->open)
-      if (open.payment == id.value) return StuckPayment{group, open};
+    for (const sharding::CrossingLine& open : report->open) {
+      if (!wanted.matches(group, open)) continue;
+      if (found)
+        return base::bad_argument("several payers have an unfinished payment " + name +
+                                  ". Name the first debited account with --payer");
+      found = StuckPayment{group, open};
+    }
   }
-  return failure;
+  return found;
 }
 
 // The payee's group has forgotten its decision, so the groups' histories have to tell. The payment
@@ -66,6 +100,11 @@ Result<book::Decision> obtain_decision(CommandContext& context, const StuckPayme
                        sharding::CancelAttempt{stuck.group, stuck.open.attempt}, kAnswerTimeout);
   if (!answer) return answer.error();
   if (answer->stop_reason == Code::payment_too_old) return find_decision_in_history(context, stuck);
+  if (answer->stop_reason == Code::book_full)
+    return base::error_of(Code::book_full,
+                          "group " + std::to_string(stuck.open.peer) +
+                              " has no room to record an outcome. Run casbook resize --holds "
+                              "there, and the payment will finish by itself");
   if (answer->decided.empty())
     return base::error_of(answer->stop_reason,
                           "reported by group " + std::to_string(stuck.open.peer));
@@ -75,19 +114,21 @@ Result<book::Decision> obtain_decision(CommandContext& context, const StuckPayme
 }  // namespace
 
 Result<cli::ExitCode> end_payment(CommandContext& context) {
-  const auto id = PaymentId::parse(context.operands.at(0));
-  if (!id) return id.error();
-  if (context.operands.size() != 1) return base::bad_argument("expected the ID of one payment");
+  auto wanted = read_wanted(context);
+  if (!wanted) return wanted.error();
   if (!context.assumed.empty() && context.assumed != "paid" && context.assumed != "refused")
     return bad_word("--assume", "paid or refused", context.assumed);
   // Ends: each further round follows the payee's slot to a later owner.
   for (;;) {
-    const auto stuck = find_stuck(context, *id);
+    const auto stuck = find_stuck(context, *wanted);
     if (!stuck) return stuck.error();
-    const auto book = context.link.ask(context.layout.cluster, stuck->group, sharding::Describe{},
-                                       kAnswerTimeout);
-    if (!book) return book.error();
-    if (!book->admission.is_admitted)
+    // A further round must not take another payer's payment if this one has ended by itself.
+    wanted->payer_slot = book::slot_in_content(stuck->open.content);
+    wanted->payer_group = stuck->group;
+    const auto source = context.link.ask(context.layout.cluster, stuck->group, sharding::Describe{},
+                                         kAnswerTimeout);
+    if (!source) return source.error();
+    if (!source->admission.is_admitted)
       return base::error_of(Code::not_admitted, "use casbook groups reconcile for a restored book");
     const auto decision = obtain_decision(context, *stuck);
     if (!decision) return decision.error();
@@ -97,7 +138,7 @@ Result<cli::ExitCode> end_payment(CommandContext& context) {
     if (!ended) return ended.error();
     if (decision->code == Code::slot_moved) continue;
     cli::print_object(
-        {{"payment", id->value.text()},
+        {{"payment", wanted->id.value.text()},
          {"group", stuck->group},
          {"outcome", decision->code == Code{} ? "executed" : code_name(decision->code)}},
         context.as_json);

@@ -45,6 +45,7 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
   const bool accepts_differences = !take_key(keys, "accept-differences").empty();
   const bool compares_all = !take_key(keys, "all").empty();
   const auto assumed = take_key(keys, "assume");
+  const auto payers = take_key(keys, "payer");
   const bool is_brief = command == "admit" || command == "remove" || command == "cancel";
   const char* const usual_timeout = is_brief ? "30s" : "10m";
   const auto timeout = base::parse_duration(timeouts.empty() ? usual_timeout : timeouts[0]);
@@ -81,6 +82,7 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
                          only_checks, accepts_differences,
                          *access,     assumed.empty() ? "" : assumed[0],
                          compares_all};
+  if (!payers.empty()) context.payer = payers[0];
   return kCommands.at(command)(context);
 }
 

@@ -21,6 +21,18 @@ std::string find_dependence(const sharding::ClusterAudit& audit, uint32_t group)
   return {};
 }
 
+// A difference that an admission has accepted stays for ever, so it must not prevent all removals.
+Result<void> check_problems(const sharding::ClusterAudit& audit, bool accepts_differences) {
+  for (const std::string& problem : audit.problems) {
+    const bool is_difference = audit.differences.contains(problem);
+    if (is_difference && accepts_differences) continue;
+    return base::error_of(Code::damaged,
+                          "the audit has found a problem: " + problem +
+                              (is_difference ? ". To go on, pass --accept-differences" : ""));
+  }
+  return {};
+}
+
 Result<sharding::ClusterAudit> audit_when_independent(CommandContext& context, uint32_t group) {
   const auto deadline = std::chrono::steady_clock::now() + context.timeout;
   // The second audit sees each crossing that a group has begun before it knew the new owners.
@@ -32,9 +44,8 @@ Result<sharding::ClusterAudit> audit_when_independent(CommandContext& context, u
       return base::bad_argument("group " + std::to_string(group) +
                                 " has slots. Run casbook groups apply --drain " +
                                 std::to_string(group) + " first");
-    if (!audit->problems.empty())
-      return base::error_of(Code::damaged,
-                            "the audit has found a problem: " + audit->problems.front());
+    if (auto sound = check_problems(*audit, context.accepts_differences); !sound)
+      return sound.error();
     const std::string dependence = find_dependence(*audit, group);
     quiet_audits = dependence.empty() ? quiet_audits + 1 : 0;
     if (quiet_audits == 2) return audit;

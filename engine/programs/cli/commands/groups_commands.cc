@@ -174,11 +174,15 @@ void add_groups_commands(Menu& menu) {
       "The file cut.json, then each group's number and the HOST:PORT of its gateways");
   add_groups_command(
       menu, group, kGroupsEndText,
-      {{"assume", "paid|refused", "The outcome, if a gap in the history hides it"}, kTimeout},
+      {{"payer", "ACCOUNT", "The first debited account, if several payers have used the ID"},
+       {"assume", "paid|refused", "The outcome, if a gap in the history hides it"},
+       kTimeout},
       "PAYMENT", "ID of the payment");
   add_groups_command(menu, group, kGroupsCancelText, {kBriefTimeout});
-  add_groups_command(menu, group, kGroupsRemoveText, {kBriefTimeout}, "GROUP",
-                     "Number of the group");
+  add_groups_command(
+      menu, group, kGroupsRemoveText,
+      {{"accept-differences", nullptr, "Go on even if the audit finds differences"}, kBriefTimeout},
+      "GROUP", "Number of the group");
   add_groups_command(menu, group, kGroupsShowText, {});
   add_groups_command(menu, group, kGroupsPlanText, {kDrain});
   add_groups_command(menu, group, kGroupsApplyText, {kDrain, kTimeout});

@@ -1,5 +1,7 @@
 #include "gateway/history/group_lookups.h"
 
+#include "service/ledger_service.h"
+
 namespace casbook::gateway {
 
 namespace {
@@ -67,7 +69,14 @@ Result<GroupReport> report_in_group(const GroupSearch& groups, const Book& book,
     if (kept && *kept && (*kept)->group != group) return report_past(groups, **kept, true);
   }
   if (!own.is_found()) return own.error();
-  return group == 0 ? GroupReport{*own} : complete_report(groups, *own, selector.slot, true);
+  if (group == 0) return GroupReport{*own};
+  GroupReport whole = complete_report(groups, *own, selector.slot, true);
+  if (whole.report.found.payment.record_held) return whole;
+  const auto slot =
+      selector.slot ? selector.slot : service::find_slot_of_id(groups.core(), selector.id);
+  if (!slot) return slot.error();
+  whole.slot_of_id = *slot;
+  return whole;
 }
 
 }  // namespace casbook::gateway

@@ -11,6 +11,7 @@ struct GroupReport {
   service::PaymentReport report;
   // If it is given, the report has its as_info().
   std::optional<sharding::PastPayment> past{};
+  book::PayerSlot slot_of_id{};  // report_in_group() sets it for a payment without a record.
 
   bool is_readable_in(const Call& call) const {
     return past ? may_read_payment(call.user(), *past)

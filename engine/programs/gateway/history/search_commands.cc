@@ -57,7 +57,9 @@ Result<void> run_find_payment(Call& call) {
   if (!whole) return whole.error();
   const api::FoundPayment& found = whole->report.found;
   if (!whole->is_readable_in(call)) return call.user().lacks(Right::read);
-  call.reply.map(5).text("found");
+  call.reply.map(5 + whole->slot_of_id.has_value());
+  if (whole->slot_of_id) call.reply.text("slot").integer(*whole->slot_of_id);
+  call.reply.text("found");
   if (auto written = write_payment_details(call, found.payment, whole->find_past()); !written)
     return written;
   call.reply.text("record_missing")

@@ -41,14 +41,19 @@ Result<sharding::Answer> answer_slow_request(const GatewayConfig& config,
   return answer_from_history({config.book, config.directory}, core, request);
 }
 
-Result<sharding::Answer> answer_group(Call& call, const sharding::Envelope& envelope) {
+Result<std::string> encode_unless_failed(const Result<sharding::Answer>& answer) {
+  return answer ? Result(sharding::encode(answer)) : answer.error();
+}
+
+// A job also encodes its answer, because a page of history would otherwise stall all clients.
+Result<std::string> answer_group(Call& call, const sharding::Envelope& envelope) {
   Service& service = call.service;
   if (auto own = sharding::check_addressee(call.file->core(), envelope); !own) return own.error();
   if (sharding::is_slow(envelope.request))
     return call.offload(
         choose_queue(service, envelope.request), std::to_string(service.file_number),
         [&config = service.config, core = call.file->share_core(), request = envelope.request] {
-          return answer_slow_request(config, core, request);
+          return encode_unless_failed(answer_slow_request(config, core, request));
         });
   const auto pinned_session = call.file->pinned_session();
   if (!pinned_session) return pinned_session.error();
@@ -58,7 +63,7 @@ Result<sharding::Answer> answer_group(Call& call, const sharding::Envelope& enve
   if (auto* own = answer ? std::get_if<sharding::Description>(&*answer) : nullptr)
     own->trouble =
         service.peer_state.with([](SharedPeerState::State& state) { return state.move_trouble; });
-  return answer;
+  return encode_unless_failed(answer);
 }
 
 Result<void> run_group(Call& call) {
@@ -71,7 +76,7 @@ Result<void> run_group(Call& call) {
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
   const auto answer = answer_group(call, *envelope);
   if (call.is_postponed) return answer.error();
-  return answered(call.reply.text(sharding::encode(answer)));
+  return answered(call.reply.text(answer ? *answer : sharding::encode(answer.error())));
 }
 
 Result<void> run_asking(Call& call) { return answered(call.reply.ok()); }

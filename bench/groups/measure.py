@@ -120,6 +120,14 @@ def measure_moves(options: argparse.Namespace, host_count: int, ids: int) -> Non
               f"{max(pauses):.1f} | {longest.result():.0f} | {audited - moved:.2f} |", flush=True)
 
 
+def measure_history_bytes(deployment: ShardedDeployment, group: int) -> int:
+    """Returns the size of the leader's archive and its index, once they have all records."""
+    for _ in range(2):  # The second checkpoint begins after the first one's records were archived.
+        deployment.on_leader(group, "checkpoint", "shop")
+    files = (deployment.leader(group).journal / "archive").rglob("*")
+    return sum(path.stat().st_size for path in files if path.is_file())
+
+
 def measure_removal(options: argparse.Namespace, host_count: int, count: int) -> None:
     with Workspace(options.dir or "/var/tmp") as workspace:
         deployment = ShardedDeployment(workspace, options.casbook, host_count, payments=20 * count)
@@ -128,9 +136,12 @@ def measure_removal(options: argparse.Namespace, host_count: int, count: int) ->
             deployment.on_leader(1, "account", "open", "shop", NEAR + account, "--ledger", "EUR")
         measure_rate(deployment.leader(1).gateway, "p", NEAR, 10, 10, count)
         deployment.groups("apply", "--drain", 1, "--timeout", "1h")
+        before = measure_history_bytes(deployment, 2)
         began = time.monotonic()
         deployment.groups("remove", 1, "--timeout", "1h")
-        print(f"| {host_count} | {count:,} | {time.monotonic() - began:.1f} |", flush=True)
+        seconds = time.monotonic() - began
+        growth = measure_history_bytes(deployment, 2) - before
+        print(f"| {host_count} | {count:,} | {seconds:.1f} | {growth / count:.0f} |", flush=True)
 
 
 def print_head(head: str) -> None:
@@ -164,7 +175,7 @@ def main() -> None:
         print_head("| hosts a group | accounts | ids | all, s | moves | pause, ms | longest | a payment's longest wait | audit, s |")
         for host_count in options.hosts:
             measure_moves(options, host_count, 1000 if options.tiny else options.ids)
-        print_head("| hosts a group | payments in the history | removal, s |")
+        print_head("| hosts a group | payments in the history | removal, s | heir's bytes a payment |")
         for host_count in options.hosts:
             measure_removal(options, host_count, 100 if options.tiny else options.ids // 10)
 

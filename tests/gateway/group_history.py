@@ -3,11 +3,11 @@ import signal
 import time
 from datetime import datetime, timezone
 
-from cases import Host, payment
+from cases import CASBOOK, Host, payment
 from group_sales import SALE, SaleCase
 from groups import ALICE, BANK, BOB, SHOP
 from harness.wire import fields
-from scene import until
+from scene import run, until
 
 import casbook
 
@@ -109,6 +109,31 @@ class Statements(HistoryCase):
         self.pay(f"CASBOOK.REFUND rest EUR OF sale ACCOUNT {BOB}")
         self.assertEqual(self.all_funds(), "94.00/0.00 5.00/0.00 1.00/0.00")
         self.assert_refused(self.ask(f"CASBOOK.REFUND more EUR OF sale ACCOUNT {BOB}"), "refund_exceeded")
+
+    def test_an_inherited_history_survives_a_resize_a_reboot_and_a_restore(self):
+        self.groups("apply --drain 2")
+        self.groups("remove 2")
+        self.two.gateway.stop()
+        self.hosts = [self.one]
+        heir = self.two = self.one
+        heir.gateway.stop()
+        self.resize(heir, "--accounts 5000 --holds 3000")
+        self.start_gateway(heir)
+        self.check_history()
+        heir.gateway.stop()
+        heir.reboot()
+        self.start_gateway(heir)
+        self.check_history()
+        heir.gateway.stop()
+        heir.casbook(f"backup b {self.folder}/backup")
+        self.lose_disk(heir)
+        run(CASBOOK, "restore", self.folder / "backup", "--dir", heir.journal)
+        heir.start()
+        self.groups(f"admit 1 {self.start_gateway(heir).endpoint}")
+        self.check_history()
+        self.assertEqual(self.pay(f"CASBOOK.PAY sale EUR {SALE}")["replayed"], 1)
+        self.pay(f"CASBOOK.REFUND rest EUR OF sale ACCOUNT {BOB}")
+        self.assertEqual(self.all_funds(), "94.00/0.00 5.00/0.00 1.00/0.00")
 
 
 class LongStatements(HistoryCase):

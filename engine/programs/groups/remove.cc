@@ -28,7 +28,7 @@ Result<void> check_problems(const sharding::ClusterAudit& audit, bool accepts_di
     if (is_difference && accepts_differences) continue;
     return base::error_of(Code::damaged,
                           "the audit has found a problem: " + problem +
-                              (is_difference ? ". To go on, pass --accept-differences" : ""));
+                              (is_difference ? ". To continue, pass --accept-differences" : ""));
   }
   return {};
 }

@@ -7,7 +7,7 @@
 
 namespace casbook::sharding {
 
-// Its fields without a comment are those of PaymentInfo.
+// A field without a comment has the same meaning as in PaymentInfo.
 struct PastPayment {
   struct Line {
     ExternalId account;

@@ -135,7 +135,7 @@ class InheritedHistory final : public GroupHistory {
     return done ? decoded : done;
   }
 
-  // Bisects for the first record with the tag that `is_late`. Returns the end if there is none.
+  // Bisects for the first record with the tag that `is_late`. Without one, it returns the end.
   // The first probe starts at the beginning, and is the only one for an account with few records.
   Result<Found> find_first(uint64_t tag,
                            const std::function<bool(const PastRecord&)>& is_late) const {

@@ -1,5 +1,5 @@
 // The requests for what a group has recorded. Each names that `group`, which is the addressed one
-// or a removed one whose heir it is. Positions and LSNs are those of the named group.
+// or a removed one whose heir it is. Positions and LSNs refer to the log of the named group.
 #pragma once
 
 #include "book/accounts/stays.h"

@@ -9,7 +9,7 @@
 // twice or out of order. A later edition starts the copy afresh. Readers use only the records from
 // the start of the last edition on, and only once the table of slots names the heir.
 //
-// LINEARIZATION POINT of an item: the claim of its commit. Crash windows: those of any commit.
+// LINEARIZATION POINT of an item: the claim of its commit. An item adds no crash window.
 #pragma once
 
 #include "protocol/messages.h"

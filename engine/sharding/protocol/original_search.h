@@ -8,7 +8,7 @@ namespace casbook::sharding {
 Result<MovedSumsReport> read_moved_sums(const api::Core& core, const ReadMovedSums& request);
 
 // Returns all that plan_refund() needs for the order, or nothing if no group has the payment.
-// Errors: those of GroupReader::ask(); bad_argument if several payments fit.
+// It fails as GroupReader::ask() does, and with bad_argument if several payments fit.
 Result<std::optional<Original>> find_original(const GroupReader& groups, FindPayment request,
                                               const Order& refund);
 

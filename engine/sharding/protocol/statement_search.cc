@@ -117,7 +117,7 @@ Result<PastBalance> StatementSearch::read_balance(const Point& point) {
   return groups_.ask(ReadPastBalance{stays_[point.stay].group, account_, point.lsn});
 }
 
-// Returns whether the statement goes on in the next stay.
+// Returns whether the statement continues in the next stay.
 Result<bool> StatementSearch::add_lines(size_t index, const Point& begin, const Point& end,
                                         const StatementQuery& query, GroupStatement& page) {
   if (Result<bool> exists = load_stay(index); !exists || !*exists) return exists;

@@ -38,7 +38,7 @@ struct GroupStatement {
   bool is_behind_gap = false;
 };
 
-// Errors of all calls: those of GroupReader::ask(); slot_moving unless the account is in this
+// All calls fail as GroupReader::ask() does, and with slot_moving unless the account is in this
 // group.
 class StatementSearch {
  public:

@@ -6,7 +6,7 @@
 
 namespace casbook::past {
 
-// An account that no move concerns has one stay without an end. Errors: those of Timeline::read().
+// An account that has never moved has one stay without an end. It fails as Timeline::read() does.
 Result<book::Stays> list_stays(Timeline& timeline, Account account);
 
 // Returns the stay that has the record. Errors: slot_moved; past_missing if a gap hides the stay.

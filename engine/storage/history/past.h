@@ -65,7 +65,7 @@ class Past {
   Result<BookSnapshot> read_balances(std::span<const Account> accounts, uint64_t lsn);
   // Fails with slot_moved if another group had the account after that record.
   Result<void> check_served(Account account, uint64_t lsn);
-  // Sinks return whether to go on. Their records have book::read_shown_payments().
+  // Sinks return whether to continue. Their records have book::read_shown_payments().
   using RecordSink = std::function<bool(const LogRecord&)>;
   Result<void> read_records(Period period, const RecordSink& sink);
   // These two use the index. They pass on every record that names the ID or has a posting to the

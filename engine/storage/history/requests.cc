@@ -83,7 +83,7 @@ Result<HistoryReply> answer_page(Past& past, const HistoryRequest& request,
                                                   request.count_max, must_stop});
   if (!page) return page.error();
   if (here == *records) return HistoryReply{std::move(page->records), page->next, past.end()};
-  // The next page reports that the statement goes on in another group.
+  // The next page reports that the statement continues in another group.
   if (page->last != Position{})
     return HistoryReply{std::move(page->records), page->last, past.end()};
   return find_stay(*stays, is_backward ? stay->after : stay->until + 1).error();

@@ -181,7 +181,7 @@ void add_groups_commands(Menu& menu) {
   add_groups_command(menu, group, kGroupsCancelText, {kBriefTimeout});
   add_groups_command(
       menu, group, kGroupsRemoveText,
-      {{"accept-differences", nullptr, "Go on even if the audit finds differences"}, kBriefTimeout},
+      {{"accept-differences", nullptr, "Remove the group despite differences"}, kBriefTimeout},
       "GROUP", "Number of the group");
   add_groups_command(menu, group, kGroupsShowText, {});
   add_groups_command(menu, group, kGroupsPlanText, {kDrain});

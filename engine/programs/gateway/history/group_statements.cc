@@ -60,7 +60,7 @@ Result<sharding::GroupStatement> read_group_page(const Query& query, const Accou
       [asked](sharding::StatementSearch search) { return search.read_page(asked); });
 }
 
-// Precondition: the lines are those of one commit.
+// Precondition: the lines belong to one commit.
 Result<void> write_group_movement(Call& call, GroupLines lines, uint32_t scale) {
   const HistoryLine& last = lines.back().effect;
   if (!last.held_after) return Code::past_missing;

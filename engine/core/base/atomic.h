@@ -102,6 +102,11 @@ class alignas(16) AtomicPair {
                  : "memory");
     return is_swapped;
 #else
+#if defined(__aarch64__) && !defined(__clang__)
+    // GCC 12 stops with an internal error if it knows that the desired value is zero. This
+    // statement emits no instruction, but hides the value from the optimiser.
+    asm("" : "+r"(desired.lo));
+#endif
     // __sync and not __atomic: the latter calls libatomic for 16 bytes.
     return __sync_bool_compare_and_swap(reinterpret_cast<Wide*>(this), wide(expected),
                                         wide(desired));

@@ -22,7 +22,10 @@ using workload::Word;
 
 constexpr int64_t kMs = 1'000'000;  // in ns
 constexpr int64_t kSecond = 1'000 * kMs;
+// How long a process waits for something that a slow disk can delay.
+constexpr int64_t kPatienceNs = 20 * kSecond;
 
+constexpr uint64_t kBatchOrders = 1'000;
 constexpr uint32_t kWorkers = 2;
 constexpr uint32_t kDesks = 8;  // each settles every eighth merchant, under a lease
 
@@ -36,6 +39,7 @@ struct Payout {
 struct alignas(64) Vitals {
   Word pulse;
   Word executed, refused, duplicates, wrong_duplicates;
+  Word retries;                 // attempts that ended without a durable answer
   workload::Histogram latency;  // excludes calls during which the process was stopped
 };
 
@@ -60,21 +64,31 @@ struct alignas(64) RiskBoard {
 
 struct Board {
   Word started, stopping;  // by the supervisor
-  Vitals gateway;
-  Word orders;    // by the gateway: the number of orders answered
-  Word paced_ns;  // by the gateway: the time spent waiting to pace the orders
-  Word ended_ns;  // by the gateway: its total running time
+  Vitals order_service;
+  Word orders;    // by the order service: the number of orders answered
+  Word paced_ns;  // by the order service: the time spent waiting to pace the orders
+  Word ended_ns;  // by the order service: the time from the start to its latest batch
   WorkerBoard workers[kWorkers];
   RiskBoard risk;
+
+  uint64_t count_retries() const {
+    uint64_t sum = order_service.retries.load();
+    for (const WorkerBoard& worker : workers) sum += worker.vitals.retries.load();
+    return sum;
+  }
 };
 
 // The board, and the journals of the answers that each process received.
 struct Records {
-  Records(uint64_t orders_max, uint64_t payouts_max)
-      : orders(orders_max),
+  // There is room for one more batch, which is sent after the daemon's last kill.
+  Records(uint64_t orders_wanted, uint64_t payouts_max)
+      : orders_max(orders_wanted / kBatchOrders * kBatchOrders),
+        orders(orders_max + kBatchOrders),
         payouts{SharedArray<Payout>(payouts_max), SharedArray<Payout>(payouts_max)} {}
   Board& board() const { return *board_memory; }
+  bool has_orders_left() const { return board().orders.load() < orders_max; }
 
+  const uint64_t orders_max;
   workload::Shared<Board> board_memory;
   SharedArray<Word> orders;  // the Answer to each order, by number
   SharedArray<Payout> payouts[kWorkers];

@@ -1,8 +1,11 @@
 #include "demo/card.h"
 
+#include "demo/durable_call.h"
+
 namespace casbook::demo {
 
-Claim pay_by_card(Book& book, const Economy& economy) {
+Claim pay_by_card(Book& book, const Economy& economy, std::vector<CardAnswer>& acknowledged) {
+  constexpr Until kUntil{kAcknowledgedLevel, std::chrono::milliseconds(kPatienceNs / kMs)};
   constexpr Amount kHeld = 80'00, kCaptured = 62'50, kFee = 1'25;
   Claim claim{
       "a card payment is held, captured in part, and refunded", true,
@@ -30,15 +33,21 @@ Claim pay_by_card(Book& book, const Economy& economy) {
     claim.evidence =
         std::string(step) + ": " + (answer ? "wrong balance" : answer.error().message());
   };
+  const auto keep = [&](const char* text, const Result<Receipt>& answer) {
+    acknowledged.push_back({id(text), Answer::of(answer)});
+    return answer;
+  };
   const PaymentId hold = id("card-hold");
+  const Payment held = Payment(hold).debit(customer, kHeld);
   const Refund all{.of = id("card-sale")};
-  expect("hold", session->hold(Payment(hold).debit(customer, kHeld), std::chrono::hours(1)), 0,
-         kHeld);
-  expect("capture", session->capture(hold, sale("card-sale")), kCaptured, 0);
-  expect("second capture", session->capture(hold, sale("card-sale-2")), kCaptured, 0,
+  expect("hold", keep("card-hold", session->hold(held, std::chrono::hours(1), kUntil)), 0, kHeld);
+  expect("capture", keep("card-sale", session->capture(hold, sale("card-sale"), kUntil)), kCaptured,
+         0);
+  expect("second capture", session->capture(hold, sale("card-sale-2"), kUntil), kCaptured, 0,
          Code::hold_ended);
-  expect("refund", session->refund(all, Payment(id("card-refund"))), 0, 0);
-  expect("second refund", session->refund(all, Payment(id("card-refund-2"))), 0, 0,
+  expect("refund", keep("card-refund", session->refund(all, Payment(id("card-refund")), kUntil)), 0,
+         0);
+  expect("second refund", session->refund(all, Payment(id("card-refund-2")), kUntil), 0, 0,
          Code::refund_exceeded);
   return claim;
 }

@@ -7,6 +7,7 @@
 namespace casbook::demo {
 
 // Runs the steps and checks the customer's balance after each. No other process may pay meanwhile.
-Claim pay_by_card(Book& book, const Economy& economy);
+// Adds the answers to `acknowledged`. Together, the steps leave every balance as it was.
+Claim pay_by_card(Book& book, const Economy& economy, std::vector<CardAnswer>& acknowledged);
 
 }  // namespace casbook::demo

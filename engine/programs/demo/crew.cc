@@ -17,14 +17,14 @@ int64_t queued_ns_of(pid_t pid) {
   return queued_ns;
 }
 
+}  // namespace
+
 std::string describe_end(const std::string& name, int status) {
   if (WIFSIGNALED(status))
     return name + " was killed by signal " + std::to_string(WTERMSIG(status));
   if (WIFEXITED(status)) return name + " exited with status " + std::to_string(WEXITSTATUS(status));
   return name + " could not be forked";
 }
-
-}  // namespace
 
 uint32_t Crew::add(std::string name, const Word& pulse, Role role) {
   members_.push_back({.name = std::move(name), .pulse = &pulse, .role = std::move(role)});

@@ -10,6 +10,9 @@
 
 namespace casbook::demo {
 
+// Returns how the process `name` ended, given its status from waitpid().
+std::string describe_end(const std::string& name, int status);
+
 // A child runs `role` and exits with what it returns. It dies with the supervisor, and leaves
 // signals from the terminal to it.
 class Crew {

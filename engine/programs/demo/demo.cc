@@ -1,24 +1,22 @@
-// What `casbook demo` starts: a book of its own, five processes on it, two kinds of accidents, and
-// what is left to say about it in the end.
+// What `casbook demo` starts: a served book of its own, six processes on it, three kinds of
+// incidents, and a verdict on the book that the daemon rebuilds from the journal in the end.
 //
-//   gateway          submits made-up payments as fast as they are answered, some of them twice
+//   daemon           `casbook serve`: writes the journal, which makes payments durable
+//   order service    submits made-up payments in durable batches, some of them twice
 //   worker 1, 2      settle: pay out to merchants, under leases, guarded by the token
 //   risk             takes consistent snapshots, read-only
 //   supervisor       this process: starts, kills, stops, watches, judges; never pays while they run
 //
-// Exit status: as of the command; 1 where a claim does not hold. The book's name is gone at the
-// end, also when SIGINT, SIGTERM or SIGHUP end the process: that is delayed until then. SIGKILL
-// leaves the book behind.
+// Exit status: as of the command; 1 where a claim does not hold. The book and its journal are gone
+// at the end, also when SIGINT, SIGTERM or SIGHUP end the process: that is delayed until then.
+// SIGKILL leaves both behind, but no process.
 #include <algorithm>
 #include <optional>
 
-#include <unistd.h>
-
-#include "arena/available_memory.h"
 #include "demo/card.h"
 #include "demo/economy.h"
-#include "demo/gateway.h"
 #include "demo/number_text.h"
+#include "demo/order_service.h"
 #include "demo/progress.h"
 #include "demo/report.h"
 #include "demo/risk.h"
@@ -36,62 +34,9 @@ using cli::ExitCode;
 namespace {
 
 constexpr EconomySize kSize;
-// An id in its table, and the demo's own word for its answer.
-constexpr uint64_t kBytesPerPaymentPlanned = 220;
 constexpr uint64_t kPaymentsMin = 100'000;
-constexpr uint32_t kNamesTriedMax = 100;
 constexpr int64_t kTickUs = 2'000;
 constexpr int64_t kJoinNsMax = 10 * kSecond;
-
-// Half of the memory that is available is left to others.
-uint64_t affordable_payments(uint64_t wanted) {
-  const auto available = arena::available_memory_bytes();
-  if (!available) return wanted;
-  return std::clamp(*available / 2 / kBytesPerPaymentPlanned, kPaymentsMin,
-                    std::max(wanted, kPaymentsMin));
-}
-
-// A book under a name of its own, which is gone with this object.
-class OwnBook {
- public:
-  // Where memory or the directory is too small, with fewer payments.
-  static Result<OwnBook> create(const DemoOptions& options) {
-    CreateOptions create;
-    create.directory = options.directory;
-    create.accounts = account_count(kSize);
-    create.payments = affordable_payments(options.payments);
-    create.leases = kDesks;
-    create.sessions = 16;
-    for (uint32_t number = 1;; ++number) {
-      std::string name = "demo-" + std::to_string(getpid());
-      if (number > 1) name += "-" + std::to_string(number);
-      auto book = Book::create(name, create);
-      if (book) return OwnBook(name, create, std::move(*book));
-      const Code code = book.error().code;
-      if (code == Code::no_memory && create.payments / 2 >= kPaymentsMin)
-        create.payments /= 2;
-      else if (code != Code::book_exists || number == kNamesTriedMax)
-        return book.error();
-    }
-  }
-  OwnBook(OwnBook&&) = default;
-  ~OwnBook() {
-    if (!name_.empty()) (void)Book::destroy(name_, create_.directory);
-  }
-
-  const Book& book() const { return *book_; }
-  Book& book() { return *book_; }
-  const std::string& name() const { return name_; }
-  const CreateOptions& options() const { return create_; }
-
- private:
-  OwnBook(std::string name, CreateOptions create, Book book)
-      : name_(std::move(name)), create_(std::move(create)), book_(std::move(book)) {}
-
-  std::string name_;
-  CreateOptions create_;
-  std::optional<Book> book_;
-};
 
 Result<Economy> set_up(Book& book) {
   auto session = book.open_session();
@@ -102,16 +47,22 @@ Result<Economy> set_up(Book& book) {
 // The run itself, from the first payment to the last process's end.
 class Run {
  public:
-  Run(const DemoOptions& options, const Setting& setting, const Book& book, Progress& progress)
-      : options_(options), setting_(setting), progress_(progress) {
+  Run(const DemoOptions& options, const Setting& setting, Book book, ServedBook& served,
+      Progress& progress)
+      : options_(options),
+        setting_(setting),
+        book_(std::move(book)),
+        served_(served),
+        progress_(progress) {
     const Board& board = setting.records.board();
-    crew_.add("gateway", board.gateway.pulse, [this] { return run_gateway(setting_); });
+    crew_.add("order service", board.order_service.pulse,
+              [this] { return run_order_service(setting_); });
     const uint32_t first = crew_.add("worker 1", board.workers[0].vitals.pulse,
                                      [this] { return run_worker(setting_, 0); });
     crew_.add("worker 2", board.workers[1].vitals.pulse,
               [this] { return run_worker(setting_, 1); });
     crew_.add("risk", board.risk.pulse, [this] { return run_risk(setting_); });
-    incidents_.emplace(setting_, book, crew_, first,
+    incidents_.emplace(setting_, book_, served, crew_, first,
                        [this](const std::string& text) { progress_.say(text); });
   }
 
@@ -127,12 +78,16 @@ class Run {
 
   // Returns when the time is over, the orders are, a process failed, or a signal came.
   Course course(const SignalDelay& signals) {
+    assemble(signals);
     const int64_t start = monotonic_ns();
     setting_.records.board().started.store(1);
     progress_.start();
+    std::optional<std::string> daemon_failure;
     while (!signals.has_signal() && crew_.failures().empty()) {
+      daemon_failure = served_.find_daemon_failure();
+      if (daemon_failure) break;
       const double progress = progress_since(start);
-      if (progress >= 1 && incidents_->is_quiet()) break;
+      if (progress >= 1 && incidents_->may_end()) break;
       crew_.watch();
       incidents_->step(progress);
       progress_.draw();
@@ -141,10 +96,14 @@ class Run {
     Course course;
     course.run_ns = monotonic_ns() - start;
     incidents_->finish();
+    // The daemon dies while payments are in flight, so that it cannot catch up with them first.
+    served_.kill_daemon();
     setting_.records.board().stopping.store(1);
     course.all_ended = crew_.join(kJoinNsMax);
+    course.audit = audit_claim(book_);
     course.incidents = incidents_->counts();
     course.failures = crew_.failures();
+    if (daemon_failure) course.failures.push_back(*daemon_failure);
     course.silence_ns = crew_.silence_ns();
     course.silent_name = crew_.silent_name();
     progress_.finish();
@@ -157,42 +116,57 @@ class Run {
     const double seconds = static_cast<double>(monotonic_ns() - start) / kSecond;
     const auto orders = static_cast<double>(setting_.records.board().orders.load());
     return std::max(seconds / static_cast<double>(options_.seconds),
-                    orders / static_cast<double>(setting_.records.orders.size()));
+                    orders / static_cast<double>(setting_.records.orders_max));
   }
 
   const DemoOptions& options_;
   const Setting& setting_;
+  const Book book_;  // owned, so that its memory is free when the daemon rebuilds it
+  ServedBook& served_;
   Progress& progress_;
   Crew crew_;
   std::optional<Incidents> incidents_;
 };
 
 ExitCode give_up(const Error& error) {
-  cli::print_error(error.message());
+  if (error.code != Code::wait_cancelled) cli::print_error(error.message());
   return ExitCode::environment;
 }
 
-ExitCode run_on(OwnBook& own, const DemoOptions& options, const SignalDelay& signals) {
+ExitCode run_on(const DiskFolder& folder, const DemoOptions& options, const SignalDelay& signals) {
   // A payout takes many orders together: of the ids, a twentieth is for payouts.
-  const uint64_t payments = own.options().payments;
+  const uint64_t payments =
+      std::max(kPaymentsMin, std::min(options.payments, folder.count_affordable_payments()));
   const Records records(payments * 9 / 10, payments / 40);
   Progress progress(records.board(), options.json);
-  const BookStatus status = own.book().status();
-  progress.say("created book " + own.name() + ": " + with_commas(status.bytes >> 20) + " MiB for " +
-               with_commas(status.accounts_max) + " accounts and " + with_commas(payments) +
-               " payments");
-  auto economy = set_up(own.book());
+  ServedBook served(options, folder);
+  auto book = served.serve(signals);
+  if (!book) return give_up(book.error());
+  progress.say("the daemon serves book " + served.name() + " (" +
+               with_commas(book->status().bytes >> 20) + " MiB), with its journal in " +
+               folder.path().string());
+  auto economy = set_up(*book);
   if (!economy) return give_up(economy.error());
-  const Setting setting{own.name(), options.directory, options.seed, *economy, records};
-  const Claim card = pay_by_card(own.book(), *economy);  // leaves every balance as it was
+  const Setting setting{served.name(), options.directory, options.seed, *economy, records};
+  std::vector<CardAnswer> card_answers;
+  const Claim card = pay_by_card(*book, *economy, card_answers);
   progress.say("a card payment: " + card.evidence);
-  progress.say("starting a gateway, two settlement workers and a risk process on this book");
-  Run run(options, setting, own.book(), progress);
-  run.assemble(signals);
-  const Course course = run.course(signals);
+  progress.say("starting an order service, two settlement workers and a risk process on this book");
+  progress.say("orders go in batches of " + with_commas(kBatchOrders) +
+               ", and a payment counts only when it is on disk");
+  Course course = Run(options, setting, std::move(*book), served, progress).course(signals);
   if (signals.has_signal()) return ExitCode::environment;
-  progress.say("all processes have exited; comparing the book with the results that they received");
-  std::vector<Claim> claims = judge(setting, own.book(), course);
+  course.card_answers = std::move(card_answers);
+
+  served.lose_memory();
+  progress.say("as in a reboot, the daemon was killed and the book was deleted from shared memory");
+  const int64_t lost_ns = monotonic_ns();
+  const auto rebuilt = served.serve(signals);
+  if (!rebuilt) return give_up(rebuilt.error());
+  course.rebuild_ns = monotonic_ns() - lost_ns;
+  progress.say("a new daemon has rebuilt the book from the journal");
+  progress.say("looking up every acknowledged payment in it, which takes several seconds");
+  std::vector<Claim> claims = judge(setting, *rebuilt, course);
   claims.insert(claims.begin(), card);
   print_report(setting, course, claims, options.json);
   const bool all_hold =
@@ -202,9 +176,9 @@ ExitCode run_on(OwnBook& own, const DemoOptions& options, const SignalDelay& sig
 
 ExitCode run_demo(const DemoOptions& options) {
   const SignalDelay signals;
-  auto own = OwnBook::create(options);
-  if (!own) return give_up(own.error());
-  return run_on(*own, options, signals);
+  const auto folder = DiskFolder::create();
+  if (!folder) return give_up(folder.error());
+  return run_on(*folder, options, signals);
 }
 
 }  // namespace

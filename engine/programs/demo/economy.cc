@@ -7,10 +7,6 @@ namespace casbook::demo {
 using workload::named_accounts;
 using workload::open_accounts;
 
-uint64_t account_count(const EconomySize& size) {
-  return 2 + size.employers + size.customers + 2 * uint64_t{size.merchants};
-}
-
 std::vector<Payment> opening_payments(const Economy& economy) {
   return workload::fundings(economy.bank, economy.customers, kOpeningAmount, 0);
 }

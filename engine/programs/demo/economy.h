@@ -30,9 +30,6 @@ struct Economy {
   std::vector<Merchant> merchants;  // never below zero
 };
 
-// How many accounts an economy of this size opens.
-uint64_t account_count(const EconomySize& size);
-
 // By which each customer got the opening amount.
 std::vector<Payment> opening_payments(const Economy& economy);
 

@@ -1,20 +1,29 @@
 #include "demo/incidents.h"
 
+#include <array>
+
+#include "demo/durable_call.h"
+#include "demo/number_text.h"
 #include "demo/settlement.h"
 
 namespace casbook::demo {
 
 namespace {
 
-// Each worker is killed once and stopped once, spread over the run.
-constexpr double kFirstAt = 0.1, kEvery = 0.2;
-constexpr uint32_t kIncidents = 2 * kWorkers;
+enum class Kind { kill_worker, kill_daemon, stop_worker };
+
+// The incidents are spread over the run. The first three happen even if the time is over.
+constexpr std::array kIncidents{Kind::kill_worker, Kind::kill_daemon, Kind::stop_worker,
+                                Kind::kill_worker, Kind::stop_worker};
+constexpr uint32_t kIncidentsMin = 3;
+constexpr double kFirstAt = 0.1, kEvery = 0.15;
 constexpr uint64_t kToPayMin = 2;       // what a stopped worker is to find undone when it wakes up
 constexpr int64_t kDeadNs = 300 * kMs;  // before the worker is started again
+constexpr int64_t kOutageNsMax = 3 * kSecond;
 constexpr int64_t kStoppedNsMin = 1'200 * kMs;
 static_assert(kStoppedNsMin > kSilenceNsMax, "else a stop that blocks others would not show");
 static_assert(kStoppedNsMin > 2 * kLeaseTtlMs * kMs);
-constexpr int64_t kPatienceNs = 5 * kSecond;
+static_assert(2 * kAttemptTimeout.count() * kMs < kSilenceNsMax, "a slow disk must not count");
 
 }  // namespace
 
@@ -51,14 +60,22 @@ void Incidents::step(double progress) {
       return step_stopped();
     case State::awake:
       return step_awake();
+    case State::daemon_dead:
+      return step_daemon_dead();
+    case State::daemon_returning:
+      return step_daemon_returning();
   }
 }
 
+bool Incidents::may_end() const { return state_ == State::quiet && done_ >= kIncidentsMin; }
+
 void Incidents::step_quiet(double progress) {
-  if (done_ == kIncidents || progress >= 1 || progress < kFirstAt + kEvery * done_) return;
-  worker_ = done_ / 2 % kWorkers;
-  enter(done_ % 2 == 0 ? State::seeking_kill : State::seeking_stop);
+  if (done_ == kIncidents.size() || progress < kFirstAt + kEvery * done_) return;
+  worker_ = done_ < kIncidentsMin ? 0 : 1;
+  const Kind kind = kIncidents[done_];
   ++done_;
+  if (kind == Kind::kill_daemon) return kill_daemon();
+  enter(kind == Kind::kill_worker ? State::seeking_kill : State::seeking_stop);
 }
 
 // The worker runs meanwhile, so what counts is where it was when it died.
@@ -90,6 +107,9 @@ void Incidents::step_returning() {
 }
 
 void Incidents::step_seeking_stop() {
+  // Without new orders, the worker may never have payouts to make again.
+  if (!setting_.records.has_orders_left() || monotonic_ns() - since_ns_ > kPatienceNs)
+    return enter(State::quiet);
   if (!is_at_desk(worker_)) return;
   WorkerBoard& stopped = board(worker_);
   stopped.stops.store(stopped.stops.load() + 1);
@@ -115,12 +135,46 @@ void Incidents::step_stopped() {
 }
 
 void Incidents::step_awake() {
+  // This is read first, because the worker counts a refusal before it leaves the desk.
+  const bool has_left = !is_at_desk(worker_) || board(worker_).token.load() != token_;
   if (stale_count() > before_) {
     ++counts_.disproved;
     tell(" tried to pay with its stale lease and was refused");
     enter(State::quiet);
-  } else if (monotonic_ns() - since_ns_ > kSecond) {
+  } else if (has_left || monotonic_ns() - since_ns_ > kPatienceNs) {
     tell(" had nothing left to pay");
+    enter(State::quiet);
+  }
+}
+
+void Incidents::kill_daemon() {
+  daemon_killed_ns_ = monotonic_ns();
+  served_.kill_daemon();
+  ++counts_.daemon_kills;
+  before_ = setting_.records.board().order_service.retries.load();
+  tell_("the daemon was killed (SIGKILL); callers retry with the same payment IDs");
+  enter(State::daemon_dead);
+}
+
+// The outage lasts until the order service has noticed it.
+void Incidents::step_daemon_dead() {
+  const Board& all = setting_.records.board();
+  const int64_t dead_ns = monotonic_ns() - since_ns_;
+  const bool is_noticed = all.order_service.retries.load() > before_;
+  if (dead_ns < kDeadNs || (!is_noticed && dead_ns < kOutageNsMax)) return;
+  before_ = all.orders.load();
+  served_.start_daemon();
+  enter(State::daemon_returning);
+}
+
+void Incidents::step_daemon_returning() {
+  if (setting_.records.board().orders.load() > before_) {
+    ++counts_.daemon_comebacks;
+    counts_.outage_ns = monotonic_ns() - daemon_killed_ns_;
+    tell_("the daemon was restarted; payments are acknowledged again after " +
+          ns_text(static_cast<uint64_t>(counts_.outage_ns)));
+    enter(State::quiet);
+  } else if (monotonic_ns() - since_ns_ > kPatienceNs) {
     enter(State::quiet);
   }
 }

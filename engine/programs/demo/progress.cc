@@ -35,12 +35,12 @@ void Progress::say(const std::string& text) {
 void Progress::start() { start_ns_ = drawn_ns_ = monotonic_ns(); }
 
 std::string Progress::line(int64_t now) {
-  const uint64_t paid = board_.gateway.executed.load();
+  const uint64_t paid = board_.order_service.executed.load();
   const double seconds = static_cast<double>(now - drawn_ns_) / kSecond;
   const auto rate = static_cast<uint64_t>(static_cast<double>(paid - paid_drawn_) / seconds);
   paid_drawn_ = paid;
   return with_commas(paid) + " payments, " + with_commas(rate) + "/s, p99 " +
-         ns_text(board_.gateway.latency.quantile_ns(0.99)) + "; " +
+         ns_text(board_.order_service.latency.quantile_ns(0.99)) + "; " +
          count_text(payouts_made(board_), "payout", "payouts") + "; " +
          count_text(board_.risk.snapshots.load(), "snapshot", "snapshots");
 }

@@ -27,10 +27,10 @@ double per_second(uint64_t count, uint64_t ns) {
 Figures measure(const Board& board, const Course& course) {
   Figures f;
   const auto all = std::make_unique<workload::Histogram>();
-  all->add(board.gateway.latency);
-  f.orders = board.gateway.executed.load();
-  f.refused = board.gateway.refused.load();
-  f.duplicates = board.gateway.duplicates.load();
+  all->add(board.order_service.latency);
+  f.orders = board.order_service.executed.load();
+  f.refused = board.order_service.refused.load();
+  f.duplicates = board.order_service.duplicates.load();
   for (const WorkerBoard& worker : board.workers) {
     all->add(worker.vitals.latency);
     f.payouts += worker.vitals.executed.load();
@@ -38,7 +38,7 @@ Figures measure(const Board& board, const Course& course) {
     f.stale += worker.superseded.load() + worker.missing.load();
     f.resumed += worker.settled_before.load() + worker.settled_again.load();
   }
-  // The gateway ends before the run when its orders do.
+  // The order service ends before the run when its orders do.
   f.payments_per_second = per_second(f.orders, board.ended_ns.load()) +
                           per_second(f.payouts, static_cast<uint64_t>(course.run_ns));
   f.p50_ns = all->quantile_ns(0.5);
@@ -55,20 +55,22 @@ void print_row(std::string name, const std::string& value) {
 
 void print_table(const Figures& f, const Board& board, const Course& course) {
   print("\n");
-  print_row("payments per second", with_commas(static_cast<uint64_t>(f.payments_per_second)) +
-                                       "  (" + with_commas(f.orders) + " orders, " +
-                                       with_commas(f.payouts) + " payouts in " +
-                                       ns_text(static_cast<uint64_t>(course.run_ns)) + ")");
+  print_row("durable payments per second",
+            with_commas(static_cast<uint64_t>(f.payments_per_second)) + "  (" +
+                with_commas(f.orders) + " orders, " + with_commas(f.payouts) + " payouts in " +
+                ns_text(static_cast<uint64_t>(course.run_ns)) + ")");
   if (const uint64_t paced = board.paced_ns.load(); paced > kPacedNsToMention)
-    print_row("", "the gateway waited " + ns_text(paced) + " to spread its orders over the run");
-  print_row("latency of pay() p50/p99/p99.9/max", ns_text(f.p50_ns) + " / " + ns_text(f.p99_ns) +
-                                                      " / " + ns_text(f.p999_ns) + " / " +
-                                                      ns_text(f.max_ns));
+    print_row("",
+              "the order service waited " + ns_text(paced) + " to spread its orders over the run");
+  print_row("durable call p50/p99/p99.9/max", ns_text(f.p50_ns) + " / " + ns_text(f.p99_ns) +
+                                                  " / " + ns_text(f.p999_ns) + " / " +
+                                                  ns_text(f.max_ns));
   print_row("refused for insufficient funds", with_commas(f.refused));
   print_row("retries given the original result", with_commas(f.duplicates));
   print_row("refused because of a stale lease", with_commas(f.stale));
   print_row("kills survived",
-            with_commas(course.incidents.comebacks) + " of " + with_commas(course.incidents.kills));
+            with_commas(course.incidents.comebacks + course.incidents.daemon_comebacks) + " of " +
+                with_commas(course.incidents.kills + course.incidents.daemon_kills));
   print_row("consistent snapshots of the book", with_commas(board.risk.snapshots.load()));
   print("\n");
 }
@@ -96,7 +98,11 @@ Json to_json(const Figures& f, const Board& board, const Course& course,
               {"resumed", f.resumed},
               {"kills", course.incidents.kills},
               {"stops", course.incidents.stops},
-              {"snapshots", board.risk.snapshots.load()}};
+              {"snapshots", board.risk.snapshots.load()},
+              {"daemon_kills", course.incidents.daemon_kills},
+              {"outage_ns", course.incidents.outage_ns},
+              {"retries", board.count_retries()},
+              {"rebuild_ns", course.rebuild_ns}};
   bool ok = true;
   for (const Claim& claim : claims) {
     object["claims"].push_back(

@@ -3,6 +3,7 @@
 #include <chrono>
 #include <vector>
 
+#include "demo/durable_call.h"
 #include "demo/traffic.h"
 
 namespace casbook::demo {
@@ -59,13 +60,14 @@ class Worker {
     if (!grant) return fail("waiting for the lease of an unfinished payout", grant.error());
     bool replayed = false;
     if (!send(count - 1, grant->lease, &replayed)) return false;
+    if (Answer(last.answer.load()).is_none()) return true;  // The run is over.
     (replayed ? board_.settled_before : board_.settled_again).add();
     return let_go(grant->lease);
   }
 
   bool work_desk(uint64_t desk) {
     auto grant = session_.try_acquire(desk_name(desk), {.ttl = kTtl});
-    if (!grant && grant.error().code == Code::lease_held) {
+    if (!grant && code_is_transient(grant.error().code)) {
       sleep_us(100);
       return true;
     }
@@ -125,6 +127,7 @@ class Worker {
   // Goes through the round even when the lease was lost on the way, as one does that does not look:
   // it is the book that refuses.
   bool pay_out(const Due& due, const Lease& lease, bool& lost) {
+    if (is_stopping()) return true;
     const uint64_t number = board_.payouts.load();
     if (number == journal_.size()) return true;  // enough payouts for one demonstration
     journal_[number].merchant.store(due.merchant);
@@ -142,12 +145,14 @@ class Worker {
     const Payment payment = payout_payment(setting_, index_, number).guard(lease);
     const uint64_t stops = board_.stops.load();
     const int64_t start = monotonic_ns();
-    const Result<Receipt> answer = session_.pay(payment);
+    Result<Receipt> answer = Code::outcome_unknown;
+    if (!pay_durably(session_, {&payment, 1}, {&answer, 1}, setting_.records.board(),
+                     board_.vitals))
+      return true;  // The run is over, and the payout stays unanswered.
     const int64_t end = monotonic_ns();
     // A time in which it was stopped says nothing of the book.
     if (board_.stops.load() == stops)
       board_.vitals.latency.record(static_cast<uint64_t>(end - start));
-    board_.vitals.pulse.add();
     const Answer told = Answer::of(answer);
     if (told.is_none()) return fail("payout", answer.error());
     count(told, answer);

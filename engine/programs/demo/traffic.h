@@ -1,4 +1,4 @@
-// The payments that the demo's gateway is asked for: made up, deterministic, and accessible at
+// The payments that the demo's order service sends: made up, deterministic, and accessible at
 // random, so that any of them can be sent again and the whole can be summed up independently.
 #pragma once
 

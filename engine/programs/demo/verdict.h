@@ -15,6 +15,11 @@ struct Claim {
   std::string evidence;  // figures, or what is wrong
 };
 
+struct CardAnswer {
+  PaymentId id;
+  Answer answer;
+};
+
 // How the run itself went.
 struct Course {
   IncidentCounts incidents;
@@ -23,8 +28,15 @@ struct Course {
   std::vector<std::string> failures;
   int64_t silence_ns = 0;
   std::string silent_name;
+  std::vector<CardAnswer> card_answers;
+  Claim audit;  // of the book before it was deleted, when its ring still had the latest records
+  int64_t rebuild_ns = 0;  // from the loss of shared memory until the book was served again
 };
 
+// Audits the book as it is now.
+Claim audit_claim(const Book& book);
+
+// `book` is the one that the daemon has rebuilt from the journal.
 // Every claim, in the order in which it is shown. Cost: one look-up for each payment answered.
 std::vector<Claim> judge(const Setting& setting, const Book& book, const Course& course);
 

@@ -6,6 +6,7 @@
 #include "base/duration.h"
 #include "groups/command_context.h"
 #include "shared/output.h"
+#include "shared/progress_ticker.h"
 
 namespace casbook::groups {
 namespace {
@@ -91,6 +92,7 @@ Result<cli::ExitCode> run_program(const std::vector<std::string>& words) {
     return base::bad_argument("do not start this program directly. Run casbook groups instead");
   Keys keys;
   for (size_t i = 3; i < words.size(); i += 2) keys[words[i]].push_back(words[i + 1]);
+  const cli::ProgressTicker ticker("casbook groups " + words[1]);
   return run_groups(words[1], words[2] == "json", std::move(keys));
 }
 

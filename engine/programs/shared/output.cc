@@ -5,6 +5,10 @@
 #include <charconv>
 #include <cstdio>
 #include <cstring>
+#include <mutex>
+#include <utility>
+
+#include <pthread.h>
 
 #include "base/visible_text.h"
 #include "support/csv_cell.h"
@@ -19,6 +23,41 @@ int output_failure = 0;
 bool note(bool succeeded) {
   if (!succeeded && output_failure == 0) output_failure = errno;
   return output_failure == 0;
+}
+
+// The line of progress, which is cleared before any other output.
+class ProgressLine {
+ public:
+  // A forked child must not inherit the mutex from a thread that it does not have.
+  ProgressLine();
+
+  // Shows the text, and keeps other threads from drawing until the lock is released.
+  std::unique_lock<std::mutex> show(std::string_view text) {
+    std::unique_lock lock(mutex_);
+    is_idle_ = false;
+    draw(text);
+    return lock;
+  }
+  void show_if_idle(std::string_view text) {
+    const std::lock_guard lock(mutex_);
+    if (std::exchange(is_idle_, true)) draw(text);
+  }
+
+ private:
+  void draw(std::string_view text) {
+    if (!is_shown_ && text.empty()) return;
+    is_shown_ = !text.empty();
+    std::fprintf(stderr, "\r\033[K%s", std::string(text).c_str());
+  }
+
+  std::mutex mutex_;
+  bool is_shown_ = false;
+  bool is_idle_ = true;
+} progress_line;
+
+ProgressLine::ProgressLine() {
+  const auto unlock = [] { progress_line.mutex_.unlock(); };
+  pthread_atfork([] { progress_line.mutex_.lock(); }, unlock, unlock);
 }
 
 std::string spelled(std::string_view key) {
@@ -50,7 +89,7 @@ std::vector<std::string> lines_of(const Json& value) {
 }  // namespace
 
 bool print(std::string_view text) {
-  print_progress("");
+  const auto lock = progress_line.show("");
   if (output_failure != 0) return false;
   return note(std::fwrite(text.data(), 1, text.size(), stdout) == text.size());
 }
@@ -64,15 +103,12 @@ bool finish_output() {
   return false;
 }
 
-void print_progress(std::string_view text) {
-  static bool is_shown = false;
-  if (!is_shown && text.empty()) return;
-  is_shown = !text.empty();
-  std::fprintf(stderr, "\r\033[K%s", std::string(text).c_str());
-}
+void print_progress(std::string_view text) { progress_line.show(text); }
+
+void print_idle_progress(std::string_view text) { progress_line.show_if_idle(text); }
 
 void print_error(std::string_view text) {
-  print_progress("");
+  const auto lock = progress_line.show("");
   std::fprintf(stderr, "casbook: %s\n", base::visible(restore_letters(text)).c_str());
 }
 

@@ -29,6 +29,8 @@ bool finish_output();
 void print_error(std::string_view text);
 // Shows a line on the terminal at standard error until the next output. "" clears it.
 void print_progress(std::string_view text);
+// The same, unless anything else was printed since the last call. Another thread may call this.
+void print_idle_progress(std::string_view text);
 
 // Ids may hold bytes that are no UTF-8: they are shown as U+FFFD.
 std::string json_line(const Json& object);

@@ -220,6 +220,8 @@ void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
   arena.refuse_others();
   config.has_mode = mode.has_value();
   config.omits_window = !arena.has("window");
+  if (const toml::table* const table = file["arena"].as_table())
+    for (const auto& entry : *table) config.arena_keys.emplace_back(entry.first.str());
   create.mode = mode.value_or(create.mode);
   create.sessions = static_cast<uint32_t>(std::min<uint64_t>(sessions, UINT32_MAX));
 }
@@ -261,6 +263,7 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   top.text("book", config.book);
   top.refuse_others(
       {"arena", "journal", "checkpoint", "scrub", "cluster", "metrics", "log", "gateway"});
+  config.has_gateway = file.contains("gateway");
   read_arena(file, config, fault);
   Section journal(file, "journal", fault);
   journal.text("directory", config.journal.directory);

@@ -1,4 +1,4 @@
-// The daemon's configuration: a TOML file, or defaults. engine/docs/configuration.md has the keys.
+// The daemon's configuration: a TOML file, or defaults. engine/docs/reference lists the keys.
 #pragma once
 
 #include <chrono>
@@ -86,6 +86,8 @@ struct Config {
   bool has_mode = false;   // create.mode was configured: it wins over one that the journal recorded
   bool omits_window = false;   // arena.window is left to its default
   bool omits_archive = false;  // journal.archive is left to its default
+  std::vector<std::string> arena_keys{};  // the keys that the file's table [arena] has
+  bool has_gateway = false;               // the file has a table [gateway]
   // Tables grow while the old and the new file together have at most this size. 0: none grows.
   uint64_t memory_bytes_max = 0;
   JournalConfig journal{};

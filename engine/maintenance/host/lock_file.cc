@@ -1,6 +1,7 @@
 #include "maintenance/host/lock_file.h"
 
 #include <cerrno>
+#include <cstdlib>
 
 #include <fcntl.h>
 
@@ -36,6 +37,14 @@ Result<LockFile> LockFile::hold(const std::string& directory) {
       pwrite(file.fd(), pid.data(), pid.size(), 0) != static_cast<ssize_t>(pid.size()))
     return journal::disk_error(errno, "write", path);
   return LockFile(std::move(file));
+}
+
+std::optional<pid_t> LockFile::find_holder(const std::string& directory) {
+  const OsFile file(open((directory + "/lock").c_str(), O_RDONLY | O_CLOEXEC));
+  if (!file.is_open() || !arena::is_byte_locked(file, 0)) return std::nullopt;
+  char pid[32] = {};
+  (void)!pread(file.fd(), pid, sizeof pid - 1, 0);
+  return static_cast<pid_t>(std::strtol(pid, nullptr, 10));
 }
 
 Result<LockFile> LockFile::hold(const arena::Mapping& mapping) {

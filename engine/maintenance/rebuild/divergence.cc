@@ -25,7 +25,8 @@ Result<ArenaSource> plan_replay(const journal::Storage& from,
                      .has_segments = !segments->empty()};
 }
 
-// Passes each record after `lsn` to `take`, up to a resize: later records name other cells.
+}  // namespace
+
 Result<void> read_records_after(
     const journal::Storage& from, uint64_t journal_id, uint64_t lsn,
     const std::function<Result<void>(std::span<const uint64_t>)>& take) {
@@ -50,8 +51,6 @@ Result<void> read_records_after(
   }
   return taken;
 }
-
-}  // namespace
 
 Result<std::optional<DivergentRecord>> find_divergent_record(const journal::Storage& from,
                                                              const std::string& shm_directory) {

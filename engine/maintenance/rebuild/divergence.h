@@ -30,6 +30,10 @@ Result<std::optional<DivergentRecord>> find_divergent_record(const journal::Stor
 Result<void> expect_no_divergent_record(const journal::Storage& from,
                                         const std::string& shm_directory);
 
+// Passes each record after `lsn` to `take`, up to a resize: later records name other cells.
+Result<void> read_records_after(const journal::Storage& from, uint64_t journal_id, uint64_t lsn,
+                                const std::function<Result<void>(std::span<const uint64_t>)>& take);
+
 using FindAccount = std::function<Result<AccountInfo>(Account)>;
 // Passes the divergent record and all later ones to `sink`, with a way to name their accounts that
 // stays valid until the last call.

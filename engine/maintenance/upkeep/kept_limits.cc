@@ -1,46 +1,84 @@
 #include "maintenance/upkeep/kept_limits.h"
 
+#include <algorithm>
+
 #include "api/plan.h"
 #include "base/window.h"
+#include "history/archive.h"
 #include "support/event_log.h"
 
 namespace casbook::daemon {
 
+namespace {
+
+// The values are rounded as the creation of a book rounds them.
+struct ComparedLimit {
+  std::string name;  // of the key in [arena], and of the option of casbook resize
+  uint64_t wanted;
+  uint64_t usual;
+  uint64_t kept;
+  bool grows = false;
+};
+
+std::vector<ComparedLimit> compare_limits(const Config& config, const arena::Mapping& book) {
+  using arena::GrowingTable;
+  const arena::Geometry& kept = book.geometry();
+  const auto configured = api::plan_arena(config.book, config.create, kept.hash_seed);
+  const auto by_default = api::plan_arena(config.book, {}, kept.hash_seed);
+  if (!configured || !by_default) return {};
+  const arena::Geometry& wanted = configured->geometry;
+  const arena::Geometry& usual = by_default->geometry;
+  const bool grows = config.memory_bytes_max != 0;
+  std::vector<ComparedLimit> limits{
+      {"accounts", wanted.accounts, usual.accounts, book.capacity(GrowingTable::accounts), grows},
+      {"ledgers", wanted.ledgers, usual.ledgers, book.capacity(GrowingTable::ledgers), grows},
+      {"leases", wanted.leases, usual.leases, book.capacity(GrowingTable::leases), grows},
+      {"payments", wanted.payments, usual.payments, kept.payments},
+      {"sessions", wanted.sessions, usual.sessions, kept.sessions},
+      {"records", wanted.records, usual.records, kept.records},
+      {"window", wanted.window_ms, usual.window_ms, kept.window_ms}};
+  if (config.create.holds != 0 && wanted.hold_thousands != kept.hold_thousands)
+    limits.push_back({"holds", config.create.holds, 0, book.capacity(GrowingTable::holds), grows});
+  return limits;
+}
+
+std::string format_limit(const ComparedLimit& limit, uint64_t value) {
+  if (limit.name != "window") return std::to_string(value);
+  return base::format_window(std::chrono::milliseconds(value));
+}
+
+}  // namespace
+
+std::vector<KeptLimit> list_kept_limits(const Config& config, const arena::Mapping& book) {
+  std::vector<KeptLimit> kept;
+  for (const ComparedLimit& limit : compare_limits(config, book)) {
+    const bool is_configured =
+        limit.wanted != limit.usual || std::ranges::count(config.arena_keys, limit.name) != 0;
+    const bool is_met = limit.grows ? limit.wanted <= limit.kept : limit.wanted == limit.kept;
+    if (!is_configured || is_met) continue;
+    const std::string wanted = format_limit(limit, limit.wanted);
+    kept.push_back({.key = "arena." + limit.name,
+                    .configured = wanted,
+                    .kept = format_limit(limit, limit.kept),
+                    .hint = "Run casbook resize " + config.book + " --" + limit.name + " " +
+                            wanted + ", or correct the key"});
+  }
+  const JournalConfig& journal = config.journal;
+  if (!config.omits_archive && !journal.archive && past::is_archive_active(journal.directory))
+    kept.push_back({.key = "journal.archive",
+                    .configured = "false",
+                    .kept = "true",
+                    .hint = "To stop archiving, move the journal's directory archive away"});
+  return kept;
+}
+
 void tell_kept_limits(const Config& config, const arena::Mapping& book) {
-  arena::Geometry kept = book.geometry();
-  kept.accounts = book.capacity(arena::GrowingTable::accounts);
-  kept.ledgers = book.capacity(arena::GrowingTable::ledgers);
-  kept.leases = book.capacity(arena::GrowingTable::leases);
-  const uint64_t kept_holds = book.capacity(arena::GrowingTable::holds);
-  // Round the limits as the creation of a book would.
-  const auto wanted = api::plan_arena(config.book, config.create, kept.hash_seed);
-  const auto usual = api::plan_arena(config.book, {}, kept.hash_seed);
-  if (!wanted || !usual) return;
-  const bool may_grow = config.memory_bytes_max != 0;
-  const auto compare = [&](const char* key, uint64_t arena::Geometry::*limit, bool grows = false) {
-    const uint64_t asked = wanted->geometry.*limit;
-    if (asked == kept.*limit || asked == usual->geometry.*limit) return;
-    if (grows && asked < kept.*limit) return;
+  for (const KeptLimit& limit : list_kept_limits(config, book))
     log_event(Severity::warn, "limit_kept",
-              {{"key", key}, {"configured", asked}, {"kept", kept.*limit}});
-  };
-  compare("arena.accounts", &arena::Geometry::accounts, may_grow);
-  compare("arena.payments", &arena::Geometry::payments);
-  compare("arena.leases", &arena::Geometry::leases, may_grow);
-  compare("arena.ledgers", &arena::Geometry::ledgers, may_grow);
-  const std::chrono::milliseconds window(kept.window_ms);
-  if (window != config.create.window && config.create.window != CreateOptions{}.window &&
-      std::max(window, config.create.window) == kWindowForever)
-    log_event(Severity::warn, "limit_kept",
-              {{"key", "arena.window"},
-               {"configured", base::format_window(config.create.window)},
-               {"kept", base::format_window(window)}});
-  else
-    compare("arena.window", &arena::Geometry::window_ms);
-  if (may_grow && config.create.holds <= kept_holds) return;
-  if (config.create.holds != 0 && wanted->geometry.hold_thousands != kept.hold_thousands)
-    log_event(Severity::warn, "limit_kept",
-              {{"key", "arena.holds"}, {"configured", config.create.holds}, {"kept", kept_holds}});
+              {{"key", limit.key},
+               {"configured", limit.configured},
+               {"kept", limit.kept},
+               {"hint", limit.hint}});
 }
 
 }  // namespace casbook::daemon

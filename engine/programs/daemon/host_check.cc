@@ -4,7 +4,6 @@
 #include <fstream>
 #include <thread>
 
-#include <fcntl.h>
 #include <pthread.h>
 #include <sys/resource.h>
 
@@ -20,6 +19,7 @@
 #include "maintenance/host/bind_address.h"
 #include "maintenance/host/book_rights.h"
 #include "maintenance/host/journal_place.h"
+#include "maintenance/host/lock_file.h"
 #include "maintenance/rebuild/opening.h"
 #include "support/listen_address.h"
 #include "transport/key_file.h"
@@ -27,13 +27,6 @@
 namespace casbook::daemon {
 
 namespace {
-
-// Tests the lock without taking it, so that a daemon that is just starting can still get it.
-bool has_daemon(const std::string& directory) {
-  const arena::OsFile file(open((directory + "/lock").c_str(), O_RDONLY | O_CLOEXEC));
-  struct flock byte = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = 1};
-  return file.is_open() && fcntl(file.fd(), F_OFD_GETLK, &byte) == 0 && byte.l_type != F_UNLCK;
-}
 
 Result<void> check_cold_disk(const JournalConfig& config) {
   const std::string& cold = config.cold_directory;
@@ -154,7 +147,7 @@ std::vector<Error> check_host(const Config& config) {
   note(check_cold_disk(config.journal));
   if (config.cluster.is_set()) note(transport::read_keys(config.cluster.key_file));
   note(PageAccess::load(config.metrics));
-  if (has_daemon(config.journal.directory)) return problems;
+  if (LockFile::find_holder(config.journal.directory)) return problems;
   if (!config.metrics.address.empty()) note(listen_at(config.metrics.address));
   if (!config.cluster.is_set()) return problems;
   const auto network = open_network(config.cluster);

@@ -37,7 +37,7 @@ class Page(Scene):
         host.require_password()
         open_accounts(host.start())
         browser.call("Page.navigate", url=host.url + "/ui")
-        browser.await_text("total", "0 in total")
+        browser.await_text("total", "0 since the book was last created")
         host.run(payment("first"))
         for _ in range(2):
             host.run("pay till --id no --debit bob --credit bank --amount 1 --ledger EUR", 1)
@@ -55,7 +55,7 @@ class Page(Scene):
         browser.await_text("leases", f"{MARKUP} </script>\\xff{'w' * 80} never 1")
         browser.await_text("events", "checkpoint_taken")
         self.assertEqual(browser.evaluate("document.querySelectorAll('main img, main b').length"), 0)
-        self.assertEqual(browser.text("total"), "1 in total")
+        self.assertRegex(browser.text("total"), "^1 since ")
         self.assertRegex(browser.text("refusals"), r"insufficient_available \S+ 1 account_missing \S+ 1$")
         self.assertRegex(browser.text("tables"), r"accounts 4 2,000 .* holds 1 ")
         self.assertIn(browser.text("version").split()[-1], host.run("--version").stdout.split())
@@ -125,6 +125,19 @@ class Page(Scene):
         browser.await_text("troubles", "The table of ledgers is full. Raise the limit with casbook resize.")
         self.await_status("error", "serving, 1 error, ")
         browser.save_screenshot("warnings")
+
+    def test_it_shows_the_limits_that_bind(self):
+        host, browser = Host(self), self.browser
+        host.configure_table("arena", memory_max="1GiB")
+        open_accounts(host.start())
+        browser.emulate(1200, "light")
+        browser.call("Page.navigate", url=host.url + "/ui")
+        browser.await_text("tables", "accounts 3 2,000 grows")
+        self.assertNotIn("payment IDs", browser.text("tables"))
+        self.assertRegex(browser.text("room"), r"^free disk space [\d.,]+ [MG]iB free memory [\d.,]+ [MG]iB "
+                                               r"memory of the book [\d.]+ MiB of 1 GiB last backup none from this host$")
+        host.run(f"backup till {self.folder}/backup")
+        until(lambda: re.search(r"last backup [\d.]+ m?s ago$", browser.text("room")), lambda: browser.text("room"))
 
     def test_after_the_death_of_the_leader_its_page_is_stale_and_the_next_names_it(self) -> None:
         group, browser = self.served_group(), self.browser

@@ -124,11 +124,13 @@ std::vector<GatewayStatus> read_gateway_statuses(const std::string& directory,
   const auto book_path = arena::book_path(directory, book);
   if (!book_path) return gateways;
   for (uint32_t number = 0; number < kStatusFilesMax; ++number) {
-    const arena::OsFile file = open_status_file(make_status_path(directory, book, number));
+    const std::string path = make_status_path(directory, book, number);
+    const arena::OsFile file = open_status_file(path);
     if (!file.is_open() || !is_trusted_status(file, *book_path)) continue;
     if (!arena::is_byte_locked(file, 0)) continue;
     auto status = parse_status_text(read_status_text(file));
     if (!status) continue;
+    status->path = path;
     // Gateways in different containers can listen on the same address.
     if (std::ranges::count(gateways, status->name, &GatewayStatus::name) != 0)
       status->name += "#" + std::to_string(number);

@@ -56,6 +56,7 @@ class GatewayStatusFile {
 struct GatewayStatus {
   std::string name;  // unique among the gateways that one call returns
   std::map<std::string, uint64_t, std::less<>> numbers;  // the fields that have a numeric value
+  std::string path{};                                    // of the file, which the gateway has open
 
   // Returns 0 for a field that the gateway does not report.
   uint64_t get(std::string_view field) const;

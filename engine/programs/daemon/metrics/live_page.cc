@@ -5,9 +5,12 @@
 #include "api/book_impl.h"
 #include "arena/duration_line.h"
 #include "arena/refusal_counts.h"
+#include "arena/sparse_file.h"
 #include "base/clock.h"
 #include "base/visible_text.h"
+#include "book/spill/spill_state.h"
 #include "lease/listing.h"
+#include "log/growth.h"
 #include "maintenance/host/troubles.h"
 #include "shared/feed_mark.h"
 
@@ -45,11 +48,13 @@ struct TableLook {
   uint64_t used, max;
   std::optional<std::chrono::milliseconds> full_in{};
   double warning_share = kTableWarningShare;
+  bool grows = false;  // the daemon will enlarge it, or raise a trouble
 };
 
 // Returns "warn" or "error" if the table needs attention, and otherwise "ok".
 const char* judge_table_look(const TableLook& table) {
   if (table.max == 0) return "ok";  // a book of an old format has no table of holds
+  if (table.grows) return "ok";
   if (table.used >= table.max) return "error";
   const double share = static_cast<double>(table.used) / static_cast<double>(table.max);
   const bool is_full_soon = table.full_in && *table.full_in < kForecastWarningTime;
@@ -73,20 +78,27 @@ Look look_at_tables(const api::Core& core, const BookActivity& activity,
     tables[name] = {{"used", table.used},
                     {"max", table.max},
                     {"full_in_ms", table.full_in ? Look(table.full_in->count()) : Look()},
+                    {"grows", table.grows},
                     {"severity", judge_table_look(table)}};
+  };
+  const auto add_growing = [&](const char* name, arena::GrowingTable table, uint64_t used_earlier,
+                               uint64_t used) {
+    const uint64_t max = core.mapping->capacity(table);
+    add(name, log::is_growth_offered(core.store, table)
+                  ? TableLook{.used = used, .max = max, .grows = true}
+                  : forecast_table(used_earlier, used, max));
   };
   const auto use = PageHistory::read_table_use(core);
   const auto earlier =
       history.find_earlier_use(base::monotonic_ns() / base::kNsPerMs).value_or(use);
   const double ids = activity.payments_fill * static_cast<double>(geometry.payments);
-  add("payment IDs", {static_cast<uint64_t>(ids), geometry.payments, activity.payments_full_in});
-  add("accounts", forecast_table(earlier.accounts, use.accounts,
-                                 core.mapping->capacity(arena::GrowingTable::accounts)));
-  add("ledgers",
-      {core.accounts.ledgers_opened(), core.mapping->capacity(arena::GrowingTable::ledgers)});
-  add("holds",
-      forecast_table(earlier.holds, use.holds, core.mapping->capacity(arena::GrowingTable::holds)));
-  add("leases", {activity.leases_held, core.mapping->capacity(arena::GrowingTable::leases)});
+  if (!book::can_spill(core.store, core.tables))  // Otherwise the disk is their limit.
+    add("payment IDs", {static_cast<uint64_t>(ids), geometry.payments, activity.payments_full_in});
+  const uint64_t ledgers = core.accounts.ledgers_opened();
+  add_growing("accounts", arena::GrowingTable::accounts, earlier.accounts, use.accounts);
+  add_growing("ledgers", arena::GrowingTable::ledgers, ledgers, ledgers);
+  add_growing("holds", arena::GrowingTable::holds, earlier.holds, use.holds);
+  add_growing("leases", arena::GrowingTable::leases, activity.leases_held, activity.leases_held);
   add("sessions", {activity.sessions, geometry.sessions});
   uint64_t unread = 0;
   for (const FollowerStatus& subscriber : activity.followers)
@@ -94,6 +106,19 @@ Look look_at_tables(const api::Core& core, const BookActivity& activity,
   add("unread records",
       {.used = unread, .max = activity.records_max, .warning_share = kRingWarningShare});
   return tables;
+}
+
+// The daemon can delete old segments only after two checkpoints, each up to the size of the book.
+Look look_at_room(const arena::Mapping& mapping, const PageContext& context) {
+  const auto show = [](const auto& figure) { return figure ? Look(*figure) : Look(); };
+  const uint64_t book_bytes = arena::count_used_bytes(mapping);
+  const HostRoom& room = context.room;
+  return {{"book_bytes", book_bytes},
+          {"book_bytes_max", context.memory_bytes_max},
+          {"memory_free_bytes", show(room.memory_free_bytes)},
+          {"disk_free_bytes", show(room.disk_free_bytes)},
+          {"is_disk_low", room.disk_free_bytes.value_or(UINT64_MAX) < 2 * book_bytes},
+          {"backup_age_ms", show(room.backup_age_ms)}};
 }
 
 Look look_at_gateways(const PageContext& context) {
@@ -160,6 +185,7 @@ Look look_at_book(const std::shared_ptr<api::Core>& core, const PageContext& con
             {"disk sync", look_at_durations(mapping.journal().sync)}}},
           {"refusals", look_at_refusals(mapping)},
           {"tables", look_at_tables(*core, activity, history)},
+          {"room", look_at_room(mapping, context)},
           {"gateways", look_at_gateways(context)},
           {"feeds", look_at_feeds(mapping, activity.durable.lsn())},
           {"leads", activity.cluster.leads},

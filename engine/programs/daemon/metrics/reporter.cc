@@ -99,6 +99,8 @@ Reporter::Reporter(const Config& config, PageAccess access)
     : directory_(config.create.directory),
       book_(config.book),
       address_(config.metrics.address),
+      journal_directory_(config.journal.directory),
+      memory_bytes_max_(config.memory_bytes_max),
       troubles_(directory_, book_),
       scrapes_(std::make_unique<Scrapes>()),
       access_(std::move(access)),
@@ -209,6 +211,8 @@ Page Reporter::make_figures_page(const PageRequest& request) const {
   const std::shared_ptr<api::Core> core = opened ? *opened : nullptr;
   if (request.path == "/metrics")
     return {.text = scrapes_->complete(format_metrics(book_, core, context), began_ns)};
+  context.room = read_host_room(directory_, journal_directory_);
+  context.memory_bytes_max = memory_bytes_max_;
   return make_live_state(book_, core, context, history_, explain_not_ready(opened));
 }
 

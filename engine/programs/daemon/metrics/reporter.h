@@ -41,6 +41,8 @@ class Reporter {
   const char* explain_not_ready(const Result<std::shared_ptr<api::Core>>& core) const;
 
   const std::string directory_, book_, address_;
+  const std::string journal_directory_;
+  const uint64_t memory_bytes_max_;
   const PublishedTroubles troubles_;
   const std::unique_ptr<Scrapes> scrapes_;
   const PageAccess access_;

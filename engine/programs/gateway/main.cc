@@ -1,7 +1,10 @@
 // The program that `casbook gateway` executes, passing the arguments that it has parsed:
 //
 //   casbook-gateway serve BOOK|CONFIG DIR [KEY VALUE]...
+//   casbook-gateway check CONFIG DIR
 //   casbook-gateway hash
+//
+// The key `ready_pipe` names a descriptor to which the gateway writes a byte when it is ready.
 #include <csignal>
 #include <cstdlib>
 #include <iostream>
@@ -10,6 +13,8 @@
 
 #include "gateway/protocol/passwords.h"
 #include "gateway/server.h"
+#include "gateway/start_check.h"
+#include "support/service_manager.h"
 
 namespace casbook::gateway {
 namespace {
@@ -27,12 +32,15 @@ Result<void> print_password_hash() {
 Result<void> run_program(const std::vector<std::string>& words) {
   if (sodium_init() < 0) return base::error_of(Code::io_error, "cannot initialize libsodium");
   if (words.size() == 2 && words[1] == "hash") return print_password_hash();
-  if (words.size() < 4 || words.size() % 2 != 0 || words[1] != "serve")
+  if (words.size() < 4 || words.size() % 2 != 0 || (words[1] != "serve" && words[1] != "check"))
     return base::bad_argument("do not start this program directly. Run casbook gateway instead");
   ConfigTexts options;
   for (size_t i = 4; i < words.size(); i += 2) options[words[i]].push_back(words[i + 1]);
+  if (const auto pipe = options.extract("ready_pipe"))
+    daemon::report_ready_to(parse_integer<int>(pipe.mapped().front()).value_or(-1));
   auto config = read_gateway_config(words[2], words[3], std::move(options));
-  return config ? serve(std::move(*config)) : config.error();
+  if (!config) return config.error();
+  return words[1] == "check" ? check_start(*config) : serve(std::move(*config));
 }
 
 }  // namespace

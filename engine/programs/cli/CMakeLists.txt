@@ -13,7 +13,9 @@ set(probed_sources journal_swap.cc apply/apply.cc apply/worker_process.cc
   apply/file_turn.cc apply/progress_bar.cc commands/drop_history.cc
   commands/backup_commands.cc commands/config_commands.cc commands/founding_commands.cc
   commands/health_commands.cc commands/init_command.cc commands/journal_commands.cc
-  commands/renumber_command.cc commands/serve_command.cc)
+  commands/renumber_command.cc commands/serve_command.cc commands/gateway_command.cc
+  commands/status_commands.cc commands/stop_command.cc config_file.cc gateway_process.cc
+  host_status.cc service_stop.cc)
 list(TRANSFORM probed_sources PREPEND cli/)
 
 # The units are the same without the tests, so that scripts/test reuses what scripts/demo compiled.

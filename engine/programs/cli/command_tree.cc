@@ -25,7 +25,7 @@ std::vector<TaskGroup> list_task_groups(const CLI::App& root) {
   add("Set up a book", {"init", "create", "ledger", "account", "config"});
   add("Move money", {"pay", "refund", "hold", "apply", "file", "lease"});
   add("Read balances and history", {"balance", "payment", "history", "statement", "log"});
-  add("Run services", {"serve", "gateway", "feed"});
+  add("Run services", {"serve", "stop", "gateway", "feed"});
   add("Monitor", {"list", "status", "health", "top", "sessions"});
   add("Back up and maintain", {"backup", "restore", "checkpoint", "resize", "upgrade", "destroy"});
   add("Check and repair", {"audit", "fsck", "journal", "quarantine", "unfollow"});

@@ -22,7 +22,7 @@ Result<void> expect_stopped_book_of(const daemon::Config& config, const std::str
   if (const auto served = arena::is_served(config.create.directory, config.book); served && *served)
     return base::error_of(
         Code::already_served,
-        "stop the daemon first, for example with `systemctl stop casbook@" + config.book + "`");
+        "stop the daemon first, for example with `casbook stop " + config.book + "`");
   const auto book = Book::observe(config.book, config.create.directory);
   if (!book) return {};
   const JournalStatus status = book->status().journal;

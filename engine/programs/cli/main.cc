@@ -52,6 +52,7 @@ int main(int argc, char** argv) {
   add_feed_command(menu);
   add_lease_commands(menu);
   add_serve_command(menu);
+  add_stop_command(menu);
   add_gateway_command(menu);
   add_groups_commands(menu);
   add_backup_commands(menu);

@@ -4,10 +4,12 @@
 
 #include "cli/answers.h"
 #include "cli/command_tree.h"
+#include "cli/config_file.h"
 #include "cli/gateway_urls.h"
 #include "cli/mistyped.h"
 #include "maintenance/rebuild/resize.h"
 #include "shared/output.h"
+#include "shared/progress_ticker.h"
 
 namespace casbook::cli {
 
@@ -21,6 +23,9 @@ constexpr const char* kRootFooter =
     "  2  An argument or an input file is invalid.\n"
     "  3  The environment failed, as with a missing book or a full disk.\n"
     "  4  The outcome is unknown. Retry with the same payment ID.\n"
+    "\n"
+    "Books:\n"
+    "  BOOK is the name of a book on this host, or the path of its configuration file.\n"
     "\n"
     "Gateways:\n"
     "  The commands that pay and read take a gateway's URL in place of BOOK:\n"
@@ -78,6 +83,17 @@ void tell_of_former_format(const CLI::App& command, const Common& common) {
               ", from an earlier release. To convert it to format " +
               std::to_string(format->format) + ", run: casbook upgrade " + book +
               (common.directory == Common{}.directory ? "" : " --dir " + common.directory));
+}
+
+// The other commands end at once, run until they are stopped, or ask a question.
+bool may_take_long(const CLI::App& command) {
+  constexpr std::string_view kLongCommands[] = {
+      "account", "apply",   "audit",  "backup",  "balance",   "checkpoint",
+      "cluster", "create",  "file",   "fsck",    "history",   "journal",
+      "payment", "restore", "resize", "upgrade", "statement", "stop"};
+  const CLI::App* top = &command;
+  while (top->get_parent()->get_parent()) top = top->get_parent();
+  return std::ranges::count(kLongCommands, top->get_name()) != 0;
 }
 
 ExitCode print_help(const CLI::App& root, const std::vector<std::string>& words) {
@@ -154,21 +170,49 @@ ExitCode Menu::explain(const CLI::ParseError& error) {
   return exit_code_of_usage(*app);
 }
 
+// Replaces a configuration file in the argument BOOK by its book and that book's directory.
+Result<void> Menu::resolve_book() {
+  CLI::App* command = &app_;
+  while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
+  CLI::Option* const option = command->get_option_no_throw("BOOK");
+  const std::string& name = command->get_name();
+  // The book of `create` does not exist yet, and the other two commands read the file themselves.
+  if (!option || option->empty() || name == "create" || name == "gateway" || name == "stop")
+    return {};
+  const auto place = locate_book(option->results().front(), common_.directory);
+  if (!place) return place.error();
+  if (place->name == option->results().front()) return {};
+  common_.directory = place->directory;
+  option->clear();
+  option->add_result(place->name)->run_callback();
+  return {};
+}
+
 ExitCode Menu::run(int argc, const char* const* argv) {
   describe_gateway_urls(app_);
+  std::optional<CLI::ParseError> unparsed;
   try {
     app_.parse(argc, argv);
   } catch (const CLI::ParseError& error) {
-    return explain(error);
+    unparsed = error;
   }
+  const CLI::App& command = *innermost(&app_);
+  if (const auto whole = expect_option_values(command, {argv + 1, argv + argc}); !whole) {
+    print_error(whole.error().detail);
+    return exit_code_of_usage(command);
+  }
+  if (unparsed) return explain(*unparsed);
   if (const auto usable = check_gateway_url(*innermost(&app_)); !usable) {
     refuse(common_, usable.error());
     return exit_code_of_usage(*innermost(&app_));
   }
+  if (const auto resolved = resolve_book(); !resolved) return refuse(common_, resolved.error());
   tell_of_former_format(*innermost(&app_), common_);
   const auto* const dashes = std::find(argv, argv + argc, std::string_view("--"));
   if (dashes != argv + argc) common_.after_dashes.assign(dashes + 1, argv + argc);
   common_.bracketed_words = std::count_if(argv, argv + argc, is_bracketed);
+  std::optional<ProgressTicker> ticker;
+  if (may_take_long(command)) ticker.emplace(full_name(command));
   return chosen_(common_);
 }
 

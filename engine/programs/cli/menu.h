@@ -8,6 +8,8 @@
 
 #include <CLI/CLI.hpp>
 
+#include <casbook/result.h>
+
 #include "shared/exit_code.h"
 
 namespace casbook::cli {
@@ -48,6 +50,7 @@ class Menu {
 
  private:
   ExitCode explain(const CLI::ParseError& error);
+  Result<void> resolve_book();
 
   CLI::App app_;
   Common common_;
@@ -80,6 +83,7 @@ void add_file_commands(Menu& menu);
 void add_demo_command(Menu& menu);
 void add_document_commands(Menu& menu);
 void add_serve_command(Menu& menu);
+void add_stop_command(Menu& menu);
 void add_gateway_command(Menu& menu);
 void add_groups_commands(Menu& menu);
 void add_backup_commands(Menu& menu);

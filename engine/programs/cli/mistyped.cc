@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/error.h"
 #include "base/quote.h"
 #include "cli/command_tree.h"
 
@@ -24,6 +25,20 @@ size_t count_typos(std::string_view typed, std::string_view meant) {
   return cost.back().back();
 }
 
+struct Synonym {
+  std::string_view typed;
+  std::string_view meant;
+};
+
+// These are the words of other programs. Each counts only where the command has the meant word.
+constexpr Synonym kSynonyms[] = {
+    {"create", "open"},       {"add", "open"},         {"new", "open"},   {"delete", "close"},
+    {"remove", "close"},      {"delete", "destroy"},   {"get", "show"},   {"ls", "list"},
+    {"create", "place"},      {"cancel", "void"},      {"send", "pay"},   {"start", "serve"},
+    {"shutdown", "stop"},     {"kill", "stop"},        {"from", "debit"}, {"to", "credit"},
+    {"payer", "debit"},       {"payee", "credit"},     {"key", "id"},     {"currency", "ledger"},
+    {"daemon", "background"}, {"detach", "background"}};
+
 class NearestWord {
  public:
   explicit NearestWord(const std::string& typed)
@@ -31,7 +46,10 @@ class NearestWord {
         typos_(typed_.size() / 3 + 2) {}
 
   void offer(const std::string& word, const std::string& shown) {
-    size_t typos = count_typos(typed_, word);
+    const auto is_meant = [&](const Synonym& synonym) {
+      return synonym.typed == typed_ && synonym.meant == word;
+    };
+    size_t typos = std::ranges::any_of(kSynonyms, is_meant) ? 0 : count_typos(typed_, word);
     if (typed_.size() >= 3 && word.starts_with(typed_)) typos = std::min<size_t>(typos, 1);
     if (typos < typos_) typos_ = typos, hint_ = "; did you mean " + shown + "?";
   }
@@ -48,7 +66,24 @@ std::string format_suggestion(const CLI::App& typed_at, const CLI::App& nearest)
   return "casbook pay (to transfer money) or " + full_name(nearest) + " (to change the leader)";
 }
 
+const CLI::Option* find_long_option(const CLI::App& command, const std::string& word) {
+  return word.starts_with("--") ? command.get_option_no_throw(word) : nullptr;
+}
+
 }  // namespace
+
+Result<void> expect_option_values(const CLI::App& command, const std::vector<std::string>& words) {
+  for (size_t i = 0; i + 1 < words.size() && words[i] != "--"; ++i) {
+    const CLI::Option* const option = find_long_option(command, words[i]);
+    if (!option || option->get_items_expected_min() == 0) continue;
+    const std::string& value = words[++i];
+    const std::string name = value.substr(0, value.find('='));
+    if (find_long_option(command, name))
+      return base::bad_argument(words[i - 1] + ": expected a value, got the option " + name +
+                                ". If that is the value, join both words with =");
+  }
+  return {};
+}
 
 std::string explain_unknown_word(const CLI::App& command, const std::string& word) {
   if (const size_t dashes = word.find_first_not_of('-'); dashes != 0 && dashes != word.npos) {
@@ -62,11 +97,8 @@ std::string explain_unknown_word(const CLI::App& command, const std::string& wor
   if (word.find("://") != std::string::npos)
     return "unexpected URL. A URL must follow the option that takes it, such as --to";
   if (list_subcommands(command).empty()) return base::quoted(word) + ": unexpected extra argument";
-  if (!command.get_parent() && (word == "stop" || word == "shutdown" || word == "restart"))
-    return base::quoted(word) +
-           ": expected a subcommand. To stop a daemon, run systemctl stop casbook@BOOK, or pass "
-           "the process ID that casbook serve --background printed to kill. To start it again, "
-           "run systemctl start casbook@BOOK or casbook serve";
+  if (!command.get_parent() && word == "restart")
+    return base::quoted(word) + ": expected a subcommand. Run casbook stop, and then casbook serve";
   NearestWord nearest(word);
   for (const auto& commands : {list_subcommands(command), list_commands(command)})
     for (const CLI::App* known : commands)

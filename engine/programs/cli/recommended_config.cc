@@ -102,10 +102,17 @@ listen = ["127.0.0.1:)"
   return out.str();
 }
 
-std::string format_users(const HostPlan& plan, const std::string& password_hash) {
-  return "# The users of the gateway, with their rights. casbook gateway --hash-password makes a "
-         "hash.\n# casbook init wrote the password of this user to " +
-         plan.book + ".password.\ndefault password=" + password_hash + " read lease pay operate\n";
+std::string format_users(const HostPlan& plan, const std::string& payer_hash,
+                         const std::string& admin_hash) {
+  std::ostringstream out;
+  out << "# The users of the gateway, with their rights. casbook gateway --hash-password makes a "
+         "hash.\n"
+      << "# casbook init wrote the password of this user to " << plan.book << kPayerEnding << ".\n"
+      << "default password=" << payer_hash << " read lease pay operate\n"
+      << "# This user opens and changes accounts. With pay, it could create money.\n"
+      << "# Its password is in " << plan.book << kAdminEnding << ".\n"
+      << "admin password=" << admin_hash << " read manage settings\n";
+  return out.str();
 }
 
 }  // namespace casbook::cli

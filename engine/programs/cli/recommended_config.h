@@ -8,6 +8,10 @@
 
 namespace casbook::cli {
 
+// The files with the passwords of the gateway's two users end in these.
+constexpr const char* kPayerEnding = ".password";
+constexpr const char* kAdminEnding = ".admin-password";
+
 struct HostPlan {
   std::string book;
   std::string arena_directory, journal_directory;
@@ -25,6 +29,7 @@ uint64_t find_book_memory(const std::string& arena_directory);
 // Returns the TOML text, with comments.
 std::string format_config(const HostPlan& plan);
 // Returns the gateway's file of users.
-std::string format_users(const HostPlan& plan, const std::string& password_hash);
+std::string format_users(const HostPlan& plan, const std::string& payer_hash,
+                         const std::string& admin_hash);
 
 }  // namespace casbook::cli

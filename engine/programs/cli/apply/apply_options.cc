@@ -12,62 +12,26 @@ namespace {
 
 constexpr const char* kApplyForms =
     "FILE is a table such as CSV, or an ISO 20022 pain.001 message. Use - for standard input.\n"
-    "A table may be separated by commas, semicolons or tabs, and may have decimal commas, title\n"
-    "rows and extra columns. It may be in UTF-8, UTF-16 or a code page, and compressed with gzip.\n"
-    "An ambiguous amount or date is not paid: see --decimal and --dates.\n"
+    "Rows are paid in order, and applying a file again pays no row twice. Unpaid rows go to\n"
+    "the rejects file. To ask what became of a file's orders, use casbook file.\n"
     "\n"
-    "The header must name the first five of these columns, in any order and letter case:\n";
+    "A table needs the first five of these columns. reference/file-formats.md has the others.\n";
 
 constexpr const char* kApplyRules =
-    "  code            A number of your own, for reconciliation\n"
-    "  execution_date  The first day on which the row may be paid\n"
-    "  payment_kind    One of payment, hold, capture, hold_change, hold_void, refund\n"
-    "  payment_options partial for a capture. balancing or balancing_credit, which close may "
-    "follow\n"
-    "  asked_amount    In an export, the maximum of a balancing payment or a hold's new amount\n"
-    "  related_id      The ID of the hold to capture, change or void, or of the payment to refund\n"
-    "  hold_ttl        The lifetime of a hold, such as 30m, 7d or forever\n"
-    "  link_id         Consecutive rows with the same link_id are all paid, or none of them is\n"
-    "  postings        The number of rows, each with one account, that make up this payment\n"
-    "  debit_bank      The payer's bank, such as a sort code or BIC. The account is BANK/NUMBER\n"
-    "  credit_bank     The payee's bank, in the same form as debit_bank\n"
-    "The column user_data holds two numbers, such as 7_0. A row with it cannot also have a time.\n"
-    "A row is rejected if it has a status such as Failed, or a future day in a column such as\n"
-    "Date or Value date. --column status= and --column execution_date= turn these checks off.\n"
     "\n"
-    "A payout file may lack the payer, the ledger and the IDs: pass --debit, --ledger and "
-    "--batch.\n"
-    "Keep the batch name, or the MsgId of a pain.001, for all versions of a file. Orders may be\n"
-    "reordered, added or corrected, but a file in which a paid one is changed or missing is "
-    "refused.\n"
-    "\n"
-    "Rows are paid in the order of the file, and applying it again pays no row twice. Unpaid rows "
-    "go\n"
-    "to the rejects file, which you can correct and apply. After a refusal such as\n"
-    "insufficient_available, remove the cause and pass --retry-refused. To ask what became of a\n"
-    "file's orders without paying any, use casbook file.\n"
-    "\n"
-    "A file that is truncated between two rows looks complete: pass --expect-rows or "
-    "--expect-total.\n"
-    "By default the command waits for the strongest level that the book offers. With --durable or\n"
-    "--quorum, a row that does not reach that level is reported as unanswered.\n"
-    "BOOK may be a gateway's URL. The manual's page on payment files has the details.\n"
-    "\n"
-    "Exit codes:\n"
-    "  0  Every row was executed or replayed\n"
-    "  1  Some rows were refused or rejected\n"
-    "  2  The whole file was refused, and this run paid nothing\n"
-    "  3  A file or the book could not be read or written, or a worker process failed\n"
-    "  4  The outcome of some rows is unknown, as after SIGINT: apply the same file again\n"
+    "The exit status is 0 if every row is paid, 1 if some are not, and 2 if the whole file was\n"
+    "refused. With status 3 or 4, some rows may be paid: apply the same file again.\n"
     "\n"
     "Examples:\n"
     "  casbook apply demo payments.csv --check\n"
-    "  casbook apply demo export.txt --column payment_id=Reference --decimal comma\n"
-    "  casbook apply demo payments.csv --check-first --retry-refused\n"
-    "  casbook apply demo payments.csv --open-accounts --min-available 0\n"
-    "  casbook apply demo payments.csv --rejects failed.csv --json\n"
     "  casbook apply demo payments.csv --expect-rows 5 --expect-total 7166.40\n"
-    "  casbook apply demo payments.csv --expect-total EUR=7166.40 --expect-total CZK=96.10";
+    "  casbook apply demo payouts.csv --debit bank --ledger EUR --batch 2026-03";
+
+// Moves these options of the help under a heading of their own.
+void group_options(CLI::App& command, const char* heading,
+                   std::initializer_list<const char*> names) {
+  for (const char* name : names) command.get_option(name)->group(heading);
+}
 
 void add_form_options(CLI::App& command, files::FileOptions& file) {
   command
@@ -207,6 +171,14 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
       ->default_str("refuse");
   command.add_flag("--ids-as-written", arguments.plan.ids_as_written,
                    "Accept IDs that look as if a spreadsheet had damaged them");
+  group_options(command, "Options for files in other forms",
+                {"--column", "--ignore-column", "--header", "--decimal", "--dates", "--encoding",
+                 "--bank-codes", "--pay-status", "--debit", "--ledger", "--batch", "--template",
+                 "--save-template"});
+  group_options(command, "Options that overrule a refusal",
+                {"--last-row-complete", "--new-message", "--skip-message-check", "--paid-before",
+                 "--ids-as-written"});
+  group_options(command, "", {"--processes"});  // It is accepted for scripts of earlier releases.
 }
 
 std::string name_table(const std::string& path) {

@@ -97,7 +97,9 @@ ExitCode open_and_list(service::LedgerService& book, std::span<const std::string
   bool has_opened = false;
   for (size_t i = 0; i < results.size(); ++i) {
     if (!results[i]) continue;
-    print_object({{"account", ids[i]}, {"ledger", options.ledger}, {"level", *level}}, common.json);
+    Json said{{"account", ids[i]}, {"ledger", options.ledger}, {"level", *level}};
+    if (!common.json && !options.limits.min_available) said["note"] = "this account can be overdrawn without limit (see --min-available)";
+    print_object(said, common.json);
     has_opened |= i >= existing_count;
   }
   const auto failure = std::ranges::find_if(results, has_failed);

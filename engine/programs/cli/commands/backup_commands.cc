@@ -9,11 +9,13 @@
 #include "base/quote.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "cli/config_file.h"
 #include "cli/journal_swap.h"
 #include "cli/owner_option.h"
 #include "maintenance/rebuild/divergence.h"
 #include "maintenance/rebuild/opening.h"
 #include "maintenance/rebuild/restore.h"
+#include "shared/progress_ticker.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -73,7 +75,7 @@ constexpr CommandText kRestoreText{
     "or of its parent (unless that is root), or the user casbook.\n"
     "\n"
     "Examples:\n"
-    "  casbook restore /backup/demo --replace /etc/casbook/demo.toml\n"
+    "  casbook restore /backup/demo --replace demo\n"
     "  casbook restore /backup/demo --dir /srv/audit --book audit\n"
     "  casbook restore /backup/demo --dir /srv/demo2 --until 2026-11-26T09:30:00Z"};
 
@@ -222,6 +224,7 @@ ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
     print_object(said, common.json);
   }
   if (!arguments.follows) return ExitCode::done;
+  ProgressTicker::end();
   (void)std::fflush(stdout);
   return follow_journal(writer, arguments, common);
 }
@@ -272,6 +275,7 @@ Result<Json> restore_into_directory(const RestoreArguments& arguments,
   const auto restored = daemon::restore_book(**from, options);
   if (!restored) return restored.error();
   Json said = checkpoint_json(restored->checkpoint);
+  said["as_of"] = format_time(restored->as_of_ms);
   if (!arguments.until) return said;
   said["last_record"] = restored->last_time_ms ? Json(format_time(restored->last_time_ms)) : Json();
   said["source_ends_earlier"] = !restored->is_cut;
@@ -279,7 +283,8 @@ Result<Json> restore_into_directory(const RestoreArguments& arguments,
 }
 
 Result<Json> restore_in_place(RestoreArguments arguments) {
-  const auto config = daemon::read_config(arguments.config);
+  const auto file = find_config_file(arguments.config);
+  const auto config = file ? daemon::read_config(*file) : file.error();
   if (!config) return config.error();
   if (config->cluster.is_joining)
     return base::bad_argument(
@@ -300,7 +305,7 @@ Result<Json> restore_in_place(RestoreArguments arguments) {
       std::string(config->cluster.is_set() ? "restore the same backup on the other hosts, and then "
                                            : "") +
       "run `systemctl start casbook@" + config->book + "` or `casbook serve " + arguments.config +
-      "`";
+      " --background`";
   return said;
 }
 
@@ -310,7 +315,12 @@ Result<Json> restore(RestoreArguments arguments, const Common& common) {
     return base::bad_argument(
         "expected --dir with a directory, or --replace with a configuration file");
   if (arguments.shm.empty()) arguments.shm = common.directory;
-  return restore_into_directory(arguments);
+  auto said = restore_into_directory(arguments);
+  if (!said && said.error().code == Code::book_exists)
+    return base::reword(said.error(), said.error().detail + ". To replace a stopped book, use --replace");
+  if (said)
+    (*said)["next"] = "use " + arguments.directory + " as a backup, or serve it with `casbook serve --book NAME --dir`";
+  return said;
 }
 
 ExitCode restore_backup(const RestoreArguments& arguments, const Common& common) {
@@ -334,7 +344,7 @@ void add_restore(Menu& menu) {
       ->type_name("DIR");
   command
       .add_option("--replace", arguments->config,
-                  "Replace the stopped book that this file configures")
+                  "Replace the stopped book of this name or configuration file")
       ->type_name("CONFIG")
       ->excludes("--dir");
   command.add_flag("--accept-gaps", arguments->accepts_gaps,

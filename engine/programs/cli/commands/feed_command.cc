@@ -15,7 +15,7 @@ constexpr CommandText kFeedText{
     "payments, holds and balances. Each payment is stored exactly once, even after a crash. Redis\n"
     "receives only the balances. The feed runs until it is killed, and waits for a server that is\n"
     "down. It reads passwords from PGPASSWORD or ~/.pgpass, and from REDISCLI_AUTH. Use\n"
-    "rediss:// for Redis over TLS. The manual's page history-and-feed.md lists the variables\n"
+    "rediss:// for Redis over TLS. The manual's page reference/feed.md lists the variables\n"
     "CASBOOK_FEED_*, which set the timeout, the address for metrics and the certificates.\n"
     "\n"
     "If this host no longer has payments that the target needs, the feed reports a gap, skips\n"

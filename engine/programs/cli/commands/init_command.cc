@@ -9,6 +9,7 @@
 #include "base/quote.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "cli/config_file.h"
 #include "cli/new_files.h"
 #include "cli/recommended_config.h"
 #include "gateway/protocol/passwords.h"
@@ -25,7 +26,8 @@ namespace {
 constexpr CommandText kInitText{
     "init", "Write the configuration for a new durable book",
     "The configuration enables a journal with an archive. It puts the status page and\n"
-    "the gateway on the loopback interface, and gives the gateway a random password.\n"
+    "the gateway on the loopback interface. The gateway gets two users with random\n"
+    "passwords: default may pay, and admin may open and change accounts.\n"
     "The output names the command to run next. No existing file is overwritten.\n"
     "\n"
     "If root runs the command, it writes to /etc/casbook and /var/lib/casbook, for\n"
@@ -40,7 +42,6 @@ constexpr CommandText kInitText{
     "  casbook init shop --dir /srv/shop\n"
     "  casbook init shop --nodes 10.0.0.1,10.0.0.2,10.0.0.3"};
 
-constexpr const char* kServiceFiles = "/etc/casbook/";
 constexpr const char* kServiceJournals = "/var/lib/casbook/";
 constexpr uint16_t kClusterPort = 7400;
 constexpr uint16_t kPortsTried = 100;
@@ -66,6 +67,27 @@ Result<GatewayLogin> generate_login() {
   const auto hash = gateway::hash_password(text.data());
   if (!hash) return hash.error();
   return GatewayLogin{.password = text.data(), .hash = *hash};
+}
+
+struct GatewayLogins {
+  GatewayLogin payer;
+  GatewayLogin admin;
+
+  std::string format_users_file(const HostPlan& plan) const {
+    return format_users(plan, payer.hash, admin.hash);
+  }
+  Result<void> add_password_files(NewFiles& files, const std::string& stem) const {
+    if (auto added = files.add(stem + kPayerEnding, payer.password + "\n", 0600); !added)
+      return added;
+    return files.add(stem + kAdminEnding, admin.password + "\n", 0600);
+  }
+};
+
+Result<GatewayLogins> generate_logins() {
+  const auto payer = generate_login();
+  const auto admin = payer ? generate_login() : payer;
+  if (!admin) return admin.error();
+  return GatewayLogins{*payer, *admin};
 }
 
 std::filesystem::path absolute_path(const std::string& path) {
@@ -135,16 +157,15 @@ HostPlan plan_single_host(const InitArguments& arguments, const Common& common) 
 Result<void> write_single_host(const HostPlan& plan) {
   if (auto text = check_path_text("--dir", plan.files); !text) return text;
   if (auto text = check_path_text("CASBOOK_DIR", plan.arena_directory); !text) return text;
-  const auto login = generate_login();
-  if (!login) return login.error();
+  const auto logins = generate_logins();
+  if (!logins) return logins.error();
   const auto service = plan.is_for_service ? journal::find_service_user_as_root() : std::nullopt;
   NewFiles files;
   if (auto added = files.add(plan.files + ".toml", format_config(plan), 0644); !added) return added;
-  if (auto added = files.add(plan.files + ".users", format_users(plan, login->hash), 0600, service);
+  if (auto added = files.add(plan.files + ".users", logins->format_users_file(plan), 0600, service);
       !added)
     return added;
-  if (auto added = files.add(plan.files + ".password", login->password + "\n", 0600); !added)
-    return added;
+  if (auto added = logins->add_password_files(files, plan.files); !added) return added;
   if (const auto config = daemon::read_config(plan.files + ".toml"); !config) return config.error();
   if (service)
     if (auto made = journal::make_directory_for(kServiceJournals, service); !made) return made;
@@ -158,20 +179,25 @@ Result<void> write_single_host(const HostPlan& plan) {
 
 Json describe_single_host(const HostPlan& plan) {
   const std::string config = shell_word(plan.files + ".toml");
+  const auto found = find_config_file(plan.book);
+  const bool is_found = found && absolute_path(*found) == plan.files + ".toml";
+  const std::string serve =
+      "casbook serve " + (is_found ? shell_word(plan.book) : config) + " --background";
   const bool has_systemd = plan.is_for_service && access("/run/systemd/system", F_OK) == 0;
   Json said{{"config", plan.files + ".toml"},
             {"journal", plan.journal_directory},
             {"page", "http://127.0.0.1:" + std::to_string(plan.metrics_port) + "/ui"},
             {"gateway", "127.0.0.1:" + std::to_string(plan.gateway_port)},
-            {"password_file", plan.files + ".password"}};
+            {"password_file", plan.files + kPayerEnding},
+            {"admin_password_file", plan.files + kAdminEnding}};
   if (plan.is_for_service)
     said["note"] = "root and the members of the Unix group casbook can use the book";
   else if (plan.files.starts_with(kServiceFiles))
     said["note"] = "there is no user casbook, so these files are for a daemon that root runs";
   said["start_gateway"] = has_systemd ? "systemctl enable --now casbook-gateway@" + plan.book
                                       : "casbook gateway " + config;
-  said["next"] = has_systemd ? "systemctl enable --now casbook@" + plan.book
-                             : "casbook serve " + config + " --background";
+  if (!has_systemd) said["start_both"] = serve + " --gateway";
+  said["next"] = has_systemd ? "systemctl enable --now casbook@" + plan.book : serve;
   return said;
 }
 
@@ -222,8 +248,8 @@ Result<std::string> add_key_file(NewFiles& files, const std::string& path) {
 }
 
 Result<void> write_cluster(HostPlan plan, const std::filesystem::path& folder) {
-  const auto login = generate_login();
-  if (!login) return login.error();
+  const auto logins = generate_logins();
+  if (!logins) return logins.error();
   NewFiles files;
   const auto key = add_key_file(files, folder / "1" / (plan.book + ".key"));
   if (!key) return key.error();
@@ -231,16 +257,14 @@ Result<void> write_cluster(HostPlan plan, const std::filesystem::path& folder) {
     const std::string stem = folder / std::to_string(plan.node) / plan.book;
     if (plan.node != 1)
       if (auto added = files.add(stem + ".key", *key, 0600); !added) return added;
-    if (auto added = files.add(stem + ".users", format_users(plan, login->hash), 0600); !added)
+    if (auto added = files.add(stem + ".users", logins->format_users_file(plan), 0600); !added)
       return added;
     if (auto added = files.add(stem + ".toml", format_config(plan), 0644); !added) return added;
     // The file names the service's user and group, which only the cluster's hosts need to have.
     if (!base::parse_user("casbook") || !base::parse_group("casbook")) continue;
     if (const auto config = daemon::read_config(stem + ".toml"); !config) return config.error();
   }
-  if (auto added = files.add(folder / (plan.book + ".password"), login->password + "\n", 0600);
-      !added)
-    return added;
+  if (auto added = logins->add_password_files(files, folder / plan.book); !added) return added;
   files.keep();
   return {};
 }
@@ -262,7 +286,8 @@ Result<Json> init_cluster(const InitArguments& arguments) {
   for (size_t node = 1; node <= nodes->size(); ++node)
     said["host_" + std::to_string(node)] = (*nodes)[node - 1];
   said["directory"] = folder.string();
-  said["password_file"] = (folder / (book + ".password")).string();
+  said["password_file"] = (folder / (book + kPayerEnding)).string();
+  said["admin_password_file"] = (folder / (book + kAdminEnding)).string();
   said["note"] =
       "copy each numbered directory to its host over a secure channel, and run the next "
       "command in it as root";

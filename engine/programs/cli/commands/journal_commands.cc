@@ -2,6 +2,7 @@
 #include <filesystem>
 #include <map>
 
+#include "base/error.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/payment_export.h"
@@ -18,6 +19,7 @@
 #include "log/record.h"
 #include "maintenance/host/lock_file.h"
 #include "maintenance/rebuild/divergence.h"
+#include "maintenance/rebuild/named_records.h"
 #include "service/history/payment_finder.h"
 #include "spill/run_directory.h"
 #include "spill/spare_runs.h"
@@ -43,8 +45,11 @@ constexpr CommandText kVerifyText{
     "  casbook journal verify /var/lib/casbook/demo"};
 
 constexpr CommandText kDumpText{"dump", "Print the entries and records of a journal",
+                                "With --names or --csv, the command prints the records since the last resize as\n"
+                                "casbook log does. It then needs enough memory for the book.\n"
+                                "\n"
                                 "Examples:\n"
-                                "  casbook journal dump /var/lib/casbook/demo\n"
+                                "  casbook journal dump /var/lib/casbook/demo --names\n"
                                 "  casbook journal dump /var/lib/casbook/demo --from 1000 --json"};
 
 constexpr CommandText kCutText{
@@ -79,6 +84,7 @@ struct JournalArguments {
   std::string directory, shm;
   uint64_t from = 0;
   bool is_sure = false, as_csv = false;
+  bool has_names = false;
 };
 
 std::string position_value(Position position) { return std::to_string(position.value); }
@@ -231,9 +237,45 @@ bool dump_entry(const journal::Entry& entry, uint64_t from_lsn, bool as_json) {
   return is_open;
 }
 
-ExitCode dump(const JournalArguments& arguments, const Common& common) {
+// Prints records as `casbook log` does, or their payments in the form that `casbook apply` reads.
+class NamedRecords {
+ public:
+  NamedRecords(bool as_json, bool as_csv) : as_json_(as_json), as_csv_(as_csv) {}
+
+  void show(const LogRecord& record, const daemon::FindAccount& find_account) {
+    if (!names_) names_.emplace(find_account);
+    if (!csv_ && as_csv_) csv_.emplace(*names_, PaymentExport::Rows::all);
+    if (!csv_) {
+      print(as_json_ ? json_line(cli::record_json(record, *names_)) : record_text(record, *names_));
+      return;
+    }
+    for (const PaymentInfo& payment : api::payments_of(record)) csv_->add(payment);
+  }
+
+ private:
+  bool as_json_;
+  bool as_csv_;
+  std::optional<service::Names> names_;
+  std::optional<PaymentExport> csv_;
+};
+
+ExitCode dump_with_names(const Storage& storage, const JournalArguments& arguments, const Common& common) {
+  NamedRecords records(common.json, arguments.as_csv);
+  const auto first_lsn = daemon::read_named_records(storage, common.directory, arguments.from,
+      [&](const LogRecord& record, const daemon::FindAccount& find_account) { records.show(record, find_account); });
+  if (!first_lsn) return refuse(common, first_lsn.error());
+  if (*first_lsn <= std::max<uint64_t>(arguments.from, 1)) return ExitCode::done;
+  const std::string lack = "the list begins at LSN " + std::to_string(*first_lsn) + ", because earlier records have left the segments or precede a resize";
+  if (arguments.from != 0) return refuse(common, base::error_of(Code::past_missing, lack));
+  print_error("warning: " + lack);
+  return ExitCode::done;
+}
+
+ExitCode dump(JournalArguments arguments, const Common& common) {
+  arguments.from = Position{arguments.from}.lsn();
   auto storage = DirectoryStorage::observe(arguments.directory);
   if (!storage) return refuse(common, storage.error());
+  if (arguments.has_names || arguments.as_csv) return dump_with_names(**storage, arguments, common);
   const auto walked = walk(**storage, arguments.from, [&](const journal::Entry& entry) {
     return dump_entry(entry, arguments.from, common.json);
   });
@@ -289,20 +331,13 @@ ExitCode list_lost_records(const JournalArguments& arguments, const Common& comm
     return ExitCode::done;
   }
   print_error((*divergent)->refusal.detail);
-  std::optional<service::Names> names;
-  std::optional<PaymentExport> csv;
+  NamedRecords records(common.json, arguments.as_csv);
   std::map<std::string, uint64_t> counts;
   Position last;
   const auto show = [&](const LogRecord& record, const daemon::FindAccount& find_account) {
-    if (!names) names.emplace(find_account);
-    if (!csv && arguments.as_csv) csv.emplace(*names, PaymentExport::Rows::all);
     ++counts[record_kind_name(record.kind)];
     last = record.position;
-    if (!csv) {
-      print(common.json ? json_line(cli::record_json(record, *names)) : record_text(record, *names));
-      return;
-    }
-    for (const PaymentInfo& payment : api::payments_of(record)) csv->add(payment);
+    records.show(record, find_account);
   };
   if (const auto read = daemon::read_lost_records(**storage, **divergent, show); !read)
     return refuse(common, read.error());
@@ -330,7 +365,9 @@ void add_journal_commands(Menu& menu) {
   CLI::App& group = menu.group("journal", "Verify, print or repair a journal on disk");
   add(menu, group, kVerifyText, arguments, verify);
   CLI::App& dumping = add(menu, group, kDumpText, arguments, dump);
-  add_whole_number(dumping, "--from", arguments->from, "First log sequence number (LSN) to print");
+  add_whole_number(dumping, "--from", arguments->from, "First log sequence number (LSN) or position to print");
+  dumping.add_flag("--names", arguments->has_names, "Name the accounts and payments instead of the changed cells");
+  add_csv(dumping, arguments->as_csv);
   CLI::App& cutting = add(menu, group, kCutText, arguments, cut_tail);
   cutting.add_flag("--yes", arguments->is_sure,
                    "Truncate the journal, and accept the loss of later entries");

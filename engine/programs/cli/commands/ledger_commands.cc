@@ -1,4 +1,6 @@
 // ledger open, list.
+#include <strings.h>
+
 #include "base/error.h"
 #include "base/limits.h"
 #include "cli/answers.h"
@@ -47,6 +49,13 @@ Result<void> expect_room_for(const std::string& largest, uint32_t scale) {
   return base::bad_argument(std::move(why));
 }
 
+void warn_of_similar_ledgers(service::LedgerService& book, const std::string& name) {
+  for (const LedgerInfo& other : book.ledgers())
+    if (other.name != name && strcasecmp(other.name.c_str(), name.c_str()) == 0)
+      print_error("warning: the book also has the ledger " + other.name +
+                  ", which is a different one from " + name);
+}
+
 ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
   const auto scale = static_cast<uint32_t>(std::min<uint64_t>(arguments.scale, UINT32_MAX));
   if (auto fits = expect_room_for(arguments.largest, scale); !fits)
@@ -57,6 +66,7 @@ ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
   if (!ledger) return refuse_about(common, ledger.error(), "ledger", arguments.ledger);
   const auto level = (*book)->finish_changes();
   if (!level) return refuse(common, level.error());
+  warn_of_similar_ledgers(**book, arguments.ledger);
   Json object = ledger_json(*ledger);
   object["level"] = *level;
   print_object(object, common.json);

@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/commands/paying.h"
+#include "cli/mistyped.h"
 #include "files/formats/csv.h"
 
 namespace casbook::cli {
@@ -62,8 +63,11 @@ Result<const RequestForm*> parse_link_step(const std::string& step, PayArguments
     parser.set_help_flag();
     form->add_options(parser, into);
     parser.get_option("--id")->required();
+    const std::string options = step.substr(command.size());
+    if (auto whole = expect_option_values(parser, CLI::detail::split_up(options)); !whole)
+      return whole.error();
     try {
-      parser.parse(step.substr(command.size()));
+      parser.parse(options);
     } catch (const CLI::ParseError& error) {
       return base::bad_argument(error.what());
     }

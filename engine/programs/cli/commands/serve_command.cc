@@ -1,11 +1,22 @@
 // serve: the daemon that keeps a book durable, in the foreground.
+#include <csignal>
+
+#include <sys/wait.h>
+
+#include "api/book_impl.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/background.h"
+#include "cli/config_file.h"
+#include "cli/gateway_process.h"
 #include "cli/trouble_json.h"
 #include "daemon/daemon.h"
 #include "daemon/host_check.h"
+#include "daemon/metrics/gateway_status.h"
+#include "daemon/runtime/members_file.h"
 #include "maintenance/host/stop_signal.h"
+#include "maintenance/upkeep/kept_limits.h"
+#include "support/service_manager.h"
 
 namespace casbook::cli {
 
@@ -14,6 +25,7 @@ namespace {
 constexpr CommandText kServeText{
     "serve", "Run the daemon that makes a book durable",
     "The daemon writes the journal and the checkpoints. Pass a configuration file, or\n"
+    "a name that stands for NAME.toml in the current directory or in /etc/casbook. Or\n"
     "pass --book and --dir to use the defaults. If the book is in shared memory, the\n"
     "daemon resumes serving it. Otherwise it recovers the book from the journal, or\n"
     "creates a new book if there is no journal. On SIGTERM or SIGINT, it stops\n"
@@ -25,12 +37,11 @@ constexpr CommandText kServeText{
     "book is created. An existing or recovered book keeps its own limits.\n"
     "\n"
     "With systemd, use systemctl start casbook@NAME. Without it, use --background,\n"
-    "which returns when the book is ready and prints the daemon's process ID. The\n"
-    "daemon then logs to a file next to the journal directory. That file is not\n"
-    "rotated.\n"
+    "which returns when the book is ready, and later casbook stop. The daemon and the\n"
+    "gateway then log to files next to the journal directory, which are not rotated.\n"
     "\n"
     "Examples:\n"
-    "  casbook serve --book demo --dir /var/lib/casbook/demo\n"
+    "  casbook serve demo --background --gateway\n"
     "  casbook serve --book demo --dir /srv/demo --accounts 100000 --payments 1000000\n"
     "  casbook serve /etc/casbook/demo.toml"};
 
@@ -42,14 +53,38 @@ struct ServeArguments {
   const CLI::Option* window = nullptr;
   bool only_checks = false;
   bool is_in_background = false;
+  bool has_gateway = false;
 };
 
+void warn_of_kept_limits(const daemon::Config& config) {
+  const auto book = Book::observe(config.book, config.create.directory);
+  if (!book) return;
+  for (const auto& limit : daemon::list_kept_limits(config, *BookAccess::core_of(*book)->mapping))
+    print_error("warning: " + limit.key + " = " + limit.configured +
+                " has no effect, because the book has " + limit.kept + ". " + limit.hint);
+}
+
+// A host that joins lists the members that it may ask, which need not be all of them.
+void warn_of_kept_members(const daemon::Config& config) {
+  const auto members = daemon::read_members_file(config.create.directory, config.book);
+  if (!members || !config.cluster.is_set() || config.cluster.is_joining) return;
+  const auto is_member = [&](const auto& node) { return members->contains(node.id); };
+  const auto& nodes = config.cluster.nodes;
+  if (nodes.size() != members->size() || !std::ranges::all_of(nodes, is_member))
+    print_error(
+        "warning: cluster.nodes differs from the members, and editing it does not change them. "
+        "Run casbook cluster add or casbook cluster remove, or correct the key");
+}
+
 // Names every problem; the exit code is that of the first.
-ExitCode check_host(const daemon::Config& config, const Common& common) {
-  const std::vector<Error> problems = daemon::check_host(config);
+ExitCode check_host(const std::string& file, const daemon::Config& config, const Common& common) {
+  std::vector<Error> problems = daemon::check_host(config);
+  if (config.has_gateway)
+    if (const auto checked = check_gateway_config(file); !checked) problems.push_back(checked.error());
+  warn_of_kept_limits(config);
+  warn_of_kept_members(config);
   if (problems.empty()) {
     (void)print("no problems found: this host can serve " + config.book + "\n");
-    (void)print("the [gateway] table was not checked: the gateway checks it when it starts\n");
     return ExitCode::done;
   }
   const ExitCode code = refuse(common, problems.front());
@@ -62,14 +97,27 @@ ExitCode serve_in_foreground(const daemon::Config& config, const Common& common)
   return ExitCode::done;
 }
 
-ExitCode serve_in_background(const daemon::Config& config, const Common& common) {
-  std::string log = config.journal.directory;
-  while (log.ends_with('/')) log.pop_back();
-  log += ".log";
-  const auto pid = start_in_background(
-      log, [&] { return static_cast<int>(serve_in_foreground(config, {.directory = common.directory})); });
+// `gateway_file` is empty if no gateway is to be started. Either both programs start or neither.
+ExitCode serve_in_background(const std::string& gateway_file, const daemon::Config& config, const Common& common) {
+  if (!gateway_file.empty())
+    if (const auto checked = check_gateway_config(gateway_file); !checked) return refuse(common, checked.error());
+  const std::string log = name_log_file(config.journal.directory, ".log");
+  const auto run = [&](int ready_pipe) {
+    daemon::report_ready_to(ready_pipe);
+    return static_cast<int>(serve_in_foreground(config, {.directory = common.directory}));
+  };
+  const auto pid = start_in_background({.name = "daemon", .log = log, .run = run});
   if (!pid) return refuse(common, pid.error());
   Json said{{"started", config.book}, {"pid", *pid}, {"log", log}};
+  // A gateway that is running has outlasted the daemon's restart.
+  if (!gateway_file.empty() && daemon::read_gateway_statuses(config.create.directory, config.book).empty()) {
+    const auto gateway = start_background_gateway(gateway_file, config, {});
+    if (!gateway && gateway.error().code != Code::wait_timeout && kill(*pid, SIGTERM) == 0) waitpid(*pid, nullptr, 0);
+    if (!gateway) return refuse(common, gateway.error());
+    said["gateway_pid"] = (*gateway)["pid"];
+    said["gateway_log"] = (*gateway)["log"];
+  }
+  warn_of_kept_limits(config);
   add_troubles(config.book, {.directory = config.create.directory, .json = common.json}, said);
   print_object(said, common.json);
   return ExitCode::done;
@@ -81,9 +129,12 @@ ExitCode serve(const ServeArguments& arguments, const Common& common) {
   std::optional<daemon::StopSignal> no_sudden_end;
   if (!arguments.is_in_background) no_sudden_end.emplace();
   daemon::Config config = arguments.config;
+  std::string file;
   if (!arguments.file.empty()) {
-    auto read = daemon::read_config(arguments.file);
+    const auto found = find_config_file(arguments.file);
+    auto read = found ? daemon::read_config(*found) : found.error();
     if (!read) return refuse(common, read.error());
+    file = *found;
     config = std::move(*read);
   } else {
     config.create.directory = arguments.shm.empty() ? common.directory : arguments.shm;
@@ -92,12 +143,14 @@ ExitCode serve(const ServeArguments& arguments, const Common& common) {
     config.omits_window = arguments.window->count() == 0;
     config.omits_archive = !config.journal.archive;
     if (config.book.empty() || config.journal.directory.empty())
-      return refuse_usage(common, "expected CONFIG.toml, or --book NAME and --dir DIR");
+      return refuse_usage(common, "expected the name of a book, CONFIG.toml, or --book NAME and --dir DIR");
     if (auto checked = daemon::check_config(config); !checked)
       return refuse(common, checked.error());
   }
-  if (arguments.only_checks) return check_host(config, common);
-  if (arguments.is_in_background) return serve_in_background(config, common);
+  if (arguments.has_gateway && !config.has_gateway)
+    return refuse_usage(common, "--gateway: expected a configuration file with a table [gateway]");
+  if (arguments.only_checks) return check_host(file, config, common);
+  if (arguments.is_in_background) return serve_in_background(arguments.has_gateway ? file : "", config, common);
   return serve_in_foreground(config, common);
 }
 
@@ -109,7 +162,7 @@ void add_serve_command(Menu& menu) {
       menu.plain_command(menu.root(), kServeText,
                          [arguments](const Common& common) { return serve(*arguments, common); });
   CLI::Option* file =
-      command.add_option("CONFIG", arguments->file, "Path of the configuration file")
+      command.add_option("CONFIG", arguments->file, "Name of the book, or path of its configuration file")
           ->type_name("");
   command.add_flag("--check", arguments->only_checks,
                    "Report problems that would prevent a start, and exit");
@@ -117,6 +170,8 @@ void add_serve_command(Menu& menu) {
       .add_flag("--background", arguments->is_in_background,
                 "Start the daemon in the background, and return when it is ready")
       ->excludes("--check");
+  command.add_flag("--gateway", arguments->has_gateway, "Also start the gateway in the background")
+      ->needs("--background");
   daemon::Config& config = arguments->config;
   CreateOptions& create = config.create;
   const auto add = [&](CLI::Option* option) { option->excludes(file); };

@@ -1,13 +1,17 @@
 // status, sessions: what an operator asks first.
+#include "api/book_impl.h"
 #include "arena/counters.h"
 #include "base/duration.h"
 #include "base/incarnation_text.h"
 #include "base/window.h"
+#include "book/spill/spill_state.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/book_size.h"
 #include "cli/cluster_json.h"
+#include "cli/host_status.h"
 #include "cli/trouble_json.h"
+#include "log/growth.h"
 #include "maintenance/rebuild/resize.h"
 #include "service/names.h"
 #include "support/time_text.h"
@@ -192,7 +196,7 @@ Json status_for_people(const BookStatus& status) {
       {"ledgers", of_at_most(status.ledgers, status.ledgers_max)},
       {"holds", std::to_string(status.holds_open) +
                     " open, slots used (including ended holds and refunds): " +
-                    of_at_most(status.holds_used, status.holds_max)},
+                    of_at_most(std::min(status.holds_used, status.holds_max), status.holds_max)},
       {"payments", payments_text(status)},
       {"payment_entries", of_at_most(status.payment_entries, status.payment_entries_max)},
       {"payment_window", window_text(status)},
@@ -211,6 +215,23 @@ Json status_for_people(const BookStatus& status) {
   add_journal_for_people(status.journal, object);
   if (status.cluster.clustered) add_cluster_for_people(status.cluster, object);
   return object;
+}
+
+// The size of a table that grows, or whose entries move to disk, does not limit the book.
+void reword_soft_limits(const api::Core& core, const BookStatus& status, Json& object) {
+  using arena::GrowingTable;
+  for (const auto& [key, table] : {std::pair{"accounts", GrowingTable::accounts},
+                                   {"ledgers", GrowingTable::ledgers},
+                                   {"holds", GrowingTable::holds},
+                                   {"leases", GrowingTable::leases}})
+    if (log::is_growth_offered(core.store, table))
+      object[key] = object[key].get<std::string>() + " (grows by itself)";
+  if (!book::can_spill(core.store, core.tables)) return;
+  for (const char* key : {"payment_entries", "payment_window", "payments_full_in"}) object.erase(key);
+  const std::string window = base::format_window(status.window);
+  object["payments"] = "IDs are remembered " + (status.window == kWindowForever ? window : "for " + window) +
+                       ", and older ones move to disk (" +
+                       std::to_string(book::read_spill_figures(core.store).ids) + " so far)";
 }
 
 void add_incarnations(const std::vector<Incarnation>& all, bool is_json, Json& object) {
@@ -232,6 +253,8 @@ ExitCode show_status(const std::string& name, const Common& common) {
   if (!book) return refuse_with_troubles(name, common, book.error());
   const BookStatus status = book->status();
   Json object = common.json ? status_json(status) : status_for_people(status);
+  if (!common.json) reword_soft_limits(*BookAccess::core_of(*book), status, object);
+  add_host_status(status, common, object);
   add_incarnations(book->incarnations(), common.json, object);
   if (const auto format = daemon::format_of(common.directory, name)) {
     const bool is_older = format->old_format != format->format;

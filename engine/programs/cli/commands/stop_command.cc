@@ -1,0 +1,93 @@
+// stop: ends the gateways and the daemon of a book.
+#include "base/error.h"
+#include "cli/answers.h"
+#include "cli/arguments.h"
+#include "cli/config_file.h"
+#include "cli/service_stop.h"
+#include "daemon/metrics/gateway_status.h"
+#include "maintenance/host/config.h"
+#include "maintenance/host/lock_file.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr CommandText kStopText{
+    "stop", "Stop the daemon and the gateways of a book",
+    "The gateways send their outstanding replies. The daemon then syncs all payments\n"
+    "and closes the book, which stays in memory. The command returns when they have\n"
+    "exited, and does nothing if they are not running. Run it as their user or as\n"
+    "root. If systemd runs them, systemctl start starts them again.\n"
+    "\n"
+    "Example:\n"
+    "  casbook stop demo"};
+
+struct StopArguments {
+  std::string book;
+  std::chrono::milliseconds timeout = std::chrono::minutes(10);
+};
+
+struct StoppedBook {
+  BookPlace place;
+  std::string journal;
+};
+
+// A daemon that is still rebuilding its book can be found only through its configuration.
+Result<StoppedBook> find_stopped_book(const std::string& word, const std::string& directory) {
+  const auto book = Book::observe(word, directory);
+  if (book) return StoppedBook{{word, directory}, book->status().journal.directory};
+  const auto path = find_config_file(word);
+  if (!path && path.error().code != Code::bad_argument) return book.error();
+  const auto config = path ? daemon::read_config(*path) : path.error();
+  if (!config) return config.error();
+  return StoppedBook{{config->book, config->create.directory}, config->journal.directory};
+}
+
+Result<std::optional<RunningService>> find_daemon(const StoppedBook& book) {
+  const auto pid =
+      book.journal.empty() ? std::nullopt : daemon::LockFile::find_holder(book.journal);
+  // A command such as `restore` also locks a journal, and is stopped like a daemon.
+  if (pid) return std::optional(RunningService{"daemon", *pid, book.journal + "/lock"});
+  const auto is_served = arena::is_served(book.place.directory, book.place.name);
+  if (!is_served && is_served.error().code == Code::no_permission) return is_served.error();
+  if (!is_served || !*is_served) return std::optional<RunningService>();
+  return base::error_of(Code::no_permission,
+                        "the book is served, but this process cannot read the daemon's lock in " +
+                            book.journal + ". Run this as root, where the daemon runs");
+}
+
+Result<Json> stop_book(const StopArguments& arguments, const Common& common) {
+  const auto book = find_stopped_book(arguments.book, common.directory);
+  const auto daemon = book ? find_daemon(*book) : book.error();
+  if (!daemon) return daemon.error();
+  Json said{{"stopped", book->place.name}, {"daemon", nullptr}, {"gateways", Json::array()}};
+  for (const auto& gateway :
+       daemon::read_gateway_statuses(book->place.directory, book->place.name)) {
+    const RunningService service{"gateway", static_cast<pid_t>(gateway.get("process_id")),
+                                 gateway.path};
+    if (auto stopped = stop_service(service, arguments.timeout); !stopped) return stopped.error();
+    said["gateways"].push_back(service.pid);
+  }
+  if (!*daemon) return said;
+  if (auto stopped = stop_service(**daemon, arguments.timeout); !stopped) return stopped.error();
+  said["daemon"] = (*daemon)->pid;
+  return said;
+}
+
+ExitCode run_stop(const StopArguments& arguments, const Common& common) {
+  const auto said = stop_book(arguments, common);
+  if (!said) return refuse(common, said.error());
+  print_object(*said, common.json);
+  return ExitCode::done;
+}
+
+}  // namespace
+
+void add_stop_command(Menu& menu) {
+  auto arguments = std::make_shared<StopArguments>();
+  CLI::App& command = add_with_book(menu, menu.root(), kStopText, arguments, run_stop);
+  add_duration(command, "--timeout", arguments->timeout, "How long to wait for each process")
+      ->default_str("10m");
+}
+
+}  // namespace casbook::cli

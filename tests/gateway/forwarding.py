@@ -115,7 +115,7 @@ class RealClients(ForwardingCase):
 
     def start_haproxy(self):
         """Returns the process and its address, once it passes requests on."""
-        (text,) = (block.text for block in read_blocks("engine/docs/gateway.md") if "http-check" in block.text)
+        (text,) = (block.text for block in read_blocks("engine/docs/reference/hosts.md") if "http-check" in block.text)
         address = own_address(), REDIS_PORT
         text = re.sub(r"bind \S+", "bind %s:%d" % address, text)
         for host in self.hosts:

@@ -11,7 +11,8 @@ add_executable(resized_holder resized_holder.cc)
 target_link_libraries(resized_holder PRIVATE casbook_shared)
 
 # Tests compile these as a user would. The target only shows them to the linter.
-add_library(examples OBJECT EXCLUDE_FROM_ALL ${PROJECT_SOURCE_DIR}/engine/examples/card_service.cc ../examples/pay.cc)
+file(GLOB examples CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/engine/examples/*.cc)
+add_library(examples OBJECT EXCLUDE_FROM_ALL ${examples} ../examples/pay.cc)
 set_target_properties(examples PROPERTIES UNITY_BUILD OFF)
 target_link_libraries(examples PRIVATE casbook_shared)
 

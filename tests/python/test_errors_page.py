@@ -1,12 +1,14 @@
-"""Compares the table of engine/docs/errors.md with the library and the command."""
+"""Generates the table of engine/docs/reference/errors.md from the library and the command."""
 import ctypes
 
 from manual import read_rows
+from reference import expect_generated
 from scene import LIBRARY, ROOT, Host, Scene, main, need, open_accounts, payment, run
 
 from casbook import Retry
 
-ROWS = {row["Code"].strip("`"): row for row in read_rows("engine/docs/errors.md", "Code")}
+PAGE = "engine/docs/reference/errors.md"
+ROWS = {row["Code"].strip("`"): row for row in read_rows(PAGE, "Code")}
 PRINT_EXIT_STATUSES = r"""
 #include <cstdio>
 #include "shared/exit_code.cc"
@@ -16,14 +18,19 @@ int main() { CASBOOK_CODES(PRINT) }
 
 
 class ErrorsPage(Scene):
-    def test_names_numbers_and_retry_classes_are_those_of_the_library(self) -> None:
+    def test_the_table_has_the_codes_of_the_library_and_the_exit_statuses_of_the_source(self) -> None:
+        program = self.make_folder("/var/tmp") / "statuses"
+        run(need("g++"), "-std=c++20", f"-I{ROOT}/include", f"-I{ROOT}/engine/programs", "-xc++", "-", "-o", program,
+            input=PRINT_EXIT_STATUSES)
+        statuses = dict(line.split() for line in run(program).stdout.splitlines())
         library = ctypes.CDLL(LIBRARY)
         library.casbook_code_name.restype = ctypes.c_char_p
-        codes = [(library.casbook_code_name(number).decode(), str(number),
-                  Retry(library.casbook_code_retry(number)).name.lower()) for number in range(1, 2**16)]
-        listed = [(row["Code"].strip("`"), row["Number"], row["Retry"].strip("`"))
-                  for row in read_rows("engine/docs/errors.md", "Code")]
-        self.assertEqual(listed, [code for code in codes if code[0] != "unknown"])
+        numbers = {library.casbook_code_name(number).decode(): number for number in range(1, 2**16)}
+        del numbers["unknown"]
+        self.assertEqual(numbers.keys(), statuses.keys())
+        expect_generated(self, PAGE, ["Code"], {
+            name: {"Number": str(number), "Retry": f"`{Retry(library.casbook_code_retry(number)).name.lower()}`",
+                   "Exit": statuses[name]} for name, number in numbers.items()})
 
     def test_transient_and_settling_codes_are_those_that_the_page_names(self) -> None:
         library = ctypes.CDLL(LIBRARY)
@@ -33,13 +40,6 @@ class ErrorsPage(Scene):
                              row["Retry"] == "`now`" or name in passing, name)
             self.assertEqual(library.casbook_code_settles(int(row["Number"])),
                              row["Retry"] == "`never`" and name not in ("bad_argument", "payment_too_old"), name)
-
-    def test_exit_statuses_are_those_of_the_source(self) -> None:
-        program = self.make_folder("/var/tmp") / "statuses"
-        run(need("g++"), "-std=c++20", f"-I{ROOT}/include", f"-I{ROOT}/engine/programs", "-xc++", "-", "-o", program,
-            input=PRINT_EXIT_STATUSES)
-        statuses = dict(line.split() for line in run(program).stdout.splitlines())
-        self.assertEqual({name: row["Exit"] for name, row in ROWS.items()}, statuses)
 
     def test_the_command_ends_as_the_table_says(self) -> None:
         open_accounts(host := Host(self).start())

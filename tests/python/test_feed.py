@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from manual import is_shown_by, read_blocks
+from manual import EXAMPLE_BOOK, is_shown_by, read_blocks
 from scene import Host, Process, Scene, main, need, open_accounts, payment, run, until
 from stores import Postgres, Redis
 
@@ -50,7 +50,7 @@ class ToPostgres(Scene):
         set_up, *blocks = read_blocks("engine/docs/history-and-feed.md")
         commands, shown = (block.text for block in blocks if block.test == "tests/python/test_feed.py")
         host = Host(self, book="shop").start()  # in place of the page's own daemon
-        payments = set_up.text.partition("--background\n")[2]
+        payments = EXAMPLE_BOOK.partition("--gateway\n")[2] + set_up.text
         run("bash", "-ec", payments, env=host.env)
         printed = run("bash", "-ec", commands, env={**host.env, "DATABASE": self.postgres.url}).stdout
         self.assertTrue(is_shown_by(printed, shown), printed)

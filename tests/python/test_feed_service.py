@@ -1,4 +1,4 @@
-"""The feed as a service: its unit, metrics, alerts, deadlines and standbys (engine/docs/history-and-feed.md)."""
+"""The feed as a service: its unit, metrics, alerts, deadlines and standbys."""
 import json
 import os
 import re
@@ -15,14 +15,15 @@ from stores import Postgres
 
 from harness.addresses import METRICS_PORT
 
-PAGE = "engine/docs/history-and-feed.md"
+GUIDE = "engine/docs/history-and-feed.md"
+PAGE = "engine/docs/reference/feed.md"
 ALERTS = ROOT / "scripts/package/monitoring/feed-alerts.yml"
 UNIT = ROOT / "scripts/package/casbook-feed@.service.in"
 SESSIONS = "FROM pg_stat_activity WHERE application_name = 'casbook feed'"
 
 
 def read_block(language):
-    text, = (block.text for block in read_blocks(PAGE) if block.language == language)
+    text, = (block.text for block in read_blocks(GUIDE) + read_blocks(PAGE) if block.language == language)
     return text
 
 

@@ -70,7 +70,7 @@ class FirstHour(Scene):
 
     def test_root_resizes_backs_up_and_restores_a_single_host(self):
         machine = self.start_as_root()
-        places = {"each host": [machine], "any host": [machine], "a host alone": [machine], "the leader": []}
+        places = {"each host": [machine], "any host": [machine], "the leader": [machine]}
         self.follow("Size", places, PAYMENTS="700000")
         self.assertEqual(machine.ask("status shop")["payments_max"], 700000)
         self.expect_all_owned_by_the_service(machine)

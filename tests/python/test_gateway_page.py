@@ -1,13 +1,15 @@
-"""Compares the tables of engine/docs/gateway.md with a gateway, and uses the page's configuration in a cluster."""
+"""Generates the table of gateway commands from a gateway, and uses the guide's configuration in a cluster."""
 import re
 
 from manual import read_blocks, read_rows
+from reference import expect_generated
 from scene import BUILD, Group, Host, Scene, main, run, until
 
 from harness.addresses import GATEWAY_PORT
 from harness.wire import Refusal, Wire
 
-PAGE = "engine/docs/gateway.md"
+GUIDE = "engine/docs/gateway.md"
+PAGE = "engine/docs/reference/gateway-commands.md"
 PERMISSIONS = ["read", "lease", "pay", "manage", "settings", "operate", "cluster"]
 WITHOUT_OPTIONS = ["TOKEN", "GROUP", "IDENTITY"]
 # A placeholder that is not listed here is sent as it is printed.
@@ -49,9 +51,21 @@ class Tables(Scene):
         finally:
             wire.close()
 
+    def find_permission(self, synopsis):
+        """Returns the first permission with which the gateway accepts the request."""
+        return next(f"`{user}`" if user != "none" else user for user in ["none", *PERMISSIONS]
+                    if not re.match("NOPERM", str(self.ask(user, *make_request(synopsis)))))
+
     def test_the_page_has_exactly_the_commands_of_the_gateway(self):
-        documented = {synopsis.split()[0] for synopsis, _ in list_commands()}
-        self.assertEqual(documented, {name.upper() for name, *_ in self.ask("none", "COMMAND")})
+        names = {name.upper() for name, *_ in self.ask("none", "COMMAND")}
+        facts = {}
+        for row in read_rows(PAGE, "Command"):
+            synopses = list_quoted(row["Command"])
+            if all(synopsis.split()[0] in names for synopsis in synopses):
+                facts[row["Command"]] = {"Permission": self.find_permission(synopses[0])}
+        listed = {synopsis.split()[0] for cell in facts for synopsis in list_quoted(cell)}
+        facts |= dict.fromkeys(sorted(names - listed), {})
+        expect_generated(self, PAGE, ["Command"], facts, name_row=lambda row: row["Command"])
 
     def test_each_synopsis_is_accepted_with_its_permission_and_no_less(self):
         for synopsis, permission in list_commands():
@@ -84,7 +98,7 @@ class Tables(Scene):
 
 class Redirects(Scene):
     def test_a_follower_names_the_leader_as_peers_does(self):
-        (example,) = [block.text for block in read_blocks(PAGE) if block.language == "toml"]
+        (example,) = [block.text for block in read_blocks(GUIDE) if block.language == "toml"]
         users = self.folder / "users"
         password = run(BUILD / "casbook", "gateway", "--hash-password", input="secret").stdout.strip()
         users.write_text(f"default {password} read")

@@ -1,12 +1,13 @@
-"""Walks every help page of the command, and compares engine/docs/command.md with what the command does."""
+"""Walks every help page of the command, and compares the manual with what the command does."""
 import functools
 import re
 import signal
 
-from manual import read_blocks, read_rows
+from manual import read_rows
 from scene import BUILD, ROOT, Process, Scene, main, payment, run
 
-PAGE = "engine/docs/command.md"
+GUIDE = "engine/docs/getting-started.md"
+PAGE = "engine/docs/reference/command.md"
 DESCRIPTION_COLUMN = 34
 
 
@@ -27,7 +28,7 @@ def read_lists(*words):
     for paragraph in re.split(r"\n\n+", read_help(*words))[1:]:
         heading, *lines = paragraph.splitlines() or [""]
         is_task = not words and heading not in ("Exit status:", "Environment:", "Example:")
-        if not (is_task or heading in ("Positionals:", "Options:", "Subcommands:")):
+        if not (is_task or heading in ("Positionals:", "Subcommands:") or heading.startswith("Options")):
             break
         entries = lists[heading.removesuffix(":")] = []
         for line, following in zip(lines, [*lines[1:], ""]):
@@ -71,7 +72,7 @@ class Help(Scene):
         page = run(BUILD / "casbook", "manual").stdout.replace("\\-", "-")
         tasks = [task.upper() for task in read_task_groups()]
         self.assertEqual(re.findall(r"^\.SH (.*)", page, re.M),
-                         ["NAME", "SYNOPSIS", "OPTIONS", *tasks, "EXIT STATUS", "GATEWAYS", "ENVIRONMENT", "EXAMPLE",
+                         ["NAME", "SYNOPSIS", "OPTIONS", *tasks, "EXIT STATUS", "BOOKS", "GATEWAYS", "ENVIRONMENT", "EXAMPLE",
                           "FILES", "SEE ALSO"])
         leaves = [" ".join(words) for words in list_commands() if words and "Subcommands" not in read_lists(*words)]
         self.assertCountEqual(re.findall(r"^\.SS casbook((?: [a-z-]+)+)", page, re.M), [" " + each for each in leaves])
@@ -103,12 +104,8 @@ class Refusals(Scene):
 
 
 class Page(Scene):
-    def test_it_lists_the_commands_as_help_does(self):
-        listed = {row["Task"]: re.findall(r"`(.*?)`", row["Commands"]) for row in read_rows(PAGE, "Task")}
-        self.assertEqual(listed, read_task_groups())
-
     def test_its_exit_statuses_are_those_of_the_command(self):
-        listed = [int(row["Status"]) for row in read_rows(PAGE, "Status")]
+        listed = [int(row["Status"]) for row in read_rows(GUIDE, "Status")]
         declared = re.findall(r"^  (?!lease_)\w+ = (\d+),", (ROOT / "engine/programs/shared/exit_code.h").read_text(),
                               re.M)
         self.assertEqual(listed, list(map(int, declared)))
@@ -116,7 +113,7 @@ class Page(Scene):
 
     def test_each_exit_status_means_what_it_says(self):
         host = self.served_host()
-        meanings = {int(row["Status"]): row["Meaning"] for row in read_rows(PAGE, "Status")}
+        meanings = {int(row["Status"]): row["Meaning"] for row in read_rows(GUIDE, "Status")}
 
         def expect(line, meaning):
             self.assertIn(meaning, meanings[host.run(line, None).returncode], line)
@@ -141,17 +138,18 @@ class Page(Scene):
             self.assertEqual(host.run(f"config get till {key}").stdout, value + "\n")
 
     def test_its_script_retries_an_unknown_outcome_and_pays_once(self):
-        script, = [block.text for block in read_blocks(PAGE) if block.file == "pay-with-retry"]
         host = self.served_host()
         host.daemon.pause()
         self.addCleanup(host.daemon.send_signal, signal.SIGCONT)
         arguments = payment("late", "--timeout 1s").split()[1:]
-        payer = Process(self, "bash", "-c", script, "pay-with-retry", *arguments, env=host.env)
+        payer = Process(self, "bash", ROOT / "engine/examples/pay-with-retry", *arguments, env=host.env)
         payer.await_words("outcome_unknown")
         host.daemon.send_signal(signal.SIGCONT)
         self.assertEqual(payer.wait(), 0, payer.said())
         self.assertIn('"outcome":"executed","replayed":true', payer.said())
         self.assertIn('"available":"1.00"', host.run("balance till alice --json").stdout)
+        run("bash", ROOT / "engine/examples/pay-with-retry", *payment("late", "", to="bob").split()[1:], env=host.env,
+            code=5)
 
 
 main()

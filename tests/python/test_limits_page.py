@@ -1,10 +1,10 @@
-"""Compares the tables of engine/docs/limits.md with the constants in the code."""
+"""Generates the tables of engine/docs/reference/limits.md from the constants in the code."""
 import re
 
-from manual import read_rows
+from reference import expect_generated
 from scene import ROOT, Scene, main
 
-PAGE = "engine/docs/limits.md"
+PAGE = "engine/docs/reference/limits.md"
 SOURCES = [*(ROOT / "include/casbook").glob("*.h"), *(ROOT / "engine/core" / name for name in (
     "base/limits.h", "base/external_id.cc", "arena/layout.h", "book/pay/compound.h", "book/pay/compound.cc",
     "log/follower.h"))]
@@ -66,16 +66,14 @@ def read_default(option):
 
 class Tables(Scene):
     def test_capacities(self):
-        rows = {row["Option"].strip("`-"): row for row in read_rows(PAGE, "Option")}
-        self.assertEqual({option: row["Maximum"] for option, row in rows.items()},
-                         {option: f"{evaluate(constant):,}" for option, constant in CAPACITIES.items()})
-        del rows["holds"]  # its default depends on the number of payments
-        self.assertEqual({option: row["Default"] for option, row in rows.items()},
-                         {option: f"{read_default(option):,}" for option in rows})
+        facts = {f"--{option}": {"Maximum": f"{evaluate(constant):,}", "Default": f"{read_default(option):,}"}
+                 for option, constant in CAPACITIES.items()}
+        del facts["--holds"]["Default"]  # it depends on the number of payments
+        expect_generated(self, PAGE, ["Option"], facts)
 
     def test_fixed_limits(self):
-        self.assertEqual({row["Limit"]: row["Maximum"] for row in read_rows(PAGE, "Limit")},
-                         {limit: f"{evaluate(constant):,}" for limit, constant in FIXED_LIMITS.items()})
+        expect_generated(self, PAGE, ["Limit"],
+                         {limit: {"Maximum": f"{evaluate(constant):,}"} for limit, constant in FIXED_LIMITS.items()})
 
 
 main()

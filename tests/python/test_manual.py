@@ -7,12 +7,13 @@ import shlex
 from pathlib import Path
 
 from machine import Machine
-from manual import FENCE, PAGES, is_shown_by, read_blocks
+from manual import EXAMPLE_BOOK, FENCE, PAGES, is_shown_by, read_blocks
 from scene import ROOT, Scene, main, run
 
 
 def list_typed_blocks(page):
-    return [block for block in read_blocks(page) if not block.test and block.language not in ("diagram", "syntax")]
+    return [block for block in read_blocks(page)
+            if not block.test and not block.excerpt and block.language not in ("diagram", "syntax")]
 
 
 def list_anchors(page):
@@ -26,6 +27,8 @@ class Pages(Scene):
         machine.install()
         blocks = list_typed_blocks(page)
         script = []
+        if "getting-started.md#the-example-book" in (ROOT / page).read_text():
+            script.append(f"{{\n{EXAMPLE_BOOK}}} >/dev/null")
         for number, block in enumerate(blocks):
             if block.file:
                 script.append(f"printf %s {shlex.quote(block.text)} >{block.file}")
@@ -33,6 +36,7 @@ class Pages(Scene):
                 script.append(f"{{\n{block.text}}} >/run/shared/{number} 2>&1 </dev/null")
         status = machine.type("\n".join(["set -o pipefail", *script]), user="ann", code=None)
         printed = {int(path.name): path.read_text(errors="replace") for path in machine.shared.glob("[0-9]*")}
+        self.assertTrue(printed, status.stderr)
         last = max(printed)
         self.assertEqual(status.returncode, 0, f"{blocks[last].place}\n{printed[last]}{status.stderr}")
         for number, block in enumerate(blocks):
@@ -41,7 +45,8 @@ class Pages(Scene):
 
 
 for each in filter(list_typed_blocks, PAGES):
-    setattr(Pages, "test_" + Path(each).stem.lower().replace("-", "_"), lambda self, page=each: self.follow(page))
+    name = re.sub(r"\W", "_", each.removeprefix("engine/docs/").removesuffix(".md").lower())
+    setattr(Pages, "test_" + name, lambda self, page=each: self.follow(page))
 
 
 class Form(Scene):
@@ -57,6 +62,8 @@ class Form(Scene):
             for block in read_blocks(page):
                 if block.test:
                     self.assertIn(Path(page).name, (ROOT / block.test).read_text(), block.place)
+                if block.excerpt:
+                    self.assertIn(block.text, (ROOT / "engine/examples" / block.excerpt).read_text(), block.place)
             blocks = list_typed_blocks(page)
             for number, block in enumerate(blocks):
                 if block.file:
@@ -66,6 +73,13 @@ class Form(Scene):
                     self.assertEqual([each.language for each in blocks[:number][-1:]], ["sh"], block.place)
                 else:
                     self.assertEqual(block.language, "sh", f"{block.place}: needs file= or test=")
+
+    def test_every_example_is_run(self):
+        typed = "".join(block.text for page in PAGES for block in list_typed_blocks(page))
+        # test_card_examples.py and tests/gateway run the card services.
+        examples = [path.name for path in (ROOT / "engine/examples").glob("*")
+                    if path.is_file() and not path.name.startswith("card_service.")]
+        self.assertEqual([name for name in examples if f"examples/{name}" not in typed], [])
 
     def test_every_link_has_a_target(self):
         listed = run("git", "-C", ROOT, "ls-files", "*.md", code=None).stdout.split()

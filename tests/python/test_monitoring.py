@@ -5,11 +5,11 @@ test_alerts.py makes each alert fire.
 import json
 import re
 
-from manual import read_blocks, read_rows
+from manual import read_blocks
 from recorded_metrics import ALERTS, RULES, Recording
 from scene import ROOT, Scene, main, need, run, until
 
-PAGE = "engine/docs/monitoring.md"
+PAGE = "engine/docs/reference/monitoring.md"
 QUERIES = [target["expr"].replace("$__rate_interval", "5m").replace("$book", "till")
            for panel in json.loads(ALERTS.with_name("dashboard.json").read_text())["panels"]
            for target in panel["targets"]]
@@ -21,10 +21,6 @@ class Monitoring(Scene):
         anchors = "|".join(heading.lower().replace(" ", "-") for heading in headings)
         for text in RULES.values():
             self.assertRegex(text, rf"action: .+\n +runbook: \S+/RUNBOOK.md#({anchors})\n")
-
-    def test_the_manual_lists_each_alert_with_its_severity(self) -> None:
-        self.assertEqual({row["Alert"].strip("`"): row["Severity"] for row in read_rows(PAGE, "Alert")},
-                         {alert: re.findall(r"{severity: (\w+)}", text)[0] for alert, text in RULES.items()})
 
     def test_prometheus_accepts_the_configuration_in_the_manual(self) -> None:
         block, = (block for block in read_blocks(PAGE) if block.test)

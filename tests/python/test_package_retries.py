@@ -12,7 +12,7 @@ from till import Till, transfer
 import casbook
 from casbook import Book, Declined, Failure, OutcomeUnknown, Refused, Transient, _c, retrying, retrying_async
 
-NUMBERS = {row["Code"].strip("`"): int(row["Number"]) for row in read_rows("engine/docs/errors.md", "Code")}
+NUMBERS = {row["Code"].strip("`"): int(row["Number"]) for row in read_rows("engine/docs/reference/errors.md", "Code")}
 
 
 def error_of(code: str) -> casbook.Error:

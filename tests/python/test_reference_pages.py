@@ -1,14 +1,17 @@
-"""Compares the tables of configuration.md and monitoring.md with the product and its source, in both directions."""
+"""Generates the manual's tables of keys, metrics, alerts and events from the product and its source."""
 import itertools
 import re
 
 from manual import read_rows
+from recorded_metrics import RULES
+from reference import UNWRITTEN, expect_generated, generate
 from scene import LOGIN, ROOT, Host, Scene, issue_certificate, main, open_accounts, payment, until
 
 from casbook import Book, Level, Payment, retrying
 
-CONFIGURATION = "engine/docs/configuration.md"
-MONITORING = "engine/docs/monitoring.md"
+CONFIGURATION = "engine/docs/reference/configuration.md"
+MONITORING = "engine/docs/reference/monitoring.md"
+EVENTS = "engine/docs/reference/events.md"
 DAEMON = "engine/programs/daemon/"
 GATEWAY = "engine/programs/gateway/"
 
@@ -65,6 +68,19 @@ def evaluate_default(row):
     return int(number) * UNITS[unit]
 
 
+def format_default(kind, value):
+    if kind == "boolean":
+        return f"`{str(value).lower()}`"
+    if kind in ("string", "list"):
+        return f'`"{value}"`'
+    units = {"duration": ["d", "h", "s", "ms"], "size": ["GiB", "MiB", "KiB"]}.get(kind, []) if value else []
+    for unit in units:
+        # A single day reads better in hours.
+        if value % UNITS[unit] == 0 and (unit, value) != ("d", UNITS["d"]):
+            return f'`"{value // UNITS[unit]}{unit}"`'
+    return f"`{value}`"
+
+
 def list_daemon_keys():
     """Returns {key: (type, default)}."""
     header = "engine/maintenance/host/config.h"
@@ -107,8 +123,13 @@ class Keys(Scene):
         self.rows = index_rows(CONFIGURATION, "Key")
 
     def test_types_and_defaults_are_those_of_the_source(self):
-        documented = {key: (row["Type"], evaluate_default(row)) for key, row in self.rows.items()}
-        self.assertEqual(documented, list_daemon_keys() | list_gateway_keys())
+        keys = list_daemon_keys() | list_gateway_keys()
+        expect_generated(self, CONFIGURATION, ["Key"], {
+            key: {"Type": kind} | ({} if value is None else {"Default": format_default(kind, value)})
+            for key, (kind, value) in keys.items()})
+        # A key without a default in the source has words in that column.
+        self.assertEqual([key for key, row in index_rows(CONFIGURATION, "Key").items()
+                          if keys[key][1] is None and evaluate_default(row) is not None], [])
 
     def test_the_daemon_knows_just_these_keys(self):
         host = Host(self)
@@ -128,7 +149,7 @@ class Keys(Scene):
     def test_the_gateway_has_an_option_for_just_these_keys(self):
         options = set(re.findall(r"^ +--([\w-]+)", Host(self).run("gateway --help").stdout, re.M))
         documented = {key.split(".")[1].replace("_", "-") for key in self.rows if key.startswith("gateway.")}
-        self.assertEqual(documented, options - {"help", "json", "dir", "hash-password"})
+        self.assertEqual(documented, options - {"help", "json", "dir", "hash-password", "background"})
 
     def test_a_file_without_limits_gives_the_documented_book(self):
         host = Host(self)
@@ -195,9 +216,14 @@ class Metrics(Scene):
         return until(scrape)
 
     def test_the_daemon_has_just_these_metrics_with_these_types_and_labels(self):
-        documented = {name: (row["Type"], set(re.findall(r"`(\w+)`", row["Labels"])))
-                      for name, row in self.rows.items() if "Labels" in row}
-        self.assertEqual(documented, self.scrape_a_single_host() | self.scrape_a_cluster_in_trouble())
+        metrics = self.scrape_a_single_host() | self.scrape_a_cluster_in_trouble()
+        expect_generated(self, MONITORING, ["Metric", "Type", "Labels"], {
+            name: {"Type": kind, "Labels": ", ".join(f"`{label}`" for label in sorted(labels))}
+            for name, (kind, labels) in metrics.items()})
+
+    def test_the_alerts_are_those_of_the_rules(self):
+        expect_generated(self, MONITORING, ["Alert"],
+                         {alert: {"Severity": re.search(r"{severity: (\w+)}", rule)[1]} for alert, rule in RULES.items()})
 
     def test_no_metric_of_the_source_is_missing(self):
         # A metric may appear only under a condition that the test above does not bring about.
@@ -207,8 +233,11 @@ class Metrics(Scene):
 
     def test_the_gateway_reports_just_these_fields(self):
         fields = re.findall(r'\bfield\("(\w+)", ([^;]*);', read_source(GATEWAY + "commands/server_commands.cc"))
-        documented = {name: row["Type"] == "counter" for name, row in self.rows.items() if "Labels" not in row}
-        self.assertEqual(documented, {name: value.startswith("counters.") for name, value in fields})
+        counters = {name for name, value in fields if value.startswith("counters.")}
+        expect_generated(self, MONITORING, ["Metric", "Type", "Meaning"],
+                         {name: {"Type": "counter"} if name in counters else {} for name, _ in fields})
+        self.assertEqual(counters, {name for name, row in index_rows(MONITORING, "Metric").items()
+                                    if "Labels" not in row and row["Type"] == "counter"})
 
 
 def find_events(source):
@@ -237,9 +266,16 @@ def find_events(source):
 class Events(Scene):
     def test_the_source_logs_just_these_events_with_these_severities(self):
         logged = {event for path in (ROOT / "engine").rglob("*.cc") for event in find_events(read_source(path))}
-        documented = {(name, severity) for name, row in index_rows(MONITORING, "Event").items()
-                      for severity in row["Severity"].split(", ")}
-        self.assertEqual(documented, logged)
+        expect_generated(self, EVENTS, ["Event"], {
+            name: {"Severity": ", ".join(severity for severity in ("error", "warn", "info", "debug")
+                                         if (name, severity) in logged)} for name, _ in sorted(logged)})
+
+
+class Generator(Scene):
+    def test_it_corrects_drops_and_adds_rows_and_keeps_their_descriptions(self):
+        page = "Text.\n\n| Key | Type | Meaning |\n|---|---|---|\n| `a` | old | Kept. |\n| `b` | old | Gone. |\n"
+        generated = generate(page, ["Key"], {"a": {"Type": "new"}, "c": {"Type": ""}}, lambda row: row["Key"].strip("`"))
+        self.assertEqual(generated.splitlines()[4:], ["| `a` | new | Kept. |", f"| `c` | | {UNWRITTEN} |"])
 
 
 main()

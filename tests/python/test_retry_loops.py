@@ -1,24 +1,20 @@
-"""Runs the retry loops of tests/examples/pay.cc and c-and-python.md through restarts and a change of leader."""
+"""Runs the retry loops of tests/examples/pay.cc and retry_loop.c through restarts and a change of leader."""
 import signal
 import subprocess
 from pathlib import Path
 
-from manual import read_blocks
 from scene import LIBRARY, ROOT, Host, Process, Scene, main, need, run, until
 
-SOURCES = {block.file: block.text for block in read_blocks("engine/docs/c-and-python.md") if block.file == "pay.c"}
-SOURCES["pay.cc"] = (ROOT / "tests/examples/pay.cc").read_text()
+EXAMPLES = ROOT / "tests/examples"
 
 
 class RetryLoops(Scene):
     def setUp(self) -> None:
         super().setUp()
         folder = self.make_folder("/var/tmp")
-        for name, text in SOURCES.items():
-            (folder / name).write_text(text)
         self.commands = {}
-        for compiler, standard, name in ("g++", "c++20", "pay.cc"), ("gcc", "c99", "pay.c"):
-            run(need(compiler), f"-std={standard}", "-Wall", "-Werror", f"-I{ROOT}/include", folder / name, LIBRARY,
+        for compiler, standard, name in ("g++", "c++20", "pay.cc"), ("gcc", "c99", "retry_loop.c"):
+            run(need(compiler), f"-std={standard}", "-Wall", "-Werror", f"-I{ROOT}/include", EXAMPLES / name, LIBRARY,
                 f"-Wl,-rpath,{Path(LIBRARY).parent}", "-o", folder / compiler)
             self.commands[compiler] = [folder / compiler]
 

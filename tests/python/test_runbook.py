@@ -80,13 +80,13 @@ class Runbook(Scene):
         self.assertEqual(followed, {heading for heading, blocks in RUNBOOK.items() if blocks})
 
     def test_a_group_is_sized_upgraded_and_restored(self) -> None:
-        group, alone, backup = self.served_group(), self.served_host(), self.make_folder("/dev/shm")
-        places = {"each host": group, "the leader": group, "a host alone": [alone], "any host": group[:1]}
+        group, backup = self.served_group(), self.make_folder("/dev/shm")
+        places = {"each host": group, "the leader": group, "any host": group[:1]}
         self.follow("First look", places)
         self.follow("Size", places, PAYMENTS=70000)
         self.follow("Upgrade", places)
         self.expect_paid(group, 1)
-        self.assertEqual({host.ask("status till")[0]["payments_max"] for host in [alone, *group]}, {70000})
+        self.assertEqual({host.ask("status till")[0]["payments_max"] for host in group}, {70000})
         self.follow("Back up", places, BACKUP=backup)
         group.run(payment("after-the-backup"))
         self.follow("Restore", places, BACKUP=backup)

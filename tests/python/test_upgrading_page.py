@@ -1,4 +1,4 @@
-"""Runs the blocks of engine/docs/upgrading.md on a journal that release 0.1 wrote."""
+"""Runs the blocks of engine/docs/reference/upgrading.md on a journal that release 0.1 wrote."""
 import shutil
 
 from administrator import Administrator
@@ -23,7 +23,7 @@ printf 'book = "stopped"\njournal.directory = "/var/lib/casbook/stopped"\n' >/et
 
 
 class UpgradingPage(Administrator):
-    page = "engine/docs/upgrading.md"
+    page = "engine/docs/reference/upgrading.md"
 
     def test_each_section_is_followed_here(self):
         self.expect_each_section_followed()

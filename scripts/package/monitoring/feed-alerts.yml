@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "The feed on {{ $labels.instance }} is not responding"
           action: "Find out from its log why it stopped (journalctl -u casbook-feed@NAME). Remove the cause, then run systemctl restart casbook-feed@NAME."
-          runbook: /usr/share/casbook/history-and-feed.md#monitoring-the-feed
+          runbook: /usr/share/casbook/reference/feed.md#monitoring-the-feed
 
       - alert: CasbookFeedLagging
         expr: casbook_feed_lag_seconds > 10
@@ -19,4 +19,4 @@ groups:
         annotations:
           summary: "The feed of book {{ $labels.book }} on {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
           action: "Read its log (journalctl -u casbook-feed@NAME), and check that the target is up and not blocked by a lock. Without an archive, a long outage leaves a gap in the target."
-          runbook: /usr/share/casbook/history-and-feed.md#monitoring-the-feed
+          runbook: /usr/share/casbook/reference/feed.md#monitoring-the-feed

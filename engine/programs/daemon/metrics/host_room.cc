@@ -2,21 +2,17 @@
 
 #include <algorithm>
 
-#include <sys/statvfs.h>
-
 #include "arena/available_memory.h"
 #include "backup/backup_time.h"
 #include "base/clock.h"
+#include "journal/directory_storage.h"
 
 namespace casbook::daemon {
 
 namespace {
 
-// A tmpfs without a limit reports no blocks.
 std::optional<uint64_t> read_free_bytes(const std::string& directory) {
-  struct statvfs found {};
-  if (statvfs(directory.c_str(), &found) != 0 || found.f_blocks == 0) return std::nullopt;
-  return uint64_t{found.f_bavail} * found.f_frsize;
+  return journal::DirectoryStorage::at(directory).find_free_bytes();
 }
 
 }  // namespace

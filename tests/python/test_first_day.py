@@ -87,7 +87,7 @@ class ByName(Scene):
     def test_the_check_covers_the_gateway(self):
         self.assertEqual(self.type("casbook serve --check shop").stderr, "")
         for edit, code, words in [("echo 'lisen = 1' >>", 2, r"edited.toml:\d+: gateway.lisen: unknown key"),
-                                  ("echo 'max_clients = 0' >>", 2, r"edited.toml: \[gateway\]: max_clients"),
+                                  ("echo 'max_clients = 0' >>", 2, "the gateway cannot start: max_clients"),
                                   ("sed -i s/shop.users/none.users/", 3, "none.users"),
                                   ("printf 'tls_key = \"k\"\\ntls_certificate = \"none.pem\"' >>", 2, "none.pem")]:
             with self.subTest(edit):

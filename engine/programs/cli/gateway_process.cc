@@ -42,7 +42,7 @@ Result<void> check_gateway_config(const std::string& path) {
   waitpid(child, &status, 0);
   if (status == 0) return {};
   Error error = read_child_error(status, output);
-  if (!error.detail.starts_with(path)) error.detail.insert(0, path + ": [gateway]: ");
+  error.detail.insert(0, "the gateway cannot start: ");
   return error;
 }
 

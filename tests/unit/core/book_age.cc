@@ -216,7 +216,7 @@ TEST_F(BookAgeOfTenSeconds, AfterAPauseAllOfTheBatchBeforeIsEvictable) {
   }
 }
 
-// G1: a session has read the age for its tick and sleeps; so does a payer that has its plan. The
+// A session has read the age for its tick and sleeps; so does a payer that has its plan. The
 // payer wakes first. What it paid just then is not taken for as old as the tick.
 bool keeps_what_was_paid_meanwhile(base::Mutant mutant) {
   SmallBook small(options(std::chrono::seconds(10), 1));

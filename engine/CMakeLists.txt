@@ -108,6 +108,8 @@ if(CASBOOK_TESTS)
 endif()
 
 if(CASBOOK_COMMAND)
+  enable_language(C)  # the shim to libraft
+
   # This target only owns the header of casbook_share_precompiled().
   file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
   add_library(casbook_precompiled OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cc)

@@ -184,6 +184,9 @@ if(CASBOOK_INSTALL AND NOT CASBOOK_SANITIZE)
   add_test(NAME install.archive COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install/archive ${PROJECT_BINARY_DIR})
   set_tests_properties(install.package install.archive PROPERTIES
     LABELS install TIMEOUT 300 COST 60 SKIP_RETURN_CODE 77 RESOURCE_LOCK cpack)
+  add_test(NAME install.without-libraft COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install/without-libraft
+    $<TARGET_FILE:casbook_without_libraft> $<TARGET_FILE:casbook_cli>)
+  set_tests_properties(install.without-libraft PROPERTIES LABELS install TIMEOUT 300)
   add_test(NAME install.setup COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/install/setup)
   set_tests_properties(install.setup PROPERTIES LABELS install TIMEOUT 60 SKIP_RETURN_CODE 77)
 endif()

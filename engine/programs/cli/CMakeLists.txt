@@ -51,3 +51,13 @@ if(CASBOOK_TESTS)
   set_target_properties(casbook_cli_instrumented PROPERTIES
     OUTPUT_NAME casbook-instrumented RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
 endif()
+if(CASBOOK_TESTS AND NOT CASBOOK_SANITIZE)
+  # The command as it is without libraft, for the price of one link. Because raft_absent.c comes first, the
+  # linker takes no shim from the static library.
+  add_executable(casbook_without_libraft $<TARGET_OBJECTS:casbook_cli> ${engine}/replication/raft/raft_absent.c)
+  get_target_property(linked casbook_cli LINK_LIBRARIES)
+  target_link_libraries(casbook_without_libraft PRIVATE ${linked})
+  target_link_options(casbook_without_libraft PRIVATE LINKER:--as-needed)
+  set_target_properties(casbook_without_libraft PROPERTIES
+    OUTPUT_NAME casbook-without-libraft RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+endif()

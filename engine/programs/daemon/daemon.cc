@@ -11,6 +11,7 @@
 #include "maintenance/host/book_rights.h"
 #include "maintenance/host/journal_place.h"
 #include "maintenance/host/troubles.h"
+#include "raft/libraft.h"
 #include "support/event_log.h"
 
 namespace casbook::daemon {
@@ -75,6 +76,8 @@ Result<void> serve(const Config& at_start) {
   Config config = at_start;
   const StopSignal stop;
   if (auto checked = check_config(config); !checked) return checked;
+  if (config.cluster.is_set())
+    if (auto linked = raft::expect_libraft(); !linked) return linked;
   if (auto opened = open_event_log(config.log_level); !opened) return opened;
   if (auto tried = try_rights(config); !tried) return tried;
   if (auto checked = check_address_space(config); !checked) return checked;

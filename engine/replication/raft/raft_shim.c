@@ -443,6 +443,8 @@ void raft_shim_message(const struct RaftShim* shim, unsigned place, struct RaftS
   }
 }
 
+bool raft_shim_has_library(void) { return true; }
+
 int raft_shim_create(const struct RaftShimOptions* options, struct RaftShim** made) {
   struct RaftOwnership ownership;
   const int probed = raft_probe_ownership(&ownership);

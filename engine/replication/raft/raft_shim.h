@@ -16,6 +16,9 @@ extern "C" {
 
 struct RaftShim;
 
+// Returns false in a build without libraft (raft_absent.c). No other function may be called then.
+bool raft_shim_has_library(void);
+
 struct RaftShimServer {
   uint64_t id;
   const char* address;

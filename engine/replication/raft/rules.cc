@@ -2,6 +2,7 @@
 
 #include "base/assert.h"
 #include "base/limits.h"
+#include "raft/libraft.h"
 #include "raft/rules_impl.h"
 
 namespace casbook::raft {
@@ -37,6 +38,7 @@ Result<std::unique_ptr<Rules>> Rules::open(const Recovered& recovered,
                                            const ConsensusOptions& options, int64_t now_ms) {
   CASBOOK_ASSERT(recovered.node && options.election_timeout_ms > options.heartbeat_ms &&
                  options.heartbeat_ms && options.inflight_max);
+  if (const auto linked = expect_libraft(); !linked) return linked.error();
   auto impl = std::make_unique<Impl>();
   impl->node = recovered.node;
   impl->options = options;

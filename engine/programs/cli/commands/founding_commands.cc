@@ -6,6 +6,7 @@
 #include "cli/commands/cluster_commands.h"
 #include "daemon/cluster/growth.h"
 #include "daemon/cluster/majority_loss.h"
+#include "raft/libraft.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -99,6 +100,7 @@ std::string next_step(const daemon::Survey& survey, const FoundingArguments& arg
 }
 
 ExitCode recover_book(const FoundingArguments& arguments, const Common& common) {
+  if (auto linked = raft::expect_libraft(); !linked) return refuse(common, linked.error());
   const auto config = daemon::read_config(arguments.file);
   if (!config) return refuse(common, config.error());
   const auto survey = arguments.is_sure ? recover_group(*config) : survey_group(*config);

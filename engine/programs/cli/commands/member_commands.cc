@@ -3,6 +3,7 @@
 #include "cli/arguments.h"
 #include "cli/commands/cluster_commands.h"
 #include "daemon/runtime/control_socket.h"
+#include "raft/libraft.h"
 
 namespace casbook::cli {
 
@@ -78,6 +79,7 @@ std::string members_text(const daemon::Json& answer) {
 }
 
 ExitCode ask(const char* command, const MemberArguments& arguments, const Common& common) {
+  if (auto linked = raft::expect_libraft(); !linked) return refuse(common, linked.error());
   const auto timeout_ms = static_cast<uint64_t>(arguments.timeout.count());
   daemon::Json request{{"command", command}, {"id", arguments.id}, {"timeout_ms", timeout_ms}};
   if (!arguments.address.empty()) request["address"] = arguments.address;

@@ -5,6 +5,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/commands/cluster_commands.h"
+#include "raft/libraft.h"
 
 namespace casbook::cli {
 
@@ -41,6 +42,7 @@ class HostReplacement {
 
   // Returns the members.
   Result<daemon::Json> run() {
+    if (auto linked = raft::expect_libraft(); !linked) return linked.error();
     if (auto ready = check_hosts(); !ready) return ready.error();
     if (const auto address = find_address(arguments_.old_id)) {
       if (auto asked = ask_history(arguments_.old_id, *address); !asked) return asked.error();

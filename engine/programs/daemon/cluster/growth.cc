@@ -14,6 +14,7 @@
 #include "maintenance/host/bind_address.h"
 #include "maintenance/host/introduction.h"
 #include "maintenance/rebuild/build_arena.h"
+#include "raft/libraft.h"
 #include "transport/key_file.h"
 
 namespace casbook::daemon {
@@ -28,6 +29,8 @@ constexpr milliseconds kAskAgain{10}, kAnswerGrace{2'000};
 constexpr milliseconds kFoundingTimeout = std::chrono::minutes(10);
 
 Result<void> expect_founder(const ClusterConfig& cluster) {
+  // The daemon checks this too, because the command that asks it may be of another build.
+  if (auto linked = raft::expect_libraft(); !linked) return linked;
   if (!cluster.is_set())
     return bad_argument(
         "cluster: expected a [cluster] table with id, node, nodes and key_file in the "

@@ -110,6 +110,12 @@ endif()
 if(CASBOOK_COMMAND)
   enable_language(C)  # the shim to libraft
 
+  if(casbook_cross_options)
+    add_compile_options(${casbook_cross_options})
+    set(casbook_cold_options)
+    set(casbook_twin_options)
+  endif()
+
   # This target only owns the header of casbook_share_precompiled().
   file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
   add_library(casbook_precompiled OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cc)

@@ -35,6 +35,11 @@ set(casbook_twin_options -O1 -g1)
 if(CASBOOK_SANITIZE)
   set(casbook_twin_options -Og -g1)
 endif()
+# For scripts/test-arm64, only the library is optimised. That halves the time of the build.
+set(casbook_cross_options)
+if(CMAKE_CROSSCOMPILING AND CASBOOK_TESTS)
+  set(casbook_cross_options -O0 -g0)
+endif()
 
 # These sources of release 0.1 have file-local names that a neighbour has too. They get a unit of their own.
 set(casbook_apart_sources journal/format.cc journal/segment_records.cc journal/state_file.cc

@@ -42,14 +42,15 @@ endif()
 add_library(casbook_test_support STATIC ${places})
 casbook_add_sources(casbook_test_support ${tests} ${support_sources})
 target_include_directories(casbook_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_compile_options(casbook_test_support PRIVATE ${casbook_twin_options})
+target_compile_options(casbook_test_support PRIVATE ${casbook_twin_options} ${casbook_cross_options})
 target_link_libraries(casbook_test_support
   PUBLIC casbook_workload ${tested_libraries} nlohmann_json::nlohmann_json GTest::gmock GTest::gtest Threads::Threads)
 casbook_precompile(casbook_test_support <gmock/gmock.h> <gtest/gtest.h> <nlohmann/json.hpp>)
 
 function(compile_test_sources target level)
   casbook_add_sources(${target} ${tests} ${ARGN})
-  target_compile_options(${target} PRIVATE ${level} -g1 $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
+  target_compile_options(${target} PRIVATE
+    ${level} -g1 ${casbook_cross_options} $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
   target_precompile_headers(${target} REUSE_FROM casbook_test_support)
   target_link_libraries(${target} PRIVATE casbook_test_support)
 endfunction()

@@ -60,6 +60,7 @@ struct PaymentQuery {
 struct PaymentSink {
   std::function<void()> begin;
   std::function<bool(const PaymentInfo&)> add;
+  std::function<void(const PaymentInfo&)> note_refusal;  // A gateway does not send refusals.
 };
 
 // What the book has stored under a payment ID.

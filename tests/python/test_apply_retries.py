@@ -43,6 +43,36 @@ class Retries(PoorPayer):
                                    "3a14adf3-3477-848e-bb53-7dad44d9d005"])  # these may never change
         self.assertEqual(ids[3][:15], str(timed)[:15])
 
+    def test_an_exported_retry_and_its_file_pay_once_in_a_book_that_lacks_the_refusal(self):
+        files = [(f"{HEADER}\na,firm,alice,1,EUR\n",), (f"{HEADER}\n{'b' * 35},firm,alice,2,EUR\n",),
+                 ("payee,amount\nalice,4\n", "--debit", "firm", "--ledger", "EUR", "--batch", "march"),
+                 (message("M", batch([Transfer("alice", 8)], payer="firm")),)]
+        for file in files:
+            self.apply(*file)
+        self.fund(100)
+        for file in files:
+            self.assertEqual(self.apply(*file, RETRY).counts(), (1, 0))
+        self.host.run("refund till a~retry --id back")
+        export = self.host.run("payment search till --csv").stdout
+        for is_export_first in True, False:
+            with self.subTest(is_export_first=is_export_first):
+                self.setUp()  # This book is like one that was restored to the time before the files.
+                self.fund(100)
+                for file in [(export,), *files] if is_export_first else [*files, (export,)]:
+                    self.assertEqual(self.apply(*file).counts("refused rejected"), (0, 0))
+                self.assertEqual(self.received(), {"alice": 14, "firm": 86})
+
+    def test_a_batch_replays_a_retry_whose_refusal_the_book_lacks(self):
+        file = "payee,amount\nalice,4\n", "--debit", "firm", "--ledger", "EUR", "--batch", "march"
+        self.apply(*file)
+        self.fund(10)
+        self.apply(*file, RETRY)
+        export = self.host.run("payment search till --csv").stdout.replace("retry_of", "other")  # as from release 0.3
+        self.setUp()
+        self.apply(export)
+        self.assertEqual(self.apply(*file).counts(), (0, 1))
+        self.assertEqual(self.received(), {"alice": 4, "firm": 6})
+
     def test_only_the_funded_rows_are_retried(self):
         content = HEADER + "\n" + "".join(f"{id},firm,alice,2,EUR\n" for id in "abc")
         self.apply(content)

@@ -1,6 +1,7 @@
 #include "files/plan/retry_ids.h"
 
 #include <algorithm>
+#include <unordered_map>
 
 #include "base/assert.h"
 #include "book/ids/retry_id.h"
@@ -84,6 +85,25 @@ class RetryFinder {
 };
 
 }  // namespace
+
+Result<void> restore_own_ids(Plan& plan) {
+  const FileHeader& header = plan.form.header;
+  if (!header.is_export) return {};
+  std::unordered_map<std::string, std::string> own_ids;  // by their retry IDs
+  const auto restore = [&](PlannedRow& row, OrderPart column) {
+    if (!header.has(column) || header.find(column) >= row.fields.size()) return;
+    std::string& cell = row.fields[header.find(column)];
+    if (const auto own = own_ids.find(cell); own != own_ids.end()) cell = own->second;
+  };
+  return rewrite_steps(plan, [&](Step& step) {
+    for (PlannedRow& row : step.rows) {
+      if (const auto own = PaymentId::parse(header.find_cell("retry_of", row.fields)))
+        own_ids[book::make_retry_id(*own).value.text()] = own->value.text();
+      restore(row, &OrderText::payment_id);
+      restore(row, &OrderText::related_id);
+    }
+  });
+}
 
 Result<std::vector<uint64_t>> assign_retry_ids(Plan& plan, service::LedgerService& book,
                                                bool retries_refused) {

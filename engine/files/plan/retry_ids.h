@@ -6,7 +6,8 @@
 //  2. Every run looks for the retry ID before it sends a row, in the book and in the history
 //     (paid_before.h). The book may have forgotten the refusal, and would then pay the row's own
 //     ID.
-//  3. Files always have the row's own ID, so no run retries a retry ID.
+//  3. Files always have the row's own ID, so no run retries a retry ID. An export has it beside the
+//     retry ID, because the book to which it is applied may lack the refusal, as after a restore.
 //
 // A second refusal would use up the retry ID. A dry run therefore holds back the retries that would
 // fail: see dry_run.h.
@@ -16,6 +17,9 @@
 #include "service/ledger_service.h"
 
 namespace casbook::files {
+
+// Gives each exported retry its own ID again, and does the same in the rows that refer to it.
+Result<void> restore_own_ids(Plan& plan);
 
 // Gives their retry IDs to the steps that a retry has paid. With `retries_refused`, the refused
 // steps get theirs too, and the result has their places among the plan's steps in ascending order.

@@ -234,7 +234,8 @@ class OrderMatcher {
   // Keeps the step from being sent if that could pay against the order's state.
   void guard(Step& step, const OrderState& state) {
     const std::string id(step.rows[0].own_id(header_));
-    if (state.status == Status::paid && find_lsn(state.is_retried ? retry_of(id) : id) == 0)
+    if (state.status == Status::paid && find_lsn(retry_of(id)) == 0 &&
+        (state.is_retried || find_lsn(id) == 0))
       note_paid_before(plan_, step, "payment " + base::quoted(id) + " was paid");
     if (!state.is_open() || !state.is_reported) return;
     ++reported_;

@@ -1,6 +1,7 @@
 #include "cli/payment_export.h"
 
 #include "base/duration.h"
+#include "book/ids/retry_id.h"
 #include "cli/payment_json.h"
 #include "service/requests/request_fields.h"
 #include "support/amount_text.h"
@@ -11,26 +12,12 @@ namespace casbook::cli {
 PaymentExport::PaymentExport(service::Names names, Rows rows)
     : rows_(rows),
       names_(std::move(names)),
-      table_({{"payment_id"},
-              {"debit_account"},
-              {"credit_account"},
-              {"amount"},
-              {"ledger"},
-              {"code"},
-              {"time"},
-              {"reference"},
-              {"payment_kind"},
-              {"related_id"},
-              {"hold_ttl"},
-              {"link_id"},
-              {"postings"},
-              {"user_data"},
-              {"position"},
-              {"booked_at"},
-              {"user"},
-              {"payment_options"},
-              {"asked_amount"}},
-             false, true) {}
+      table_(
+          {{"payment_id"}, {"debit_account"}, {"credit_account"},  {"amount"},       {"ledger"},
+           {"code"},       {"time"},          {"reference"},       {"payment_kind"}, {"related_id"},
+           {"hold_ttl"},   {"link_id"},       {"postings"},        {"user_data"},    {"position"},
+           {"booked_at"},  {"user"},          {"payment_options"}, {"asked_amount"}, {"retry_of"}},
+          false, true) {}
 
 Json PaymentExport::describe(const PaymentInfo& payment) const {
   const std::string position = std::to_string(payment.position.value);
@@ -46,6 +33,9 @@ Json PaymentExport::describe(const PaymentInfo& payment) const {
   else
     row["user_data"] =
         std::to_string(payment.user_data[0]) + "_" + std::to_string(payment.user_data[1]);
+  if (const auto refused = refused_ids_.find(payment.id.value.canonical().text());
+      refused != refused_ids_.end())
+    row["retry_of"] = refused->second;
   if (book::is_given(payment.related)) row["related_id"] = payment.related.value.text();
   if (payment.linked && rows_ == Rows::all) row["link_id"] = "list-" + position;
   row["payment_options"] = service::format_flags(book::terms_of(payment));
@@ -55,6 +45,9 @@ Json PaymentExport::describe(const PaymentInfo& payment) const {
 }
 
 bool PaymentExport::add(const PaymentInfo& payment) {
+  if (book::may_be_retried(payment))
+    refused_ids_[book::make_retry_id(payment.id).value.canonical().text()] =
+        payment.id.value.text();
   if (!payment.executed) return true;
   const auto postings = postings_of(payment);
   const auto column_of = [](const Posting& posting) {

@@ -152,7 +152,10 @@ ExitCode search_payments(const SearchArguments& arguments, const Common& common)
     if (!common.json) object["postings"] = postings_text(payment, names);
     return table.add(object);
   };
-  const auto read = (*book)->search_payments(query, {begin, put});
+  const auto note_refusal = [&](const PaymentInfo& refusal) {
+    if (csv) csv->add(refusal);
+  };
+  const auto read = (*book)->search_payments(query, {begin, put, note_refusal});
   if (has_begun) table.finish();
   return read ? ExitCode::done : refuse(common, read.error());
 }

@@ -107,7 +107,8 @@ TEST_F(LostFile, NobodyIsToldAnythingInItFrom100MsOn) {
   served_.expect_kept(ServedBook::End::stop);
 }
 
-// The daemon dies on its way from the old file to the new one, in each crash window of lone_host.cc.
+// The daemon dies on its way from the old file to the new one, in each crash window of
+// lone_host.cc.
 TEST_F(LostFile, WhoseDaemonDiesOnItsWayIsBuiltByTheNext) {
   for (const FaultPoint point : {FaultPoint::lost_after_shut, FaultPoint::lost_after_drain}) {
     SCOPED_TRACE(base::fault_point_name(point));

@@ -139,8 +139,9 @@ class ByName(Scene):
         self.assertIn("--replace", self.type("casbook restore backup --dir shop.journal", code=3).stderr)
         restored = self.ask("restore backup --replace shop")
         self.assertRegex(restored["as_of"], r"^20\d\d-.*Z$")
+        self.assertNotIn("as_of", self.ask("restore shop.journal --dir copy"), "its checkpoint is younger than its state")
         dump = f"casbook journal dump {restored['old_journal']} --from {restored['position']}"
-        self.assertRegex(self.type(f"{dump} --names").stdout, r"payment +1 +bank -> alice .*\n.* change_account +alice\n")
+        self.assertRegex(self.type(f"{dump} --names").stdout, r"payment +1 +bank -> alice .*\n.* change_account +alice +now ledger=EUR .* frozen=debits ")
         self.type(f"casbook serve shop --background; {dump} --csv | casbook apply shop - --durable")
         self.assertEqual(self.ask("balance shop alice")["available"], "1.00")
 
@@ -152,6 +153,23 @@ class Cluster(Scene):
         other = 1 + host.node % 3
         host.config.write_text(re.sub(rf"\bid = {other}\b", "id = 9", host.config.read_text()))
         self.assertIn("cluster.nodes differs from the members", host.run(f"serve --check {host.config}").stderr)
+
+    def test_the_gateway_waits_for_the_book_of_a_rebooted_host(self):
+        host = self.served_group().follower()
+        host.configure(f'[gateway]\nlisten = "{host.gateway_endpoint}"')
+        host.run(f"stop {host.config}")
+        host.run("destroy till --yes")
+        self.addCleanup(host.run, f"stop {host.config}")
+        started, = host.ask(f"serve {host.config} --background --gateway")
+        self.assertEqual([gateway["pid"] for gateway in host.ask("status till")[0]["gateways"]],
+                         [started["gateway_pid"]])
+
+    def test_the_status_of_a_dead_leader_says_that_it_is_out_of_date(self):
+        host = self.served_group().leader()
+        self.assertEqual(host.run("cluster status till").stderr, "")
+        host.daemon.end()
+        self.assertIn("daemon is not running (dead)", host.run("cluster status till").stderr)
+        self.assertIn("start it", host.run("health till", 1).stdout)
 
     def test_a_named_dump_refuses_to_reach_across_a_resize(self):
         group = self.served_group()

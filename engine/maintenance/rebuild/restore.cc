@@ -103,8 +103,9 @@ Result<RestoredBook> fill_restored_journal(const backup::RestoreSource& from,
                         .promised_term = from.promised_term,
                         .on_note_failure = warn_of_note});
   if (!restored) return restored.error();
-  const int64_t as_of_ms =
-      book->last_time_ms != 0 ? book->last_time_ms : static_cast<int64_t>(start.header.created_ms);
+  // The checkpoint of a journal may have been written by a restore, long after its last record.
+  const auto backup_ms = from.manifest ? static_cast<int64_t>(start.header.created_ms) : 0;
+  const int64_t as_of_ms = book->last_time_ms != 0 ? book->last_time_ms : backup_ms;
   return RestoredBook{*restored, book->last_time_ms, book->is_cut, as_of_ms};
 }
 

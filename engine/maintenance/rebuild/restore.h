@@ -19,7 +19,7 @@ struct RestoredBook {
   journal::CheckpointInfo checkpoint;
   int64_t last_time_ms = 0;  // It is 0 if no dated record follows the checkpoint that was used.
   bool is_cut = false;
-  int64_t as_of_ms = 0;  // the time of the last record, or else of the checkpoint that was used
+  int64_t as_of_ms = 0;  // of the last record, or else of a backup's checkpoint; 0 if unknown
 };
 
 // Returns the name that the book had last.

@@ -3,6 +3,7 @@
 #include <array>
 #include <cerrno>
 #include <sstream>
+#include <thread>
 
 #include <fcntl.h>
 #include <sys/wait.h>
@@ -11,6 +12,7 @@
 #include "base/error.h"
 #include "cli/background.h"
 #include "cli/own_program.h"
+#include "maintenance/host/lock_file.h"
 
 namespace casbook::cli {
 
@@ -22,6 +24,16 @@ std::string read_until_closed(const arena::OsFile& pipe) {
   for (ssize_t bytes = 0; (bytes = read(pipe.fd(), piece.data(), piece.size())) > 0;)
     text.append(piece.data(), static_cast<size_t>(bytes));
   return text;
+}
+
+// The daemon of a cluster is ready before it has built its book. The wait ends with the daemon.
+void await_book(const daemon::Config& config) {
+  constexpr std::chrono::milliseconds kLookEvery{20};
+  for (;; std::this_thread::sleep_for(kLookEvery)) {
+    const auto book = Book::observe(config.book, config.create.directory);
+    if (book || book.error().code != Code::book_missing) return;
+    if (!daemon::LockFile::find_holder(config.journal.directory)) return;
+  }
 }
 
 }  // namespace
@@ -49,6 +61,7 @@ Result<void> check_gateway_config(const std::string& path) {
 Result<Json> start_background_gateway(const std::string& path, const daemon::Config& config,
                                       const std::vector<std::string>& keys_and_values) {
   const auto run = [&](int ready_pipe) {
+    await_book(config);
     fcntl(ready_pipe, F_SETFD, 0);  // The gateway's program inherits the pipe.
     std::vector<std::string> words{"serve", path, "", "ready_pipe", std::to_string(ready_pipe)};
     words.insert(words.end(), keys_and_values.begin(), keys_and_values.end());

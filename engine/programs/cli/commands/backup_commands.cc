@@ -275,7 +275,7 @@ Result<Json> restore_into_directory(const RestoreArguments& arguments,
   const auto restored = daemon::restore_book(**from, options);
   if (!restored) return restored.error();
   Json said = checkpoint_json(restored->checkpoint);
-  said["as_of"] = format_time(restored->as_of_ms);
+  if (restored->as_of_ms != 0) said["as_of"] = format_time(restored->as_of_ms);
   if (!arguments.until) return said;
   said["last_record"] = restored->last_time_ms ? Json(format_time(restored->last_time_ms)) : Json();
   said["source_ends_earlier"] = !restored->is_cut;

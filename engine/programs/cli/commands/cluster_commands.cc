@@ -114,7 +114,11 @@ Json for_people(const ClusterStatus& cluster) {
 }
 
 // Null with --json where no cluster keeps the book: said as an object, as every line is one.
-void show(const std::string& book, const ClusterStatus& cluster, const Common& common) {
+void show(const std::string& book, const BookStatus& status, const Common& common) {
+  const ClusterStatus& cluster = status.cluster;
+  const std::string& state = status.journal.state;
+  if (cluster.clustered && state != "serving" && state != "no_space")
+    print_error("warning: this host's daemon is not running (" + state + "), so this is only what it knew last");
   Json object =
       common.json ? Json{{"book", book}, {"cluster", cluster_json(cluster)}} : for_people(cluster);
   add_troubles(book, common, object);
@@ -125,14 +129,14 @@ ExitCode show_cluster_status(const StatusArguments& arguments, const Common& com
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return refuse_with_troubles(arguments.book, common, book.error());
   if (!arguments.must_watch) {
-    show(arguments.book, book->status().cluster, common);
+    show(arguments.book, book->status(), common);
     return ExitCode::done;
   }
   StopSignals signals;
   do {
     const bool is_terminal = !common.json && isatty(STDOUT_FILENO) == 1;
     if (is_terminal && !print("\x1b[H\x1b[J")) break;
-    show(arguments.book, book->status().cluster, common);
+    show(arguments.book, book->status(), common);
     if (!common.json && !is_terminal && !print("\n")) break;
     if (!flush_output()) break;
   } while (signals.wait(arguments.interval) != StopSignals::Woken::stop);

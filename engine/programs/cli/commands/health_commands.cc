@@ -56,7 +56,9 @@ void judge_service(const BookStatus& status, Health& health) {
     health.problems.emplace_back("this host is not the leader and is not following a leader");
   if (status.journal.journaled && status.journal.state != "serving")
     health.problems.push_back("the journal is not being written (daemon: " + status.journal.state +
-                              ")");
+                              (status.journal.state == "no_space"
+                                   ? "). Free some disk space"
+                                   : "). Read the daemon's log, and start it"));
 }
 
 constexpr double kNearlyFull = 0.9;

@@ -15,6 +15,7 @@
 #include "gateway/protocol/passwords.h"
 #include "maintenance/host/config.h"
 #include "maintenance/host/journal_place.h"
+#include "raft/libraft.h"
 #include "support/listen_address.h"
 #include "transport/key_file.h"
 #include "transport/member_address.h"
@@ -35,7 +36,8 @@ constexpr CommandText kInitText{
     "\n"
     "With --nodes, it writes the directories NAME-hosts/1, NAME-hosts/2 and so on in\n"
     "the current directory. Each contains the files for /etc/casbook on one host of a\n"
-    "cluster, including the cluster's secret key.\n"
+    "cluster, including the cluster's secret key. To try a cluster on one machine, see\n"
+    "getting-started.md in the manual instead.\n"
     "\n"
     "Examples:\n"
     "  casbook init shop\n"
@@ -270,6 +272,7 @@ Result<void> write_cluster(HostPlan plan, const std::filesystem::path& folder) {
 }
 
 Result<Json> init_cluster(const InitArguments& arguments) {
+  if (auto linked = raft::expect_libraft(); !linked) return linked.error();
   const auto nodes = parse_nodes(arguments.nodes);
   if (!nodes) return nodes.error();
   const std::string& book = arguments.book;

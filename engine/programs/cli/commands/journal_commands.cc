@@ -5,6 +5,7 @@
 #include "base/error.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
+#include "cli/balance_json.h"
 #include "cli/payment_export.h"
 #include "cli/record_json.h"
 #include "history/archive.h"
@@ -46,7 +47,8 @@ constexpr CommandText kVerifyText{
 
 constexpr CommandText kDumpText{"dump", "Print the entries and records of a journal",
                                 "With --names or --csv, the command prints the records since the last resize as\n"
-                                "casbook log does. It then needs enough memory for the book.\n"
+                                "casbook log does, with the properties that each changed account has in the end.\n"
+                                "It then needs enough memory for the book.\n"
                                 "\n"
                                 "Examples:\n"
                                 "  casbook journal dump /var/lib/casbook/demo --names\n"
@@ -245,14 +247,27 @@ class NamedRecords {
   void show(const LogRecord& record, const daemon::FindAccount& find_account) {
     if (!names_) names_.emplace(find_account);
     if (!csv_ && as_csv_) csv_.emplace(*names_, PaymentExport::Rows::all);
-    if (!csv_) {
-      print(as_json_ ? json_line(cli::record_json(record, *names_)) : record_text(record, *names_));
-      return;
-    }
+    if (!csv_) return print_record(record, find_account);
     for (const PaymentInfo& payment : api::payments_of(record)) csv_->add(payment);
   }
 
  private:
+  void print_record(const LogRecord& record, const daemon::FindAccount& find_account) {
+    Json object = cli::record_json(record, *names_);
+    std::string text = record_text(record, *names_);
+    if (const auto info = record.account == Account{} ? Code::account_missing : find_account(record.account)) {
+      const auto limit = [&](auto amount) { return amount ? Json(format_amount(*amount, info->scale)) : Json(); };
+      object["account_now"] = {{"ledger", info->ledger},
+                               {"min_available", limit(info->limits.min_available)},
+                               {"max_available", limit(info->limits.max_available)},
+                               {"code", info->code},
+                               {"frozen", frozen_json(info->frozen)},
+                               {"closed", info->closed}};
+      text.insert(text.size() - 1, "  now " + plain_text(object["account_now"]));
+    }
+    print(as_json_ ? json_line(object) : text);
+  }
+
   bool as_json_;
   bool as_csv_;
   std::optional<service::Names> names_;

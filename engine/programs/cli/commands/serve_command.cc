@@ -16,6 +16,7 @@
 #include "daemon/runtime/members_file.h"
 #include "maintenance/host/stop_signal.h"
 #include "maintenance/upkeep/kept_limits.h"
+#include "raft/libraft.h"
 #include "support/service_manager.h"
 
 namespace casbook::cli {
@@ -59,6 +60,8 @@ struct ServeArguments {
 void warn_of_kept_limits(const daemon::Config& config) {
   const auto book = Book::observe(config.book, config.create.directory);
   if (!book) return;
+  if (config.memory_bytes_max != 0 && config.memory_bytes_max < book->status().bytes)
+    print_error("warning: arena.memory_max is less than the book has already, so no table can grow");
   for (const auto& limit : daemon::list_kept_limits(config, *BookAccess::core_of(*book)->mapping))
     print_error("warning: " + limit.key + " = " + limit.configured +
                 " has no effect, because the book has " + limit.kept + ". " + limit.hint);
@@ -112,7 +115,10 @@ ExitCode serve_in_background(const std::string& gateway_file, const daemon::Conf
   // A gateway that is running has outlasted the daemon's restart.
   if (!gateway_file.empty() && daemon::read_gateway_statuses(config.create.directory, config.book).empty()) {
     const auto gateway = start_background_gateway(gateway_file, config, {});
-    if (!gateway && gateway.error().code != Code::wait_timeout && kill(*pid, SIGTERM) == 0) waitpid(*pid, nullptr, 0);
+    if (!gateway && gateway.error().code != Code::wait_timeout && kill(*pid, SIGTERM) == 0) {
+      waitpid(*pid, nullptr, 0);
+      print_error("the daemon was stopped again, because the gateway did not start");
+    }
     if (!gateway) return refuse(common, gateway.error());
     said["gateway_pid"] = (*gateway)["pid"];
     said["gateway_log"] = (*gateway)["log"];
@@ -147,6 +153,8 @@ ExitCode serve(const ServeArguments& arguments, const Common& common) {
     if (auto checked = daemon::check_config(config); !checked)
       return refuse(common, checked.error());
   }
+  if (config.cluster.is_set())
+    if (auto linked = raft::expect_libraft(); !linked) return refuse(common, linked.error());
   if (arguments.has_gateway && !config.has_gateway)
     return refuse_usage(common, "--gateway: expected a configuration file with a table [gateway]");
   if (arguments.only_checks) return check_host(file, config, common);

@@ -10,6 +10,7 @@
 #include <sys/syscall.h>
 
 #include "arena/life_lock.h"
+#include "base/assert.h"
 #include "base/error.h"
 
 namespace casbook::cli {

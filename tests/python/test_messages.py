@@ -52,7 +52,7 @@ class Commands(FileScene):
 
     def test_errors_name_the_next_step(self):
         self.host.run("account open till carol --ledger EUR --min-available 0")
-        self.expect("stop", 2, "systemctl stop", "kill")
+        self.expect("stop", 2, "BOOK is required", "casbook stop --help")
         self.expect("balance other alice", 3, "book_missing", "start its daemon", "casbook list")
         self.expect("account open till dave --ledger eur", 1, "ledger_missing", 'the book has "EUR"')
         self.expect("account open till carol --ledger EUR", 1, "account_exists", "casbook account set")
@@ -109,9 +109,9 @@ class Daemons(Scene):
         host = self.served_host()
         host.configure('[gateway]\nlisen = ["127.0.0.1:0"]')
         line = len(host.config.read_text().splitlines())
-        self.assertIn(f"{host.config}:{line}: gateway.lisen: unknown key, expected one of listen",
-                      host.run(f"gateway {host.config}", 2).stderr)
-        self.assertIn("[gateway] table was not checked", host.run(f"serve --check {host.config}").stdout)
+        for command in "gateway", "serve --check":
+            self.assertIn(f"{host.config}:{line}: gateway.lisen: unknown key, expected one of listen",
+                          host.run(f"{command} {host.config}", 2).stderr)
 
     def test_a_follower_says_what_only_the_leader_knows_and_does(self):
         group = self.served_group()

@@ -25,7 +25,7 @@ PaymentInfo RecordedPayment::as_info() const {
 }
 
 book::HoldKey RecordedPayment::key_of_moved_sums(const ExternalId& account) const {
-  return book::HoldKey::of_moved_refunds(as_info(), book::name_of({account}));
+  return book::key_of_moved_sums(as_info(), has_scoped_id, book::name_of({account}));
 }
 
 bool is_refundable_by(const PaymentInfo& payment, Account account) {
@@ -42,7 +42,8 @@ Result<RecordedPayment> describe_recorded(const PastPayment& payment) {
                            .refunded = payment.refunded,
                            .peer = payment.peer,
                            .attempt = payment.attempt,
-                           .has_all_lines = true};
+                           .has_all_lines = true,
+                           .has_scoped_id = payment.has_scoped_id};
   for (const PastPayment::Line& line : payment.lines) {
     recorded.lines.push_back({line.account, line.ledger, line.side, line.amount, line.is_remote});
     if (!line.is_remote) continue;

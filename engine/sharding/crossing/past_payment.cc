@@ -107,6 +107,7 @@ Result<void> add_refund_facts(const api::Core& core, const log::Record& record, 
   if (!sums) return sums.error();
   past.refunded = sums->sums;
   past.are_refunds_forgotten = past.position < table.refund_floor();
+  past.has_scoped_id = book::has_scoped_id(core.store, core.tables, {past.position});
   return {};
 }
 

@@ -47,6 +47,7 @@ struct PastPayment {
   Amount half_debit = -1;  // CrossingNote::payer_debit, if the note lacks the whole payment
   book::Refunded refunded{};
   bool are_refunds_forgotten = false;
+  bool has_scoped_id = false;  // see book::has_scoped_id()
 
   // The other methods require this.
   bool is_sound() const;

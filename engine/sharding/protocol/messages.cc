@@ -125,7 +125,8 @@ CASBOOK_GROWN_FIELDS(Half, 3, of.is_credit, of.peer, of.credit, of.position)
 CASBOOK_FIELDS(Mend, of.peer, of.settled, of.halves)
 CASBOOK_FIELDS(RecordedPayment::Line, of.account, of.ledger, of.side, of.amount, of.is_remote)
 CASBOOK_GROWN_FIELDS(RecordedPayment, 7, of.group, of.id, of.position, of.time_ms, of.lines,
-                     of.refunded, of.is_part, of.peer, of.attempt, of.has_all_lines)
+                     of.refunded, of.is_part, of.peer, of.attempt, of.has_all_lines,
+                     of.has_scoped_id)
 CASBOOK_FIELDS(FoundPayment, of.found)
 CASBOOK_GROWN_FIELDS(FindPayment, 3, of.id, of.account, of.position, of.is_of_any_party, of.attempt,
                      of.payer, of.group)
@@ -145,7 +146,7 @@ CASBOOK_FIELDS(PastPayment, of.group, of.id, of.refusal, of.position, of.time_ms
                of.related, of.lines, of.code, of.user_data, of.reference, of.user, of.ttl_ms,
                of.linked, of.keeps_hold, of.balanced, of.closes_account, of.asked, of.hold_line,
                of.hold, of.counterparty, of.peer, of.attempt, of.half_debit, of.refunded,
-               of.are_refunds_forgotten)
+               of.are_refunds_forgotten, of.has_scoped_id)
 CASBOOK_FIELDS(PastPayments, of.payments, of.held, of.may_have_more)
 CASBOOK_FIELDS(FindUses, of.group, of.id)
 CASBOOK_FIELDS(ListStays, of.group, of.account)

@@ -88,6 +88,7 @@ class DrainedGroup {
       for (sharding::PastPayment& line : answer->payments) {
         line.attempt = 0;
         line.refunded = {};
+        line.has_scoped_id = false;
       }
     answers_.push_back(sharding::encode(sharding::Answer(*answer)));
     return *answer;

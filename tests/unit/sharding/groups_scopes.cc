@@ -2,6 +2,9 @@
 #include <gmock/gmock.h>
 
 #include "api/payment_search.h"
+#include "base/clock.h"
+#include "book/accounts/slot_check.h"
+#include "book/pay/refunded_sums.h"
 #include "journal/record_body.h"
 #include "log/payment_words.h"
 #include "support/group_books.h"
@@ -66,6 +69,23 @@ TEST_P(SharedId, CrossesAndIsRefundedForEachPayer) {
   EXPECT_EQ(books.funds_of("shop") + books.find_problems(), "0/0");
 }
 
+TEST_P(SharedId, HasARefundedSumForEachPayerAfterThePayeeHasMoved) {
+  base::injected_clock.virtual_ns = base::wall_clock_ms() * base::kNsPerMs;
+  for (const char* payer : {"ann", "ben"}) must(books.pay(payment_id("p"), payer, "shop", 5));
+  base::injected_clock = {};
+  const auto refund = [&](const char* id, const char* payer, Amount amount) {
+    return books.settle(id, {{"shop", -amount}, {payer, amount}}, refund_of("p"));
+  };
+  books.move("shop", 1, 3);
+  EXPECT_EQ(refund("r1", "ann", 5), kDone);
+  EXPECT_EQ(refund("r2", "ben", 3), kDone);
+  books.move("shop", 3, 4);
+  EXPECT_EQ(refund("r3", "ann", 1), Code::refund_exceeded);
+  EXPECT_EQ(refund("r4", "ben", 3), Code::refund_exceeded);
+  EXPECT_EQ(refund("r5", "ben", 2), kDone);
+  EXPECT_EQ(books.funds_of("shop") + books.find_problems(), "0/0");
+}
+
 INSTANTIATE_TEST_SUITE_P(InGroup, SharedId, testing::Values(1, 2, 3));
 
 // Packs the payment as the journal does, copies it as the archive does, and reads the copy.
@@ -116,6 +136,25 @@ TEST(ShardedBook, PaysOnTheShortPathWhatAnotherGroupRecognises) {
   for (const std::string& id : {std::string("7"), long_id})
     EXPECT_TRUE(must(books[2].session.pay(make(id))).replayed);
   EXPECT_EQ(books.find_problems(), "");
+}
+
+TEST(ShardedBook, CountsRefundsOfAnOlderPaymentWhereRelease03Did) {
+  const GroupFiles files(2);
+  GroupBooks books(files);
+  Session& session = books[1].session;
+  const Account payer = books.open("{a}1", {});
+  const Account payee = books.open("{a}2");
+  must(session.pay(Payment(payment_id("p")).debit(payer, 5).credit(payee, 5)));
+  const PaymentInfo sale = must(books[1].book.lookup(payment_id("p")));
+  books.found();
+  books.move("{a}", 2, 1);
+  EXPECT_EQ(books.settle("r1", {{"{a}2", -3}, {"{a}1", 3}}, refund_of("p")), kDone);
+  const api::Core& core = books[2].pinned_session->core();
+  const auto key = book::HoldKey::of_moved_refunds(sale, book::name_of(account_id("{a}2")));
+  EXPECT_EQ(must(book::read_sums(book::HoldTable(core.store, core.tables), key)).sums,
+            (book::Refunded{3, 3}));
+  books.move("{a}", 1, 2);
+  EXPECT_EQ(must(books[1].book.refunded(sale)), (book::Refunded{3, 3}));
 }
 
 TEST(ShardedBook, StopsGrantingALeaseWhoseSlotHasLeft) {

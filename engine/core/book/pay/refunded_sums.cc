@@ -1,10 +1,28 @@
 #include "book/pay/refunded_sums.h"
 
 #include "base/error.h"
+#include "base/hash.h"
 #include "book/accounts/reading.h"
 #include "book/accounts/slot_check.h"
+#include "book/ids/long_ids.h"
 
 namespace casbook::book {
+
+bool has_scoped_id(const commit::Store& store, const Tables& tables, Position position) {
+  static_assert(kSlotScopes.format == arena::kFormatVersion,
+                "a later format must not write kHasLongIds, whose version decides stored keys");
+  return has_admitted(store, tables, kSlotScopes) &&
+         position.value > commit::peek_word(store, tables.hold(0), kHasLongIds).version;
+}
+
+// Payers of several slots can pay one account with the same ID in the same millisecond. The LSN
+// separates their payments.
+HoldKey key_of_moved_sums(const PaymentInfo& record, bool is_scoped, uint64_t name) {
+  HoldKey key = HoldKey::of_moved_refunds(record, name);
+  const uint64_t words[] = {key.words[1], record.position.lsn()};
+  if (is_scoped) key.words[1] = base::hash_bytes(words, sizeof words);
+  return key;
+}
 
 Result<SumsCell> read_sums(const HoldTable& table, const HoldKey& key) {
   SumsCell found{key};
@@ -28,8 +46,9 @@ Result<Refunded> read_moved_refunds(const commit::Store& store, const Tables& ta
     if ((traits & (kNamed | kTransit)) != kNamed) continue;
     const SlotState state = slots.state(slot_in_traits(traits));
     if (state.epoch == 0 || state.group != slots.head().group) continue;
+    const bool is_scoped = has_scoped_id(store, tables, original.position);
     const auto moved = read_sums(HoldTable(store, tables),
-                                 HoldKey::of_moved_refunds(original, traits >> kNameShift));
+                                 key_of_moved_sums(original, is_scoped, traits >> kNameShift));
     if (!moved) return moved.error();
     sums = add_sums(sums, moved->sums);
   }

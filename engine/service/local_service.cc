@@ -216,7 +216,7 @@ Result<void> LocalService::search_payments(const PaymentQuery& query, const Paym
   const PaymentSearch search{query.id, account};
   return search.read(*past, period->period, [&](const LogRecord& record) {
     return std::ranges::all_of(api::payments_of(record), [&](const PaymentInfo& payment) {
-      if (!payment.executed) sink.note_refusal(payment);
+      if (!payment.executed && sink.note_refusal) sink.note_refusal(payment);
       return !search.takes(payment) || sink.add(payment);
     });
   });

@@ -117,8 +117,10 @@ class Expiry(Scene):
         host.configure_table("arena", window="1s")
         host.configure_table("journal", archive=True)
         open_accounts(host.start())
-        for line in ("place till --id h --debit bank --amount 9 --ttl 1h", "capture till h --id c --credit bob --amount 2 --partial",
-                     "void till h"):
+        host.run("account open till full --ledger EUR --max-available 0")
+        host.run("hold place till --id h --debit bank --amount 9 --ttl 1h --durable")
+        host.run("hold capture till h --id refused --credit full --amount 1 --partial", 1)
+        for line in "capture till h --id c --credit bob --amount 2 --partial", "void till h":
             host.run(f"hold {line} --durable")
 
         def is_forgotten():

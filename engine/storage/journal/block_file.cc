@@ -1,6 +1,7 @@
 #include "journal/block_file.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "base/assert.h"
 
@@ -19,18 +20,32 @@ struct alignas(kBlockBytes) BlockCopy {
 };
 static_assert(sizeof(BlockCopy) == kBlockBytes);
 
-// Returns false if that copy is damaged or cannot be read.
-bool read_copy(const File& file, uint64_t number, BlockCopy& copy) {
-  if (!file.read(number * kBlockBytes, std::as_writable_bytes(std::span(&copy, 1)))) return false;
+// Returns whether that copy is intact. A read that has failed does not show that it is damaged.
+Result<bool> read_copy(const File& file, uint64_t number, BlockCopy& copy) {
+  const auto read = file.read(number * kBlockBytes, std::as_writable_bytes(std::span(&copy, 1)));
+  if (!read) return read.error();
   return copy.checksum == copy.compute_checksum() || (number == 0 && copy.is_of_earlier_release());
+}
+
+// Returns the number of an intact copy, or nothing if both were read and are damaged.
+Result<std::optional<uint64_t>> read_intact_copy(const File& file, BlockCopy& copy) {
+  std::optional<Error> failure;
+  for (uint64_t number = 0; number < kCopies; ++number) {
+    const auto is_intact = read_copy(file, number, copy);
+    if (is_intact && *is_intact) return std::optional(number);
+    if (!is_intact) failure = is_intact.error();
+  }
+  if (failure) return *failure;
+  return std::optional<uint64_t>();
 }
 
 // Without an intact copy it reads the first one, so that the caller can say what is wrong with it.
 Result<void> read_better_copy(const File& file, std::span<std::byte> bytes) {
+  if (file.bytes() < kCopies * kBlockBytes) return file.read(0, bytes);
   BlockCopy copy;
-  const bool is_stored_twice = file.bytes() >= kCopies * kBlockBytes;
-  if (!is_stored_twice || (!read_copy(file, 0, copy) && !read_copy(file, 1, copy)))
-    return file.read(0, bytes);
+  const auto intact = read_intact_copy(file, copy);
+  if (!intact) return intact.error();
+  if (!*intact) return file.read(0, bytes);
   std::memcpy(bytes.data(), &copy, bytes.size());
   return {};
 }
@@ -97,14 +112,19 @@ Result<bool> mend_block_file(Storage& storage, const std::string& name) {
   const auto file = storage.open(name, Storage::Access::write);
   if (!file) return file.error();
   if ((*file)->bytes() < kCopies * kBlockBytes) return false;
-  BlockCopy copies[kCopies];
-  const bool is_first_intact = read_copy(**file, 0, copies[0]);
-  const bool is_second_intact = read_copy(**file, 1, copies[1]);
-  if (is_first_intact && (is_second_intact || copies[0].is_of_earlier_release())) return false;
-  if (!is_first_intact && !is_second_intact)
+  BlockCopy copy;
+  const auto number = read_intact_copy(**file, copy);
+  if (!number) return number.error();
+  if (!*number)
     return Error{.code = Code::damaged,
                  .detail = storage.describe() + "/" + name + ": both copies are damaged"};
-  const auto intact = std::as_bytes(std::span(&copies[is_first_intact ? 0 : 1], 1));
+  const bool is_first_intact = **number == 0;
+  if (is_first_intact) {
+    BlockCopy second;
+    const auto is_intact = read_copy(**file, 1, second);
+    if ((is_intact && *is_intact) || copy.is_of_earlier_release()) return false;
+  }
+  const auto intact = std::as_bytes(std::span(&copy, 1));
   if (auto written = (*file)->write(is_first_intact ? kBlockBytes : 0, intact); !written)
     return written.error();
   if (auto synced = (*file)->sync(); !synced) return synced.error();

@@ -137,6 +137,23 @@ TEST_P(BlockFiles, SurviveDamageToOneCopyAndAreMended) {
   EXPECT_EQ(journal::mend_block_file(disk_, name).error().code, Code::damaged);
 }
 
+TEST_P(BlockFiles, AreNotCalledDamagedIfTheIntactCopyCannotBeReadOnce) {
+  const std::string name = GetParam().name;
+  const Bytes sound = disk_.content(name);
+  for (const uint64_t intact : {0, 1}) {
+    Bytes damaged = sound;
+    damaged[(1 - intact) * kBlockBytes + 20] ^= std::byte{1};
+    disk_.put(name, damaged);
+    const Fault fault{only(Operation::read), intact + 1, ENXIO};
+    disk_.fail(fault);
+    EXPECT_EQ(code_of(read()), Code::io_error);
+    disk_.fail(fault);
+    EXPECT_EQ(code_of(journal::mend_block_file(disk_, name)), Code::io_error);
+    EXPECT_TRUE(must(journal::mend_block_file(disk_, name)));
+    EXPECT_TRUE(disk_.content(name) == sound);
+  }
+}
+
 // An earlier release writes only the first block of the temporary file that it finds.
 TEST(StateFile, OfAnEarlierReleaseWinsOverASecondCopyThatWasLeftThere) {
   FaultyStorage disk(1);

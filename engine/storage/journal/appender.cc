@@ -111,7 +111,9 @@ Result<void> Appender::sync_end() {
   if (end_.segment == 0 || base::mutated(Mutant::journal_end_unsynced)) return {};
   auto file = storage_.open(segment_name(end_.segment), Storage::Access::write);
   if (!file) return file.error();
-  return (*file)->sync();
+  if (auto synced = (*file)->sync(); !synced) return synced;
+  // Otherwise a power loss could keep the next segment's name and lose this one's.
+  return storage_.sync_directory();
 }
 
 // --- preparer ---

@@ -1,5 +1,6 @@
 // The preparer and the collector meet at the name of the next segment: one fills the file of that
 // name, the other gives it its own. Here the preparer comes at the worst moment.
+#include <algorithm>
 #include <functional>
 
 #include <gtest/gtest.h>
@@ -189,6 +190,26 @@ TEST_F(JournalAppender, ASpareThatIsBeingNamedIsNotPreparedAnew) {
 }
 
 // A removal that comes back after a loss of power would leave a hole between the segments.
+TEST_F(JournalAppender, LeavesNoGapAfterASegmentWhoseNameWasNeverSynced) {
+  // Each appender but the first stops right after its rename, as one that is killed there.
+  const auto begin_segment = [](FaultyStorage& disk, uint64_t last) {
+    const bool dies = last != 0;
+    journal::JournalEnd end;
+    end.segment = last;
+    InterruptedStorage storage(disk);
+    if (dies) storage.before_naming = [&] { disk.fail({only(Operation::sync_directory), 1, EIO}); };
+    EXPECT_EQ(static_cast<bool>(Appender::open(storage, kJournalId, {}, end, kOptions)), !dies);
+  };
+  for (uint64_t seed = 1; seed <= 64; ++seed) {
+    FaultyStorage disk(seed);
+    for (const uint64_t last : {0, 1, 2}) begin_segment(disk, last);
+    disk.crash();
+    const auto names = disk.list();
+    ASSERT_TRUE(names);
+    EXPECT_EQ(std::ranges::count(*names, journal::segment_name(2)), 1) << seed;
+  }
+}
+
 TEST_F(JournalAppender, ASegmentThatWasRemovedStaysSo) {
   write_twelve();
   if (HasFatalFailure()) return;

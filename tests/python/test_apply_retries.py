@@ -62,6 +62,34 @@ class Retries(PoorPayer):
                     self.assertEqual(self.apply(*file).counts("refused rejected"), (0, 0))
                 self.assertEqual(self.received(), {"alice": 14, "firm": 86})
 
+    def export_a_retry_and_lose_it(self):
+        file = f"{HEADER}\na,firm,alice,4,EUR\n"
+        self.apply(file)
+        self.fund(10)
+        self.apply(file, RETRY)
+        export = self.host.run("payment search till --account alice --csv").stdout
+        self.setUp()
+        return file, export
+
+    def test_an_exported_retry_keeps_the_id_that_was_reported(self):
+        file, export = self.export_a_retry_and_lose_it()
+        self.fund(100)
+        self.assertEqual(self.apply(export).counts(), (1, 0))
+        self.assertEqual(self.host.ask("payment show till a~retry")[0]["id"], "a~retry")
+        self.assertTrue(self.host.ask("pay till --id a~retry --debit firm --credit alice --amount 4")[0]["replayed"])
+        for again in export, export.replace(",a\n", ",\n"), file:  # The second export begins after the refusal.
+            self.assertEqual(self.apply(again).counts(), (0, 1))
+        self.assertEqual(self.received(), {"alice": 4, "firm": 96})
+
+    def test_an_exported_retry_that_is_refused_gets_no_third_id(self):
+        file, export = self.export_a_retry_and_lose_it()
+        self.assertEqual(self.apply(export).counts("executed refused"), (0, 1))
+        self.fund(100)
+        self.assertEqual(self.apply(self.rejects.read_text(), RETRY).counts(), (1, 0))
+        for again in export, file:
+            self.assertEqual(self.apply(again, RETRY).counts(), (0, 1))
+        self.assertEqual(self.received(), {"alice": 4, "firm": 96})
+
     def test_a_batch_replays_a_retry_whose_refusal_the_book_lacks(self):
         file = "payee,amount\nalice,4\n", "--debit", "firm", "--ledger", "EUR", "--batch", "march"
         self.apply(*file)

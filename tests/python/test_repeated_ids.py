@@ -1,5 +1,6 @@
 """After the window an ID can be paid again. The history still tells its payments apart."""
 import itertools
+import re
 import shutil
 import signal
 import time
@@ -103,6 +104,15 @@ class RepeatedIds(Scene):
         for book in "till", "redis://%s:%d" % gateway.address:
             self.assertIn('payment "a~retry" was paid at', host.run(f"apply {book} {path}", 2).stderr)
             self.assertEqual(host.ask(f"apply {book} {path} --paid-before skip --check-first", 1)[0]["rejected"], 1)
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "1.00")
+
+    def test_apply_finds_the_forgotten_own_id_of_an_exported_retry(self):
+        host = self.serve()
+        host.run(f"apply till {self.write_file(('a', 1))}")
+        export = self.folder / "export.csv"  # as from a book in which the order was paid by its retry
+        export.write_text(re.sub(r"(?m)^a,(.*)$", r"a~retry,\1a", host.run("payment search till --id a --csv").stdout))
+        pay_until_forgotten(host, "a")
+        self.assertIn('payment "a" was paid at', host.run(f"apply till {export}", 2).stderr)
         self.assertEqual(host.ask("balance till alice")[0]["available"], "1.00")
 
     def test_apply_refuses_rows_that_the_history_shows_as_paid(self):

@@ -1,11 +1,13 @@
 #include "files/matching/paid_before.h"
 
 #include <algorithm>
+#include <unordered_map>
 
 #include "base/error.h"
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
 #include "files/plan/account_names.h"
+#include "files/plan/retry_ids.h"
 #include "support/notices.h"
 #include "support/time_text.h"
 
@@ -72,9 +74,15 @@ class PaidBeforeCheck {
     return requests_;
   }
 
+  // Returns the retry ID of an order, or the own ID of an exported retry.
+  PaymentId find_other_id(const PaymentId& id) const {
+    const auto own = exported_own_ids_.find(id.value.canonical().text());
+    return own == exported_own_ids_.end() ? book::make_retry_id(id) : own->second;
+  }
+
   // Returns the IDs under which the book may have paid the request.
   std::span<const PaymentId> list_ids(const service::NamedRequest& request) {
-    ids_ = {request.payment.id(), book::make_retry_id(request.payment.id())};
+    ids_ = {request.payment.id(), find_other_id(request.payment.id())};
     return std::span(ids_).first(request.terms.kind == PaymentKind::payment ? 2 : 1);
   }
 
@@ -83,8 +91,10 @@ class PaidBeforeCheck {
     for (const PlannedRow& row : step.rows) {
       const auto id = PaymentId::parse(row.own_id(plan_.form.header));
       if (step.is_rejected() || !history_.may_be_forgotten(*id)) continue;
+      if (const auto own = find_exported_own_id(plan_.form.header, row))
+        exported_own_ids_[book::make_retry_id(*own).value.canonical().text()] = *own;
       has_space &= history_.add(*id);
-      has_space &= history_.add(book::make_retry_id(*id));
+      has_space &= history_.add(find_other_id(*id));
     }
     return has_space ? Result<void>() : search();
   }
@@ -160,6 +170,7 @@ class PaidBeforeCheck {
   uint64_t from_lsn_ = 0;
   std::vector<service::NamedRequest> requests_;
   std::array<PaymentId, 2> ids_;
+  std::unordered_map<std::string, PaymentId> exported_own_ids_;  // by their retry IDs
   SpoolMap paid_;  // from describe_movement() to position and time
   bool has_found_ = false;
   Result<void> failure_;

@@ -1,6 +1,7 @@
 #include "files/plan/retry_ids.h"
 
 #include <algorithm>
+#include <array>
 #include <unordered_map>
 
 #include "base/assert.h"
@@ -84,12 +85,37 @@ class RetryFinder {
   std::vector<uint64_t> paid_steps_, new_steps_;
 };
 
+// Returns whether an exported retry must be sent under its own ID. That is so if this ID has paid
+// the order, or if the retry ID is spent.
+Result<bool> needs_own_id(service::LedgerService& book, const PaymentId& own) {
+  const auto uses = find_id_uses(book, std::array{own, book::make_retry_id(own)});
+  if (!uses) return uses.error();
+  if (uses->back() != IdUse::unused) return uses->back() == IdUse::refused;
+  return uses->front() == IdUse::taken;
+}
+
 }  // namespace
 
-Result<void> restore_own_ids(Plan& plan) {
+std::optional<PaymentId> find_exported_own_id(const FileHeader& header, const PlannedRow& row) {
+  if (!header.is_export) return std::nullopt;
+  const auto own = PaymentId::parse(header.find_cell("retry_of", row.fields));
+  return own ? std::optional(*own) : std::nullopt;
+}
+
+Result<void> restore_own_ids(Plan& plan, service::LedgerService& book) {
   const FileHeader& header = plan.form.header;
   if (!header.is_export) return {};
   std::unordered_map<std::string, std::string> own_ids;  // by their retry IDs
+  auto read = read_steps(plan, [&](const Step& step) -> Result<void> {
+    for (const PlannedRow& row : step.rows) {
+      const auto own = find_exported_own_id(header, row);
+      const auto is_needed = own ? needs_own_id(book, *own) : Result<bool>(false);
+      if (!is_needed) return is_needed.error();
+      if (*is_needed) own_ids[book::make_retry_id(*own).value.text()] = own->value.text();
+    }
+    return {};
+  });
+  if (!read || own_ids.empty()) return read;
   const auto restore = [&](PlannedRow& row, OrderPart column) {
     if (!header.has(column) || header.find(column) >= row.fields.size()) return;
     std::string& cell = row.fields[header.find(column)];
@@ -97,8 +123,6 @@ Result<void> restore_own_ids(Plan& plan) {
   };
   return rewrite_steps(plan, [&](Step& step) {
     for (PlannedRow& row : step.rows) {
-      if (const auto own = PaymentId::parse(header.find_cell("retry_of", row.fields)))
-        own_ids[book::make_retry_id(*own).value.text()] = own->value.text();
       restore(row, &OrderText::payment_id);
       restore(row, &OrderText::related_id);
     }

@@ -7,7 +7,8 @@
 //     (paid_before.h). The book may have forgotten the refusal, and would then pay the row's own
 //     ID.
 //  3. Files always have the row's own ID, so no run retries a retry ID. An export has it beside the
-//     retry ID, because the book to which it is applied may lack the refusal, as after a restore.
+//     retry ID, because a book that lacks the refusal, as after a restore, may have paid under it.
+//     Otherwise the exported row keeps the retry ID, which is the one that others know it by.
 //
 // A second refusal would use up the retry ID. A dry run therefore holds back the retries that would
 // fail: see dry_run.h.
@@ -18,8 +19,12 @@
 
 namespace casbook::files {
 
-// Gives each exported retry its own ID again, and does the same in the rows that refer to it.
-Result<void> restore_own_ids(Plan& plan);
+// Returns the refused ID that an export names beside a retry, or nothing for any other row.
+std::optional<PaymentId> find_exported_own_id(const FileHeader& header, const PlannedRow& row);
+
+// Gives an exported retry its own ID again if that has paid, or if the book has refused the
+// retry ID. It does the same in the rows that refer to it.
+Result<void> restore_own_ids(Plan& plan, service::LedgerService& book);
 
 // Gives their retry IDs to the steps that a retry has paid. With `retries_refused`, the refused
 // steps get theirs too, and the result has their places among the plan's steps in ascending order.

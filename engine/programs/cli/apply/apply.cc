@@ -112,7 +112,7 @@ Result<files::Plan> make_checked_plan(const ApplyArguments& arguments, const App
   if (!arguments.saved_template.empty())
     if (auto saved = save_template(arguments.saved_template, options.file); !saved) return saved.error();
   if (auto whole = files::check_whole(*plan, arguments.expected); !whole) return whole.error();
-  if (auto restored = files::restore_own_ids(*plan); !restored) return restored.error();
+  if (auto restored = files::restore_own_ids(*plan, **book); !restored) return restored.error();
   if (auto checked = files::check_hold_rows(*plan, **book); !checked) return checked.error();
   if (!arguments.status_report.empty())
     if (auto reportable = files::expect_reportable(*plan); !reportable) return reportable.error();

@@ -60,8 +60,8 @@ std::vector<KeptLimit> list_kept_limits(const Config& config, const arena::Mappi
     kept.push_back({.key = "arena." + limit.name,
                     .configured = wanted,
                     .kept = format_limit(limit, limit.kept),
-                    .hint = "Run casbook resize " + config.book + " --" + limit.name + " " +
-                            wanted + ", or correct the key"});
+                    .hint = "Correct the key, or run casbook resize " + config.book + " --" +
+                            limit.name + " " + wanted});
   }
   const JournalConfig& journal = config.journal;
   if (!config.omits_archive && !journal.archive && past::is_archive_active(journal.directory))

@@ -42,7 +42,7 @@ Result<pid_t> await_readiness(const BackgroundProgram& program, pid_t child,
   waitpid(child, &status, 0);
   std::ifstream log(program.log);
   Error error = read_child_error(status, log);
-  error.detail += ". The " + program.name + " exited during startup, and its log is " + program.log;
+  error.detail += ". The new " + program.name + " has exited, and its log is " + program.log;
   return error;
 }
 

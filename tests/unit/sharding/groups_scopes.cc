@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "book/accounts/slot_check.h"
 #include "book/pay/refunded_sums.h"
+#include "daemon/serving/resize_book.h"
 #include "journal/record_body.h"
 #include "log/payment_words.h"
 #include "support/group_books.h"
@@ -155,6 +156,28 @@ TEST(ShardedBook, CountsRefundsOfAnOlderPaymentWhereRelease03Did) {
             (book::Refunded{3, 3}));
   books.move("{a}", 1, 2);
   EXPECT_EQ(must(books[1].book.refunded(sale)), (book::Refunded{3, 3}));
+}
+
+// The payment "old" is from before the book admitted format 10, so its sum has the other key.
+TEST(ShardedBook, FindsBothKindsOfRefundedSumAfterAResize) {
+  const GroupFiles files(2);
+  std::optional<GroupBooks> books(files);
+  const Account payer = books->open("{a}1", {});
+  const Account payee = books->open("{a}2", {});
+  must((*books)[1].session.pay(Payment(payment_id("old")).debit(payer, 5).credit(payee, 5)));
+  books->found();
+  must(books->pay(payment_id("new"), "{a}1", "{a}2", 5));
+  const std::array sales{must((*books)[1].book.lookup(payment_id("old"))),
+                         must((*books)[1].book.lookup(payment_id("new")))};
+  books->move("{a}", 2, 1);
+  for (const std::string id : {"old", "new"})
+    EXPECT_EQ(books->settle(id + "-refund", {{"{a}2", -4}, {"{a}1", 4}}, refund_of(id)), kDone);
+  books->move("{a}", 1, 2);
+  books.reset();
+  must(daemon::resize(files.directories[0].path(), "book", {.holds = 1500}));
+  books.emplace(files);
+  for (const PaymentInfo& sale : sales)
+    EXPECT_EQ(must((*books)[1].book.refunded(sale)), (book::Refunded{4, 4}));
 }
 
 TEST(ShardedBook, StopsGrantingALeaseWhoseSlotHasLeft) {

@@ -59,6 +59,7 @@ struct FollowerArenaOptions {
   const commit::Store* replaced = nullptr;  // the current file, whose sessions must move
   arena::ReplicaRole role = arena::ReplicaRole::following;
   bool forwards = false;
+  uint64_t tolerated_lag_ms = 0;
 };
 // Builds a node's arena and replaces the current file with it. An error leaves that file in place.
 Result<journal::Replayed> build_follower(const journal::Storage& storage, const ArenaSource& source,

@@ -29,6 +29,11 @@ namespace {
 constexpr std::chrono::microseconds kRingWait{200};
 constexpr std::chrono::milliseconds kGrowthRoomWait{500};
 
+uint64_t tolerated_lag_ms_of(const ClusterConfig& cluster) {
+  constexpr std::chrono::milliseconds kToleratedLagMin{1000};
+  return static_cast<uint64_t>(std::max(kToleratedLagMin, 2 * cluster.election_timeout).count());
+}
+
 // Steps are retried one by one, never a whole rebuild: sessions move into a file as soon as it has
 // the name, and leave it only when it is retired.
 template <class Step>
@@ -111,6 +116,7 @@ Result<void> HostedArena::begin_following(Arena& arena) {
   replicate::announce_cluster(arena.store(), cluster_number(config_.cluster), config_.cluster.node);
   replicate::announce_role(arena.store(), ReplicaRole::following);
   replicate::announce_forwarding(arena.store(), config_.cluster.forwards);
+  replicate::announce_tolerated_lag(arena.store(), tolerated_lag_ms_of(config_.cluster));
   arena.publish_state(arena::JournalState::serving);
   arena.begin_service(storage_, state_.journal_id,
                       [this](Checkpoints& checkpoints) { equip(checkpoints); });
@@ -250,7 +256,8 @@ Result<journal::Replayed> HostedArena::replace(const ArenaSource& source, Replic
                                      .node = config_.cluster.node,
                                      .replaced = old ? &old->store() : nullptr,
                                      .role = role,
-                                     .forwards = config_.cluster.forwards};
+                                     .forwards = config_.cluster.forwards,
+                                     .tolerated_lag_ms = tolerated_lag_ms_of(config_.cluster)};
   return run_patiently([this] { return must_stop(); },
                        [&] { return build_follower(storage_, source, options); });
 }

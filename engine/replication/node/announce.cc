@@ -30,6 +30,10 @@ void announce_forwarding(const commit::Store& store, bool is_on) {
   store.mapping().forwarding().is_on.store_relaxed(is_on ? 1 : 0);
 }
 
+void announce_tolerated_lag(const commit::Store& store, uint64_t lag_ms) {
+  store.mapping().forwarding().tolerated_lag_ms.store_relaxed(lag_ms);
+}
+
 // A reader takes the address for that of the node only where it sees the same node before and
 // after.
 void announce_leader(const commit::Store& store, const KnownLeader& leader) {
@@ -58,6 +62,8 @@ void inherit_leader(const commit::Store& store, const commit::Store& replaced) {
   lines.leader_term.initialise(from.leader_term.load_relaxed());
   base::acquire_fence();  // [leader]
   lines.leader.initialise(from.leader.load_relaxed() == leader ? leader : 0);
+  const uint64_t current_ms = replaced.mapping().forwarding().current_ms.load_relaxed();
+  store.mapping().forwarding().current_ms.initialise(current_ms);
 }
 
 void announce_leading_until(const commit::Store& store, uint64_t ns) {

@@ -58,10 +58,7 @@ void publish_figures(const replicate::Node& node, raft::Log& log, const HostedAr
 
 void publish_currency(const replicate::Node& node, const ClusterConfig& cluster,
                       arena::ForwardingLines& lines) {
-  constexpr std::chrono::milliseconds kToleratedLagMin{1000};
   publish_cluster_id(cluster.id);
-  lines.tolerated_lag_ms.store_relaxed(
-      static_cast<uint64_t>(std::max(kToleratedLagMin, 2 * cluster.election_timeout).count()));
   if (node.current_ns() != 0) {
     const int64_t lag_ms = (base::monotonic_ns() - node.current_ns()) / base::kNsPerMs;
     lines.current_ms.store_relaxed(static_cast<uint64_t>(base::wall_clock_ms() - lag_ms));

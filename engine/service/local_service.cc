@@ -50,6 +50,13 @@ Result<std::shared_ptr<LocalService>> LocalService::open(const std::string& name
   return client;
 }
 
+// A writer has caught up with the leader when it opened the book.
+template <class Value>
+Result<Value> LocalService::doubt_absence(Result<Value> read) const {
+  if (read || session_) return read;
+  return api::doubt_absence(book_, read.error());
+}
+
 const Book* LocalService::local() const { return &book_; }
 
 Names LocalService::names() { return Names(book_); }
@@ -57,11 +64,11 @@ Names LocalService::names() { return Names(book_); }
 std::vector<LedgerInfo> LocalService::ledgers() { return book_.ledgers(); }
 
 Result<LedgerInfo> LocalService::find_ledger(std::string_view name) {
-  return book_.find_ledger(name);
+  return doubt_absence(book_.find_ledger(name));
 }
 
 Result<Account> LocalService::find_account(const AccountId& id) {
-  auto account = book_.find_account(id);
+  auto account = doubt_absence(book_.find_account(id));
   if (!account && account.error().code != Code::account_missing && failure_)
     failure_ = account.error();
   return account;
@@ -73,7 +80,7 @@ bool LocalService::may_exist_unseen(const AccountId& id) {
 }
 
 Result<AccountReading> LocalService::read_account(const AccountId& id) {
-  const auto account = book_.find_account(id);
+  const auto account = doubt_absence(book_.find_account(id));
   return account ? recall_account(*account) : account.error();
 }
 
@@ -95,7 +102,7 @@ Result<BalanceReading> LocalService::read_balance(const AccountId& id, const Bal
     at = *confirmed;
   }
   const auto account = book_.find_account(id);
-  if (!account) return account.error();
+  if (!account) return query.is_linearizable ? account.error() : doubt_absence(account).error();
   auto balance = read_ring_balance(book_, *account, at);
   const bool has_left_ring = !balance && balance.error().code == Code::overrun;
   if (query.at.before_ms || (has_left_ring && !query.at.is_now()))
@@ -138,7 +145,7 @@ Result<void> LocalService::list_accounts(const AccountQuery& query, const Accoun
 }
 
 Result<HoldInfo> LocalService::hold(const PaymentId& id) {
-  return api::read_hold(book_, id, find_slot(id));
+  return doubt_absence(api::read_hold(book_, id, find_slot(id)));
 }
 
 Result<std::vector<HoldInfo>> LocalService::holds(std::optional<Account> account) {
@@ -206,7 +213,7 @@ Result<void> LocalService::search_payments(const PaymentQuery& query, const Paym
   if (!past) return past.error();
   std::optional<Account> account;
   if (query.account) {
-    const auto found = past->book().find_account(*query.account);
+    const auto found = doubt_absence(past->book().find_account(*query.account));
     if (!found) return found.error();
     account = *found;
   }
@@ -226,7 +233,7 @@ Result<void> LocalService::read_statement(const AccountId& id, const AskedPeriod
                                           const StatementSink& sink) {
   auto past = past::Past::open(name_, directory_);
   if (!past) return past.error();
-  const auto account = past->book().find_account(id);
+  const auto account = doubt_absence(past->book().find_account(id));
   if (!account) return account.error();
   auto records = find_period(*past, period);
   if (!records) return records.error();

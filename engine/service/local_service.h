@@ -66,6 +66,8 @@ class LocalService final : public LedgerService {
   LocalService(Book book, std::string name, std::string directory, const LevelOptions& level);
 
   Session& session();
+  template <class Value>
+  Result<Value> doubt_absence(Result<Value> read) const;
   api::PaymentSelector add_payer(api::PaymentSelector selector) const;
   Result<void> resolve_names(RequestStep requests, bool is_list);
   Result<void> send(RequestStep requests, bool is_list, Until until, std::span<Receipt> receipts);

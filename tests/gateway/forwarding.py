@@ -94,6 +94,8 @@ class PlainClients(ForwardingCase):
         other.daemon.pause()
         stale("READONLY")
         until(lambda: isinstance(answer := stale("CASBOOK.BALANCE alice"), list) and "stale_ms" in answer)
+        for request in "CASBOOK.BALANCE nobody", "CASBOOK.PAYMENT never":
+            self.assert_refused(stale(f"{request} TIMEOUT 100"), "not_leader|^(MOVED|ASK) ")
         self.assert_refused(redis("CASBOOK.BALANCE alice TIMEOUT 100"), "^CLUSTERDOWN|wait_timeout")
         other.daemon.send_signal(signal.SIGCONT)
 

@@ -122,12 +122,39 @@ class Calls(AnyHostScene):
         self.assertRaises(urllib.error.HTTPError, lonely.get, "/readyz")
         self.assert_code("not_leader", book.find_payment, "never", timeout=3)
         self.assertEqual(lonely.ask("payment show till never", 1)[0]["outcome"], "not_leader")
+        for line in ("balance till nobody", "account show till nobody", "statement till nobody", "history till nobody",
+                     "payment search till --account nobody", "hold show till never"):
+            self.assertEqual(lonely.ask(line, 1)[0]["outcome"], "not_leader", line)
         for host in absent:
             host.daemon.send_signal(signal.SIGCONT)
         until(lambda: book.staleness == 0)
+        until(lambda: lonely.ask("balance till nobody", 1)[0]["outcome"] == "account_missing")
         self.assert_code("payment_missing", book.find_payment, "never", timeout=TIMEOUT)
         until(lambda: lonely.ask("payment show till never", 1)[0]["outcome"] == "payment_missing")
         self.expect_balance_everywhere("alice", "0.00")
+
+    def test_a_host_that_reboots_without_contact_does_not_pass_its_copy_off_as_recent(self):
+        with_checkpoint, without = self.followers()
+        self.hosts.run(payment("first"))
+        self.await_current(with_checkpoint)
+        with_checkpoint.run("checkpoint till")
+        for host in self.hosts:
+            host.daemon.end(signal.SIGKILL)
+        ended = time.monotonic()
+        time.sleep(1.2)
+
+        def reboot(host):
+            host.clear_shm()
+            host.start()
+            until(lambda: host.run("cluster status till", None).returncode == 0)
+            return 1000 * (time.monotonic() - ended)
+
+        down_ms = reboot(with_checkpoint)
+        self.assertTrue(down_ms <= with_checkpoint.ask("balance till alice")[0]["stale_ms"] < down_ms + 600_000)
+        with_checkpoint.daemon.end(signal.SIGKILL)
+        down_ms = reboot(without)
+        self.assertGreaterEqual(without.ask("cluster status till")[0]["cluster"]["stale_ms"], down_ms)
+        self.assertEqual(without.ask("balance till alice", 1)[0]["outcome"], "not_leader")
 
     def test_a_caller_that_floods_gets_backpressure_and_holds_up_nobody(self):
         follower = self.hosts.follower()

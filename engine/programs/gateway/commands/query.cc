@@ -1,5 +1,6 @@
 #include "gateway/commands/query.h"
 
+#include "api/forward/current_host.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/payments/lookups.h"
 
@@ -69,7 +70,15 @@ Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Q
   AccountId& id = query.account.emplace();
   if (auto parsed = parse_id("account", call.words[1], id); !parsed) return parsed.error();
   if (auto begun = begin_reading(query, options); !begun) return begun.error();
-  return find_account(call, id, Right::read);
+  auto account = find_account(call, id, Right::read);
+  if (!account) return doubt_absence(query, account.error());
+  return account;
+}
+
+Error doubt_absence(const Query& query, const Error& error) {
+  const Call& call = query.call;
+  const bool is_recent_enough = call.needs_confirmation || call.is_forwarded || query.after;
+  return is_recent_enough || !call.file ? error : api::doubt_absence(call.file->book(), error);
 }
 
 Result<void> begin_reading_here(Query& query, size_t first_option,

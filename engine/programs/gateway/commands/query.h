@@ -56,6 +56,8 @@ constexpr Option<Query> kToOption{"to", 1, take_to};
 Result<void> begin_reading(Query& query, std::span<const Option<Query>> options);
 // Does the same where the name is an account's, and returns the account if the user may read it.
 Result<AccountInfo> begin_reading_account(Query& query, std::span<const Option<Query>> options);
+// Applies api::doubt_absence() to the error of a read that may be stale.
+Error doubt_absence(const Query& query, const Error& error);
 // Parses the options from the word `first_option` on, and enters the receiving group's book.
 // `allowed` says whether the user has the right to the command.
 Result<void> begin_reading_here(Query& query, size_t first_option,

@@ -174,7 +174,7 @@ Result<void> run_payment(Call& call) {
   if (auto parsed = parse_id("payment id", call.words[1], id); !parsed) return parsed;
   if (auto begun = begin_reading(query, kPaymentOptions); !begun) return begun;
   const auto found = find_payment(call, {id, query.position, !query.position});
-  if (!found) return found.error();
+  if (!found) return doubt_absence(query, found.error());
   const auto whole = complete_payment(query, *found);
   if (!whole) return whole.error();
   PaymentInfo payment = whole->report.found.payment;

@@ -134,7 +134,7 @@ class Calls(AnyHostScene):
         self.expect_balance_everywhere("alice", "0.00")
 
     def test_a_host_that_reboots_without_contact_does_not_pass_its_copy_off_as_recent(self):
-        with_checkpoint, without = self.followers()
+        with_checkpoint, other = self.followers()
         self.hosts.run(payment("first"))
         self.await_current(with_checkpoint)
         with_checkpoint.run("checkpoint till")
@@ -152,9 +152,9 @@ class Calls(AnyHostScene):
         down_ms = reboot(with_checkpoint)
         self.assertTrue(down_ms <= with_checkpoint.ask("balance till alice")[0]["stale_ms"] < down_ms + 600_000)
         with_checkpoint.daemon.end(signal.SIGKILL)
-        down_ms = reboot(without)
-        self.assertGreaterEqual(without.ask("cluster status till")[0]["cluster"]["stale_ms"], down_ms)
-        self.assertEqual(without.ask("balance till alice", 1)[0]["outcome"], "not_leader")
+        down_ms = reboot(other)  # It may have no checkpoint, and then rebuilds an empty book.
+        self.assertGreaterEqual(other.ask("cluster status till")[0]["cluster"]["stale_ms"], down_ms)
+        self.assertEqual(other.ask("balance till nobody", 1)[0]["outcome"], "not_leader")
 
     def test_a_caller_that_floods_gets_backpressure_and_holds_up_nobody(self):
         follower = self.hosts.follower()

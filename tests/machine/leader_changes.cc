@@ -83,9 +83,19 @@ void await_end(const Command& command) {
   scheduler().wait([&] { return !command.is_running(); });
 }
 
+// A lease remembers only its last release. If a later holder has replaced that before a call is
+// repeated, the repetition can only say that the token has ended.
+void release_drawer(Session& session, const Lease& lease, const Position& newest_token) {
+  const auto released = session.release(lease);
+  const Code code = released ? Code{} : released.error().code;
+  const bool has_ended = code == Code::lease_missing || code == Code::lease_superseded;
+  if (!has_ended || newest_token == lease.token) must(released, "release");
+}
+
 TEST(RollingRestart, FailsNoCallAndRebuildsNoBook) {
   run_on_three_hosts(3, [](Site& site) {
     bool is_over = false;
+    Position newest_token;
     std::vector<const Command*> programs;
     for (Host& host : site.hosts())
       programs.push_back(&host.run("till", [&] {
@@ -93,8 +103,9 @@ TEST(RollingRestart, FailsNoCallAndRebuildsNoBook) {
         const auto arena = BookAccess::core_of(till.book);
         for (; !is_over; scheduler().sleep(20 * kMillisecond)) {
           const Grant grant = must(till.session.wait_acquire("drawer", {.ttl = 30s}, 30s), "lock");
+          newest_token = grant.lease.token;
           till.sell_by_card();
-          must(till.session.release(grant.lease), "release");
+          release_drawer(till.session, grant.lease, newest_token);
           till.pay();
           till.check_balance();
         }

@@ -86,7 +86,7 @@ class Comparison:
             answer, entries = self.model.execute_linked(list(requests))
         for client in clients:
             facts = client.send(calls)
-            if entries or isinstance(client, Library) or not self._blames_member_without_original(requests, facts):
+            if entries or isinstance(client, Library) or not self._blames_member_without_original(requests, facts, answer.member):
                 self._compare(client, f"retry of {case}" if entries else case, facts, self.expected.send(requests, answer, entries))
         return entries
 
@@ -117,11 +117,12 @@ class Comparison:
         if any(request.position and model.search(request.related, request.position) == "past_missing" for request in requests):
             yield "position in a gap"
 
-    def _blames_member_without_original(self, requests: tuple[Request, ...], facts: Facts) -> bool:
+    def _blames_member_without_original(self, requests: tuple[Request, ...], facts: Facts, expected: int | None) -> bool:
         """If several members of a list are wrong, a program may name the one whose hold or payment it cannot find."""
         member = facts.get("member")
         is_missing = facts["outcome"] in ("hold_missing", "payment_missing", "past_missing", "overrun")
-        return is_missing and bool(member) and self._lacks_original(requests[member])
+        # The first member is one of several wrong ones only if the model blames a later one.
+        return is_missing and member is not None and bool(member or expected) and self._lacks_original(requests[member])
 
     def _lacks_original(self, request: Request) -> bool:
         if request.kind != "refund":

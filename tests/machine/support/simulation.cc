@@ -58,7 +58,7 @@ std::string read_last_errors(const std::string& log_path) {
 
 void prepare_child(uint64_t seed) {
   prctl(PR_SET_PDEATHSIG, SIGKILL);
-  // On one processor a turn is handed over several times as fast, and oneTBB uses no helpers.
+  // On one processor a turn is handed over several times as fast.
   cpu_set_t processors{};
   CPU_SET(sched_getcpu(), &processors);
   const bool is_pinned = sched_setaffinity(0, sizeof processors, &processors) == 0;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include <linux/futex.h>
+#include <sched.h>
 #include <signal.h>
 #include <sys/random.h>
 #include <sys/resource.h>
@@ -24,6 +25,7 @@ namespace casbook::machine {
 namespace {
 
 constexpr pid_t kProcessId = 4711;
+constexpr size_t kProcessors = 2;
 
 int64_t find_epoch_ns(clockid_t clock) {
   const bool is_date = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
@@ -78,6 +80,15 @@ int adjtimex(timex* state) noexcept {
 
 // The holder of a lease contains this number, which therefore affects the size of the journal.
 pid_t getpid() noexcept { return Scheduler::find() ? machine::kProcessId : CASBOOK_REAL(getpid)(); }
+
+// oneTBB asks for the processors of getpid(), and the journal's pipeline uses a thread for each.
+// The kernel would answer for whichever real process has that number.
+int sched_getaffinity(pid_t process, size_t bytes, cpu_set_t* processors) noexcept {
+  if (!Scheduler::find()) return CASBOOK_REAL(sched_getaffinity)(process, bytes, processors);
+  CPU_ZERO_S(bytes, processors);
+  for (size_t i = 0; i < machine::kProcessors; ++i) CPU_SET_S(i, bytes, processors);
+  return 0;
+}
 
 ssize_t getrandom(void* into, size_t bytes, unsigned flags) {
   if (!Scheduler::find()) return CASBOOK_REAL(getrandom)(into, bytes, flags);

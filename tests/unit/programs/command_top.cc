@@ -40,10 +40,13 @@ TEST_F(CommandTop, ShowsTheRateOfWhatHappensBetweenTwoLooks) {
   ASSERT_TRUE(book->follow("auditor", FullPolicy::drop_follower));
   Started top(bench_.program(), bench_.words({"top", "b", "--interval", "200ms", "--json"}));
   uint64_t number = 0;
+  size_t seen_bytes = 0;
+  // One payment for each line cannot fill the ring, which would drop the follower.
   const auto pays_are_seen = [&] {
-    (void)session->pay(Payment({ExternalId::of_number(++number)}).debit(alice, 1).credit(bob, 1));
     const Ended so_far{0, top.out_so_far(), ""};
-    if (so_far.out.empty() || so_far.out.back() != '\n') return false;
+    if (so_far.out.size() == seen_bytes || so_far.out.back() != '\n') return false;
+    seen_bytes = so_far.out.size();
+    (void)session->pay(Payment({ExternalId::of_number(++number)}).debit(alice, 1).credit(bob, 1));
     const json last = so_far.objects().back();
     return last.at("payments_per_second") > 0 && last.at("sessions") == 1;
   };

@@ -254,6 +254,7 @@ class NoEntries final : public EntrySource {
 
 TEST_P(Pair, OfTransportsMeetsAndCarriesAnEntry) {
   const auto a = open(1, GetParam()), b = open(2, GetParam());
+  ASSERT_TRUE(a && b);
   ClusterKey key;
   NoEntries log, empty;
   LogEntry entry{.index = 1, .term = 1};

@@ -123,7 +123,8 @@ class Calls(AnyHostScene):
         self.assert_code("not_leader", book.find_payment, "never", timeout=3)
         self.assertEqual(lonely.ask("payment show till never", 1)[0]["outcome"], "not_leader")
         for line in ("balance till nobody", "account show till nobody", "statement till nobody", "history till nobody",
-                     "payment search till --account nobody", "hold show till never"):
+                     "payment search till --account nobody", "hold show till never",
+                     "account list till --ledger XXX"):
             self.assertEqual(lonely.ask(line, 1)[0]["outcome"], "not_leader", line)
         for host in absent:
             host.daemon.send_signal(signal.SIGCONT)

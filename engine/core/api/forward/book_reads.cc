@@ -31,18 +31,6 @@ Result<LeaseStatus> ask_lease_status(BookAccess::Impl& book, std::string_view na
   return status;
 }
 
-namespace {
-
-// Returns the date of the last tick that this copy contains, or 0 if it contains none.
-int64_t read_last_tick_ms(const Core& core) {
-  const book::Age age(core.store, core.tables);
-  const int64_t since_tick_ms = age.peek_ms() - age.ticked_ms();
-  const int64_t book_date_ms = -age.clock_ahead_ms(0);
-  return book_date_ms == 0 ? 0 : book_date_ms - std::max<int64_t>(since_tick_ms, 0);
-}
-
-}  // namespace
-
 // Relaxed: the daemon renews these words every 20 ms.
 std::optional<std::chrono::milliseconds> read_staleness(const Core& core) {
   const arena::ForwardingLines& lines = core.mapping->forwarding();
@@ -50,7 +38,7 @@ std::optional<std::chrono::milliseconds> read_staleness(const Core& core) {
   if (!core.store.is_replicated() || tolerated_ms == 0) return std::nullopt;
   auto current_ms = static_cast<int64_t>(lines.current_ms.load_relaxed());
   // A book that was rebuilt without contact is only known to be as recent as its last tick.
-  if (current_ms == 0) current_ms = read_last_tick_ms(core);
+  if (current_ms == 0) current_ms = book::Age(core.store, core.tables).ticked_date_ms();
   const int64_t lag_ms = base::wall_clock_ms() - current_ms;
   if (lag_ms <= tolerated_ms) return std::nullopt;
   return std::chrono::milliseconds(lag_ms);

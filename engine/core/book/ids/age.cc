@@ -286,6 +286,12 @@ int64_t Age::ticked_ms() const {
   return static_cast<int64_t>(commit::peek_word(store_, tables_.book(), kAge).value);
 }
 
+int64_t Age::ticked_date_ms() const {
+  CellImage book;
+  peek(book);
+  return book.word_version[kDate] == 0 ? 0 : age_of(book) + offset_of(book.value[kDate]);
+}
+
 int64_t Age::durable_ms() const {
   if (!log::is_journaled(store_)) return peek_ms();
   const commit::WordImage tick = commit::peek_word(store_, tables_.book(), kAge);

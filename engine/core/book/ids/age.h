@@ -75,6 +75,8 @@ class Age {
   int64_t peek_ms() const;
   // Returns the age that was written by the last tick.
   int64_t ticked_ms() const;
+  // Returns the book's date at the last tick, or 0 before the first tick.
+  int64_t ticked_date_ms() const;
   // Returns an age that the book will never fall below (G3). Without a journal the book ends with
   // its host, so that is peek_ms(). Writes nothing.
   int64_t durable_ms() const;

@@ -37,7 +37,8 @@ class ApplyInAGroup : public ApplyBook {
   void start_into_an_election() {
     const uint64_t before = book_->activity().payments;
     running_.emplace(bench_.program(), words(rows(kRows), {"--wait", "25s"}));
-    ASSERT_TRUE(await([&] { return book_->activity().payments > before; }));
+    // The command reads the whole file first, which is slow under qemu.
+    ASSERT_TRUE(await([&] { return book_->activity().payments > before; }, 60));
     replicate::announce_leader(*store_, {0, 0, ""});
     replicate::announce_leading_until(*store_, 1);
     majority_.emplace(*store_);

@@ -73,6 +73,7 @@ if(CASBOOK_COMMAND)
   find_package(nlohmann_json REQUIRED)
 endif()
 
+include(engine/packages.cmake)
 include(engine/compile.cmake)
 
 if(CASBOOK_TESTS OR CASBOOK_BENCHMARKS)

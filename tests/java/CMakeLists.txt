@@ -1,7 +1,7 @@
 # The JUnit tests and the driver for tests/interfaces. The example and the benchmark are compiled for their warnings.
 
 find_program(CASBOOK_PYTHON python3 HINTS /usr/bin)
-find_path(CASBOOK_JUNIT junit-platform-console.jar PATHS /usr/share/java)
+casbook_find_optional_path(CASBOOK_JUNIT junit-platform-console.jar PATHS /usr/share/java)
 if(NOT TARGET casbook_java OR NOT CASBOOK_JUNIT OR NOT CASBOOK_PYTHON)
   add_test(NAME java.all COMMAND sh -c "echo 'skipped: it needs CASBOOK_JAVA, a JDK and JUnit 5' && exit 77")
   set_tests_properties(java.all PROPERTIES LABELS java SKIP_RETURN_CODE 77)

@@ -5,7 +5,8 @@
 foreach(minor RANGE 10 30)
   list(APPEND python_folders python3.${minor})
 endforeach()
-find_path(CASBOOK_PYTHON_INCLUDE Python.h PATH_SUFFIXES ${python_folders} DOC "The headers of Python 3.10 or later")
+casbook_find_optional_path(CASBOOK_PYTHON_INCLUDE Python.h PATH_SUFFIXES ${python_folders}
+  DOC "The headers of Python 3.10 or later")
 if(NOT CASBOOK_PYTHON_INCLUDE)
   message(STATUS "No headers of Python 3.10 or later: Python will have casbook.Book, but not casbook.Client")
   return()

@@ -19,7 +19,7 @@
 
 #include <cstdint>
 
-#if __has_include(<sys/sdt.h>)
+#ifdef CASBOOK_HAS_SDT
 #define SDT_USE_VARIADIC 1
 #include <sys/sdt.h>
 #define CASBOOK_TRACE(point, ...) STAP_PROBEV(casbook, point, __VA_ARGS__)

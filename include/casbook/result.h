@@ -14,6 +14,7 @@
 
 #include <casbook/export.h>
 #include <casbook/handle.h>
+#include <casbook/result_storage.h>
 
 namespace casbook {
 
@@ -212,39 +213,40 @@ template <class T>
 class [[nodiscard]] Result {
  public:
   Result(T value) : content_(std::move(value)) {}
-  Result(Error error) : content_(std::move(error)) {}
-  Result(Code code) : content_(Error{.code = code, .detail = {}}) {}
+  Result(const Error& error) : content_(error) {}
+  Result(Error&& error) : content_(std::move(error)) {}
+  Result(Code code) : content_(code) {}
 
-  explicit operator bool() const { return std::holds_alternative<T>(content_); }
-  T& operator*() & { return expect_value(), std::get<T>(content_); }
-  const T& operator*() const& { return expect_value(), std::get<T>(content_); }
-  T&& operator*() && { return expect_value(), std::get<T>(std::move(content_)); }
+  explicit operator bool() const { return content_.has_value(); }
+  T& operator*() & { return expect_value(), content_.value; }
+  const T& operator*() const& { return expect_value(), content_.value; }
+  T&& operator*() && { return expect_value(), std::move(content_.value); }
   T* operator->() { return &**this; }
   const T* operator->() const { return &**this; }
-  const Error& error() const { return std::get<Error>(content_); }
+  const Error& error() const { return content_.checked_error(); }
 
  private:
-  // The compiler makes one comparison of this and that of std::get.
   void expect_value() const {
     if (!*this) [[unlikely]]
-      throw_bad_access(std::get<Error>(content_));
+      throw_bad_access(error());
   }
 
-  std::variant<T, Error> content_;
+  base::ResultStorage<T, Error> content_;
 };
 
 template <>
 class [[nodiscard]] Result<void> {
  public:
-  Result() noexcept {}  // not `= default`, with which `return {}` zeroes the room of an Error
-  Result(Error error) : content_(std::move(error)) {}
-  Result(Code code) : content_(Error{.code = code, .detail = {}}) {}
+  Result() noexcept : content_(std::monostate{}) {}
+  Result(const Error& error) : content_(error) {}
+  Result(Error&& error) : content_(std::move(error)) {}
+  Result(Code code) : content_(code) {}
 
-  explicit operator bool() const { return std::holds_alternative<std::monostate>(content_); }
-  const Error& error() const { return std::get<Error>(content_); }
+  explicit operator bool() const { return content_.has_value(); }
+  const Error& error() const { return content_.checked_error(); }
 
  private:
-  std::variant<std::monostate, Error> content_;
+  base::ResultStorage<std::monostate, Error> content_;
 };
 
 }  // namespace casbook

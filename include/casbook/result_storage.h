@@ -1,0 +1,146 @@
+// The content of a Result. Programs use <casbook/result.h>, and no name of this file.
+#pragma once
+
+#include <cstdint>
+#include <cstdlib>
+#include <new>
+#include <type_traits>
+#include <variant>
+
+namespace casbook::base {
+
+[[noreturn, gnu::noinline]] inline void throw_missing_error() {
+#ifdef __cpp_exceptions
+  throw std::bad_variant_access();
+#else
+  std::abort();
+#endif
+}
+
+// Errors are large and rare, so all places that handle one share this code.
+template <class E>
+struct ErrorLifetime {
+  using CodeType = decltype(E::code);
+
+  [[gnu::noinline]] static void create(void* place, CodeType code) noexcept {
+    ::new (place) E{.code = code, .detail = {}};
+  }
+  [[gnu::noinline]] static void create(void* place, const E& error) { ::new (place) E(error); }
+  [[gnu::noinline]] static void create(void* place, E&& error) noexcept {
+    ::new (place) E(static_cast<E&&>(error));
+  }
+  [[gnu::noinline]] static void destroy(E& error) noexcept { error.~E(); }
+};
+
+// Holds a T or an E, and compiles much faster than std::variant<T, E>. It has the layout of that
+// type in libstdc++, which is part of the ABI. Like it, it holds neither once a constructor of T
+// has thrown during an assignment.
+template <class T, class E>
+class ResultStorage {
+  using Errors = ErrorLifetime<E>;
+
+ public:
+  explicit ResultStorage(T&& given) : value(static_cast<T&&>(given)), index_(kValue) {}
+  explicit ResultStorage(const E& given) { create_error(given); }
+  explicit ResultStorage(E&& given) noexcept { create_error(static_cast<E&&>(given)); }
+  explicit ResultStorage(typename Errors::CodeType code) noexcept { create_error(code); }
+  ~ResultStorage() { destroy(); }
+
+  // A move throws if that of T does.
+  // NOLINTBEGIN(performance-noexcept-move-constructor,bugprone-exception-escape)
+  // clang-format off
+  ResultStorage(const ResultStorage& other)
+    requires std::is_copy_constructible_v<T>
+      : index_(other.index_) {
+    if (has_value()) {
+      ::new (place()) T(other.value);
+    } else if (has_error()) {
+      Errors::create(place(), other.error);
+    }
+  }
+
+  ResultStorage(ResultStorage&& other) noexcept(std::is_nothrow_move_constructible_v<T>)
+    requires std::is_move_constructible_v<T> {
+    move_from(other);
+  }
+
+  ResultStorage& operator=(const ResultStorage& other)
+    requires std::is_copy_constructible_v<T> && std::is_copy_assignable_v<T> {
+    if (this == &other) return *this;
+    if (has_value() && other.has_value()) {
+      value = other.value;
+    } else {
+      ResultStorage copy(other);
+      replace_with(copy);
+    }
+    return *this;
+  }
+
+  ResultStorage& operator=(ResultStorage&& other)
+    noexcept(std::is_nothrow_move_constructible_v<T> && std::is_nothrow_move_assignable_v<T>)
+    requires std::is_move_constructible_v<T> && std::is_move_assignable_v<T> {
+    if (has_value() && other.has_value()) {
+      value = static_cast<T&&>(other.value);
+    } else if (this != &other) {
+      replace_with(other);
+    }
+    return *this;
+  }
+  // clang-format on
+  // NOLINTEND(performance-noexcept-move-constructor,bugprone-exception-escape)
+
+  bool has_value() const { return index_ == kValue; }
+  bool has_error() const { return index_ == kError; }
+  const E& checked_error() const {
+    if (!has_error()) throw_missing_error();
+    return error;
+  }
+
+  union {
+    T value;
+    E error;
+  };
+
+ private:
+  static constexpr uint8_t kValue = 0;
+  static constexpr uint8_t kError = 1;
+  static constexpr uint8_t kNeither = 255;
+
+  void* place() { return &error; }
+
+  // The index is stored after the call, so that the compiler still knows it in the caller.
+  template <class Source>
+  void create_error(Source&& source) {
+    Errors::create(place(), static_cast<Source&&>(source));
+    index_ = kError;
+  }
+
+  void destroy() {
+    if (has_value()) {
+      value.~T();
+    } else if (has_error()) {
+      Errors::destroy(error);
+    }
+  }
+
+  // The union must have no living member.
+  void move_from(ResultStorage& other) {
+    const uint8_t index = other.index_;
+    if (index == kValue) {
+      ::new (place()) T(static_cast<T&&>(other.value));
+    } else if (index == kError) {
+      Errors::create(place(), static_cast<E&&>(other.error));
+    }
+    index_ = index;
+  }
+
+  void replace_with(ResultStorage& other) {
+    destroy();
+    index_ = kNeither;
+    move_from(other);
+  }
+
+  uint8_t index_;
+};
+
+}  // namespace casbook::base

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "machine/support/random_life.h"
+#include "support/mutant_seeds.h"
 #include "support/run_settings.h"
 
 namespace casbook::machine {
@@ -52,18 +53,16 @@ class MutantInRandomLife : public testing::TestWithParam<base::Mutant> {};
 
 TEST_P(MutantInRandomLife, IsFound) {
   constexpr uint64_t kSeedsMax = 200;
-  // Few lives expose a forgetful rebuild, so that search begins with a seed that is known to. If a
-  // change of the schedules makes this test slow, enter the seed that it prints.
-  const uint64_t first = GetParam() == base::Mutant::rebuilt_run_forgets ? 174 : 1;
-  for (uint64_t tried = 0; tried < kSeedsMax; ++tried) {
-    const uint64_t seed = (first - 1 + tried) % kSeedsMax + 1;
-    const std::string violation = simulate_life(seed, {.mutant = GetParam()}).violation;
-    if (violation.empty()) continue;
-    std::puts(violation.substr(0, violation.find('\n')).c_str());
-    EXPECT_EQ(simulate_life(seed).violation, "");
-    return;
-  }
-  FAIL() << "no seed finds it";
+  std::string violation;
+  const auto exposes = [&](uint64_t seed) {
+    violation = simulate_life(seed, {.mutant = GetParam()}).violation;
+    return !violation.empty();
+  };
+  const std::string name = base::mutant_name(GetParam());
+  const auto seed = test_support::find_mutant_seed("machine/" + name, kSeedsMax, exposes);
+  ASSERT_TRUE(seed) << "no seed finds it";
+  std::puts(violation.substr(0, violation.find('\n')).c_str());
+  EXPECT_EQ(simulate_life(*seed).violation, "");
 }
 
 INSTANTIATE_TEST_SUITE_P(Of, MutantInRandomLife,

@@ -6,6 +6,7 @@
 
 #include "sim/support/sim_cluster.h"
 #include "support/hunt.h"
+#include "support/mutant_seeds.h"
 #include "support/run_settings.h"
 
 namespace casbook::test::mutants_test {
@@ -36,25 +37,25 @@ std::string hunt(const Seeded& seeded) {
   return hunt_in_child(kSecondsMax, [&seeded]() -> std::string {
     base::probes.mutant = seeded.mutant;
     const uint64_t seeds = test_support::number_from("CASBOOK_SIM_SEEDS", kSeedsMax);
-    for (uint64_t seed = 1; seed <= seeds; ++seed) {
-      SimOptions options{.seed = seed,
-                         .is_rough = !seeded.is_calm,
-                         .must_change = seeded.must_change,
-                         .has_blackouts = seeded.has_blackouts,
-                         .damages_disks = seeded.damages_disks,
-                         .forwards = seeded.forwards,
-                         .bug = seeded.bug};
-      const SimReport report = simulate(options);
-      if (report.violation.empty()) continue;
-      // The violation counts only if the same seed passes without the bug.
-      base::probes.mutant = Mutant::none;
-      options.bug = SimBug::none;
-      const SimReport control = simulate(options);
-      if (control.violation.empty())
-        return "seed " + std::to_string(seed) + ": " + report.violation;
-      std::fprintf(stderr, "without the bug: %s\n", describe(control).c_str());
-      break;
-    }
+    SimOptions options{.is_rough = !seeded.is_calm,
+                       .must_change = seeded.must_change,
+                       .has_blackouts = seeded.has_blackouts,
+                       .damages_disks = seeded.damages_disks,
+                       .forwards = seeded.forwards,
+                       .bug = seeded.bug};
+    std::string violation;
+    const auto exposes = [&](uint64_t seed) {
+      options.seed = seed;
+      violation = simulate(options).violation;
+      return !violation.empty();
+    };
+    if (!test_support::find_mutant_seed("sim/" + name_of(seeded), seeds, exposes)) return "";
+    // The violation counts only if the same seed passes without the bug.
+    base::probes.mutant = Mutant::none;
+    options.bug = SimBug::none;
+    const SimReport control = simulate(options);
+    if (control.violation.empty()) return "seed " + std::to_string(options.seed) + ": " + violation;
+    std::fprintf(stderr, "without the bug: %s\n", describe(control).c_str());
     return "";
   });
 }

@@ -75,6 +75,8 @@ endif()
 
 include(engine/packages.cmake)
 include(engine/compile.cmake)
+include(engine/precompile.cmake)
+include(engine/layers.cmake)
 
 if(CASBOOK_TESTS OR CASBOOK_BENCHMARKS)
   enable_testing()

@@ -91,6 +91,7 @@ if(CASBOOK_TESTS)
   casbook_add_sources(casbook_core_instrumented ${engine} ${casbook_client_sources})
   target_include_directories(casbook_core_instrumented PRIVATE ${engine})
   target_compile_definitions(casbook_core_instrumented PUBLIC CASBOOK_INSTRUMENTED=1)
+  casbook_precompile(casbook_core_instrumented)
   target_compile_features(casbook_core_instrumented PUBLIC cxx_std_20)
   target_include_directories(casbook_core_instrumented PUBLIC ${PROJECT_SOURCE_DIR}/include)
   target_link_libraries(casbook_core_instrumented PUBLIC Boost::headers)
@@ -110,17 +111,12 @@ endif()
 if(CASBOOK_COMMAND)
   enable_language(C)  # the shim to libraft
 
-  if(casbook_cross_options)
-    add_compile_options(${casbook_cross_options})
-    set(casbook_cold_options)
-    set(casbook_twin_options)
-  endif()
+  add_compile_options(${casbook_quick_options})
 
-  # This target only owns the header of casbook_share_precompiled().
-  file(CONFIGURE OUTPUT precompiled.cc CONTENT "")
-  add_library(casbook_precompiled OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/precompiled.cc)
-  target_link_libraries(casbook_precompiled PRIVATE nlohmann_json::nlohmann_json)
-  casbook_precompile(casbook_precompiled <condition_variable> <future> <sstream> <variant> <nlohmann/json.hpp>)
+  # Each unit that sees the header of JSON instantiates its parser, so only the programs get it.
+  casbook_add_precompiled(standard)
+  casbook_add_precompiled(twin LEVEL ${casbook_twin_options})
+  casbook_add_precompiled(json HEADERS <future> <nlohmann/json.hpp> LIBRARIES nlohmann_json::nlohmann_json)
 
   find_package(PkgConfig REQUIRED)
   add_subdirectory(storage)

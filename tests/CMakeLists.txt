@@ -10,7 +10,6 @@ find_package(Threads REQUIRED)
 find_package(rapidcheck REQUIRED)
 
 set(tests ${CMAKE_CURRENT_SOURCE_DIR})
-set(casbook_cold_options)  # each target here has its own
 casbook_list_files(support_sources ${tests} cc support)
 # The one source that knows where this clone and its programs lie.
 set(places ${CMAKE_CURRENT_SOURCE_DIR}/support/places.cc)
@@ -39,26 +38,35 @@ if(CASBOOK_SANITIZE MATCHES "thread")
 endif()
 
 # Tests are compiled more often than they run: less optimisation, less debug information.
+set(test_headers HEADERS <gmock/gmock.h> <gtest/gtest.h> <nlohmann/json.hpp>
+  LIBRARIES GTest::gmock nlohmann_json::nlohmann_json)
+casbook_add_precompiled(test_support ${test_headers} LEVEL ${casbook_twin_options})
+# At this level, g++ 12 takes a new std::stop_source for uninitialised.
+casbook_add_precompiled(test_bodies ${test_headers} LEVEL -Og -g1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+
 add_library(casbook_test_support STATIC ${places})
 casbook_add_sources(casbook_test_support ${tests} ${support_sources})
 target_include_directories(casbook_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_compile_options(casbook_test_support PRIVATE ${casbook_twin_options} ${casbook_cross_options})
 target_link_libraries(casbook_test_support
   PUBLIC casbook_workload ${tested_libraries} nlohmann_json::nlohmann_json GTest::gmock GTest::gtest Threads::Threads)
-casbook_precompile(casbook_test_support <gmock/gmock.h> <gtest/gtest.h> <nlohmann/json.hpp>)
+casbook_use_precompiled(casbook_test_support test_support)
 
-function(compile_test_sources target level)
+function(compile_test_sources target precompiled)
   casbook_add_sources(${target} ${tests} ${ARGN})
-  target_compile_options(${target} PRIVATE
-    ${level} -g1 ${casbook_cross_options} $<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>)
-  target_precompile_headers(${target} REUSE_FROM casbook_test_support)
+  casbook_use_precompiled(${target} ${precompiled})
   target_link_libraries(${target} PRIVATE casbook_test_support)
 endfunction()
 
 # Adds a program of the tests in these files. `discover` has CTest run each by itself.
 function(add_test_program name kind)
   add_executable(${name})
-  compile_test_sources(${name} -Og ${ARGN})
+  # The schedules and the simulators spend their time in inline code, so they stay optimised.
+  if(casbook_quick_options OR kind MATCHES "schedule|sim|machine")
+    compile_test_sources(${name} test_support ${ARGN})
+  else()
+    compile_test_sources(${name} test_bodies ${ARGN})
+  endif()
+  target_link_options(${name} PRIVATE ${casbook_test_linker})
   set_target_properties(${name} PROPERTIES OUTPUT_NAME ${name} RUNTIME_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR})
   if(CASBOOK_SANITIZE MATCHES "undefined")
     target_compile_options(${name} PRIVATE -fno-sanitize=undefined)  # for what is tested
@@ -98,7 +106,7 @@ foreach(kind IN LISTS kinds)
   elseif(own_support)
     list(REMOVE_ITEM sources ${own_support})
     add_library(${kind}_support OBJECT)
-    compile_test_sources(${kind}_support -O1 ${own_support})
+    compile_test_sources(${kind}_support test_support ${own_support})
   endif()
   add_custom_target(tests_${kind})
   # A file that replaces a function of the system does so for its whole program: it has one alone.
@@ -116,6 +124,10 @@ foreach(kind IN LISTS kinds)
   endif()
 endforeach()
 
+# The gate runs none of these tests (long.txt).
+if(TARGET stress)
+  set_target_properties(stress stress_support PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()
 if(TARGET machine_support)
   target_sources(machine_support PRIVATE ${PROJECT_SOURCE_DIR}/engine/programs/gateway/peers/history_answers.cc)
 endif()

@@ -3,19 +3,18 @@
 set(programs ${CMAKE_CURRENT_SOURCE_DIR})
 
 # Output, exit codes, and the options that the command passes to other programs.
-casbook_add_layer(program_support ROOT ${programs} FOLDERS shared ON support)
+casbook_add_layer(program_support ROOT ${programs} FOLDERS shared ON support PRECOMPILED json)
 
-# The include directories for sources that see no probe. Those are compiled once, for both engines.
-# A source that begins to see the probes fails to compile, with the message in base/clock.h.
+# The include directories for sources that reach no probe. Those are compiled once, for both engines.
 function(casbook_compile_unprobed target)
-  target_compile_definitions(${target} PRIVATE CASBOOK_UNPROBED=1)
+  casbook_forbid_probes(${target})
   target_include_directories(${target}
     PRIVATE ${PROJECT_SOURCE_DIR}/include ${PROJECT_SOURCE_DIR}/engine/core ${engine} ${programs})
 endfunction()
 
+add_subdirectory(cli)  # first, so that no build ends by waiting for its long unit
 add_subdirectory(daemon)
 add_subdirectory(gateway)
-add_subdirectory(cli)
 add_subdirectory(tls)
 add_subdirectory(feed)
 add_subdirectory(groups)

@@ -6,5 +6,8 @@ casbook_add_layer(sharding ROOT ${CMAKE_CURRENT_SOURCE_DIR} FOLDERS crossing slo
   PUBLIC nlohmann_json::nlohmann_json)
 # As for the gateway: `rep stos` is slow for clearing IDs and payments.
 if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
-  target_compile_options(casbook_sharding PRIVATE -mstringop-strategy=libcall)
+  foreach(target casbook_sharding casbook_sharding_unprobed)
+    target_compile_options(${target} PRIVATE -mstringop-strategy=libcall)
+    set_target_properties(${target} PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)  # the option makes them unusable
+  endforeach()
 endif()

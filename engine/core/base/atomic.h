@@ -137,7 +137,7 @@ inline void full_fence(CASBOOK_CALLER) {
 
 // A run of words from private memory to shared, each as by store_relaxed(). In plain builds two
 // words move at once: x86-64 and ARM64 never tear an aligned 8-byte half of a 16-byte access.
-#if defined(CASBOOK_INSTRUMENTED) || defined(__SANITIZE_THREAD__)
+#if defined(CASBOOK_INSTRUMENTED) || defined(CASBOOK_UNPROBED) || defined(__SANITIZE_THREAD__)
 inline void store_words_relaxed(AtomicU64* to, const uint64_t* from, uint32_t count) {
   for (uint32_t i = 0; i < count; ++i) to[i].store_relaxed(from[i]);
 }

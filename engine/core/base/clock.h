@@ -10,10 +10,7 @@
 
 #include <time.h>
 
-#ifdef CASBOOK_UNPROBED
-#error \
-    "compiled once for both engines, this source may not see what differs: engine/programs/cli/CMakeLists.txt"
-#endif
+#include "base/unprobed.h"
 
 namespace casbook::base {
 
@@ -39,6 +36,7 @@ void read_namespace_offsets();
 
 inline int64_t to_ns(const timespec& t) { return t.tv_sec * 1'000'000'000 + t.tv_nsec; }
 
+#ifndef CASBOOK_UNPROBED
 // The coarse clock: about 4 ns instead of 16, one tick (1 to 4 ms) of resolution.
 inline int64_t wall_clock_ms() {
   timespec t;
@@ -71,6 +69,7 @@ inline int64_t monotonic_ns() {
   clock_gettime(CLOCK_MONOTONIC, &t);
   return to_ns(t) - __atomic_load_n(&namespace_offsets.monotonic_ns, __ATOMIC_RELAXED);
 }
+#endif
 
 // For a call of the kernel that takes a time on CLOCK_MONOTONIC: in this process's namespace again.
 inline timespec kernel_time(int64_t monotonic_ns) {

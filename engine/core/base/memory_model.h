@@ -5,10 +5,7 @@
 
 #include <cstdint>
 
-#ifdef CASBOOK_UNPROBED
-#error \
-    "compiled once for both engines, this source may not see what differs: engine/programs/cli/CMakeLists.txt"
-#endif
+#include "base/unprobed.h"
 
 namespace casbook::base {
 
@@ -54,7 +51,11 @@ class MemoryModel {
 #else
 #define CASBOOK_CALLER
 #define CASBOOK_AND_CALLER
+#ifdef CASBOOK_UNPROBED
+#define CASBOOK_MODEL(access) require_probes();
+#else
 #define CASBOOK_MODEL(access)
+#endif
 #endif
 
 }  // namespace casbook::base

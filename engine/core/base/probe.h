@@ -84,6 +84,7 @@ struct Tuning {
   uint32_t narrow_entries_max = kEntriesMax;
   uint64_t file_size_divisor = 1;
 };
+#ifndef CASBOOK_UNPROBED
 constexpr Tuning tuning;
 
 inline void access_point(const void*) {}
@@ -92,6 +93,7 @@ inline void pause_point() {}
 inline void fault_point(FaultPoint) {}
 constexpr bool mutated(Mutant) { return false; }
 inline void arm_fault_from_environment() {}
+#endif
 
 #endif
 

@@ -13,6 +13,7 @@ namespace casbook::base {
 inline thread_local void (*sleep_hook)(int64_t until_ns) = nullptr;
 #endif
 
+#ifndef CASBOOK_UNPROBED
 // Returns whether the hook has replaced the sleep.
 inline bool simulate_sleep_until([[maybe_unused]] int64_t until_ns) {
 #ifdef CASBOOK_INSTRUMENTED
@@ -23,6 +24,7 @@ inline bool simulate_sleep_until([[maybe_unused]] int64_t until_ns) {
 #endif
   return false;
 }
+#endif
 
 // Sleeps for `ns`, or until a signal arrives.
 inline void sleep_ns(int64_t ns) {

@@ -24,6 +24,8 @@ class RecentClock {
   static int64_t tick_of(int64_t date_ms) {
 #ifdef CASBOOK_INSTRUMENTED
     date_ms += base::injected_clock.boot_offset_ns;  // tests step one clock without the other
+#elif defined(CASBOOK_UNPROBED)
+    base::require_probes();
 #endif
     return date_ms;
   }

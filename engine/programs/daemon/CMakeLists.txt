@@ -9,5 +9,5 @@ set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS metrics/live_page
 file(CONFIGURE OUTPUT made/daemon/metrics/live_page.inc CONTENT "R\"page(@live_page@)page\"\n" @ONLY)
 include_directories(${CMAKE_CURRENT_BINARY_DIR}/made)
 
-casbook_add_layer(daemon ROOT ${programs} FOLDERS daemon ON maintenance program_support
+casbook_add_layer(daemon ROOT ${programs} FOLDERS daemon ON maintenance program_support PRECOMPILED json
   PRIVATE PkgConfig::libsodium prometheus-cpp::core)

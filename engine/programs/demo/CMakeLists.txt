@@ -2,7 +2,7 @@
 casbook_list_files(sources ${programs} cc demo)
 add_library(casbook_demo_objects OBJECT EXCLUDE_FROM_ALL)
 casbook_add_sources(casbook_demo_objects ${programs} ${sources})
-casbook_share_precompiled(casbook_demo_objects)
+casbook_use_precompiled(casbook_demo_objects json)
 casbook_compile_unprobed(casbook_demo_objects)
 target_link_libraries(casbook_demo_objects PRIVATE nlohmann_json::nlohmann_json)
 

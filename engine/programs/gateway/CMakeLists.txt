@@ -10,7 +10,7 @@ set(core_sources commands/answer_queue.cc protocol/passwords.cc protocol/reply.c
 list(TRANSFORM core_sources PREPEND gateway/)
 add_library(casbook_gateway_core STATIC)
 casbook_add_sources(casbook_gateway_core ${programs} ${core_sources})
-casbook_share_precompiled(casbook_gateway_core)
+casbook_use_precompiled(casbook_gateway_core standard)
 casbook_compile_unprobed(casbook_gateway_core)
 pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
 target_link_libraries(casbook_gateway_core PRIVATE PkgConfig::libsodium)
@@ -21,7 +21,7 @@ set(peer_sources protocol/channel.cc protocol/config.cc peers/etcd.cc peers/peer
 list(TRANSFORM peer_sources PREPEND gateway/)
 add_library(casbook_gateway_peers STATIC)
 casbook_add_sources(casbook_gateway_peers ${programs} ${peer_sources})
-casbook_share_precompiled(casbook_gateway_peers)
+casbook_use_precompiled(casbook_gateway_peers json)
 target_link_libraries(casbook_gateway_peers
   PUBLIC casbook_gateway_core casbook_client casbook_sharding casbook_daemon
   PRIVATE PkgConfig::peer_libraries tomlplusplus::tomlplusplus)

@@ -4,6 +4,7 @@
 
 #include "api/book_impl.h"
 #include "book/accounts/reading.h"
+#include "book/accounts/slot_table.h"
 #include "history/timeline.h"
 #include "service/history/gap_text.h"
 

@@ -110,7 +110,9 @@ struct PeerIdentity {
 class SlotTable {
  public:
   explicit SlotTable(const commit::Store& store)
-      : store_(store), cells_(store.mapping().cells(arena::CellTable::slots)) {}
+      : store_(store), cells_(store.mapping().first_cells(arena::CellTable::slots)) {
+    static_assert(!arena::growth_of(arena::CellTable::slots));
+  }
 
   bool exists() const { return cells_.count != 0; }
   // Cell 0 is the head, and cell N describes group N.

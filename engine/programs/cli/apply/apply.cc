@@ -322,9 +322,8 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   if (auto recorded = record_orders(target, run); !recorded) return refuse(common, recorded.error());
   const WorkerReport worker = run_worker_process({[&] { return target.open_again(arguments.level); }, plan, board,
                              arguments.level.timeout, message_token, target.remote() != nullptr});
-  const bool has_lost_leader = board.flags().lost_leader.load_relaxed() != 0;
   const std::string leader =
-      has_lost_leader ? explain_leader(arguments.book, common.directory) : "";
+      worker.has_lost_leader ? explain_leader(arguments.book, common.directory) : "";
   const auto summary = files::sum_up(plan, board, leader, rejects, run.note_answers());
   if (!summary)
     return refuse(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});

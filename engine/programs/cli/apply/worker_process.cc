@@ -59,6 +59,7 @@ WorkerReport run_worker_process(const files::ApplySetting& setting) {
     report.is_given_up = fruitless_deaths == kFruitlessDeathsMax;
   }
   report.failure = static_cast<Code>(flags.failure.load_relaxed());
+  report.has_lost_leader = flags.lost_leader.load_relaxed() != 0;
   report.duration = std::chrono::steady_clock::now() - start;
   return report;
 }

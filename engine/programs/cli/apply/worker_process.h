@@ -9,6 +9,7 @@ struct WorkerReport {
   uint64_t killed = 0;
   Code failure{};            // of the environment, which ended the worker
   bool is_given_up = false;  // It died again and again without an answer.
+  bool has_lost_leader = false;
   std::chrono::duration<double> duration{};
 };
 

@@ -147,7 +147,7 @@ Result<backup::BackupReport> back_up_book(backup::BackupWriter& writer,
 }
 
 // It is accessed with relaxed order, because it publishes nothing.
-base::AtomicU64 must_stop_following;
+base::PrivateAtomic<int> must_stop_following;
 
 // Until this is called, a signal ends the command at once.
 void catch_end_of_following() {

@@ -110,7 +110,7 @@ class LogPrinter {
   bool put(const LogRecord& record) {
     const auto add_row = [this](const PaymentInfo& payment) { return csv_->add(payment); };
     const bool is_open = csv_ ? std::ranges::all_of(api::payments_of(record), add_row)
-                              : print(common_.json ? json_line(record_json(record, names_))
+                              : print(common_.json ? json_line(cli::record_json(record, names_))
                                                    : record_text(record, names_));
     return is_open && (follow_ || record.position < end_);
   }

@@ -68,12 +68,18 @@ class Loading(Served):
     def test_a_missing_library_is_named(self) -> None:
         self.assertRegex(self.open_client(JAR, "-Dcasbook.jni=absent.so", 1), "Install casbook .*absent.so")
 
-    def test_a_jar_of_another_release_is_refused(self) -> None:
+    def open_client_of_version(self, version: bytes, code: int) -> str:
         with zipfile.ZipFile(JAR) as jar:
             jar.extractall(self.folder / "other")
         release = self.folder / "other/casbook/Release.class"
-        release.write_bytes(re.sub(rb"\d(?=\.\d+\.\d)", b"X", release.read_bytes()))
-        self.assertIn("casbook.jar is of release X.", self.open_client(self.folder / "other", f"-Dcasbook.jni={LIBRARY}", 1))
+        release.write_bytes(re.sub(rb"\d\.\d\.\d", version, release.read_bytes()))
+        return self.open_client(self.folder / "other", f"-Dcasbook.jni={LIBRARY}", code)
+
+    def test_a_jar_of_a_later_release_is_refused(self) -> None:
+        self.assertIn("casbook.jar is of release 9.0.0", self.open_client_of_version(b"9.0.0", 1))
+
+    def test_a_jar_with_the_version_of_release_04_is_accepted(self) -> None:
+        self.assertIn("error=account_missing", self.open_client_of_version(b"0.4.0", 0))
 
     def test_every_code_is_generated(self) -> None:
         codes = re.findall(r"CASBOOK_CODE\(\s*(\w+),\s*(\d+)", (ROOT / "include/casbook/result.h").read_text())

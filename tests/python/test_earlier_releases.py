@@ -65,7 +65,7 @@ class Upgrade(Scene):
         self.expect_paid_once(host, ["before-checkpoint", "after-checkpoint", "upgraded"])
 
     def test_a_single_host_of_each_release(self):
-        for variable in "CASBOOK_RELEASE_03", "CASBOOK_RELEASE_02", "CASBOOK_RELEASE_01":
+        for variable in "CASBOOK_RELEASE_04", "CASBOOK_RELEASE_03", "CASBOOK_RELEASE_02", "CASBOOK_RELEASE_01":
             self.find_release(variable)
             for ended_by, loses_memory in (signal.SIGTERM, False), (signal.SIGKILL, False), (signal.SIGKILL, True):
                 with self.subTest(variable, ended_by=ended_by, loses_memory=loses_memory):
@@ -83,8 +83,14 @@ class Upgrade(Scene):
         open_accounts(group)
         return group
 
+    def test_a_cluster_of_release_04_is_upgraded_host_by_host(self):
+        self.upgrade_forwarding_cluster("CASBOOK_RELEASE_04", has_long_account_ids=True)
+
     def test_a_cluster_of_release_03_is_upgraded_host_by_host(self):
-        group = self.serve_cluster_of("CASBOOK_RELEASE_03", "forward = true")
+        self.upgrade_forwarding_cluster("CASBOOK_RELEASE_03", has_long_account_ids=False)
+
+    def upgrade_forwarding_cluster(self, variable, has_long_account_ids):
+        group = self.serve_cluster_of(variable, "forward = true")
         ids = []
         for upgraded in group:
             self.install(upgraded, BUILD / "casbook")
@@ -92,7 +98,7 @@ class Upgrade(Scene):
             upgraded.start()
             until(lambda: self.hand_over(group, upgraded), upgraded.daemon.said)
             opening = f"account open till {LONG_ID} --ledger EUR"
-            if upgraded.node < 3:
+            if upgraded.node < 3 and not has_long_account_ids:
                 until(lambda: "format_older" in upgraded.run(opening, None).stderr)
             else:
                 until(lambda: upgraded.run(opening, None).returncode == 0)

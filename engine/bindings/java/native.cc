@@ -124,7 +124,7 @@ jlong read_lease_remaining_ns(JNIEnv*, jlong address) {
   return std::bit_cast<HeldLease*>(address)->remaining().count();
 }
 
-// The format is private, so both sides must be of one release.
+// The format is private, so a jar must be of a release that has the same one.
 bool check_release(JNIEnv* env) {
   jclass release = env->FindClass("casbook/Release");
   if (!release) return false;
@@ -135,7 +135,7 @@ bool check_release(JNIEnv* env) {
   if (!characters) return false;
   const std::string of_jar = characters;
   env->ReleaseStringUTFChars(version, characters);
-  if (of_jar == CASBOOK_VERSION) return true;
+  if (of_jar == CASBOOK_VERSION || of_jar == "0.4.0") return true;
   const std::string problem =
       "casbook.jar is of release " + of_jar + ", but libcasbook_jni.so is of " CASBOOK_VERSION;
   throw_in_java(env, "java/lang/UnsatisfiedLinkError", problem.c_str());

@@ -8,7 +8,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 
-/** Finds and loads the JNI library, which refuses a jar of another release. */
+/** Finds and loads the JNI library, which refuses a jar that it cannot serve. */
 final class NativeLibrary {
   private static final String PROPERTY = "casbook.jni";
   private static final String IN_PREFIX = "lib/casbook/libcasbook_jni.so";

@@ -19,7 +19,7 @@ from .retries import retrying, retrying_async
 from .transfer import Transfer
 from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt, Route, StatementPage
 
-__version__ = "0.4.0"
+__version__ = "0.5.0"
 
 __all__ = [
     "Account", "AccountView", "AsyncClient", "BadArgument", "Balance", "Book", "Client", "Declined", "Effect", "Error",

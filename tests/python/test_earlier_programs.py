@@ -1,0 +1,71 @@
+"""Programs of earlier releases work with this one. scripts/test-upgrade builds those releases."""
+import os
+import re
+import sys
+from pathlib import Path
+
+from scene import BUILD, LIBRARY, ROOT, Host, Scene, main, need, run
+
+PYTHON_PROGRAM = """import casbook
+with casbook.Client("shop") as shop:
+    shop.pay(casbook.Transfer("order-2", "EUR").debit("alice", 250).credit("bank", 250))
+print(casbook.__version__)"""
+
+
+class Programs(Scene):
+    def setUp(self):
+        super().setUp()
+        if not os.environ.get("CASBOOK_RELEASE_04"):
+            self.skipTest("scripts/test-upgrade builds the earlier releases")
+        self.host = Host(self, book="shop").start()
+        self.host.run("ledger open shop EUR --scale 2")
+        self.host.run("account open shop bank alice --ledger EUR")
+        self.env = os.environ | {"LD_LIBRARY_PATH": str(Path(LIBRARY).parent)}
+
+    def tree_of(self, release):
+        return Path(os.environ[f"CASBOOK_RELEASE_{release}"]).parent
+
+    def compile_readme(self, release, headers=ROOT / "include", library=LIBRARY):
+        source = re.search(r"^```cpp.*?\n(.*?)^```", (self.tree_of(release) / "source/README.md").read_text(), re.S | re.M)
+        program = self.make_folder("/var/tmp") / "pay"
+        run("g++", "-std=c++20", "-O2", f"-I{headers}", "-x", "c++", "-", "-x", "none", library, "-o", program,
+            input=source[1])
+        return program
+
+    def run_on_host(self, *words, code=0):
+        """The programs look for their book in /dev/shm."""
+        return run(need("unshare"), "--map-root-user", "--mount", "sh", "-c", 'mount --bind "$0" /dev/shm && exec "$@"',
+                   self.host.shm, *words, env=self.env, code=code).stdout
+
+    def expect_one_payment(self):
+        self.assertEqual(self.host.ask("balance shop alice")[0]["available"], "-2.50")
+
+    def test_the_program_of_each_readme_compiles_and_runs(self):
+        for release in "01", "02", "03", "04":
+            with self.subTest(release):
+                self.run_on_host(self.compile_readme(release), "/dev/shm", f"book-{release}")
+        self.expect_one_payment()
+
+    def test_a_binary_of_release_04_reads_values_and_errors(self):
+        tree = self.tree_of("04")
+        program = self.compile_readme("04", tree / "source/include", tree / "engine/libcasbook.so")
+        self.assertIn(f"=> {Path(LIBRARY).parent}/libcasbook", run("ldd", program, env=self.env).stdout)
+        self.assertEqual([self.run_on_host(program) for _ in range(2)], ["paid\n", "already paid\n"])
+        self.expect_one_payment()
+        self.host = Host(self, book="shop").start()
+        self.host.run("ledger open shop EUR --scale 2")
+        self.assertRegex(self.run_on_host(program, code=1), "^declined: account_missing: .*alice")
+
+    def test_the_jar_of_release_04_pays(self):
+        tree = self.tree_of("04")
+        said = self.run_on_host(need("java"), f"-Dcasbook.jni={BUILD}/java/lib/casbook/libcasbook_jni.so", "-cp",
+                                tree / "java/share/java/casbook.jar", tree / "source/engine/examples/TopUp.java")
+        self.assertEqual(said, "2.50\n")
+
+    def test_the_python_package_of_release_04_pays(self):
+        self.env["PYTHONPATH"] = str(self.tree_of("04") / "source/engine/bindings/python")
+        self.assertEqual(self.run_on_host(sys.executable, "-c", PYTHON_PROGRAM), "0.4.0\n")
+        self.expect_one_payment()
+
+
+main()

@@ -1,66 +1,105 @@
-"""The books that release 0.3 stored open whole. They are kept outside the repository, in CASBOOK_DATA."""
-import csv
-import lzma
-import os
-import sys
-from pathlib import Path
+"""The books that releases 0.2 and later stored open whole. tests/stored/README.md describes them."""
+import json
+import re
+import time
 
 from scene import ROOT, Host, Scene, main, run, until
 
-STORED = Path(os.environ.get("CASBOOK_DATA", ROOT / "../shared/data")) / "stored/6f769e8"
+
+def restrict(answer, recorded):
+    """Leaves out the fields that later releases have added."""
+    if isinstance(answer, dict) and isinstance(recorded, dict):
+        return {key: restrict(value, recorded[key]) for key, value in answer.items() if key in recorded}
+    if isinstance(answer, list) and isinstance(recorded, list) and len(answer) == len(recorded):
+        return list(map(restrict, answer, recorded))
+    return answer
 
 
-class Release03(Scene):
+class StoredBooks:
     def setUp(self):
         super().setUp()
-        if not STORED.exists():
-            self.skipTest(f"{STORED} is missing")
+        self.host = Host(self)
+        self.host.configure_table("journal", archive=True)
+        run("tar", "--extract", "--no-same-owner", "--file", ROOT / f"tests/stored/{self.release}.tar.xz",
+            "-C", self.folder)
+        self.answers = json.loads((self.folder / "served.json").read_text())
 
-    def unpack(self, name, host):
-        run("tar", "--extract", "--no-same-owner", "--exclude=segment.new", "--file", STORED / f"{name}.tar.xz",
-            "-C", host.folder)
-        return host.folder / name
+    def knows_its_ids(self):
+        return time.strftime("%F") < self.answers["window_end"]
 
-    def expect_as_stored(self, host, payments):
-        """The program that filled the book repeats every request, and fails unless each is a replay."""
-        book = host.book
-        run(sys.executable, STORED / "fill.py", book, host.shm, payments, "again")
-        columns, *expected = (line.split(",") for line in (STORED / f"{book}.expected").read_text().splitlines())
-        listed = csv.DictReader(host.run(f"account list {book} --csv").stdout.splitlines())
-        self.assertEqual([[row[column] for column in columns] for row in listed], expected)
-        self.assertIn("nightly", host.run(f"lease list {book}").stdout)
-        self.assertEqual(len(host.ask(f"config show {book}")), 1)
-        host.run(f"audit {book}")
-        host.run(f"fsck {book}")
+    def resend(self, line):
+        """The IDs on disk are unavailable until the daemon has told the arena where the journal lies now."""
+        return until(lambda: [each for each in self.host.ask(line, None) if each["outcome"] != "backpressure"])
 
-    def expect_whole(self, host):
-        book = host.book
-        self.expect_as_stored(host.start(), 2000)
-        self.assertEqual(host.run(f"statement {book} bob --csv").stdout.count("pi_"), 400)
-        host.run(f"resize {book} --accounts 3000")
-        self.expect_as_stored(host.reboot(), 2000)
-        refund = f"refund {book} sale --id rest --amount"
-        self.assertEqual(host.ask(f"{refund} 0.26", None)[0]["outcome"], "refund_exceeded")
-        until(lambda: host.run(f"{refund} 0.25", None).returncode == 0, host.daemon.said)
+    def expect_as_stored(self):
+        if self.knows_its_ids():
+            for line, (recorded,) in self.answers["retries"].items():
+                first = {key: recorded[key] for key in ("id", "outcome", "position", "time")} | {"replayed": True}
+                self.assertEqual(restrict(self.resend(line), [first]), [first], line)
+        for line, recorded in self.answers["reads"].items():
+            self.assertEqual(restrict(self.host.ask(line), recorded), recorded, line)
+        self.host.run("audit till")
+        self.host.run("fsck till")
 
-    def test_journals(self):
-        for book in "stopped", "killed":
-            with self.subTest(book):
-                host = Host(self, book=book)
-                self.unpack(f"journal-{book}", host).rename(host.journal)
-                self.expect_whole(host)
+    def expect_whole(self):
+        host = self.host.start()
+        self.expect_as_stored()
+        host.run("upgrade till")
+        host.run("resize till --accounts 64")
+        host.reboot()
+        self.expect_as_stored()
+        host.run("hold capture till stay --id night-2 --credit shop --amount 100")
+        if self.knows_its_ids():
+            refund = "refund till sale --id rest --amount"
+            self.assertEqual(host.ask(f"{refund} 0.26", None)[0]["outcome"], "refund_exceeded")
+            until(lambda: host.run(f"{refund} 0.25", None).returncode == 0, host.daemon.said)
 
-    def test_backup(self):
-        host = Host(self, book="stopped")
-        host.run(f"restore {self.unpack('backup', host)} --dir {host.journal}")
-        self.expect_whole(host)
+    def test_the_journal_of_a_stopped_daemon(self):
+        (self.folder / "stopped").rename(self.host.journal)
+        self.host.run(f"journal verify {self.host.journal}")
+        self.expect_whole()
 
-    def test_arena_before_and_after_its_adoption(self):
-        host = Host(self, book="mem")
-        host.configure_table("journal", archive=True)  # keeps the records from before the adoption
-        (host.shm / "casbook.mem").write_bytes(lzma.decompress((STORED / "casbook.mem.xz").read_bytes()))
-        self.expect_as_stored(host, 20)
-        self.expect_as_stored(host.start().reboot(), 20)
+    def test_the_journal_of_a_killed_daemon(self):
+        (self.folder / "killed").rename(self.host.journal)
+        self.expect_whole()
+
+    def test_the_journal_and_the_arena_of_a_killed_daemon(self):
+        (self.folder / "killed").rename(self.host.journal)
+        (self.folder / "killed.shm").rename(self.host.shm)
+        self.expect_whole()
+
+    def test_the_backup(self):
+        self.host.run(f"restore {self.folder}/backup --dir {self.host.journal}")
+        self.expect_whole()
+
+    def test_an_arena_before_and_after_its_adoption(self):
+        self.answers = json.loads((self.folder / "unserved.json").read_text())
+        (self.folder / "unserved.arena").rename(self.host.shm / "casbook.till")
+        self.expect_as_stored()
+        self.expect_whole()
+
+
+class Release02(StoredBooks, Scene):
+    release = "0.2"
+
+
+class Release03(StoredBooks, Scene):
+    release = "0.3"
+
+
+class Release04(StoredBooks, Scene):
+    release = "0.4"
+
+    def test_an_applied_file_pays_nothing_again(self):
+        (self.folder / "killed").rename(self.host.journal)
+        self.host.start().run("apply till orders.csv", 1, cwd=self.folder)
+        self.expect_as_stored()
+
+
+class Releases(Scene):
+    def test_each_one_has_its_books(self):
+        built = re.findall(r"\[(\d+\.\d+)\]=", (ROOT / "scripts/test-upgrade").read_text())
+        self.assertEqual(["0.1", *(case.release for case in StoredBooks.__subclasses__())], built)
 
 
 main()

@@ -60,6 +60,7 @@ export CASBOOK_BENCH_COMMIT=$commit
 mkdir -p "$out"
 work=$(mktemp -d)
 started=()
+# shellcheck disable=SC2317  # the trap calls it
 clean_up() {
   ((${#started[@]} == 0)) || scripts/peers stop "${started[@]}"
   rm -rf "$work"

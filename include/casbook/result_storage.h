@@ -40,28 +40,23 @@ class ResultStorage {
   using Errors = ErrorLifetime<E>;
 
  public:
-  explicit ResultStorage(T&& given) : value(static_cast<T&&>(given)), index_(kValue) {}
+  explicit ResultStorage(T&& given) : value(static_cast<T&&>(given)), index(kValue) {}
   explicit ResultStorage(const E& given) { create_error(given); }
   explicit ResultStorage(E&& given) noexcept { create_error(static_cast<E&&>(given)); }
   explicit ResultStorage(typename Errors::CodeType code) noexcept { create_error(code); }
-  ~ResultStorage() { destroy(); }
+  ~ResultStorage() noexcept { destroy(); }
 
   // A move throws if that of T does.
   // NOLINTBEGIN(performance-noexcept-move-constructor,bugprone-exception-escape)
   // clang-format off
   ResultStorage(const ResultStorage& other)
-    requires std::is_copy_constructible_v<T>
-      : index_(other.index_) {
-    if (has_value()) {
-      ::new (place()) T(other.value);
-    } else if (has_error()) {
-      Errors::create(place(), other.error);
-    }
+    requires std::is_copy_constructible_v<T> {
+    create_from(other);
   }
 
   ResultStorage(ResultStorage&& other) noexcept(std::is_nothrow_move_constructible_v<T>)
     requires std::is_move_constructible_v<T> {
-    move_from(other);
+    create_from(static_cast<ResultStorage&&>(other));
   }
 
   ResultStorage& operator=(const ResultStorage& other)
@@ -69,9 +64,10 @@ class ResultStorage {
     if (this == &other) return *this;
     if (has_value() && other.has_value()) {
       value = other.value;
+    } else if constexpr (std::is_move_constructible_v<T>) {
+      replace_with(ResultStorage(other));
     } else {
-      ResultStorage copy(other);
-      replace_with(copy);
+      replace_with(other);
     }
     return *this;
   }
@@ -82,24 +78,26 @@ class ResultStorage {
     if (has_value() && other.has_value()) {
       value = static_cast<T&&>(other.value);
     } else if (this != &other) {
-      replace_with(other);
+      replace_with(static_cast<ResultStorage&&>(other));
     }
     return *this;
   }
   // clang-format on
   // NOLINTEND(performance-noexcept-move-constructor,bugprone-exception-escape)
 
-  bool has_value() const { return index_ == kValue; }
-  bool has_error() const { return index_ == kError; }
+  bool has_value() const { return index == kValue; }
+  bool has_error() const { return index == kError; }
   const E& checked_error() const {
     if (!has_error()) throw_missing_error();
     return error;
   }
 
+  // All fields have the same access, which a standard layout needs.
   union {
     T value;
     E error;
   };
+  uint8_t index;
 
  private:
   static constexpr uint8_t kValue = 0;
@@ -112,7 +110,7 @@ class ResultStorage {
   template <class Source>
   void create_error(Source&& source) {
     Errors::create(place(), static_cast<Source&&>(source));
-    index_ = kError;
+    index = kError;
   }
 
   void destroy() {
@@ -123,24 +121,24 @@ class ResultStorage {
     }
   }
 
-  // The union must have no living member.
-  void move_from(ResultStorage& other) {
-    const uint8_t index = other.index_;
-    if (index == kValue) {
-      ::new (place()) T(static_cast<T&&>(other.value));
-    } else if (index == kError) {
-      Errors::create(place(), static_cast<E&&>(other.error));
+  // Copies or moves another storage. The union must have no living member.
+  template <class Storage>
+  void create_from(Storage&& other) {
+    const uint8_t created = other.index;
+    if (created == kValue) {
+      ::new (place()) T(static_cast<Storage&&>(other).value);
+    } else if (created == kError) {
+      Errors::create(place(), static_cast<Storage&&>(other).error);
     }
-    index_ = index;
+    index = created;
   }
 
-  void replace_with(ResultStorage& other) {
+  template <class Storage>
+  void replace_with(Storage&& other) {
     destroy();
-    index_ = kNeither;
-    move_from(other);
+    index = kNeither;
+    create_from(static_cast<Storage&&>(other));
   }
-
-  uint8_t index_;
 };
 
 }  // namespace casbook::base

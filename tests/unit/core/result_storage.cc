@@ -55,6 +55,7 @@ constexpr bool kHaveReleasedTraits = ((kTraits<Result<T>> == kTraits<Released<T>
 static_assert(kHaveReleasedTraits<bool, const int, std::string, std::unique_ptr<int>, Large,
                                   Fragile, Receipt, Book, Session, Result<int>>);
 static_assert(kTraits<Result<void>> == kTraits<Released<std::monostate>>);
+static_assert(std::is_standard_layout_v<Result<int>> && std::is_standard_layout_v<Result<void>>);
 
 const Error kLongError{.code = Code::io_error, .detail = std::string(100, 'x')};
 
@@ -92,6 +93,17 @@ TEST(ResultStorage, AssignsBetweenAllStatesAndKeepsNothingOld) {
     }
   }
   EXPECT_EQ(new_value.use_count(), 1);
+}
+
+TEST(ResultStorage, CopiesATypeThatCannotMove) {
+  struct CopyOnly {
+    CopyOnly(const CopyOnly&) = default;
+    CopyOnly(CopyOnly&&) = delete;
+    CopyOnly& operator=(const CopyOnly&) = default;
+  };
+  Result<CopyOnly> result = Code::undone;
+  result = Result<CopyOnly>(kLongError);
+  EXPECT_EQ(result.error().detail, kLongError.detail);
 }
 
 TEST(ResultStorage, SurvivesAnAssignmentThatThrows) {

@@ -25,6 +25,9 @@ if(PROJECT_IS_TOP_LEVEL)
     set(CMAKE_CXX_FLAGS_RELEASE ${release_flags} CACHE STRING "" FORCE)
   endif()
   # What one clone has compiled another one finds: nothing that is hashed has the path of this one.
+  if(IS_ABSOLUTE "${CASBOOK_CCACHE}" AND NOT EXISTS "${CASBOOK_CCACHE}")
+    unset(CASBOOK_CCACHE CACHE)
+  endif()
   find_program(CASBOOK_CCACHE ccache)
   if(CASBOOK_CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
     set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env

@@ -124,10 +124,6 @@ foreach(kind IN LISTS kinds)
   endif()
 endforeach()
 
-# The gate runs none of these tests (long.txt).
-if(TARGET stress)
-  set_target_properties(stress stress_support PROPERTIES EXCLUDE_FROM_ALL ON)
-endif()
 if(TARGET machine_support)
   target_sources(machine_support PRIVATE ${PROJECT_SOURCE_DIR}/engine/programs/gateway/peers/history_answers.cc)
 endif()
@@ -143,6 +139,11 @@ foreach(line IN LISTS seed_lines)
     ${variables} ${CMAKE_CTEST_COMMAND} -R "^${test}$" --no-tests=error --output-on-failure)
   set_tests_properties(seed.${name} PROPERTIES LABELS seed RESOURCE_LOCK seed SKIP_REGULAR_EXPRESSION "[*]Skipped")
 endforeach()
+
+# The gate runs a stress test only if seeds.txt names one.
+if(TARGET stress AND NOT seed_lines MATCHES "(^|;)stress_")
+  set_target_properties(stress stress_support PROPERTIES EXCLUDE_FROM_ALL ON)
+endif()
 
 add_subdirectory(gateway)
 

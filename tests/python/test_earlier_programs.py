@@ -6,6 +6,7 @@ from pathlib import Path
 
 from scene import BUILD, LIBRARY, ROOT, Host, Scene, main, need, run
 
+RELEASES = "01", "02", "03", "04"
 PYTHON_PROGRAM = """import casbook
 with casbook.Client("shop") as shop:
     shop.pay(casbook.Transfer("order-2", "EUR").debit("alice", 250).credit("bank", 250))
@@ -15,7 +16,7 @@ print(casbook.__version__)"""
 class Programs(Scene):
     def setUp(self):
         super().setUp()
-        if not os.environ.get("CASBOOK_RELEASE_04"):
+        if not all(os.environ.get(f"CASBOOK_RELEASE_{release}") for release in RELEASES):
             self.skipTest("scripts/test-upgrade builds the earlier releases")
         self.host = Host(self, book="shop").start()
         self.host.run("ledger open shop EUR --scale 2")
@@ -41,7 +42,7 @@ class Programs(Scene):
         self.assertEqual(self.host.ask("balance shop alice")[0]["available"], "-2.50")
 
     def test_the_program_of_each_readme_compiles_and_runs(self):
-        for release in "01", "02", "03", "04":
+        for release in RELEASES:
             with self.subTest(release):
                 self.run_on_host(self.compile_readme(release), "/dev/shm", f"book-{release}")
         self.expect_one_payment()

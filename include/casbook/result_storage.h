@@ -46,7 +46,7 @@ class ResultStorage {
   explicit ResultStorage(typename Errors::CodeType code) noexcept { create_error(code); }
   ~ResultStorage() noexcept { destroy(); }
 
-  // A move throws if that of T does.
+  // A move throws if moving a T does.
   // NOLINTBEGIN(performance-noexcept-move-constructor,bugprone-exception-escape)
   // clang-format off
   ResultStorage(const ResultStorage& other)

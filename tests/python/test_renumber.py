@@ -1,6 +1,7 @@
 """A book that runs out of terms continues with all of its state, and refuses its old tokens."""
 import array
 import shutil
+import signal
 import tarfile
 from pathlib import Path
 
@@ -100,9 +101,11 @@ class Renumber(Scene):
                 shutil.rmtree(host.runs)
                 book = self.attach(host.reboot())
                 host.daemon.await_words("event=ids_repaired")
+            host.daemon.pause()  # or a merge might delete a listed run
             self.assertTrue(host.list_runs())
             for file in host.shm / "casbook.till", *host.list_runs():
                 self.assertEqual(find_old_positions(file, last), [], file)
+            host.daemon.send_signal(signal.SIGCONT)
             again = [book.pay(sale(n), level=Level.MEMORY) for n in range(SALES)]
             self.assertEqual([(each.replayed, each.position) for each in again], [(True, renumbered(at)) for at in paid])
             self.expect_cards(book, range(80))

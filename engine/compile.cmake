@@ -11,7 +11,7 @@ set(casbook_twin_options -O1 -g1)
 # Where nothing is timed, this level replaces all others above the library.
 set(casbook_quick_options)
 if(CASBOOK_SANITIZE)
-  set(casbook_quick_options -Og -g1)
+  set(casbook_quick_options -O1 -g1)  # xxHash does not compile with -Og
 elseif(CMAKE_CROSSCOMPILING AND CASBOOK_TESTS)
   set(casbook_quick_options -O0 -g0)
 endif()

@@ -237,7 +237,7 @@ class [[nodiscard]] Result {
 template <>
 class [[nodiscard]] Result<void> {
  public:
-  Result() noexcept : content_(std::monostate{}) {}
+  constexpr Result() noexcept : content_(std::monostate{}) {}
   Result(const Error& error) : content_(error) {}
   Result(Error&& error) : content_(std::move(error)) {}
   Result(Code code) : content_(code) {}

@@ -35,12 +35,16 @@ struct ErrorLifetime {
 // Holds a T or an E, and compiles much faster than std::variant<T, E>. It has the layout of that
 // type in libstdc++, which is part of the ABI. Like it, it holds neither once a constructor of T
 // has thrown during an assignment.
-template <class T, class E>
+//
+// The traits of T's constructors are evaluated here, and only once. In a constraint they would
+// depend on themselves if T can be constructed from its own Result.
+template <class T, class E, bool Copies = std::is_copy_constructible_v<T>,
+          bool Moves = std::is_move_constructible_v<T>>
 class ResultStorage {
   using Errors = ErrorLifetime<E>;
 
  public:
-  explicit ResultStorage(T&& given) : value(static_cast<T&&>(given)), index(kValue) {}
+  constexpr explicit ResultStorage(T&& given) : value(static_cast<T&&>(given)), index(kValue) {}
   explicit ResultStorage(const E& given) { create_error(given); }
   explicit ResultStorage(E&& given) noexcept { create_error(static_cast<E&&>(given)); }
   explicit ResultStorage(typename Errors::CodeType code) noexcept { create_error(code); }
@@ -50,21 +54,21 @@ class ResultStorage {
   // NOLINTBEGIN(performance-noexcept-move-constructor,bugprone-exception-escape)
   // clang-format off
   ResultStorage(const ResultStorage& other)
-    requires std::is_copy_constructible_v<T> {
+    requires Copies {
     create_from(other);
   }
 
   ResultStorage(ResultStorage&& other) noexcept(std::is_nothrow_move_constructible_v<T>)
-    requires std::is_move_constructible_v<T> {
+    requires Moves {
     create_from(static_cast<ResultStorage&&>(other));
   }
 
   ResultStorage& operator=(const ResultStorage& other)
-    requires std::is_copy_constructible_v<T> && std::is_copy_assignable_v<T> {
+    requires Copies && std::is_copy_assignable_v<T> {
     if (this == &other) return *this;
     if (has_value() && other.has_value()) {
       value = other.value;
-    } else if constexpr (std::is_move_constructible_v<T>) {
+    } else if constexpr (Moves) {
       replace_with(ResultStorage(other));
     } else {
       replace_with(other);
@@ -74,7 +78,7 @@ class ResultStorage {
 
   ResultStorage& operator=(ResultStorage&& other)
     noexcept(std::is_nothrow_move_constructible_v<T> && std::is_nothrow_move_assignable_v<T>)
-    requires std::is_move_constructible_v<T> && std::is_move_assignable_v<T> {
+    requires Moves && std::is_move_assignable_v<T> {
     if (has_value() && other.has_value()) {
       value = static_cast<T&&>(other.value);
     } else if (this != &other) {

@@ -106,6 +106,25 @@ TEST(ResultStorage, CopiesATypeThatCannotMove) {
   EXPECT_EQ(result.error().detail, kLongError.detail);
 }
 
+TEST(ResultStorage, CopiesATypeThatIsMadeFromItsOwnResult) {
+  struct Report {
+    Report() = default;
+    explicit Report(const Result<Report>& earlier) : pages(earlier->pages + 1) {}
+
+    int pages = 1;
+  };
+  const Result<Report> first = Report();
+  Result<Report> second = first;
+  second = Report(second);
+  EXPECT_EQ(second->pages, 2);
+}
+
+// Release 0.1 allowed this.
+TEST(ResultStorage, InitialisesASuccessAtCompileTime) {
+  static constinit Result<void> success;
+  EXPECT_TRUE(success);
+}
+
 TEST(ResultStorage, SurvivesAnAssignmentThatThrows) {
   Result<Fragile> fragile = Fragile();
   fragile->throws = true;

@@ -20,6 +20,12 @@ function(casbook_find_optional_path variable file)
   find_path(${variable} ${file} ${ARGN})
 endfunction()
 
+# Works like pkg_check_modules(), which would keep a success after the package has gone or changed its version.
+macro(casbook_find_optional_module prefix)
+  unset(${prefix}_FOUND CACHE)
+  pkg_check_modules(${prefix} ${ARGN})
+endmacro()
+
 # The trace points of engine/core/base/trace.h. A check would keep its first result for ever.
 unset(CASBOOK_HAS_SDT CACHE)
 check_include_file_cxx(sys/sdt.h CASBOOK_HAS_SDT)

@@ -1,7 +1,7 @@
 # One book on several hosts: consensus, its transport, and a node's state machine. It starts no threads.
 
 pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
-pkg_check_modules(raft IMPORTED_TARGET GLOBAL raft>=0.22.1)
+casbook_find_optional_module(raft IMPORTED_TARGET GLOBAL raft>=0.22.1)
 set(raft_with_asserts ${PROJECT_SOURCE_DIR}/build/libraft-asserts/libraft.a)
 set(shim_sources raft/raft_shim.c raft/raft_ownership.c)
 add_library(casbook_raft INTERFACE)

@@ -11,6 +11,10 @@ project(late LANGUAGES CXX)
 include("{ROOT}/engine/packages.cmake")
 casbook_find_optional_path(FOUND late.h PATHS ${{PROJECT_SOURCE_DIR}} PATH_SUFFIXES first second)
 file(WRITE ${{PROJECT_SOURCE_DIR}}/found ${{FOUND}})
+set(ENV{{PKG_CONFIG_LIBDIR}} ${{PROJECT_SOURCE_DIR}})
+find_package(PkgConfig REQUIRED)
+casbook_find_optional_module(library late>=2)
+file(WRITE ${{PROJECT_SOURCE_DIR}}/version "${{library_VERSION}}")
 include_directories("{ROOT}/engine/core")
 add_executable(traced traced.cc)
 """
@@ -61,6 +65,14 @@ class LatePackages(Case):
             self.build_after_installation()
             self.assertEqual((self.folder / "found").read_text(), str(header.parent))
             header.unlink()
+
+    def test_an_optional_library_is_followed(self):
+        for installed, expected in ("2", "2"), ("1", ""), ("3", "3"), (None, ""):
+            module = self.write("late.pc", f"Name: late\nDescription: late\nVersion: {installed}\n")
+            if not installed:
+                module.unlink()
+            self.build_after_installation()
+            self.assertEqual((self.folder / "version").read_text(), expected)
 
 
 class DemoProgress(Case):

@@ -1,7 +1,13 @@
 # How sources are compiled: unity batches and levels of optimisation.
 
-# With this heap, g++ collects its garbage less often. The largest unit then needs about 2 GB.
-add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=ggc-min-heapsize=786432>)
+# With a larger heap, g++ collects its garbage less often. The largest unit then needs about 2 GiB, so the machine
+# must have that for each job of Ninja.
+cmake_host_system_information(RESULT cores QUERY NUMBER_OF_LOGICAL_CORES)
+cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+math(EXPR memory_mib_per_job "${memory_mib} / (${cores} + 2)")
+if(memory_mib_per_job GREATER_EQUAL 2048)
+  add_compile_options($<$<COMPILE_LANG_AND_ID:CXX,GNU>:--param=ggc-min-heapsize=786432>)
+endif()
 
 # No payment waits for the code in these folders, so a release compiles them with -O1, which takes less time.
 set(casbook_cold_folders feed past protocol slots tls)

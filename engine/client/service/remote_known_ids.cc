@@ -153,9 +153,9 @@ std::unique_ptr<service::KnownIds> RemoteService::open_known_ids() {
 Result<std::vector<book::FileBlock>> RemoteService::read_file_blocks(book::FileBlockKey first,
                                                                      size_t count_max) {
   if (!has_file_commands_ || is_sharded_)
-    return base::error_of(
-        Code::format_older,
-        "a record of payment files needs a gateway of release 0.4, and a book that is not sharded");
+    return base::error_of(Code::format_older,
+                          "a record of payment files needs a gateway of release 0.4 or later, "
+                          "and a book that is not sharded");
   if (!reads_all_)
     return base::error_of(Code::no_permission,
                           "the record of payment files needs the permission read for everything");

@@ -61,7 +61,7 @@ endfunction()
 function(add_test_program name kind)
   add_executable(${name})
   # The schedules and the simulators spend their time in inline code, so they stay optimised.
-  if(casbook_quick_options OR kind MATCHES "schedule|sim|machine")
+  if(CMAKE_CROSSCOMPILING OR kind MATCHES "schedule|sim|machine")
     compile_test_sources(${name} test_support ${ARGN})
   else()
     compile_test_sources(${name} test_bodies ${ARGN})

@@ -218,7 +218,12 @@ class RepeatedIds(Scene):
             host.daemon.end(signal.SIGTERM)
             host.clear_shm()
             host.start()
-        min((host.journal / "archive").glob("records-*")).unlink()
+        # The daemon merges the files from before the resize, and could finish that with a deleted one.
+        host.daemon.stop()
+        first_position = min((host.journal / "archive").glob("records-*")).name.split("-")[1]
+        for file in (host.journal / "archive").glob(f"records-{first_position}-*"):
+            file.unlink()
+        host.start()
         for book in "till", "redis://%s:%d" % host.start_gateway("--listen", "127.0.0.1:0").address:
             self.assertRegex(host.run(f"apply {book} {path}", 1).stderr, "past_missing.*has a gap")
         host.daemon.stop()

@@ -50,6 +50,10 @@ def read_task_groups():
 
 
 class Help(Scene):
+    def test_a_command_that_is_declared_alone_has_the_same_help(self):
+        for words in list_commands():
+            self.assertEqual(read_help(*words), run(BUILD / "casbook", "help", *words).stdout, words)
+
     def test_every_command_and_option_has_a_description(self):
         commands = list_commands()
         self.assertIn(("account", "open"), commands)

@@ -1,5 +1,8 @@
 #include "cli/gateway_urls.h"
 
+#include <algorithm>
+#include <cstring>
+
 #include "base/error.h"
 #include "cli/command_tree.h"
 
@@ -40,7 +43,10 @@ bool is_option_given(const CLI::App& command, const char* name) {
 void describe_gateway_urls(CLI::App& root) {
   for (const std::string_view known : kUrlCommands) {
     const size_t space = known.find(' ');
-    CLI::App* command = root.get_subcommand(std::string(known.substr(0, space)));
+    const auto declared = root.get_subcommands(
+        [&](const CLI::App* each) { return each->get_name() == known.substr(0, space); });
+    if (declared.empty()) continue;
+    CLI::App* command = declared.front();
     if (space != known.npos)
       command = command->get_subcommand(std::string(known.substr(space + 1)));
     command->get_option("BOOK")->description("Name of the book, or URL of a gateway");

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "base/processor.h"
+#include "cli/command_index.h"
 #include "cli/menu.h"
 #include "shared/output.h"
 
@@ -32,35 +33,7 @@ int main(int argc, char** argv) {
     std::abort();
   });
   Menu menu;
-  add_init_command(menu);
-  add_book_commands(menu);
-  add_health_commands(menu);
-  add_resize_commands(menu);
-  add_status_commands(menu);
-  add_top_command(menu);
-  add_care_commands(menu);
-  add_ledger_commands(menu);
-  add_config_commands(menu);
-  add_account_commands(menu);
-  add_balance_command(menu);
-  add_payment_commands(menu);
-  add_hold_commands(menu);
-  add_apply_command(menu);
-  add_file_commands(menu);
-  add_statement_command(menu);
-  add_log_commands(menu);
-  add_feed_command(menu);
-  add_lease_commands(menu);
-  add_serve_command(menu);
-  add_stop_command(menu);
-  add_gateway_command(menu);
-  add_groups_commands(menu);
-  add_backup_commands(menu);
-  add_journal_commands(menu);
-  add_cluster_commands(menu);
-  add_demo_command(menu);
-  add_help_commands(menu);
-  add_document_commands(menu);
+  add_commands(menu, argc > 1 ? argv[1] : "");
   const ExitCode code = menu.run(argc, argv);
   if (!finish_output() && code == ExitCode::done) return static_cast<int>(ExitCode::environment);
   return static_cast<int>(code);

@@ -36,6 +36,10 @@ if(CASBOOK_TESTS)
   add_command(casbook_cli_instrumented _instrumented twin)
   set_target_properties(casbook_cli_instrumented PROPERTIES
     OUTPUT_NAME casbook-instrumented RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/tests)
+  if(CASBOOK_SANITIZE STREQUAL "address,undefined" AND CMAKE_CXX_COMPILER_ID STREQUAL "GNU")
+    # The tests start the command thousands of times, and it starts faster without the shared runtimes.
+    target_link_options(casbook_cli_instrumented PRIVATE -static-libasan -static-libubsan)
+  endif()
 endif()
 if(CASBOOK_TESTS AND NOT CASBOOK_SANITIZE)
   # The command as it is without libraft, for the price of one link. Because raft_absent.c comes first, the

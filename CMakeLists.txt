@@ -85,6 +85,9 @@ if(CASBOOK_TESTS OR CASBOOK_BENCHMARKS)
   enable_testing()
 endif()
 add_subdirectory(engine)
+# The presets set this variable for the programs that can be installed. CMake otherwise pads their RPATH with empty
+# entries, which make the loader search the current directory. The tests and benchmarks need the build tree's RPATH.
+set(CMAKE_BUILD_WITH_INSTALL_RPATH OFF)
 if(CASBOOK_TESTS OR CASBOOK_BENCHMARKS)
   add_subdirectory(tests/workload)
 endif()

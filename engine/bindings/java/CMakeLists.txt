@@ -30,6 +30,13 @@ if(NOT CASBOOK_JAVA)
   return()
 endif()
 
+if(CMAKE_BUILD_WITH_INSTALL_RPATH)
+  add_custom_command(TARGET casbook_jni POST_BUILD
+    COMMAND ${CMAKE_COMMAND} -E make_directory ${tree}/${CMAKE_INSTALL_LIBDIR}
+    COMMAND ${CMAKE_COMMAND} -E create_symlink $<TARGET_SONAME_FILE:casbook_shared>
+            ${tree}/${CMAKE_INSTALL_LIBDIR}/$<TARGET_SONAME_FILE_NAME:casbook_shared> VERBATIM)
+endif()
+
 include(enums.cmake)
 configure_file(templates/Release.java.in generated/casbook/Release.java @ONLY)
 configure_file(templates/MANIFEST.MF.in MANIFEST.MF @ONLY)

@@ -7,13 +7,13 @@ namespace casbook::cli {
 
 namespace {
 
-struct CommandFile {
+struct CommandSet {
   void (*add)(Menu&);
   std::array<std::string_view, 4> names;
 };
 
 // help, completion and manual are not named, because they describe all the other subcommands.
-constexpr CommandFile kCommandFiles[] = {
+constexpr CommandSet kCommandSets[] = {
     {add_init_command, {"init"}},
     {add_book_commands, {"create", "destroy"}},
     {add_health_commands, {"list", "health"}},
@@ -47,13 +47,13 @@ constexpr CommandFile kCommandFiles[] = {
 }  // namespace
 
 void add_commands(Menu& menu, std::string_view first_argument) {
-  for (const CommandFile& file : kCommandFiles) {
-    if (!first_argument.empty() && std::ranges::count(file.names, first_argument) != 0) {
-      file.add(menu);
+  for (const CommandSet& set : kCommandSets) {
+    if (!first_argument.empty() && std::ranges::count(set.names, first_argument) != 0) {
+      set.add(menu);
       return;
     }
   }
-  for (const CommandFile& file : kCommandFiles) file.add(menu);
+  for (const CommandSet& set : kCommandSets) set.add(menu);
 }
 
 }  // namespace casbook::cli

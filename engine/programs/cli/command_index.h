@@ -7,9 +7,8 @@
 
 namespace casbook::cli {
 
-// Adds the subcommands that a command line with this first argument needs. Declaring all of them
-// takes longer than most commands run, so an argument that names a subcommand gets only those of
-// its file.
+// If the first argument names a subcommand, adds only the subcommands of the same source file.
+// Otherwise adds them all, which takes longer than most commands run.
 void add_commands(Menu& menu, std::string_view first_argument);
 
 }  // namespace casbook::cli

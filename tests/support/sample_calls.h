@@ -60,6 +60,7 @@ inline std::vector<api::Bytes> encode_sample_calls(const SampleHandles& of) {
   add(api::OpenAccountCall{account_id("new"), {"EUR", {-5, 500}, 6, {7, 8}}});
   add(api::ChangeAccountCall{of.spare, {AccountLimits{-1, 100}, 2, Frozen::debits}});
   add(api::CloseAccountCall{of.spare});
+  add(api::EndAttemptsCall{*PaymentId::parse("late"), 7});
   add(api::FileBlocksCall{{7, 1}, std::string(book::kFileBlockBytes, 'x')});
   add(api::ReopenAccountCall{of.spare});
   add(api::ConfigureCall{{{"app.colour", "red"}, {"app.size"}}, Position{}, 1000});

@@ -77,6 +77,11 @@ struct Book::Impl {
   }
   // The same, to be kept. Moves first if it has to and can.
   std::shared_ptr<api::Core> share();
+  // Lets the first file be unmapped once the book has left it. Precondition: no call is running.
+  void release_first_file() {
+    fast_.store_relaxed(0);
+    first_.reset();
+  }
   // For a call that writes. Errors: not_leader, on a single host book_closed: the book is on its
   // way to another file; those of Book::attach().
   Result<std::shared_ptr<api::Core>> share_current();

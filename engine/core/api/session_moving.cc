@@ -20,7 +20,9 @@ Result<void> Session::Impl::follow_book() {
   if (!core) return core.error();
   auto slot = (*core)->attachment->open_session();
   if (!slot) return slot.error();
+  const log::AttemptStamp stamp = place->writer.stamp();
   place.emplace(std::move(*core), *slot);
+  place->writer.set_stamp(stamp);
   return {};
 }
 

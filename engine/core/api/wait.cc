@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <optional>
 
-#include "api/core.h"
+#include "api/measured_waits.h"
 #include "arena/duration_line.h"
 #include "base/clock.h"
 #include "base/sleep.h"
@@ -107,7 +107,7 @@ bool is_over(const Core& core) {
 namespace {
 
 Result<void> wait(const Core& core, Position position, Level level,
-                  std::chrono::milliseconds timeout, bool is_known_held) {
+                  std::chrono::milliseconds timeout, bool is_known_held, bool is_measured = true) {
   const commit::Store& store = core.store;
   // What is durable already stays so, whatever became of the journal.
   if ((level == Level::quorum && !store.is_replicated()) ||
@@ -139,8 +139,7 @@ Result<void> wait(const Core& core, Position position, Level level,
     }
     const int64_t now = base::monotonic_ns();
     if (is_reached) {
-      if (is_told && has_waited)
-        arena::add_duration(wait_line_of(store, level), std::chrono::nanoseconds(now - began));
+      if (is_told && has_waited && is_measured) record_wait(core, level, began);
       return {};
     }
     if (log::is_in_dropped_tail(store, position)) return Code::undone;
@@ -177,6 +176,17 @@ Result<void> wait(const Core& core, Position position, Level level,
 Result<void> wait_held(const Core& core, Position position, Level level,
                        std::chrono::milliseconds timeout) {
   return wait(core, position, level, timeout, true);
+}
+
+Result<void> wait_unmeasured(const Core& core, Position position, Level level,
+                             std::chrono::milliseconds timeout) {
+  return wait(core, position, level, timeout, true, false);
+}
+
+void record_wait(const Core& core, Level level, int64_t began_ns) {
+  CASBOOK_ASSERT(level != Level::memory);
+  arena::add_duration(wait_line_of(core.store, level),
+                      std::chrono::nanoseconds(base::monotonic_ns() - began_ns));
 }
 
 }  // namespace casbook::api

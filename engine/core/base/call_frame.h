@@ -33,6 +33,7 @@ constexpr uint8_t kCallNeedsConfirmation =
     1;                                     // a majority must confirm the leader after it has run
 constexpr uint8_t kCallMayHaveRun = 2;     // an earlier attempt got no answer
 constexpr uint8_t kCallIsConditional = 4;  // even a first attempt yields to later changes
+constexpr uint8_t kCallIsStamped = 8;      // its position is its stamp, which release 0.4 ignores
 
 // In a cancellation, these stand for all callers of a link and for all calls of a caller.
 constexpr uint32_t kAllCallers = 0;

@@ -28,6 +28,7 @@ constexpr ReasonWords kReasonWords[] = {
     {Reason::unknown_command, Code::bad_argument, "command: expected one of "},
     {Reason::other_leader, Code::not_leader, " leads"},
     {Reason::no_leader, Code::not_leader, "no leader is known"},
+    {Reason::stale_stamp, Code::wait_cancelled, " is the stamp for the next attempt", true},
     {Reason::step_too_large, Code::bad_argument, "leases: expected at most 16 names in one step"}};
 
 }  // namespace

@@ -26,6 +26,8 @@ enum class Reason : uint8_t {
   step_too_large,
   no_book_file,
   verbatim,  // The detail is a whole message, which must be passed on unchanged.
+  stale_stamp,    // Error::amount is a new stamp.
+  retry_useless,  // The client has found that the same request would end in the same way.
 };
 
 // What an error proves about the earlier attempts of the same request.

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "commit/committer.h"
+#include "log/attempt_stamp.h"
 #include "log/block_space.h"
 #include "log/record.h"
 
@@ -46,6 +47,8 @@ class LogWriter {
   commit::Executor& executor() { return committer_.executor(); }
   const commit::Store& store() const { return store_; }
   uint32_t session() const { return committer_.session(); }
+  const AttemptStamp& stamp() const { return stamp_; }
+  void set_stamp(const AttemptStamp& stamp) { stamp_ = stamp; }
 
  private:
   // From the descriptor: what an earlier commit, or the slot's last owner, left to be copied.
@@ -61,6 +64,7 @@ class LogWriter {
   commit::Committer committer_;
   BlockSpace blocks_, payments_;
   bool is_payment_open_ = false;  // begun, and neither committed nor given up
+  AttemptStamp stamp_;
 };
 
 }  // namespace casbook::log

@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "book/ids/long_ids.h"
+#include "book/pay/attempt_floors.h"
 #include "book/pay/compound.h"
 #include "crossing/crossings.h"
 
@@ -128,6 +129,8 @@ OrderPayer::Tried OrderPayer::try_pay(Attempt& now, const AdmitCrossing& admit) 
                                [&](uint32_t index) { return holds_.expire_first_due(index); });
   if (!was_due) return was_due.error();
   if (*was_due) return std::optional<OrderOutcome>();
+  if (book::is_stamp_stale(writer_, core_.tables, now.payment.id()))
+    return book::stale_stamp_error(store);
   slots_.add_to(set_);
   book::add_guards(set_, now.guards);
   if (now.verdict.code != Code{} || !now.remote) return commit_here(now);

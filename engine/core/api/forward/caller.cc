@@ -4,6 +4,7 @@
 
 #include <poll.h>
 
+#include "api/measured_waits.h"
 #include "api/refusal.h"
 #include "base/probe.h"
 #include "base/sleep.h"
@@ -151,7 +152,8 @@ void Caller::take_answer(const CallHead& head, std::span<const std::byte> body) 
   }
   call->state_ = State::answered;
   call->position_ = {head.position};
-  call->sent_ns_ += int64_t{head.elapsed_ms} * kNsPerMs;
+  call->lease_wait_ns_ = int64_t{head.elapsed_ms} * kNsPerMs;
+  call->sent_ns_ += call->lease_wait_ns_;
   call->answer_.assign(body.begin(), body.end());
 }
 
@@ -261,7 +263,10 @@ void Caller::send(ForwardedCall& call, int64_t now_ns) {
   if (call.options_.needs_confirmation) head.flags |= base::kCallNeedsConfirmation;
   if (call.options_.may_have_run) head.flags |= base::kCallMayHaveRun;
   if (call.options_.unchanged_since) head.flags |= base::kCallIsConditional;
-  head.position = call.options_.unchanged_since.value_or(call.options_.begun_after).value;
+  const bool is_stamped = call.options_.stamp != Position{};
+  if (is_stamped) head.flags |= base::kCallIsStamped;
+  const Position before = is_stamped ? call.options_.stamp : call.options_.begun_after;
+  head.position = call.options_.unchanged_since.value_or(before).value;
   base::append_call_frame(out_, head, call.body_);
 }
 
@@ -283,7 +288,7 @@ void Caller::sleep(const Core& core) const {
   const std::optional<Position> position = sent_.empty() ? awaited_position() : std::nullopt;
   // That wait ends at once in a file to which nothing more is applied.
   if (position && !is_over(core) && check_journal(core))
-    return (void)wait(core, *position, Level::durable, pause);
+    return (void)wait_unmeasured(core, *position, Level::durable, pause);
   if (base::simulate_sleep_until(deadline_after(pause))) return;
   const auto events = static_cast<short>(out_.empty() ? POLLIN : POLLIN | POLLOUT);
   pollfd line{sent_.empty() ? -1 : descriptor(), events, 0};
@@ -303,6 +308,8 @@ void Caller::await(BookAccess::Impl& book, ForwardedCall& call, const std::stop_
     advance(core.get());
     if (!call.is_done()) sleep(*core);
   }
+  if (call.options_.is_measured && !call.body_.empty() && book.view()->attachment)
+    record_wait(*book.view(), Level::durable, call.begun_ns_ + call.lease_wait_ns_);
   if (call.precedes_book_) book.note_own_write(call.position_);
 }
 

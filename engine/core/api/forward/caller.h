@@ -36,6 +36,8 @@ struct CallOptions {
   // While this host rebuilds its book, the call is done as soon as its answer is durable. The
   // caller must then not expect this host's book to show the result.
   bool may_precede_book = false;
+  Position stamp{};         // See book/pay/attempt_floors.h. It is only for payments and accounts.
+  bool is_measured = true;  // await() adds its time to the book's histogram of waits.
 };
 
 class ForwardedCall {
@@ -67,6 +69,7 @@ class ForwardedCall {
   State state_ = State::unsent;
   uint64_t number_ = 0;  // of the last attempt
   int64_t sent_ns_ = 0;  // plus the time that the leader waited for a lease
+  int64_t lease_wait_ns_ = 0;
   Position position_;
   bool precedes_book_ = false;
   Bytes answer_;

@@ -7,6 +7,7 @@
 #include "api/forward/call_codec.h"
 #include "base/error.h"
 #include "book/file_block.h"
+#include "book/pay/attempt_floors.h"
 #include "book/pay/compound.h"
 
 namespace casbook::api {
@@ -44,6 +45,13 @@ struct VoidCall {
   PaymentId hold;
   std::string user{};
   CASBOOK_CALL_FIELDS(of.hold, of.user)
+};
+
+struct EndAttemptsCall {
+  using Answer = book::EndedAttempts;
+  PaymentId id;
+  book::PayerSlot slot;
+  CASBOOK_CALL_FIELDS(of.id, of.slot)
 };
 
 struct ExpireHoldsCall {
@@ -203,7 +211,7 @@ using AnyCall = std::variant<PayCall, CompoundCall, VoidCall, ExpireHoldsCall, F
                              OpenLedgerCall, OpenAccountCall, ChangeAccountCall, CloseAccountCall,
                              ConfigureCall, AcquireCall, RenewCall, ReleaseCall, FreeCall,
                              DowngradeCall, PermitsCall, RevokeCall, LeaseStatusCall, LeaseStepCall,
-                             ReopenAccountCall, FileBlocksCall>;
+                             ReopenAccountCall, FileBlocksCall, EndAttemptsCall>;
 
 Bytes encode_call(const AnyCall& call);
 // Errors: format_newer if it is a call of a later release; damaged.

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "api/session_commit.h"
+#include "api/attempts.h"
 #include "base/probe.h"
 #include "book/accounts/settings.h"
 #include "lease/step.h"
@@ -84,6 +84,10 @@ class CallExecution {
   }
 
   auto operator()(const VoidCall& call) { return session_.void_hold(call.hold, {}, call.user); }
+  Result<book::EndedAttempts> operator()(const EndAttemptsCall& call) {
+    if (call.slot >= kSlotCount) return incomplete_call("valid slot");
+    return end_attempts(session_, call.id, call.slot);
+  }
   auto operator()(const ExpireHoldsCall&) { return session_.expire_holds(); }
   auto operator()(const ForgetRefundsCall& call) { return session_.forget_refunds(call.before); }
   auto operator()(const FileBlocksCall& call) {
@@ -284,6 +288,8 @@ Error in_view_of_attempts(const Error& refusal, const base::CallHead& head) {
 }
 
 CallEnd run_call(const CallContext& context, const AnyCall& call, Bytes& answer) {
+  const bool is_stamped = (context.head.flags & base::kCallIsStamped) != 0;
+  const auto stamp = stamp_session(context.session, {{is_stamped ? context.head.position : 0}});
   return std::visit(
       [&](const auto& one) {
         using Answer = typename std::remove_cvref_t<decltype(one)>::Answer;

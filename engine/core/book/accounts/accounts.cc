@@ -501,16 +501,22 @@ Result<void> Accounts::set_closed(log::LogWriter& writer, Account account, bool 
     SlotCheck slots(store_, tables_);
     slots.begin();
     if (auto admitted = slots.admit_account(account.index); !admitted) return admitted;
-    if (((traits & kClosed) != 0) == is_closed) return {};
-    if (was_changed_after(hot, unchanged_since)) return Code::account_changed;
-    if (is_closed && (hot.value[kAvailable] != 0 || hot.value[kHeld] != 0))
-      return Code::account_not_empty;
+    const bool is_in_force = ((traits & kClosed) != 0) == is_closed;
+    if (was_changed_after(hot, unchanged_since))
+      return is_in_force ? Result<void>() : Code::account_changed;
+    Result<void> answer;
+    if (!is_in_force && is_closed && (hot.value[kAvailable] != 0 || hot.value[kHeld] != 0))
+      answer = Code::account_not_empty;
+    const bool changes = answer && !is_in_force;
+    // A stamped request writes the traits in any case, which ends all earlier conditional attempts.
+    if (!changes && !writer.stamp().is_set()) return answer;
     WriteSet set;
     slots.add_to(set);
-    set.describe(is_closed ? Kind::close_account : Kind::change_account, now_ms);
-    set.set(tables_.account(account.index), kTraits, hot.version, traits ^ kClosed, traits);
+    set.describe(changes && is_closed ? Kind::close_account : Kind::change_account, now_ms);
+    set.set(tables_.account(account.index), kTraits, hot.version,
+            changes ? traits ^ kClosed : traits, traits);
     const auto result = writer.commit(set);
-    if (result.outcome == Outcome::committed) return {};
+    if (result.outcome == Outcome::committed) return answer;
     if (result.outcome != Outcome::conflict) return failure_of(store_, result.outcome);
   }
 }

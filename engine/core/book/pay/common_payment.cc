@@ -6,6 +6,7 @@
 #include "base/inlining.h"
 #include "book/accounts/hold_table.h"
 #include "book/ids/id_home.h"
+#include "book/pay/attempt_floors.h"
 #include "book/pay/extension_plan.h"
 #include "book/user_names.h"
 #include "log/payment_commit.h"
@@ -302,6 +303,7 @@ template <bool kIsLong>
                            : plan_id<false>(shape, key, now_ms)))
     return leave_to_general_path();
   if (extension_.shape.is_placed && !plan_slots(payment, key)) return leave_to_general_path();
+  if (is_stamp_stale(writer_, tables_, payment.id())) return leave_to_general_path();
   run_.content = commit::hash_content(run_.words, &extension_);
   const Paid paid = commit_plan(&extension_, false, now_ms, receipt);
   if (paid != Paid::yes) return paid;
@@ -326,7 +328,8 @@ template <uint32_t kShape>
   run_.words.accounts = from.account.index | uint64_t{to.account.index} << commit::kAccountBits |
                         uint64_t{user != nullptr} << commit::kExtensionSlotsShift;
   if (!plan_one_of_two(Side::debit, from) || !plan_one_of_two(Side::credit, to) ||
-      !plan_id<false>(commit::kIdBuckets[kShape], key, now_ms))
+      !plan_id<false>(commit::kIdBuckets[kShape], key, now_ms) ||
+      is_stamp_stale(writer_, tables_, payment.id()))
     return leave_to_general_path();
 
   const Paid paid = commit_plan(user, true, now_ms, receipt);

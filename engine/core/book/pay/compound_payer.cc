@@ -4,6 +4,7 @@
 #include "book/accounts/accounts.h"
 #include "book/accounts/reading.h"
 #include "book/ids/long_ids.h"
+#include "book/pay/attempt_floors.h"
 #include "book/pay/refunds.h"
 #include "book/pay/request_prefetch.h"
 
@@ -112,6 +113,8 @@ Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
   if (!was_due) return was_due.error();
   if (*was_due) return Step::again;
   if (now.refusal) return *now.refusal;
+  for (const Payment& payment : now.request.payments)
+    if (is_stamp_stale(writer_, tables_, payment.id())) return stale_stamp_error(store_);
   return commit(now);
 }
 

@@ -4,6 +4,7 @@
 #include "book/accounts/accounts.h"
 #include "book/accounts/payment_record.h"
 #include "book/accounts/slot_check.h"
+#include "book/pay/attempt_floors.h"
 #include "book/spill/spill_state.h"
 #include "log/growth.h"
 #include "log/log_reader.h"
@@ -209,6 +210,7 @@ Result<HoldInfo> Holds::void_hold(const PaymentId& id, std::string_view user, Pa
       if (id.value.has_digest()) info.id = id;
       return info;
     }
+    if (is_stamp_stale(writer_, tables_, id)) return stale_stamp_error(writer_.store());
     const auto ended =
         is_due(hold) ? try_end(hold, HoldState::expired) : try_end(hold, HoldState::voided, user);
     if (!ended) return ended.error();

@@ -12,6 +12,7 @@
 #include "book/accounts/reading.h"
 #include "book/ids/long_ids.h"
 #include "book/ids/window_fill.h"
+#include "book/pay/attempt_floors.h"
 #include "book/pay/compound.h"
 #include "book/remote_handle.h"
 #include "book/spill/spill_state.h"
@@ -364,6 +365,10 @@ void Payer::add_denial(const Judgement& judged) {
 
 Payer::Step Payer::finish(const Payment& payment, std::span<const Guard> guards,
                           const Judgement& judged, int64_t now_ms, Result<Receipt>& answer) {
+  if (is_stamp_stale(writer_, tables_, payment.id())) {
+    answer = stale_stamp_error(store_);
+    return Step::answered;
+  }
   const auto refused = static_cast<uint8_t>(judged.code);
   ids_.insert(set_, refused, kept_content_, now_ms);
   add_guards(set_, guards);

@@ -1,0 +1,56 @@
+// Ends the earlier attempts of a request without using up its ID.
+//
+// An attempt carries a stamp, which is a position that its client had seen before it sent the
+// attempt. The attempt commits only if its stamp is not below the floor of its ID. That floor is
+// the latest of three positions:
+//
+//  1. The version of the word OVER in the ID's home bucket. end_attempts() writes that word again,
+//     with the same value. An ID that overflows the bucket raises this floor too.
+//  2. The start of the present term, because a resize or a restore loses the first position.
+//  3. The last change of the payer's slot, because another group may have ended the attempt.
+//
+// A floor that is higher than necessary only makes an open request take another stamp.
+//
+// LINEARIZATION POINT of end_attempts(): the claim of its commit. A payer checks its stamp after it
+// has planned, and its plan has the versions of the home bucket and of the table of slots. So a
+// floor that the check has missed makes the commit fail. Crash windows: those of any commit.
+#pragma once
+
+#include "book/accounts/slot_check.h"
+
+namespace casbook::book {
+
+// Gives the writer's commits a stamp while it lives.
+class StampScope {
+ public:
+  StampScope(log::LogWriter& writer, const log::AttemptStamp& stamp) : writer_(writer) {
+    CASBOOK_ASSERT(!writer.stamp().is_set());
+    writer.set_stamp(stamp);
+  }
+  ~StampScope() { writer_.set_stamp({}); }
+  StampScope(const StampScope&) = delete;
+  StampScope& operator=(const StampScope&) = delete;
+
+ private:
+  log::LogWriter& writer_;
+};
+
+bool is_stamp_stale_slow(log::LogWriter& writer, const Tables& tables, const PaymentId& id);
+// Returns whether the writer has a stamp, and that stamp is below the floor of the ID.
+inline bool is_stamp_stale(log::LogWriter& writer, const Tables& tables, const PaymentId& id) {
+  return writer.stamp().is_set() && is_stamp_stale_slow(writer, tables, id);
+}
+// Returns the refusal of such an attempt. Its amount is a new stamp.
+Error stale_stamp_error(const commit::Store& store);
+
+struct EndedAttempts {
+  Position floor;
+  bool is_id_used = false;  // If it is not, no attempt with a lower stamp ever uses it.
+
+  static void fields(auto& io, auto& of) { io(of.floor, of.is_id_used); }  // for forwarding
+};
+// Errors: slot_moved, slot_moving, backpressure; those of failure_of().
+Result<EndedAttempts> end_attempts(log::LogWriter& writer, const Tables& tables,
+                                   const PaymentIds& ids, const PaymentId& id, PayerSlot slot);
+
+}  // namespace casbook::book

@@ -16,7 +16,6 @@ namespace {
 constexpr uint64_t kSliceMs = 5;
 constexpr size_t kSliceAnswerBytes = 128 << 10;
 constexpr uint64_t kDrainMs = 1000;
-constexpr uint64_t kRetryPauseMsMax = 100;
 constexpr size_t kUnreadMessageBytesMax = 1 << 20;
 constexpr size_t kSubscriptionBytes = 1024;  // an upper estimate
 constexpr size_t kUnreadBytesBeforeLoginMax = 64 << 10;
@@ -38,6 +37,8 @@ Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel
   service_.clients.emplace(id(), &client_);
   client_.deliver = [this](std::string_view message) { deliver(message); };
   client_.wake = [this] { wake(); };
+  client_.add_tagged = [this](uint64_t tag, Words words) { return tagged_.add(tag, words); };
+  client_.cancel_tagged = [this](uint64_t tag) { return tagged_.cancel(tag); };
   client_.list_sought_ids = [this] { return look_far_ahead(); };
   update_poll();
 }
@@ -48,21 +49,31 @@ Connection::~Connection() {
   service_.client_bytes -= memory_bytes_;
 }
 
+void Connection::visit_awaited(const std::function<void(const Condition&)>& visit) const {
+  if (answers_.awaited()) visit(*answers_.awaited());
+  tagged_.visit_awaited(visit);
+}
+
+uint64_t Connection::resume_ms() const {
+  if (resume_ms_ && client_.has_news()) return 0;
+  return std::min(resume_ms_.value_or(UINT64_MAX), tagged_.resume_ms().value_or(UINT64_MAX));
+}
+
 void Connection::resume() {
-  if (!resume_ms_) return;
-  if (service_.loop.now_ms() < *resume_ms_ && !client_.has_news()) return;
-  input_.erase(0, run_requests(input_));
-  end_slice();
+  if (resume_ms_ && (service_.loop.now_ms() >= *resume_ms_ || client_.has_news())) {
+    input_.erase(0, run_requests(input_));
+    end_slice();
+  }
+  tagged_.resume(buffers_.reply);
 }
 
 void Connection::send(const Watermarks& watermarks) {
   if (state_ != State::serving) return;
-  const auto record_wait = [this](Level level, int64_t began_ns) {
-    if (service_.file()) service_.file()->record_wait(level, began_ns);
-  };
+  if (client_.is_dismissed || client_.has_left) tagged_.drop_postponed();
+  tagged_.settle(watermarks, answers_);
   if (client_.is_dismissed || client_.has_left || !client_.can_restart_request())
     answers_.forbid_repeats();
-  if (!answers_.settle(watermarks, service_.loop.now_ms(), record_wait))
+  if (!answers_.settle(watermarks, service_.loop.now_ms(), service_.wait_recorder()))
     client_.is_dismissed = true;
   repeat_void_requests();
   if (!try_write_answers()) return close();
@@ -72,7 +83,7 @@ void Connection::send(const Watermarks& watermarks) {
     client_.wait.reset();
     client_.turn.reset();
   }
-  if (client_.is_dismissed && answers_.is_empty()) {
+  if (client_.is_dismissed && answers_.is_empty() && tagged_.is_empty()) {
     if (has_hung_up_) return close();
     channel_.end_writing();
     state_ = State::draining;
@@ -85,7 +96,7 @@ void Connection::send(const Watermarks& watermarks) {
 bool Connection::try_leave_agenda() {
   const uint64_t now_ms = service_.loop.now_ms();
   const bool is_asleep = client_.is_asleep && resume_ms_ > now_ms;
-  is_pending_ = (resume_ms_ && !is_asleep) || awaited();
+  is_pending_ = (resume_ms_ && !is_asleep) || answers_.awaited() || tagged_.is_active();
   if (is_pending_ || !is_asleep) return !is_pending_;
   if (!sleep_timer_) sleep_timer_.emplace(service_.loop, this, uv_timer_init);
   const auto end_sleep = [](uv_timer_t* timer) { owner_of<Connection>(timer).join_agenda(); };
@@ -117,7 +128,8 @@ void Connection::check_standing() {
     return close();
   const uint64_t idle_max_ms =
       state_ == State::draining ? kDrainMs : service_.config.idle_max.count();
-  const bool is_listening = client_.count_topics() != 0 && !client_.is_dismissed;
+  const bool is_listening =
+      (client_.count_topics() != 0 || !tagged_.is_empty()) && !client_.is_dismissed;
   if (!is_pending_ && !resume_ms_ && !is_listening && now_ms > active_ms_ + idle_max_ms)
     return close();
   if (client_.is_dismissed) join_agenda();
@@ -125,7 +137,7 @@ void Connection::check_standing() {
 
 void Connection::evict() {
   // With answers pending, the client could mistake an error for the refusal of a request that ran.
-  if (!answers_.is_empty() || client_.is_dismissed) return close();
+  if (!answers_.is_empty() || !tagged_.is_empty() || client_.is_dismissed) return close();
   input_.clear();
   client_.transaction = {};
   service_.channels.unsubscribe_all(client_);
@@ -279,8 +291,7 @@ bool Connection::try_run_request(Words words, std::string_view bytes) {
 }
 
 void Connection::pause_request(uint64_t began_ms) {
-  const uint64_t now_ms = service_.loop.now_ms();
-  resume_ms_ = now_ms + std::min(1 + (now_ms - began_ms) / 4, kRetryPauseMsMax);
+  resume_ms_ = schedule_retry(began_ms, service_.loop.now_ms());
 }
 
 // Returns the next complete requests, and prefetches for them. A malformed request is refused only
@@ -374,7 +385,7 @@ void Connection::count_memory() {
   const size_t bytes =
       (input_.empty() ? 0 : input_.capacity()) + answers_.memory_bytes() + transaction.queue_bytes +
       transaction.queue.capacity() * sizeof(decltype(transaction.queue)::value_type) +
-      client_.count_topics() * kSubscriptionBytes +
+      tagged_.memory_bytes() + client_.count_topics() * kSubscriptionBytes +
       (client_.fetched && !input_.empty() ? client_.fetched->memory_bytes() : 0);
   service_.client_bytes += bytes - std::exchange(memory_bytes_, bytes);
 }
@@ -390,6 +401,7 @@ void Connection::close() {
   resume_ms_.reset();
   input_.clear();
   answers_ = {};
+  tagged_.clear();
   client_.transaction = {};
   client_.wait.reset();
   client_.turn.reset();

@@ -9,6 +9,7 @@
 #include "gateway/commands/answer_queue.h"
 #include "gateway/commands/service.h"
 #include "gateway/protocol/channel.h"
+#include "gateway/tagged_requests.h"
 
 namespace casbook::gateway {
 
@@ -32,11 +33,10 @@ class Connection {
   uint64_t id() const { return client_.id; }
   size_t memory_bytes() const { return memory_bytes_; }
   bool is_closed() const { return state_ == State::closed; }
-  const Condition* awaited() const { return answers_.awaited(); }
-  // Returns when resume() should run, if a request is postponed or the pipeline has yielded.
-  std::optional<uint64_t> resume_ms() const {
-    return resume_ms_ && client_.has_news() ? 0 : resume_ms_;
-  }
+  // Visits the conditions that hold back its next answers.
+  void visit_awaited(const std::function<void(const Condition&)>& visit) const;
+  // Returns when resume() should run, or UINT64_MAX.
+  uint64_t resume_ms() const;
 
   void resume();
   void send(const Watermarks& watermarks);
@@ -88,6 +88,7 @@ class Connection {
   std::string_view running_input_;
   std::string early_input_;
   AnswerQueue answers_;
+  TaggedRequests tagged_{service_, client_, [this] { join_agenda(); }};
   std::optional<uint64_t> resume_ms_;
   std::optional<Handle<uv_timer_t>> sleep_timer_;
   // When the requests that are to be run again were first tried. The next one is the last element.

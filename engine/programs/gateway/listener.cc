@@ -12,7 +12,9 @@ namespace casbook::gateway {
 namespace {
 
 constexpr int kAcceptsPerTurn = 64;
-constexpr int kKeepAliveSeconds = 60;
+// A half-open connection counts against its user's quota, so it ends after a minute.
+constexpr int kKeepAliveSeconds = 15;
+constexpr int kKeepAliveProbes = 3;
 
 arena::OsFile open_unix_socket() {
   return arena::OsFile(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0));
@@ -100,6 +102,8 @@ void Listener::accept_some() {
       setsockopt(socket.fd(), IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
       setsockopt(socket.fd(), SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
       setsockopt(socket.fd(), IPPROTO_TCP, TCP_KEEPIDLE, &kKeepAliveSeconds, sizeof(int));
+      setsockopt(socket.fd(), IPPROTO_TCP, TCP_KEEPINTVL, &kKeepAliveSeconds, sizeof(int));
+      setsockopt(socket.fd(), IPPROTO_TCP, TCP_KEEPCNT, &kKeepAliveProbes, sizeof(int));
     }
     admit_(std::move(socket));
   }

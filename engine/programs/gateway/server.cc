@@ -257,14 +257,16 @@ Watermarks GatewayServer::send_answers(bool is_leaving_file) {
 void GatewayServer::arrange_wake(const Watermarks& seen) {
   constexpr uint64_t kNone = UINT64_MAX;
   uint64_t quorum_lsn = kNone, durable_lsn = kNone, round = kNone, resume_ms = wait_watch_.due_ms();
+  const auto note = [&](const Condition& awaited) {
+    if (awaited.promise) return;
+    if (!seen.confirm(awaited.round)) round = std::min(round, awaited.round);
+    if (seen.cover(awaited.level, awaited.lsn)) return;
+    uint64_t& first = awaited.level == Level::quorum ? quorum_lsn : durable_lsn;
+    first = std::min(first, awaited.lsn);
+  };
   for (const Connection* connection : buffers_.pending) {
-    resume_ms = std::min(resume_ms, connection->resume_ms().value_or(kNone));
-    const Condition* const awaited = connection->awaited();
-    if (!awaited || awaited->promise) continue;
-    if (!seen.confirm(awaited->round)) round = std::min(round, awaited->round);
-    if (seen.cover(awaited->level, awaited->lsn)) continue;
-    uint64_t& first = awaited->level == Level::quorum ? quorum_lsn : durable_lsn;
-    first = std::min(first, awaited->lsn);
+    resume_ms = std::min(resume_ms, connection->resume_ms());
+    connection->visit_awaited(std::ref(note));
   }
   if (service_.file() && service_.file()->request_reserved_round())
     ++service_.counters.confirmation_rounds;

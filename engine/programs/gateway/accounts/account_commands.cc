@@ -1,5 +1,6 @@
 // CASBOOK.OPENLEDGER, .OPENACCOUNT, .CHANGEACCOUNT, .CLOSEACCOUNT and .REOPENACCOUNT, which need
 // the right `manage`, and CASBOOK.ACCOUNT, which shows their result.
+#include "api/attempts.h"
 #include "base/limits.h"
 #include "gateway/accounts/account_reply.h"
 #include "gateway/cluster/forwarding.h"
@@ -46,16 +47,13 @@ Result<void> take_unchanged(AccountRequest& into, Words values) {
   return parse_position("UNCHANGED", values[0], into.how.unchanged_since);
 }
 
-constexpr AccountOption kChangeOptions[] = {{"unchanged", 1, take_unchanged},
-                                            kLevelOption<AccountRequest>,
-                                            kTimeoutOption<AccountRequest>,
-                                            {"min", 1, take_min},
-                                            {"max", 1, take_max},
-                                            {"code", 1, take_account_code},
-                                            {"frozen", 1, take_frozen}};
-constexpr std::span<const AccountOption> kCloseOptions{kChangeOptions, 3};
-constexpr std::span<const AccountOption> kOpenOptions{kChangeOptions + 1, 5};
-constexpr std::span<const AccountOption> kLevelAndTimeout{kChangeOptions + 1, 2};
+constexpr AccountOption kChangeOptions[] = {
+    {"unchanged", 1, take_unchanged}, kStampOption<AccountRequest>, kLevelOption<AccountRequest>,
+    kTimeoutOption<AccountRequest>,   {"min", 1, take_min},         {"max", 1, take_max},
+    {"code", 1, take_account_code},   {"frozen", 1, take_frozen}};
+constexpr std::span<const AccountOption> kCloseOptions{kChangeOptions, 4};
+constexpr std::span<const AccountOption> kOpenOptions{kChangeOptions + 2, 5};
+constexpr std::span<const AccountOption> kLevelAndTimeout{kChangeOptions + 2, 2};
 
 Result<void> parse_limit(std::string_view field, std::string_view word, uint32_t scale,
                          std::optional<Amount>& into) {
@@ -109,6 +107,7 @@ Result<void> commit_or_forward(const AccountRequest& request, const Remote& remo
     return outcome ? answered(reply.ok()) : Result<void>(outcome.error());
   };
   call.lsn_before = call.file->last_lsn();
+  const auto stamp = api::stamp_session(call.file->session(), {call.stamp});
   if (!call.is_forwarded) return write(call.reply, work(call.file->session()));
   const api::CallPtr sent = forward_payments(call, remote, 1, request.how.unchanged_since);
   answer_when_forwarded(call, [write, sent](Reply& reply) {

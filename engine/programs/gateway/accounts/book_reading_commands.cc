@@ -4,6 +4,7 @@
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/query.h"
 #include "log/incarnations.h"
+#include "log/log_reader.h"
 
 namespace casbook::gateway {
 
@@ -32,14 +33,21 @@ Result<void> run_ledgers(Call& call) {
   return {};
 }
 
+// Returns a number for each incarnation of the book, oldest first.
+std::vector<uint64_t> list_lineage(const api::Core& core) {
+  std::vector<uint64_t> lineage;
+  for (const Incarnation& incarnation : log::Ancestry(core.store).list()) {
+    const uint64_t words[] = {core.mapping->geometry().hash_seed, incarnation.id};
+    lineage.push_back(base::hash_bytes(words, sizeof words));
+  }
+  return lineage;
+}
+
 // Returns a number that all gateways of one book share, until a restore. In a sharded deployment,
 // all groups share it.
 uint64_t identify_book(Call& call) {
-  if (const auto slots = slots_of(call.service)) return slots->head().cluster;
-  const auto incarnations = call.file->book().incarnations();
-  const uint64_t words[] = {call.file->core().mapping->geometry().hash_seed,
-                            incarnations.empty() ? 0 : incarnations.back().id};
-  return base::hash_bytes(words, sizeof words);
+  const auto slots = slots_of(call.service);
+  return slots ? slots->head().cluster : list_lineage(call.file->core()).back();
 }
 
 Result<void> run_identity(Call& call) {
@@ -50,8 +58,12 @@ Result<void> run_identity(Call& call) {
   if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
   if (pins) call.client.pinned_incarnation = log::current_incarnation(call.file->core().store);
   const uint64_t window_ms = call.file->core().mapping->geometry().window_ms;
-  call.reply.map(2).text("book").text(std::to_string(identify_book(call)));
+  call.reply.map(4).text("book").text(std::to_string(identify_book(call)));
   call.reply.text("window_ms").text(std::to_string(window_ms));
+  call.reply.text("position").position(log::last_position(call.file->core().store));
+  const std::vector<uint64_t> lineage = list_lineage(call.file->core());
+  call.reply.text("lineage").array(lineage.size());
+  for (const uint64_t incarnation : lineage) call.reply.text(std::to_string(incarnation));
   return {};
 }
 

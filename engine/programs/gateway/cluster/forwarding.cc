@@ -110,7 +110,8 @@ api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t pa
       call.service.forwarder.caller().submit(request, {.deadline_ns = deadline_ns_of(call),
                                                        .needs_confirmation = true,
                                                        .unchanged_since = unchanged_since,
-                                                       .may_precede_book = call.may_precede_book});
+                                                       .may_precede_book = call.may_precede_book,
+                                                       .stamp = call.stamp});
   call.client.forwarded.push_back({sent, payments});
   call.client.forwarded_payments += payments;
   return sent;

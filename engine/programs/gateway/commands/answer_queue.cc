@@ -140,9 +140,6 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
     }
     if (is_met(condition, watermarks)) {
       sendable_.append(late.empty() ? held_bytes_.view().substr(0, bytes) : late);
-      const std::pair wait{condition.level, condition.began_ns};
-      if (observer && condition.began_ns != 0 && std::exchange(observed, wait) != wait)
-        observer(condition.level, condition.began_ns);
     } else if (needs_other_leader(condition, watermarks)) {
       sendable_.append("-CLUSTERDOWN not_leader retry=now - this host is no longer the leader\r\n");
     } else if (!is_hopeless(condition, watermarks) && now_ms < condition.deadline_ms) {
@@ -156,6 +153,9 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
       const Error loss = explain_loss(condition, watermarks);
       sendable_.append(Reply().error(error_line(loss)).bytes());
     }
+    const std::pair wait{condition.level, condition.began_ns};
+    if (observer && condition.began_ns != 0 && std::exchange(observed, wait) != wait)
+      observer(condition.level, condition.began_ns);
     held_bytes_.drop(bytes);
     if (request_bytes != 0) requests_.drop(request_bytes);
   }

@@ -96,7 +96,7 @@ class AnswerQueue {
   // Releases the answers that the watermarks allow, and fails overdue ones. Returns false if the
   // rest were dropped, in which case the connection must close after the sendable bytes.
   //
-  // It tells `observer` of each measured wait that has reached its level. Consecutive answers that
+  // It tells `observer` of each measured wait that has ended in any way. Consecutive answers that
   // begin and end together are one wait, like the payments of a batch in the library.
   [[nodiscard]] bool settle(const Watermarks& watermarks, uint64_t now_ms,
                             const WaitObserver& observer = {});

@@ -2,7 +2,6 @@
 
 #include "api/book_impl.h"
 #include "api/session_impl.h"
-#include "arena/duration_line.h"
 #include "base/clock.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
@@ -76,13 +75,6 @@ void BookFile::await(Level level, const IsReached& is_reached) {
 
 void BookFile::demand(Level level, uint64_t lsn) {
   await(level, [&](const Watermarks& watermarks) { return watermarks.cover(level, lsn); });
-}
-
-void BookFile::record_wait(Level level, int64_t began_ns) const {
-  CASBOOK_ASSERT(level != Level::memory);
-  arena::DurationLine& line =
-      level == Level::quorum ? core_->store.replication().wait : core_->mapping->journal().wait;
-  arena::add_duration(line, std::chrono::nanoseconds(base::monotonic_ns() - began_ns));
 }
 
 // The daemon reads the counter before it begins a round. So a round that carries a value which the

@@ -51,9 +51,6 @@ class BookFile {
   // `level`, or within 10 ms. Call it again before each sleep of the loop.
   void demand(Level level, uint64_t lsn);
 
-  // Adds a wait that ends now to the book's histogram for `level`, which must not be `memory`.
-  void record_wait(Level level, int64_t began_ns) const;
-
   // Returns the number of a confirmation round that has not been requested yet, and that therefore
   // begins after this call. All callers get the same number until it is requested.
   // Precondition: is_of_group().

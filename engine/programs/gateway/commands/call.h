@@ -21,6 +21,7 @@ struct Call {
   // In a sharded deployment, set the request's slot, or else its group, before entering the book.
   std::optional<uint32_t> slot{}, group{};
   bool is_between_groups = false;  // CASBOOK.GROUP, which even a book without slots answers
+  Position stamp{};                // of the option STAMP
 
   BookFile* file = nullptr;        // once entered
   KeyStep* step = nullptr;         // within a step

@@ -10,6 +10,7 @@
 #include "gateway/locks/wait_lines.h"
 #include "gateway/protocol/config.h"
 #include "gateway/protocol/reply.h"
+#include "gateway/protocol/request_words.h"
 #include "gateway/protocol/users.h"
 
 namespace casbook::gateway {
@@ -66,6 +67,7 @@ struct Client {
   bool has_forgotten_grants = false;  // set by GrantMemory
   bool has_read_slot_map = false;     // so it follows MOVED
   bool has_left = false;              // it has closed its side of the connection
+  bool is_tagged = false;             // it stands for one request of CASBOOK.ASYNC
   Transaction transaction{};
   uint32_t database = 0;
   uint64_t pinned_incarnation = 0;                // by CASBOOK.IDENTITY PIN
@@ -73,6 +75,8 @@ struct Client {
   std::set<std::string, std::less<>> patterns{};  // set by Channels
   std::function<void(std::string_view message)> deliver{};
   std::function<void()> wake{};  // runs its postponed request in this or the next loop turn
+  std::function<Result<void>(uint64_t tag, Words words)> add_tagged{};
+  std::function<bool(uint64_t tag)> cancel_tagged{};
   // When an outage began to hold up the requests that it has sent. They share one timeout.
   std::optional<uint64_t> held_up_since_ms{};
 

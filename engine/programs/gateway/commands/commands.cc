@@ -32,7 +32,8 @@ Commands all_commands() {
           lock_listing_commands(), follow_commands(),       server_commands(),
           cluster_commands(),      group_commands(),        account_commands(),
           hold_reading_commands(), book_reading_commands(), listing_commands(),
-          search_commands(),       id_commands(),           file_commands()})
+          search_commands(),       id_commands(),           file_commands(),
+          attempt_commands()})
       joined.insert(joined.end(), part.begin(), part.end());
     return joined;
   }();

@@ -47,6 +47,7 @@ Commands typed_commands();
 Commands channel_commands();
 Commands step_commands();
 Commands payment_commands();
+Commands attempt_commands();
 Commands batch_commands();
 Commands account_commands();
 Commands hold_reading_commands();

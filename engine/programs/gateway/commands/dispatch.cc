@@ -116,7 +116,7 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
                              call.deadline_ms()};
   client.forget_request();
   client.is_asking = command && (*command)->is(kAsks);
-  ++service.counters.requests;
+  service.counters.requests += !client.is_tagged;  // Its CASBOOK.ASYNC has been counted.
   if (!outcome) write_refusal(call, outcome.error());
   if (Transaction& transaction = client.transaction; transaction.is_open) {
     transaction.is_spoilt |= !outcome;

@@ -9,4 +9,10 @@ namespace casbook::gateway {
 // nothing, and is to be dispatched again before any later one of this client.
 std::optional<Condition> dispatch(Service& service, Client& client, Words words, Reply& reply);
 
+// Returns when to try a postponed request again. The pause grows with its age.
+inline uint64_t schedule_retry(uint64_t began_ms, uint64_t now_ms) {
+  constexpr uint64_t kPauseMsMax = 100;
+  return now_ms + std::min(1 + (now_ms - began_ms) / 4, kPauseMsMax);
+}
+
 }  // namespace casbook::gateway

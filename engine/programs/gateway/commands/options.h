@@ -27,6 +27,11 @@ template <class Into>
 constexpr Option<Into> kTimeoutOption{"timeout", 1, [](Into& into, Words values) {
                                         return parse_timeout(values[0], into.call.wait_policy);
                                       }};
+template <class Into>
+constexpr Option<Into> kStampOption{"stamp", 1, [](Into& into, Words values) {
+                                      return parse_within("STAMP", values[0], 1, INT64_MAX,
+                                                          into.call.stamp.value);
+                                    }};
 // For what has a member `position`.
 template <class Into>
 constexpr Option<Into> kPositionOption{

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 
+#include "api/measured_waits.h"
 #include "gateway/cluster/forwarder.h"
 #include "gateway/cluster/topology.h"
 #include "gateway/commands/client.h"
@@ -53,7 +54,7 @@ struct Service {
   JobQueue subscription_jobs{loop};  // those that read the disk
   JobQueue search_jobs{loop};        // they may read the whole history
   JobQueue holding_jobs{loop};
-  JobQueue peer_jobs{loop}, statement_jobs{loop};  // they wait for other groups
+  JobQueue peer_jobs{loop}, statement_jobs{loop};  // they may wait for other groups
   JobQueue backup_jobs{loop};
 
   std::map<uint64_t, Client*> clients{};
@@ -72,6 +73,11 @@ struct Service {
         std::array{&password_jobs, &ring_jobs, &journal_jobs, &subscription_jobs, &search_jobs,
                    &holding_jobs, &peer_jobs, &statement_jobs, &backup_jobs},
         &JobQueue::is_idle);
+  }
+  AnswerQueue::WaitObserver wait_recorder() const {
+    return [this](Level level, int64_t began_ns) {
+      if (file()) api::record_wait(file()->core(), level, began_ns);
+    };
   }
   Topology& observe_topology() {
     topology.observe(file(), loop.now_ms());

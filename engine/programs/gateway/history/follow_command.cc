@@ -139,6 +139,9 @@ Result<void> run_follow(Call& call) {
   call.wait_policy.level = Level::memory;
   if (call.client.wait && call.client.wait->subscription)
     call.service.subscriptions.advance_cursor(*std::exchange(call.client.wait->subscription, {}));
+  // The subscriber of a tag waits for a long time, and has to learn that this host is cut off.
+  if (call.client.is_tagged && call.service.file() && call.service.file()->book().staleness())
+    following.wait = {};
   const WaitRequest request{.time = following.wait, .awaited = Awaited::payment};
   auto done = wait_in_line(call, request, [&](bool) { return look_for_payments(following); });
   if (call.client.is_asleep && call.client.wait) subscribe(following);

@@ -139,8 +139,9 @@ Result<void> run_statement(Call& call) {
                                  .cursor = query.since.value_or(Position{}),
                                  .count_max = query.count,
                                  .timeout = call.wait_policy.timeout};
+  // In the journal's queue, it would delay old refunds and the payments behind them.
   const auto page =
-      call.offload(call.service.journal_jobs, std::to_string(call.service.file_number),
+      call.offload(call.service.statement_jobs, std::to_string(call.service.file_number),
                    [book = call.file->share_book(), of = account->account, options] {
                      return book->statement(of, options);
                    });

@@ -79,8 +79,8 @@ void WaitWatch::look_at_leases(bool wakes_all) {
 WaitWatch::Circumstances WaitWatch::read_circumstances() const {
   const BookFile* const file = service_.file();
   if (!file) return {};
-  return {service_.file_number, file->slots().version(), file->leads(),
-          file->core().has_diverged()};
+  return {service_.file_number, file->slots().version(), file->leads(), file->core().has_diverged(),
+          file->book().staleness().has_value()};
 }
 
 bool WaitWatch::is_due(const Wait& wait) const {

@@ -30,6 +30,7 @@ class WaitWatch {
     uint64_t slots_version = 0;
     bool leads = false;
     bool has_diverged = false;
+    bool is_stale = false;
     bool operator==(const Circumstances&) const = default;
   };
 

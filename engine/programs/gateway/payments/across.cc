@@ -1,6 +1,7 @@
 #include "gateway/payments/across.h"
 
 #include "book/accounts/reading.h"
+#include "book/pay/attempt_floors.h"
 #include "gateway/payments/group_search.h"
 #include "gateway/payments/lookups.h"
 
@@ -88,6 +89,7 @@ Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& orde
   const api::Core& core = call.file->core();
   const auto session = call.file->pinned_session();
   if (!session) return session.error();
+  const book::StampScope stamp((*session)->writer(), {call.stamp, call.slot});
   bool awaits_first_poll = false;
   auto outcome = (*session)->pay(order, [&](uint32_t group, auto feature) -> Result<void> {
     auto admitted = service.peer_state.admit_crossing(

@@ -1,5 +1,6 @@
 #include "gateway/payments/submission.h"
 
+#include "api/attempts.h"
 #include "gateway/cluster/forwarding.h"
 #include "gateway/commands/options.h"
 #include "gateway/keys/key_access.h"
@@ -20,8 +21,10 @@ Result<void> take_balances(Submission& into, Words) {
   return {};
 }
 
-constexpr Option<Submission> kSubmissionOptions[] = {
-    {"balances", 0, take_balances}, kLevelOption<Submission>, kTimeoutOption<Submission>};
+constexpr Option<Submission> kSubmissionOptions[] = {{"balances", 0, take_balances},
+                                                     kLevelOption<Submission>,
+                                                     kTimeoutOption<Submission>,
+                                                     kStampOption<Submission>};
 
 Error refuse_keyword(std::string_view word, const Submission& sent) {
   std::string expected = "one of ";
@@ -29,7 +32,7 @@ Error refuse_keyword(std::string_view word, const Submission& sent) {
     if (!field.keyword.empty() && (sent.is_list || field.is_of(sent.members[0].terms.kind)))
       expected.append(field.keyword).append(", ");
   if (sent.is_list) expected += "payment, hold, capture, changehold, void, refund, ";
-  return bad_word("option", expected + "balances, level, timeout", word);
+  return bad_word("option", expected + "balances, level, timeout, stamp", word);
 }
 
 Error word_for_user(Error refusal, Requests requests, const Book* book, const User& user) {
@@ -105,7 +108,7 @@ Result<void> send_bare_void(Submission& sent) {
   if (!sent.members[0].guards.empty() || sent.wants_balances || payment.code() != 0 ||
       !payment.reference().empty() || payment.user_data() != std::array<uint64_t, 2>{})
     return base::bad_argument(
-        "a void without OF takes only the options ACCOUNT, LEVEL and TIMEOUT");
+        "a void without OF takes only the options ACCOUNT, LEVEL, TIMEOUT and STAMP");
   if (auto current = catch_up(call); !current) return current;
   const auto before = api::read_hold(call.file->book(), payment.id(), call.slot);
   const auto is_meant = before ? sent.view.check_hold(*before) : before.error();
@@ -177,6 +180,7 @@ WantedDetails Submission::make_details(const NamedRequest& request) const {
 }
 
 Result<void> Submission::send() {
+  const auto stamp = api::stamp_session(call.file->session(), {call.stamp, call.slot});
   if (!is_list && !members[0].has_own_id()) return send_bare_void(*this);
   if (!is_list && view.first_answer())
     return answer_payment(call, *view.first_answer(), make_details(members[0]));

@@ -13,14 +13,20 @@ namespace casbook::client {
 
 enum class Resolution : uint8_t {
   paid,       // The request was carried out, and that has reached the client's level.
-  declined,   // It was refused, and has moved no money.
-  unresolved  // It may have taken effect, or may yet. Send it again later, with the same ID.
+  declined,   // It was refused, and no earlier attempt of a client has moved money or ever will.
+  unresolved  // It may have taken effect, or may yet. See must_retry().
 };
+
+// Returns whether to send the request again later, with the same ID. An unresolved request for
+// which this is false needs a person or another client, as after a conflict or close().
+CASBOOK_EXPORT bool must_retry(Resolution resolution, const Error& error);
 
 // How a request has ended. It has a value if it is `paid`, and an error otherwise.
 template <class T>
 struct [[nodiscard]] Resolved : Result<T> {
   Resolution resolution;
+
+  bool must_retry() const { return !*this && client::must_retry(resolution, this->error()); }
 };
 
 struct Completed {

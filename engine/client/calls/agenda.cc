@@ -152,6 +152,11 @@ void Agenda::conclude(const RequestPtr& request, int64_t now_ns) {
   const Doubt earlier = last.result ? Doubt::none : recall_doubt(request->request);
   const Resolution resolution = resolve(request->request, last, std::max(earlier, request->doubt));
   if (resolution == Resolution::unresolved) remember_doubt(request->request, request->doubt);
+  if (resolution == Resolution::unresolved && last.result.error().is_final()) {
+    Error error = last.result.error();
+    error.reason = base::Reason::retry_useless;
+    last.result = error;
+  }
   keep_lease(last);
   if (const auto* const release = std::get_if<ReleaseLease>(&request->request))
     wake_line(release->lease.fence().lease, find_handover_ns(now_ns));

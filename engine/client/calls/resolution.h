@@ -21,7 +21,9 @@ Result<void> check_window(const Errand& errand, std::chrono::milliseconds window
 Result<void> check_level_offered(Level level, Level best, bool is_replicated);
 
 inline Error client_closed() {
-  return base::error_of(Code::wait_cancelled, "the client is closed");
+  return {.code = Code::wait_cancelled,
+          .detail = "the client is closed",
+          .reason = base::Reason::retry_useless};
 }
 
 inline Resolved<AnyAnswer> unresolved(Error error) {

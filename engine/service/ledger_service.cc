@@ -35,6 +35,15 @@ book::PayerSlot LedgerService::find_slot(const PaymentId& id) const {
   return payer ? book::PayerSlot(slot_of(*payer)) : std::nullopt;
 }
 
+Result<HoldInfo> LedgerService::void_hold(const PaymentId& id) {
+  // The result is the hold, so a gateway's user who may not read it is refused before the change.
+  if (const auto before = hold(id); !before && !local()) return before.error();
+  NamedRequest request(PaymentKind::hold_void, id);
+  request.account = find_payer(id);
+  const auto voided = submit({&request, 1}, false);
+  return voided ? hold(id) : voided.error();
+}
+
 Error LedgerService::explain_conflict(const NamedRequest& request, Error error) {
   if (error.code != Code::payment_conflict) return error;
   const bool is_bare = error.detail.empty();

@@ -1,8 +1,11 @@
-// The ledger as the command and `apply` use it. The book is on this host (local_service.h) or
-// behind a gateway (client/service/remote_service.h). Parsing and output are above this interface.
+// The ledger as the command and `apply` use it. The book is on this host
+// (client/service/local_service.h) or behind a gateway (client/service/remote_service.h). Parsing
+// and output are above this interface.
 //
 // A handle is valid only with the service that has returned it. Calls block. One thread.
 #pragma once
+
+#include <casbook/client_requests.h>
 
 #include "book/file_block.h"
 #include "service/history/asked_past.h"
@@ -78,6 +81,10 @@ struct StoredAnswer {
 // Returns the slot whose payer has used the ID, or kSlotCount for several. Returns nothing if no
 // use has a slot, as in a book that is not sharded.
 Result<book::PayerSlot> find_slot_of_id(const api::Core& core, const PaymentId& id);
+
+inline client::Bounds bounds_of(const AccountLimits& limits) {
+  return {limits.min_available, limits.max_available};
+}
 
 // One request, or a linked list.
 using RequestStep = std::span<NamedRequest>;
@@ -166,17 +173,15 @@ class LedgerService {
   // The remaining calls need Access::write, and use the service's LevelOptions.
   // Afterwards the requests have postings with this service's handles.
   virtual Result<std::vector<Receipt>> submit(RequestStep requests, bool is_list) = 0;
-  virtual Result<HoldInfo> void_hold(const PaymentId& id) = 0;
+  Result<HoldInfo> void_hold(const PaymentId& id);
   // Works like LevelWait::finish(), for the position of the last answer.
   virtual Result<std::string> finish_level(Position position) = 0;
-  virtual Result<LedgerInfo> open_ledger(std::string_view name, uint32_t scale) = 0;
   virtual std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
                                                   const AccountOptions& options) = 0;
-  virtual Result<void> change_account(const AccountReading& account,
-                                      const AccountChange& change) = 0;
-  virtual Result<void> close_account(const AccountId& id) = 0;
-  virtual Result<void> reopen_account(const AccountId& id) = 0;
-  // Works like finish_level(), for the five calls above.
+  // Opens a ledger, or changes, closes or reopens an account. `before` is how the caller has read
+  // it.
+  virtual Result<void> change(const client::AnyRequest& request, const AccountReading* before) = 0;
+  // Works like finish_level(), for the two calls above.
   virtual Result<std::string> finish_changes() = 0;
 
   // Nothing that is committed afterwards can outlive the blocks. There may be any number of them.

@@ -17,18 +17,6 @@ bool parse_url_number(std::string_view text, Number& number, int base = 10) {
   return error == std::errc() && end == text.data() + text.size();
 }
 
-std::string decode_percents(std::string_view text) {
-  std::string plain;
-  for (size_t i = 0; i < text.size(); ++i) {
-    uint8_t byte = 0;
-    const bool is_coded =
-        text[i] == '%' && i + 2 < text.size() && parse_url_number(text.substr(i + 1, 2), byte, 16);
-    plain += is_coded ? static_cast<char>(byte) : text[i];
-    if (is_coded) i += 2;
-  }
-  return plain;
-}
-
 // Returns whether this is one of the replies to AUTH that have a fixed text.
 bool is_known_auth_error(std::string_view reply) {
   constexpr std::string_view kStarts[] = {"WRONGPASS",
@@ -42,6 +30,18 @@ bool is_known_auth_error(std::string_view reply) {
 }
 
 }  // namespace
+
+std::string decode_percents(std::string_view text) {
+  std::string plain;
+  for (size_t i = 0; i < text.size(); ++i) {
+    uint8_t byte = 0;
+    const bool is_coded =
+        text[i] == '%' && i + 2 < text.size() && parse_url_number(text.substr(i + 1, 2), byte, 16);
+    plain += is_coded ? static_cast<char>(byte) : text[i];
+    if (is_coded) i += 2;
+  }
+  return plain;
+}
 
 std::optional<RedisAddress> parse_redis_url(std::string_view url, uint16_t default_port) {
   CASBOOK_ASSERT(url.find("//") != url.npos);

@@ -21,6 +21,8 @@ struct RedisAddress {
   uint16_t database = 0;
 };
 
+std::string decode_percents(std::string_view text);
+
 // Parses redis[s]://[[USER][:PASSWORD]@]HOST[:PORT][/DATABASE]. Without a password in the URL, it
 // takes REDISCLI_AUTH. Precondition: the URL has "//".
 std::optional<RedisAddress> parse_redis_url(std::string_view url, uint16_t default_port);

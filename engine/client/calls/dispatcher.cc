@@ -3,296 +3,257 @@
 #include <sys/eventfd.h>
 
 #include "base/clock.h"
-#include "base/quiet_thread.h"
 #include "client/calls/resolution.h"
 #include "client/calls/validation.h"
 
 namespace casbook::client {
 
-// Wakes one blocked caller, who then does not compete for the client's mutex.
-class Doorbell {
- public:
-  void ring() {
-    {
-      const std::lock_guard lock(mutex_);
-      has_rung_ = true;
-    }
-    rung_.notify_one();
-  }
-
-  void await() {
-    std::unique_lock lock(mutex_);
-    rung_.wait(lock, [this] { return has_rung_; });
-  }
-
- private:
-  std::mutex mutex_;
-  std::condition_variable rung_;
-  bool has_rung_ = false;
-};
-
 namespace {
 
 constexpr std::chrono::seconds kLastReleasesTimeout{2};
-
-void sleep_until(std::condition_variable& woken, std::unique_lock<std::mutex>& lock,
-                 int64_t due_ns) {
-  const std::chrono::nanoseconds left(due_ns - base::monotonic_ns());
-  woken.wait_for(lock, std::min<std::chrono::nanoseconds>(left, std::chrono::hours(1)));
-}
-
-// The threads of the client must outlast a failed allocation.
-template <class Work>
-void attempt_safely(Errands errands, Work work) {
-  try {
-    work();
-  } catch (const std::bad_alloc&) {
-    for (Errand* const errand : errands) {
-      errand->add_doubt(Doubt::may_run_yet, 0);
-      errand->last = Try::failure({Code::no_memory});
-    }
-  }
-}
+// For this long, an invalid transfer waits to learn whether its ID has been paid.
+constexpr int64_t kDefectLookupNs = 5000 * base::kNsPerMs;
 
 }  // namespace
+
+void Dispatcher::Alarm::ring(std::shared_ptr<Holding> dropped_lease) {
+  const std::lock_guard lock(mutex);
+  if (dropped_lease) dropped_leases.push_back(std::move(dropped_lease));
+  has_rung = true;
+  rung.notify_one();
+}
 
 Dispatcher::Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& options)
     : options_(options),
       backend_(std::move(backend)),
-      event_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
-  spares_.reserve(kSpareRequestsMax);
-}
+      event_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
 
 Result<std::unique_ptr<Dispatcher>> Dispatcher::start(std::unique_ptr<Backend> backend,
                                                       const ClientOptions& options) {
   CASBOOK_ASSERT(backend != nullptr);
   std::unique_ptr<Dispatcher> made(new Dispatcher(std::move(backend), options));
   if (!made->event_.is_open()) return arena::os_error(errno, "create", "an eventfd");
-  const auto work = [self = made.get()] { self->run_timer(); };
-  if (auto started = base::start_quiet_thread(made->timer_.thread, "casbook-timer", work); !started)
-    return started.error();
+  auto started =
+      start_loop(made->timer_, "casbook-timer", [&self = *made] { return self.run_timer(); });
+  if (started) started = made->backend_->start_threads(*made);
+  if (!started) return started.error();
   return made;
 }
 
-// At `memory`, most transfers need no entry in the agenda. One that is not settled here has changed
-// nothing, and begins again.
-Dispatcher::Ended Dispatcher::try_end_at_once(const AnyRequest& request, Timeout timeout) {
-  if (is_forked()) return unresolved({Code::forked});
-  if (is_closed()) return unresolved(client_closed());
-  if (timeout)
-    if (auto sound = check_timeout(*timeout); !sound) return unresolved(sound.error());
-  const auto* const release = std::get_if<ReleaseLease>(&request);
-  if (release && !Holding::of(release->lease)->is_of(*backend_))
-    return unresolved(base::bad_argument("lease: expected a lease of this client"));
-  if (options_.level != Level::memory || !is_one_of<Transfer, Linked>(request)) return std::nullopt;
-  Try first = backend_->attempt_at_once(request, nullptr);
-  if (first.end != Try::End::judged || !(first.result || first.result.error().recorded))
-    return std::nullopt;
-  const Resolution resolution = resolve(request, first, Doubt::may_run_yet);
-  return Resolved<AnyAnswer>{std::move(first.result), resolution};
+// Progress: a failed exchange means that another thread has counted.
+bool Dispatcher::try_count_uncollected(int64_t change, int64_t limit) {
+  // [uncollected] The count orders nothing.
+  for (int64_t seen = uncollected_.load_acquire(); seen < limit; seen = uncollected_.load_relaxed())
+    if (uncollected_.cas_acq_rel(seen, seen + change)) return true;  // [uncollected]
+  return false;
 }
 
-// Other threads use an ended request only under the mutex, or before they settle it. Their
-// references may last a little longer.
-RequestPtr Dispatcher::take_spare() {
-  const std::lock_guard lock(mutex_);
-  if (spares_.empty()) return nullptr;
-  RequestPtr spare = std::move(spares_.back());
-  spares_.pop_back();
-  return spare.use_count() == 1 ? std::move(spare) : nullptr;
+Result<void> Dispatcher::check_call(const Backend::Submission& sent) const {
+  if (is_forked()) return Code::forked;
+  if (is_closed()) return client_closed();
+  if (sent.timeout.count() <= 0) return check_timeout(sent.timeout);
+  const auto* const release = std::get_if<ReleaseLease>(&sent.request);
+  if (!release || Holding::of(release->lease)->is_of(*backend_)) return {};
+  return base::bad_argument("lease: expected a lease of this client");
 }
 
-RequestPtr Dispatcher::make_request(const AnyRequest& request, Timeout timeout) {
-  const std::chrono::milliseconds time = timeout.value_or(options_.timeout);
-  RequestPtr spare = is_one_of<Transfer>(request) ? take_spare() : nullptr;
-  if (!spare) return std::make_shared<OpenRequest>(AnyRequest(request), time, base::monotonic_ns());
-  AnyRequest copy = std::move(spare->request);
-  copy = request;  // This reuses the strings and vectors. Nothing below can throw.
-  std::destroy_at(spare.get());
-  std::construct_at(spare.get(), std::move(copy), time, base::monotonic_ns());
-  return spare;
-}
-
-// A transfer that has succeeded has passed the checks.
-void Dispatcher::make_first_attempt(OpenRequest& request) {
-  if (is_one_of<Transfer, Linked>(request.request))
-    request.last = backend_->attempt_at_once(request.request, &request);
-  if (request.last.result) return;
-  if (auto sound = check_request(request.request); !sound) request.last = {sound.error()};
-}
-
-Dispatcher::Ended Dispatcher::begin(const RequestPtr& request) {
-  Lock lock(mutex_);
-  if (is_closed()) return unresolved(client_closed());
-  // A lease whose release were refused would be renewed for ever.
-  if (request->tag && uncollected_ >= options_.queue && !is_one_of<ReleaseLease>(request->request))
-    return unresolved(base::error_of(Code::backpressure, "the client's queue is full"));
-  agenda_.admit(request);
-  uncollected_ += request->tag.has_value();
-  lock.unlock();
-  attempt_safely(std::array<Errand*, 1>{request.get()}, [&] { make_first_attempt(*request); });
-  lock.lock();
-  Ended ended;
-  try {
-    if (agenda_.settle(request, base::monotonic_ns())) {
-      uncollected_ -= std::exchange(request->tag, std::nullopt).has_value();
-      ended = std::move(request->outcome);
-    }
-    publish(lock);
-  } catch (const std::bad_alloc&) {
-    // The exception ends the request for its caller, so collect() must not return it too.
-    uncollected_ -= std::exchange(request->tag, std::nullopt).has_value();
-    throw;
+// Makes the request for the slow path. An invalid transfer may be the resend of one that was paid.
+Ended Dispatcher::prepare(Backend::Submission& sent) {
+  const auto sound =
+      sent.begun && sent.begun->last.result ? Result<void>() : check_request(sent.request);
+  if (!sound && !find_floor_key(sent.request))
+    return Resolved<AnyAnswer>{sound.error(), Resolution::declined};
+  if (!sent.begun || !sound)
+    sent.begun = std::make_shared<Request>(sent.request, sent.timeout, base::monotonic_ns());
+  Request& request = *sent.begun;
+  request.tag = sent.tag;
+  if (!sound) {
+    request.refusal = request.defect = sound.error();
+    request.deadline_ns = std::min(request.deadline_ns, request.began_ns + kDefectLookupNs);
   }
-  return ended;
+  return std::nullopt;
 }
 
 Resolved<AnyAnswer> Dispatcher::call(const AnyRequest& request, Timeout timeout,
                                      const std::stop_token& stop) {
+  Backend::Submission sent{request, timeout.value_or(options_.timeout), std::nullopt};
+  if (auto allowed = check_call(sent); !allowed) return unresolved(allowed.error());
   if (stop.stop_requested() && !is_one_of<ReleaseLease>(request))
     return unresolved({Code::wait_cancelled});
-  if (Ended ended = try_end_at_once(request, timeout)) return std::move(*ended);
-  const RequestPtr open = make_request(request, timeout);
-  open->bell = std::make_shared<Doorbell>();
-  if (Ended ended = begin(open)) return std::move(*ended);
+  if (Ended ended = backend_->commit_directly(sent)) return std::move(*ended);
+  if (Ended ended = prepare(sent)) return std::move(*ended);
+  Request::Waiter& waiter = *(sent.begun->waiter = std::make_unique<Request::Waiter>());
+  adopt(sent.begun);
   const std::stop_callback on_stop(stop, [&] {
     Lock lock(mutex_);
-    agenda_.cancel(open);
+    queue_.cancel(sent.begun, {Code::wait_cancelled}, base::monotonic_ns());
     publish(lock);
   });
-  open->bell->await();
-  return std::move(*open->outcome);
+  Lock lock(waiter.mutex);
+  waiter.woken.wait(lock, [&] { return waiter.is_woken; });
+  return *std::exchange(sent.begun->outcome, std::nullopt);
 }
 
-Dispatcher::Ended Dispatcher::submit(const AnyRequest& request, uint64_t tag, Timeout timeout) {
-  Ended ended = try_end_at_once(request, timeout);
-  if (!ended) {
-    const RequestPtr open = make_request(request, timeout);
-    open->tag = tag;
-    ended = begin(open);
+Ended Dispatcher::submit(const AnyRequest& request, uint64_t tag, Timeout timeout) {
+  Backend::Submission sent{request, timeout.value_or(options_.timeout), tag};
+  if (auto allowed = check_call(sent); !allowed) return unresolved(allowed.error());
+  // At `memory`, a transfer that ends at once needs no room.
+  const bool is_immediate = options_.level == Level::memory;
+  if (is_immediate)
+    if (Ended ended = backend_->commit_directly(sent)) return ended;
+  // A lease whose release were refused would be renewed for ever.
+  if (!try_count_uncollected(1, is_one_of<ReleaseLease>(request) ? INT64_MAX : options_.queue))
+    return unresolved(base::error_of(Code::backpressure, "the client's queue is full"));
+  const auto uncount = [](Dispatcher* self) { self->try_count_uncollected(-1); };
+  std::unique_ptr<Dispatcher, decltype(uncount)> room(this);
+  if (!is_immediate)
+    if (Ended ended = backend_->commit_directly(sent)) return ended;
+  if (!sent.is_kept) {
+    if (Ended ended = prepare(sent)) return ended;
+    Lock lock(mutex_);
+    if (is_closed()) return unresolved(client_closed());
+    queue_.admit(sent.begun, sent.begun->began_ns);
+    publish(lock);
   }
-  return ended;
+  (void)room.release();  // NOLINT(bugprone-unused-return-value): collect() frees the room
+  return std::nullopt;
+}
+
+void Dispatcher::adopt(const RequestPtr& request) {
+  Lock lock(mutex_);
+  queue_.admit(request, request->began_ns);
+  publish(lock);
+}
+
+// The caller gets a handle whose last copy releases the lease, however the request ends.
+void Dispatcher::take_grant(Attempt& attempt) {
+  auto& handle = std::get<HeldLease>(*attempt.result);
+  const std::shared_ptr<Holding> lease = Holding::of(handle);
+  {
+    const std::lock_guard lock(mutex_);
+    queue_.keep_lease(lease);
+  }
+  const auto drop = [lease, alarm = alarm_, mark = mark_](Holding*) {
+    if (!mark.is_forked()) alarm->ring(lease);
+  };
+  handle = HeldLease({lease.get(), drop});
+  if (has_ended(handle.state())) attempt.result = Code::lease_expired;
+}
+
+void Dispatcher::settle(Requests requests) {
+  if (requests.empty()) return;
+  for (const RequestPtr& request : requests)
+    if (is_one_of<AcquireLease>(request->asked) && request->last.result) take_grant(request->last);
+  Lock lock(mutex_);
+  const int64_t now_ns = base::monotonic_ns();
+  for (const RequestPtr& request : requests) queue_.settle(request, now_ns);
+  publish(lock);
+}
+
+void Dispatcher::complete(std::span<const TaggedReceipt> receipts) {
+  Lock lock(mutex_);
+  receipts_.insert(receipts_.end(), receipts.begin(), receipts.end());
+  publish(lock);
 }
 
 std::vector<Completed> Dispatcher::collect(std::chrono::milliseconds wait, size_t count_max) {
   if (is_forked()) return {};
+  std::vector<RequestPtr> freed;  // These may own a file, and so are freed without the mutex.
   Lock lock(mutex_);
   if (wait.count() > 0)
     has_ended_.wait_for(lock, std::min(wait, kLeaseTtlMax),
-                        [this] { return !completed_.empty() || is_closed(); });
+                        [this] { return is_collectable() || is_closed(); });
   std::vector<Completed> outcomes;
-  const size_t count = std::min(count_max, completed_.size());
+  const size_t count = std::min(count_max, completed_.size() + receipts_.size());
   outcomes.reserve(count);
-  // These may own a lease or a file, and so are freed without the mutex.
-  std::vector<RequestPtr> others;
-  others.reserve(count);
-  for (; outcomes.size() < count; completed_.pop_front()) {
-    RequestPtr& request = completed_.front();
-    const bool is_spare = *request->outcome && is_one_of<Transfer>(request->request) &&
-                          spares_.size() < kSpareRequestsMax;
-    outcomes.push_back({*request->tag, std::move(*request->outcome)});
-    (is_spare ? spares_ : others).push_back(std::move(request));
+  freed.reserve(std::min(count, completed_.size()));
+  for (; outcomes.size() < count && !completed_.empty(); completed_.pop_front()) {
+    Request& request = *freed.emplace_back(std::move(completed_.front()));
+    outcomes.push_back({*request.tag, std::move(*request.outcome)});
+    request.outcome.reset();
   }
-  uncollected_ -= count;
-  if (eventfd_t events = 0; count != 0 && completed_.empty() && !is_closed())
+  for (; outcomes.size() < count; receipts_.pop_front())
+    outcomes.push_back(
+        {receipts_.front().tag, {AnyAnswer(receipts_.front().paid), Resolution::paid}});
+  if (count != 0) try_count_uncollected(-static_cast<int64_t>(count));
+  if (eventfd_t events = 0;
+      !is_collectable() && !is_closed() && std::exchange(is_signalled_, false))
     eventfd_read(event_.fd(), &events);
-  lock.unlock();
   return outcomes;
 }
 
 void Dispatcher::cancel(uint64_t tag) {
   if (is_forked()) return;
+  backend_->return_kept(false);
   Lock lock(mutex_);
-  agenda_.cancel(tag);
+  queue_.cancel(tag, base::monotonic_ns());
   publish(lock);
 }
 
-// If a stage's thread cannot start, the next request tries again.
 void Dispatcher::publish(Lock& lock) {
-  std::vector<RequestPtr> ended = agenda_.take_ended();
-  const bool was_empty = completed_.empty();
-  for (RequestPtr& request : ended)
-    if (request->tag) completed_.push_back(std::move(request));
-  const bool is_collectable = was_empty && !completed_.empty();
-  if (is_collectable) eventfd_write(event_.fd(), 1);
-  const auto news = agenda_.take_stages_with_news() | unstarted_;
-  for (size_t i = 0; i < kStageCount && news.any(); ++i)
-    if (news[i] && !must_stop_ && !workers_[i].thread.joinable())
-      unstarted_[i] = !base::start_quiet_thread(workers_[i].thread, "casbook-client",
-                                                [this, i] { run_stage(static_cast<Stage>(i)); });
-  if (agenda_.next_sweep_ns() < timer_wake_ns_) {
-    timer_wake_ns_ = 0;
-    timer_.has_work.notify_one();
-  }
-  const bool must_notify = is_collectable || is_closed();
-  lock.unlock();
-  if (must_notify) has_ended_.notify_all();
-  for (size_t i = 0; i < kStageCount && news.any(); ++i)
-    if (news[i]) workers_[i].has_work.notify_one();
+  const std::vector<RequestPtr> started = queue_.take_started();
+  const std::vector<RequestPtr> ended = queue_.take_ended();
   for (const RequestPtr& request : ended)
-    if (request && request->bell) request->bell->ring();
+    if (request->tag) completed_.push_back(request);
+  const bool must_signal = (is_collectable() || is_closed()) && !std::exchange(is_signalled_, true);
+  if (must_signal) eventfd_write(event_.fd(), 1);
+  const bool must_ring = queue_.next_due_ns() < timer_due_ns_;
+  if (must_ring) timer_due_ns_ = 0;
+  lock.unlock();
+  if (must_ring) alarm_->ring();
+  if (must_signal || is_closed()) has_ended_.notify_all();
+  if (!ended.empty()) backend_->note_ended(ended);
+  for (const RequestPtr& request : ended) {
+    if (!request->waiter) continue;
+    Lock woken(request->waiter->mutex);
+    request->waiter->is_woken = true;
+    woken.unlock();
+    request->waiter->woken.notify_one();
+  }
+  for (const RequestPtr& request : started)
+    if (const auto* const release = std::get_if<ReleaseLease>(&request->asked))
+      Holding::of(release->lease)->stop();
+  if (!started.empty()) backend_->start(started);
 }
 
-void Dispatcher::run_stage(Stage stage) {
-  std::vector<Errand*> errands;
-  for (Lock lock(mutex_); !must_stop_;) {
-    std::vector<RequestPtr> batch = agenda_.take(stage, base::monotonic_ns());
-    if (batch.empty()) {
-      sleep_until(workers_[static_cast<size_t>(stage)].has_work, lock, agenda_.next_due_ns(stage));
-      continue;
-    }
-    lock.unlock();
-    errands.clear();
-    for (const RequestPtr& request : batch) errands.push_back(request.get());
-    attempt_safely(errands, [&] { run_attempts(*backend_, stage, errands); });
-    lock.lock();
-    const int64_t now_ns = base::monotonic_ns();
-    for (RequestPtr& request : batch)
-      if (agenda_.settle(request, now_ns)) request.reset();  // It can then be reused at once.
-    publish(lock);
-    batch.clear();
-    lock.lock();
-  }
-}
-
-void Dispatcher::run_timer() {
-  for (Lock lock(mutex_); !must_stop_;) {
-    timer_wake_ns_ = agenda_.next_sweep_ns();
-    if (const int64_t now_ns = base::monotonic_ns(); now_ns >= timer_wake_ns_) {
-      agenda_.sweep(now_ns);
-      publish(lock);
-      lock.lock();
-    } else {
-      sleep_until(timer_.has_work, lock, timer_wake_ns_);
-    }
-  }
+bool Dispatcher::run_timer() {
+  Lock alarm(alarm_->mutex);
+  alarm_->has_rung = false;
+  const auto dropped = std::exchange(alarm_->dropped_leases, {});
+  alarm.unlock();
+  Lock lock(mutex_);
+  const int64_t now_ns = base::monotonic_ns();
+  for (const auto& lease : dropped) queue_.release_lease(lease, now_ns);
+  queue_.advance(now_ns);
+  const int64_t due_ns = timer_due_ns_ = queue_.next_due_ns();
+  const bool goes_on = !must_stop_;
+  publish(lock);
+  alarm.lock();
+  const std::chrono::nanoseconds left(due_ns - base::monotonic_ns());
+  alarm_->rung.wait_for(alarm, std::min<std::chrono::nanoseconds>(left, std::chrono::hours(1)),
+                        [&] { return alarm_->has_rung || !goes_on; });
+  return goes_on;
 }
 
 void Dispatcher::close() {
   if (is_forked()) return;
   const std::lock_guard turn(closing_);
-  Lock lock(mutex_);
   if (is_closed()) return;
+  backend_->return_kept(true);
+  Lock lock(mutex_);
   is_closed_.store_relaxed(true);
-  eventfd_write(event_.fd(), 1);
-  agenda_.close(base::monotonic_ns());
+  queue_.close(base::monotonic_ns());
   publish(lock);
   lock.lock();
-  has_ended_.wait_for(lock, kLastReleasesTimeout, [this] { return agenda_.is_idle(); });
-  must_stop_ = true;
+  has_ended_.wait_for(lock, kLastReleasesTimeout, [this] { return queue_.is_idle(); });
   lock.unlock();
   backend_->close();
-  const auto join = [](Worker& worker) {
-    worker.has_work.notify_one();
-    if (worker.thread.joinable()) worker.thread.join();
-  };
-  std::ranges::for_each(workers_, join);
-  join(timer_);
-  backend_->disconnect();
   lock.lock();
-  const std::vector<HeldLease> left_to_expire = agenda_.list_releasing();
-  lock.unlock();
-  for (const HeldLease& lease : left_to_expire) Holding::of(lease)->stop();
+  must_stop_ = true;
+  queue_.close(base::monotonic_ns());  // A lease that was granted meanwhile is left to expire.
+  publish(lock);
+  alarm_->ring();
+  if (timer_.joinable()) timer_.join();
 }
 
 }  // namespace casbook::client

@@ -1,28 +1,23 @@
-// The threads of a client, which run an Agenda on a Backend and hand the outcomes to the callers.
-// Thread-safe. Client documents these functions.
+// Runs a RequestQueue on a Backend, and hands the outcomes to the callers. Its one thread keeps the
+// queue's time. Thread-safe. Client documents the public functions.
 //
-// One mutex guards the agenda. No thread holds it during an attempt, and no other process knows it.
+// One mutex guards the queue. No thread calls the backend while it holds that mutex.
 #pragma once
 
-#include <condition_variable>
-#include <mutex>
-#include <thread>
+#include <deque>
 
-#include "arena/os_file.h"
-#include "base/atomic.h"
-#include "client/calls/agenda.h"
+#include "client/calls/request_queue.h"
 
 namespace casbook::client {
 
-class Dispatcher {
+class Dispatcher final : private AttemptListener {
  public:
   static Result<std::unique_ptr<Dispatcher>> start(std::unique_ptr<Backend> backend,
                                                    const ClientOptions& options);
-  ~Dispatcher() { close(); }
+  ~Dispatcher() override { close(); }
 
   Resolved<AnyAnswer> call(const AnyRequest& request, Timeout timeout, const std::stop_token& stop);
-  std::optional<Resolved<AnyAnswer>> submit(const AnyRequest& request, uint64_t tag,
-                                            Timeout timeout);
+  Ended submit(const AnyRequest& request, uint64_t tag, Timeout timeout);
   std::vector<Completed> collect(std::chrono::milliseconds wait, size_t count_max);
   int descriptor() const { return event_.fd(); }
   void cancel(uint64_t tag);
@@ -31,42 +26,49 @@ class Dispatcher {
 
  private:
   using Lock = std::unique_lock<std::mutex>;
-  using Ended = std::optional<Resolved<AnyAnswer>>;
-  struct Worker {
-    std::thread thread;
-    std::condition_variable has_work;
+  // Wakes the thread. A handle of a lease can be destroyed anywhere, and can outlive the client.
+  struct Alarm {
+    void ring(std::shared_ptr<Holding> dropped_lease = {});
+
+    std::mutex mutex;
+    std::condition_variable rung;
+    bool has_rung = false;
+    std::vector<std::shared_ptr<Holding>> dropped_leases;
   };
 
   Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& options);
 
+  void settle(Requests requests) override;
+  void complete(std::span<const TaggedReceipt> receipts) override;
+  void adopt(const RequestPtr& request) override;
+
   // Relaxed: without the mutex, a stale value only lets a concurrent request through.
   bool is_closed() const { return is_closed_.load_relaxed(); }
-  Ended try_end_at_once(const AnyRequest& request, Timeout timeout);
-  RequestPtr take_spare();
-  RequestPtr make_request(const AnyRequest& request, Timeout timeout);
-  Ended begin(const RequestPtr& request);
-  void make_first_attempt(OpenRequest& request);
-  // Passes on the agenda's news, and unlocks.
+  bool is_collectable() const { return !receipts_.empty() || !completed_.empty(); }
+  bool try_count_uncollected(int64_t change, int64_t limit = INT64_MAX);
+  Result<void> check_call(const Backend::Submission& sent) const;
+  static Ended prepare(Backend::Submission& sent);
+  void take_grant(Attempt& attempt);
+  // Passes on the queue's news, and unlocks.
   void publish(Lock& lock);
-  void run_stage(Stage stage);
-  void run_timer();
+  bool run_timer();
 
   const ForkMark mark_;
   const ClientOptions options_;
   const std::unique_ptr<Backend> backend_;
   const arena::OsFile event_;
+  const std::shared_ptr<Alarm> alarm_ = std::make_shared<Alarm>();
+  std::thread timer_;
   std::mutex closing_;
+  base::PrivateAtomic<int64_t> uncollected_{};
 
   std::mutex mutex_;  // of what is below
-  Agenda agenda_;
-  std::array<Worker, kStageCount> workers_;  // Each starts when its stage first has work.
-  std::bitset<kStageCount> unstarted_;
-  Worker timer_;
-  int64_t timer_wake_ns_ = 0;
+  RequestQueue queue_;
+  int64_t timer_due_ns_ = 0;
+  std::deque<TaggedReceipt> receipts_;
   std::deque<RequestPtr> completed_;
-  std::vector<RequestPtr> spares_;
   std::condition_variable has_ended_;
-  size_t uncollected_ = 0;
+  bool is_signalled_ = false;  // The descriptor is readable.
   base::PrivateAtomic<bool> is_closed_{};
   bool must_stop_ = false;
 };

@@ -1,72 +1,113 @@
 #include "client/calls/resolution.h"
 
-#include "base/assert.h"
-#include "base/clock.h"
+#include "base/probe.h"
 
 namespace casbook::client {
 
 namespace {
 
-// The book gives these without proof about the ID, but a request that gets one cannot have been
-// executed as it stands.
-bool is_impossible_request(Code code) {
-  return code == Code::bad_argument || code == Code::ledger_missing ||
-         code == Code::payment_missing || code == Code::account_not_empty;
+bool is_refusal_code(Code code) {
+  using enum Code;
+  // With these two, the ID may have moved money, or the change may have been in force.
+  if (code == payment_conflict || code == account_changed) return false;
+  return base::proof_of(code) != base::Proof::nothing || code == bad_argument ||
+         code == ledger_missing || code == payment_missing || code == account_not_empty ||
+         code == lease_held;
+}
+
+// Returns whether the error is about the state of the book or the host, and not about the request.
+bool needs_operator(Code code) {
+  using enum Code;
+  return code == quarantined || code == not_admitted || code == book_full ||
+         code == quota_exceeded || code == no_memory || code == no_space || code == io_error ||
+         code == damaged || code == format_older || code == outcome_unknown;
+}
+
+// A void without an ID of its own finds that ID in use by its hold.
+bool has_own_id(const Request& request) {
+  const Transfer& first = transfers_of(request.asked).front();
+  return first.kind != PaymentKind::hold_void || !first.related.empty();
+}
+
+Resolved<AnyAnswer> declined(Error error) { return {std::move(error), Resolution::declined}; }
+
+Resolved<AnyAnswer> give_up(const Request& request, const Error& error) {
+  return unresolved(request.command || needs_operator(error.code) ? error : without_retry(error));
+}
+
+Ended resolve_ending(Request& request) {
+  const Error refusal = *std::exchange(request.refusal, std::nullopt);
+  if (request.in_doubt_since_ns && base::mutated(base::Mutant::client_doubt_kept))
+    return unresolved(refusal);
+  if (const auto& ended = request.last.result; !ended) {
+    const bool is_older = ended.error().code == Code::format_newer;  // Release 0.4 ends no attempt.
+    if (is_older && (!request.in_doubt_since_ns || code_settles(refusal.code)))
+      return declined(refusal);
+    return give_up(request, is_older || request.defect ? refusal : ended.error());
+  }
+  if (!request.is_id_used) return declined(refusal);
+  if (!std::exchange(request.was_id_used, true) && !request.defect) return std::nullopt;
+  return has_own_id(request) ? give_up(request, refusal) : declined(refusal);
 }
 
 }  // namespace
 
-Stage first_stage_of(const AnyRequest& request) {
-  if (is_one_of<Transfer, Linked>(request)) return Stage::transfers;
-  if (is_one_of<AcquireLease, ReleaseLease>(request)) return Stage::leases;
-  if (is_one_of<ListHolds, ReadStatement>(request)) return Stage::statements;
-  if (is_one_of<FindPayment>(request)) return Stage::searches;
-  return is_one_of<FollowPayments>(request) ? Stage::following : Stage::reads;
+bool must_retry(Resolution resolution, const Error& error) {
+  return resolution == Resolution::unresolved && error.code != Code::bad_argument &&
+         error.code != Code::forked && error.reason != base::Reason::retry_useless;
 }
 
 bool is_temporary(const Error& error) {
+  // The request's own `wait` applies to a lease.
+  if (error.code == Code::lease_held || error.reason == base::Reason::retry_useless) return false;
   return code_is_transient(error.code) || error.reason == base::Reason::awaiting_growth ||
          error.reason == base::Reason::fetching_history || error.code == Code::sessions_full ||
          error.code == Code::attachments_full;
 }
 
-bool must_retry(const Try& attempt) {
-  CASBOOK_ASSERT(attempt.end != Try::End::handed_on);
-  if (attempt.result || attempt.end == Try::End::hopeless) return false;
-  const Error& error = attempt.result.error();
-  if (error.code == Code::lease_held) return false;  // The request's own `wait` applies.
-  return attempt.end == Try::End::missed || is_temporary(error);
+Attempt make_attempt(Result<AnyAnswer> result, Verdict verdict) {
+  if (!result && is_temporary(result.error())) verdict = Verdict::repeat;
+  return {std::move(result), verdict};
 }
 
-// The caller may have sent the same ID before, so an error that proves nothing about the ID is
-// unresolved even if this request never reached the book.
-Resolution resolve(const AnyRequest& request, const Try& attempt, Doubt doubt) {
-  CASBOOK_ASSERT(attempt.end != Try::End::handed_on);
-  if (attempt.result) return Resolution::paid;
-  const Code code = attempt.result.error().code;
-  // With these two, the ID may have moved money, or the change may have been in force.
-  if (attempt.end != Try::End::judged || code == Code::payment_conflict ||
-      code == Code::account_changed)
-    return Resolution::unresolved;
-  const base::Proof proof = base::proof_of(code);
-  const bool is_declined = proof == base::Proof::never_paid ||
-                           (proof == base::Proof::unpaid_so_far && doubt != Doubt::may_run_yet) ||
-                           (is_impossible_request(code) && doubt == Doubt::none) ||
-                           (code == Code::lease_held && is_one_of<AcquireLease>(request));
-  return is_declined ? Resolution::declined : Resolution::unresolved;
+Ended resolve(Request& request) {
+  auto& [result, verdict] = request.last;
+  // Another change has come between the read of the account and the only attempt.
+  if (!result && result.error().code == Code::account_changed && !request.in_doubt_since_ns &&
+      !request.command)
+    verdict = Verdict::repeat;
+  if (verdict == Verdict::repeat) {
+    ++request.repeat_count;
+    request.slow_search_count += result.error().code == Code::wait_timeout;
+    return std::nullopt;
+  }
+  if (request.refusal) return resolve_ending(request);
+  if (result) return Resolved<AnyAnswer>{std::exchange(result, Code{}), Resolution::paid};
+  const Error& error = result.error();
+  if (verdict == Verdict::failed || !is_refusal_code(error.code)) return give_up(request, error);
+  if (error.recorded || !find_floor_key(request.asked) ||
+      (!has_own_id(request) && code_settles(error.code)))
+    return declined(error);
+  request.refusal = error;
+  return std::nullopt;
 }
 
-std::chrono::milliseconds search_time_of(const Errand& errand) {
-  return std::chrono::seconds(2 << std::min(errand.slow_searches, 6U));
+std::optional<FloorKey> find_floor_key(const AnyRequest& request) {
+  if (transfers_of(request).empty()) return std::nullopt;
+  const Transfer& first = transfers_of(request).front();
+  const auto id = PaymentId::parse(first.id);
+  if (!id) return std::nullopt;
+  for (const Transfer& member : transfers_of(request)) {
+    const auto debit = std::ranges::find(member.postings, Side::debit, &Transfer::Leg::side);
+    if (auto payer =
+            AccountId::parse(debit != member.postings.end() ? debit->account : member.payer))
+      return FloorKey{*id, *payer};
+  }
+  return FloorKey{*id, std::nullopt};
 }
 
-Result<void> check_window(const Errand& errand, std::chrono::milliseconds window, int64_t boot_ns) {
-  if (errand.doubt == Doubt::none || transfers_of(errand.request).empty() ||
-      (boot_ns - errand.doubt_since_ns) / base::kNsPerMs <= window.count() / 2)
-    return {};
-  return base::error_of(Code::outcome_unknown,
-                        "there was no definite answer within half the book's window, and a later "
-                        "attempt could pay twice. Look the ID up first");
+std::chrono::milliseconds search_time_of(const Request& request) {
+  return std::chrono::seconds(2 << std::min(request.slow_search_count, 6U));
 }
 
 Result<void> check_level_offered(Level level, Level best, bool is_replicated) {

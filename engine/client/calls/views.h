@@ -19,8 +19,19 @@ inline Error host_is_stale() {
   return base::error_of(Code::not_leader, "the host has lost contact with its cluster");
 }
 
+inline AccountView printable(AccountView account) {
+  for (std::string* const text : {&account.id, &account.ledger}) *text = printable(*text);
+  return account;
+}
+
+inline HoldView printable(HoldView hold) {
+  for (std::string* const text : {&hold.id, &hold.account, &hold.ledger}) *text = printable(*text);
+  return hold;
+}
+
 // Escapes all texts of the payment if one of them is not UTF-8, as the gateway does.
-inline void make_printable(PaymentView& payment) {
+inline PaymentView printable(PaymentView payment) {
+  payment.user = printable(payment.user);
   std::vector<std::string*> texts{&payment.id, &payment.related, &payment.reference,
                                   &payment.counterparty};
   for (PostingView& posting : payment.postings) {
@@ -29,8 +40,9 @@ inline void make_printable(PaymentView& payment) {
   }
   for (Effect& effect : payment.effects) texts.push_back(&effect.account);
   if (std::ranges::all_of(texts, [](const std::string* text) { return base::is_utf8(*text); }))
-    return;
+    return payment;
   for (std::string* const text : texts) *text = as_utf8(*text);
+  return payment;
 }
 
 template <class T>

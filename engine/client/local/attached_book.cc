@@ -23,11 +23,24 @@ Result<FilePtr> AttachedBook::find_file() {
   if (is_same_book && followed == file->core) return file;
   auto named = is_same_book ? BookAccess::share(file->named) : Book::attach(name_, directory_);
   if (!named) return named.error();
+  if (!is_same_book) BookAccess::impl_of(*named).release_first_file();
   const auto core = BookAccess::core_of(*named);
+  if (!hash_seed_) hash_seed_ = core->mapping->geometry().hash_seed;
+  if (hash_seed_ != core->mapping->geometry().hash_seed)
+    return without_retry(
+        base::error_of(Code::book_moved, "another book has the name, and needs a new client"));
   file =
       std::make_shared<AttachedFile>(AttachedFile{std::move(*named), core, BookAccess::pin(core)});
   replace_file(file);
   return file;
+}
+
+void AttachedBook::leave_replaced_file() {
+  const FilePtr file = known_file();
+  if (!file || !api::is_over(*file->core) || file->core->mapping->name().holds()) return;
+  (void)find_file();
+  const std::lock_guard turn(attaching_);
+  if (known_file() == file) replace_file(nullptr);
 }
 
 // An idle seat would keep the memory of the old file in use.

@@ -37,16 +37,21 @@ class AttachedBook {
   AttachedBook(std::string_view name, const ClientOptions& options);
 
   // Returns the file that has the name now, and attaches it if necessary. While a daemon builds the
-  // next file, that is still the old one. Errors: those of Book::attach().
+  // next file, that is still the old one. Errors: those of Book::attach(); book_moved if another
+  // book has the name.
   Result<FilePtr> find_file();
   // Errors: those of Book::open_session().
   Result<LockedSeat> take_seat(const FilePtr& file);
   // Returns a seat in the file that was found last, if one is free.
   std::optional<LockedSeat> try_take_seat();
+  size_t index_of(const LockedSeat& taken) const { return taken.seat - seats_.data(); }
+  // Returns the file that was found last, or null.
+  FilePtr known_file();
+  // Frees the memory of a file that has lost its name, which the host may need for the next one.
+  void leave_replaced_file();
   void close();
 
  private:
-  FilePtr known_file();
   void replace_file(FilePtr next);
   Result<void> open_session(Seat& seat, const FilePtr& file);
 
@@ -54,7 +59,8 @@ class AttachedBook {
   const std::string directory_;
   std::mutex attaching_;
   bool is_closed_ = false;
-  std::mutex mutex_;  // of file_
+  std::optional<uint64_t> hash_seed_;  // All files of one book have the same, also after a restore.
+  std::mutex mutex_;                   // of file_
   FilePtr file_;
   std::vector<Seat> seats_;
 };

@@ -3,13 +3,13 @@
 
 #include <forward_list>
 
-#include "client/calls/validation.h"
+#include "client/local/account_changes.h"
 #include "client/local/attached_book.h"
 #include "service/requests/resolver.h"
 
 namespace casbook::client {
 
-class FileView final : public service::BookView, public ScaleSource, private api::HistorySource {
+class FileView final : public service::BookView, public AccountSource, private api::HistorySource {
  public:
   // With a `search_time` of 0, the view never blocks, and is postponed if it needs the history.
   FileView(const AttachedFile& file, bool is_forwarded, std::chrono::milliseconds search_time)
@@ -19,8 +19,7 @@ class FileView final : public service::BookView, public ScaleSource, private api
   Result<uint32_t> find_scale(const std::string& ledger) override;
   Result<const LedgerInfo*> find_ledger(std::string_view name) override;
   Result<Account> find_account(const service::NamedPosting& posting) override;
-  // Errors: account_missing.
-  Result<AccountInfo> describe_account(const std::string& id);
+  Result<AccountInfo> describe_account(const std::string& id) override;
   Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override;
   bool is_postponed() const override { return is_postponed_; }
   bool must_see_related(const service::NamedRequest& request) const override {

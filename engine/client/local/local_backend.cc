@@ -1,20 +1,25 @@
 #include "client/local/local_backend.h"
 
 #include "api/history_client.h"
-#include "base/sleep.h"
+#include "api/measured_waits.h"
 #include "client/calls/resolution.h"
 #include "client/local/local_round.h"
+#include "client/local/log_watcher.h"
 
 namespace casbook::client {
 
 namespace {
 
-// New answers join the wait after this time at the latest.
-constexpr std::chrono::milliseconds kLevelWaitMax{5};
+// A caller sleeps on the book's futex for this long. Then it takes the slow path, where a stop or a
+// close can end its wait.
+constexpr std::chrono::milliseconds kDirectWaitMax{20};
+constexpr size_t kWorkerCount = static_cast<size_t>(Step::level);
 
-const AttachedFile& file_of(const Errand& errand) {
-  CASBOOK_ASSERT(errand.notes != nullptr);
-  return *static_cast<const AttachedFile*>(errand.notes.get());
+Step first_step_of(const Request& request) {
+  if (is_one_of<AcquireLease, ReleaseLease>(request.asked)) return Step::lease;
+  if (is_one_of<ListHolds, ReadStatement>(request.asked)) return Step::statement;
+  const bool needs_no_round = is_one_of<Transfer, Linked>(request.asked) && !request.refusal;
+  return needs_no_round ? Step::commit : Step::read;
 }
 
 // Waits until the file has all that the cluster acknowledged before this call.
@@ -26,25 +31,28 @@ Result<void> catch_up(const AttachedFile& file) {
   return {};
 }
 
-Try commit_in_seat(AttachedBook::Seat& seat, const AnyRequest& request) {
+// It needs no stamp, because its request cannot end meanwhile.
+Result<AnyAnswer> commit_in_seat(AttachedBook::Seat& seat, const AnyRequest& request,
+                                 bool& needs_search) {
   const Transfer* const single = std::get_if<Transfer>(&request);
   const auto direct = single ? seat.plain_payer->try_pay(*single, *seat.session) : std::nullopt;
   if (direct && *direct) {
     const Receipt& receipt = **direct;
-    return {AnyAnswer(Paid{receipt.position, receipt.time_ms, receipt.replayed})};
+    return AnyAnswer(Paid{receipt.position, receipt.time_ms, receipt.replayed});
   }
   LocalTransfer transfer(*seat.file, request);
   FileView view(*seat.file, false, {});
   const auto resolved = transfer.resolve(view);
-  if (view.is_postponed()) return Try::handed_to(Stage::searches);
-  if (!resolved) return {resolved.error()};
-  return {direct ? transfer.explain(direct->error()) : transfer.commit(*seat.session)};
+  needs_search = view.is_postponed();
+  if (needs_search) return Code::backpressure;
+  if (!resolved) return resolved.error();
+  return direct ? transfer.explain(direct->error()) : transfer.commit(*seat.session);
 }
 
 class LocalBackend final : public Backend {
  public:
   LocalBackend(std::string_view name, const ClientOptions& options)
-      : level_(options.level), attached_(name, options) {}
+      : level_(options.level), attached_(name, options), watcher_(attached_, options) {}
 
   Result<void> open() {
     const auto file = attached_.find_file();
@@ -53,89 +61,148 @@ class LocalBackend final : public Backend {
     return check_level_offered(level_, api::best_level(core), core.store.is_replicated());
   }
 
-  Try attempt_at_once(const AnyRequest& request, Errand* errand) override;
-  void attempt(Stage stage, Errands errands) override;
-  void close() override {
-    stop_.request_stop();
-    attached_.close();
+  Result<void> start_threads(AttemptListener& listener) override {
+    listener_ = &listener;
+    return watcher_.start(listener);
   }
+  Ended commit_directly(Submission& sent) override;
+  void return_kept(bool is_last) override { watcher_.return_kept(is_last); }
+  void start(Requests requests) override;
+  void note_ended(Requests requests) override;
+  void close() override;
 
  private:
-  Result<void> await_level(const Errand& errand, std::chrono::milliseconds timeout) const;
-  void await_levels(Errands errands) const;
+  struct Worker {
+    std::thread thread;  // It starts at its first request.
+    std::condition_variable has_work;
+    std::deque<RequestPtr> queue;
+    api::Caller caller;
+  };
+
+  Ended continue_refused(Submission& sent, const FilePtr& file, const Error& refusal);
+  bool run_worker(Step step);
 
   const Level level_;
+  AttemptListener* listener_ = nullptr;
   std::stop_source stop_;
   AttachedBook attached_;
-  std::array<api::Caller, kStageCount> callers_;
+  LogWatcher watcher_;
+  std::mutex mutex_;  // of the workers' threads and queues
+  std::array<Worker, kWorkerCount> workers_;
 };
 
-Try LocalBackend::attempt_at_once(const AnyRequest& request, Errand* errand) {
-  const auto taken = attached_.try_take_seat();
-  if (!taken) return Try::handed_to(Stage::transfers);
-  const FilePtr& file = taken->seat->file;
-  const api::Core& core = *file->core;
-  if (!api::check_leading(core) || !api::check_level(core, level_))
-    return Try::handed_to(Stage::transfers);
-  const int64_t begun_ns = errand ? base::boot_clock_ns() : 0;
-  Try first = commit_in_seat(*taken->seat, request);
-  if (first.end == Try::End::handed_on || (first.result && !errand)) return first;
-  if (first.result && errand) errand->add_doubt(Doubt::may_have_run, begun_ns);
-  const bool is_current = !first.result && !core.store.is_replicated() && catch_up(*file);
-  finish_in_file({*this, attached_, file, level_, Stage::transfers, is_current}, request, errand,
-                 first);
-  return first;
+Ended LocalBackend::commit_directly(Submission& sent) {
+  auto taken = is_one_of<Transfer, Linked>(sent.request) ? attached_.try_take_seat() : std::nullopt;
+  if (!taken) return std::nullopt;
+  const api::Core& core = *taken->seat->file->core;
+  if (!api::check_leading(core) || !api::check_level(core, level_)) return std::nullopt;
+  const int64_t began_ns = level_ == Level::memory ? 0 : base::monotonic_ns();
+  bool needs_search = false;
+  Result<AnyAnswer> answer = commit_in_seat(*taken->seat, sent.request, needs_search);
+  if (!answer) {
+    Ended ended = continue_refused(sent, taken->seat->file, answer.error());
+    if (needs_search) sent.begun->step = Step::search;
+    return ended;
+  }
+  if (level_ == Level::memory) return Resolved<AnyAnswer>{std::move(answer), Resolution::paid};
+  const Commitment commitment{find_awaited(core, answer), began_ns, sent.timeout};
+  if (const auto* const single = std::get_if<Transfer>(&sent.request); single && sent.tag)
+    sent.is_kept =
+        watcher_.try_keep(*taken, commitment, {*sent.tag, std::get<Paid>(*answer)}, *single);
+  if (sent.is_kept) return std::nullopt;
+  const FilePtr file = taken->seat->file;
+  taken.reset();
+  if (!sent.tag && api::wait_unmeasured(core, commitment.awaited, level_,
+                                        std::min(kDirectWaitMax, sent.timeout))) {
+    api::record_wait(core, level_, began_ns);
+    return Resolved<AnyAnswer>{std::move(answer), Resolution::paid};
+  }
+  sent.begun = commitment.make_request(sent.request, std::move(*answer), file);
+  return std::nullopt;
 }
 
-void LocalBackend::attempt(Stage stage, Errands errands) {
-  CASBOOK_ASSERT(!errands.empty());
-  if (stage == Stage::levels) return await_levels(errands);
-  const bool must_be_current =
-      stage == Stage::reads || stage == Stage::searches || stage == Stage::statements;
+Ended LocalBackend::continue_refused(Submission& sent, const FilePtr& file, const Error& refusal) {
+  sent.begun = std::make_shared<Request>(sent.request, sent.timeout, base::monotonic_ns());
+  const bool is_current = !refusal.recorded && !is_temporary(refusal) &&
+                          !file->core->store.is_replicated() && catch_up(*file);
+  finish_in_file({*this, attached_, file, level_, Step::commit, is_current}, *sent.begun, refusal);
+  return refusal.recorded && sent.begun->step == Step::done ? resolve(*sent.begun) : std::nullopt;
+}
+
+// It also takes the requests whose attempt continues in another step.
+void LocalBackend::start(Requests requests) {
+  std::vector<RequestPtr> watched;
+  std::vector<RequestPtr> done;
+  std::array<bool, kWorkerCount> has_work{};
+  std::unique_lock lock(mutex_);
+  if (stop_.stop_requested()) return;
+  for (const RequestPtr& request : requests) {
+    const Step step = request->step.value_or(first_step_of(*request));
+    if (step >= Step::level) {
+      (step == Step::done ? done : watched).push_back(request);
+      continue;
+    }
+    Worker& worker = workers_[static_cast<size_t>(step)];
+    const auto turn = [this, step] { return run_worker(step); };
+    if (worker.thread.joinable() || start_loop(worker.thread, "casbook-client", turn)) {
+      has_work[static_cast<size_t>(step)] |= worker.queue.empty();
+      worker.queue.push_back(request);
+    } else {
+      done.emplace_back(request)->last = {Code::no_memory, Verdict::repeat};
+    }
+  }
+  lock.unlock();
+  for (size_t i = 0; i < kWorkerCount; ++i)
+    if (has_work[i]) workers_[i].has_work.notify_one();
+  if (!watched.empty()) watcher_.add(watched);
+  for (const RequestPtr& request : done) request->step.reset();
+  listener_->settle(done);
+}
+
+bool LocalBackend::run_worker(Step step) {
+  Worker& worker = workers_[static_cast<size_t>(step)];
+  std::unique_lock lock(mutex_);
+  worker.has_work.wait(lock, [&] { return !worker.queue.empty() || stop_.stop_requested(); });
+  if (stop_.stop_requested()) return false;
+  const auto end = worker.queue.begin() + std::min<ptrdiff_t>(std::ssize(worker.queue), 1024);
+  const std::vector<RequestPtr> batch(worker.queue.begin(), end);
+  worker.queue.erase(worker.queue.begin(), end);
+  lock.unlock();
+  const auto only_follows = [](auto& one) { return is_one_of<FollowPayments>(one->asked); };
+  const bool must_be_current = step == Step::read ? !std::ranges::all_of(batch, only_follows)
+                                                  : step != Step::commit && step != Step::lease;
   auto file = attached_.find_file();
   if (file && must_be_current)
     if (auto current = catch_up(**file); !current) file = current.error();
-  if (!file) {
-    for (Errand* const errand : errands) errand->last = Try::failure(file.error());
-    return;
+  if (file) {
+    api::stop_searches_with(stop_.get_token());
+    LocalRound({*this, attached_, *file, level_, step, must_be_current}, worker.caller).run(batch);
+    return true;
   }
-  api::stop_searches_with(stop_.get_token());
-  const RoundSetting setting{*this, attached_, *file, level_, stage, must_be_current};
-  LocalRound(setting, callers_[static_cast<size_t>(stage)]).run(errands);
+  for (const RequestPtr& request : batch) fail_attempt(*request, file.error());
+  start(batch);
+  return true;
 }
 
-Result<void> LocalBackend::await_level(const Errand& errand,
-                                       std::chrono::milliseconds timeout) const {
-  const AttachedFile& file = file_of(errand);
-  return api::wait_held(*file.core, errand.awaited, level_for(errand.request, file, level_),
-                        timeout);
+// Counts the whole wait of each change, with its retries and also if it has timed out.
+void LocalBackend::note_ended(Requests requests) {
+  const FilePtr file = level_ == Level::memory ? nullptr : attached_.known_file();
+  for (const RequestPtr& request : requests)
+    if (file && !is_read(request->asked) && request->wait_until_ns == request->began_ns)
+      api::record_wait(*file->core, level_, request->began_ns);
 }
 
-// Nothing is undone within a file, so a position that has reached a level there vouches for all
-// earlier ones. An answer that its file has lost is tried again, whether it was a receipt or not.
-void LocalBackend::await_levels(Errands errands) const {
-  const Errand& oldest =
-      **std::ranges::min_element(errands, {}, [](const Errand* one) { return one->awaited.value; });
-  // That wait ends at once while the daemon is stopped.
-  if (!await_level(oldest, kLevelWaitMax) && !api::check_journal(*file_of(oldest).core))
-    base::sleep_ns(kLevelWaitMax.count() * base::kNsPerMs);
-  const Errand* unreached = nullptr;
-  for (Errand* const errand : errands) {
-    const bool is_durable =
-        errand->awaited.lsn() <= log::durable_position(file_of(*errand).core->store).lsn();
-    if (!is_durable && unreached && errand->notes == unreached->notes &&
-        errand->awaited >= unreached->awaited &&
-        errand->request.index() == unreached->request.index())
-      continue;
-    const auto reached = is_durable ? Result<void>() : await_level(*errand, {});
-    if (!reached && reached.error().code == Code::outcome_unknown) {
-      unreached = errand;
-      continue;
-    }
-    errand->last.end = Try::End::judged;
-    if (!reached) errand->last = Try::failure(reached.error());
-    errand->notes.reset();
+void LocalBackend::close() {
+  {
+    const std::lock_guard lock(mutex_);
+    stop_.request_stop();
   }
+  attached_.close();
+  for (Worker& worker : workers_) {
+    worker.has_work.notify_one();
+    if (worker.thread.joinable()) worker.thread.join();
+  }
+  watcher_.stop();
 }
 
 }  // namespace

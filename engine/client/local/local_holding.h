@@ -8,16 +8,8 @@ namespace casbook::client {
 
 class LocalHolding final : public Holding {
  public:
-  LocalHolding(const std::string& name, LeaseHandle handle, uint64_t book_seed,
-               const Backend& backend)
-      : Holding({name, handle.lease().token}, backend),
-        book_seed_(book_seed),
-        handle_(std::move(handle)) {}
-
-  // Returns false for another book that has taken the name, where the token has another owner.
-  bool is_in(const api::Core& core) const {
-    return core.mapping->geometry().hash_seed == book_seed_;
-  }
+  LocalHolding(const std::string& name, LeaseHandle handle, const Backend& backend)
+      : Holding({name, handle.lease().token}, backend), handle_(std::move(handle)) {}
 
   void stop() override {
     const std::lock_guard lock(mutex_);
@@ -33,7 +25,6 @@ class LocalHolding final : public Holding {
     return handle_ ? LeaseStatus{handle_->state(), handle_->lease(), handle_->remaining()} : last_;
   }
 
-  const uint64_t book_seed_;
   std::mutex mutex_;
   std::optional<LeaseHandle> handle_;
   LeaseStatus last_;

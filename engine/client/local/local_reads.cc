@@ -12,18 +12,11 @@ namespace casbook::client {
 namespace {
 
 HoldView view_hold(const HoldInfo& hold, const AccountInfo& account) {
-  HoldView view{printable(hold.id.value.text()),
-                printable(account.id.value.text()),
-                printable(account.ledger),
-                account.scale,
-                hold.state,
-                hold.amount,
-                hold.captured,
-                hold.code,
-                hold.placed_ms,
-                hold.ended_ms};
+  HoldView view{
+      hold.id.value.text(), account.id.value.text(), account.ledger, account.scale,  hold.state,
+      hold.amount,          hold.captured,           hold.code,      hold.placed_ms, hold.ended_ms};
   if (hold.remaining) view.remaining = std::max(*hold.remaining, std::chrono::milliseconds(0));
-  return view;
+  return printable(std::move(view));
 }
 
 // `lines` has the payment's effects, by the index of the account.
@@ -55,8 +48,7 @@ Result<PaymentView> view_payment(const api::Core& core, const PaymentInfo& payme
     view.effects.push_back({account->id.value.text(), account->scale, line->change,
                             line->held_change, line->available_after, line->held_after});
   }
-  make_printable(view);
-  return view;
+  return printable(std::move(view));
 }
 
 // Most pages need few records, so the first request to the daemon is small.
@@ -108,16 +100,9 @@ Result<AccountView> LocalReader::read(const ReadAccount& request) {
   const auto info = view.describe_account(request.account);
   const auto balance = info ? file.book.balance(info->account) : info.error();
   if (!balance) return balance.error();
-  return AccountView{printable(info->id.value.text()),
-                     printable(info->ledger),
-                     info->scale,
-                     balance->available,
-                     balance->held,
-                     info->limits,
-                     info->code,
-                     info->frozen,
-                     info->closed,
-                     info->opened_ms};
+  return printable(AccountView{info->id.value.text(), info->ledger, info->scale, balance->available,
+                               balance->held, info->limits, info->code, info->frozen, info->closed,
+                               info->opened_ms});
 }
 
 Result<HoldView> LocalReader::read(const ReadHold& request) {

@@ -1,6 +1,7 @@
 #include "client/local/local_round.h"
 
-#include "base/random_word.h"
+#include "api/attempts.h"
+#include "api/following.h"
 #include "book/accounts/slot_table.h"
 #include "client/calls/resolution.h"
 #include "client/calls/views.h"
@@ -12,16 +13,14 @@ namespace casbook::client {
 
 namespace {
 
-constexpr ChangeOptions kChangeAtOnce{Level::memory, {}};
-constexpr auto kAsDone = [](const auto& result) { return as_done(result); };
-
 // Hands a transfer's refusal on to a confirmed round, if a lack of news may have caused it.
-bool try_defer_refusal(const RoundSetting& setting, const AnyRequest& request, Try& attempt) {
-  if (attempt.result || setting.is_current || !is_one_of<Transfer, Linked>(request)) return false;
-  const Error& refusal = attempt.result.error();
-  if (must_retry(attempt) || (refusal.recorded && refusal.code != Code::payment_conflict))
+bool try_defer_refusal(const RoundSetting& setting, Request& request) {
+  const auto& [result, verdict] = request.last;
+  if (result || verdict != Verdict::answered || setting.is_current ||
+      !is_one_of<Transfer, Linked>(request.asked) ||
+      (result.error().recorded && result.error().code != Code::payment_conflict))
     return false;
-  attempt = Try::handed_to(Stage::reads);
+  request.step = Step::read;
   return true;
 }
 
@@ -31,20 +30,30 @@ Level level_for(const AnyRequest& request, const AttachedFile& file, Level level
   return is_one_of<AcquireLease, ReleaseLease>(request) ? api::best_level(*file.core) : level;
 }
 
-void finish_in_file(const RoundSetting& setting, const AnyRequest& request, Errand* errand,
-                    Try& attempt) {
-  if (try_defer_refusal(setting, request, attempt) || must_retry(attempt)) return;
-  const Result<AnyAnswer>& result = attempt.result;
-  if (level_for(request, *setting.file, setting.level) == Level::memory) return;
-  if (!result && result.error().code == Code::lease_held) return;
-  CASBOOK_ASSERT(errand != nullptr);
-  // A replayed answer may have arrived with a slot, and so have the position of another group.
-  const Paid* const paid = result ? std::get_if<Paid>(&*result) : nullptr;
-  errand->awaited =
-      paid && !paid->replayed ? paid->position : log::last_position(setting.file->core->store);
-  errand->notes = setting.file;
-  attempt.end = Try::End::handed_on;
-  attempt.next = Stage::levels;
+// A replayed answer may have arrived with a slot, and so have the position of another group.
+Position find_awaited(const api::Core& core, const Result<AnyAnswer>& answer) {
+  const Paid* const paid = answer ? std::get_if<Paid>(&*answer) : nullptr;
+  if (paid && !paid->replayed) return paid->position;
+  if (paid && base::mutated(base::Mutant::client_replay_unawaited)) return {};
+  return log::last_position(core.store);
+}
+
+void finish_in_file(const RoundSetting& setting, Request& request, Result<AnyAnswer> result) {
+  const bool is_lease_held = !result && result.error().code == Code::lease_held;
+  request.last = make_attempt(std::move(result));
+  request.step = Step::done;
+  if (is_lease_held || request.last.verdict == Verdict::repeat ||
+      try_defer_refusal(setting, request) ||
+      level_for(request.asked, *setting.file, setting.level) == Level::memory)
+    return;
+  request.awaited = find_awaited(*setting.file->core, request.last.result);
+  request.file = setting.file;
+  request.step = Step::level;
+}
+
+void fail_attempt(Request& request, const Error& error) {
+  request.last = make_attempt(error, Verdict::failed);
+  request.step = Step::done;
 }
 
 LocalRound::LocalRound(const RoundSetting& setting, api::Caller& caller)
@@ -54,186 +63,162 @@ LocalRound::LocalRound(const RoundSetting& setting, api::Caller& caller)
       is_forwarded_(file_.must_forward()),
       window_(file_.core->mapping->geometry().window_ms) {}
 
-std::chrono::milliseconds LocalRound::search_time(const Errand& errand) const {
-  const bool may_search = setting_.stage == Stage::searches || setting_.stage == Stage::statements;
-  return may_search ? search_time_of(errand) : std::chrono::milliseconds(0);
+std::chrono::milliseconds LocalRound::search_time(const Request& request) const {
+  const bool may_search = setting_.step == Step::search || setting_.step == Step::statement;
+  return may_search ? search_time_of(request) : std::chrono::milliseconds(0);
 }
 
-FileView LocalRound::make_view(const Errand& errand) const {
-  return {file_, is_forwarded_, search_time(errand)};
+FileView LocalRound::make_view(const Request& request) const {
+  return {file_, is_forwarded_, search_time(request)};
 }
 
-void LocalRound::finish(Errand& errand, Result<AnyAnswer> result) {
-  errand.last = {std::move(result)};
-  finish_in_file(setting_, errand.request, &errand, errand.last);
+void LocalRound::finish(Request& request, Result<AnyAnswer> result) {
+  finish_in_file(setting_, request, std::move(result));
 }
 
-api::CallOptions LocalRound::forwarding_of(const Errand& errand) const {
-  const bool is_repeated = errand.doubt != Doubt::none;
+api::CallOptions LocalRound::forwarding_of(const Request& request) const {
   return {.deadline_ns = api::deadline_after(std::min(kRoundTimeout, window_ / 4)),
           .needs_confirmation = setting_.is_current,
-          .may_have_run = is_repeated,
+          .may_have_run = setting_.step == Step::lease && request.in_doubt_since_ns,
           .begun_after = log::durable_position(file_.core->store),
-          .unchanged_since = is_repeated ? errand.unchanged_since : std::nullopt,
-          .may_precede_book = true};
+          .unchanged_since = request.unchanged_since,
+          .may_precede_book = true,
+          .stamp = setting_.step == Step::lease ? Position{} : request.stamp,
+          .is_measured = false};
 }
 
 template <class Commit>
-void LocalRound::commit_here(Errand& errand, Commit commit) {
-  const auto given =
-      api::check_level(*file_.core, level_for(errand.request, file_, setting_.level));
+void LocalRound::commit_here(Request& request, Commit commit) {
+  const auto given = api::check_level(*file_.core, level_for(request.asked, file_, setting_.level));
   const auto taken = given ? setting_.attached.take_seat(setting_.file) : given.error();
-  if (!taken) {
-    errand.last = Try::failure(taken.error());
-    return;
-  }
+  if (!taken) return fail_attempt(request, taken.error());
+  const auto stamp = api::stamp_session(*taken->seat->session, {request.stamp});
   Result<AnyAnswer> result = commit(*taken->seat->session);
-  if (result) errand.add_doubt(Doubt::may_have_run, begun_ns_);
-  finish(errand, std::move(result));
+  if (result) request.add_doubt(begun_ns_);
+  finish(request, std::move(result));
 }
 
 template <class Call, class Here, class Convert>
-void LocalRound::change(Errand& errand, const Call& call, Here here, Convert convert) {
+void LocalRound::change(Request& request, const Call& call, Here here, Convert convert) {
   if (!is_forwarded_)
-    return commit_here(errand, [&](Session& session) { return convert(here(session)); });
+    return commit_here(request, [&](Session& session) { return convert(here(session)); });
   const auto read = [convert](const api::ForwardedCall& done) {
     return convert(done.answer<typename Call::Answer>());
   };
-  forwarded_.push_back({&errand, caller_.submit(call, forwarding_of(errand)), read});
+  forwarded_.push_back({caller_.submit(call, forwarding_of(request)), read});
 }
 
 void LocalRound::await_forwarded() {
-  for (const auto& [errand, call, read] : forwarded_) {
+  std::vector<RequestPtr> answered;
+  for (const auto& [call, read, request] : std::exchange(forwarded_, {})) {
+    if (!call->is_done()) setting_.backend.start(std::exchange(answered, {}));
     caller_.await(BookAccess::impl_of(file_.named), *call);
     const auto outcome = call->outcome();
-    errand->last = outcome ? Try{read(*call)} : Try::failure(outcome.error());
-    if (const auto& result = errand->last.result;
-        !result && result.error().code == Code::outcome_unknown)
-      errand->add_doubt(outcome ? Doubt::may_have_run : Doubt::may_run_yet, begun_ns_);
-    if (outcome) try_defer_refusal(setting_, errand->request, errand->last);
+    request->last =
+        outcome ? make_attempt(read(*call)) : make_attempt(outcome.error(), Verdict::failed);
+    request->step = Step::done;
+    const Result<AnyAnswer>& result = request->last.result;
+    if (!result && result.error().code == Code::outcome_unknown) request->add_doubt(begun_ns_);
+    if (outcome) request->awaited = *outcome;
+    try_defer_refusal(setting_, *request);
+    answered.push_back(request);
   }
+  setting_.backend.start(answered);
 }
 
-void LocalRound::start_transfer(Errand& errand) {
-  if (is_forwarded_ && !setting_.is_current && reads_related(errand.request)) {
-    errand.last = Try::handed_to(Stage::reads);
+void LocalRound::start_transfer(Request& request) {
+  if (is_forwarded_ && !setting_.is_current && reads_related(request.asked)) {
+    request.step = Step::read;
     return;
   }
-  const auto transfer = std::make_shared<LocalTransfer>(file_, errand.request);
-  FileView view = make_view(errand);
-  const auto resolved = transfer->resolve(view);
-  if (auto in_time = check_window(errand, window_, base::boot_clock_ns()); !in_time) {
-    errand.last = Try::failure(in_time.error(), Try::End::hopeless);
-  } else if (view.is_postponed()) {
-    errand.last = Try::handed_to(Stage::searches);
-  } else if (!resolved) {
-    finish(errand, resolved.error());
-  } else if (!is_forwarded_) {
-    commit_here(errand, [&](Session& session) { return transfer->commit(session); });
-  } else if (const auto call = transfer->forward(caller_, forwarding_of(errand))) {
-    forwarded_.push_back(
-        {&errand, *call, [transfer](const auto& done) { return transfer->read(done); }});
-  } else {
-    finish(errand, call.error());
-  }
+  const auto transfer = std::make_shared<LocalTransfer>(file_, request.asked);
+  FileView view = make_view(request);
+  const auto resolved = request.refusal ? Result<void>() : transfer->resolve(view);
+  if (auto in_time = check_window(request.in_doubt_since_ns, window_); !in_time)
+    fail_attempt(request, in_time.error());
+  else if (request.refusal)
+    end_attempts(request);
+  else if (view.is_postponed())
+    request.step = Step::search;
+  else if (!resolved)
+    finish(request, resolved.error());
+  else if (!is_forwarded_)
+    commit_here(request, [&](Session& session) { return transfer->commit(session); });
+  else if (const auto call = transfer->forward(caller_, forwarding_of(request)))
+    forwarded_.push_back({*call, [transfer](const auto& done) { return transfer->read(done); }});
+  else
+    finish(request, call.error());
 }
 
-void LocalRound::start(const OpenLedger& request, Errand& errand) {
+void LocalRound::end_attempts(Request& request) {
+  const FloorKey key = *find_floor_key(request.asked);
+  const api::EndAttemptsCall call{key.id, key.slot()};
   const auto here = [&](Session& session) {
-    return session.open_ledger(request.name, request.scale, kChangeAtOnce);
+    return api::end_attempts(session, call.id, call.slot);
   };
-  change(errand, api::OpenLedgerCall{request.name, request.scale}, here, kAsDone);
+  change(request, call, here, [&request](const Result<book::EndedAttempts>& ended) {
+    request.is_id_used = ended && ended->is_id_used;
+    return as_done(ended);
+  });
 }
 
-void LocalRound::start(const OpenAccount& request, Errand& errand) {
-  const auto scale = make_view(errand).find_scale(request.ledger);
-  const auto limits = scale ? limits_of(request.bounds, *scale) : scale.error();
-  if (!limits) return finish(errand, limits.error());
-  const api::OpenAccountCall call{checked_account(request.account),
-                                  {request.ledger, *limits, request.code}};
-  const auto here = [&](Session& session) {
-    return session.open_account(call.id, call.options, kChangeAtOnce);
+void LocalRound::start_change(Request& request) {
+  FileView view = make_view(request);
+  const auto call = resolve_change(request.asked, view);
+  if (!call) return finish(request, call.error());
+  // Even the first attempt is conditional, because it may run after a later change.
+  if (!request.in_doubt_since_ns && find_changed_account(request.asked) &&
+      !base::mutated(base::Mutant::client_change_unconditional))
+    request.unchanged_since = request.stamp;
+  if (!is_forwarded_)
+    return commit_here(request, [&](Session& session) {
+      return as_done(commit_change(*call, session, {Level::memory, {}, request.unchanged_since}));
+    });
+  const auto read = [&asked = request.asked](const api::ForwardedCall& done) {
+    if (is_one_of<OpenLedger>(asked)) return as_done(done.answer<LedgerInfo>());
+    return is_one_of<OpenAccount>(asked) ? as_done(done.answer<Account>())
+                                         : as_done(done.answer<void>());
   };
-  change(errand, call, here, kAsDone);
-}
-
-// Only a repetition is conditional, so concurrent changes of an account do not refuse each other.
-ChangeOptions LocalRound::begin_account_change(Errand& errand) const {
-  if (errand.doubt != Doubt::none) return {Level::memory, {}, errand.unchanged_since};
-  errand.unchanged_since = log::durable_position(file_.core->store);
-  return kChangeAtOnce;
-}
-
-void LocalRound::start(const ChangeAccount& request, Errand& errand) {
-  const auto account = make_view(errand).describe_account(request.account);
-  const auto limits =
-      account ? limits_of(request.bounds.value_or(Bounds{}), account->scale) : account.error();
-  if (!limits) return finish(errand, limits.error());
-  api::ChangeAccountCall call{account->account, {{}, request.code, request.frozen}};
-  if (request.bounds) call.change.limits = *limits;
-  const ChangeOptions how = begin_account_change(errand);
-  const auto here = [&](Session& session) {
-    return session.change_account(call.account, call.change, how);
-  };
-  change(errand, call, here, kAsDone);
-}
-
-void LocalRound::start(const CloseAccount& request, Errand& errand) {
-  const auto account = make_view(errand).describe_account(request.account);
-  if (!account) return finish(errand, account.error());
-  const ChangeOptions how = begin_account_change(errand);
-  const auto here = [&](Session& session) { return session.close_account(account->account, how); };
-  change(errand, api::CloseAccountCall{account->account}, here, kAsDone);
-}
-
-void LocalRound::start(const ReopenAccount& request, Errand& errand) {
-  const auto account = make_view(errand).describe_account(request.account);
-  if (!account) return finish(errand, account.error());
-  const ChangeOptions how = begin_account_change(errand);
-  const auto here = [&](Session& session) { return session.reopen_account(account->account, how); };
-  change(errand, api::ReopenAccountCall{account->account}, here, kAsDone);
+  forwarded_.push_back({caller_.submit(*call, forwarding_of(request)), read});
 }
 
 // The lease is renewed from its grant on, because the wait for its level can outlast its TTL.
-void LocalRound::start(const AcquireLease& request, Errand& errand) {
+void LocalRound::start(const AcquireLease& asked, Request& request) {
   const api::Core& core = *file_.core;
   // Such a lease would exclude no holder in another group.
   if (book::SlotTable(core.store).head().is_member())
-    return finish(errand,
+    return finish(request,
                   base::bad_argument(
                       "a lease in a sharded deployment needs a client with the gateways' URL"));
   const auto holder =
       core.forwards() ? BookAccess::impl_of(file_.named).host_holder() : std::nullopt;
-  const api::AcquireCall call{.names = {request.name},
-                              .options = {.ttl = request.ttl,
-                                          .owner_id = errand.owner,
-                                          .operation_id = errand.owner,
-                                          .permits = request.permits},
+  const api::AcquireCall call{.names = {asked.name},
+                              .options = {.ttl = asked.ttl,
+                                          .owner_id = request.owner,
+                                          .operation_id = request.owner,
+                                          .permits = asked.permits},
                               .holder = holder.value_or(api::name_attachment(core))};
   const auto here = [&](Session& session) {
     SessionAccess::impl_of(session).holder = holder;
-    const auto grant = session.try_acquire(request.name, call.options);
+    const auto grant = session.try_acquire(asked.name, call.options);
     return grant ? Result(std::vector{*grant}) : grant.error();
   };
-  change(errand, call, here,
-         [this, &request](const Result<std::vector<Grant>>& grants) -> Result<AnyAnswer> {
+  change(request, call, here,
+         [this, &asked](const Result<std::vector<Grant>>& grants) -> Result<AnyAnswer> {
            const auto grant = api::first_answer(grants);
-           auto handle = grant ? LeaseHandleAccess::adopt(file_.named, request.name, request.ttl,
+           auto handle = grant ? LeaseHandleAccess::adopt(file_.named, asked.name, asked.ttl,
                                                           *grant, begun_ns_)
                                : grant.error();
            if (!handle) return handle.error();
-           return AnyAnswer(HeldLease(std::make_shared<LocalHolding>(
-               request.name, std::move(*handle), file_.core->mapping->geometry().hash_seed,
-               setting_.backend)));
+           return AnyAnswer(HeldLease(
+               std::make_shared<LocalHolding>(asked.name, std::move(*handle), setting_.backend)));
          });
 }
 
-void LocalRound::start(const ReleaseLease& request, Errand& errand) {
-  auto& holding = static_cast<LocalHolding&>(*Holding::of(request.lease));
-  if (!holding.is_in(*file_.core)) return finish(errand, AnyAnswer(Done{}));
-  const api::ReleaseCall call{holding.status().lease, base::random_word()};
+void LocalRound::start(const ReleaseLease& asked, Request& request) {
+  const api::ReleaseCall call{Holding::of(asked.lease)->status().lease, base::random_word()};
   const auto here = [&](Session& session) { return session.release(call.lease); };
-  change(errand, call, here, [](const Result<Released>& released) {
+  change(request, call, here, [](const Result<Released>& released) {
     const Code code = released ? Code{} : released.error().code;
     const bool was_gone = code == Code::lease_missing || code == Code::lease_superseded;
     return was_gone ? AnyAnswer(Done{}) : as_done(released);
@@ -241,27 +226,61 @@ void LocalRound::start(const ReleaseLease& request, Errand& errand) {
 }
 
 // A page shows only durable payments, so it has no level to wait for.
-void LocalRound::start(const FollowPayments& request, Errand& errand) {
-  FileView view = make_view(errand);
-  auto page = LocalReader{file_, view, search_time(errand)}.follow(request, errand.cursor);
-  if (!page && setting_.stage == Stage::following)
-    errand.last = Try::handed_to(Stage::statements);
-  else if (!page && page.error().code == Code::undone)
-    errand.last = Try::failure(page.error(), Try::End::hopeless);
-  else
-    errand.last = {as_answer(std::move(page))};
+void LocalRound::start(const FollowPayments& asked, Request& request) {
+  FileView view = make_view(request);
+  auto page = LocalReader{file_, view, search_time(request)}.follow(asked, request.cursor);
+  request.step = !page && setting_.step == Step::read ? Step::statement : Step::done;
+  if (!page && page.error().code == Code::undone) page = without_retry(page.error());
+  // Only a daemon wakes a subscriber.
+  if (page && page->payments.empty() && request.cursor != "now" &&
+      log::is_journaled(file_.core->store)) {
+    request.step = Step::subscription;
+    request.file = setting_.file;
+    request.awaited = api::parse_follow_cursor(page->next)->position;
+  }
+  request.last = make_attempt(as_answer(std::move(page)));
 }
 
-template <class Request>
-void LocalRound::start(const Request& request, Errand& errand) {
+template <class Kind>
+void LocalRound::start(const Kind& asked, Request& request) {
   CASBOOK_ASSERT(setting_.is_current);
-  FileView view = make_view(errand);
-  finish(errand, as_answer(LocalReader{file_, view, search_time(errand)}.read(request)));
+  if constexpr (std::is_same_v<typename Kind::Answer, Done>) {
+    start_change(request);
+  } else {
+    FileView view = make_view(request);
+    auto answer = as_answer(LocalReader{file_, view, search_time(request)}.read(asked));
+    if (!view.is_postponed()) return finish(request, std::move(answer));
+    request.step = Step::search;
+  }
 }
 
-void LocalRound::run(Errands errands) {
-  for (Errand* const errand : errands)
-    std::visit([&](const auto& request) { this->start(request, *errand); }, errand->request);
+// A follower that rebuilds its book lags, but the leader's last answer has shown a later position.
+void LocalRound::start_attempt(Request& request) {
+  const Position shown = std::exchange(request.awaited, {});
+  request.stamp =
+      std::max(log::last_position(file_.core->store), is_forwarded_ ? shown : Position{});
+  if (request.is_abandoned()) return fail_attempt(request, {Code::wait_cancelled});
+  std::visit([&](const auto& asked) { this->start(asked, request); }, request.asked);
+}
+
+void LocalRound::run(Requests requests) {
+  constexpr int64_t kBatchNsMax = 2 * base::kNsPerMs;
+  std::vector<RequestPtr> finished;
+  int64_t due_ns = base::monotonic_ns() + kBatchNsMax;
+  for (const RequestPtr& request : requests) {
+    const bool may_block = search_time(*request).count() != 0;
+    if (may_block || base::monotonic_ns() > due_ns) {
+      setting_.backend.start(std::exchange(finished, {}));
+      due_ns = base::monotonic_ns() + kBatchNsMax;
+    }
+    if (may_block) await_forwarded();
+    start_attempt(*request);
+    if (!forwarded_.empty() && !forwarded_.back().request)
+      forwarded_.back().request = request;
+    else
+      finished.push_back(request);
+  }
+  setting_.backend.start(finished);
   await_forwarded();
 }
 

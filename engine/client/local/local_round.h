@@ -1,6 +1,6 @@
 // The attempts of one batch in one file of a book on this host. One thread.
 //
-// On a leader, a change commits at `memory`, and its answer then waits in Stage::levels. A follower
+// On a leader, a change commits at `memory`, and its answer then waits in Step::level. A follower
 // forwards the changes of the batch together.
 //
 // A host of a cluster may be out of date, so only its commits and recorded refusals are trusted at
@@ -17,62 +17,61 @@ namespace casbook::client {
 constexpr std::chrono::milliseconds kRoundTimeout{2000};
 
 struct RoundSetting {
-  const Backend& backend;
+  Backend& backend;
   AttachedBook& attached;
   const FilePtr& file;
   Level level;
-  Stage stage;
+  Step step;
   bool is_current = false;
 };
 
 // Returns the level that the request's answer waits for.
 Level level_for(const AnyRequest& request, const AttachedFile& file, Level level);
-// Completes an attempt whose result was found in the round's file. `errand` may be null at
-// `memory`.
-void finish_in_file(const RoundSetting& setting, const AnyRequest& request, Errand* errand,
-                    Try& attempt);
+// Returns the position that has to reach the level before the answer may be given.
+Position find_awaited(const api::Core& core, const Result<AnyAnswer>& answer);
+// These two set the result of an attempt, and the step in which it continues.
+void finish_in_file(const RoundSetting& setting, Request& request, Result<AnyAnswer> result);
+void fail_attempt(Request& request, const Error& error);
 
 class LocalRound {
  public:
   LocalRound(const RoundSetting& setting, api::Caller& caller);
 
-  void run(Errands errands);
+  // Passes each request back to the backend as soon as its own step is over.
+  void run(Requests requests);
 
  private:
   using Read = std::function<Result<AnyAnswer>(const api::ForwardedCall&)>;
   struct Forwarded {
-    Errand* errand;
     api::CallPtr call;
     Read read;
+    RequestPtr request{};
   };
 
-  template <class Request>
-  void start(const Request& request, Errand& errand);
-  void start(const Transfer&, Errand& errand) { start_transfer(errand); }
-  void start(const Linked&, Errand& errand) { start_transfer(errand); }
-  void start(const OpenLedger& request, Errand& errand);
-  void start(const OpenAccount& request, Errand& errand);
-  void start(const ChangeAccount& request, Errand& errand);
-  void start(const CloseAccount& request, Errand& errand);
-  void start(const ReopenAccount& request, Errand& errand);
-  void start(const FollowPayments& request, Errand& errand);
-  void start(const AcquireLease& request, Errand& errand);
-  void start(const ReleaseLease& request, Errand& errand);
-  void start_transfer(Errand& errand);
+  template <class Kind>
+  void start(const Kind& asked, Request& request);
+  void start(const Transfer&, Request& request) { start_transfer(request); }
+  void start(const Linked&, Request& request) { start_transfer(request); }
+  void start(const FollowPayments& asked, Request& request);
+  void start(const AcquireLease& asked, Request& request);
+  void start(const ReleaseLease& asked, Request& request);
+  void start_transfer(Request& request);
+  void start_change(Request& request);
+  void end_attempts(Request& request);
+  void start_attempt(Request& request);
 
   // Runs `here` with a session, or forwards `call`. `convert` makes the answer of either result.
   template <class Call, class Here, class Convert>
-  void change(Errand& errand, const Call& call, Here here, Convert convert);
+  void change(Request& request, const Call& call, Here here, Convert convert);
   template <class Commit>
-  void commit_here(Errand& errand, Commit commit);
-  void finish(Errand& errand, Result<AnyAnswer> result);
+  void commit_here(Request& request, Commit commit);
+  void finish(Request& request, Result<AnyAnswer> result);
   void await_forwarded();
-  ChangeOptions begin_account_change(Errand& errand) const;
-  api::CallOptions forwarding_of(const Errand& errand) const;
-  std::chrono::milliseconds search_time(const Errand& errand) const;
-  FileView make_view(const Errand& errand) const;
+  api::CallOptions forwarding_of(const Request& request) const;
+  std::chrono::milliseconds search_time(const Request& request) const;
+  FileView make_view(const Request& request) const;
 
-  const RoundSetting& setting_;
+  const RoundSetting setting_;
   AttachedFile& file_;
   api::Caller& caller_;
   const bool is_forwarded_;

@@ -11,47 +11,69 @@ bool reads_related(const AnyRequest& request) {
   });
 }
 
-Error LocalTransfer::at_member(Error error, size_t index) const {
-  return is_list_ ? service::at_member(std::move(error), index) : error;
+Result<void> TransferSteps::for_each(const auto& step) const {
+  for (size_t i = 0; i < members.size(); ++i)
+    if (auto done = step(members[i], i); !done)
+      return is_list ? service::at_member(done.error(), i) : done;
+  return {};
+}
+
+Result<void> TransferSteps::resolve_names(service::BookView& view) const {
+  return for_each([&](service::NamedRequest& member, size_t) {
+    auto resolved = resolve_postings(member, view);
+    if (resolved && !member.guards.empty()) resolved = resolve_guards(member, view);
+    if (resolved) name_remote_accounts(member, view.book());
+    return resolved;
+  });
+}
+
+Result<void> TransferSteps::resolve_terms(service::BookView& view) const {
+  service::NamedRequest& first = members[0];
+  if (is_list || first.has_own_id())
+    return for_each([&](auto& member, size_t) { return service::resolve_terms(member, view); });
+  const auto before = api::read_hold(view.book(), first.id(), first.find_slot());
+  first.findings.had_hold_ended = before && before->state != HoldState::open;
+  return service::expect_no_other_holder(view.book(), first.id(), first.find_slot());
+}
+
+Result<void> TransferSteps::commit(Session& session, Until until,
+                                   std::span<Receipt> receipts) const {
+  const service::NamedRequest& first = members[0];
+  if (is_list || first.has_own_id())
+    return service::CommitRequest(members, is_list).submit(session, until, receipts);
+  const auto hold =
+      SessionAccess::impl_of(session).void_hold(first.id(), until, {}, first.find_slot());
+  if (!hold) return hold.error();
+  receipts[0] = {hold->ended, hold->ended_ms, first.findings.had_hold_ended};
+  return {};
+}
+
+Result<void> TransferSteps::complete(const Book& book, std::span<Receipt> receipts) const {
+  if (receipts.size() != members.size())
+    return base::error_of(Code::outcome_unknown, "the leader's answer is malformed");
+  return for_each(
+      [&](auto& member, size_t i) { return complete_receipt(book, member, receipts[i]); });
 }
 
 Result<void> LocalTransfer::resolve(FileView& view) {
   if (auto named = name_transfers(request_, view, members_); !named) return named;
-  if (!members_[0].has_own_id()) {
-    const auto before = api::read_hold(file_.book, members_[0].id(), members_[0].find_slot());
-    had_hold_ended_ = before && before->state != HoldState::open;
-    return service::expect_no_other_holder(file_.book, members_[0].id(), members_[0].find_slot());
-  }
-  for (size_t i = 0; i < members_.size(); ++i) {
-    service::NamedRequest& member = members_[i];
-    if (auto resolved = resolve_postings(member, view); !resolved)
-      return at_member(resolved.error(), i);
-    if (auto resolved = resolve_guards(member, view); !resolved)
-      return at_member(resolved.error(), i);
-    name_remote_accounts(member, file_.book);
-    if (auto resolved = resolve_terms(member, view); !resolved)
-      return at_member(resolved.error(), i);
-  }
-  return {};
+  steps_ = {{members_.data(), members_.size()}, is_one_of<Linked>(request_)};
+  if (auto resolved = steps_.resolve_names(view); !resolved) return resolved;
+  return steps_.resolve_terms(view);
 }
 
 Result<AnyAnswer> LocalTransfer::commit(Session& session) {
   CASBOOK_ASSERT(!members_.empty());
-  constexpr Until kAtOnce{.timeout = {}};
-  if (!members_[0].has_own_id())
-    return answer_void(SessionAccess::impl_of(session).void_hold(members_[0].id(), kAtOnce, {},
-                                                                 members_[0].find_slot()));
   boost::container::small_vector<Receipt, 1> room(members_.size());
   const std::span receipts(room.data(), room.size());
-  const service::CommitRequest request({members_.data(), members_.size()}, is_list_);
-  if (auto paid = request.submit(session, kAtOnce, receipts); !paid) return explain(paid.error());
-  return answer(receipts);
+  const auto paid = steps_.commit(session, {.timeout = {}}, receipts);
+  return paid ? answer(receipts) : explain(paid.error());
 }
 
 Result<api::CallPtr> LocalTransfer::forward(api::Caller& caller, api::CallOptions options) {
   CASBOOK_ASSERT(!members_.empty());
   if (!members_[0].has_own_id()) return caller.submit(api::VoidCall{members_[0].id()}, options);
-  const service::CommitRequest request({members_.data(), members_.size()}, is_list_);
+  const service::CommitRequest request(steps_.members, steps_.is_list);
   options.may_precede_book = !reads_related(request_);
   is_single_payment_ = request.is_single_payment();
   if (is_single_payment_)
@@ -62,7 +84,11 @@ Result<api::CallPtr> LocalTransfer::forward(api::Caller& caller, api::CallOption
 }
 
 Result<AnyAnswer> LocalTransfer::read(const api::ForwardedCall& done) {
-  if (!members_[0].has_own_id()) return answer_void(done.answer<HoldInfo>());
+  if (!members_[0].has_own_id()) {
+    const auto hold = done.answer<HoldInfo>();
+    if (!hold) return explain(hold.error());
+    return AnyAnswer(Paid{hold->ended, hold->ended_ms, members_[0].findings.had_hold_ended});
+  }
   if (is_single_payment_) {
     Result<Receipt> receipt = Code::outcome_unknown;
     api::read_payment_answers(done, {&receipt, 1});
@@ -73,8 +99,7 @@ Result<AnyAnswer> LocalTransfer::read(const api::ForwardedCall& done) {
 }
 
 Error LocalTransfer::explain(const Error& refusal) const {
-  const service::NamedRequest& refused =
-      members_[std::min<size_t>(refusal.payment.value_or(0), members_.size() - 1)];
+  const service::NamedRequest& refused = steps_.find_refused(refusal);
   Error error = name_refused_account(refused, explain_refusal(refused, refusal));
   // A gateway sends neither of these.
   error.account.reset();
@@ -83,24 +108,16 @@ Error LocalTransfer::explain(const Error& refusal) const {
 }
 
 Result<AnyAnswer> LocalTransfer::answer(std::span<Receipt> receipts) const {
-  if (receipts.size() != members_.size())
-    return base::error_of(Code::outcome_unknown, "the leader's answer is malformed");
+  if (auto whole = steps_.complete(file_.book, receipts); !whole) return whole.error();
   std::vector<Paid> all;
   for (size_t i = 0; i < receipts.size(); ++i) {
-    Receipt& receipt = receipts[i];
-    if (auto whole = complete_receipt(file_.book, members_[i], receipt); !whole)
-      return at_member(whole.error(), i);
+    const Receipt& receipt = receipts[i];
     const Paid paid{receipt.position, receipt.time_ms, receipt.replayed, receipt.moved,
                     receipt.moved ? members_[i].findings.scale : 0};
-    if (!is_list_) return AnyAnswer(paid);
+    if (!steps_.is_list) return AnyAnswer(paid);
     all.push_back(paid);
   }
   return AnyAnswer(std::move(all));
-}
-
-Result<AnyAnswer> LocalTransfer::answer_void(const Result<HoldInfo>& hold) const {
-  if (!hold) return explain(hold.error());
-  return AnyAnswer(Paid{hold->ended, hold->ended_ms, had_hold_ended_});
 }
 
 }  // namespace casbook::client

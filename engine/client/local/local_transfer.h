@@ -6,11 +6,30 @@
 
 namespace casbook::client {
 
+// The steps of that attempt, in their order, for members that have names and decimal amounts.
+struct TransferSteps {
+  std::span<service::NamedRequest> members;
+  bool is_list = false;
+
+  Result<void> resolve_names(service::BookView& view) const;
+  Result<void> resolve_terms(service::BookView& view) const;
+  // Fills a receipt for each member. With a timeout, the session also forwards and waits.
+  Result<void> commit(Session& session, Until until, std::span<Receipt> receipts) const;
+  // One of these two follows the commit.
+  Result<void> complete(const Book& book, std::span<Receipt> receipts) const;
+  const service::NamedRequest& find_refused(const Error& refusal) const {
+    return members[std::min<size_t>(refusal.payment.value_or(0), members.size() - 1)];
+  }
+
+ private:
+  Result<void> for_each(const auto& step) const;
+};
+
 class LocalTransfer {
  public:
   // Both must outlive the object.
   LocalTransfer(const AttachedFile& file, const AnyRequest& request)
-      : file_(file), request_(request), is_list_(is_one_of<Linked>(request)) {}
+      : file_(file), request_(request) {}
 
   // This comes first. Then the transfer is either committed or forwarded.
   Result<void> resolve(FileView& view);
@@ -22,16 +41,13 @@ class LocalTransfer {
   Error explain(const Error& refusal) const;
 
  private:
-  Error at_member(Error error, size_t index) const;
   Result<AnyAnswer> answer(std::span<Receipt> receipts) const;
-  Result<AnyAnswer> answer_void(const Result<HoldInfo>& hold) const;
 
   const AttachedFile& file_;
   const AnyRequest& request_;
-  const bool is_list_;
   bool is_single_payment_ = false;
-  bool had_hold_ended_ = false;
   NamedRequests members_;
+  TransferSteps steps_;
 };
 
 // Returns whether resolving the request reads a hold or a payment, which a follower may lack.

@@ -1,5 +1,4 @@
-// The backend for a book behind gateways. Each stage sends its batches as pipelines, on its own
-// connections.
+// The backend for a book behind gateways: one thread with an event loop.
 #pragma once
 
 #include "client/calls/backend.h"

@@ -2,18 +2,28 @@
 
 #include <casbook/slots.h>
 
+#include "base/clock.h"
 #include "client/calls/resolution.h"
-#include "client/remote/remote_leases.h"
+#include "client/remote/remote_holding.h"
 #include "service/requests/request_fields.h"
 
 namespace casbook::client {
 
 namespace {
 
-class CommandWriter {
+GatewayRequest write_account_command(const char* verb, const std::string& account) {
+  return {{verb, account}, slot_of(checked_account(account))};
+}
+
+class CommandWriter final : private ScaleSource {
  public:
-  CommandWriter(const Errand& errand, RemoteLine& line, uint32_t scale, GatewayRequest& into)
-      : errand_(errand), line_(line), scale_(scale), into_(into) {}
+  CommandWriter(const Request& request, const BookFacts& facts, uint32_t scale,
+                std::string& missing_ledger, GatewayRequest& into)
+      : request_(request),
+        facts_(facts),
+        scale_(scale),
+        missing_ledger_(missing_ledger),
+        into_(into) {}
 
   Result<void> operator()(const Transfer&) { return write_transfers(); }
   Result<void> operator()(const Linked&) { return write_transfers(); }
@@ -31,7 +41,7 @@ class CommandWriter {
   }
 
   Result<void> operator()(const OpenAccount& of) {
-    const auto scale = line_.find_scale(of.ledger);
+    const auto scale = find_scale(of.ledger);
     if (!scale) return scale.error();
     into_ = write_account_command("CASBOOK.OPENACCOUNT", of.account);
     add(of.ledger, "CODE", std::to_string(of.code));
@@ -51,7 +61,7 @@ class CommandWriter {
   }
 
   Result<void> operator()(const FindPayment& of) {
-    const bool is_sharded = line_.facts().is_sharded;
+    const bool is_sharded = facts_.is_sharded;
     add(is_sharded ? "CASBOOK.PAYMENT" : "CASBOOK.FINDPAYMENT",
         checked_payment(of.id).value.text());
     if (is_sharded) add("REFUNDED");
@@ -73,21 +83,22 @@ class CommandWriter {
     return add_page(of.cursor, of.count);
   }
 
-  // With WAIT, one subscription would hold up the others of its pipeline.
   Result<void> operator()(const FollowPayments& of) {
-    if (line_.facts().is_sharded)
+    if (facts_.is_sharded)
       return base::bad_argument(
           "a subscription does not work with the URL of a sharded deployment. "
           "Subscribe on a host of each group");
-    add("CASBOOK.FOLLOW", errand_.cursor, "COUNT", std::to_string(of.count));
+    add("CASBOOK.FOLLOW", request_.cursor, "COUNT", std::to_string(of.count));
     for (const std::string& account : of.accounts) add("ACCOUNT", account);
-    into_.has_cursor = true;
+    if (request_.cursor != "now") into_.wait = find_wait_left();
     return {};
   }
 
   Result<void> operator()(const AcquireLease& of) {
-    into_ = write_lock_command("CASBOOK.LOCK", of.name, errand_.owner, of.ttl);
+    into_ = write_lock_command("CASBOOK.LOCK", of.name, request_.owner, of.ttl);
     if (of.permits != 1) add("PERMITS", std::to_string(of.permits));
+    // The TTL counts from the request, and a wait must be over before its gateway is given up.
+    into_.wait = std::min({find_wait_left(), of.ttl / 4, std::chrono::milliseconds(1000)});
     return {};
   }
 
@@ -98,6 +109,21 @@ class CommandWriter {
   }
 
  private:
+  Result<uint32_t> find_scale(const std::string& ledger) override {
+    for (const auto& [name, scale] : facts_.scales)
+      if (name == ledger) return scale;
+    missing_ledger_ = ledger;
+    const std::string named = "ledger " + base::quoted(ledger);
+    if (facts_.reads_all) return base::error_of(Code::ledger_missing, named);
+    return base::error_of(Code::no_permission,
+                          named + " is not among those that this user may use");
+  }
+
+  std::chrono::milliseconds find_wait_left() const {
+    const std::chrono::nanoseconds left(request_.wait_until_ns - base::monotonic_ns());
+    return std::chrono::ceil<std::chrono::milliseconds>(std::max(left, {}));
+  }
+
   void add(const auto&... words) { (into_.words.emplace_back(words), ...); }
 
   Result<void> begin(const char* verb, const std::string& account) {
@@ -107,7 +133,7 @@ class CommandWriter {
 
   void allow_search() {
     into_.is_search = true;
-    into_.search_timeout = search_time_of(errand_);
+    into_.search_timeout = search_time_of(request_);
   }
 
   Result<void> add_page(const std::string& cursor, uint32_t count) {
@@ -125,7 +151,7 @@ class CommandWriter {
   }
 
   Result<void> add_payer(const std::string& payer) {
-    if (!line_.facts().is_sharded) return {};
+    if (!facts_.is_sharded) return {};
     if (payer.empty())
       return base::bad_argument(
           "payer: expected the debited account, because the deployment is sharded");
@@ -135,52 +161,55 @@ class CommandWriter {
   }
 
   Result<void> write_transfers() {
-    NamedRequests members;
-    if (auto named = name_transfers(errand_.request, line_, members); !named) return named;
-    into_.words = service::write_command({members.data(), members.size()});
+    NamedRequests own;
+    if (!request_.command)
+      if (auto named = name_transfers(request_.asked, *this, own); !named) return named;
+    const auto members = request_.command ? request_.command->members
+                                          : std::span(std::as_const(own).data(), own.size());
+    into_.words = service::write_command(members);
+    if (request_.command && members[0].has_own_id()) add("BALANCES");
     for (const service::NamedRequest& member : members)
       if (const AccountId* const payer = member.find_payer(); payer && !into_.slot)
         into_.slot = slot_of(*payer);
     return into_.slot ? Result<void>() : add_payer("");
   }
 
-  const Errand& errand_;
-  RemoteLine& line_;
+  const Request& request_;
+  const BookFacts& facts_;
   const uint32_t scale_;
+  std::string& missing_ledger_;
   GatewayRequest& into_;
 };
 
 }  // namespace
 
-const std::string* find_changed_account(const AnyRequest& request) {
-  if (const auto* const change = std::get_if<ChangeAccount>(&request)) return &change->account;
-  if (const auto* const closure = std::get_if<CloseAccount>(&request)) return &closure->account;
-  if (const auto* const opening = std::get_if<ReopenAccount>(&request)) return &opening->account;
-  return nullptr;
-}
-
-GatewayRequest write_account_command(const char* verb, const std::string& account) {
-  return {{verb, account}, slot_of(checked_account(account))};
-}
-
-Result<GatewayRequest> write_errand(const Errand& errand, RemoteLine& line, uint32_t scale) {
+Result<GatewayRequest> write_request(const Request& request, const BookFacts& facts, uint32_t scale,
+                                     std::string& missing_ledger) {
+  const AnyRequest& asked = request.asked;
   GatewayRequest command;
-  if (auto written = std::visit(CommandWriter(errand, line, scale, command), errand.request);
+  if (auto written =
+          std::visit(CommandWriter(request, facts, scale, missing_ledger, command), asked);
       !written)
     return written.error();
-  if (errand.unchanged_since)
+  if (request.unchanged_since && !base::mutated(base::Mutant::client_change_unconditional))
     command.words.insert(command.words.end(),
-                         {"UNCHANGED", std::to_string(errand.unchanged_since->value)});
+                         {"UNCHANGED", std::to_string(request.unchanged_since->value)});
+  command.is_change = !is_read(asked);
+  command.is_stamped = is_one_of<Transfer, Linked>(asked) || request.unchanged_since;
+  command.is_tagged =
+      is_one_of<FindPayment, ListHolds, ReadStatement, FollowPayments, AcquireLease, ReleaseLease>(
+          asked);
+  // On a follower, any other request would make the payments behind it wait for a round.
+  if (command.lane == Lane::payments && !is_one_of<Transfer, Linked>(asked))
+    command.lane = Lane::reads;
   // The gateway would close the connection, which other requests share.
   constexpr size_t kFramingBytes = 8;
-  size_t bytes = kFramingBytes;
+  constexpr size_t kAddedBytes = 80;  // for a tag, a stamp or a time
+  size_t bytes = kAddedBytes;
   for (const std::string& word : command.words) bytes += word.size() + kFramingBytes;
-  if (bytes > line.facts().request_bytes_max)
-    return base::error_of(Code::quota_exceeded,
-                          "the request is longer than the gateway's max_request");
-  command.is_change = !is_read(errand.request);
-  command.needed_proof = base::Proof::nothing;
-  return command;
+  if (bytes <= facts.request_bytes_max || request.command) return command;
+  return without_retry(
+      base::error_of(Code::quota_exceeded, "the request is longer than the gateway's max_request"));
 }
 
 }  // namespace casbook::client

@@ -12,31 +12,6 @@ std::optional<Amount> read_optional_amount(const ReplyPart& amount, uint32_t sca
   return amount.amount(scale);
 }
 
-Paid read_paid(const ReplyPart& reply) {
-  Paid paid{reply["position"].position(), reply["time_ms"].time_ms(), reply["replayed"].flag()};
-  if (!reply.has("amount") || reply["amount"].is_nil()) return paid;
-  paid.scale = reply["amount"].scale();
-  paid.moved = reply["amount"].amount(paid.scale);
-  return paid;
-}
-
-HoldView read_hold_view(const ReplyPart& reply) {
-  const uint32_t scale = reply["amount"].scale();
-  HoldView hold{printable(reply["id"].text()),
-                printable(reply["account"].text()),
-                printable(reply["ledger"].text()),
-                scale,
-                reply["state"].named(hold_state_name, HoldState::open, HoldState::moved),
-                reply["amount"].amount(scale),
-                reply["captured"].amount(scale),
-                reply["code"].count(),
-                reply["time_ms"].time_ms(),
-                reply["ended_ms"].time_ms()};
-  if (const int64_t ttl_ms = reply["ttl_ms"].integer(-1); ttl_ms >= 0)
-    hold.remaining = std::chrono::milliseconds(ttl_ms);
-  return hold;
-}
-
 Effect read_effect(const std::string& account, const ReplyPart& reply) {
   const uint32_t scale = reply["change"].scale();
   return {printable(account),
@@ -45,6 +20,118 @@ Effect read_effect(const std::string& account, const ReplyPart& reply) {
           reply["held_change"].amount(scale),
           reply["available"].amount(scale),
           read_optional_amount(reply["held"], scale)};
+}
+
+// Returns the account's ID as the book spells it.
+const std::string& find_spelling(const std::string& account, const PaymentView& payment) {
+  for (const PostingView& posting : payment.postings)
+    if (const auto id = AccountId::parse(posting.account); id && *id == checked_account(account))
+      return posting.account;
+  return account;
+}
+
+struct AnswerReader {
+  const ReplyPart& reply;
+
+  AnyAnswer operator()(const Transfer&) const { return read_paid(reply); }
+  AnyAnswer operator()(const ReadAccount&) const { return printable(read_account_view(reply)); }
+  AnyAnswer operator()(const ReadHold&) const { return printable(read_hold_view(reply)); }
+
+  // A list of one transfer is sent as that transfer.
+  AnyAnswer operator()(const Linked& list) const {
+    std::vector<Paid> all;
+    for (size_t i = 0; i < list.transfers.size(); ++i)
+      all.push_back(read_paid(list.transfers.size() == 1 ? reply : reply.at(i)));
+    return all;
+  }
+
+  AnyAnswer operator()(const ListHolds&) const {
+    HoldList list{.next = format_page_cursor(reply["next"].position())};
+    for (const ReplyPart& hold : reply["holds"].items())
+      list.holds.push_back(printable(read_hold_view(hold)));
+    return list;
+  }
+
+  AnyAnswer operator()(const FindPayment&) const {
+    PaymentView view =
+        printable(read_payment_view(reply.has("found") ? reply["found"]["payment"] : reply));
+    for (size_t i = 0; i < view.postings.size() && !reply["refunded"].is_nil(); ++i)
+      view.postings[i].refunded = reply["refunded"].at(i).amount(view.postings[i].scale);
+    return view;
+  }
+
+  AnyAnswer operator()(const ReadStatement& of) const {
+    PaymentPage page{.next = format_page_cursor(reply["next"].position())};
+    for (const ReplyPart& line : reply["payments"].items()) {
+      PaymentView& payment = page.payments.emplace_back(printable(read_payment_view(line)));
+      payment.effects.push_back(read_effect(find_spelling(of.account, payment), line));
+    }
+    return page;
+  }
+
+  AnyAnswer operator()(const FollowPayments&) const {
+    PaymentPage page{.next = printable(reply["next"].text())};
+    for (const ReplyPart& event : reply["payments"].items()) {
+      PaymentView& payment = page.payments.emplace_back(printable(read_payment_view(event)));
+      payment.item = event["item"].count();
+      const auto accounts = event["accounts"].items();
+      for (size_t i = 0; i + 1 < accounts.size(); i += 2)
+        payment.effects.push_back(read_effect(accounts[i].text(), accounts[i + 1]));
+    }
+    return page;
+  }
+
+  AnyAnswer operator()(const ReleaseLease&) const {
+    reply.expect(reply.is_nil() || reply.integer() == 0);
+    return Done{};
+  }
+
+  AnyAnswer operator()(const auto& /*an opening or a change of an account*/) const {
+    reply.expect(reply.text() == "OK");
+    return Done{};
+  }
+};
+
+}  // namespace
+
+Paid read_paid(const ReplyPart& reply) {
+  Paid paid{reply["position"].position(), reply["time_ms"].time_ms(), reply["replayed"].flag()};
+  if (!reply.has("amount") || reply["amount"].is_nil()) return paid;
+  paid.scale = reply["amount"].scale();
+  paid.moved = reply["amount"].amount(paid.scale);
+  return paid;
+}
+
+AccountView read_account_view(const ReplyPart& reply) {
+  const uint32_t scale = reply["available"].scale();
+  return AccountView{
+      reply["id"].text(),
+      reply["ledger"].text(),
+      scale,
+      reply["available"].amount(scale),
+      reply["held"].amount(scale),
+      {read_optional_amount(reply["min"], scale), read_optional_amount(reply["max"], scale)},
+      reply["code"].count(),
+      reply["frozen"].named(frozen_name, Frozen::no, Frozen::both),
+      reply["closed"].flag(),
+      reply["opened_ms"].time_ms()};
+}
+
+HoldView read_hold_view(const ReplyPart& reply) {
+  const uint32_t scale = reply["amount"].scale();
+  HoldView hold{reply["id"].text(),
+                reply["account"].text(),
+                reply["ledger"].text(),
+                scale,
+                reply["state"].named(hold_state_name, HoldState::open, HoldState::moved),
+                reply["amount"].amount(scale),
+                reply["captured"].amount(scale),
+                reply["code"].count(),
+                reply["time_ms"].time_ms(),
+                reply["ended_ms"].time_ms()};
+  if (const int64_t ttl_ms = reply["ttl_ms"].integer(-1, 2 * kLeaseTtlMax.count()); ttl_ms >= 0)
+    hold.remaining = std::chrono::milliseconds(ttl_ms);
+  return hold;
 }
 
 PaymentView read_payment_view(const ReplyPart& reply) {
@@ -66,96 +153,11 @@ PaymentView read_payment_view(const ReplyPart& reply) {
     view.reference = reply["reference"].text();
     view.code = reply["code"].count();
     view.user_data = {reply["user_data"].at(0).number(), reply["user_data"].at(1).number()};
-    view.user = printable(reply["user"].text());
+    view.user = reply["user"].text();
     if (reply.has("counterparty")) view.counterparty = reply["counterparty"].text();
   }
-  make_printable(view);
   return view;
 }
-
-// Returns the account's ID as the book spells it.
-const std::string& find_spelling(const std::string& account, const PaymentView& payment) {
-  for (const PostingView& posting : payment.postings)
-    if (const auto id = AccountId::parse(posting.account); id && *id == checked_account(account))
-      return posting.account;
-  return account;
-}
-
-struct AnswerReader {
-  const ReplyPart& reply;
-
-  AnyAnswer operator()(const Transfer&) const { return read_paid(reply); }
-  AnyAnswer operator()(const ReadHold&) const { return read_hold_view(reply); }
-
-  // A list of one transfer is sent as that transfer.
-  AnyAnswer operator()(const Linked& list) const {
-    std::vector<Paid> all;
-    for (size_t i = 0; i < list.transfers.size(); ++i)
-      all.push_back(read_paid(list.transfers.size() == 1 ? reply : reply.at(i)));
-    return all;
-  }
-
-  AnyAnswer operator()(const ReadAccount&) const {
-    const uint32_t scale = reply["available"].scale();
-    return AccountView{
-        printable(reply["id"].text()),
-        printable(reply["ledger"].text()),
-        scale,
-        reply["available"].amount(scale),
-        reply["held"].amount(scale),
-        {read_optional_amount(reply["min"], scale), read_optional_amount(reply["max"], scale)},
-        reply["code"].count(),
-        reply["frozen"].named(frozen_name, Frozen::no, Frozen::both),
-        reply["closed"].flag(),
-        reply["opened_ms"].time_ms()};
-  }
-
-  AnyAnswer operator()(const ListHolds&) const {
-    HoldList list{.next = format_page_cursor(reply["next"].position())};
-    for (const ReplyPart& hold : reply["holds"].items()) list.holds.push_back(read_hold_view(hold));
-    return list;
-  }
-
-  AnyAnswer operator()(const FindPayment&) const {
-    PaymentView view = read_payment_view(reply.has("found") ? reply["found"]["payment"] : reply);
-    for (size_t i = 0; i < view.postings.size() && !reply["refunded"].is_nil(); ++i)
-      view.postings[i].refunded = reply["refunded"].at(i).amount(view.postings[i].scale);
-    return view;
-  }
-
-  AnyAnswer operator()(const ReadStatement& of) const {
-    PaymentPage page{.next = format_page_cursor(reply["next"].position())};
-    for (const ReplyPart& line : reply["payments"].items()) {
-      PaymentView& payment = page.payments.emplace_back(read_payment_view(line));
-      payment.effects.push_back(read_effect(find_spelling(of.account, payment), line));
-    }
-    return page;
-  }
-
-  AnyAnswer operator()(const FollowPayments&) const {
-    PaymentPage page{.next = printable(reply["next"].text())};
-    for (const ReplyPart& event : reply["payments"].items()) {
-      PaymentView& payment = page.payments.emplace_back(read_payment_view(event));
-      payment.item = event["item"].count();
-      const auto accounts = event["accounts"].items();
-      for (size_t i = 0; i + 1 < accounts.size(); i += 2)
-        payment.effects.push_back(read_effect(accounts[i].text(), accounts[i + 1]));
-    }
-    return page;
-  }
-
-  AnyAnswer operator()(const ReleaseLease&) const {
-    reply.expect(reply.is_nil() || reply.integer() == 0);
-    return Done{};
-  }
-
-  AnyAnswer operator()(const auto& /*an opening or a change of an account*/) const {
-    reply.expect(reply.text() == "OK");
-    return Done{};
-  }
-};
-
-}  // namespace
 
 AnyAnswer read_answer(const AnyRequest& request, const ReplyPart& reply) {
   CASBOOK_ASSERT(!is_one_of<AcquireLease>(request));

@@ -6,6 +6,11 @@
 
 namespace casbook::client {
 
+// These leave the texts as they were sent.
+Paid read_paid(const ReplyPart& reply);
+AccountView read_account_view(const ReplyPart& reply);
+HoldView read_hold_view(const ReplyPart& reply);
+PaymentView read_payment_view(const ReplyPart& reply);
 // Precondition: the request is not an AcquireLease.
 AnyAnswer read_answer(const AnyRequest& request, const ReplyPart& reply);
 // Reads "token" or "epoch:token".

@@ -3,26 +3,16 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "book/accounts/accounts.h"
+#include "client/remote/remote_replies.h"
 #include "service/requests/request_fields.h"
 #include "support/amount_text.h"
 
 namespace casbook::client {
 
-namespace {
-
-std::optional<Amount> read_limit(const ReplyPart& limit, uint32_t scale) {
-  return limit.text() == "none" ? std::nullopt : std::optional(limit.amount(scale));
-}
-
-}  // namespace
-
-uint32_t AccountDirectory::add_ledger(const ReplyPart& reply, const std::string& name,
-                                      uint32_t scale) {
-  auto place = std::ranges::find(ledgers_, name, &LedgerInfo::name);
-  if (place == ledgers_.end())
-    place = ledgers_.insert(place, {static_cast<uint32_t>(ledgers_.size()), name, scale});
-  reply.expect(place->scale == scale && !name.empty() && name.size() <= kLedgerNameBytesMax);
-  return place->index;
+const LedgerInfo& AccountDirectory::add_ledger(const std::string& name, uint32_t scale) {
+  const auto known = std::ranges::find(ledgers_, name, &LedgerInfo::name);
+  if (known != ledgers_.end()) return *known;
+  return ledgers_.emplace_back(LedgerInfo{static_cast<uint32_t>(ledgers_.size()), name, scale});
 }
 
 const LedgerInfo& AccountDirectory::ledger(uint32_t index) const {
@@ -61,96 +51,81 @@ service::Names AccountDirectory::names() const {
   });
 }
 
-Account AccountDirectory::add_account(const ReplyPart& id, const ReplyPart& ledger,
-                                      uint32_t scale) {
-  Account account = handle_of(id.id<AccountId>());
-  account.ledger = add_ledger(ledger, ledger.text(), scale);
+Account AccountDirectory::add_account(const ReplyPart& reply, const std::string& id,
+                                      const std::string& ledger, uint32_t scale) {
+  const Account account{handle_of(reply.parse_id<AccountId>(id)).index,
+                        add_ledger(ledger, scale).index};
+  reply.expect(ledgers_[account.ledger].scale == scale && !ledger.empty() &&
+               ledger.size() <= kLedgerNameBytesMax);
   entries_[account.index].ledger = account.ledger;
   return account;
 }
 
 service::AccountReading AccountDirectory::read_account(const ReplyPart& reply) {
-  const auto scale = static_cast<uint32_t>(reply["scale"].integer(0, kScaleMax));
-  const AccountInfo info{
-      .id = reply["id"].id<AccountId>(),
-      .account = add_account(reply["id"], reply["ledger"], scale),
-      .ledger = reply["ledger"].text(),
-      .scale = scale,
-      .limits = {read_limit(reply["min"], scale), read_limit(reply["max"], scale)},
-      .code = reply["code"].count(),
-      .opened_ms = reply["opened_ms"].time_ms(),
-      .closed = reply["closed"].flag(),
-      .frozen = reply["frozen"].named(frozen_name, Frozen::no, Frozen::both)};
-  return {info,
-          {reply["available"].amount(scale), reply["held"].amount(scale),
-           reply["position"].position()}};
+  const AccountView view = read_account_view(reply);
+  const Account account = add_account(reply, view.id, view.ledger, view.scale);
+  AccountInfo info{entry(account).id, account, view.ledger, view.scale, view.limits, view.code};
+  info.opened_ms = view.opened_ms;
+  info.closed = view.closed;
+  info.frozen = view.frozen;
+  return {info, {view.available, view.held, reply["position"].position()}};
 }
 
 HoldInfo AccountDirectory::read_hold(const ReplyPart& reply) {
-  const uint32_t scale = reply["amount"].scale();
-  HoldInfo hold{.id = reply["id"].id<PaymentId>(),
-                .account = add_account(reply["account"], reply["ledger"], scale),
-                .state = reply["state"].named(hold_state_name, HoldState::open, HoldState::expired),
-                .amount = reply["amount"].amount(scale),
-                .captured = reply["captured"].amount(scale),
-                .code = reply["code"].count(),
-                .placed_ms = reply["time_ms"].time_ms(),
-                .ended_ms = reply["ended_ms"].time_ms(),
-                .placed = reply["position"].position(),
-                .ended = reply["ended_position"].position()};
-  reply.expect(hold.amount >= 0);
-  if (const int64_t ttl_ms = reply["ttl_ms"].integer(-1, 2 * kLeaseTtlMax.count()); ttl_ms >= 0)
-    hold.remaining = std::chrono::milliseconds(ttl_ms);
-  return hold;
+  const HoldView view = read_hold_view(reply);
+  reply.expect(view.amount >= 0 && view.state <= HoldState::expired);
+  return {reply.parse_id<PaymentId>(view.id),
+          add_account(reply, view.account, view.ledger, view.scale),
+          view.state,
+          view.amount,
+          view.captured,
+          view.code,
+          view.placed_ms,
+          view.ended_ms,
+          reply["position"].position(),
+          reply["ended_position"].position(),
+          view.remaining};
 }
 
-void AccountDirectory::read_postings(const ReplyPart& details, PaymentInfo& into) {
-  const ReplyPart postings = details["payment"]["postings"];
+void AccountDirectory::read_postings(const ReplyPart& details, const PaymentView& view,
+                                     PaymentInfo& into) {
   const ReplyPart available = details["available"];
-  for (const ReplyPart& posting : postings.items(kPaymentPostingsMax)) {
+  for (const PostingView& posting : view.postings) {
     const uint32_t i = into.posting_count++;
-    const uint32_t scale = posting.at(2).scale();
-    into.postings[i] = {add_account(posting.at(1), posting.at(3), scale),
-                        posting.at(0).named(side_name, Side::debit, Side::credit),
-                        posting.at(2).amount(scale)};
-    posting.expect(into.postings[i].amount >= 0);
     // A gateway of release 0.3 names the transit account in place of the counterparty.
     const bool is_transit_named =
-        into.counterparty.group != 0 && is_transit(into.postings[i].account);
-    if (is_transit_named)
-      into.postings[i].account =
-          add_account(details["payment"]["counterparty"], posting.at(3), scale);
+        into.counterparty.group != 0 && posting.account.starts_with(book::kTransitPrefix);
+    const std::string& id = is_transit_named ? view.counterparty : posting.account;
+    into.postings[i] = {add_account(details, id, posting.ledger, posting.scale), posting.side,
+                        posting.amount};
+    details.expect(posting.amount >= 0);
     if (is_transit_named || (details.has("remote") && details["remote"].at(i).flag()))
       book::name_remote_account(into, i, entry(into.postings[i].account).id.value.text());
     else if (available.at(i).is_nil())
       hide_balance(into.postings[i].account);
     else
-      into.available[i] = available.at(i).amount(scale);
+      into.available[i] = available.at(i).amount(posting.scale);
   }
-  postings.expect(into.posting_count > 0);
 }
 
 PaymentInfo AccountDirectory::read_payment_details(const ReplyPart& reply) {
-  const ReplyPart form = reply["payment"];
-  PaymentInfo payment;
-  payment.id = form["id"].id<PaymentId>();
-  payment.refusal = read_outcome(form["outcome"]);
-  payment.executed = payment.refusal == Code{};
-  payment.position = form["position"].position();
-  payment.time_ms = form["time_ms"].time_ms();
-  payment.record_held = form.has("postings");
-  if (!payment.record_held) return payment;
-  payment.kind =
-      form["kind"].named(payment_kind_name, PaymentKind::payment, PaymentKind::hold_move);
-  if (!form["related"].text().empty()) payment.related = form["related"].id<PaymentId>();
-  payment.code = form["code"].count();
-  payment.user_data = {form["user_data"].at(0).number(), form["user_data"].at(1).number()};
-  std::ranges::copy(form["reference"].text(kReferenceBytesMax), payment.reference_bytes.begin());
-  std::ranges::copy(form["user"].text(kUserNameBytesMax), payment.user_bytes.begin());
-  if (form.has("counterparty"))
-    payment.counterparty = {form["counterparty"].id<AccountId>(),
-                            form["counterparty_group"].count()};
-  read_postings(reply, payment);
+  const PaymentView view = read_payment_view(reply["payment"]);
+  PaymentInfo payment{reply.parse_id<PaymentId>(view.id), !view.refusal,
+                      view.refusal.value_or(Code{}), view.position, view.time_ms};
+  payment.record_held = !view.postings.empty();
+  if (!payment.record_held || !reply.expect(view.reference.size() <= kReferenceBytesMax &&
+                                            view.user.size() <= kUserNameBytesMax))
+    return payment;
+  payment.kind = view.kind;
+  if (!view.related.empty()) payment.related = reply.parse_id<PaymentId>(view.related);
+  payment.code = view.code;
+  payment.user_data = view.user_data;
+  std::ranges::copy(view.reference, payment.reference_bytes.begin());
+  std::ranges::copy(view.user, payment.user_bytes.begin());
+  if (!view.counterparty.empty())
+    payment.counterparty = {reply.parse_id<AccountId>(view.counterparty),
+                            reply["payment"]["counterparty_group"].count()};
+  read_postings(reply, view, payment);
   book::correct_kind_of_half(payment);
   payment.linked = reply["linked"].flag();
   const int64_t ttl_ms = reply["ttl_ms"].integer(-1);

@@ -17,8 +17,8 @@ class AccountDirectory {
     bool is_balance_hidden = false;
   };
 
-  // Returns the ledger's index. A scale that contradicts an earlier one makes `reply` malformed.
-  uint32_t add_ledger(const ReplyPart& reply, const std::string& name, uint32_t scale);
+  // A ledger that is known keeps its scale.
+  const LedgerInfo& add_ledger(const std::string& name, uint32_t scale);
   bool has(Account account) const { return account.index < entries_.size(); }
   // Precondition of these two: the index or handle is from this directory.
   const LedgerInfo& ledger(uint32_t index) const;
@@ -36,9 +36,10 @@ class AccountDirectory {
   PaymentInfo read_payment_details(const ReplyPart& reply);
 
  private:
-  Account add_account(const ReplyPart& id, const ReplyPart& ledger, uint32_t scale);
+  Account add_account(const ReplyPart& reply, const std::string& id, const std::string& ledger,
+                      uint32_t scale);
   void read_terms(const ReplyPart& reply, PaymentInfo& into);
-  void read_postings(const ReplyPart& details, PaymentInfo& into);
+  void read_postings(const ReplyPart& details, const PaymentView& view, PaymentInfo& into);
 
   std::deque<LedgerInfo> ledgers_;
   std::deque<Entry> entries_;

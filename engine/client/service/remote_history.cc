@@ -117,7 +117,7 @@ Result<std::vector<std::optional<service::StoredAnswer>>> RemoteService::find_an
     const auto count = static_cast<size_t>(std::ranges::count(list, '\n')) + 1;
     // An ID moves with its payer, so a request that can be paid has its ID in a group that is up.
     const GatewayRequest request{.words = {"CASBOOK.USED", list},
-                                 .is_optional = is_sharded_ && !needs_all_groups_};
+                                 .is_optional = is_sharded() && !needs_all_groups_};
     for (const auto& reply : ask_groups(request)) {
       if (request.is_optional && is_unavailable(reply)) continue;
       const auto read = read_reply(reply, [&](ReplyPart uses) {
@@ -174,7 +174,7 @@ Result<service::PaymentReport> RemoteService::report_payment(const api::PaymentS
   };
   // Gateways of release 0.3 do not know ACCOUNT, so it is sent only if it makes a difference.
   auto found = ask_owning_group(request, Code::payment_missing, read, claim_of);
-  const auto payer = is_sharded_ ? find_payer(id) : std::nullopt;
+  const auto payer = is_sharded() ? find_payer(id) : std::nullopt;
   if (payer && (found ? claim_of(*found).payer_slot().value_or(slot_of(*payer)) != slot_of(*payer)
                       : found.error().code == Code::bad_argument)) {
     request.words.insert(request.words.end(), {"ACCOUNT", payer->value.text()});

@@ -146,17 +146,17 @@ class RemoteKnownIds final : public service::KnownIds {
 }  // namespace
 
 std::unique_ptr<service::KnownIds> RemoteService::open_known_ids() {
-  CASBOOK_ASSERT(reads_all_ && !is_sharded_);
+  CASBOOK_ASSERT(reads_all() && !is_sharded());
   return std::make_unique<RemoteKnownIds>(*this);
 }
 
 Result<std::vector<book::FileBlock>> RemoteService::read_file_blocks(book::FileBlockKey first,
                                                                      size_t count_max) {
-  if (!has_file_commands_ || is_sharded_)
+  if (!has_file_commands() || is_sharded())
     return base::error_of(Code::format_older,
                           "a record of payment files needs a gateway of release 0.4 or later, "
                           "and a book that is not sharded");
-  if (!reads_all_)
+  if (!reads_all())
     return base::error_of(Code::no_permission,
                           "the record of payment files needs the permission read for everything");
   std::vector<book::FileBlock> blocks;
@@ -180,9 +180,9 @@ Result<std::vector<book::FileBlock>> RemoteService::read_file_blocks(book::FileB
 }
 
 Result<void> RemoteService::write_file_blocks(book::FileBlockKey first, std::string_view bytes) {
-  if (!has_file_commands_ || is_sharded_) return Code::format_older;
+  if (!has_file_commands() || is_sharded()) return Code::format_older;
   const size_t count =
-      std::min(book::kFileBlocksInCallMax, request_bytes_max_ / 2 / book::kFileBlockBytes);
+      std::min(book::kFileBlocksInCallMax, facts_.request_bytes_max / 2 / book::kFileBlockBytes);
   std::vector<GatewayRequest> requests;
   for (size_t done = 0; done * book::kFileBlockBytes < bytes.size(); done += count)
     requests.push_back({.words = {"CASBOOK.FILEWRITE", std::to_string(first.series),

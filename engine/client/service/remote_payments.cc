@@ -1,4 +1,5 @@
 // The calls of RemoteService that move money.
+#include "client/remote/remote_replies.h"
 #include "client/service/remote_service.h"
 #include "service/requests/request_fields.h"
 #include "service/requests/resolver.h"
@@ -90,11 +91,11 @@ Result<Account> RemoteService::find_routing_account(const service::NamedRequest&
       "Return the money with casbook pay");
 }
 
-Result<GatewayRequest> RemoteService::make_step(service::RequestStep requests) {
+Result<void> RemoteService::add_routes(service::RequestStep requests) {
   if (ledgers_.empty()) return Code::ledger_missing;
   for (service::NamedRequest& request : requests) {
     const LedgerInfo* ledger = &ledgers_.front();
-    if (is_sharded_ && request.postings.empty()) {
+    if (is_sharded() && request.postings.empty()) {
       const auto account = find_routing_account(request);
       if (!account) return service::at_member(account.error(), &request - requests.data());
       request.account = directory_.entry(*account).id;
@@ -103,18 +104,16 @@ Result<GatewayRequest> RemoteService::make_step(service::RequestStep requests) {
     // The gateway wants a ledger in which the user may pay, even where no amount has one.
     if (request.ledger.empty()) request.ledger = ledger->name;
   }
-  const AccountId* const payer = requests.front().find_payer();
-  return make_change(service::write_command(requests),
-                     payer ? std::optional(slot_of(*payer)) : std::nullopt);
+  return {};
 }
 
-Receipt RemoteService::read_receipt(const ReplyPart& reply, const service::NamedRequest& request) {
+Receipt RemoteService::read_receipt(const ReplyPart& reply) {
   if (!level_.is_given()) reached_level_ = reply["level"].text(16);
-  Receipt receipt{reply["position"].position(), reply["time_ms"].time_ms(),
-                  reply["replayed"].flag()};
-  if (request.is_balancing() && !reply["amount"].is_nil())
-    receipt.moved = reply["amount"].amount(reply["amount"].scale());
-  return receipt;
+  const Paid paid = read_paid(reply);
+  return {.position = paid.position,
+          .time_ms = paid.time_ms,
+          .replayed = paid.replayed,
+          .moved = paid.moved};
 }
 
 void RemoteService::read_balances(const ReplyPart& balances, const service::NamedRequest& request,
@@ -172,17 +171,22 @@ void RemoteService::add_looked_up_facts(Error& error, const service::NamedReques
 
 // A list of one request is the same as that request.
 Result<std::vector<Receipt>> RemoteService::submit(service::RequestStep requests, bool is_list) {
-  if (level_.is_quorum && is_single_host_)
+  if (level_.is_quorum && !facts_.is_replicated)
     return base::error_of(Code::level_unavailable, "the level quorum needs a cluster");
   View view(*this);
   for (service::NamedRequest& request : requests)
     if (auto resolved = service::resolve_postings(request, view); !resolved)
       return resolved.error();
-  auto step = make_step(requests);
-  if (!step) return read_refusal(step.error(), requests);
-  step->words.emplace_back("BALANCES");
-  step->needed_proof = base::Proof::never_paid;
-  const auto reply = client_.call(*step);
+  if (auto routed = add_routes(requests); !routed) return read_refusal(routed.error(), requests);
+  Linked summary;
+  for (const service::NamedRequest& one : requests)
+    summary.transfers.push_back({.kind = one.terms.kind,
+                                 .id = one.id().value.text(),
+                                 .related = one.terms.related.value.text(),
+                                 .payer = one.find_payer() ? one.find_payer()->value.text() : ""});
+  const RequestPtr sent = make_request(std::move(summary));
+  sent->command->members = requests;
+  const auto reply = client_.run(sent);
   if (!reply) {
     Error error = read_refusal(reply.error(), requests);
     add_looked_up_facts(error, requests[error.payment.value_or(0)]);
@@ -195,8 +199,8 @@ Result<std::vector<Receipt>> RemoteService::submit(service::RequestStep requests
     std::vector<Receipt> receipts;
     for (size_t i = 0; i < requests.size(); ++i) {
       const ReplyPart one = requests.size() == 1 ? all : all.at(i);
-      receipts.push_back(read_receipt(one, requests[i]));
-      read_balances(one["balances"], requests[i], receipts.back());
+      receipts.push_back(read_receipt(one));
+      if (requests[i].has_own_id()) read_balances(one["balances"], requests[i], receipts.back());
     }
     return receipts;
   });
@@ -204,35 +208,29 @@ Result<std::vector<Receipt>> RemoteService::submit(service::RequestStep requests
 
 // Each pipeline costs a round trip and a sync.
 service::PipelineRules RemoteService::begin_pipelines() {
-  return {.steps_max = 1024, .keeps_order = !is_sharded_};
+  return {.steps_max = 1024, .keeps_order = !is_sharded()};
 }
 
 void RemoteService::submit_pipeline(std::span<const service::RequestStep> steps,
                                     std::vector<Result<Receipt>>& answers) {
   std::vector<GatewayRequest> requests;
   for (const service::RequestStep step : steps) {
-    auto made = make_step(step);
-    if (!made && requests.empty()) answers.emplace_back(made.error());
-    if (!made) break;
-    requests.push_back(std::move(*made));
+    const auto routed = add_routes(step);
+    if (!routed && requests.empty()) answers.emplace_back(routed.error());
+    if (!routed) break;
+    GatewayRequest& command = requests.emplace_back(
+        GatewayRequest{.words = service::write_command(step), .is_change = true});
+    command.words.insert(command.words.end(), {"LEVEL", level_word()});
+    if (const AccountId* const payer = step.front().find_payer()) command.slot = slot_of(*payer);
   }
   const auto replies = client_.call_all(requests);
   for (size_t i = 0; i < replies.size(); ++i) {
     const auto read = [this, step = steps[i]](ReplyPart all) {
-      return read_receipt(step.size() == 1 ? all : all.at(0), step.front());
+      return read_receipt(step.size() == 1 ? all : all.at(0));
     };
     answers.push_back(replies[i] ? read_receipts(replies[i], read)
                                  : read_refusal(replies[i].error(), steps[i]));
   }
-}
-
-Result<HoldInfo> RemoteService::void_hold(const PaymentId& id) {
-  // The result is the hold, so a user who may not read it is refused before the change.
-  if (const auto before = hold(id); !before) return before.error();
-  service::NamedRequest request(PaymentKind::hold_void, id);
-  std::vector<Result<Receipt>> answers;
-  submit_pipeline(std::array{service::RequestStep(&request, 1)}, answers);
-  return answers[0] ? hold(id) : answers[0].error();
 }
 
 // The gateway replies only when the level is reached.

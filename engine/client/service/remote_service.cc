@@ -18,18 +18,6 @@ constexpr uint32_t kListingTriesMax = 10;  // a ring that turns over meanwhile o
 // A page of accounts costs about as much as this many single lookups.
 constexpr uint64_t kLookupsPerPageAhead = 64;
 
-void add_limit_words(const AccountLimits& limits, uint32_t scale, std::vector<std::string>& words) {
-  words.insert(words.end(), {"MIN", format_limit(limits.min_available, scale), "MAX",
-                             format_limit(limits.max_available, scale)});
-}
-
-// The change has been made if the reply is OK, and may have been made if it is malformed.
-Result<void> expect_ok(const Result<RespValue>& reply) {
-  if (!reply) return reply.error();
-  if (reply->text == "OK") return {};
-  return base::error_of(Code::outcome_unknown, malformed_reply().detail);
-}
-
 LeaseInfo read_lease(const ReplyPart& reply) {
   LeaseInfo lease{.name = reply["name"].text(),
                   .lease = {.token = reply["token"].position()},
@@ -66,8 +54,10 @@ std::vector<Setting> read_setting_list(const ReplyPart& reply) {
 }  // namespace
 
 RemoteService::RemoteService(GatewayUrl url, service::Access access,
-                             const service::LevelOptions& level)
-    : client_(std::move(url), level.timeout, access == service::Access::write), level_(level) {}
+                             const service::LevelOptions& level,
+                             std::optional<uint64_t> expected_book)
+    : client_(std::move(url), level.timeout, access == service::Access::write, expected_book),
+      level_(level) {}
 
 Result<std::shared_ptr<RemoteService>> RemoteService::open(const std::string& url,
                                                            service::Access access,
@@ -75,46 +65,24 @@ Result<std::shared_ptr<RemoteService>> RemoteService::open(const std::string& ur
                                                            std::optional<uint64_t> expected_book) {
   auto parsed = parse_gateway_url(url);
   if (!parsed) return parsed.error();
-  const bool is_socket = parsed->addresses[0].is_socket();
-  std::shared_ptr<RemoteService> book(new RemoteService(std::move(*parsed), access, level));
-  if (expected_book) book->client_.expect_book(*expected_book);
-  if (auto described = book->describe_book(); !described) return described.error();
-  if (!book->is_sharded_) return book;
-  if (is_socket)
-    return base::bad_argument("BOOK: a sharded deployment needs a redis:// or rediss:// URL");
-  if (auto loaded = book->client_.load_groups(); !loaded) return loaded.error();
+  std::shared_ptr<RemoteService> book(
+      new RemoteService(std::move(*parsed), access, level, expected_book));
+  if (auto opened = book->client_.open(); !opened) return opened.error();
+  book->facts_ = *book->client_.router().facts();
+  book->reached_level_ = level.is_given() ? book->level_word() : book->best_level();
+  for (const auto& [name, scale] : book->facts_.scales)
+    book->ledgers_.push_back(book->directory_.add_ledger(name, scale));
   return book;
-}
-
-Result<void> RemoteService::describe_book() {
-  const auto read = read_reply(client_.call({{"CASBOOK.BOOK"}}), [this](ReplyPart reply) {
-    best_level_ = reply["level"].text(16);
-    reached_level_ = level_.is_given() ? level_name(level_.required().level) : best_level_;
-    if (!client_.expected_book()) client_.expect_book(reply["book"].number());
-    is_sharded_ = reply["sharded"].flag();
-    is_single_host_ = !is_sharded_ && reply.has("cluster") && !reply["cluster"].flag();
-    reads_all_ = reply["reads_all"].flag();
-    has_file_commands_ = reply.has("file_format");
-    request_bytes_max_ = static_cast<size_t>(reply["max_request"].integer(1024, 1 << 30));
-    const auto words = reply["ledgers"].items(2 * size_t{UINT16_MAX});
-    for (size_t i = 0; i + 1 < words.size(); i += 2) {
-      const auto scale = static_cast<uint32_t>(words[i + 1].integer(0, kScaleMax));
-      ledgers_.push_back(directory_.ledger(directory_.add_ledger(reply, words[i].text(), scale)));
-      reply.expect(ledgers_.back().index + 1 == ledgers_.size());
-    }
-    return true;
-  });
-  return read ? Result<void>() : read.error();
 }
 
 bool RemoteService::has_been_replaced() {
   const auto book = read_reply(client_.call({{"CASBOOK.BOOK"}}),
                                [](ReplyPart reply) { return reply["book"].number(); });
-  return book ? *book != client_.expected_book() : client_.has_met_other_book();
+  return book ? *book != client_.router().book() : client_.router().has_met_other_book();
 }
 
 Result<void> RemoteService::refuse_if_sharded(const char* what) const {
-  if (!is_sharded_) return {};
+  if (!is_sharded()) return {};
   return base::bad_argument(std::string(what) +
                             " does not work with the URL of a sharded deployment. Run it on a host "
                             "of each group");
@@ -122,7 +90,7 @@ Result<void> RemoteService::refuse_if_sharded(const char* what) const {
 
 std::vector<Result<RespValue>> RemoteService::ask_groups(const GatewayRequest& request) {
   CASBOOK_ASSERT(!request.slot && !request.is_change);
-  std::vector<GatewayRequest> requests(client_.group_count(), request);
+  std::vector<GatewayRequest> requests(client_.router().group_count(), request);
   for (size_t i = 0; i < requests.size(); ++i) requests[i].group = i;
   return client_.call_all(requests);
 }
@@ -136,7 +104,8 @@ std::vector<std::string> RemoteService::join_lists(std::span<const std::string> 
   std::vector<std::string> lists;
   size_t lines = kListLinesMax;
   for (const std::string& item : items) {
-    if (lines == kListLinesMax || lists.back().size() + item.size() > request_bytes_max_ / 2) {
+    if (lines == kListLinesMax ||
+        lists.back().size() + item.size() > facts_.request_bytes_max / 2) {
       lists.emplace_back();
       lines = 0;
     }
@@ -155,7 +124,7 @@ std::vector<LedgerInfo> RemoteService::ledgers() { return ledgers_; }
 
 Result<LedgerInfo> RemoteService::find_ledger(std::string_view name) {
   const std::string wanted(name);
-  std::string hint = reads_all_ ? "" : " is not among the ledgers that this user may use";
+  std::string hint = reads_all() ? "" : " is not among the ledgers that this user may use";
   for (const LedgerInfo& ledger : ledgers_) {
     if (ledger.name == wanted) return ledger;
     if (strcasecmp(ledger.name.c_str(), wanted.c_str()) == 0)
@@ -166,13 +135,13 @@ Result<LedgerInfo> RemoteService::find_ledger(std::string_view name) {
 
 service::AccountReading RemoteService::remember_account(const ReplyPart& reply) {
   service::AccountReading reading = directory_.read_account(reply);
-  const int64_t index = reply["index"].integer(reads_all_ ? 0 : -1, UINT32_MAX - 1);
+  const int64_t index = reply["index"].integer(reads_all() ? 0 : -1, UINT32_MAX - 1);
   known_accounts_[reading.info.account.index] = {reading, static_cast<uint32_t>(index)};
   return reading;
 }
 
 Result<service::AccountReading> RemoteService::read_account(const AccountId& id) {
-  const auto reply = client_.call({{"CASBOOK.ACCOUNT", id.value.text()}, slot_of(id)});
+  const auto reply = client_.run(make_request(ReadAccount{id.value.text()}));
   return note_failure(read_reply(reply, [&](ReplyPart account) {
     account.expect(account["id"].id<AccountId>() == id);
     return remember_account(account);
@@ -181,7 +150,7 @@ Result<service::AccountReading> RemoteService::read_account(const AccountId& id)
 
 // A file may name more accounts than is bearable with a round trip for each.
 void RemoteService::read_ahead() {
-  if (is_sharded_ || !read_ahead_cursor_ || ++account_lookups_ % kLookupsPerPageAhead != 0) return;
+  if (is_sharded() || !read_ahead_cursor_ || ++account_lookups_ % kLookupsPerPageAhead != 0) return;
   const auto reply =
       client_.call({{"CASBOOK.ACCOUNTS", "CURSOR", *read_ahead_cursor_, "COUNT", kPageCount}});
   const auto next = note_failure(read_reply(reply, [this](ReplyPart page) {
@@ -192,7 +161,7 @@ void RemoteService::read_ahead() {
     }
     return page["next"].text();
   }));
-  knows_all_accounts_ = reads_all_ && next && next->empty();
+  knows_all_accounts_ = reads_all() && next && next->empty();
   read_ahead_cursor_ = next && !next->empty() ? std::optional(*next) : std::nullopt;
 }
 
@@ -219,7 +188,7 @@ void RemoteService::forget_missing_accounts() {
 }
 
 bool RemoteService::may_exist_unseen(const AccountId& id) {
-  if (reads_all_) return false;
+  if (reads_all()) return false;
   const auto found = find_account(id);
   return !found && (found.error().code == Code::no_permission ||
                     found.error().reason == base::Reason::hidden_account);
@@ -240,7 +209,7 @@ Result<uint64_t> RemoteService::find_hold_content(const PaymentId& id) {
 }
 
 Payment RemoteService::with_book_handles(const Payment& payment) const {
-  CASBOOK_ASSERT(reads_all_ && payment.posting_count() <= kPaymentPostingsMax);
+  CASBOOK_ASSERT(reads_all() && payment.posting_count() <= kPaymentPostingsMax);
   auto postings = payment.postings();
   for (Posting& posting : postings)
     if (const auto known = known_accounts_.find(posting.account.index);
@@ -322,11 +291,9 @@ Result<HoldInfo> RemoteService::hold(const PaymentId& id) {
     hold.expect(hold["id"].id<PaymentId>() == id);
     return directory_.read_hold(hold);
   };
-  if (const auto payer = is_sharded_ ? find_payer(id) : std::nullopt)
+  if (const auto payer = is_sharded() ? find_payer(id) : std::nullopt)
     return note_failure(read_reply(
-        client_.call({{"CASBOOK.HOLDINFO", id.value.text(), "ACCOUNT", payer->value.text()},
-                      slot_of(*payer)}),
-        read));
+        client_.run(make_request(ReadHold{id.value.text(), payer->value.text()})), read));
   return ask_owning_group(
       {{"CASBOOK.HOLDINFO", id.value.text(), "HERE"}}, Code::hold_missing, read,
       [this](const HoldInfo& hold) {
@@ -379,76 +346,55 @@ Result<Settings> RemoteService::settings() {
   });
 }
 
-GatewayRequest RemoteService::make_change(std::vector<std::string> words,
-                                          std::optional<uint32_t> slot) const {
-  words.emplace_back("LEVEL");
-  words.push_back(level_.is_given() ? level_name(level_.required().level) : "best");
-  return {.words = std::move(words), .slot = slot, .is_change = true};
+std::string RemoteService::level_word() const {
+  return level_.is_given() ? level_name(level_.required().level) : "best";
 }
 
-Result<LedgerInfo> RemoteService::open_ledger(std::string_view name, uint32_t scale) {
-  const auto opened = expect_ok(client_.call(make_change(
-      {"CASBOOK.OPENLEDGER", std::string(name), std::to_string(scale)}, slot_of(name))));
-  if (!opened) return opened.error();
-  if (scale > kScaleMax) return malformed_reply();
-  return LedgerInfo{.name = std::string(name), .scale = scale};
+// Reads do not wait for the disk, just as on the book's host, so each change names its level.
+RequestPtr RemoteService::make_request(AnyRequest asked) const {
+  auto request = std::make_shared<Request>(std::move(asked), level_.timeout, 0);
+  request->command = std::make_unique<CommandExtras>(CommandExtras{.level = level_word()});
+  return request;
 }
 
 std::vector<Result<void>> RemoteService::open_accounts(std::span<const AccountId> ids,
                                                        const AccountOptions& options) {
   constexpr size_t kOpeningsInPipeline = 1024;
-  const auto ledger = find_ledger(options.ledger);
-  CASBOOK_ASSERT(static_cast<bool>(ledger));
   knows_all_accounts_ = false;
   std::vector<Result<void>> results;
-  std::vector<GatewayRequest> requests;
+  std::vector<RequestPtr> requests;
   for (const AccountId& id : ids) {
-    std::vector<std::string> words{"CASBOOK.OPENACCOUNT", id.value.text(), options.ledger, "CODE",
-                                   std::to_string(options.code)};
-    add_limit_words(options.limits, ledger->scale, words);
-    requests.push_back(make_change(std::move(words), slot_of(id)));
+    requests.push_back(make_request(OpenAccount{id.value.text(), options.ledger,
+                                                service::bounds_of(options.limits), options.code}));
     found_accounts_.erase(id.value.text());
     if (requests.size() < kOpeningsInPipeline && &id != &ids.back()) continue;
-    for (const auto& reply : client_.call_all(requests)) results.push_back(expect_ok(reply));
-    requests.clear();
+    for (const auto& reply : client_.run(std::exchange(requests, {})))
+      results.push_back(reply ? Result<void>() : reply.error());
     if (!client_.failure()) break;
   }
   results.resize(ids.size(), client_.failure());
   return results;
 }
 
-Result<void> RemoteService::change_once(std::vector<std::string> words, const AccountId& id,
-                                        const Result<service::AccountReading>& before) {
-  if (!before && !service::is_missing_or_hidden(before.error())) return before.error();
-  GatewayRequest request = make_change(std::move(words), slot_of(id));
-  if (before) {
-    GatewayRequest conditional = request;
-    conditional.words.insert(conditional.words.end(),
-                             {"UNCHANGED", std::to_string(before->balance.position.value)});
-    conditional.resend = GatewayRequest::Resend::to_same_group;
-    auto changed = expect_ok(client_.call(conditional));
-    if (changed || changed.error().code != Code::bad_argument) return changed;
-  }
-  // The user may not read the account, or the gateway is of release 0.3 and lacks the option.
-  request.resend = GatewayRequest::Resend::never;
-  return expect_ok(client_.call(request));
-}
-
-Result<void> RemoteService::change_account(const service::AccountReading& account,
-                                           const AccountChange& change) {
-  std::vector<std::string> words{"CASBOOK.CHANGEACCOUNT", account.info.id.value.text()};
-  if (change.limits) add_limit_words(*change.limits, account.info.scale, words);
-  if (change.code) words.insert(words.end(), {"CODE", std::to_string(*change.code)});
-  if (change.frozen) words.insert(words.end(), {"FROZEN", frozen_name(*change.frozen)});
-  return change_once(std::move(words), account.info.id, account);
-}
-
-Result<void> RemoteService::close_account(const AccountId& id) {
-  return change_once({"CASBOOK.CLOSEACCOUNT", id.value.text()}, id, read_account(id));
-}
-
-Result<void> RemoteService::reopen_account(const AccountId& id) {
-  return change_once({"CASBOOK.REOPENACCOUNT", id.value.text()}, id, read_account(id));
+Result<void> RemoteService::change(const AnyRequest& request,
+                                   const service::AccountReading* before) {
+  const std::string* const account = find_changed_account(request);
+  Result<service::AccountReading> read = Code::account_missing;
+  if (account) read = before ? *before : read_account(checked_account(*account));
+  if (!read && !service::is_missing_or_hidden(read.error())) return read.error();
+  const auto send = [&](bool is_conditional) {
+    const RequestPtr sent = make_request(request);
+    if (read) sent->command->scale = read->info.scale;
+    if (is_conditional) sent->unchanged_since = read->balance.position;
+    if (is_conditional) sent->group = client_.router().identify_group(slot_of(read->info.id));
+    const auto reply = client_.run(sent);
+    return reply ? Result<void>() : reply.error();
+  };
+  if (read)
+    if (auto changed = send(true); changed || changed.error().code != Code::bad_argument)
+      return changed;
+  // The user may not read the account, or the gateway is of release 0.3 and lacks the condition.
+  return send(false);
 }
 
 Result<std::string> RemoteService::finish_changes() { return reached_level_; }

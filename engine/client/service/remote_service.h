@@ -5,7 +5,7 @@
 #pragma once
 
 #include "client/service/account_directory.h"
-#include "client/wire/gateway_client.h"
+#include "client/service/gateway_client.h"
 
 namespace casbook::client {
 
@@ -51,15 +51,10 @@ class RemoteService final : public service::LedgerService {
   service::PipelineRules begin_pipelines() override;
   void submit_pipeline(std::span<const service::RequestStep> steps,
                        std::vector<Result<Receipt>>& answers) override;
-  Result<HoldInfo> void_hold(const PaymentId& id) override;
   Result<std::string> finish_level(Position position) override;
-  Result<LedgerInfo> open_ledger(std::string_view name, uint32_t scale) override;
   std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
                                           const AccountOptions& options) override;
-  Result<void> change_account(const service::AccountReading& account,
-                              const AccountChange& change) override;
-  Result<void> close_account(const AccountId& id) override;
-  Result<void> reopen_account(const AccountId& id) override;
+  Result<void> change(const AnyRequest& request, const service::AccountReading* before) override;
   Result<std::string> finish_changes() override;
   Result<std::vector<book::FileBlock>> read_file_blocks(book::FileBlockKey first,
                                                         size_t count_max) override;
@@ -67,10 +62,10 @@ class RemoteService final : public service::LedgerService {
 
   GatewayClient& client() { return client_; }
   AccountDirectory& directory() { return directory_; }
-  bool is_sharded() const override { return is_sharded_; }
-  const std::string& best_level() const { return best_level_; }
-  bool reads_all() const { return reads_all_; }
-  bool has_file_commands() const { return has_file_commands_; }
+  bool is_sharded() const override { return facts_.is_sharded; }
+  std::string best_level() const { return level_name(facts_.best_level); }
+  bool reads_all() const { return facts_.reads_all; }
+  bool has_file_commands() const { return facts_.has_file_commands; }
   // Makes lookups fail while a group is down, because its history may show that a row was paid.
   void require_all_groups() { needs_all_groups_ = true; }
   // Returns whether the gateways have begun to serve another book, as after a restore.
@@ -89,9 +84,9 @@ class RemoteService final : public service::LedgerService {
     uint32_t book_index = 0;
   };
 
-  RemoteService(GatewayUrl url, service::Access access, const service::LevelOptions& level);
+  RemoteService(GatewayUrl url, service::Access access, const service::LevelOptions& level,
+                std::optional<uint64_t> expected_book);
 
-  Result<void> describe_book();
   Result<void> refuse_if_sharded(const char* what) const;
   // What one group has under an ID.
   struct Claim {
@@ -111,7 +106,7 @@ class RemoteService final : public service::LedgerService {
     const auto is_own = [&](const Value& value) { return value && claim_of(*value).is_own; };
     const auto is_in_gap = [](const Value& value) { return api::Lookup(value).is_in_gap(); };
     std::vector<Value> found;
-    for (const bool is_optional : {is_sharded_ && !needs_all_groups_, false}) {
+    for (const bool is_optional : {is_sharded() && !needs_all_groups_, false}) {
       request.is_optional = is_optional;
       found.clear();
       const auto replies = ask_groups(request);
@@ -154,14 +149,11 @@ class RemoteService final : public service::LedgerService {
   Result<std::vector<service::AccountReading>> read_all_accounts(
       const service::AccountQuery& query);
 
-  GatewayRequest make_change(std::vector<std::string> words, std::optional<uint32_t> slot) const;
-  // Sends a change of the account so that it takes effect at most once. `before` is how it was
-  // read.
-  Result<void> change_once(std::vector<std::string> words, const AccountId& id,
-                           const Result<service::AccountReading>& before);
+  std::string level_word() const;
+  RequestPtr make_request(AnyRequest asked) const;
   Result<Account> find_routing_account(const service::NamedRequest& request);
-  Result<GatewayRequest> make_step(service::RequestStep requests);
-  Receipt read_receipt(const ReplyPart& reply, const service::NamedRequest& request);
+  Result<void> add_routes(service::RequestStep requests);
+  Receipt read_receipt(const ReplyPart& reply);
   void read_balances(const ReplyPart& balances, const service::NamedRequest& request,
                      Receipt& into);
   Error read_refusal(Error error, service::RequestStep requests);
@@ -173,15 +165,9 @@ class RemoteService final : public service::LedgerService {
   Result<void> failure_;
   bool needs_all_groups_ = false;
 
-  // From CASBOOK.BOOK.
+  BookFacts facts_;
   std::vector<LedgerInfo> ledgers_;
-  std::string best_level_;
   std::string reached_level_;
-  bool is_sharded_ = false;
-  bool is_single_host_ = false;
-  bool reads_all_ = false;
-  bool has_file_commands_ = false;
-  size_t request_bytes_max_ = 0;
 
   std::unordered_map<std::string, Result<Account>>
       found_accounts_;  // by the ID as it was asked for

@@ -1,187 +1,213 @@
 #include "client/wire/gateway_connection.h"
 
-#include <csignal>
-#include <cstring>
-
-#include <fcntl.h>
-#include <netdb.h>
-#include <netinet/tcp.h>
-#include <poll.h>
-#include <spawn.h>
 #include <sys/socket.h>
-#include <sys/un.h>
-#include <sys/wait.h>
 
 #include "base/assert.h"
+#include "base/clock.h"
 #include "base/duration.h"
 #include "base/error.h"
 #include "client/wire/reply_reader.h"
-#include "support/find_program.h"
+#include "support/redis_url.h"
 
 namespace casbook::client {
 
 namespace {
 
-using SocketClock = std::chrono::steady_clock;
-
-Error socket_failure(int error_number) {
-  return base::error_of(error_number == EACCES ? Code::no_permission : Code::io_error,
-                        std::strerror(error_number));
-}
-
-Result<arena::OsFile> connect_socket(const sockaddr* address, socklen_t size,
-                                     std::chrono::milliseconds timeout) {
-  arena::OsFile file(socket(address->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
-  if (!file.is_open()) return socket_failure(errno);
-  if (connect(file.fd(), address, size) == 0) return file;
-  if (errno != EINPROGRESS) return socket_failure(errno);
-  if (await_socket(file.fd(), POLLOUT, SocketClock::now() + timeout) == 0)
-    return socket_failure(ETIMEDOUT);
-  int failure = 0;
-  socklen_t failure_size = sizeof failure;
-  getsockopt(file.fd(), SOL_SOCKET, SO_ERROR, &failure, &failure_size);
-  if (failure != 0) return socket_failure(failure);
-  return file;
-}
-
-Result<arena::OsFile> connect_to_path(const std::string& path, std::chrono::milliseconds timeout) {
-  sockaddr_un address{.sun_family = AF_UNIX};
-  if (path.size() >= sizeof address.sun_path)
-    return base::bad_argument("BOOK: expected the path of a socket to have at most 107 bytes");
-  path.copy(address.sun_path, path.size());
-  return connect_socket(reinterpret_cast<const sockaddr*>(&address), sizeof address, timeout);
-}
+// The gateway's own timeout should end first, because its reply names the cause.
+constexpr std::chrono::milliseconds kReplyGrace{500};
+constexpr std::chrono::milliseconds kLoginTimeoutMin{2000};  // A password takes long to verify.
+constexpr int64_t kBusyKeepAliveNs = 1000 * base::kNsPerMs;
+constexpr int64_t kIdleKeepAliveNs = 5000 * base::kNsPerMs;
+constexpr size_t kSentRequestsMax = 4096;
+constexpr size_t kSentSearchesMax = 256;
+constexpr size_t kAbandonedBacklogMax = 16;
 
 }  // namespace
 
-int await_socket(int fd, int events, SocketClock::time_point deadline,
-                 const std::stop_token& stop) {
-  const int64_t sleep_ms_max = stop.stop_possible() ? 50 : 60'000;
-  for (;;) {
-    const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - SocketClock::now());
-    if (left.count() <= 0 || stop.stop_requested()) return 0;
-    pollfd awaited{fd, static_cast<short>(events), 0};
-    if (poll(&awaited, 1, static_cast<int>(std::min<int64_t>(left.count(), sleep_ms_max))) > 0)
-      return awaited.revents;
+Result<void> check_window(std::optional<int64_t> in_doubt_since_ns,
+                          std::chrono::milliseconds window) {
+  if (!in_doubt_since_ns ||
+      (base::boot_clock_ns() - *in_doubt_since_ns) / base::kNsPerMs <= window.count() / 2)
+    return {};
+  return Error{.code = Code::outcome_unknown,
+               .detail =
+                   "there was no definite answer within half the book's window, and a later "
+                   "attempt could pay twice. Look the ID up first",
+               .reason = base::Reason::retry_useless};
+}
+
+GatewayConnection::GatewayConnection(arena::OsFile socket, GatewayPtr gateway,
+                                     const GatewayUrl& url, LoginOptions options)
+    : gateway_(std::move(gateway)),
+      url_(url),
+      options_(std::move(options)),
+      socket_(std::move(socket)) {
+  if (!url.user.empty() || !url.password.empty())
+    send_own({"AUTH", url.user.empty() ? "default" : url.user, url.password});
+  send_own({"CASBOOK.LEVEL", options_.level, "TIMEOUT", std::to_string(options_.timeout.count())});
+  options_.pins ? send_own({"CASBOOK.IDENTITY", "PIN"}) : send_own({"CASBOOK.IDENTITY"});
+  send_own({"CASBOOK.BOOK", "LEVEL", options_.reads_ledgers ? "best" : "memory"});
+}
+
+void GatewayConnection::send_own(std::vector<std::string> words) {
+  if (in_order_.empty()) silent_since_ns_ = base::monotonic_ns();
+  encode_request(words, output_);
+  in_order_.push_back({{std::move(words)}});
+}
+
+bool GatewayConnection::has_room(const GatewayRequest& request) const {
+  if (!request.is_tagged || is_of_older_release()) return in_order_.size() < kSentRequestsMax;
+  return tagged_.size() - waiting_count_ <
+         (request.is_search ? kSentSearchesMax : kSentRequestsMax);
+}
+
+void GatewayConnection::send(Exchange&& exchange, const std::string& level) {
+  CASBOOK_ASSERT(login_.facts && exchange.done);
+  if (options_.level != level) send_own({"CASBOOK.LEVEL", options_.level = level});
+  const GatewayRequest& request = exchange.request;
+  std::vector<std::string> words = std::move(exchange.request.words);
+  const auto add = [&](const char* option, auto number) {
+    words.emplace_back(option);
+    words.push_back(std::to_string(number));
+  };
+  if (request.is_search) add("TIMEOUT", request.search_timeout.count());
+  if (request.is_stamped && !is_of_older_release()) add("STAMP", stamp_.value);
+  exchange.sent_ns = base::boot_clock_ns();
+  if (request.is_tagged && !is_of_older_release()) {
+    if (!is_busy() && request.wait.count() == 0) silent_since_ns_ = base::monotonic_ns();
+    if (request.wait.count() != 0) add("WAIT", request.wait.count());
+    waiting_count_ += request.wait.count() != 0;
+    words.insert(words.begin(), {"CASBOOK.ASYNC", std::to_string(++last_tag_)});
+    tagged_.emplace_hint(tagged_.end(), last_tag_, std::move(exchange));
+  } else {
+    if (in_order_.empty()) silent_since_ns_ = base::monotonic_ns();
+    in_order_.push_back(std::move(exchange));
+  }
+  encode_request(words, output_);
+}
+
+void GatewayConnection::cancel_abandoned_waits() {
+  for (auto& [tag, exchange] : tagged_) {
+    if (exchange.request.wait.count() == 0 || !exchange.is_abandoned()) continue;
+    send_own({"CASBOOK.ASYNC", std::to_string(tag), "CANCEL"});
+    exchange.has_ended = nullptr;
   }
 }
 
-Result<arena::OsFile> connect_to_host(const GatewayAddress& address,
-                                      std::chrono::milliseconds timeout) {
-  const addrinfo hints{.ai_flags = AI_NUMERICSERV, .ai_socktype = SOCK_STREAM};
-  addrinfo* found = nullptr;
-  const int failure =
-      getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &found);
-  if (failure != 0) return base::error_of(Code::io_error, gai_strerror(failure));
-  const std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner(found, freeaddrinfo);
-  Result<arena::OsFile> connected = Code::io_error;
-  for (const addrinfo* one = found; one && !connected; one = one->ai_next)
-    connected = connect_socket(one->ai_addr, one->ai_addrlen, one->ai_next ? timeout / 2 : timeout);
-  const int is_on = 1;
-  if (connected) setsockopt(connected->fd(), IPPROTO_TCP, TCP_NODELAY, &is_on, sizeof is_on);
-  return connected;
+std::vector<Exchange> GatewayConnection::take_unanswered() {
+  std::vector<Exchange> all;
+  for (Exchange& exchange : std::exchange(in_order_, {}))
+    if (exchange.done) all.push_back(std::move(exchange));
+  for (auto& [tag, exchange] : std::exchange(tagged_, {})) all.push_back(std::move(exchange));
+  return all;
 }
 
-Result<std::unique_ptr<GatewayConnection>> GatewayConnection::open(
-    const GatewayAddress& address, bool has_tls, std::chrono::milliseconds timeout,
-    std::stop_token stop) {
-  CASBOOK_ASSERT(!has_tls || !address.is_socket());
-  auto connected = address.is_socket() ? connect_to_path(address.host, timeout)
-                                       : connect_to_host(address, timeout);
-  if (!connected) return connected.error();
-  std::unique_ptr<GatewayConnection> connection(new GatewayConnection());
-  connection->socket_ = std::move(*connected);
-  connection->stop_ = std::move(stop);
-  if (has_tls)
-    if (auto started = connection->start_tunnel(address.host); !started) return started.error();
-  return connection;
+pollfd GatewayConnection::awaited_events() const {
+  return {socket_.fd(), static_cast<short>(output_.empty() ? POLLIN : POLLIN | POLLOUT), 0};
 }
 
-GatewayConnection::~GatewayConnection() {
-  // The program may have reaped the child, whose PID is then another process's.
-  if (tunnel_ < 0 || waitpid(tunnel_, nullptr, WNOHANG) != 0) return;
-  kill(tunnel_, SIGKILL);
-  waitpid(tunnel_, nullptr, 0);
+Error GatewayConnection::explain_end(Error cause) const {
+  if (is_connected_ && !has_replied_ && !url_.has_tls && !gateway_->name.is_socket())
+    cause.detail += ". If the gateway uses TLS, write rediss://";
+  return tunnel_.read_failure().value_or(cause);
 }
 
-Result<void> GatewayConnection::start_tunnel(const std::string& host) {
-  auto program = find_program("tls", "rediss://");
-  if (!program) return base::bad_argument(program.error().detail);
-  int pair[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0)
-    return socket_failure(errno);
-  const arena::OsFile server = std::exchange(socket_, arena::OsFile(pair[0]));
-  const arena::OsFile command(pair[1]);
-  if (pipe2(pair, O_NONBLOCK | O_CLOEXEC) != 0) return socket_failure(errno);
-  tunnel_errors_ = arena::OsFile(pair[0]);
-  const arena::OsFile errors(pair[1]);
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, server.fd(), STDOUT_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, command.fd(), STDIN_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, errors.fd(), STDERR_FILENO);
-  std::string name = host;
-  char* const words[] = {program->data(), name.data(), nullptr};
-  pid_t child = -1;
-  const int failure = posix_spawn(&child, words[0], &actions, nullptr, words, environ);
-  posix_spawn_file_actions_destroy(&actions);
-  if (failure != 0) return arena::os_error(failure, "start", *program);
-  tunnel_ = child;
-  return {};
-}
-
-Result<void> GatewayConnection::exchange(std::string_view requests, size_t count,
-                                         std::chrono::milliseconds silence_max,
-                                         std::vector<RespValue>& replies) {
-  const size_t wanted = replies.size() + count;
-  auto deadline = SocketClock::now() + silence_max;
-  while (replies.size() < wanted) {
-    if (!requests.empty()) {
-      const ssize_t sent = ::send(socket_.fd(), requests.data(), requests.size(), MSG_NOSIGNAL);
-      // After a failure, the replies that have arrived are still read, and then the end.
-      if (sent >= 0 || (errno != EAGAIN && errno != EINTR))
-        requests.remove_prefix(sent >= 0 ? static_cast<size_t>(sent) : requests.size());
-    }
-    if (await_socket(socket_.fd(), requests.empty() ? POLLIN : POLLIN | POLLOUT, deadline, stop_) ==
-        0)
-      return base::error_of(Code::io_error,
-                            "no reply within " + base::format_duration(silence_max));
-    const size_t before = replies.size();
-    auto received = receive(replies);
-    if (replies.size() > wanted) {
-      replies.resize(wanted - count);
-      return base::error_of(Code::io_error, "there are more replies than requests");
-    }
-    if (!received) return received;
-    if (replies.size() > before) deadline = SocketClock::now() + silence_max;
+Result<void> GatewayConnection::take_own_reply(const std::string& command, RespValue& reply) {
+  if (command == "CASBOOK.BOOK") {
+    login_.facts = std::move(reply);
+    return {};
   }
+  if (reply.type == RespValue::Type::error) {
+    const Error error =
+        parse_gateway_error(command == "AUTH" ? describe_auth_error(reply.text) : reply.text).error;
+    // Whatever keeps this gateway from its book, another may do, or this one later.
+    if (command != "CASBOOK.IDENTITY") return error;
+    return base::error_of(Code::io_error, base::cause_of(error));
+  }
+  if (command != "CASBOOK.IDENTITY") return {};
+  const auto book = read_reply(reply, [this](ReplyPart identity) {
+    const uint64_t window_ms = std::min<uint64_t>(identity["window_ms"].number(), INT64_MAX);
+    login_.window = std::chrono::milliseconds(window_ms);
+    if (!identity.has("lineage")) return identity["book"].number();
+    stamp_ = std::max(identity["position"].position(), Position{1});
+    for (const ReplyPart& one : identity["lineage"].items()) login_.lineage.push_back(one.number());
+    return identity["book"].number();
+  });
+  if (!book) return book.error();
+  login_.book = *book;
   return {};
 }
 
-bool GatewayConnection::has_ended() const {
-  pollfd end{socket_.fd(), POLLRDHUP, 0};
-  return poll(&end, 1, 0) > 0;
+Result<void> GatewayConnection::take_reply(RespValue& reply, Replies& replies) {
+  has_replied_ = true;
+  const bool is_tagged = reply.items.size() == 3 && reply.items[0].text == "async";
+  if (is_tagged ? !tagged_.contains(reply.items[1].integer) : in_order_.empty())
+    return base::error_of(Code::io_error, "there are more replies than requests");
+  if (is_tagged) {
+    const auto open = tagged_.extract(reply.items[1].integer);
+    waiting_count_ -= open.mapped().request.wait.count() != 0;
+    replies.emplace_back(std::move(open.mapped()), std::move(reply.items[2]));
+  } else {
+    Exchange exchange = std::move(in_order_.front());
+    in_order_.pop_front();
+    if (!exchange.done) return take_own_reply(exchange.request.words[0], reply);
+    replies.emplace_back(std::move(exchange), std::move(reply));
+  }
+  if (!replies.back().first.request.is_change) return {};
+  // A replayed receipt may have the position of another group.
+  bool is_sound = true;
+  const ReplyPart receipt(replies.back().second, is_sound);
+  if (!receipt["replayed"].flag()) stamp_ = std::max(stamp_, receipt["position"].position());
+  return {};
 }
 
-Result<void> GatewayConnection::receive(std::vector<RespValue>& replies) {
+Result<void> GatewayConnection::receive(Replies& replies) {
+  if (!is_connected_) {
+    if (auto connected = check_connected(socket_); !connected) return connected;
+    is_connected_ = true;
+    if (!url_.has_tls) return {};
+    return tunnel_.start(socket_, gateway_->name.host, url_.tls_environment);
+  }
   char bytes[32 << 10];
   const ssize_t count = recv(socket_.fd(), bytes, sizeof bytes, 0);
-  if (count > 0) return parser_.feed({bytes, static_cast<size_t>(count)}, replies);
   if (count < 0 && (errno == EAGAIN || errno == EINTR)) return {};
-  return explain_end(count == 0 ? 0 : errno);
+  if (count < 0) return explain_end(socket_failure(errno));
+  if (count == 0)
+    return explain_end(base::error_of(Code::io_error, "the gateway closed the connection"));
+  silent_since_ns_ = base::monotonic_ns();
+  std::vector<RespValue> values;
+  const auto parsed = parser_.feed({bytes, static_cast<size_t>(count)}, values);
+  for (RespValue& value : values)
+    if (auto taken = take_reply(value, replies); !taken) return taken;
+  return parsed ? parsed : explain_end(parsed.error());
 }
 
-// The tunnel writes its reason before it closes the socket.
-Error GatewayConnection::explain_end(int error_number) {
-  char bytes[1024];
-  const ssize_t count = tunnel_ < 0 ? 0 : read(tunnel_errors_.fd(), bytes, sizeof bytes);
-  const std::string_view said(bytes, static_cast<size_t>(std::max<ssize_t>(count, 0)));
-  const size_t space = said.find(' ');
-  if (const auto code = find_code(said.substr(0, space)))
-    return base::error_of(*code, std::string(said.substr(space + 1)));
-  if (!said.empty()) return base::error_of(Code::io_error, std::string(said));
-  if (error_number != 0) return socket_failure(error_number);
-  return base::error_of(Code::io_error, "the gateway closed the connection");
+Result<int64_t> GatewayConnection::flush() {
+  const int64_t now_ns = base::monotonic_ns();
+  const int64_t ping_ns = silent_since_ns_ + (is_busy() ? kBusyKeepAliveNs : kIdleKeepAliveNs);
+  if (in_order_.empty() && now_ns >= ping_ns) send_own({"PING"});
+  if (is_connected_ && !output_.empty()) {
+    const ssize_t sent = ::send(socket_.fd(), output_.data(), output_.size(), MSG_NOSIGNAL);
+    // After a failure, the replies that have arrived are still read, and then the end.
+    if (sent >= 0 || (errno != EAGAIN && errno != EINTR))
+      output_.erase(0, sent >= 0 ? static_cast<size_t>(sent) : output_.size());
+  }
+  if (in_order_.empty()) return ping_ns;
+  // Under a low rate, the requests that are sent again would time out behind those of before.
+  const Exchange& first = in_order_.front();
+  if (in_order_.size() > kAbandonedBacklogMax && first.is_abandoned() &&
+      in_order_[kAbandonedBacklogMax].is_abandoned() &&
+      base::boot_clock_ns() > first.sent_ns + kBusyKeepAliveNs)
+    return base::error_of(Code::io_error, "it is still busy with requests that have ended");
+  std::chrono::milliseconds limit = options_.timeout;
+  if (is_connected_ && !login_.facts) limit = std::max(limit, kLoginTimeoutMin);
+  if (first.request.is_search) limit = std::max(limit, first.request.search_timeout);
+  limit += kReplyGrace;
+  const int64_t due_ns = silent_since_ns_ + limit.count() * base::kNsPerMs;
+  pollfd event{socket_.fd(), POLLIN, 0};  // This process may have been paused since it last read.
+  if (now_ns < due_ns || poll(&event, 1, 0) > 0) return due_ns;
+  return explain_end(
+      base::error_of(Code::io_error, "no reply within " + base::format_duration(limit)));
 }
 
 }  // namespace casbook::client

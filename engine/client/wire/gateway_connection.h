@@ -1,54 +1,81 @@
-// One connection to a gateway, on which every wait has a limit. One thread.
-//
-// TLS runs in the child process casbook-tls, because neither the command nor the library links
-// OpenSSL.
+// One connection to a gateway: its login, its open requests and its keep-alive. No call blocks.
+// One thread.
 #pragma once
 
-#include <chrono>
-#include <memory>
-#include <stop_token>
+#include <deque>
 
-#include "arena/os_file.h"
-#include "client/wire/gateway_url.h"
-#include "client/wire/resp.h"
+#include <poll.h>
+
+#include <casbook/types.h>
+
+#include "client/wire/gateway_request.h"
 
 namespace casbook::client {
 
-// Returns a TCP socket that does not block.
-Result<arena::OsFile> connect_to_host(const GatewayAddress& address,
-                                      std::chrono::milliseconds timeout);
-// Returns the events that have occurred, or 0 at the deadline or soon after a stop.
-int await_socket(int fd, int events, std::chrono::steady_clock::time_point deadline,
-                 const std::stop_token& stop = {});
+struct LoginOptions {
+  std::chrono::milliseconds timeout;  // in which the gateway has to answer each request
+  std::string level;                  // a word of CASBOOK.LEVEL
+  bool pins = false;                  // A restore then ends it. Release 0.3 refuses that.
+  bool reads_ledgers = false;         // The login then waits until the ledgers are durable.
+};
+
+struct Login {
+  std::optional<uint64_t> book;
+  std::vector<uint64_t> lineage;  // The incarnations, oldest first. Release 0.4 names none.
+  std::chrono::milliseconds window{};
+  std::optional<RespValue> facts;  // The reply to CASBOOK.BOOK, which ends the login.
+};
 
 class GatewayConnection {
  public:
-  // Errors: io_error; bad_argument or no_permission if no retry can help.
-  static Result<std::unique_ptr<GatewayConnection>> open(const GatewayAddress& address,
-                                                         bool has_tls,
-                                                         std::chrono::milliseconds timeout,
-                                                         std::stop_token stop);
-  ~GatewayConnection();
+  using Replies = std::vector<std::pair<Exchange, RespValue>>;
 
-  // Sends `count` encoded requests as a pipeline, and appends their replies. It fails if no reply
-  // is completed for the time `silence_max`. After an error, `replies` has those that did arrive,
-  // and the connection must not be used. Errors: io_error; no_permission or bad_argument from TLS.
-  Result<void> exchange(std::string_view requests, size_t count,
-                        std::chrono::milliseconds silence_max, std::vector<RespValue>& replies);
-  bool has_ended() const;
+  // The URL must outlive the object.
+  GatewayConnection(arena::OsFile socket, GatewayPtr gateway, const GatewayUrl& url,
+                    LoginOptions options);
+
+  const GatewayPtr& gateway() const { return gateway_; }
+  const LoginOptions& options() const { return options_; }
+  const Login& login() const { return login_; }
+  bool is_of_older_release() const { return login_.lineage.empty(); }
+  // Returns whether it expects a reply, other than to a request that waits.
+  bool is_busy() const { return !in_order_.empty() || tagged_.size() > waiting_count_; }
+  bool has_room(const GatewayRequest& request) const;
+  // Precondition: the login has ended.
+  void send(Exchange&& exchange, const std::string& level);
+  void set_stamp(Position stamp) { stamp_ = stamp; }
+  void cancel_abandoned_waits();
+  std::vector<Exchange> take_unanswered();
+
+  pollfd awaited_events() const;
+  // After an error of these two, the connection must be closed. Errors: io_error, or another code
+  // if the login is refused. Call the first one when an awaited event has occurred.
+  Result<void> receive(Replies& replies);
+  // Writes, and returns when it has to be called again at the latest.
+  Result<int64_t> flush();
 
  private:
-  GatewayConnection() = default;
+  void send_own(std::vector<std::string> words);
+  Result<void> take_own_reply(const std::string& command, RespValue& reply);
+  Result<void> take_reply(RespValue& reply, Replies& replies);
+  Error explain_end(Error cause) const;
 
-  Result<void> start_tunnel(const std::string& host);
-  Result<void> receive(std::vector<RespValue>& replies);
-  Error explain_end(int error_number);
-
+  const GatewayPtr gateway_;
+  const GatewayUrl& url_;
+  LoginOptions options_;
+  TlsTunnel tunnel_;
   arena::OsFile socket_;
-  arena::OsFile tunnel_errors_;
-  pid_t tunnel_ = -1;
+  bool is_connected_ = false;
+  bool has_replied_ = false;
+  Login login_;
+  Position stamp_;  // the latest position that this gateway has shown
+  std::string output_;
   RespParser parser_;
-  std::stop_token stop_;
+  std::deque<Exchange> in_order_;
+  std::map<int64_t, Exchange> tagged_;
+  size_t waiting_count_ = 0;  // of tagged_
+  int64_t last_tag_ = 0;
+  int64_t silent_since_ns_ = 0;
 };
 
 }  // namespace casbook::client

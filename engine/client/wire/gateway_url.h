@@ -23,8 +23,10 @@ struct GatewayUrl {
   std::string user{};
   std::string password{};
   bool has_tls = false;
+  std::vector<std::string> tls_environment{};  // all variables of casbook-tls, as NAME=VALUE
 };
 
+// Completes the login and the certificates from the environment, which no connection reads again.
 // Errors: bad_argument, which does not quote the URL, because that may hold a password.
 Result<GatewayUrl> parse_gateway_url(std::string_view text);
 

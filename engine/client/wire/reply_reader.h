@@ -35,7 +35,12 @@ class ReplyPart {
   Amount amount(uint32_t scale) const;
   template <class Id>
   Id id() const {
-    const auto parsed = Id::parse(text());
+    return parse_id<Id>(text());
+  }
+  // Parses a text that was read from this reply.
+  template <class Id>
+  Id parse_id(const std::string& word) const {
+    const auto parsed = Id::parse(word);
     return expect(static_cast<bool>(parsed)) ? *parsed : Id{};
   }
   // Returns the value from `first` to `last` that `name_of` gives this text.
@@ -80,6 +85,10 @@ auto read_reply(const Result<RespValue>& reply, Read read)
 std::optional<Code> find_code(std::string_view name);
 // Reads the name of a refusal, or returns Code{} for `executed`.
 Code read_outcome(const ReplyPart& outcome);
+
+inline bool is_redirect(std::string_view error) {
+  return error.starts_with("MOVED ") || error.starts_with("ASK ");
+}
 
 struct GatewayError {
   Error error;

@@ -1,8 +1,8 @@
 #include "cli/open_book.h"
 
 #include "cli/gateway_urls.h"
+#include "client/service/local_service.h"
 #include "client/service/remote_service.h"
-#include "service/local_service.h"
 
 namespace casbook::cli {
 

@@ -39,6 +39,7 @@ struct Findings {
   std::optional<Code> stale_guard;        // what the first guard that is not current will fail with
   std::optional<Error> objection;         // See object_to().
   std::optional<Error> missing_original;  // more exact than what the book can say
+  bool had_hold_ended = false;            // before a void that has no ID of its own
   // Of the first attempt, if the request retries a balancing payment.
   Position first_position;
   std::optional<Amount> first_moved;

@@ -280,7 +280,11 @@ Error in_view_of_attempts(const Error& refusal, const base::CallHead& head) {
   const bool has_not_looked = code == Code::backpressure || code == Code::slot_moved ||
                               code == Code::slot_moving || code == Code::not_admitted ||
                               code >= Code::book_missing;
-  if ((head.flags & base::kCallMayHaveRun) == 0 || !has_not_looked) return refusal;
+  // A client that knows of no earlier attempt would make the change again, with a new condition.
+  const bool hides_attempt =
+      code == Code::account_changed && (head.flags & base::kCallIsStamped) != 0;
+  if ((head.flags & base::kCallMayHaveRun) == 0 || !(has_not_looked || hides_attempt))
+    return refusal;
   return base::error_of(Code::outcome_unknown,
                         "the call was repeated after a change of leader, and "
                         "then failed with " +

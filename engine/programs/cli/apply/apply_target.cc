@@ -27,7 +27,7 @@ Result<std::shared_ptr<service::LedgerService>> ApplyTarget::open_again(
     const service::LevelOptions& level) const {
   if (!remote_) return open_book(book_, common_, service::Access::write, level);
   const auto own = client::RemoteService::open(book_, service::Access::write, level,
-                                               remote_->client().expected_book());
+                                               remote_->client().router().book());
   if (!own) return own.error();
   (*own)->require_all_groups();
   return {*own};

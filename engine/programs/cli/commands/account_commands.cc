@@ -191,7 +191,9 @@ ExitCode change_account(const AccountArguments& arguments, const Common& common,
   if (!account) return refuse(common, book.explain_unwritable(account.error()));
   const auto change = plan(account->info);
   if (!change) return refuse(common, change.error());
-  if (auto changed = book.change_account(*account, *change); !changed)
+  client::ChangeAccount request{arguments.account, {}, change->code, change->frozen};
+  if (change->limits) request.bounds = service::bounds_of(*change->limits);
+  if (auto changed = book.change(request, &*account); !changed)
     return refuse_about(common, changed.error(), "account", arguments.account);
   const auto level = book.finish_changes();
   if (!level) return refuse(common, level.error());
@@ -231,11 +233,11 @@ ExitCode unfreeze_account(const ChangeArguments& arguments, const Common& common
 
 // `result` is the field of the output that names the account.
 ExitCode close_or_reopen(const AccountArguments& arguments, const Common& common,
-                         Result<void> (service::LedgerService::*change)(const AccountId&), const char* result) {
+                         const client::AnyRequest& request, const char* result) {
   const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!opened) return refuse(common, opened.error());
   service::LedgerService& book = **opened;
-  const auto changed = (book.*change)(account_id(arguments.account));
+  const auto changed = book.change(request, nullptr);
   if (!changed && changed.error().code == Code::account_missing)
     return refuse(common, book.explain_unwritable(changed.error()));
   if (!changed) return refuse_about(common, changed.error(), "account", arguments.account);
@@ -246,11 +248,11 @@ ExitCode close_or_reopen(const AccountArguments& arguments, const Common& common
 }
 
 ExitCode close_account(const AccountArguments& arguments, const Common& common) {
-  return close_or_reopen(arguments, common, &service::LedgerService::close_account, "closed");
+  return close_or_reopen(arguments, common, client::CloseAccount{arguments.account}, "closed");
 }
 
 ExitCode reopen_account(const AccountArguments& arguments, const Common& common) {
-  return close_or_reopen(arguments, common, &service::LedgerService::reopen_account, "reopened");
+  return close_or_reopen(arguments, common, client::ReopenAccount{arguments.account}, "reopened");
 }
 
 void add_open(Menu& menu, CLI::App& group) {

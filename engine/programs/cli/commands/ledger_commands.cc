@@ -62,12 +62,12 @@ ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
     return refuse(common, fits.error());
   const auto book = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!book) return refuse(common, book.error());
-  auto ledger = (*book)->open_ledger(arguments.ledger, scale);
+  auto ledger = (*book)->change(client::OpenLedger{arguments.ledger, scale}, nullptr);
   if (!ledger) return refuse_about(common, ledger.error(), "ledger", arguments.ledger);
   const auto level = (*book)->finish_changes();
   if (!level) return refuse(common, level.error());
   warn_of_similar_ledgers(**book, arguments.ledger);
-  Json object = ledger_json(*ledger);
+  Json object = ledger_json({.name = arguments.ledger, .scale = scale});
   object["level"] = *level;
   print_object(object, common.json);
   return ExitCode::done;

@@ -2,7 +2,7 @@
 
 #include <sys/epoll.h>
 
-#include "client/wire/gateway_connection.h"
+#include "gateway/peers/blocking_socket.h"
 
 namespace casbook::gateway {
 
@@ -10,7 +10,7 @@ namespace {
 
 bool accepts_connection(const Endpoint& gateway) {
   constexpr std::chrono::milliseconds kConnectTime{200};
-  return static_cast<bool>(client::connect_to_host({gateway.host, gateway.port}, kConnectTime));
+  return static_cast<bool>(connect_to_host({gateway.host, gateway.port}, kConnectTime));
 }
 
 }  // namespace

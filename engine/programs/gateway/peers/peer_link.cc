@@ -4,7 +4,7 @@
 
 #include <poll.h>
 
-#include "client/wire/gateway_connection.h"
+#include "gateway/peers/blocking_socket.h"
 #include "gateway/protocol/reply.h"
 
 namespace casbook::gateway {
@@ -28,8 +28,7 @@ Result<void> send_all(Channel& channel, std::string_view request, PeerClock::tim
     if (sent.has_ended) return broken_link(channel);
     request.remove_prefix(sent.bytes);
     if (sent.bytes == 0 &&
-        !client::await_socket(channel.fd(), channel.must_read_to_write() ? POLLIN : POLLOUT,
-                              deadline))
+        !await_socket(channel.fd(), channel.must_read_to_write() ? POLLIN : POLLOUT, deadline))
       return peer_error("timed out while sending the request");
   }
   return {};
@@ -40,8 +39,7 @@ Result<void> receive_some(Channel& channel, client::RespParser& parser,
                           std::vector<client::RespValue>& replies, PeerClock::time_point deadline) {
   CASBOOK_ASSERT(replies.empty());
   for (std::array<char, 32 << 10> buffer; replies.empty();) {
-    if (!client::await_socket(channel.fd(), channel.must_write_to_read() ? POLLOUT : POLLIN,
-                              deadline))
+    if (!await_socket(channel.fd(), channel.must_write_to_read() ? POLLOUT : POLLIN, deadline))
       return peer_error("timed out while waiting for the reply");
     const auto got = channel.read(buffer);
     if (got.has_ended) return broken_link(channel);
@@ -104,8 +102,8 @@ Result<client::RespValue> PeerLink::try_exchange(PeerConnection& peer, const std
                                                  Deadline deadline) {
   if (!peer.channel) {
     const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - PeerClock::now());
-    auto socket = client::connect_to_host({peer.endpoint->host, peer.endpoint->port},
-                                          std::min(left, kConnectTimeMax));
+    auto socket = connect_to_host({peer.endpoint->host, peer.endpoint->port},
+                                  std::min(left, kConnectTimeMax));
     if (!socket) return socket.error();
     peer.channel.emplace(std::move(*socket), access_.tls.get(), peer.endpoint->host);
     if (!access_.password.empty()) {

@@ -1,10 +1,7 @@
-// Leases behind a gateway, and the thread that renews all of a client's leases in one pipeline.
+// A lease behind a gateway.
 #pragma once
 
-#include <condition_variable>
-#include <thread>
-
-#include "client/remote/remote_book.h"
+#include "client/calls/backend.h"
 
 namespace casbook::client {
 
@@ -24,7 +21,6 @@ class RemoteHolding final : public Holding {
   std::chrono::milliseconds ttl() const { return ttl_; }
   // Returns nothing once the lease has ended.
   std::optional<int64_t> renewal_due_ns();
-  int64_t renewal_pause_ns() const;
   // Returns false if the reply says nothing about the lease.
   bool take_renewal(const Result<RespValue>& reply, int64_t sent_ns);
   void stop() override;
@@ -43,32 +39,6 @@ class RemoteHolding final : public Holding {
   bool is_revoking_ = false;
   bool has_sent_release_ = false;
   std::optional<LeaseState> end_;
-};
-
-// Thread-safe. The thread ends when the book's `stop` is requested.
-class RemoteRenewals {
- public:
-  explicit RemoteRenewals(RemoteBook& book);
-  ~RemoteRenewals() { join(); }
-
-  // Errors: no_memory.
-  Result<void> add(const std::shared_ptr<RemoteHolding>& lease);
-  void join();
-
- private:
-  using Leases = std::vector<std::shared_ptr<RemoteHolding>>;
-
-  void run();
-  Leases await_due();
-  bool try_renew(const Leases& leases);
-
-  const std::stop_token stop_;
-  RemoteLine line_;
-  std::mutex mutex_;
-  std::condition_variable_any added_;
-  std::vector<std::weak_ptr<RemoteHolding>> leases_;
-  int64_t wake_ns_ = 0;
-  std::thread thread_;
 };
 
 }  // namespace casbook::client

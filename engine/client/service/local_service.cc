@@ -1,4 +1,4 @@
-#include "service/local_service.h"
+#include "client/service/local_service.h"
 
 #include <thread>
 #include "api/book_impl.h"
@@ -268,31 +268,12 @@ Result<std::string> LocalService::finish_level(Position position) {
   return wait_.finish(book_, position);
 }
 
-Result<LedgerInfo> LocalService::open_ledger(std::string_view name, uint32_t scale) {
-  return session().open_ledger(name, scale, level_.to_change_in(book_));
-}
-
 std::vector<Result<void>> LocalService::open_accounts(std::span<const AccountId> ids,
                                                       const AccountOptions& options) {
   std::vector<Result<void>> results;
   for (const auto& account : session().open_accounts(ids, options, level_.to_change_in(book_)))
     results.push_back(account ? Result<void>() : account.error());
   return results;
-}
-
-Result<void> LocalService::change_account(const AccountReading& account,
-                                          const AccountChange& change) {
-  return session().change_account(account.info.account, change, level_.to_change_in(book_));
-}
-
-Result<void> LocalService::close_account(const AccountId& id) {
-  const auto account = book_.find_account(id);
-  return account ? session().close_account(*account, level_.to_change_in(book_)) : account.error();
-}
-
-Result<void> LocalService::reopen_account(const AccountId& id) {
-  const auto account = book_.find_account(id);
-  return account ? session().reopen_account(*account, level_.to_change_in(book_)) : account.error();
 }
 
 Result<std::string> LocalService::finish_changes() {

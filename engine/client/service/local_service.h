@@ -1,4 +1,5 @@
-// A book on this host. The calls that move money are in local_payments.cc.
+// A book on this host. Its changes, in local_payments.cc, are the client's attempts. They run in a
+// session that waits and forwards by itself, because the command reports an outage at once.
 #pragma once
 
 #include "service/ledger_service.h"
@@ -47,14 +48,10 @@ class LocalService final : public LedgerService {
   void submit_pipeline(std::span<const RequestStep> steps,
                        std::vector<Result<Receipt>>& answers) override;
   Result<void> confirm(Position position, std::chrono::milliseconds timeout) override;
-  Result<HoldInfo> void_hold(const PaymentId& id) override;
   Result<std::string> finish_level(Position position) override;
-  Result<LedgerInfo> open_ledger(std::string_view name, uint32_t scale) override;
   std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
                                           const AccountOptions& options) override;
-  Result<void> change_account(const AccountReading& account, const AccountChange& change) override;
-  Result<void> close_account(const AccountId& id) override;
-  Result<void> reopen_account(const AccountId& id) override;
+  Result<void> change(const client::AnyRequest& request, const AccountReading* before) override;
   Result<std::string> finish_changes() override;
   Result<std::vector<book::FileBlock>> read_file_blocks(book::FileBlockKey first,
                                                         size_t count_max) override;
@@ -69,7 +66,6 @@ class LocalService final : public LedgerService {
   template <class Value>
   Result<Value> doubt_absence(Result<Value> read) const;
   api::PaymentSelector add_payer(api::PaymentSelector selector) const;
-  Result<void> resolve_names(RequestStep requests, bool is_list);
   Result<void> send(RequestStep requests, bool is_list, Until until, std::span<Receipt> receipts);
   Result<Receipt> send_step(RequestStep step);
   void forward_together(std::span<const RequestStep> steps, std::vector<Result<Receipt>>& answers);

@@ -1,14 +1,14 @@
-// The calls of LocalService that move money.
+// The calls of LocalService that move money or change an account.
 #include <thread>
 
 #include "api/forward/session_forwarding.h"
-#include "service/local_service.h"
+#include "client/local/local_transfer.h"
+#include "client/service/local_service.h"
 #include "service/message_lock.h"
-#include "service/requests/commit_request.h"
 
 namespace casbook::service {
 
-class LocalService::View final : public BookView {
+class LocalService::View final : public BookView, public client::AccountSource {
  public:
   explicit View(LocalService& service) : service_(service) {}
 
@@ -28,6 +28,16 @@ class LocalService::View final : public BookView {
     return found;
   }
 
+  Result<uint32_t> find_scale(const std::string& ledger) override {
+    const auto found = find_ledger(ledger);
+    return found ? Result((*found)->scale) : found.error();
+  }
+
+  Result<AccountInfo> describe_account(const std::string& id) override {
+    const auto found = book().find_account(client::checked_account(id));
+    return found ? book().account_info(*found) : found.error();
+  }
+
   Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override {
     return service_.find_payment(selector);
   }
@@ -45,47 +55,31 @@ class LocalService::View final : public BookView {
   LocalService& service_;
 };
 
-Result<void> LocalService::resolve_names(RequestStep requests, bool is_list) {
+Result<void> LocalService::change(const client::AnyRequest& request, const AccountReading*) {
   View view(*this);
-  for (NamedRequest& request : requests) {
-    auto resolved = resolve_postings(request, view);
-    if (resolved && !request.guards.empty()) resolved = resolve_guards(request, view);
-    if (!resolved)
-      return is_list ? at_member(resolved.error(), &request - requests.data()) : resolved;
-    name_remote_accounts(request, book_);
-  }
-  return {};
+  const auto call = client::resolve_change(request, view);
+  return call ? client::commit_change(*call, session(), level_.to_change_in(book_)) : call.error();
 }
 
 Result<void> LocalService::send(RequestStep requests, bool is_list, Until until,
                                 std::span<Receipt> receipts) {
   View view(*this);
-  for (size_t i = 0; i < requests.size(); ++i)
-    if (auto resolved = resolve_terms(requests[i], view); !resolved)
-      return explain_unwritable(is_list ? at_member(resolved.error(), i) : resolved.error());
-  if (auto paid = CommitRequest(requests, is_list).submit(session(), until, receipts); !paid) {
-    const NamedRequest& refused = requests[paid.error().payment.value_or(0)];
-    return explain_conflict(refused, explain_refusal(refused, paid.error()));
-  }
-  for (size_t i = 0; i < requests.size(); ++i)
-    if (auto completed = complete_receipt(book_, requests[i], receipts[i]); !completed)
-      return is_list ? at_member(completed.error(), i) : completed;
-  return {};
+  const client::TransferSteps steps{requests, is_list};
+  if (auto resolved = steps.resolve_terms(view); !resolved)
+    return explain_unwritable(resolved.error());
+  const auto paid = steps.commit(session(), until, receipts);
+  if (paid) return steps.complete(book_, receipts);
+  const NamedRequest& refused = steps.find_refused(paid.error());
+  return explain_conflict(refused, explain_refusal(refused, paid.error()));
 }
 
 Result<std::vector<Receipt>> LocalService::submit(RequestStep requests, bool is_list) {
   std::vector<Receipt> receipts(requests.size());
-  auto done = resolve_names(requests, is_list);
+  View view(*this);
+  auto done = client::TransferSteps{requests, is_list}.resolve_names(view);
   if (done) done = send(requests, is_list, level_.to_send_in(book_), receipts);
   if (!done) return done.error();
   return receipts;
-}
-
-Result<HoldInfo> LocalService::void_hold(const PaymentId& id) {
-  if (auto own = expect_no_other_holder(book_, id, find_slot(id)); !own) return own.error();
-  auto hold =
-      SessionAccess::impl_of(session()).void_hold(id, level_.to_send_in(book_), {}, find_slot(id));
-  return hold ? hold : explain_refusal(NamedRequest(PaymentKind::hold_void, id), hold.error());
 }
 
 // In a cluster, an answer counts by default when a majority has it, because the next leader may
@@ -112,12 +106,6 @@ Result<void> LocalService::confirm(Position position, std::chrono::milliseconds 
 }
 
 Result<Receipt> LocalService::send_step(RequestStep step) {
-  if (!step[0].has_own_id()) {
-    const auto before = book_.hold(step[0].id());
-    const auto hold = session().void_hold(step[0].id(), sending_level_);
-    if (!hold) return explain_refusal(step[0], hold.error());
-    return Receipt{hold->ended, hold->ended_ms, before && before->state != HoldState::open};
-  }
   boost::container::small_vector<Receipt, 1> receipts(step.size());
   const auto sent = send(step, step.size() > 1, sending_level_, {receipts.data(), receipts.size()});
   return sent ? Result(receipts[0]) : sent.error();
@@ -155,7 +143,9 @@ void LocalService::submit_pipeline(std::span<const RequestStep> steps,
   for (size_t i = 0; i < steps.size(); ++i) {
     NamedRequest& last = steps[i].back();
     if (last.findings.is_prepared) continue;
-    if (const auto resolved = resolve_names(steps[i], steps[i].size() > 1); !resolved) {
+    View view(*this);
+    const client::TransferSteps transfer{steps[i], steps[i].size() > 1};
+    if (const auto resolved = transfer.resolve_names(view); !resolved) {
       if (i == 0) return answers.push_back(explain_unwritable(resolved.error()));
       steps = steps.first(i);
       break;

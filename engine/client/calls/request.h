@@ -1,0 +1,124 @@
+// A request of the client, with what its attempts have found out.
+#pragma once
+
+#include <condition_variable>
+#include <list>
+
+#include <casbook/client.h>
+
+#include "client/wire/gateway_request.h"
+#include "service/requests/named_request.h"
+
+namespace casbook::client {
+
+template <class... Kinds>
+bool is_one_of(const AnyRequest& request) {
+  return (std::holds_alternative<Kinds>(request) || ...);
+}
+
+// Returns none unless the request moves money.
+inline std::span<const Transfer> transfers_of(const AnyRequest& request) {
+  if (const auto* const one = std::get_if<Transfer>(&request)) return {one, 1};
+  if (const auto* const list = std::get_if<Linked>(&request)) return list->transfers;
+  return {};
+}
+
+inline bool is_read(const AnyRequest& request) {
+  return is_one_of<ReadAccount, ReadHold, FindPayment, ListHolds, ReadStatement, FollowPayments>(
+      request);
+}
+
+// Returns the account that the request changes, or null.
+inline const std::string* find_changed_account(const AnyRequest& request) {
+  if (const auto* const change = std::get_if<ChangeAccount>(&request)) return &change->account;
+  if (const auto* const closure = std::get_if<CloseAccount>(&request)) return &closure->account;
+  if (const auto* const opening = std::get_if<ReopenAccount>(&request)) return &opening->account;
+  return nullptr;
+}
+
+inline int64_t bounded_ns(std::chrono::milliseconds time) {
+  return std::chrono::nanoseconds(std::clamp(time, {}, kLeaseTtlMax)).count();
+}
+
+struct Attempt {
+  Result<AnyAnswer> result = Code::outcome_unknown;
+  Verdict verdict = Verdict::answered;
+};
+
+// What the program `casbook` adds to a request. It accepts more spellings than a Client, and prints
+// more of the reply.
+struct CommandExtras {
+  std::span<const service::NamedRequest> members{};  // which the Transfer only summarises
+  uint32_t scale = 0;                                // of a changed account that it has read
+  std::string level{};                               // of a change
+  RespValue reply{};
+};
+
+// Where an attempt by name continues. The first five have a thread each, because they block.
+enum class Step : uint8_t { commit, read, search, statement, lease, level, subscription, done };
+
+struct AttachedFile;
+struct Request;
+using RequestPtr = std::shared_ptr<Request>;
+using Requests = std::span<const RequestPtr>;
+
+struct Request {
+  Request(AnyRequest request, std::chrono::milliseconds timeout, int64_t now_ns);
+
+  // `sent_ns` is when the attempt began, by the boot clock.
+  void add_doubt(int64_t sent_ns) { in_doubt_since_ns = in_doubt_since_ns.value_or(sent_ns); }
+  // An attempt reads its stamp first, and is sent only if this is still false afterwards.
+  bool is_abandoned() const { return has_ended.load_acquire(); }  // [request-ended]
+
+  const AnyRequest asked;
+  const int64_t began_ns;
+  const int64_t wait_until_ns;
+  int64_t deadline_ns;
+  std::optional<Error> defect;  // It is invalid, so only its earlier attempts are ended.
+  base::PrivateAtomic<bool> has_ended{};
+
+  // These belong to the backend while an attempt runs, and to the queue otherwise.
+  Attempt last;
+  std::optional<int64_t> in_doubt_since_ns;
+  // While this is set, an attempt only ends the earlier ones, and sets `is_id_used`.
+  std::optional<Error> refusal;
+  bool is_id_used = false;
+  bool was_id_used = false;
+  uint32_t repeat_count = 0;
+  uint32_t slow_search_count = 0;
+  uint32_t gap_count = 0;
+  int64_t poll_pause_ns = 20'000'000;       // between the attempts of a wait, at most
+  std::string cursor;                       // how far a subscription has got
+  uint64_t owner = 0;                       // of a lease, which makes a repetition safe
+  std::optional<Position> unchanged_since;  // makes the change of an account safe to repeat
+  uint64_t group = 0;                       // which has that position
+  std::unique_ptr<CommandExtras> command;
+  std::optional<Step> step;
+  Position stamp;
+  std::shared_ptr<AttachedFile> file;  // in which it waits for `awaited`
+  Position awaited;
+
+  // Who gets the outcome. The client's own requests have neither a tag nor a waiter.
+  struct Waiter {
+    std::mutex mutex;
+    std::condition_variable woken;
+    bool is_woken = false;
+  };
+  std::optional<uint64_t> tag;
+  std::unique_ptr<Waiter> waiter;
+  std::optional<Resolved<AnyAnswer>> outcome;
+
+ private:
+  friend class RequestQueue;
+  template <class Key>
+  using PlaceIn = std::optional<typename std::multimap<Key, RequestPtr>::iterator>;
+
+  int64_t pause_ns_ = 0;
+  bool is_running_ = false;
+  std::unique_ptr<Error> obstacle_;  // of the last attempt that is over
+  PlaceIn<uint64_t> open_;
+  PlaceIn<int64_t> paused_;
+  std::optional<std::list<RequestPtr>::iterator> in_line_;
+};
+
+}  // namespace casbook::client

@@ -1,0 +1,21 @@
+// The attempts that open or change a ledger or an account in a book of this host.
+#pragma once
+
+#include "api/forward/calls.h"
+#include "client/calls/validation.h"
+
+#include <casbook/session.h>
+
+namespace casbook::client {
+
+class AccountSource : public ScaleSource {
+ public:
+  // Errors: account_missing.
+  virtual Result<AccountInfo> describe_account(const std::string& id) = 0;
+};
+
+// Returns the call for the request, which is then forwarded or committed.
+Result<api::AnyCall> resolve_change(const AnyRequest& request, AccountSource& source);
+Result<void> commit_change(const api::AnyCall& call, Session& session, const ChangeOptions& how);
+
+}  // namespace casbook::client

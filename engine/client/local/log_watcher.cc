@@ -1,0 +1,185 @@
+#include "client/local/log_watcher.h"
+
+#include "api/following.h"
+#include "api/measured_waits.h"
+#include "base/sleep.h"
+#include "client/calls/resolution.h"
+#include "client/local/local_round.h"
+
+namespace casbook::client {
+
+namespace {
+
+// New answers join the wait after this time at the latest.
+constexpr std::chrono::milliseconds kLevelWaitMax{5};
+// No event announces that a file was removed, or that its host has lost contact with its cluster.
+constexpr int64_t kFileCheckPeriodNs = 500 * base::kNsPerMs;
+
+uint64_t find_reached_lsn(const AttachedFile& file, Level level) {
+  const commit::Store& store = file.core->store;
+  const uint64_t durable = log::durable_position(store).lsn();
+  return level == Level::quorum ? std::max(durable, log::quorum_position(store).lsn()) : durable;
+}
+
+arena::EventLine& durable_event_of(const AttachedFile& file) {
+  return file.core->store.own_event(arena::kDurableEvent);
+}
+
+}  // namespace
+
+Result<void> LogWatcher::start(AttemptListener& listener) {
+  listener_ = &listener;
+  return start_loop(thread_, "casbook-levels", [this] { return run_turn(); });
+}
+
+void LogWatcher::stop() {
+  {
+    const std::lock_guard lock(mutex_);
+    must_stop_ = true;
+  }
+  wake();
+  if (thread_.joinable()) thread_.join();
+}
+
+void LogWatcher::wake() {
+  std::unique_lock lock(mutex_);
+  is_woken_ = true;
+  const FilePtr file = std::move(sleeping_in_);
+  lock.unlock();
+  file ? void(arena::notify(durable_event_of(*file))) : woken_.notify_one();
+}
+
+void LogWatcher::add(Requests requests) {
+  std::unique_lock lock(mutex_);
+  if (must_stop_) return;
+  added_.insert(added_.end(), requests.begin(), requests.end());
+  lock.unlock();
+  wake();
+}
+
+bool LogWatcher::try_keep(const AttachedBook::LockedSeat& taken, const Commitment& commitment,
+                          const TaggedReceipt& receipt, const Transfer& transfer) {
+  auto& [mutex, ring, is_closed] = rings_[attached_.index_of(taken)];
+  std::unique_lock lock(mutex);
+  const bool was_empty = !ring.file();
+  if (is_closed || (!was_empty && ring.file() != taken.seat->file)) return false;
+  ring.push(taken.seat->file, commitment, receipt, transfer);
+  lock.unlock();
+  if (was_empty) wake();
+  return true;
+}
+
+// A transfer leaves its ring under the ring's mutex, so a cancellation cannot miss it.
+void LogWatcher::return_kept(bool is_last) {
+  for (auto& [mutex, ring, is_closed] : rings_) {
+    const std::lock_guard lock(mutex);
+    is_closed |= is_last;
+    while (ring.file()) listener_->adopt(ring.take_oldest());
+  }
+}
+
+void LogWatcher::await_also(const FilePtr& file, Position position, Level level) {
+  if (!first_level_.file || position < first_level_.position)
+    first_level_ = {file, position, level};
+}
+
+// The transfers that end together count as one wait, like those of a batch.
+void LogWatcher::complete_ring(GuardedRing& guarded) {
+  const std::lock_guard lock(guarded.mutex);
+  ReceiptRing& ring = guarded.ring;
+  const FilePtr file = ring.file();
+  if (!file) return;
+  const int64_t began_ns = ring.oldest().began_ns;
+  ring.take_reached(find_reached_lsn(*file, level_), receipts_);
+  if (!receipts_.empty()) {
+    api::record_wait(*file->core, level_, began_ns);
+    listener_->complete(receipts_);
+    receipts_.clear();
+  }
+  if (!ring.file()) return;
+  if (file != failed_file_ && base::monotonic_ns() < ring.earliest_deadline_ns())
+    return await_also(file, ring.oldest().awaited, level_);
+  while (ring.file()) listener_->adopt(ring.take_oldest());
+}
+
+bool LogWatcher::is_level_settled(Request& request) {
+  const Level level = level_for(request.asked, *request.file, level_);
+  if (request.awaited.lsn() <= find_reached_lsn(*request.file, level)) return true;
+  if (request.file == failed_file_) {
+    const auto reached = api::wait_unmeasured(*request.file->core, request.awaited, level, {});
+    if (!reached && reached.error().code != Code::outcome_unknown) {
+      request.last = make_attempt(reached.error(), Verdict::failed);
+      return true;
+    }
+  }
+  await_also(request.file, request.awaited, level);
+  return false;
+}
+
+bool LogWatcher::is_subscription_due(const Request& request, int64_t now_ns) {
+  const AttachedFile& file = *request.file;
+  if (now_ns >= request.wait_until_ns || file.core->has_retired() ||
+      log::durable_position(file.core->store).lsn() > request.awaited.lsn() ||
+      (now_ns >= next_check_ns_ && (file.core->has_moved() || file.book.staleness())))
+    return true;
+  due_ns_ = std::min(due_ns_, request.wait_until_ns);
+  if (!first_cursor_.file) first_cursor_ = {request.file, request.awaited};
+  return false;
+}
+
+bool LogWatcher::run_turn() {
+  std::unique_lock lock(mutex_);
+  const bool must_stop = must_stop_;
+  is_woken_ = false;
+  sleeping_in_.reset();
+  waiting_.insert(waiting_.end(), added_.begin(), added_.end());
+  added_.clear();
+  lock.unlock();
+  first_level_ = first_cursor_ = {};
+  const int64_t now_ns = base::monotonic_ns();
+  due_ns_ = now_ns + kFileCheckPeriodNs;
+  for (GuardedRing& ring : rings_) complete_ring(ring);
+  std::vector<RequestPtr> done;
+  done.reserve(waiting_.size());
+  std::erase_if(waiting_, [&](const RequestPtr& request) {
+    if (!must_stop && !request->is_abandoned() &&
+        !(request->step == Step::level ? is_level_settled(*request)
+                                       : is_subscription_due(*request, now_ns)))
+      return false;
+    request->file.reset();
+    request->step.reset();
+    done.push_back(request);
+    return true;
+  });
+  failed_file_.reset();
+  if (must_stop) return false;
+  listener_->settle(std::exchange(done, {}));
+  if (now_ns >= next_check_ns_) {
+    attached_.leave_replaced_file();
+    next_check_ns_ = now_ns + kFileCheckPeriodNs;
+  }
+  sleep();
+  return true;
+}
+
+void LogWatcher::sleep() {
+  if (const auto& [file, position, level] = first_level_; file) {
+    const auto reached = api::wait_unmeasured(*file->core, position, level, kLevelWaitMax);
+    if (!reached && reached.error().code != Code::outcome_unknown)
+      failed_file_ = file;
+    else if (!reached && !api::check_journal(*file->core))  // That wait has ended at once.
+      base::sleep_ns(kLevelWaitMax.count() * base::kNsPerMs);
+    return;
+  }
+  const FilePtr& file = first_cursor_.file;
+  const uint64_t ticket = file ? arena::prepare_wait(durable_event_of(*file)) : 0;
+  std::unique_lock lock(mutex_);
+  if (is_woken_) return;
+  if (!file) return void(woken_.wait_for(lock, std::chrono::nanoseconds(kFileCheckPeriodNs)));
+  sleeping_in_ = file;
+  lock.unlock();
+  if (log::durable_position(file->core->store).lsn() <= first_cursor_.position.lsn())
+    arena::wait(durable_event_of(*file), ticket, due_ns_);
+}
+
+}  // namespace casbook::client

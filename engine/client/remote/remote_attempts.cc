@@ -1,0 +1,231 @@
+#include "client/remote/remote_attempts.h"
+
+#include "base/clock.h"
+#include "base/older_ids.h"
+#include "client/calls/resolution.h"
+#include "client/calls/views.h"
+#include "client/remote/remote_commands.h"
+#include "client/remote/remote_replies.h"
+
+namespace casbook::client {
+
+namespace {
+
+constexpr size_t kUnstampedIdsMax = 1 << 18;
+constexpr int64_t kOlderGatewayPollNs = 200 * base::kNsPerMs;
+constexpr int64_t kRenewalRetryNs = 20 * base::kNsPerMs;
+
+bool is_stale_and_empty(const GatewayReply& reply) {
+  const auto is_so = read_reply(reply.value, [](ReplyPart page) {
+    return page.has("stale_ms") && page["payments"].items().empty();
+  });
+  return is_so && *is_so;
+}
+
+void note_release(const Request& request, bool was_held) {
+  if (const auto* const release = std::get_if<ReleaseLease>(&request.asked))
+    static_cast<RemoteHolding&>(*Holding::of(release->lease)).note_release(was_held);
+}
+
+// The reply to a payment across groups waits for the other group, which must delay no other reply.
+bool may_cross_groups(const AnyRequest& request, uint32_t slot, GatewayRouter& router) {
+  const auto* const transfer = std::get_if<Transfer>(&request);
+  if (!transfer || router.group_count() == 1) return false;
+  return transfer->kind == PaymentKind::refund ||
+         std::ranges::any_of(transfer->postings, [&](const Transfer::Leg& leg) {
+           return router.identify_group(slot_of(checked_account(leg.account))) !=
+                  router.identify_group(slot);
+         });
+}
+
+}  // namespace
+
+void RemoteAttempts::finish(const RequestPtr& request, Attempt attempt) {
+  request->last = std::move(attempt);
+  finished_.push_back(request);
+}
+
+template <class Proceed>
+void RemoteAttempts::ask(const RequestPtr& request, GatewayRequest&& command, Proceed proceed) {
+  if (request->command) {
+    command.lane = Lane::payments;
+    command.is_tagged = false;
+    if (command.is_change)
+      command.words.insert(command.words.end(), {"LEVEL", request->command->level});
+  }
+  auto done = [this, request, proceed](GatewayReply& reply) {
+    reply.value ? proceed(request, reply) : finish(request, read_failure(*request, reply));
+  };
+  router_.send({std::move(command), std::move(done), &request->has_ended,
+                transfers_of(request->asked).empty() ? std::nullopt : request->in_doubt_since_ns});
+}
+
+void RemoteAttempts::start(const RequestPtr& request) {
+  if (!router_.facts())
+    ask(request, {}, [this](const RequestPtr& same, GatewayReply&) { start(same); });
+  else if (request->refusal)
+    end_attempts(request);
+  else if (const std::string* const account = find_changed_account(request->asked))
+    change_account(request, *account);
+  else
+    send(request, 0);
+}
+
+void RemoteAttempts::send(const RequestPtr& request, uint32_t scale, bool has_read_ledgers) {
+  std::string missing_ledger;
+  auto command = write_request(*request, *router_.facts(), scale, missing_ledger);
+  if (!missing_ledger.empty() && !has_read_ledgers) return read_ledgers(request, missing_ledger);
+  if (!command) return finish(request, {command.error()});
+  command->is_tagged |= command->slot && may_cross_groups(request->asked, *command->slot, router_);
+  ask(request, std::move(*command), [this](const RequestPtr& same, GatewayReply& reply) {
+    finish(same, read_success(*same, reply));
+  });
+}
+
+// The reply waits for the best level, so no failover can give one of its ledgers another scale. The
+// group that opens the ledger is asked first, but the others have it too.
+void RemoteAttempts::read_ledgers(const RequestPtr& request, const std::string& missing) {
+  GatewayRequest command{.words = {"CASBOOK.BOOK", "LEVEL", "best"},
+                         .group = request->repeat_count,
+                         .lane = Lane::reads};
+  if (request->repeat_count == 0) command.slot = slot_of(missing);
+  ask(request, std::move(command), [this](const RequestPtr& same, GatewayReply& reply) {
+    auto facts = read_reply(reply.value, BookFacts::read);
+    if (!facts || !router_.facts()) return finish(same, {malformed_reply(), Verdict::repeat});
+    router_.facts()->scales = std::move(facts->scales);
+    send(same, 0, true);
+  });
+}
+
+// Even the first attempt names the account's position, because it may arrive after a later change.
+void RemoteAttempts::change_account(const RequestPtr& request, const std::string& account) {
+  const uint32_t slot = slot_of(checked_account(account));
+  const bool has_position = request->in_doubt_since_ns || request->command;
+  if (!has_position) request->group = router_.identify_group(slot);
+  const bool is_unsafe = request->unchanged_since ? request->group != router_.identify_group(slot)
+                                                  : request->in_doubt_since_ns.has_value();
+  if (is_unsafe)
+    return finish(request, {base::error_of(Code::outcome_unknown,
+                                           "another attempt could overwrite a later change"),
+                            Verdict::failed});
+  if (request->command) return send(request, request->command->scale);
+  ask(request, {.words = {"CASBOOK.ACCOUNT", account}, .slot = slot, .lane = Lane::reads},
+      [=, this](const RequestPtr& same, GatewayReply& reply) {
+        if (same->group != router_.identify_group(slot)) return start(same);
+        const auto scale = read_reply(reply.value, [&](ReplyPart found) {
+          if (!has_position) same->unchanged_since = found["position"].position();
+          return found["available"].scale();
+        });
+        scale ? send(same, *scale) : finish(same, {scale.error(), Verdict::failed});
+      });
+}
+
+void RemoteAttempts::end_attempts(const RequestPtr& request) {
+  const FloorKey key = *find_floor_key(request->asked);
+  if (unstamped_ids_.contains(base::canonical_text(key.id.value))) {
+    request->add_doubt(0);
+    return finish(request, {Code::format_newer, Verdict::failed});
+  }
+  if (!key.payer && router_.facts()->is_sharded)
+    return finish(request, {*request->refusal, Verdict::failed});
+  GatewayRequest command{{"CASBOOK.ENDATTEMPTS", key.id.value.text()}, key.slot(), 0, true};
+  if (key.payer) command.words.insert(command.words.end(), {"ACCOUNT", key.payer->value.text()});
+  ask(request, std::move(command), [this](const RequestPtr& same, GatewayReply& reply) {
+    finish(same, {as_done(read_reply(reply.value, [&](ReplyPart ended) {
+             return same->is_id_used = ended["used"].flag();
+           }))});
+  });
+}
+
+void RemoteAttempts::remember_unstamped(const Request& request) {
+  const auto key = find_floor_key(request.asked);
+  if (!key) return;
+  if (unstamped_ids_.size() == kUnstampedIdsMax) unstamped_ids_.erase(unstamped_ids_.begin());
+  unstamped_ids_.insert(base::canonical_text(key->id.value));
+}
+
+Attempt RemoteAttempts::read_failure(Request& request, const GatewayReply& reply) {
+  Error error = reply.value.error();
+  if (reply.is_in_doubt && !request.refusal) {
+    request.add_doubt(reply.sent_ns);
+    note_release(request, true);
+    if (reply.is_of_older_release) remember_unstamped(request);
+  }
+  if (reply.verdict != Verdict::answered) return {error, reply.verdict};
+  if (request.refusal && reply.is_of_older_release) return {Code::format_newer, Verdict::failed};
+  if (request.command || error.code == Code::undone) return {error};
+  // Another host may have the history that this one lacks.
+  if (error.code == Code::past_missing && router_.group_count() == 1 &&
+      ++request.gap_count < router_.count_gateways()) {
+    router_.leave(reply.gateway, error);
+    return {error, Verdict::repeat};
+  }
+  if (is_one_of<Linked>(request.asked) && transfers_of(request.asked).size() == 1)
+    error.payment = 0;
+  return make_attempt(error);
+}
+
+Attempt RemoteAttempts::read_success(Request& request, GatewayReply& reply) {
+  if (reply.is_of_older_release && request.is_abandoned()) remember_unstamped(request);
+  if (is_one_of<AcquireLease>(request.asked)) return read_grant(request, reply);
+  if (is_one_of<FollowPayments>(request.asked) && is_stale_and_empty(reply)) {
+    router_.leave(reply.gateway, host_is_stale());
+    return {host_is_stale(), Verdict::repeat};
+  }
+  if (reply.is_of_older_release) request.poll_pause_ns = kOlderGatewayPollNs;
+  note_release(request, reply.value->type != RespValue::Type::nil);
+  auto answer =
+      read_reply(reply.value, [&](ReplyPart all) { return read_answer(request.asked, all); });
+  if (request.command) request.command->reply = std::move(*reply.value);
+  if (answer) return {std::move(answer)};
+  if (!is_read(request.asked)) request.add_doubt(reply.sent_ns);
+  return {answer.error(), Verdict::failed};
+}
+
+Attempt RemoteAttempts::read_grant(Request& request, const GatewayReply& reply) {
+  CASBOOK_ASSERT(backend_ != nullptr);
+  const auto& claim = std::get<AcquireLease>(request.asked);
+  // The gateway has done the waiting, and the request should soon be in its line again.
+  if (!reply.is_of_older_release) request.poll_pause_ns = base::kNsPerMs;
+  if (reply.value->type == RespValue::Type::nil) return {Code::lease_held};
+  auto fence =
+      read_reply(reply.value, [&](ReplyPart token) { return read_fence(claim.name, token); });
+  if (!fence) return {fence.error(), Verdict::failed};
+  // A repetition extends an exclusive lock, but not a share.
+  const int64_t sent_ns =
+      claim.permits == 1 ? reply.sent_ns : request.in_doubt_since_ns.value_or(reply.sent_ns);
+  const auto lease = std::make_shared<RemoteHolding>(std::move(*fence), request.owner, claim.ttl,
+                                                     sent_ns, *backend_);
+  schedule_renewal(lease, 0);
+  return {AnyAnswer(HeldLease(lease))};
+}
+
+void RemoteAttempts::schedule_renewal(const std::shared_ptr<RemoteHolding>& lease,
+                                      int64_t pause_ns_min) {
+  if (const auto due_ns = lease->renewal_due_ns())
+    renewals_.emplace(std::max(*due_ns, base::boot_clock_ns() + pause_ns_min), lease);
+}
+
+// Renewals are not tagged, so the silence of their gateway shows soon.
+void RemoteAttempts::renew(const std::shared_ptr<RemoteHolding>& lease) {
+  router_.send(
+      {write_lock_command("CASBOOK.RENEW", lease->fence().lease, lease->owner(), lease->ttl()),
+       [this, lease](GatewayReply& reply) {
+         const bool is_taken = lease->take_renewal(reply.value, reply.sent_ns);
+         schedule_renewal(lease, is_taken ? 0 : kRenewalRetryNs);
+       }});
+}
+
+std::vector<RequestPtr> RemoteAttempts::advance(int64_t until_ns, int wake) {
+  const int64_t boot_ns = base::boot_clock_ns();
+  for (; !renewals_.empty() && renewals_.begin()->first <= boot_ns;
+       renewals_.erase(renewals_.begin()))
+    if (const auto lease = renewals_.begin()->second.lock(); lease && lease->renewal_due_ns())
+      renew(lease);
+  if (!renewals_.empty())
+    until_ns = std::min(until_ns, base::monotonic_ns() + renewals_.begin()->first - boot_ns);
+  router_.advance(finished_.empty() ? until_ns : 0, wake);
+  return std::exchange(finished_, {});
+}
+
+}  // namespace casbook::client

@@ -1,0 +1,45 @@
+// Makes the attempts of requests through a GatewayRouter, and renews the leases that they return.
+// It has no thread, so the client's loop and the program `casbook` can both drive it.
+#pragma once
+
+#include "client/remote/remote_holding.h"
+#include "client/wire/gateway_router.h"
+
+namespace casbook::client {
+
+class RemoteAttempts {
+ public:
+  // Only leases need a `backend`.
+  RemoteAttempts(GatewayUrl url, const RouterOptions& options, const Backend* backend = nullptr)
+      : router_(std::move(url), options), backend_(backend) {}
+
+  GatewayRouter& router() { return router_; }
+  void start(const RequestPtr& request);
+  // Waits as GatewayRouter::advance() does, and returns the requests whose attempts have ended.
+  std::vector<RequestPtr> advance(int64_t until_ns, int wake = -1);
+
+ private:
+  void finish(const RequestPtr& request, Attempt attempt);
+  // Calls `proceed` with the reply, or finishes the attempt with its error.
+  template <class Proceed>
+  void ask(const RequestPtr& request, GatewayRequest&& command, Proceed proceed);
+  Attempt read_failure(Request& request, const GatewayReply& reply);
+  void send(const RequestPtr& request, uint32_t scale, bool has_read_ledgers = false);
+  void read_ledgers(const RequestPtr& request, const std::string& missing);
+  void change_account(const RequestPtr& request, const std::string& account);
+  void end_attempts(const RequestPtr& request);
+  Attempt read_success(Request& request, GatewayReply& reply);
+  Attempt read_grant(Request& request, const GatewayReply& reply);
+  void remember_unstamped(const Request& request);
+  void renew(const std::shared_ptr<RemoteHolding>& lease);
+  void schedule_renewal(const std::shared_ptr<RemoteHolding>& lease, int64_t pause_ns_min);
+
+  GatewayRouter router_;
+  const Backend* const backend_;
+  std::vector<RequestPtr> finished_;
+  std::multimap<int64_t, std::weak_ptr<RemoteHolding>> renewals_;  // by the boot clock
+  // The IDs of attempts in doubt at a gateway of release 0.4, which nothing can end.
+  std::set<std::string> unstamped_ids_;
+};
+
+}  // namespace casbook::client

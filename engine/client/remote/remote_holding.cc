@@ -1,0 +1,67 @@
+#include "client/remote/remote_holding.h"
+
+#include <unistd.h>
+
+#include <casbook/slots.h>
+
+#include "base/clock.h"
+
+namespace casbook::client {
+
+GatewayRequest write_lock_command(const char* verb, const std::string& name, uint64_t owner,
+                                  std::chrono::milliseconds ttl) {
+  const std::string holder = "pid " + std::to_string(getpid()) + " " + std::to_string(owner);
+  GatewayRequest request{
+      .words = {verb, name, holder, "ENTRY", "1"}, .slot = slot_of(name), .lane = Lane::leases};
+  if (ttl.count() != 0)
+    request.words.insert(request.words.end(), {"TTL", std::to_string(ttl.count())});
+  return request;
+}
+
+// The caller holds the mutex.
+LeaseStatus RemoteHolding::judge() {
+  const auto left = ttl_ - std::chrono::nanoseconds(base::boot_clock_ns() - confirmed_ns_);
+  if (!end_ && left.count() <= 0) end_ = is_revoking_ ? LeaseState::revoked : LeaseState::expired;
+  if (end_) return {*end_};
+  if (is_revoking_) return {LeaseState::revoking};  // The gateway does not tell the grace time.
+  return {left <= ttl_ / 2 ? LeaseState::in_doubt : LeaseState::held, {}, left};
+}
+
+LeaseStatus RemoteHolding::read_status() {
+  const std::lock_guard lock(mutex_);
+  return judge();
+}
+
+std::optional<int64_t> RemoteHolding::renewal_due_ns() {
+  const std::lock_guard lock(mutex_);
+  if (has_ended(judge().state)) return std::nullopt;
+  // A renewal is also the only way to learn of a revocation.
+  const int64_t pause_ns = std::min(ttl_.count() * base::kNsPerMs / 4, 1000 * base::kNsPerMs);
+  const int64_t due_ns = answered_ns_ + pause_ns;
+  return due_ns - due_ns % (pause_ns / 4);  // Leases with the same TTL then share their syncs.
+}
+
+bool RemoteHolding::take_renewal(const Result<RespValue>& reply, int64_t sent_ns) {
+  if (reply ? reply->type != RespValue::Type::integer : reply.error().code != Code::lease_expired)
+    return false;
+  const std::lock_guard lock(mutex_);
+  if (has_ended(judge().state)) return true;
+  answered_ns_ = sent_ns;
+  is_revoking_ = !reply;
+  if (reply) confirmed_ns_ = sent_ns;
+  if (reply && reply->integer != 1) end_ = LeaseState::revoked;
+  return true;
+}
+
+void RemoteHolding::stop() {
+  const std::lock_guard lock(mutex_);
+  if (!has_ended(judge().state)) end_ = LeaseState::released;
+}
+
+void RemoteHolding::note_release(bool was_held) {
+  const std::lock_guard lock(mutex_);
+  if (!std::exchange(has_sent_release_, true) && !was_held && end_ == LeaseState::released)
+    end_ = LeaseState::revoked;
+}
+
+}  // namespace casbook::client

@@ -1,0 +1,58 @@
+#include "client/wire/book_identity.h"
+
+#include "base/clock.h"
+#include "base/limits.h"
+#include "support/amount_text.h"
+
+namespace casbook::client {
+
+BookFacts BookFacts::read(const ReplyPart& reply) {
+  const bool is_sharded = reply["sharded"].flag();
+  BookFacts facts{reply["book"].number(),
+                  reply["level"].named(level_name, Level::memory, Level::durable),
+                  is_sharded,
+                  is_sharded || !reply.has("cluster") || reply["cluster"].flag(),
+                  reply["reads_all"].flag(),
+                  reply.has("file_format"),
+                  static_cast<size_t>(reply["max_request"].integer(1024, 1 << 30))};
+  const auto words = reply["ledgers"].items(2 * size_t{UINT16_MAX});
+  for (size_t i = 0; i + 1 < words.size(); i += 2)
+    facts.scales.emplace_back(words[i].text(kLedgerNameBytesMax),
+                              words[i + 1].integer(0, kScaleMax));
+  return facts;
+}
+
+bool BookIdentity::is_own(const Login& login) const {
+  return !book_ || login.book == book_ || (!login.lineage.empty() && login.lineage.back() == book_);
+}
+
+bool BookIdentity::is_unrelated(const Login& login) const {
+  return knows_lineage_ && !login.lineage.empty() &&
+         !known_incarnations_.contains(login.lineage[0]);
+}
+
+bool BookIdentity::is_replaced_by(const Login& login, std::span<const GatewayPtr> gateways,
+                                  int64_t outage_ns) const {
+  // A gateway that has the present book but cannot serve it may only be waiting for an election.
+  constexpr int64_t kElectionNsMax = 10'000 * base::kNsPerMs;
+  if (is_unrelated(login) || known_incarnations_.contains(*login.book)) return false;
+  // Release 0.4 does not show whether two books are related.
+  const bool is_related = !login.lineage.empty() &&
+                          (knows_lineage_ || std::ranges::count(login.lineage, book_) != 0) &&
+                          !base::mutated(base::Mutant::client_restore_unanimous);
+  const int64_t now_ns = base::monotonic_ns();
+  return std::ranges::all_of(gateways, [&](const GatewayPtr& gateway) {
+    if (gateway->failed_ns < std::max(outage_ns, now_ns - kElectionNsMax)) return false;
+    return gateway->book == login.book ||
+           (is_related && (gateway->book != book_ || now_ns > outage_ns + kElectionNsMax));
+  });
+}
+
+void BookIdentity::adopt(uint64_t book, std::span<const uint64_t> lineage) {
+  book_ = book;
+  known_incarnations_.insert(book);
+  known_incarnations_.insert(lineage.begin(), lineage.end());
+  knows_lineage_ |= !lineage.empty();
+}
+
+}  // namespace casbook::client

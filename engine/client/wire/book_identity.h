@@ -1,0 +1,47 @@
+// Which book a client belongs to, and what it knows about that book.
+#pragma once
+
+#include <set>
+
+#include "client/wire/gateway_connection.h"
+#include "client/wire/reply_reader.h"
+
+namespace casbook::client {
+
+// The reply to CASBOOK.BOOK.
+struct BookFacts {
+  static BookFacts read(const ReplyPart& reply);
+
+  uint64_t book = 0;
+  Level best_level = Level::memory;
+  bool is_sharded = false;
+  bool is_replicated = false;
+  bool reads_all = false;
+  bool has_file_commands = false;
+  size_t request_bytes_max = 0;
+  std::vector<std::pair<std::string, uint32_t>> scales{};  // by the name of the ledger
+};
+
+// A restore begins another incarnation of the book. The client follows it when no gateway serves
+// the present one, and never returns to an earlier one, so it cannot pay in two by turns.
+class BookIdentity {
+ public:
+  explicit BookIdentity(std::optional<uint64_t> book) : book_(book) {}
+
+  std::optional<uint64_t> book() const { return book_; }
+  // A book that joins a sharded deployment changes its number, but not its incarnation.
+  bool is_own(const Login& login) const;
+  // Returns whether the book of a working gateway has replaced the present one. `gateways` are all
+  // that the client knows, and none has served it since `outage_ns`.
+  bool is_replaced_by(const Login& login, std::span<const GatewayPtr> gateways,
+                      int64_t outage_ns) const;
+  bool is_unrelated(const Login& login) const;
+  void adopt(uint64_t book, std::span<const uint64_t> lineage = {});
+
+ private:
+  std::optional<uint64_t> book_;
+  bool knows_lineage_ = false;
+  std::set<uint64_t> known_incarnations_;
+};
+
+}  // namespace casbook::client

@@ -1,0 +1,273 @@
+// How a GatewayRouter finds a working gateway, and learns the groups of its book.
+#include <casbook/slots.h>
+
+#include "base/clock.h"
+#include "base/error.h"
+#include "base/sleep.h"
+#include "client/wire/gateway_router.h"
+#include "support/words.h"
+
+namespace casbook::client {
+
+namespace {
+
+using base::kNsPerMs;
+
+constexpr size_t kGroupNamesMax = 64;
+constexpr int64_t kDialDelayNsMax = 500 * kNsPerMs;  // between two addresses
+constexpr int64_t kDialSpreadNs = 2000 * kNsPerMs;   // between the first address and the last
+constexpr int64_t kRedialPauseNs = 100 * kNsPerMs;
+constexpr int64_t kBorrowNs = 5000 * kNsPerMs;
+constexpr int64_t kRefreshPauseNsMin = 100 * kNsPerMs;
+// An idle client has to learn of new groups before all those that it knows are removed.
+constexpr int64_t kRefreshPeriodNs = 30'000 * kNsPerMs;
+
+bool is_refusal(const GatewayPtr& gateway) {
+  const Error& problem = gateway->problem;
+  return problem.code != Code::io_error || problem.reason == base::Reason::retry_useless;
+}
+
+}  // namespace
+
+Result<void> GatewayRouter::open() {
+  const int64_t deadline_ns = base::monotonic_ns() + options_.timeout.count() * kNsPerMs;
+  const int64_t limit_ns = options_.follows_book ? deadline_ns + 800 * kNsPerMs : kNever;
+  Error problem = base::error_of(Code::io_error, "no gateway has answered in time");
+  while (!facts_ || (facts_->is_sharded && groups_[0] == seeds_)) {
+    const bool reads_groups = facts_.has_value();
+    if (reads_groups && url_.addresses[0].is_socket())
+      return base::bad_argument("BOOK: a sharded deployment needs a redis:// or rediss:// URL");
+    const auto reply = std::make_shared<std::optional<GatewayReply>>();
+    send({reads_groups ? GatewayRequest{{"CLUSTER", "SHARDS"}} : GatewayRequest{},
+          [reply](GatewayReply& got) { *reply = std::move(got); }});
+    while (!*reply && base::monotonic_ns() < limit_ns) advance(limit_ns);
+    if (!*reply) return problem;
+    const Result<RespValue>& value = (*reply)->value;
+    if (value && reads_groups) return load_groups(value);
+    if (value) continue;
+    problem = value.error();
+    if ((*reply)->verdict != Verdict::repeat || base::monotonic_ns() >= deadline_ns) return problem;
+    base::sleep_ns(kRedialPauseNs / 4);
+  }
+  return {};
+}
+
+void GatewayRouter::dial(const GroupPtr& group, Lane lane) {
+  Queue& queue = group->queues[static_cast<size_t>(lane)];
+  const int64_t now_ns = base::monotonic_ns();
+  if (queue.dialing_since_ns == 0) queue.dialing_since_ns = now_ns;
+  outage_ns_ = std::min(outage_ns_, now_ns);
+  const int64_t waited_ns = now_ns - queue.dialing_since_ns;
+  due_ns_ = std::min(due_ns_, now_ns + std::clamp(waited_ns / 4, kNsPerMs / 2, 20 * kNsPerMs));
+  std::vector<GatewayPtr> gateways = addresses_.list(group->names);
+  const auto has_failed = [&](auto& one) { return one->failed_ns >= queue.dialing_since_ns; };
+  if (std::ranges::all_of(gateways, has_failed)) return report_unreachable(*group, queue, gateways);
+  if (now_ns < queue.next_dial_ns) return;
+  const int64_t delay_ns = std::min(kDialDelayNsMax, kDialSpreadNs / std::ssize(gateways));
+  auto timeout = gateways.size() > 1 ? options_.timeout / 2 : options_.timeout;
+  // A gateway that hangs must leave time for another within the default TTL.
+  if (lane == Lane::leases) timeout /= 2;
+  timeout = std::clamp<decltype(timeout)>(timeout, decltype(timeout)(10), std::chrono::minutes(1));
+  std::erase_if(gateways, [&](const GatewayPtr& one) {
+    if (one->address.empty()) return one->failed_ns != 0 || waited_ns > delay_ns;
+    return now_ns < one->failed_ns + (has_failed(one) ? kRedialPauseNs : kRedialPauseNs / 10) ||
+           std::ranges::any_of(connections_, [&](const Connection& other) {
+             return other.gateway() == one && other.lane == lane && other.state == State::dialing;
+           });
+  });
+  const auto best = std::ranges::min_element(gateways, {}, [&](const GatewayPtr& one) {
+    return std::pair(has_failed(one) || one->name != group->preferred, one->failed_ns);
+  });
+  if (best == gateways.end() || (*best)->address.empty()) return;
+  auto socket = start_connecting((*best)->address);
+  if (!socket) (*best)->book.reset();
+  if (!socket) return (*best)->note_failure(socket.error());
+  const bool follows = options_.follows_book;
+  Connection& connection =
+      connections_.emplace_back(std::move(*socket), *best, url_,
+                                LoginOptions{timeout, level_of(lane), follows, follows && !facts_});
+  connection.group = group;
+  connection.lane = lane;
+  queue.next_dial_ns = now_ns + delay_ns;
+}
+
+// Once the client is open, one gateway with outdated users must not end its requests.
+void GatewayRouter::report_unreachable(Group& group, Queue& queue,
+                                       std::span<const GatewayPtr> gateways) {
+  if (find_ready(group, {})) {
+    queue.borrows_until_ns = base::monotonic_ns() + kBorrowNs;
+    queue.dialing_since_ns = 0;
+    outage_ns_ = kNever;
+    return;
+  }
+  const auto refusing = std::ranges::find_if(gateways, is_refusal);
+  const bool is_refused = refusing != gateways.end() && (!options_.follows_book || !book() ||
+                                                         std::ranges::all_of(gateways, is_refusal));
+  Error error = is_refused ? (*refusing)->problem : Error{Code::io_error};
+  error.detail.clear();
+  for (const GatewayPtr& one : gateways)
+    error.detail +=
+        (error.detail.empty() ? "" : ". ") + one->name.text() + ": " + one->problem.detail;
+  // The address of a removed group may belong to another book by now.
+  const bool may_be_removed = groups_[0] != seeds_ && error.code == Code::io_error;
+  if (may_be_removed) error.reason = {};
+  if (may_be_removed && options_.follows_book && &group != seeds_.get())
+    next_refresh_ns_ = std::min(next_refresh_ns_, base::monotonic_ns() + kRefreshPauseNsMin);
+  fail_queued(queue, error, is_refused && !may_be_removed ? Verdict::failed : Verdict::repeat);
+}
+
+Error GatewayRouter::refuse_other_book(const Connection& connection) {
+  const Login& login = connection.login();
+  has_met_other_book_ = true;
+  Error error =
+      base::error_of(Code::io_error, "it serves another book, or the book has been restored");
+  if (!options_.follows_book) return error;
+  if (identity_.is_unrelated(login))
+    return {.code = Code::io_error,
+            .detail = "it serves another book, which needs a new client",
+            .reason = base::Reason::retry_useless};
+  connection.gateway()->note_failure(error);
+  connection.gateway()->book = login.book;
+  const bool is_working =
+      login.facts->type != RespValue::Type::error || is_redirect(login.facts->text);
+  if (is_working && groups_[0] == seeds_ && !find_ready(*seeds_, {}) &&
+      identity_.is_replaced_by(login, addresses_.list(seeds_->names), outage_ns_)) {
+    identity_.adopt(*login.book, login.lineage);
+    facts_.reset();  // In the restored book, a ledger can have another scale.
+    seeds_->number = ++last_group_number_;
+    seeds_->preferred = connection.gateway()->name;
+    disconnect(error);
+  }
+  return error;
+}
+
+Result<void> GatewayRouter::finish_login(Connection& connection) {
+  const Login& login = connection.login();
+  if (!identity_.is_own(login)) return refuse_other_book(connection);
+  if (const std::string& line = login.facts->text; login.facts->type == RespValue::Type::error)
+    return is_redirect(line)
+               ? follow_redirect(connection, {}, line)
+               : base::error_of(Code::io_error, base::cause_of(parse_gateway_error(line).error));
+  const auto facts = read_reply(*login.facts, BookFacts::read);
+  if (!facts) return facts.error();
+  if (facts_ && facts->is_sharded && groups_[0] == seeds_) next_refresh_ns_ = 0;
+  if (!facts_) facts_ = *facts;
+  identity_.adopt(*login.book, login.lineage);
+  connection.state = State::ready;
+  connection.gateway()->failed_ns = 0;
+  connection.group->preferred = connection.gateway()->name;
+  for (Connection& other : connections_)
+    if (other.group == connection.group && other.lane == connection.lane &&
+        other.state == State::dialing)
+      lose(other, base::error_of(Code::io_error, "another gateway has answered sooner"));
+  Queue& queue = connection.group->queues[static_cast<size_t>(connection.lane)];
+  queue.dialing_since_ns = queue.next_dial_ns = 0;
+  outage_ns_ = kNever;
+  if (options_.follows_book)
+    next_refresh_ns_ = std::min(next_refresh_ns_, base::monotonic_ns() + kRefreshPeriodNs);
+  return {};
+}
+
+// Reads "MOVED slot host:port", where an IPv6 address has no brackets. ASK counts as MOVED, because
+// after ASKING the gateway would hold up the whole connection until the slot has arrived.
+Error GatewayRouter::follow_redirect(Connection& connection, std::optional<uint32_t> slot,
+                                     std::string_view line) {
+  const std::string_view text = line.substr(line.rfind(' ') + 1);
+  const size_t colon = text.rfind(':');
+  const GatewayAddress target{std::string(text.substr(0, colon)),
+                              parse_integer<uint16_t>(text.substr(colon + 1)).value_or(0)};
+  if (colon == text.npos || colon == 0 || target.port == 0) return malformed_reply();
+  Error error = base::error_of(Code::io_error, "the gateway redirects to " + target.text());
+  // The password must not cross a network without TLS unless the URL has asked for that.
+  if (connection.gateway()->name.is_socket())
+    return base::error_of(Code::not_leader,
+                          error.detail + ". Use a redis:// or rediss:// URL to follow it");
+  const auto has_target = [&](auto& one) { return std::ranges::count(one->names, target) != 0; };
+  const auto owner = std::ranges::find_if(groups_, has_target);
+  const GroupPtr& group = connection.group;
+  // Only a request without a slot is sure to be redirected to the leader of the same group.
+  if (slot && (groups_[0] == seeds_ || !has_target(group))) {
+    if (owner != groups_.end()) groups_of_slots_[*slot] = owner - groups_.begin();
+    if (connection.state == State::ready) refresh(group);
+    return error;
+  }
+  if (!has_target(group) && group->names.size() >= kGroupNamesMax) group->names.pop_back();
+  if (!has_target(group)) group->names.push_back(target);
+  if (connection.state == State::ready) leave(connection.gateway(), error);
+  group->preferred = target;
+  return error;
+}
+
+// The first request also shows whether the gateway works, and where its leader is.
+void GatewayRouter::refresh(const GroupPtr& group) {
+  if (base::monotonic_ns() < group->next_refresh_ns) return;
+  group->next_refresh_ns = kNever;
+  const Connection* const ready = find_ready(*group, {});
+  Queue& queue = group->queues[static_cast<size_t>(ready ? ready->lane : Lane::payments)];
+  const auto take_facts = [this, &queue, asked = std::weak_ptr(group)](GatewayReply& reply) {
+    if (asked.expired()) return;
+    asked.lock()->next_refresh_ns = base::monotonic_ns() + kRefreshPauseNsMin;
+    const auto facts = read_reply(reply.value, BookFacts::read);
+    if (!facts || !facts->is_sharded || !facts_ || url_.addresses[0].is_socket()) return;
+    if (options_.follows_book) identity_.adopt(facts->book);
+    facts_->is_sharded = true;
+    queue.unsent.push_front({{{"CLUSTER", "SHARDS"}},
+                             [this](GatewayReply& groups) { (void)load_groups(groups.value); }});
+    due_ns_ = 0;
+  };
+  queue.unsent.push_front({{{"CASBOOK.BOOK", "LEVEL", "memory"}}, take_facts});
+  due_ns_ = 0;
+}
+
+// The groups take turns, so one that hangs holds up nothing. The names of the URL have a turn only
+// if no group is connected.
+void GatewayRouter::refresh_elsewhere() {
+  next_refresh_ns_ = base::monotonic_ns() + kRefreshPeriodNs;
+  std::vector<GroupPtr> asked = groups_;
+  std::erase_if(asked, [this](const GroupPtr& group) { return !find_ready(*group, {}); });
+  if (!asked.empty()) return refresh(asked[++refresh_count_ % asked.size()]);
+  for (const GroupPtr& group : groups_) refresh(group);
+  refresh(seeds_);
+}
+
+Result<void> GatewayRouter::load_groups(const Result<RespValue>& reply) {
+  std::vector<uint8_t> owners(kSlotCount);
+  const auto shards = read_reply(reply, [&](ReplyPart all) {
+    std::vector<std::vector<GatewayAddress>> names;
+    for (const ReplyPart& shard : all.items(kGroupsMax)) {
+      const auto bounds = shard["slots"].items(2 * size_t{kSlotCount});
+      for (size_t i = 0; i + 1 < bounds.size(); i += 2) {
+        const int64_t first = bounds[i].integer(0, kSlotCount - 1);
+        const int64_t last = bounds[i + 1].integer(first, kSlotCount - 1);
+        std::fill(owners.begin() + first, owners.begin() + last + 1, names.size());
+      }
+      names.emplace_back();
+      for (const ReplyPart& node : shard["nodes"].items(kGroupNamesMax)) {
+        const int64_t port = node[node.has("port") ? "port" : "tls-port"].integer(1, UINT16_MAX);
+        names.back().push_back({node["endpoint"].text(), static_cast<uint16_t>(port)});
+      }
+      shard.expect(!names.back().empty());
+    }
+    all.expect(!names.empty());
+    return names;
+  });
+  if (!shards) return shards.error();
+  std::vector<GroupPtr> former = std::exchange(groups_, {});
+  std::erase(former, seeds_);
+  for (const std::vector<GatewayAddress>& names : *shards) {
+    const auto same = std::ranges::find_if(former, [&](const GroupPtr& one) {
+      return std::ranges::find_first_of(names, one->names) != names.end();
+    });
+    groups_.push_back(same != former.end() ? *same
+                                           : std::make_shared<Group>(Group{++last_group_number_}));
+    groups_.back()->names = names;
+    std::erase(former, groups_.back());
+  }
+  groups_of_slots_ = std::move(owners);
+  former.push_back(seeds_);
+  for (const GroupPtr& group : former)
+    drop_group(*group, base::error_of(Code::io_error, "the groups have changed"));
+  return {};
+}
+
+}  // namespace casbook::client

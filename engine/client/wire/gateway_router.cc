@@ -1,0 +1,211 @@
+#include "client/wire/gateway_router.h"
+
+#include <casbook/slots.h>
+
+#include "base/assert.h"
+#include "base/clock.h"
+#include "base/error.h"
+#include "support/amount_text.h"
+
+namespace casbook::client {
+
+namespace {
+
+constexpr int64_t kDrainNsMax = 1000 * base::kNsPerMs;
+
+bool is_any_of(Code code, std::initializer_list<Code> codes) {
+  return std::ranges::count(codes, code) != 0;
+}
+
+}  // namespace
+
+GatewayRouter::GatewayRouter(GatewayUrl url, const RouterOptions& options)
+    : url_(std::move(url)),
+      options_(options),
+      seeds_(std::make_shared<Group>(Group{.names = url_.addresses})),
+      groups_of_slots_(kSlotCount) {
+  CASBOOK_ASSERT(!url_.addresses.empty());
+}
+
+void GatewayRouter::send(Exchange exchange) {
+  const GatewayRequest& request = exchange.request;
+  const size_t group = request.slot ? groups_of_slots_[*request.slot] : request.group;
+  Queue& queue = groups_[group % groups_.size()]->queues[static_cast<size_t>(request.lane)];
+  queue.unsent.push_back(std::move(exchange));
+  due_ns_ = 0;
+}
+
+std::string GatewayRouter::level_of(Lane lane) const {
+  return lane == Lane::leases ? "best" : level_name(options_.level);
+}
+
+GatewayRouter::Connection* GatewayRouter::find_ready(const Group& group, std::optional<Lane> lane) {
+  for (Connection& one : connections_)
+    if (one.group.get() == &group && one.state == State::ready && (!lane || one.lane == lane))
+      return &one;
+  return nullptr;
+}
+
+void GatewayRouter::send_queued(const GroupPtr& group, Lane lane) {
+  Queue& queue = group->queues[static_cast<size_t>(lane)];
+  if (queue.unsent.empty()) return;
+  Connection* connection = find_ready(*group, lane);
+  if (!connection && base::monotonic_ns() < queue.borrows_until_ns)
+    connection = find_ready(*group, {});
+  if (!connection) return dial(group, lane);
+  const std::string level = level_of(lane);
+  for (; !queue.unsent.empty(); queue.unsent.pop_front()) {
+    Exchange& next = queue.unsent.front();
+    if (!connection->has_room(next.request)) break;
+    if (next.is_abandoned())
+      ended_.emplace_back(std::move(next.done), GatewayReply{Code::wait_cancelled});
+    else if (auto in_time = check_window(next.in_doubt_since_ns, connection->login().window);
+             !in_time)
+      ended_.emplace_back(std::move(next.done), GatewayReply{in_time.error(), Verdict::failed});
+    else if (next.request.words.empty())
+      ended_.emplace_back(std::move(next.done), GatewayReply{RespValue{}, Verdict::answered});
+    else
+      connection->send(std::move(next), level);
+  }
+}
+
+// It reads before it writes, because a request would be in doubt if it were written to a connection
+// that has ended while it was idle.
+void GatewayRouter::advance(int64_t until_ns, int wake) {
+  std::vector<pollfd> events{{wake, POLLIN, 0}};
+  for (const Connection& connection : connections_) events.push_back(connection.awaited_events());
+  const int64_t left_ns = std::min({until_ns, due_ns_, next_refresh_ns_}) - base::monotonic_ns();
+  const int64_t left_ms =
+      left_ns <= 0 ? 0 : std::min<int64_t>(left_ns / base::kNsPerMs + 1, INT32_MAX);
+  poll(events.data(), events.size(), static_cast<int>(left_ms));
+  due_ns_ = kNever;
+  for (auto event = events.begin(); Connection & connection : connections_)
+    if ((++event)->revents != 0 && connection.state != State::closed) receive(connection);
+  if (base::monotonic_ns() >= next_refresh_ns_) refresh_elsewhere();
+  for (const Lane lane : {Lane::payments, Lane::reads, Lane::leases}) {
+    for (const GroupPtr& group : groups_) send_queued(group, lane);
+    if (groups_[0] != seeds_) send_queued(seeds_, lane);
+  }
+  for (Connection& connection : connections_) flush(connection);
+  while (!ended_.empty()) {
+    auto [done, reply] = std::move(ended_.front());
+    ended_.pop_front();
+    done(reply);
+  }
+  connections_.remove_if([](const Connection& one) { return one.state == State::closed; });
+}
+
+void GatewayRouter::flush(Connection& connection) {
+  if (connection.state == State::draining &&
+      (!connection.is_busy() || base::monotonic_ns() >= connection.drains_until_ns))
+    close(connection, connection.gateway()->problem);
+  if (connection.state == State::closed) return;
+  if (const auto due_ns = connection.flush())
+    due_ns_ = std::min({due_ns_, *due_ns, connection.drains_until_ns});
+  else
+    lose(connection, due_ns.error());
+}
+
+void GatewayRouter::receive(Connection& connection) {
+  GatewayConnection::Replies replies;
+  Result<void> received = connection.receive(replies);
+  has_reached_gateway_ |= static_cast<bool>(received);
+  for (auto& [exchange, value] : replies) {
+    GatewayReply reply{
+        std::move(value), Verdict::answered,   false, connection.is_of_older_release(),
+        exchange.sent_ns, connection.gateway()};
+    if (reply.value->type == RespValue::Type::error)
+      judge_error(connection, exchange.request, reply);
+    ended_.emplace_back(std::move(exchange.done), std::move(reply));
+  }
+  if (received && connection.state == State::dialing && connection.login().facts)
+    received = finish_login(connection);
+  if (!received && connection.state != State::closed) lose(connection, received.error());
+}
+
+void GatewayRouter::judge_error(Connection& connection, const GatewayRequest& request,
+                                GatewayReply& reply) {
+  using enum Code;
+  if (is_redirect(reply.value->text)) {
+    reply.value = follow_redirect(connection, request.slot, reply.value->text);
+    reply.verdict = reply.value.error().code == io_error ? Verdict::repeat : Verdict::failed;
+    return;
+  }
+  const auto [error, is_transient] = parse_gateway_error(reply.value->text);
+  reply.value = error;
+  const bool may_be_slow = request.is_search || (request.is_tagged && request.lane != Lane::leases);
+  // For such a read, `undone` is about the position that it names, and stays so.
+  if (error.code == undone && may_be_slow && !request.is_change) return;
+  if (is_transient) reply.verdict = Verdict::repeat;
+  if (error.reason == base::Reason::stale_stamp && error.amount > 0)
+    connection.set_stamp({static_cast<uint64_t>(*error.amount)});
+  if (is_any_of(error.code, {wait_cancelled, slot_moving, group_unavailable})) return;
+  reply.is_in_doubt = is_transient && request.is_change &&
+                      !is_any_of(error.code, {backpressure, level_unavailable, book_closed});
+  if (connection.state != State::ready) return;
+  // Only another request can show whether these are a fault of the gateway.
+  if (error.code == backpressure ||
+      (may_be_slow && is_any_of(error.code, {wait_timeout, outcome_unknown})))
+    refresh(connection.group);
+  else if (is_transient || is_any_of(error.code, {not_leader, book_moved, not_served, quarantined}))
+    leave(connection.gateway(), error);
+}
+
+void GatewayRouter::cancel_abandoned_waits() {
+  for (Connection& connection : connections_) connection.cancel_abandoned_waits();
+  due_ns_ = 0;
+}
+
+void GatewayRouter::fail_queued(Queue& queue, const Error& error, Verdict verdict) {
+  for (Exchange& exchange : std::exchange(queue.unsent, {}))
+    ended_.emplace_back(std::move(exchange.done), GatewayReply{error, verdict});
+  queue.dialing_since_ns = 0;
+  due_ns_ = 0;
+}
+
+void GatewayRouter::close(Connection& connection, const Error& cause) {
+  const Error error = base::error_of(
+      Code::io_error, connection.gateway()->name.text() + ": " + base::cause_of(cause));
+  for (Exchange& exchange : connection.take_unanswered())
+    ended_.emplace_back(std::move(exchange.done),
+                        GatewayReply{error, Verdict::repeat, exchange.request.is_change,
+                                     connection.is_of_older_release(), exchange.sent_ns});
+  connection.state = State::closed;
+  due_ns_ = 0;
+}
+
+void GatewayRouter::leave(const GatewayPtr& gateway, const Error& problem) {
+  gateway->note_failure(base::error_of(Code::io_error, base::cause_of(problem)));
+  for (Connection& connection : connections_) {
+    if (connection.gateway() != gateway || connection.state != State::ready) continue;
+    connection.state = State::draining;
+    connection.drains_until_ns = gateway->failed_ns + kDrainNsMax;
+    if (connection.group->preferred == gateway->name) connection.group->preferred.reset();
+  }
+  due_ns_ = 0;
+}
+
+// A gateway that refuses another connection may still serve those that it has.
+void GatewayRouter::lose(Connection& connection, const Error& cause) {
+  const GatewayPtr& gateway = connection.gateway();
+  if (connection.state == State::ready) leave(gateway, cause);
+  if (connection.state == State::dialing) {
+    gateway->note_failure(cause);
+    gateway->book = connection.login().book;
+    connection.group->queues[static_cast<size_t>(connection.lane)].next_dial_ns = 0;
+  }
+  close(connection, cause);
+}
+
+void GatewayRouter::drop_group(Group& group, const Error& cause) {
+  for (Connection& connection : connections_)
+    if (connection.group.get() == &group) close(connection, cause);
+  for (Queue& queue : group.queues) fail_queued(queue, cause);
+}
+
+void GatewayRouter::disconnect(const Error& cause) {
+  for (const GroupPtr& group : groups_) drop_group(*group, cause);
+  drop_group(*seeds_, cause);
+}
+
+}  // namespace casbook::client

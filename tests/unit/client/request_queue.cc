@@ -1,0 +1,160 @@
+// When the client tries a request again, and how it ends it, with scripted attempts.
+#include "client/calls/request_queue.h"
+
+#include <gtest/gtest.h>
+
+#include "client/calls/resolution.h"
+#include "support/random.h"
+#include "support/run_settings.h"
+#include "support/small_book.h"
+
+namespace casbook::client::request_queue_test {
+namespace {
+
+using namespace std::chrono_literals;
+using enum Resolution;
+
+constexpr int64_t kMs = base::kNsPerMs;
+
+Transfer sale() { return Transfer::payment("1", "EUR").debit("a", 1).credit("b", 1); }
+
+class ClientQueue : public testing::Test {
+ protected:
+  RequestPtr start(AnyRequest asked) {
+    auto request = std::make_shared<Request>(std::move(asked), 10s, now_ns_);
+    request->tag = ++tags_;
+    queue_.admit(request, now_ns_);
+    return request;
+  }
+
+  // Lets 100 ms pass, and answers the only request that is running.
+  RequestPtr answer(Result<AnyAnswer> result) {
+    queue_.advance(now_ns_ += 100 * kMs);
+    const auto started = queue_.take_started();
+    EXPECT_EQ(started.size(), 1U);
+    started.at(0)->last = make_attempt(std::move(result));
+    queue_.settle(started[0], now_ns_);
+    return started[0];
+  }
+
+  void end_attempts(const RequestPtr& request, bool is_id_used) {
+    ASSERT_TRUE(request->refusal && !request->outcome);
+    request->is_id_used = is_id_used;
+    answer(done_);
+  }
+
+  const AnyAnswer done_ = Done{};
+  RequestQueue queue_;
+  int64_t now_ns_ = 0;
+  uint64_t tags_ = 0;
+};
+
+TEST_F(ClientQueue, DeclinesAnUnrecordedRefusalOnlyAfterEndingTheEarlierAttempts) {
+  for (const Code code : {Code::account_missing, Code::lease_superseded, Code::hold_ended,
+                          Code::payment_missing, Code::bad_argument}) {
+    const RequestPtr request = start(sale());
+    request->add_doubt(0);
+    answer(code);
+    answer(Code::not_leader);
+    end_attempts(request, false);
+    EXPECT_EQ(request->outcome.value().resolution, declined);
+    EXPECT_EQ(request->outcome->error().code, code);
+  }
+  start(sale());
+  const Error recorded{.code = Code::insufficient_available, .recorded = true};
+  EXPECT_EQ(answer(recorded)->outcome.value().resolution, declined);
+}
+
+TEST_F(ClientQueue, NeverDeclinesAnIdThatIsInUse) {
+  start(sale());
+  end_attempts(answer(Code::account_missing), true);
+  EXPECT_EQ(answer(AnyAnswer(Paid{}))->outcome.value().resolution, paid);
+  const RequestPtr misspelt = start(sale());
+  for (int i = 0; i < 2; ++i) end_attempts(answer(Code::ledger_missing), true);
+  EXPECT_EQ(misspelt->outcome.value().resolution, Resolution::unresolved);
+  EXPECT_FALSE(misspelt->outcome->must_retry());
+}
+
+TEST_F(ClientQueue, KeepsItsDoubtIfTheBookCannotEndAttempts) {
+  for (const bool is_in_doubt : {false, true}) {
+    if (const RequestPtr request = start(sale()); is_in_doubt) request->add_doubt(0);
+    answer(Code::account_missing);
+    EXPECT_EQ(answer(Code::format_newer)->outcome.value().resolution,
+              is_in_doubt ? Resolution::unresolved : declined);
+  }
+}
+
+TEST_F(ClientQueue, SaysWhetherAResendCanHelp) {
+  for (const Code code : {Code::payment_conflict, Code::payment_too_old, Code::no_permission,
+                          Code::quarantined, Code::book_full}) {
+    start(sale());
+    const auto outcome = answer(code)->outcome.value();
+    EXPECT_EQ(outcome.resolution, Resolution::unresolved) << code_name(code);
+    EXPECT_EQ(outcome.must_retry(), code == Code::quarantined || code == Code::book_full);
+  }
+}
+
+TEST_F(ClientQueue, NamesTheObstacleAtTheDeadline) {
+  for (const bool is_in_doubt : {false, true}) {
+    const RequestPtr request = start(sale());
+    if (is_in_doubt) request->add_doubt(0);
+    for (int i = 0; i < 99; ++i) ASSERT_FALSE(answer(Code::level_unavailable)->outcome);
+    queue_.advance(now_ns_ += 100 * kMs);
+    EXPECT_TRUE(request->outcome.value().must_retry());
+    EXPECT_EQ(request->outcome->error().code,
+              is_in_doubt ? Code::outcome_unknown : Code::level_unavailable);
+    EXPECT_TRUE(queue_.take_started().empty());
+    EXPECT_EQ(queue_.next_due_ns(), kNever);
+  }
+}
+
+TEST_F(ClientQueue, StopsResendingAfterHalfTheWindow) {
+  Request request(sale(), 10s, 0);
+  EXPECT_TRUE(check_window(request.in_doubt_since_ns, 1ms));
+  request.add_doubt(base::boot_clock_ns() - 3'601'000 * kMs);
+  request.add_doubt(base::boot_clock_ns());
+  EXPECT_TRUE(check_window(request.in_doubt_since_ns, 122min));
+  EXPECT_FALSE(check_window(request.in_doubt_since_ns, 120min));
+}
+
+TEST_F(ClientQueue, LetsOnlyTheFirstWaiterAskForALease) {
+  std::vector<RequestPtr> line(3);
+  for (RequestPtr& waiter : line) waiter = start(AcquireLease{.name = "job", .wait = 1h});
+  EXPECT_EQ(answer(Code::lease_held), line[0]);
+  EXPECT_EQ(answer(done_), line[0]);
+  queue_.cancel(*line[1]->tag, now_ns_);
+  EXPECT_EQ(answer(done_), line[2]);
+}
+
+TEST_F(ClientQueue, EndsEachRequestOnceInAnyOrderOfEvents) {
+  test::Random random(test_support::seed_of_run());
+  std::vector<RequestPtr> running;
+  std::set<uint64_t> ended;
+  const Result<AnyAnswer> results[] = {done_, Code::backpressure, Code::account_missing,
+                                       Code::lease_held};
+  const auto collect = [&] {
+    for (const RequestPtr& request : queue_.take_started())
+      EXPECT_FALSE(ended.contains(*running.emplace_back(request)->tag));
+    for (const RequestPtr& request : queue_.take_ended())
+      EXPECT_TRUE(ended.insert(*request->tag).second);
+  };
+  for (int step = 0; step < 20'000; ++step, collect()) {
+    if (random.one_in(3))
+      start(random.one_in(2) ? AnyRequest(sale()) : AcquireLease{.name = "job", .wait = 3s});
+    if (random.one_in(8)) queue_.cancel(tags_ - random.below(10), now_ns_);
+    now_ns_ += static_cast<int64_t>(random.below(200 * kMs));
+    if (now_ns_ >= queue_.next_due_ns()) queue_.advance(now_ns_);
+    if (running.empty() || random.one_in(3)) continue;
+    std::swap(running.back(), running[random.below(running.size())]);
+    running.back()->last = make_attempt(results[random.below(std::size(results))]);
+    running.back()->is_id_used = random.one_in(2);
+    queue_.settle(running.back(), now_ns_);
+    running.pop_back();
+  }
+  while (queue_.next_due_ns() != kNever) queue_.advance(queue_.next_due_ns());
+  collect();
+  EXPECT_EQ(ended.size(), tags_);
+}
+
+}  // namespace
+}  // namespace casbook::client::request_queue_test

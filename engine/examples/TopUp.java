@@ -17,6 +17,8 @@ class TopUp {
           .debitMinor("bank", 250).credit("bob", new BigDecimal("2.50")).guard(lease));
       if (outcome instanceof Outcome.Paid) {
         System.out.println(shop.call(Request.readAccount("bob")).orThrow().available());
+      } else {
+        System.out.println(outcome.mustRetry() ? "send it again later" : outcome);
       }
     }
   }

@@ -13,6 +13,7 @@ int main() try {
   int ended = 0;
   const auto report = [&](uint64_t tag, const Resolved<AnyAnswer>& outcome) {
     if (!outcome) std::cout << "bonus-" << tag << ": " << outcome.error().message() << '\n';
+    if (outcome.must_retry()) std::cout << "send bonus-" << tag << " again later\n";
     ++ended;
   };
   for (uint64_t tag = 0; tag < 1000; ++tag) {

@@ -16,12 +16,17 @@ int main(void) {
       .size = sizeof request, .type = CASBOOK_TRANSFER, .transfers = &order};
   casbook_outcome outcome = {.size = sizeof outcome};
   casbook_client* shop = NULL;
-  if (casbook_client_open("shop", NULL, &shop, &outcome) == CASBOOK_OK)
-    casbook_client_call(shop, &request, NULL, &outcome);
+  if (casbook_client_open("shop", NULL, &shop, &outcome) != CASBOOK_OK) {
+    puts(outcome.message);
+    return 1;
+  }
+  casbook_client_call(shop, &request, NULL, &outcome);
   if (outcome.resolution == CASBOOK_PAID)
     puts("paid");
+  else if (outcome.resolution == CASBOOK_DECLINED)
+    printf("declined: %s\n", outcome.message);
   else
-    printf("%s: %s\n", outcome.resolution == CASBOOK_DECLINED ? "declined" : "unresolved",
+    printf("%s: %s\n", outcome.must_retry ? "send it again later" : "needs attention",
            outcome.message);
   casbook_client_free(shop);
   return outcome.resolution != CASBOOK_PAID;

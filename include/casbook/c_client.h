@@ -209,7 +209,7 @@ typedef struct {
 // The resolutions. A request is also unresolved if its structs cannot be read, or if there is no
 // memory for its answer.
 enum {
-  CASBOOK_UNRESOLVED,  // It may have taken effect, or may yet. Send it again, with the same ID.
+  CASBOOK_UNRESOLVED,  // It may have taken effect, or may yet. See `must_retry`.
   CASBOOK_PAID,        // It was carried out, and that has reached the client's level.
   CASBOOK_DECLINED     // It was refused, and has moved no money.
 };
@@ -248,6 +248,11 @@ typedef struct casbook_outcome {
   const casbook_held_lease* lease;
   const casbook_fence* fence;  // of `lease`, for the guards of a transfer
   void* storage;               // for the library's own use
+
+  // 1 if the request must be sent again later, with the same ID. An unresolved request with 0 needs
+  // a person or another client, as after a conflict. It does not apply to an opening.
+  uint32_t must_retry;
+  uint32_t unused;
 } casbook_outcome;
 
 // Opens a book of this host by its name, or any book by the URL of its gateways. It blocks for up

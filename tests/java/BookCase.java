@@ -45,10 +45,26 @@ abstract class BookCase {
     Failure failure = assertInstanceOf(Outcome.Declined.class, outcome, "" + outcome).failure();
     assertEquals(code, failure.code(), failure.message());
     assertTrue(assertThrows(CasbookException.class, outcome::orThrow).isDeclined());
+    expectMustRetry(false, outcome);
     return failure;
   }
 
-  static void expectUnresolved(Code code, Outcome<?> outcome) {
+  static void expectRetry(Code code, Outcome<?> outcome) {
+    expectUnresolved(code, outcome);
+    expectMustRetry(true, outcome);
+  }
+
+  static void expectNoRetry(Code code, Outcome<?> outcome) {
+    expectUnresolved(code, outcome);
+    expectMustRetry(false, outcome);
+  }
+
+  private static void expectMustRetry(boolean expected, Outcome<?> outcome) {
+    assertEquals(expected, outcome.mustRetry(), "" + outcome);
+    assertEquals(expected, assertThrows(CasbookException.class, outcome::orThrow).mustRetry());
+  }
+
+  private static void expectUnresolved(Code code, Outcome<?> outcome) {
     Failure failure = assertInstanceOf(Outcome.Unresolved.class, outcome, "" + outcome).failure();
     assertEquals(code, failure.code(), failure.message());
     assertFalse(assertThrows(CasbookException.class, outcome::orThrow).isDeclined());
@@ -73,7 +89,10 @@ abstract class BookCase {
   }
 
   <T> T paid(Request<T> request) {
-    return client.call(request).orThrow();
+    Outcome<T> outcome = client.call(request);
+    T value = outcome.orThrow();
+    assertFalse(outcome.mustRetry());
+    return value;
   }
 
   Transfer topUp(Object id, long cents) {

@@ -70,15 +70,15 @@ class ConcurrencyTest extends BookCase {
     Future<Void> closed = client.callAsync(followAlice()).thenRun(client::close);
     client.callAsync(topUp(1, 1));
     closed.get();
-    expectUnresolved(Code.WAIT_CANCELLED, client.call(topUp(2, 1)));
+    expectNoRetry(Code.WAIT_CANCELLED, client.call(topUp(2, 1)));
   }
 
   @Test
   void interruptEndsAWaitAndLaterCalls() throws Exception {
     Request<PaymentPage> wait = followAlice();
     FutureTask<Boolean> task = new FutureTask<>(() -> {
-      expectUnresolved(Code.WAIT_CANCELLED, client.call(wait));
-      expectUnresolved(Code.WAIT_CANCELLED, client.call(topUp(1, 1)));
+      expectRetry(Code.WAIT_CANCELLED, client.call(wait));
+      expectRetry(Code.WAIT_CANCELLED, client.call(topUp(1, 1)));
       return Thread.interrupted();
     });
     Thread caller = new Thread(task);
@@ -96,7 +96,7 @@ class ConcurrencyTest extends BookCase {
     try (Client narrow = open(new ClientOptions().queue(1))) {
       for (Consumer<CompletableFuture<?>> abandon : ways) {
         CompletableFuture<?> waiting = narrow.callAsync(followAlice());
-        expectUnresolved(Code.BACKPRESSURE, narrow.call(Request.readAccount(alice)));
+        expectRetry(Code.BACKPRESSURE, narrow.call(Request.readAccount(alice)));
         FutureTask<Void> stage = new FutureTask<>(() -> {
           until(() -> narrow.call(Request.readAccount(alice)) instanceof Outcome.Paid);
           return null;
@@ -153,9 +153,9 @@ class ConcurrencyTest extends BookCase {
       threads.execute(other::close);
       other.close();
       for (Future<Outcome<Receipt>> caller : callers) {
-        expectUnresolved(Code.WAIT_CANCELLED, caller.get());
+        expectNoRetry(Code.WAIT_CANCELLED, caller.get());
       }
-      expectUnresolved(Code.WAIT_CANCELLED, waiting.get());
+      expectNoRetry(Code.WAIT_CANCELLED, waiting.get());
     }
     threads.shutdown();
     client.close();

@@ -78,7 +78,7 @@ class InputTest extends BookCase {
     assertTrue(wide.getMessage().startsWith("code"));
     expectRefused("wait", Request.acquireLease(own).waitUpTo(Duration.ofNanos(-1)));
     expectRefused("to_ms", Request.readStatement(alice).to(Instant.MAX));
-    expectUnresolved(Code.BAD_ARGUMENT, client.call(topUp(1, 1), Duration.ZERO));
+    expectNoRetry(Code.BAD_ARGUMENT, client.call(topUp(1, 1), Duration.ZERO));
     ClientOptions options = new ClientOptions().sessions(0);
     assertTrue(assertThrows(CasbookException.class, () -> open(options))
         .getMessage().contains("sessions"));

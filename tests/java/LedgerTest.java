@@ -46,7 +46,7 @@ class LedgerTest extends BookCase {
     PostingView debit = found.postings().get(0);
     assertEquals(List.of(Side.DEBIT, bank, "EUR", new BigDecimal("2.50")),
         List.of(debit.side(), debit.account(), debit.ledger(), debit.amount()));
-    expectUnresolved(Code.PAYMENT_CONFLICT, client.call(topUp(1, 251)));
+    expectNoRetry(Code.PAYMENT_CONFLICT, client.call(topUp(1, 251)));
   }
 
   @Test

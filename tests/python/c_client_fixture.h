@@ -43,6 +43,7 @@ static inline int call(const casbook_client_request* request) {
   casbook_outcome_free(&last);
   const int code = casbook_client_call(client, request, NULL, &last);
   CASBOOK_CHECK(code == last.code && (code == CASBOOK_OK) == (last.resolution == CASBOOK_PAID));
+  CASBOOK_CHECK(last.resolution == CASBOOK_UNRESOLVED || !last.must_retry);
   return code;
 }
 

@@ -19,7 +19,7 @@ static int blames(int code, const char* field) {
 }
 
 static int is_unread(int code, const char* field) {
-  return blames(code, field) && last.resolution == CASBOOK_UNRESOLVED;
+  return blames(code, field) && last.resolution == CASBOOK_UNRESOLVED && !last.must_retry;
 }
 
 static void opening_returns_its_error(casbook_client_options options) {
@@ -93,6 +93,14 @@ static void a_later_field_is_refused_unless_it_is_zero(void) {
   CASBOOK_CHECK(!call(request) && read_account("alice")->available == 500);
 }
 
+static void an_outcome_of_release_04_is_filled_up_to_its_size(void) {
+  casbook_outcome earlier = {.size = 648, .must_retry = 7};
+  const casbook_client_request* request = CASBOOK_REQUEST(CASBOOK_READ_ACCOUNT, .account = "alice");
+  CASBOOK_CHECK(!casbook_client_call(client, request, NULL, &earlier) && earlier.account);
+  casbook_outcome_free(&earlier);
+  CASBOOK_CHECK(!earlier.storage && earlier.must_retry == 7);
+}
+
 static void collecting_wrongly_loses_nothing(void) {
   struct {
     casbook_outcome known;
@@ -123,7 +131,8 @@ static void collecting_without_memory_loses_nothing(void) {
       CASBOOK_CHECK(code == CASBOOK_NO_MEMORY && count == 0 && !collect(5));
       casbook_outcome_free(&last);
     } else if (last.code) {
-      CASBOOK_CHECK(count == 1 && last.tag == 5 && last.code == CASBOOK_NO_MEMORY);
+      CASBOOK_CHECK(count == 1 && last.tag == 5 && last.code == CASBOOK_NO_MEMORY &&
+                    last.must_retry);
       CASBOOK_CHECK(last.resolution == CASBOOK_UNRESOLVED && strstr(last.message, "no_memory"));
       ++unresolved_count;
     }
@@ -167,6 +176,7 @@ int main(int argc, char** argv) {
   wrong_requests_pay_nothing();
   wrong_transfers_pay_nothing();
   a_later_field_is_refused_unless_it_is_zero();
+  an_outcome_of_release_04_is_filled_up_to_its_size();
   collecting_without_memory_loses_nothing();
   paying_without_memory_is_never_declined();
   collecting_wrongly_loses_nothing();

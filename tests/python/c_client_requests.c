@@ -35,7 +35,7 @@ static void a_payment_is_paid_once_and_found(void) {
   const casbook_outcome first = last;
   CASBOOK_CHECK(!pay(sale) && last.replayed && last.position == first.position);
   CASBOOK_CHECK(pay(payment_of("sale")) == CASBOOK_PAYMENT_CONFLICT);
-  CASBOOK_CHECK(last.resolution == CASBOOK_UNRESOLVED);
+  CASBOOK_CHECK(last.resolution == CASBOOK_UNRESOLVED && !last.must_retry);
   CASBOOK_CHECK(!CASBOOK_CALL(CASBOOK_FIND_PAYMENT, .id = "sale", .payer = "bank"));
   const casbook_payment_view* found = last.payments[0];
   CASBOOK_CHECK(found->time_ms == first.time_ms && first.time_ms > 0);
@@ -125,6 +125,7 @@ static void another_thread_stops_a_call(void) {
   casbook_outcome_free(&last);
   CASBOOK_CHECK(casbook_client_call(client, &kEndlessWait, stop, &last) == CASBOOK_WAIT_CANCELLED);
   CASBOOK_CHECK(last.resolution == CASBOOK_UNRESOLVED && !pthread_join(thread, NULL));
+  CASBOOK_CHECK(last.must_retry);
   casbook_stop_free(stop);
 }
 
@@ -135,11 +136,14 @@ static void cancelling_and_closing_end_submitted_requests(void) {
   submit(&kEndlessWait, 2);
   CASBOOK_CHECK(casbook_client_submit(client, &kEndlessWait, 3, &last) == CASBOOK_BACKPRESSURE);
   CASBOOK_CHECK(last.tag == 3 && last.resolution == CASBOOK_UNRESOLVED && poll(&ready, 1, 0) == 0);
+  CASBOOK_CHECK(last.must_retry);
   casbook_client_cancel(client, 2);
-  CASBOOK_CHECK(poll(&ready, 1, -1) == 1 && collect(2) == CASBOOK_WAIT_CANCELLED);
+  CASBOOK_CHECK(poll(&ready, 1, -1) == 1 && collect(2) == CASBOOK_WAIT_CANCELLED &&
+                last.must_retry);
   casbook_client_close(client);
-  CASBOOK_CHECK(collect(1) && last.resolution == CASBOOK_UNRESOLVED);
-  CASBOOK_CHECK(pay(payment_of("sale")) && last.resolution == CASBOOK_UNRESOLVED);
+  CASBOOK_CHECK(collect(1) && last.resolution == CASBOOK_UNRESOLVED && !last.must_retry);
+  CASBOOK_CHECK(pay(payment_of("sale")) && last.resolution == CASBOOK_UNRESOLVED &&
+                !last.must_retry);
   casbook_client_free(client);
   CASBOOK_CHECK(casbook_held_lease_state(held.lease, NULL) >= CASBOOK_ENDED);
   casbook_outcome_free(&held);

@@ -48,6 +48,29 @@ class ByName(ClientScene):
             self.assertTrue(self.client.pay(top_up(str(id))).replayed)
         self.assertEqual(self.funds(), (400, 0))
 
+    def test_an_error_says_whether_to_send_the_request_again(self) -> None:
+        def advise(transfer: Transfer, timeout: float | None = None) -> tuple[str, bool, Retry]:
+            with self.assertRaises((Declined, Unresolved)) as caught:
+                self.client.pay(transfer, timeout=timeout)
+            error = pickle.loads(pickle.dumps(caught.exception))
+            return error.code, error.must_retry, error.retry
+
+        self.client.pay(top_up(1))
+        self.assertEqual(advise(top_up(1, 101)), ("payment_conflict", False, Retry.NEVER))
+        self.assertEqual(advise(top_up(2, 1.0)), ("bad_argument", False, Retry.NEVER))
+        self.assertEqual(advise(top_up(3, to="carol")), ("account_missing", False, Retry.AFTER_CHANGE))
+        with self.stalled_daemon():
+            self.assertEqual(advise(top_up(4), 0.05), ("outcome_unknown", True, Retry.NOW))
+        self.client.close()
+        self.assertEqual(advise(top_up(5)), ("wait_cancelled", False, Retry.AFTER_CHANGE))
+
+    def test_a_cursor_outside_the_history_is_not_retried(self) -> None:
+        in_another_term = self.client.pay(top_up(1)).position + (1 << 48)
+        self.client.pay(top_up(2))
+        with self.raises(Unresolved, "undone") as caught:
+            next(self.client.follow(str(in_another_term)))
+        self.assertEqual((caught.exception.must_retry, caught.exception.retry), (False, Retry.AFTER_CHANGE))
+
     def test_an_error_is_either_declined_or_unresolved(self):
         for is_replay in False, True:
             with self.raises(Declined, "insufficient_available") as caught:

@@ -141,6 +141,7 @@ class ByName(ClientScene):
                     try:
                         client.pay(top_up(0))
                     except Unresolved as error:
+                        assert error.must_retry is False
                         print(error.code, lease.held)
                     Client(sys.argv[1]).pay(top_up(1))
                     sys.exit()
@@ -265,8 +266,9 @@ class ByName(ClientScene):
             async with AsyncClient(self.book, directory=self.host.shm, queue=1, level=Level.MEMORY) as client:
                 await client.pay(top_up(0))
                 [waiting] = await start(anext(client.follow("0", accounts=["bob"], wait=math.inf)))
-                with self.raises(Unresolved, "backpressure"):
+                with self.raises(Unresolved, "backpressure") as caught:
                     await client.read_account("alice")
+                self.assertTrue(caught.exception.must_retry)
             await asyncio.wait_for(waiting, PATIENCE)
 
         with self.raises(Unresolved, "wait_cancelled"):

@@ -9,6 +9,7 @@
 #include <cxxabi.h>
 
 #include <casbook/c.h>
+#include <casbook/c_client.h>
 #include <casbook/casbook.h>
 
 #include "c/handle_table.h"
@@ -69,6 +70,8 @@ template <>
 inline constexpr size_t kFirstSize<casbook_hold_info> = offsetof(casbook_hold_info, held);
 template <>
 inline constexpr size_t kFirstSize<casbook_account_info> = offsetof(casbook_account_info, whole_id);
+template <>
+inline constexpr size_t kFirstSize<casbook_outcome> = offsetof(casbook_outcome, must_retry);
 
 template <class T>
 bool has_valid_size(const T& theirs) {

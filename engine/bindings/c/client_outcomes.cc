@@ -9,6 +9,8 @@ namespace casbook::bindings {
 
 namespace {
 
+using client::Resolution;
+
 // Cuts a long message between two characters.
 void put_message(std::string_view text, casbook_outcome& into) {
   size_t bytes = std::min(text.size(), sizeof into.message - 1);
@@ -16,7 +18,9 @@ void put_message(std::string_view text, casbook_outcome& into) {
   into.message[text.copy(into.message, bytes)] = '\0';
 }
 
-void describe_error(const Error& error, casbook_outcome& into) {
+void describe_error(Resolution resolution, const Error& error, casbook_outcome& into) {
+  into.resolution = resolution == Resolution::declined ? CASBOOK_DECLINED : CASBOOK_UNRESOLVED;
+  into.must_retry = client::must_retry(resolution, error);
   into.code = static_cast<int32_t>(error.code);
   into.replayed = error.replayed;
   into.position = error.position;
@@ -200,8 +204,7 @@ void describe_answer(client::AnyAnswer&& answer, casbook_outcome& into) {
 void describe_outcome(client::Resolved<client::AnyAnswer>&& ended, casbook_outcome& into) noexcept {
   try {
     if (ended) return describe_answer(std::move(*ended), into);
-    describe_error(ended.error(), into);
-    if (ended.resolution == client::Resolution::declined) into.resolution = CASBOOK_DECLINED;
+    describe_error(ended.resolution, ended.error(), into);
   } catch (...) {
     describe_current_exception(into);
   }
@@ -211,14 +214,14 @@ void describe_current_exception(casbook_outcome& into) noexcept {
   try {
     throw;
   } catch (const BadResultAccess& refused) {
-    describe_error(refused.error(), into);
+    describe_error(Resolution::unresolved, refused.error(), into);
   } catch (const std::bad_alloc&) {
-    describe_error({.code = Code::no_memory}, into);
+    describe_error(Resolution::unresolved, {.code = Code::no_memory}, into);
   } catch (const std::exception& failure) {
-    into.code = CASBOOK_IO_ERROR;
+    describe_error(Resolution::unresolved, {.code = Code::io_error}, into);
     put_message(failure.what(), into);
   } catch (...) {
-    describe_error({.code = Code::io_error}, into);
+    describe_error(Resolution::unresolved, {.code = Code::io_error}, into);
   }
 }
 

@@ -6,11 +6,18 @@ public final class CasbookException extends RuntimeException {
 
   private final Code code;
   private final boolean isDeclined;
+  private final boolean mustRetry;
 
-  CasbookException(Failure failure, boolean isDeclined) {
+  /** Describes a failure to open a client. */
+  CasbookException(Failure failure) {
+    this(failure, false, false);
+  }
+
+  CasbookException(Failure failure, boolean isDeclined, boolean mustRetry) {
     super(failure.message());
     this.code = failure.code();
     this.isDeclined = isDeclined;
+    this.mustRetry = mustRetry;
   }
 
   /** Returns the cause. */
@@ -21,5 +28,10 @@ public final class CasbookException extends RuntimeException {
   /** Returns whether the request was declined. Otherwise it may have taken effect, or may yet. */
   public boolean isDeclined() {
     return isDeclined;
+  }
+
+  /** Returns {@link Outcome#mustRetry} of the request, or false if a client could not be opened. */
+  public boolean mustRetry() {
+    return mustRetry;
   }
 }

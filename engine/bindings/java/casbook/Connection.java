@@ -26,8 +26,8 @@ import java.util.concurrent.locks.LockSupport;
 final class Connection {
   private static final long IDLE_WAIT_MS = 3_600_000;
   private static final long FULL_HEAP_PAUSE_MS = 100;
-  private static final Outcome<?> CLOSED =
-      new Outcome.Unresolved<>(Failure.of(Code.WAIT_CANCELLED, "the client is closed"));
+  private static final Outcome<?> CLOSED = new Outcome.Unresolved<>(
+      Failure.of(Code.WAIT_CANCELLED, "the client is closed" + Failure.RETRY_USELESS));
   private static final Failure INTERRUPTED =
       Failure.of(Code.WAIT_CANCELLED, "the thread was interrupted");
 
@@ -62,7 +62,7 @@ final class Connection {
     } catch (InterruptedException interrupt) {
       opened.thenAccept(Connection::beginClose);
       Thread.currentThread().interrupt();
-      throw new CasbookException(INTERRUPTED, false);
+      throw new CasbookException(INTERRUPTED);
     } catch (ExecutionException failed) {
       if (failed.getCause() instanceof Error error) {
         throw error;
@@ -73,7 +73,7 @@ final class Connection {
 
   <T> Outcome<T> call(Request<T> request, Long timeoutMs) {
     if (Thread.currentThread().isInterrupted() && request.type() != AnyRequest.RELEASE_LEASE) {
-      return new Outcome.Unresolved<>(INTERRUPTED);
+      return isClosing.get() ? Pending.cast(CLOSED) : new Outcome.Unresolved<>(INTERRUPTED);
     }
     CompletableFuture<Outcome<T>> future = submit(request, timeoutMs, false);
     return future instanceof Pending<T> pending ? pending.await() : future.join();
@@ -169,7 +169,7 @@ final class Connection {
       Decoder in = new Decoder(Native.open(arguments.bytes(), arguments.size()));
       long address = in.number();
       if (address == 0) {
-        throw new CasbookException(Failure.read(in), false);
+        throw new CasbookException(Failure.read(in));
       }
       opened.complete(new Connection(address));
     } catch (RuntimeException | Error failure) {

@@ -15,6 +15,10 @@ import java.util.OptionalInt;
  */
 public record Failure(Code code, String message, boolean recorded, boolean replayed, long position,
     OptionalInt posting, OptionalInt payment) {
+  // Ends the message of an unresolved request that must not be retried, as in answer_writer.h. A
+  // further component, here or in Unresolved, would break the record patterns of existing programs.
+  static final String RETRY_USELESS = "; a retry cannot help";
+
   static Failure of(Code code, String detail) {
     String message = code.name().toLowerCase(Locale.ROOT) + ": " + detail;
     return new Failure(code, message, false, false, 0,

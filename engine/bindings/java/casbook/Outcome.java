@@ -9,6 +9,15 @@ public sealed interface Outcome<T> {
    */
   T orThrow();
 
+  /**
+   * Returns whether to send the request again later, with the same ID. An unresolved request for
+   * which this is false needs a person or another client, as after a conflict or a close.
+   */
+  default boolean mustRetry() {
+    return this instanceof Unresolved<T> unresolved
+        && !unresolved.failure().message().endsWith(Failure.RETRY_USELESS);
+  }
+
   /** The request was carried out, at the client's level. A {@code Void} value is null. */
   record Paid<T>(T value) implements Outcome<T> {
     @Override
@@ -21,15 +30,15 @@ public sealed interface Outcome<T> {
   record Declined<T>(Failure failure) implements Outcome<T> {
     @Override
     public T orThrow() {
-      throw new CasbookException(failure, true);
+      throw new CasbookException(failure, true, false);
     }
   }
 
-  /** The request may have taken effect, or may yet. Send it again later, with the same ID. */
+  /** The request may have taken effect, or may yet. See {@link #mustRetry}. */
   record Unresolved<T>(Failure failure) implements Outcome<T> {
     @Override
     public T orThrow() {
-      throw new CasbookException(failure, false);
+      throw new CasbookException(failure, false, mustRetry());
     }
   }
 }

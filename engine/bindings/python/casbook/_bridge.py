@@ -18,6 +18,8 @@ class DeclinedArgument(Declined, BadArgument):
 class UnresolvedArgument(Unresolved, BadArgument):
     """An argument is malformed, which proves nothing about earlier attempts with its ID."""
 
+    must_retry = False
+
 
 def request_error(is_declined: bool, code: str, number: int, retry: int, message: str) -> Error:
     error: Error

@@ -20,6 +20,7 @@ class Error(Exception):
     """The base class of all casbook errors.
 
     code, number: the name and the number of the error, such as "account_frozen" and 63.
+    must_retry: the request has no final answer yet, and sending it again later with the same ID can bring one.
     retry: when to send the same request again.
     position: the position in the log on which a refusal depends, or 0.
     recorded: the refusal is stored under the payment ID, so a retry gets it again.
@@ -29,6 +30,7 @@ class Error(Exception):
 
     code: str = "unknown"
     number: int
+    must_retry: bool = False
     retry: Retry
     position: int = 0
     recorded: bool = False
@@ -55,7 +57,13 @@ class Declined(Refused):
 
 
 class Unresolved(Error):
-    """A client's request may have taken effect, or may yet. Send it again later, with the same payment ID."""
+    """A client's request may have taken effect, or may yet.
+
+    If `must_retry` is true, send it again later with the same payment ID. Otherwise it needs a person or another
+    client, as after a conflict or close().
+    """
+
+    must_retry = True
 
 
 class Failure(Error):
@@ -67,6 +75,8 @@ class Transient(Error):
 
     This attempt or an earlier one may have moved the money. retrying() retries these errors.
     """
+
+    must_retry = True
 
 
 class OutcomeUnknown(Transient):

@@ -117,6 +117,15 @@ class Converter {
   const Package& package_;
 };
 
+// Returns the advice of the error's code, unless that contradicts must_retry(). A useless retry
+// does not become `never`, because that advises a new ID although the request may have moved money.
+Retry advise_retry(const Outcome& outcome) {
+  const Retry of_code = outcome.error().retry();
+  if (outcome.resolution == client::Resolution::declined) return of_code;
+  if (outcome.must_retry()) return of_code == Retry::never ? Retry::now : of_code;
+  return of_code == Retry::now ? Retry::after_change : of_code;
+}
+
 }  // namespace
 
 Object deliver_outcome(const Package& package, const Outcome& outcome) {
@@ -124,11 +133,15 @@ Object deliver_outcome(const Package& package, const Outcome& outcome) {
   if (outcome) return converter.convert(*outcome);
   const Error& error = outcome.error();
   const bool is_declined = outcome.resolution == client::Resolution::declined;
-  const Object exception = converter.call(package.bridge.attribute("request_error"), is_declined,
-                                          error.code, static_cast<uint32_t>(error.code),
-                                          static_cast<uint32_t>(error.retry()), error.message());
+  const Object exception =
+      converter.call(package.bridge.attribute("request_error"), is_declined, error.code,
+                     static_cast<uint32_t>(error.code),
+                     static_cast<uint32_t>(advise_retry(outcome)), error.message());
   converter.call(package.bridge.attribute("set_details"), exception, error.position, error.recorded,
                  error.replayed, error.posting, error.payment);
+  // This is no argument of set_details(), because the package of release 0.4 would refuse it.
+  PyObject* const must_retry = outcome.must_retry() ? Py_True : Py_False;
+  if (PyObject_SetAttrString(exception.get(), "must_retry", must_retry) != 0) throw Raised{};
   raise_exception(exception);
 }
 

@@ -10,6 +10,7 @@ import casbook.Outcome;
 import casbook.PaymentPage;
 import casbook.Receipt;
 import casbook.Request;
+import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -63,6 +64,39 @@ class ConcurrencyTest extends BookCase {
       stage.get();
     }
     assertEquals(41, readAlice().availableMinor());
+  }
+
+  @Test
+  void blockedStagesFillTheQueue() throws Exception {
+    CompletableFuture<Void> gate = new CompletableFuture<>();
+    List<CompletableFuture<Void>> stages = new ArrayList<>();
+    try (Client narrow = open(new ClientOptions().queue(4))) {
+      var future = narrow.callAsync(followAlice());
+      for (; !future.isDone(); future = narrow.callAsync(followAlice())) {
+        stages.add(future.thenRun(gate::join));
+        assertTrue(stages.size() <= 20, "each blocked stage takes a thread");
+        narrow.call(topUp(stages.size(), 1)).orThrow();
+        until(future::isDone);
+      }
+      expectRetry(Code.BACKPRESSURE, future.get());
+      gate.complete(null);
+      stages.forEach(CompletableFuture::join);
+      until(() -> narrow.callAsync(topUp("last", 1)).join() instanceof Outcome.Paid);
+    } finally {
+      gate.complete(null);
+    }
+  }
+
+  @Test
+  void chainOfRequestsNeedsOnePlaceInTheQueue() throws Exception {
+    try (Client narrow = open(new ClientOptions().queue(1))) {
+      CompletableFuture<Receipt> last = CompletableFuture.completedFuture(null);
+      for (int n = 0; n < 100; n++) {
+        Request<Receipt> next = topUp(n, 1);
+        last = last.thenCompose(paid -> narrow.callAsync(next)).thenApply(Outcome::orThrow);
+      }
+      last.get();
+    }
   }
 
   @Test

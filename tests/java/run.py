@@ -45,6 +45,11 @@ class ByName(Served):
                    self.host.shm, cwd=self.folder)
         self.assertRegex(done.stdout, r"^((Paid|Unresolved.*the client is closed).*\n){2}$")
 
+    def test_refunds_on_a_nearly_full_stack_are_paid(self) -> None:
+        done = run(*JAVA, "-Xss256k", "-Xint", "-XX:-CreateCoredumpOnCrash", "-cp", f"{CLASSES}:{JAR}", "FullStack",
+                   self.host.book, self.host.shm, cwd=self.folder)
+        self.assertEqual(done.stdout, "100.00\n")
+
 
 class ByUrl(Served):
     def test_junit(self) -> None:

@@ -3,6 +3,7 @@
 #include <jni.h>
 
 #include "java/answer_writer.h"
+#include "java/native_stack.h"
 #include "java/request_reader.h"
 
 namespace casbook::java {
@@ -83,12 +84,14 @@ jbyteArray open_client(JNIEnv* env, jbyteArray array, jint size) {
 
 jbyteArray submit(JNIEnv* env, jlong address, jlong tag, jbyteArray array, jint size) {
   thread_local Scratch scratch;
-  auto& [bytes, request] = scratch;
+  std::string& bytes = scratch.bytes;
+  client::AnyRequest& request = scratch.request;
   client::Timeout timeout;
   copy_from_java(env, array, size, bytes);
   RequestReader(bytes).read(timeout, request);
-  const auto ended =
-      std::bit_cast<Client*>(address)->submit(request, static_cast<uint64_t>(tag), timeout);
+  const auto ended = run_with_enough_stack([&] {
+    return std::bit_cast<Client*>(address)->submit(request, static_cast<uint64_t>(tag), timeout);
+  });
   if (size > kReusedBytesMax || std::holds_alternative<client::ReleaseLease>(request)) {
     request.emplace<client::Transfer>();
     std::string().swap(bytes);
@@ -106,7 +109,8 @@ jbyteArray collect(JNIEnv* env, jlong address, jlong wait_ms) {
 }
 
 void cancel(JNIEnv*, jlong address, jlong tag) {
-  std::bit_cast<Client*>(address)->cancel(static_cast<uint64_t>(tag));
+  run_with_enough_stack(
+      [&] { std::bit_cast<Client*>(address)->cancel(static_cast<uint64_t>(tag)); });
 }
 
 void close_client(JNIEnv*, jlong address) { std::bit_cast<Client*>(address)->close(); }

@@ -38,7 +38,7 @@ public final class Client implements AutoCloseable {
   public static Client open(String book, ClientOptions options) {
     Encoder out = new Encoder().text(book, "book");
     Objects.requireNonNull(options, "options").write(out);
-    return new Client(Connection.open(out));
+    return new Client(Connection.open(out, options.queue()));
   }
 
   /**
@@ -57,7 +57,8 @@ public final class Client implements AutoCloseable {
   /**
    * Starts a request without waiting. The client completes the future with an outcome, and never
    * with an exception. A dependent stage may call the client. While it blocks, it takes a thread
-   * and delays other futures, so give slow stages an executor.
+   * and a place in {@link ClientOptions#queue(int) the queue}, and delays other futures. So give
+   * slow stages an executor.
    *
    * <p>If you cancel or complete this future, as {@code orTimeout} does, the request is cancelled.
    * A payment may then still take effect, and a lease that arrives late is released. Cancelling a

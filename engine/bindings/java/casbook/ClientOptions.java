@@ -8,7 +8,7 @@ import java.util.Objects;
 public final class ClientOptions {
   private Integer level;
   private Long timeoutMs;
-  private Long queue;
+  private long queue = 65_536;
   private Long sessions;
   private String directory;
 
@@ -27,10 +27,18 @@ public final class ClientOptions {
     return this;
   }
 
-  /** Sets how many requests may be open. Further ones end with {@link Code#BACKPRESSURE}. */
+  /**
+   * Sets how many requests may be open, by default 65,536. Further ones end with {@link
+   * Code#BACKPRESSURE}. For {@code callAsync}, a request also counts while its dependent stages
+   * run, so this bounds the threads that blocked stages can take.
+   */
   public ClientOptions queue(int count) {
     queue = Encoder.checkUnsigned(count, "queue");
     return this;
+  }
+
+  long queue() {
+    return queue;
   }
 
   /** Sets how many threads can commit to a book of this host at the same instant. */

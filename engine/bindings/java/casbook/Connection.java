@@ -26,8 +26,12 @@ import java.util.concurrent.locks.LockSupport;
 final class Connection {
   private static final long IDLE_WAIT_MS = 3_600_000;
   private static final long FULL_HEAP_PAUSE_MS = 100;
+  // The collector and the closer need room for native code, however small -Xss is.
+  private static final long STACK_BYTES = 1 << 20;
   private static final Outcome<?> CLOSED = new Outcome.Unresolved<>(
       Failure.of(Code.WAIT_CANCELLED, "the client is closed" + Failure.RETRY_USELESS));
+  private static final Outcome<?> FULL = new Outcome.Unresolved<>(Failure.of(Code.BACKPRESSURE,
+      "the client's queue is full of futures whose dependent stages have not returned"));
   private static final Failure INTERRUPTED =
       Failure.of(Code.WAIT_CANCELLED, "the thread was interrupted");
 
@@ -37,25 +41,28 @@ final class Connection {
   private final AtomicBoolean isClosing = new AtomicBoolean();
   private final CompletableFuture<Void> unused = new CompletableFuture<>();
   private final CountDownLatch destroyed = new CountDownLatch(1);
-  private final Deliveries deliveries = new Deliveries();
+  private final Deliveries deliveries;
 
   // Holds the Pending or the Outcome of a tag, whichever comes first, until the delivery. A
   // request that ends at once therefore needs no entry.
   private final Map<Long, Object> undelivered = new ConcurrentHashMap<>();
 
-  private Connection(long address) {
+  private Connection(long address, long queue) {
     this.address = address;
+    deliveries = new Deliveries(queue);
   }
 
-  static Thread newDaemon(String name, Runnable work) {
-    Thread thread = new Thread(null, work, name, 0, false);
+  /** A stack size of 0 selects the JVM's default. */
+  static Thread newDaemon(String name, long stackBytes, Runnable work) {
+    Thread thread = new Thread(null, work, name, stackBytes, false);
     thread.setDaemon(true);
     return thread;
   }
 
-  static Connection open(Encoder arguments) {
+  static Connection open(Encoder arguments, long queue) {
     CompletableFuture<Connection> opened = new CompletableFuture<>();
-    newDaemon("casbook-collector", () -> openAndCollect(arguments, opened)).start();
+    newDaemon("casbook-collector", STACK_BYTES, () -> openAndCollect(arguments, queue, opened))
+        .start();
     try {
       Pending.awaitDone(opened);
       return opened.get();
@@ -95,7 +102,9 @@ final class Connection {
   }
 
   void forget(Long tag) {
-    undelivered.remove(tag);
+    if (undelivered.remove(tag) instanceof Pending<?> pending && pending.isShared()) {
+      deliveries.countFinished();
+    }
   }
 
   void close() {
@@ -117,6 +126,10 @@ final class Connection {
       if (isClosing.get()) {
         return CompletableFuture.completedFuture(Pending.cast(CLOSED));
       }
+      // A lease whose release were refused would be renewed for ever.
+      if (isShared && deliveries.isFull() && request.type() != AnyRequest.RELEASE_LEASE) {
+        return CompletableFuture.completedFuture(Pending.cast(FULL));
+      }
       long tag = lastTag.incrementAndGet();
       byte[] answer = Native.submit(address, tag, out.bytes(), out.size());
       if (answer == null) {
@@ -134,6 +147,8 @@ final class Connection {
     if (undelivered.putIfAbsent(tag, pending) instanceof Outcome<?> early) {
       pending.accept(early);
       pending.deliver();
+    } else if (isShared) {
+      deliveries.countExpected();
     }
     return pending;
   }
@@ -149,7 +164,7 @@ final class Connection {
       return;
     }
     try {
-      newDaemon("casbook-closer", this::closeNative).start();
+      newDaemon("casbook-closer", STACK_BYTES, this::closeNative).start();
     } catch (OutOfMemoryError noThread) {
       closeNative();
     }
@@ -163,7 +178,8 @@ final class Connection {
     }
   }
 
-  private static void openAndCollect(Encoder arguments, CompletableFuture<Connection> opened) {
+  private static void openAndCollect(
+      Encoder arguments, long queue, CompletableFuture<Connection> opened) {
     try {
       NativeLibrary.load();
       Decoder in = new Decoder(Native.open(arguments.bytes(), arguments.size()));
@@ -171,7 +187,7 @@ final class Connection {
       if (address == 0) {
         throw new CasbookException(Failure.read(in));
       }
-      opened.complete(new Connection(address));
+      opened.complete(new Connection(address, queue));
     } catch (RuntimeException | Error failure) {
       opened.completeExceptionally(failure);
       return;

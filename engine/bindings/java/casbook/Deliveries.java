@@ -10,24 +10,48 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Completes the application's futures, whose dependent stages may block. Only the collector calls
- * these methods.
+ * Completes the application's futures, whose dependent stages may block. Only the collector adds
+ * batches.
  *
  * <p>One thread normally delivers a whole batch, because waking a thread for each future would cost
  * more than the payment. Whenever the queue has hardly moved for a tick, another thread joins in.
  * A pool of fixed size would deadlock once all its threads wait for futures that are still queued.
+ * Instead, a future counts against the client's queue until its stages have returned. That bounds
+ * the threads, and every accepted future can still get one.
  */
 final class Deliveries {
   static final long TICK_MS = 1;
 
   private static final long TICK_NS = TimeUnit.MILLISECONDS.toNanos(TICK_MS);
   private static final int DELIVERIES_PER_TICK_MIN = 16;
+  // A stage that starts the next request counts twice for a moment, which must not fill the queue.
+  private static final int SPARE_FUTURES = 16;
 
   private final ExecutorService threads =
-      Executors.newCachedThreadPool(work -> Connection.newDaemon("casbook-delivery", work));
+      Executors.newCachedThreadPool(work -> Connection.newDaemon("casbook-delivery", 0, work));
   private final Queue<Pending<?>> queue = new ConcurrentLinkedQueue<>();
   private final AtomicLong deliveredInTick = new AtomicLong();
+  private final AtomicLong unfinished = new AtomicLong();
+  private final AtomicLong busyThreads = new AtomicLong();
+  private final long unfinishedMax;
   private long tickStartNs;
+
+  Deliveries(long requestsMax) {
+    unfinishedMax = requestsMax + SPARE_FUTURES;
+  }
+
+  /** Returns whether to refuse another future. Callers that race can each add one too many. */
+  boolean isFull() {
+    return unfinished.get() >= unfinishedMax;
+  }
+
+  void countExpected() {
+    unfinished.incrementAndGet();
+  }
+
+  void countFinished() {
+    unfinished.decrementAndGet();
+  }
 
   /** Queues a batch, which may be empty. Call it once a tick while there is a backlog. */
   void add(List<Pending<?>> batch) {
@@ -60,18 +84,26 @@ final class Deliveries {
   }
 
   private void tryAddThread() {
+    if (busyThreads.get() >= Math.max(unfinishedMax, unfinished.get())) {
+      return; // Some of them only wait for a processor.
+    }
     try {
       threads.execute(this::drain);
+      busyThreads.incrementAndGet();
     } catch (OutOfMemoryError noThread) {
       // The backlog remains, so the next tick tries again.
     }
   }
 
   private void drain() {
-    for (Pending<?> next = queue.poll(); next != null; next = queue.poll()) {
-      next.deliver();
-      deliveredInTick.incrementAndGet();
-      Thread.interrupted(); // One stage's interrupt must not cancel the calls of the next.
+    try {
+      for (Pending<?> next = queue.poll(); next != null; next = queue.poll()) {
+        next.deliver();
+        deliveredInTick.incrementAndGet();
+        Thread.interrupted(); // One stage's interrupt must not cancel the calls of the next.
+      }
+    } finally {
+      busyThreads.decrementAndGet();
     }
   }
 }

@@ -3,8 +3,10 @@ import os
 import re
 import signal
 import socket
+import socketserver
 import stat
 import struct
+import threading
 import time
 
 from scene import Host, Scene, main, open_accounts, until
@@ -52,6 +54,14 @@ def reboot(host):
     host.daemon.end(signal.SIGTERM)
     host.clear_shm()
     host.start()
+
+
+class TimedOutSearch(socketserver.BaseRequestHandler):
+    """Answers every request on the history socket with wait_timeout."""
+
+    def handle(self) -> None:
+        self.request.recv(4096)
+        self.request.sendall(struct.pack("<4Q", 122, 0, 0, 0))
 
 
 class History(Scene):
@@ -174,14 +184,35 @@ class History(Scene):
         empty_ring(book, "a")
         host.daemon.pause()
         self.assert_code("wait_timeout", book.statement, "alice", timeout=0.1)
-        self.assert_code("overrun", book.refund, "sale0", Payment("back"), level=Level.MEMORY, timeout=0.1)
-        self.assert_code("overrun", book.refund, "unknown", Payment("back"), level=Level.MEMORY, timeout=0.1)
+        self.assert_code("wait_timeout", book.refund, "sale0", Payment("back"), level=Level.MEMORY, timeout=0.1)
+        self.assert_code("wait_timeout", book.refund, "unknown", Payment("back"), level=Level.MEMORY, timeout=0.1)
         host.daemon.end(signal.SIGKILL)
         self.assert_code("not_served", book.find_payment, "sale0")
+        error = self.assert_code("not_served", book.refund, "sale0", Payment("back"), level=Level.MEMORY)
+        self.assertTrue(error.must_retry)
         self.assert_code("overrun", book.history, "alice")
         host.start()
         book.refund("sale0", Payment("back"))
         self.assertEqual(book.balance("alice").available, 0)
+
+    def test_the_command_and_the_gateway_report_a_search_that_has_timed_out(self) -> None:
+        host = self.serve()
+        book = self.attach(host)
+        pay_sales(book, 0, 1)
+        empty_ring(book, "a")
+        users = self.folder / "users"
+        users.write_text("default nopass pay read\n")
+        wire = Wire(host.start_gateway("--listen", "127.0.0.1:0", "--users", users).address)
+        self.addCleanup(wire.close)
+        host.daemon.pause()
+        host.journal.rename(host.folder / "hidden")  # Otherwise both would read the files themselves.
+        path = host.shm / ".casbook-history.till"
+        path.unlink()
+        server = self.enterContext(socketserver.UnixStreamServer(str(path), TimedOutSearch))
+        threading.Thread(target=server.serve_forever).start()
+        self.addCleanup(server.shutdown)
+        answers = wire("CASBOOK.REFUND back EUR OF sale0"), host.run("refund till sale0 --id back", None).stderr
+        self.assertEqual(["wait_timeout" in answer for answer in answers], [True, True], answers)
 
     def test_the_socket_returns_has_the_permissions_of_the_book_and_survives_bad_requests(self):
         host = self.serve()

@@ -1,6 +1,7 @@
 // Implements the holds, refunds and linked payments of Session and Book.
 #include "api/forward/session_forwarding.h"
 #include "api/payment_search.h"
+#include "api/retry_search.h"
 #include "book/accounts/reading.h"
 #include "book/ids/retry_id.h"
 #include "book/pay/file_blocks.h"
@@ -25,15 +26,37 @@ bool needs_history(const api::Core& core, const PaymentId& id, const Error& refu
          (refusal.code == Code::bad_argument && api::may_be_late_duplicate(*known));
 }
 
+// Searches as Book::find_payment() does, but fails if the record is only delayed.
+Result<PaymentInfo> search_original(const api::Core& core, const PaymentId& id, Until until) {
+  api::DaemonHistory daemon(core, until.timeout);
+  const auto find = [&](const api::PaymentSelector& one) {
+    return api::find_payment(core, daemon, one,
+                             book::look_up(core.store, core.tables, core.ids, one.id));
+  };
+  const auto found = api::find_order({id}, find, &api::FoundPayment::payment);
+  if (!found) return found.error();
+  const std::optional<Error>& unread = found->record_error;
+  if (unread && (found->has_failed_read() || unread->reason == base::Reason::fetching_history))
+    return *unread;
+  return found->payment;
+}
+
+// Returns the code for a refund whose search has failed. It is transient if the cause can pass.
+Code code_for_failed_search(const Error& cause) {
+  if (cause.reason == base::Reason::fetching_history) return Code::backpressure;
+  return cause.code == Code::past_missing || code_is_transient(cause.code) ? cause.code
+                                                                           : Code::overrun;
+}
+
 // Returns the payment for which the book has refused a refund, or else the refusal to give.
 Result<PaymentInfo> fetch_original(const api::Core& core, const PaymentId& id, Error refusal,
                                    Until until) {
   if (!needs_history(core, id, refusal)) return refusal;
-  const api::Lookup found(api::find_payment(core, id, {}, until.timeout));
+  const api::Lookup found(search_original(core, id, until));
   if (found.is_found() && found->record_held) return *found;
   if (!found.is_unknown()) return refusal;
   // Where the search has failed, payment_missing would deny a payment that may well exist.
-  refusal.code = found.is_in_gap() ? Code::past_missing : Code::overrun;
+  refusal.code = code_for_failed_search(found.error());
   refusal.detail += refusal.detail.empty() ? "" : ". ";
   refusal.detail += "The history could not be searched: " + base::cause_of(found.error());
   return refusal;

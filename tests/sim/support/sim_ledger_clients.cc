@@ -28,10 +28,11 @@ LedgerOptions draw_ledger_options(uint64_t seed) {
   return options;
 }
 
-// The simulated daemon does not search the history, so the refund of an old payment can overrun.
+// The simulated daemon does not search the history, so the refund of an old payment can fail.
 bool is_caused_by_cluster_faults(Code code) {
   return code == Code::outcome_unknown || code == Code::not_leader || code == Code::undone ||
-         code == Code::level_unavailable || code == Code::backpressure || code == Code::overrun;
+         code == Code::level_unavailable || code == Code::backpressure || code == Code::overrun ||
+         code == Code::not_served;
 }
 
 }  // namespace

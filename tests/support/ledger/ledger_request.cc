@@ -43,6 +43,8 @@ bool is_transient_refusal(Code code) {
     case Code::backpressure:
     case Code::book_full:
     case Code::overrun:
+    case Code::not_served:
+    case Code::wait_timeout:
     case Code::undone:
     case Code::outcome_unknown:
     case Code::level_unavailable:

@@ -66,7 +66,7 @@ LedgerOutcome LedgerRun::send(const Book& book, Session& session, const LedgerRe
   if (LedgerOutcome outcome = catch_up(book); !outcome.is_clean()) return outcome;
   const Position before = seen_;
   last_answer_ = call_ledger(book, session, *request, {});
-  if (last_answer_.code == Code::overrun) {
+  if (last_answer_.code == Code::overrun || last_answer_.code == Code::not_served) {
     ++counts_.old_refunds;
     last_answer_ = call_ledger(book, session, *request, {.originals = &model_.state()});
   }

@@ -111,8 +111,12 @@ Result<api::FoundPayment> find_payment(Call& call, const api::PaymentSelector& s
   auto& searched = call.client.found_payments;
   if (const auto before = searched.find(key); before != searched.end()) return before->second;
   const auto search = [book = call.file->share_book(), timeout = call.wait_policy.timeout, selector,
-                       known] {
-    return service::PaymentFinder(*book, timeout).find(selector, known);
+                       known]() -> Result<api::FoundPayment> {
+    auto result = service::PaymentFinder(*book, timeout).find(selector, known);
+    // A request that waits for the daemon repeats only the searches that have failed.
+    if (result && result->record_error && code_is_transient(result->record_error->code))
+      return *result->record_error;
+    return result;
   };
   found = call.offload(call.service.journal_jobs, key, search);
   if (call.client.job->is_done) searched.emplace(key, found);

@@ -2,6 +2,7 @@
 // so the results of a killed process survive. Each word has one writer, which its comment names.
 #pragma once
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 
@@ -24,6 +25,12 @@ constexpr int64_t kMs = 1'000'000;  // in ns
 constexpr int64_t kSecond = 1'000 * kMs;
 // How long a process waits for something that a slow disk can delay.
 constexpr int64_t kPatienceNs = 20 * kSecond;
+
+constexpr Level kAcknowledgedLevel = Level::durable;
+// The timeout of one attempt. It is short, so that a process that only waits for the disk or for
+// the daemon keeps its pulse, while one that is blocked in a commit does not.
+constexpr std::chrono::milliseconds kAttemptTimeout{250};
+constexpr int64_t kRetryPauseUs = 10'000;
 
 constexpr uint64_t kBatchOrders = 1'000;
 constexpr uint32_t kWorkers = 2;

@@ -1,6 +1,6 @@
 #include "demo/card.h"
 
-#include "demo/durable_call.h"
+#include "demo/board.h"
 
 namespace casbook::demo {
 

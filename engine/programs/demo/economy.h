@@ -4,6 +4,7 @@
 //                            ^------------------refund------------------------'
 #pragma once
 
+#include <string>
 #include <vector>
 
 #include <casbook/casbook.h>
@@ -28,6 +29,8 @@ struct Economy {
   std::vector<Account> employers;   // on a credit line: no lower limit
   std::vector<Account> customers;   // never below zero
   std::vector<Merchant> merchants;  // never below zero
+  // The IDs of the accounts in the three lists, by Account::index.
+  std::vector<std::string> ids{};
 };
 
 // By which each customer got the opening amount.

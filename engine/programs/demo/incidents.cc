@@ -2,7 +2,6 @@
 
 #include <array>
 
-#include "demo/durable_call.h"
 #include "demo/number_text.h"
 #include "demo/settlement.h"
 

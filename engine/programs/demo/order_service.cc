@@ -1,10 +1,12 @@
 #include "demo/order_service.h"
 
 #include <algorithm>
+#include <numeric>
 #include <vector>
 
+#include <casbook/client.h>
+
 #include "base/assert.h"
-#include "demo/durable_call.h"
 #include "demo/traffic.h"
 
 namespace casbook::demo {
@@ -16,14 +18,23 @@ constexpr int64_t kOrdersLastNs = 7 * kSecond;
 constexpr uint64_t kResubmittedOneIn = 20;
 constexpr uint64_t kResubmittedBackMax = 50'000;  // orders
 
+using Outcome = client::Resolved<client::AnyAnswer>;
+
+Answer answer_of(const Outcome& outcome) {
+  if (outcome) return Answer::executed_at(std::get<client::Paid>(*outcome).position);
+  return outcome.resolution == client::Resolution::declined ? Answer::of(outcome.error())
+                                                            : Answer();
+}
+
 class OrderService {
  public:
-  OrderService(const Setting& setting, Session session)
+  OrderService(const Setting& setting, client::Client client)
       : records_(setting.records),
         board_(setting.records.board()),
         vitals_(board_.order_service),
+        economy_(setting.economy),
         traffic_(setting.economy, setting.seed),
-        session_(std::move(session)) {}
+        client_(std::move(client)) {}
 
   int run() {
     wait_for_start(board_, vitals_.pulse);
@@ -58,37 +69,61 @@ class OrderService {
   // Sends the next orders, and records their answers. Returns false after an unexpected answer.
   bool submit_batch() {
     const uint64_t first = board_.orders.load();
-    fill_batch(first);
+    CASBOOK_ASSERT(first + kBatchOrders <= records_.orders.size());
+    std::vector<uint64_t> numbers(kBatchOrders);
+    std::iota(numbers.begin(), numbers.end(), first);
+    // The repetitions are those of a caller that lost an answer. Requests that are under way
+    // together take effect in any order, so only the orders of earlier batches are repeated.
+    for (uint64_t back = 1; back <= std::min(first, kBatchOrders); back += kResubmittedOneIn)
+      numbers.push_back(earlier(first - back));
     const int64_t start_ns = monotonic_ns();
-    if (!pay_durably(session_, payments_, answers_, board_, vitals_)) return true;
+    const auto answered = pay_durably(std::move(numbers));
+    if (!answered) return true;
     vitals_.latency.record(static_cast<uint64_t>(monotonic_ns() - start_ns));
-    for (size_t i = 0; i < numbers_.size(); ++i) {
-      const Answer answer = Answer::of(answers_[i]);
+    for (const auto& [number, outcome] : *answered) {
+      const Answer answer = answer_of(outcome);
       if (answer.is_none()) {
-        fail("order service: order " + std::to_string(numbers_[i]), answers_[i].error());
+        fail("order service: order " + std::to_string(number), outcome.error());
         return false;
       }
-      if (i < kBatchOrders)
-        record_answer(numbers_[i], answer);
+      if (number >= first)
+        record_answer(number, answer);
       else
-        check_repetition(numbers_[i], answers_[i]);
+        check_repetition(number, outcome);
     }
     board_.orders.store(first + kBatchOrders);
     return true;
   }
 
-  // The new orders come first. The repetitions after them are those of a client that lost an
-  // answer.
-  void fill_batch(uint64_t first) {
-    const uint64_t end = first + kBatchOrders;
-    CASBOOK_ASSERT(end <= records_.orders.size());
-    numbers_.clear();
-    for (uint64_t number = first; number < end; ++number) numbers_.push_back(number);
-    for (uint64_t number = first; number < end; number += kResubmittedOneIn)
-      numbers_.push_back(earlier(number));
-    payments_.clear();
-    for (const uint64_t number : numbers_) payments_.push_back(payment_of(traffic_.order(number)));
-    answers_.resize(payments_.size(), Code::outcome_unknown);
+  // Resends unresolved orders for up to kPatienceNs, and returns the last outcome of each. Returns
+  // nothing if the run ends first. Each order then may or may not be in the book.
+  std::optional<std::vector<client::Completed>> pay_durably(std::vector<uint64_t> numbers) {
+    const int64_t deadline_ns = monotonic_ns() + kPatienceNs;
+    std::vector<client::Completed> answered;
+    for (;; sleep_us(kRetryPauseUs)) {
+      const bool is_last_attempt = monotonic_ns() > deadline_ns;
+      for (client::Completed& one : send(std::exchange(numbers, {}))) {
+        if (one.outcome.must_retry() && !is_last_attempt)
+          numbers.push_back(one.tag);
+        else
+          answered.push_back(std::move(one));
+      }
+      vitals_.pulse.add();
+      if (numbers.empty()) return answered;
+      if (board_.stopping.load()) return std::nullopt;
+      vitals_.retries.add();
+    }
+  }
+
+  // Sends each order with its number as the tag. The client ends them all within its timeout.
+  std::vector<client::Completed> send(const std::vector<uint64_t>& numbers) {
+    std::vector<client::Completed> ended;
+    for (const uint64_t number : numbers)
+      if (auto at_once = client_.submit(transfer_of(traffic_.order(number), economy_), number))
+        ended.push_back({number, std::move(*at_once)});
+    while (ended.size() < numbers.size())
+      std::ranges::move(client_.collect(kAttemptTimeout), std::back_inserter(ended));
+    return ended;
   }
 
   void record_answer(uint64_t number, Answer answer) {
@@ -96,9 +131,10 @@ class OrderService {
     (answer.is_executed() ? vitals_.executed : vitals_.refused).add();
   }
 
-  void check_repetition(uint64_t number, const Result<Receipt>& result) {
-    const bool is_replayed = result ? result->replayed : result.error().replayed;
-    const bool is_same = Answer::of(result).word() == records_.orders[number].load();
+  void check_repetition(uint64_t number, const Outcome& outcome) {
+    const bool is_replayed =
+        outcome ? std::get<client::Paid>(*outcome).replayed : outcome.error().replayed;
+    const bool is_same = answer_of(outcome).word() == records_.orders[number].load();
     (is_replayed && is_same ? vitals_.duplicates : vitals_.wrong_duplicates).add();
   }
 
@@ -112,22 +148,19 @@ class OrderService {
   const Records& records_;
   Board& board_;
   Vitals& vitals_;
+  const Economy& economy_;
   const Traffic traffic_;
-  Session session_;
-  // These three have one element for each payment of the current batch.
-  std::vector<uint64_t> numbers_;
-  std::vector<Payment> payments_;
-  std::vector<Result<Receipt>> answers_;
+  client::Client client_;
 };
 
 }  // namespace
 
 int run_order_service(const Setting& setting) {
-  auto book = Book::attach(setting.book, setting.directory);
-  if (!book) return fail("order service", book.error());
-  auto session = book->open_session();
-  if (!session) return fail("order service", session.error());
-  return OrderService(setting, std::move(*session)).run();
+  auto opened = client::Client::open(
+      setting.book,
+      {.level = kAcknowledgedLevel, .timeout = kAttemptTimeout, .directory = setting.directory});
+  if (!opened) return fail("order service", opened.error());
+  return OrderService(setting, std::move(*opened)).run();
 }
 
 }  // namespace casbook::demo

@@ -3,7 +3,6 @@
 #include <chrono>
 #include <vector>
 
-#include "demo/durable_call.h"
 #include "demo/traffic.h"
 
 namespace casbook::demo {
@@ -140,15 +139,28 @@ class Worker {
     return true;
   }
 
+  // Retries for up to kPatienceNs, and returns the last answer, or nothing if the run ends first.
+  std::optional<Result<Receipt>> pay_durably(const Payment& payment) {
+    const int64_t deadline_ns = monotonic_ns() + kPatienceNs;
+    for (;; sleep_us(kRetryPauseUs)) {
+      const bool is_last_attempt = monotonic_ns() > deadline_ns;
+      Result<Receipt> answer = session_.pay(payment, kAcknowledgedLevel, kAttemptTimeout);
+      board_.vitals.pulse.add();
+      if (answer || !code_is_transient(answer.error().code)) return answer;
+      if (setting_.records.board().stopping.load()) return std::nullopt;
+      if (is_last_attempt) return answer;
+      board_.vitals.retries.add();
+    }
+  }
+
   // False after an answer that means that the demo is broken.
   bool send(uint64_t number, const Lease& lease, bool* replayed) {
     const Payment payment = payout_payment(setting_, index_, number).guard(lease);
     const uint64_t stops = board_.stops.load();
     const int64_t start = monotonic_ns();
-    Result<Receipt> answer = Code::outcome_unknown;
-    if (!pay_durably(session_, {&payment, 1}, {&answer, 1}, setting_.records.board(),
-                     board_.vitals))
-      return true;  // The run is over, and the payout stays unanswered.
+    const std::optional<Result<Receipt>> ended = pay_durably(payment);
+    if (!ended) return true;  // The run is over, and the payout stays unanswered.
+    const Result<Receipt>& answer = *ended;
     const int64_t end = monotonic_ns();
     // A time in which it was stopped says nothing of the book.
     if (board_.stops.load() == stops)

@@ -53,4 +53,13 @@ Payment payment_of(const Order& order) {
       .user_data(order.number);
 }
 
+client::Transfer transfer_of(const Order& order, const Economy& economy) {
+  auto transfer = client::Transfer::payment(std::to_string(kFirstId + order.number), "EUR");
+  transfer.debit(economy.ids[order.debit.index], order.amount);
+  transfer.credit(economy.ids[order.credit.index], order.amount);
+  transfer.code = static_cast<uint32_t>(order.purpose);
+  transfer.user_data = {order.number, 0};
+  return transfer;
+}
+
 }  // namespace casbook::demo

@@ -2,6 +2,8 @@
 // random, so that any of them can be sent again and the whole can be summed up independently.
 #pragma once
 
+#include <casbook/client_requests.h>
+
 #include "demo/economy.h"
 
 namespace casbook::demo {
@@ -34,5 +36,7 @@ class Traffic {
 
 // The id is the order's number, so that an order sent twice is one payment.
 Payment payment_of(const Order& order);
+// Returns the same payment as a request of the client.
+client::Transfer transfer_of(const Order& order, const Economy& economy);
 
 }  // namespace casbook::demo

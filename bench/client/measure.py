@@ -2,9 +2,13 @@
 """Measures the client in each language. The sides take turns, and each turn has a new book.
 
   bench/client/measure.py build/release [--rounds 3] [--seconds 10] [--dir DIR] [--tiny]
+                          [--baseline BUILD_OF_0.4] [--rows ROW...]
 
 The durable rates use a book as `casbook init` configures it. Release 0.3 takes part if
 `scripts/test-upgrade --build-only` has built it.
+
+With --baseline, it instead compares the C++ client with that of an optimised build of release 0.4, using text IDs and
+references. The driver is the same, and each side has its own library, daemon and gateway.
 """
 import argparse
 import os
@@ -17,6 +21,7 @@ HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 sys.dont_write_bytecode = True
 sys.path.append(str(ROOT / "scripts"))
+from harness.host import Gateway
 from harness.process import Process, run
 from harness.workspace import Workspace
 
@@ -29,11 +34,38 @@ class Side(NamedTuple):
     way: str
     build: Path
     source: Path = ROOT
+    by_url: bool = False
+
+
+class Row(NamedTuple):
+    title: str
+    way: str
+    callers: int
+    by_url: bool = False
+
+
+ROWS = {"tags": Row("Durable payments a second with tags", "text-tags", 16_000),
+        "threads": Row("Durable payments a second of blocking threads", "text-threads", 64),
+        "single": Row("Durable payments a second of one blocking caller", "text-threads", 1),
+        "card": Row("Durable requests a second in the card flow", "card", 16_000),
+        "url": Row("Durable payments a second with tags, by URL", "text-tags", 16_000, by_url=True)}
 
 
 def remove_book() -> None:
     for file in Path("/dev/shm").glob(f"*.{BOOK}*"):
         file.unlink()
+
+
+def start_gateway(space: Workspace, casbook: Path) -> str:
+    """Returns its URL."""
+    gateway = Gateway(space, casbook, space.folder / f"{BOOK}.toml", "--listen", "127.0.0.1:0")
+    password = next(space.folder.rglob(f"{BOOK}.password")).read_text().strip()
+    return f"redis://default:{password}@{gateway.endpoint}"
+
+
+def make_environment(side: Side) -> dict[str, str]:
+    return {**os.environ, "CASBOOK_LIBRARY": str(side.build / "engine/libcasbook.so"),
+            "LD_LIBRARY_PATH": str(side.build / "engine"), "PYTHONPATH": str(side.source / "engine/bindings/python")}
 
 
 def measure(side: Side, arguments: list[int], directory: Path) -> float:
@@ -47,9 +79,8 @@ def measure(side: Side, arguments: list[int], directory: Path) -> float:
             Process(space, casbook, "serve", f"{BOOK}.toml", cwd=space.folder).await_words("event=serving")
         run(casbook, "ledger", "open", BOOK, "EUR", "--scale", 2)
         run(casbook, "account", "open", BOOK, *(f"a{i}" for i in range(1000)), "--ledger", "EUR")
-        env = {**os.environ, "CASBOOK_LIBRARY": str(side.build / "engine/libcasbook.so"),
-               "PYTHONPATH": str(side.source / "engine/bindings/python")}
-        return float(run(*side.command, BOOK, side.way, *arguments, env=env, timeout=None).stdout)
+        book = start_gateway(space, casbook) if side.by_url else BOOK
+        return float(run(*side.command, book, side.way, *arguments, env=make_environment(side), timeout=None).stdout)
 
 
 def compare(title: str, sides: list[Side], arguments: list[int], options: argparse.Namespace) -> None:
@@ -61,14 +92,18 @@ def compare(title: str, sides: list[Side], arguments: list[int], options: argpar
               flush=True)
 
 
-def main() -> None:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("build", type=lambda text: Path(text).resolve())
-    parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=int, default=10)
-    parser.add_argument("--dir", type=Path)
-    parser.add_argument("--tiny", action="store_true")
-    options = parser.parse_args()
+def compare_releases(options: argparse.Namespace) -> None:
+    driver = options.build / "bench/bench_payer"
+    for row in (ROWS[name] for name in options.rows or ROWS):
+        sides = [Side(name, [driver], row.way, build, by_url=row.by_url)
+                 for name, build in (("baseline", options.baseline), ("this build", options.build))]
+        for side in sides:
+            if f"=> {side.build}/engine/libcasbook" not in run("ldd", driver, env=make_environment(side)).stdout:
+                sys.exit(f"{driver} does not load the library of {side.build}")
+        compare(row.title, sides, [min(row.callers, 20), 1] if options.tiny else [row.callers, options.seconds], options)
+
+
+def compare_languages(options: argparse.Namespace) -> None:
     build = options.build
     native: list[object] = [build / "bench/bench_payer"]
     python: list[object] = [sys.executable, "-B", HERE / "payer.py"]
@@ -88,6 +123,24 @@ def main() -> None:
         if earlier.exists() and not options.tiny:
             sides.append(Side("Python of release 0.3", python, "durable", earlier, earlier / "source"))
         compare("Durable payments a second", sides, [20, 1] if options.tiny else [2000, options.seconds], options)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("build", type=lambda text: Path(text).resolve())
+    parser.add_argument("--rounds", type=int, default=3)
+    parser.add_argument("--seconds", type=int, default=10)
+    parser.add_argument("--dir", type=Path)
+    parser.add_argument("--tiny", action="store_true")
+    parser.add_argument("--baseline", type=lambda text: Path(text).resolve())
+    parser.add_argument("--rows", nargs="+", choices=ROWS)
+    options = parser.parse_args()
+    if options.baseline:
+        compare_releases(options)
+    elif options.rows:
+        parser.error("--rows needs --baseline")
+    else:
+        compare_languages(options)
 
 
 main()

@@ -1,4 +1,5 @@
 // Implements the holds, refunds and linked payments of Session and Book.
+#include "api/delayed_record.h"
 #include "api/forward/session_forwarding.h"
 #include "api/payment_search.h"
 #include "api/retry_search.h"
@@ -35,9 +36,7 @@ Result<PaymentInfo> search_original(const api::Core& core, const PaymentId& id, 
   };
   const auto found = api::find_order({id}, find, &api::FoundPayment::payment);
   if (!found) return found.error();
-  const std::optional<Error>& unread = found->record_error;
-  if (unread && (found->has_failed_read() || unread->reason == base::Reason::fetching_history))
-    return *unread;
+  if (found->has_failed_read() || api::is_record_delayed(*found)) return *found->record_error;
   return found->payment;
 }
 

@@ -36,6 +36,8 @@ Result<LogRecord> PaymentFinder::fetch(const PaymentId& id, Position position) {
         api::DaemonHistory(*core_, std::min(timeout_, Until{}.timeout)).fetch(id, position),
         opened.error());
   auto record = past_->fetch(position);
+  if (!record && record.error().code == Code::past_missing && past_->is_fetching())
+    return base::error_for(base::Reason::fetching_history, describe_gaps(*past_) + ". ");
   return record ? record : explain_past(*past_, record.error());
 }
 

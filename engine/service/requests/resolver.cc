@@ -2,6 +2,7 @@
 
 #include <casbook/remote_account.h>
 
+#include "api/delayed_record.h"
 #include "api/retry_search.h"
 #include "book/pay/compound.h"
 #include "book/pay/money_rules.h"
@@ -63,13 +64,6 @@ bool may_have_refunded_retry(const PaymentInfo& first, const NamedRequest& reque
   return first.record_held ? first.related == retry : !api::Lookup(book.lookup(retry)).is_absent();
 }
 
-// Returns whether a passing failure has kept the record of an executed payment from being read.
-bool may_get_record_later(const api::FoundPayment& found) {
-  const std::optional<Error>& cause = found.record_error;
-  return found.payment.executed && cause &&
-         (code_is_transient(cause->code) || cause->reason == base::Reason::fetching_history);
-}
-
 Result<void> resolve_refund(NamedRequest& request, BookView& view) {
   const api::Lookup own(api::look_up(view.book(), request.id(), view.find_slot(request)));
   // If several payers have used the ID, the book finds out whether this is one of them.
@@ -90,7 +84,8 @@ Result<void> resolve_refund(NamedRequest& request, BookView& view) {
   const api::Lookup found(view.routed_slot() ? view.find_payment(related)
                                              : api::find_order(view, related));
   if (found.has_failed() && (view.is_postponed() || !*is_sure_retry)) return found.error();
-  const bool is_record_delayed = found.is_found() && may_get_record_later(*found);
+  const bool is_record_delayed =
+      found.is_found() && found->payment.executed && api::is_record_delayed(*found);
   if (is_record_delayed && !is_retry) return *found->record_error;
   if (found.is_found()) {
     const PaymentInfo& original = found->payment;

@@ -1,6 +1,7 @@
 // pay and refund.
 #include <algorithm>
 
+#include "api/delayed_record.h"
 #include "api/retry_search.h"
 #include "base/error.h"
 #include "cli/commands/paying.h"
@@ -65,6 +66,7 @@ Result<std::string> find_refund_ledger(Draft& draft) {
   if (has_record(found)) return book.names().of(found->payment.postings[0].account).ledger;
   if (has_one_scale(book)) return book.ledgers()[0].name;
   if (!found) return found.error();
+  if (api::is_record_delayed(*found)) return *found->record_error;
   if (earlier.is_absent())
     return base::error_of(Code::overrun,
                           found->record_error ? base::cause_of(*found->record_error) : "");

@@ -1,6 +1,9 @@
 """casbook.Client with the URL of a sharded deployment."""
+import signal
+from concurrent.futures import ThreadPoolExecutor
+
 from group_sales import SaleCase
-from groups import ALICE, BOB, SHOP
+from groups import ALICE, BANK, BOB, SHOP, ClusterCase
 
 from casbook import BadArgument, Client, Transfer, Unresolved
 
@@ -23,3 +26,35 @@ class ShardedClient(SaleCase):
                 self.assertRaises(BadArgument, refused)
         with Client("b", directory=self.one.shm) as local, self.assertRaises(BadArgument), local.lease("job"):
             pass
+
+    def test_a_hung_group_delays_only_the_requests_that_need_it(self):
+        with Client(f"redis://{self.one.gateway.endpoint}", timeout=120) as client, ThreadPoolExecutor() as pool:
+            self.two.gateway.pause()
+            delayed = [pool.submit(client.pay, Transfer(payer, "EUR").debit(payer, 1).credit(BOB, 1)) for payer in (ALICE, BANK)]
+            for number in range(50):
+                client.pay(Transfer(number, "EUR").debit(ALICE, 1).credit(SHOP, 1))
+            self.assertFalse(any(each.done() for each in delayed))
+            self.two.gateway.send_signal(signal.SIGCONT)
+            for each in delayed:
+                each.result()
+        self.assertEqual(self.all_funds(), "99.49/0.00 0.02/0.00 0.50/0.00")
+
+
+class ChangingGroups(ClusterCase):
+    def test_a_running_client_follows_its_book_into_an_added_group_and_out_of_a_removed_one(self):
+        self.one.open_accounts()
+        with Client(f"redis://{self.start_gateway(self.one).endpoint}") as client:
+            def pay(id):
+                return client.pay(Transfer(id, "EUR").debit(BANK, 1).credit(ALICE, 1))
+
+            pay("alone")
+            self.groups(f"add 1 {self.one.gateway.endpoint}")
+            self.groups("apply")
+            self.groups(f"add 2 {self.start_gateway(self.two).endpoint}")
+            self.groups("apply")
+            pay("sharded")
+            self.groups("apply --drain 1")
+            self.groups("remove 1")
+            self.one.kill()
+            self.assertEqual([pay(id).replayed for id in ("alone", "sharded", "moved")], [True, True, False])
+            self.assertEqual(client.read_account(ALICE).available, 3)

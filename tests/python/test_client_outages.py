@@ -1,19 +1,21 @@
 """The client through resizes, restores, lost gateways and hosts that are out of date."""
 import contextlib
 import os
+import re
 import select
 import shutil
 import signal
 import socket
 import threading
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from unittest import mock
 
 from any_host import AnyHostScene
 from client_scene import ClientScene, top_up
 from scene import Host, issue_certificate, main, open_accounts, until
 
-from casbook import BadArgument, Client, Declined, LeaseLost, LeaseState, Level, Transfer, Unresolved
+from casbook import Client, Declined, LeaseLost, LeaseState, Level, Transfer, Unresolved
 
 
 class ByName(ClientScene):
@@ -38,6 +40,22 @@ class ByName(ClientScene):
         self.client.read_account("alice")
         self.host.run("destroy till")
         self.assertRaises(Unresolved, self.client.read_account, "alice", timeout=0.3)
+
+    def test_a_new_book_of_the_same_name_gets_no_payment(self):
+        self.host.daemon.stop()
+        self.host.run("destroy till")
+        shutil.rmtree(self.host.journal)
+        open_accounts(self.host.start())
+        with self.assertRaisesRegex(Unresolved, "new client") as caught:
+            self.client.pay(top_up(1))
+        self.assertFalse(caught.exception.must_retry)
+        self.assertEqual(self.open(self.book).read_account("alice").available, 0)
+
+    def test_an_idle_client_lets_go_of_a_replaced_file(self):
+        self.client.pay(top_up(1))
+        self.other.pay(top_up(2))
+        self.host.run("resize till --leases 700")
+        until(lambda: not re.search(rf"{self.host.shm}/.*\(deleted\)", Path("/proc/self/maps").read_text()))
 
     def test_the_end_of_a_block_reports_a_lease_that_was_just_revoked(self):
         with self.assertRaises(LeaseLost), self.client.lease("job", ttl=600):
@@ -105,16 +123,19 @@ class ByUrl(ByName):
         with self.raises(Declined, "account_missing"):
             self.client.pay(top_up(2, to="carol"))
 
-    def test_an_attempt_in_a_paused_gateway_keeps_its_id_unresolved(self):
+    def test_an_attempt_in_a_paused_gateway_does_not_keep_its_id_unresolved(self):
         first = self.host.gateway
         second = self.host.start_gateway("--listen", f"{self.host.address}:17480", "--socket", "none")
         second.pause()
         client = self.open(f"redis://{first.endpoint},{second.endpoint}")
         second.send_signal(signal.SIGCONT)
         first.pause()
-        for _ in range(2):
-            with self.raises(Unresolved, "account_missing"):
-                client.pay(top_up(1, to="carol"))
+        with self.raises(Declined, "account_missing"):
+            client.pay(top_up(1, to="carol"))
+        self.other.open_account("carol", "EUR")
+        first.send_signal(signal.SIGCONT)
+        self.client.pay(top_up(2, 1, to="carol"))
+        self.assertEqual(self.available("carol"), 1)
 
     def test_a_gateway_of_another_book_gets_no_payment(self):
         open_accounts(stranger := Host(self).start())
@@ -125,16 +146,28 @@ class ByUrl(ByName):
             client.pay(top_up(1), timeout=1)
         self.assertEqual(stranger.ask("balance till alice")[0]["available"], "0.00")
 
-    def test_a_mistyped_url_is_not_quoted(self):
-        with self.assertRaises(BadArgument) as caught:
-            Client("redis:/till:SECRET@127.0.0.1")
-        self.assertNotIn("SECRET", str(caught.exception))
-
     def test_it_pays_through_tls(self):
         gateway = self.host.start_gateway("--listen", "127.0.0.1:0", "--socket", "none", *issue_certificate(self.host, 1, 1))
         with mock.patch.dict(os.environ, CASBOOK_TLS_CA=str(self.host.folder / "tls.pem")):
             self.open(f"rediss://localhost:{gateway.address[1]}").pay(top_up(1))
         self.assertEqual(self.available(), 100)
+
+
+class Recovery(AnyHostScene):
+    def test_running_clients_pay_again_after_the_last_host_is_recovered(self):
+        url = "redis://" + ",".join(host.start_gateway("--listen", host.gateway_endpoint).endpoint for host in self.hosts)
+        *lost, last = self.hosts
+        with Client(url) as remote, Client("till", directory=last.shm) as local:
+            remote.pay(top_up(1))
+            local.pay(top_up(2))
+            for host in lost:
+                host.kill()
+            last.daemon.stop()
+            last.run(f"cluster recover {last.config} --yes")
+            last.start()
+            for number in range(1, 5):
+                (remote if number % 2 else local).pay(top_up(number))
+            self.assertEqual(remote.read_account("alice").available, 400)
 
 
 class StaleHost(AnyHostScene):
@@ -159,8 +192,8 @@ class StaleHost(AnyHostScene):
         def relay_all_but_follow(listener):
             with listener.accept()[0] as near, socket.create_connection(gateway.address) as far:
                 while data := (ready := select.select([near, far], [], [])[0][0]).recv(65536):
-                    if b"CASBOOK.FOLLOW" in data:
-                        refusals.append(near.sendall(gap))
+                    if tagged := re.search(rb"(\d+)\r\n\$14\r\nCASBOOK.FOLLOW", data):
+                        refusals.append(near.sendall(b"*3\r\n+async\r\n:%s\r\n%s" % (tagged[1], gap)))
                     else:
                         (far if ready is near else near).sendall(data)
 

@@ -6,6 +6,8 @@ from pathlib import Path
 
 from scene import BUILD, LIBRARY, ROOT, Host, Scene, main, need, run
 
+from casbook import Client, Declined, Transfer
+
 RELEASES = "01", "02", "03", "04"
 PYTHON_PROGRAM = """import casbook
 with casbook.Client("shop") as shop:
@@ -67,6 +69,26 @@ class Programs(Scene):
         self.env["PYTHONPATH"] = str(self.tree_of("04") / "source/engine/bindings/python")
         self.assertEqual(self.run_on_host(sys.executable, "-c", PYTHON_PROGRAM), "0.4.0\n")
         self.expect_one_payment()
+
+    def test_the_client_works_with_a_daemon_and_a_gateway_of_release_04(self):
+        host = Host(self)
+        host.program = Path(os.environ["CASBOOK_RELEASE_04"])
+        (self.folder / "users").write_text("default nopass read pay manage lease\n")
+        gateway = host.start().start_gateway("--listen", host.gateway_endpoint, "--users", self.folder / "users")
+        for payee, book in ("remote", f"redis://{gateway.endpoint}"), ("local", "till"):
+            with self.subTest(payee), Client(book, directory=host.shm) as client, client.lease("job", wait=5) as lease:
+                client.open_ledger("EUR", 2)
+                client.open_account("bank", "EUR", min_available=None)
+                cursor = next(client.follow()).next
+                transfer = Transfer(payee, "EUR").debit("bank", 5).credit(payee, 5).guard(lease)
+                self.assertRaises(Declined, client.pay, transfer)
+                client.open_account(payee, "EUR")
+                self.assertEqual(client.pay(transfer).position, client.find_payment(payee).position)
+                for pages in client.follow(cursor, wait=60), client.statement(payee):
+                    self.assertEqual([each.id for each in next(pages).items], [payee])
+                client.pay(Transfer.refund(f"{payee}-back", "EUR", payee))
+                client.close_account(payee)
+        host.reboot().run("fsck till")
 
 
 main()

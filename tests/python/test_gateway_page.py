@@ -11,12 +11,12 @@ from harness.wire import Refusal, Wire
 GUIDE = "engine/docs/gateway.md"
 PAGE = "engine/docs/reference/gateway-commands.md"
 PERMISSIONS = ["read", "lease", "pay", "manage", "settings", "operate", "cluster"]
-WITHOUT_OPTIONS = ["TOKEN", "GROUP", "IDENTITY"]
+WITHOUT_OPTIONS = ["TOKEN", "GROUP", "IDENTITY", "ASYNC"]
 # A placeholder that is not listed here is sent as it is printed.
 EXAMPLES = {"ledger": "EUR", "account": "bank", "postings": "DEBIT bank 1 CREDIT alice 1", "amount": "1",
             "ms": "60000", "seconds": "1", "start": "0", "end": "1", "numkeys": "0", "script": "return(1)",
             "count": "1", "debit": "bank", "credit": "alice", "level": "best", "scale": "2", "cursor": "now",
-            "series": "3", "index": "1", "bytes": "\0" * 88,
+            "series": "3", "index": "1", "bytes": "\0" * 88, "tag": "1", "command": "CANCEL",
             "limit": "0", "numbers": "1", "which": "no", "n": "999", "position": str(1 << 48 | 1), "...": ""}
 
 

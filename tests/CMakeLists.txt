@@ -73,7 +73,7 @@ function(add_test_program name kind)
   endif()
   target_link_libraries(${name} PRIVATE $<TARGET_NAME_IF_EXISTS:${kind}_support> GTest::gtest_main
                                         $<$<STREQUAL:${kind},property>:rapidcheck>)
-  if(tested_commands)
+  if(tested_commands AND NOT kind MATCHES "machine|schedule")
     add_dependencies(${name} ${tested_commands})
   endif()
   set(list ${CMAKE_CURRENT_BINARY_DIR}/${name}.cmake)
@@ -125,7 +125,21 @@ foreach(kind IN LISTS kinds)
 endforeach()
 
 if(TARGET machine_support)
+  find_package(tomlplusplus REQUIRED)
   target_sources(machine_support PRIVATE ${PROJECT_SOURCE_DIR}/engine/programs/gateway/peers/history_answers.cc)
+  # The simulated hosts run the gateway's own objects, because a twin would take a minute to compile.
+  set(gateway_objects $<TARGET_OBJECTS:casbook_gateway> $<TARGET_OBJECTS:casbook_gateway_peers>)
+  add_custom_command(OUTPUT embedded_gateway.o
+    COMMAND ${tests}/machine/embed-objects ${CMAKE_LINKER} ${CMAKE_NM} ${CMAKE_OBJCOPY} embedded_gateway.o ${gateway_objects}
+    DEPENDS machine/embed-objects ${gateway_objects} COMMAND_EXPAND_LISTS)
+  add_library(embedded_gateway STATIC embedded_gateway.o)
+  set_target_properties(embedded_gateway PROPERTIES LINKER_LANGUAGE CXX)
+  target_link_libraries(embedded_gateway PRIVATE casbook_client_instrumented ${tested_libraries}
+    PkgConfig::gateway_libraries PkgConfig::peer_libraries tomlplusplus::tomlplusplus)
+  target_link_libraries(machine PRIVATE embedded_gateway)
+  if(NOT CMAKE_GENERATOR MATCHES "Ninja")  # Only Ninja finds the rules for objects of another directory.
+    add_dependencies(embedded_gateway casbook_gateway)
+  endif()
 endif()
 
 # Each line of seeds.txt runs another test again. The inner CTest fails if that test no longer exists.

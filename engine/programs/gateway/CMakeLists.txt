@@ -1,7 +1,7 @@
 # What `casbook gateway` starts. A program of its own, so that no other command loads OpenSSL, Lua and libuv.
 
 # Lua's C++ build: its errors unwind the stack, where those of the C build would skip destructors.
-pkg_check_modules(gateway_libraries REQUIRED IMPORTED_TARGET libuv openssl>=3 lua5.1-c++ libsodium)
+pkg_check_modules(gateway_libraries REQUIRED IMPORTED_TARGET GLOBAL libuv openssl>=3 lua5.1-c++ libsodium)
 casbook_list_files(sources ${programs} cc gateway)
 
 # What needs neither book nor socket; the command and the unit tests link it too.
@@ -16,7 +16,7 @@ pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
 target_link_libraries(casbook_gateway_core PRIVATE PkgConfig::libsodium)
 
 # The way to etcd and to other gateways; `casbook groups` links it too.
-pkg_check_modules(peer_libraries REQUIRED IMPORTED_TARGET libcurl openssl>=3 libsodium)
+pkg_check_modules(peer_libraries REQUIRED IMPORTED_TARGET GLOBAL libcurl openssl>=3 libsodium)
 set(peer_sources protocol/channel.cc protocol/config.cc peers/etcd.cc peers/peer_link.cc)
 list(TRANSFORM peer_sources PREPEND gateway/)
 add_library(casbook_gateway_peers STATIC)

@@ -65,6 +65,10 @@ Scheduler::Thread& Scheduler::choose_next() {
     for (uint64_t i = 0; i < living_.size(); ++i) {
       Thread& thread = *living_[(first + i) % living_.size()];
       if (is_held(thread)) continue;
+      if (thread.process->paused_until_ns > now_ns_) {
+        earliest_ns = std::min(earliest_ns, thread.process->paused_until_ns);
+        continue;
+      }
       earliest_ns = std::min(earliest_ns, thread.until_ns);
       if (thread.until_ns > now_ns_ && !(*thread.condition)()) continue;
       if (thread.name == stepping_) stepping_.clear();

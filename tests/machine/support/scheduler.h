@@ -33,6 +33,7 @@ constexpr int64_t kNever = INT64_MAX;
 struct Process {
   bool is_alive = true;
   bool has_sigterm = false;
+  int64_t paused_until_ns = 0;  // None of its threads runs before this time.
 };
 
 class Scheduler {

@@ -64,7 +64,7 @@ void Site::restart_daemons() {
     kept_down_ = nullptr;
   for (Host& host : hosts_) {
     const Command& former = host.daemon();
-    if (former.is_running() || &host == kept_down_) continue;
+    if (former.is_running() || &host == kept_down_ || is_abandoned(host)) continue;
     const bool had_errors =
         std::exchange(errors_at_start_[&host], faults_.errors()) != faults_.errors();
     // A resize that finds no daemon takes the book's lock itself.
@@ -127,6 +127,7 @@ void Site::await_followers() {
   const Position durable = client_.book().durable_position();
   for (const Host& host : hosts_)
     await("the book in " + host.shared_memory(), [&]() -> Result<void> {
+      if (is_abandoned(host)) return {};
       const auto book = Book::observe(host.config().book, host.shared_memory());
       if (!book) return book.error();
       return book->position() < durable ? Code::wait_timeout : Result<void>();

@@ -45,14 +45,18 @@ class Site {
 
   // The supervisor leaves this host's daemon alone, until a repair waits for it. Null ends that.
   void keep_down(const Host* host) { kept_down_ = host; }
-
- private:
+  // The supervisor never starts this host's daemon again, and await_followers() leaves it out.
+  void abandon(const Host& host) { abandoned_.insert(&host); }
+  bool is_abandoned(const Host& host) const { return abandoned_.contains(&host); }
+  // Starts the daemons that are not running, and does not wait for them.
   void restart_daemons();
 
+ private:
   std::deque<Host> hosts_;
   Faults faults_;
   Client client_;
   const Host* kept_down_ = nullptr;
+  std::set<const Host*> abandoned_;
   std::map<const Host*, uint64_t> errors_at_start_;  // Faults::errors(), for each running daemon
 };
 

@@ -6,6 +6,7 @@
 #include <span>
 #include <utility>
 
+#include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <sys/epoll.h>
@@ -14,6 +15,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/assert.h"
+#include "machine/support/network.h"
 #include "machine/support/real_call.h"
 #include "machine/support/scheduler.h"
 
@@ -36,6 +39,13 @@ std::map<int, Mailbox> mailboxes;
 // can make one ready: for each eventfd, and for all streams together.
 std::map<int, uint64_t> event_writes;
 uint64_t stream_calls = 0;
+std::map<int, int> watching_epolls;  // A write to a descriptor also counts for its epoll.
+
+void count_event_write(int fd) {
+  ++event_writes[fd];
+  if (const auto epoll = watching_epolls.find(fd); epoll != watching_epolls.end())
+    ++event_writes[epoll->second];
+}
 
 int poll_for(pollfd* sources, nfds_t count, int64_t timeout_ns) {
   std::vector<const uint64_t*> counters{&stream_calls};
@@ -79,7 +89,13 @@ void deliver(uint16_t port, const iovec& datagram) {
 
 void forget_socket(int fd) {
   mailboxes.erase(fd);
+  watching_epolls.erase(fd);
   ++stream_calls;
+}
+
+int connect_directly(int fd, const sockaddr* address, socklen_t bytes) {
+  ++stream_calls;
+  return use_local_name(CASBOOK_REAL(connect), fd, address, bytes);
 }
 
 }  // namespace casbook::machine
@@ -108,8 +124,25 @@ int bind(int fd, const sockaddr* address, socklen_t bytes) noexcept {
 }
 
 int connect(int fd, const sockaddr* address, socklen_t bytes) {
-  ++machine::stream_calls;
-  return machine::use_local_name(CASBOOK_REAL(connect), fd, address, bytes);
+  machine::Network* const network = machine::Network::find();
+  return network ? network->connect(fd, address, bytes)
+                 : machine::connect_directly(fd, address, bytes);
+}
+
+// The real function only parses numbers here. glibc frees a list node by node, so lists can be
+// joined.
+int getaddrinfo(const char* host, const char* port, const addrinfo* hints, addrinfo** found) {
+  const addrinfo numeric{.ai_flags = AI_NUMERICHOST | AI_NUMERICSERV,
+                         .ai_socktype = hints->ai_socktype};
+  int failure = CASBOOK_REAL(getaddrinfo)(host, port, &numeric, found);
+  machine::Network* const network = machine::Network::find();
+  if (failure == 0 || (hints->ai_flags & AI_NUMERICHOST) != 0 || !network) return failure;
+  for (const std::string& address : network->resolve(host)) {
+    failure = CASBOOK_REAL(getaddrinfo)(address.c_str(), port, &numeric, found);
+    CASBOOK_ASSERT(failure == 0);
+    found = &(*found)->ai_next;
+  }
+  return failure;
 }
 
 ssize_t send(int fd, const void* from, size_t bytes, int flags) {
@@ -128,7 +161,7 @@ int shutdown(int fd, int how) noexcept {
 }
 
 ssize_t write(int fd, const void* from, size_t bytes) {
-  if (machine::Scheduler::find()) ++machine::event_writes[fd];
+  if (machine::Scheduler::find()) machine::count_event_write(fd);
   return CASBOOK_REAL(write)(fd, from, bytes);
 }
 
@@ -142,10 +175,19 @@ int ppoll(pollfd* sources, nfds_t count, const timespec* timeout, const sigset_t
   return machine::poll_for(sources, count, timeout ? casbook::base::to_ns(*timeout) : -1);
 }
 
+int epoll_ctl(int epoll, int operation, int fd, epoll_event* event) noexcept {
+  machine::watching_epolls[fd] = epoll;
+  return CASBOOK_REAL(epoll_ctl)(epoll, operation, fd, event);
+}
+
 int epoll_wait(int fd, epoll_event* events, int count, int timeout_ms) {
   pollfd source{.fd = fd, .events = POLLIN};
   poll(&source, 1, timeout_ms);
   return CASBOOK_REAL(epoll_wait)(fd, events, count, 0);
+}
+
+int epoll_pwait(int fd, epoll_event* events, int count, int timeout_ms, const sigset_t*) {
+  return epoll_wait(fd, events, count, timeout_ms);
 }
 
 int setsockopt(int, int, int, const void*, socklen_t) noexcept { return 0; }

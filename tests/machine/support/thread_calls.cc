@@ -178,6 +178,11 @@ long syscall(long number, ...) noexcept {
   for (void*& word : words) word = va_arg(arguments, void*);
   va_end(arguments);
   if (number == SYS_sched_setattr) return 0;
+  // With a ring, later releases of libuv would bypass epoll_ctl().
+  if (number == SYS_io_uring_setup) {
+    errno = ENOSYS;
+    return -1;
+  }
   const auto operation = static_cast<int>(reinterpret_cast<uintptr_t>(words[1])) & FUTEX_CMD_MASK;
   if (!Scheduler::find() || number != SYS_futex ||
       (operation != FUTEX_WAIT && operation != FUTEX_WAIT_BITSET))

@@ -28,6 +28,9 @@ bool is_stamp_stale_slow(log::LogWriter& writer, const Tables& tables, const Pay
   const SlotTable slots(store);
   if (slots.version() > position.value && (!slot || slots.changed_at(*slot) > position))
     return true;
+  if (commit::peek_word(store, tables.book(), kAge).version > position.value &&
+      Age(store, tables).peek_forgotten_horizon() > position.value)
+    return true;
   const Unit home = find_home_bucket(store, tables, id);
   return commit::read_word(store, writer.executor(), home, kOver).version > position.value;
 }

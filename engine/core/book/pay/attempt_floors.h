@@ -2,12 +2,13 @@
 //
 // An attempt carries a stamp, which is a position that its client had seen before it sent the
 // attempt. The attempt commits only if its stamp is not below the floor of its ID. That floor is
-// the latest of three positions:
+// the latest of four positions:
 //
 //  1. The version of the word OVER in the ID's home bucket. end_attempts() writes that word again,
 //     with the same value. An ID that overflows the bucket raises this floor too.
-//  2. The start of the present term, because a resize or a restore loses the first position.
+//  2. The start of the term in which it is checked, because a resize or a restore loses the first.
 //  3. The last change of the payer's slot, because another group may have ended the attempt.
+//  4. The last commit that has left the window, because the ID's answer may be forgotten.
 //
 // A floor that is higher than necessary only makes an open request take another stamp.
 //

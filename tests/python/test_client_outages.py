@@ -7,6 +7,7 @@ import shutil
 import signal
 import socket
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from unittest import mock
@@ -145,6 +146,19 @@ class ByUrl(ByName):
         with self.assertRaises(Unresolved):
             client.pay(top_up(1), timeout=1)
         self.assertEqual(stranger.ask("balance till alice")[0]["available"], "0.00")
+
+    def test_a_restored_copy_that_has_run_beside_the_book_gets_no_payment(self):
+        self.host.run(f"backup till {self.folder}/backup")
+        (copy := Host(self)).run(f"restore {self.folder}/backup --dir {copy.journal}")
+        client = self.open(f"{self.book},{copy.gateway_endpoint}")
+        self.open("redis://" + copy.start().start_gateway("--listen", copy.gateway_endpoint).endpoint)
+        time.sleep(0.5)
+        client.pay(top_up(1))
+        self.host.gateway.end()
+        self.assertRaises(Unresolved, client.pay, top_up(1), timeout=11)
+        self.host.start_gateway("--listen", self.host.gateway_endpoint)
+        self.assertTrue(client.pay(top_up(1)).replayed)
+        self.assertEqual(copy.ask("balance till alice")[0]["available"], "0.00")
 
     def test_it_pays_through_tls(self):
         gateway = self.host.start_gateway("--listen", "127.0.0.1:0", "--socket", "none", *issue_certificate(self.host, 1, 1))

@@ -26,25 +26,25 @@ bool BookIdentity::is_own(const Login& login) const {
   return !book_ || login.book == book_ || (!login.lineage.empty() && login.lineage.back() == book_);
 }
 
-bool BookIdentity::is_unrelated(const Login& login) const {
-  return knows_lineage_ && !login.lineage.empty() &&
-         !known_incarnations_.contains(login.lineage[0]);
+bool BookIdentity::is_excluded(const Login& login) const {
+  return known_incarnations_.contains(*login.book) ||
+         (knows_lineage_ && !login.lineage.empty() &&
+          !known_incarnations_.contains(login.lineage[0]));
 }
 
 bool BookIdentity::is_replaced_by(const Login& login, std::span<const GatewayPtr> gateways,
                                   int64_t outage_ns) const {
-  // A gateway that has the present book but cannot serve it may only be waiting for an election.
-  constexpr int64_t kElectionNsMax = 10'000 * base::kNsPerMs;
-  if (is_unrelated(login) || known_incarnations_.contains(*login.book)) return false;
+  // The present book may only be waiting for a restart or an election.
+  constexpr int64_t kOutageNsMin = 10'000 * base::kNsPerMs;
+  if (is_excluded(login)) return false;
   // Release 0.4 does not show whether two books are related.
-  const bool is_related = !login.lineage.empty() &&
-                          (knows_lineage_ || std::ranges::count(login.lineage, book_) != 0) &&
-                          !base::mutated(base::Mutant::client_restore_unanimous);
+  const bool is_successor = !login.lineage.empty() && login.served_since_ns > worked_ns_ &&
+                            (knows_lineage_ || std::ranges::count(login.lineage, book_) != 0) &&
+                            !base::mutated(base::Mutant::client_restore_unanimous);
   const int64_t now_ns = base::monotonic_ns();
   return std::ranges::all_of(gateways, [&](const GatewayPtr& gateway) {
-    if (gateway->failed_ns < std::max(outage_ns, now_ns - kElectionNsMax)) return false;
-    return gateway->book == login.book ||
-           (is_related && (gateway->book != book_ || now_ns > outage_ns + kElectionNsMax));
+    if (gateway->failed_ns < std::max(outage_ns, now_ns - kOutageNsMin)) return false;
+    return gateway->book == login.book || (is_successor && now_ns - outage_ns > kOutageNsMin);
   });
 }
 

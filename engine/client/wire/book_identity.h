@@ -22,8 +22,10 @@ struct BookFacts {
   std::vector<std::pair<std::string, uint32_t>> scales{};  // by the name of the ledger
 };
 
-// A restore begins another incarnation of the book. The client follows it when no gateway serves
-// the present one, and never returns to an earlier one, so it cannot pay in two by turns.
+// A restore begins another incarnation of the book. The client follows it if all gateways serve it,
+// or if the others have failed for ten seconds. In that case it must not be a copy that has run
+// beside the present one. The client never returns to an earlier one, so it cannot pay in two by
+// turns.
 class BookIdentity {
  public:
   explicit BookIdentity(std::optional<uint64_t> book) : book_(book) {}
@@ -35,11 +37,15 @@ class BookIdentity {
   // that the client knows, and none has served it since `outage_ns`.
   bool is_replaced_by(const Login& login, std::span<const GatewayPtr> gateways,
                       int64_t outage_ns) const;
-  bool is_unrelated(const Login& login) const;
+  // Returns whether another book is an unrelated or an earlier one.
+  bool is_excluded(const Login& login) const;
+  // Notes that the present book has worked after that time of the boot clock.
+  void note_working(int64_t since_ns) { worked_ns_ = std::max(worked_ns_, since_ns); }
   void adopt(uint64_t book, std::span<const uint64_t> lineage = {});
 
  private:
   std::optional<uint64_t> book_;
+  int64_t worked_ns_ = INT64_MIN;
   bool knows_lineage_ = false;
   std::set<uint64_t> known_incarnations_;
 };

@@ -130,6 +130,8 @@ Result<void> GatewayConnection::take_own_reply(const std::string& command, RespV
     login_.window = std::chrono::milliseconds(window_ms);
     if (!identity.has("lineage")) return identity["book"].number();
     stamp_ = std::max(identity["position"].position(), Position{1});
+    login_.served_since_ns =
+        base::boot_clock_ns() - identity["served_ms"].integer(0, int64_t{1} << 42) * base::kNsPerMs;
     for (const ReplyPart& one : identity["lineage"].items()) login_.lineage.push_back(one.number());
     return identity["book"].number();
   });

@@ -22,6 +22,7 @@ struct LoginOptions {
 struct Login {
   std::optional<uint64_t> book;
   std::vector<uint64_t> lineage;  // The incarnations, oldest first. Release 0.4 names none.
+  int64_t served_since_ns = 0;    // by the boot clock
   std::chrono::milliseconds window{};
   std::optional<RespValue> facts;  // The reply to CASBOOK.BOOK, which ends the login.
 };

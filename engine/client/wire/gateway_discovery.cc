@@ -32,6 +32,7 @@ bool is_refusal(const GatewayPtr& gateway) {
 Result<void> GatewayRouter::open() {
   const int64_t deadline_ns = base::monotonic_ns() + options_.timeout.count() * kNsPerMs;
   const int64_t limit_ns = options_.follows_book ? deadline_ns + 800 * kNsPerMs : kNever;
+  identity_.note_working(base::boot_clock_ns());
   Error problem = base::error_of(Code::io_error, "no gateway has answered in time");
   while (!facts_ || (facts_->is_sharded && groups_[0] == seeds_)) {
     const bool reads_groups = facts_.has_value();
@@ -122,7 +123,7 @@ Error GatewayRouter::refuse_other_book(const Connection& connection) {
   Error error =
       base::error_of(Code::io_error, "it serves another book, or the book has been restored");
   if (!options_.follows_book) return error;
-  if (identity_.is_unrelated(login))
+  if (identity_.is_excluded(login))
     return {.code = Code::io_error,
             .detail = "it serves another book, which needs a new client",
             .reason = base::Reason::retry_useless};

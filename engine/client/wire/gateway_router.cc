@@ -116,6 +116,8 @@ void GatewayRouter::receive(Connection& connection) {
         exchange.sent_ns, connection.gateway()};
     if (reply.value->type == RespValue::Type::error)
       judge_error(connection, exchange.request, reply);
+    else if (exchange.request.is_change)
+      identity_.note_working(exchange.sent_ns);
     ended_.emplace_back(std::move(exchange.done), std::move(reply));
   }
   if (received && connection.state == State::dialing && connection.login().facts)
@@ -137,12 +139,17 @@ void GatewayRouter::judge_error(Connection& connection, const GatewayRequest& re
   // For such a read, `undone` is about the position that it names, and stays so.
   if (error.code == undone && may_be_slow && !request.is_change) return;
   if (is_transient) reply.verdict = Verdict::repeat;
+  last_refusing_ = connection.gateway();
   if (error.reason == base::Reason::stale_stamp && error.amount > 0)
     connection.set_stamp({static_cast<uint64_t>(*error.amount)});
-  if (is_any_of(error.code, {wait_cancelled, slot_moving, group_unavailable})) return;
-  reply.is_in_doubt = is_transient && request.is_change &&
-                      !is_any_of(error.code, {backpressure, level_unavailable, book_closed});
-  if (connection.state != State::ready) return;
+  // The command is in doubt even if it was turned away, because it may be the retry of another run.
+  const bool is_about_group = is_any_of(error.code, {slot_moving, group_unavailable});
+  const bool is_turned_away =
+      is_about_group || is_any_of(error.code, {backpressure, level_unavailable, book_closed});
+  if (error.code == wait_cancelled) return;
+  reply.is_in_doubt =
+      is_transient && request.is_change && !(is_turned_away && options_.follows_book);
+  if (is_about_group || connection.state != State::ready) return;
   // Only another request can show whether these are a fault of the gateway.
   if (error.code == backpressure ||
       (may_be_slow && is_any_of(error.code, {wait_timeout, outcome_unknown})))

@@ -41,6 +41,8 @@ class GatewayRouter {
   std::optional<BookFacts>& facts() { return facts_; }
   std::optional<uint64_t> book() const { return identity_.book(); }
   bool has_met_other_book() const { return has_met_other_book_; }
+  // Returns the gateway that has last replied with an error, or null.
+  const GatewayPtr& last_refusing() const { return last_refusing_; }
   bool has_reached_gateway() const { return has_reached_gateway_; }
   // A group without slots counts, because it has history.
   size_t group_count() const { return groups_.size(); }
@@ -112,6 +114,7 @@ class GatewayRouter {
   int64_t next_refresh_ns_ = kNever;
   size_t refresh_count_ = 0;
   bool has_met_other_book_ = false;
+  GatewayPtr last_refusing_;
   bool has_reached_gateway_ = false;
 };
 

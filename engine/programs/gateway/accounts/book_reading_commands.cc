@@ -58,9 +58,10 @@ Result<void> run_identity(Call& call) {
   if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
   if (pins) call.client.pinned_incarnation = log::current_incarnation(call.file->core().store);
   const uint64_t window_ms = call.file->core().mapping->geometry().window_ms;
-  call.reply.map(4).text("book").text(std::to_string(identify_book(call)));
+  call.reply.map(5).text("book").text(std::to_string(identify_book(call)));
   call.reply.text("window_ms").text(std::to_string(window_ms));
   call.reply.text("position").position(log::last_position(call.file->core().store));
+  call.reply.text("served_ms").integer(call.file->served_ms());
   const std::vector<uint64_t> lineage = list_lineage(call.file->core());
   call.reply.text("lineage").array(lineage.size());
   for (const uint64_t incarnation : lineage) call.reply.text(std::to_string(incarnation));

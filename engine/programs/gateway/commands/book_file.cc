@@ -4,6 +4,7 @@
 #include "api/session_impl.h"
 #include "base/clock.h"
 #include "log/durable.h"
+#include "log/incarnations.h"
 #include "log/log_reader.h"
 
 namespace casbook::gateway {
@@ -24,7 +25,14 @@ BookFile::BookFile(std::shared_ptr<api::Core> core, Book book, Session session, 
     : core_(std::move(core)),
       book_(std::make_shared<const Book>(std::move(book))),
       session_(std::move(session)),
-      wake_(wake) {}
+      wake_(wake),
+      first_incarnation_(log::current_incarnation(core_->store)),
+      opened_ns_(base::monotonic_ns()) {}
+
+int64_t BookFile::served_ms() const {
+  if (log::current_incarnation(core_->store) != first_incarnation_) return 0;
+  return (base::monotonic_ns() - opened_ns_) / base::kNsPerMs;
+}
 
 Result<sharding::PinnedSession*> BookFile::pinned_session() {
   if (pinned_session_) return pinned_session_.get();

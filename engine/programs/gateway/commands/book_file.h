@@ -44,6 +44,8 @@ class BookFile {
   // Returns whether this file will publish nothing more, and no longer has the book's name.
   bool is_abandoned() const { return api::is_over(*core_) && !core_->mapping->name().holds(); }
 
+  // Returns for how long the book's present incarnation has at least existed.
+  int64_t served_ms() const;
   Level best_level() const;
   uint64_t last_lsn() const;
   Watermarks read_watermarks() const;
@@ -78,6 +80,8 @@ class BookFile {
   const book::SlotTable slots_{core_->store};
   std::unique_ptr<sharding::PinnedSession> pinned_session_;
   uv_async_t* const wake_;
+  const uint64_t first_incarnation_;
+  const int64_t opened_ns_;
   std::deque<LedgerInfo> ledgers_;  // a cache, which is safe because ledgers never change
   uint64_t reserved_round_ = 0;
   std::optional<EventRelay> quorum_relay_, durable_relay_;

@@ -174,6 +174,8 @@ class LedgerService {
   // Afterwards the requests have postings with this service's handles.
   virtual Result<std::vector<Receipt>> submit(RequestStep requests, bool is_list) = 0;
   Result<HoldInfo> void_hold(const PaymentId& id);
+  // Ends the stamped attempts of the ID, and returns whether the ID is in use.
+  virtual Result<bool> end_attempts(const PaymentId& id, const std::optional<AccountId>& payer) = 0;
   // Works like LevelWait::finish(), for the position of the last answer.
   virtual Result<std::string> finish_level(Position position) = 0;
   virtual std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,

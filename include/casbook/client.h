@@ -58,6 +58,7 @@ class CASBOOK_EXPORT Client {
  public:
   // Opens a book of this host by its name, or any book by the URL of its gateways:
   // redis[s]://[USER:PASSWORD@]HOST[:PORT][,HOST[:PORT]]... or unix://[USER:PASSWORD@]/PATH.
+  // A URL with TLS can end in ?ca=FILE&cert=FILE&key=FILE.
   // It blocks for up to 5 s. Errors: bad_argument, level_unavailable, no_permission, io_error, and
   // those of Book::attach().
   static Result<Client> open(std::string_view book, const ClientOptions& options = {});
@@ -79,7 +80,7 @@ class CASBOOK_EXPORT Client {
   }
 
   // Starts a request, and never waits for a daemon, a gateway or another request. It returns the
-  // outcome if the request has ended at once, as when it is invalid, is paid at `memory`, or finds
+  // outcome if the request has ended at once, as when it is paid at `memory` or finds
   // the queue full (backpressure). Otherwise collect() returns the outcome, exactly once.
   [[nodiscard]] std::optional<Resolved<AnyAnswer>> submit(const AnyRequest& request, uint64_t tag,
                                                           Timeout timeout = {});

@@ -20,12 +20,25 @@ class ShardedClient(SaleCase):
                 client.pay(Transfer("tip", "EUR").debit(ALICE, 100).credit(BOB, 100).guard(lease))
             client.pay(Transfer.refund("back", "EUR", "tip", amount=40, payer=BOB))
             self.assertRaises(Unresolved, client.pay, Transfer.refund("back", "EUR", "tip", amount=40))
+            with Client("b", directory=self.two.shm) as of_other_group:
+                self.assertRaises(Unresolved, of_other_group.pay, Transfer.refund("back", "EUR", "tip", amount=40))
             self.assertIsNone(client.find_payment("tip", payer=ALICE).refusal)
             self.assertEqual([client.read_account(each).available for each in (ALICE, BOB, SHOP)], [4940, 4760, 300])
             for refused in lambda: next(client.follow()), lambda: client.find_payment("tip"):
                 self.assertRaises(BadArgument, refused)
         with Client("b", directory=self.one.shm) as local, self.assertRaises(BadArgument), local.lease("job"):
             pass
+
+    def test_a_late_unfreeze_does_not_lift_a_freeze_that_another_group_has_made(self):
+        self.two.casbook(f"account freeze b {BOB}")
+        position = self.pay(f"CASBOOK.ACCOUNT {BOB}")["position"]
+        self.swap_groups()
+        self.one.casbook(f"account freeze b {BOB}")
+        self.swap_groups()
+        (self.folder / "users").write_text("default nopass read manage cluster\n")
+        self.two.gateway.stop()
+        wire = self.start_gateway(self.two, "--users", self.folder / "users").connect()
+        self.assert_refused(wire(f"CASBOOK.CHANGEACCOUNT {BOB} FROZEN no UNCHANGED {position}"), "account_changed")
 
     def test_a_hung_group_delays_only_the_requests_that_need_it(self):
         with Client(f"redis://{self.one.gateway.endpoint}", timeout=120) as client, ThreadPoolExecutor() as pool:

@@ -5,6 +5,7 @@
 
 #include <casbook/client.h>
 
+#include "api/attempts.h"
 #include "machine/support/simulation.h"
 #include "machine/support/site.h"
 #include "support/run_settings.h"
@@ -149,6 +150,36 @@ void run_shops(uint64_t hosts, uint64_t seeds) {
 TEST(RetryingClient, FailsNoRequestOnOneHost) { run_shops(1, 8); }
 
 TEST(RetryingClient, FailsNoRequestInACluster) { run_shops(3, 4); }
+
+// The command pays in this way on a follower.
+TEST(RetryingClient, EndsTheAttemptThatAStampedSessionForwards) {
+  SiteOptions options{.hosts = 3};
+  options.config.create.sessions = 16;
+  options.config.cluster.forwards = true;
+  const Outcome outcome = simulate(1, [&](const std::string& directory) {
+    Site site(directory, options);
+    site.await_followers();
+    const Host& host = site.hosts()[&site.await_leader() == &site.hosts()[0] ? 1 : 0];
+    Book book = must(Book::attach(host.config().book, host.shared_memory()), "attach");
+    Session session = must(book.open_session(), "a session");
+    auto shop =
+        must(client::Client::open(host.config().book, {.directory = host.shared_memory()}), "open");
+    must_succeed(shop.call(client::OpenLedger{"EUR", 2}), "the ledger");
+    const Position stamp = book.position();
+    const auto resent = shop.call(Transfer::payment("late", "EUR").debit("x", 1).credit("y", 1));
+    require(resent.resolution == client::Resolution::declined, "the resend was not declined");
+    const auto open = [&](const char* id) {
+      return must(session.open_account(*AccountId::parse(id), {.ledger = "EUR"}), id);
+    };
+    Payment late(*PaymentId::parse("late"));
+    late.debit(open("x"), 1).credit(open("y"), 1);
+    const auto scope = api::stamp_session(session, {stamp});
+    const auto paid = session.pay(late, Level::durable, 10s);
+    require(!paid && paid.error().reason == base::Reason::stale_stamp, "the attempt has not ended");
+    require(paid.error().amount > static_cast<int64_t>(stamp.value), "there is no new stamp");
+  });
+  EXPECT_EQ(outcome.violation, "");
+}
 
 // With this seed, hosts fetch copies of the log that contain the holders of leases.
 TEST(RetryingClient, IsTheSameForTheSameSeed) {

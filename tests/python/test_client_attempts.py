@@ -45,6 +45,17 @@ class ResentByName(ClientScene):
         self.assertEqual(self.available("carol"), 0)
         self.assertFalse(self.client.pay(top_up(1, to="carol")).replayed)
 
+    def test_a_late_attempt_does_not_pay_after_the_command_has_refused_its_id(self):
+        self.client.pay(Transfer.hold("hold", "EUR", 3600).debit("bank", 1))
+        for transfer in top_up(1, to="carol"), Transfer.capture(2, "EUR", "hold").debit("bank", 100).credit("bob", 100):
+            self.leave_unresolved(transfer, self.relay.requests_pass)
+        self.host.run(f"pay {self.book} --id 1 --debit bank=1 --credit carol=1", 1)
+        self.host.run(f"hold capture {self.book} hold --id 2 --credit bob --amount 1", 1)
+        self.client.open_account("carol", "EUR")
+        self.client.pay(Transfer.change_hold(3, "EUR", "hold", amount=100))
+        self.deliver_late()
+        self.assertEqual([self.available("carol"), self.available("bob")], [0, 0])
+
     def test_a_declined_id_stays_so_after_a_resize_and_a_reboot(self):
         self.leave_unresolved(top_up(1, to="carol"), self.relay.requests_pass)
         self.assertRaises(Declined, self.client.pay, top_up(1, to="carol"))

@@ -152,6 +152,11 @@ void LocalRound::start_transfer(Request& request) {
 
 void LocalRound::end_attempts(Request& request) {
   const FloorKey key = *find_floor_key(request.asked);
+  // Unless this group has judged the hold or the original, the ID may belong to another group.
+  const Code code = request.refusal->code;
+  if (!key.payer && !code_settles(code) && code != Code::hold_exceeded &&
+      book::SlotTable(file_.core->store).head().is_member())
+    return fail_attempt(request, *request.refusal);
   const api::EndAttemptsCall call{key.id, key.slot()};
   const auto here = [&](Session& session) {
     return api::end_attempts(session, call.id, call.slot);

@@ -128,9 +128,7 @@ void RemoteAttempts::end_attempts(const RequestPtr& request) {
   }
   if (!key.payer && router_.facts()->is_sharded)
     return finish(request, {*request->refusal, Verdict::failed});
-  GatewayRequest command{{"CASBOOK.ENDATTEMPTS", key.id.value.text()}, key.slot(), 0, true};
-  if (key.payer) command.words.insert(command.words.end(), {"ACCOUNT", key.payer->value.text()});
-  ask(request, std::move(command), [this](const RequestPtr& same, GatewayReply& reply) {
+  ask(request, write_ending_command(key), [this](const RequestPtr& same, GatewayReply& reply) {
     finish(same, {as_done(read_reply(reply.value, [&](ReplyPart ended) {
              return same->is_id_used = ended["used"].flag();
            }))});

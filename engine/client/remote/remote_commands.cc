@@ -212,4 +212,10 @@ Result<GatewayRequest> write_request(const Request& request, const BookFacts& fa
       base::error_of(Code::quota_exceeded, "the request is longer than the gateway's max_request"));
 }
 
+GatewayRequest write_ending_command(const FloorKey& key) {
+  GatewayRequest command{{"CASBOOK.ENDATTEMPTS", key.id.value.text()}, key.slot(), 0, true};
+  if (key.payer) command.words.insert(command.words.end(), {"ACCOUNT", key.payer->value.text()});
+  return command;
+}
+
 }  // namespace casbook::client

@@ -120,10 +120,13 @@ Error GatewayClient::fail(Error error, bool is_in_doubt) {
 
 Error GatewayClient::give_up(const Error& problem, bool is_in_doubt) {
   const bool is_unknown = is_in_doubt || (is_paying_ && router().has_reached_gateway());
-  return fail(base::error_of(
-                  is_unknown ? Code::outcome_unknown : Code::io_error,
-                  "no gateway gave a definite reply within " + base::format_duration(timeout_) +
-                      ". " + (problem.code == Code::io_error ? problem.detail : problem.message())),
+  const GatewayPtr& gateway = router().last_refusing();
+  const std::string cause = problem.code == Code::io_error || !gateway
+                                ? base::cause_of(problem)
+                                : gateway->name.text() + ": " + problem.message();
+  return fail(base::error_of(is_unknown ? Code::outcome_unknown : Code::io_error,
+                             "no gateway gave a definite reply within " +
+                                 base::format_duration(timeout_) + ". " + cause),
               false);
 }
 

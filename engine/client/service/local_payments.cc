@@ -1,9 +1,12 @@
 // The calls of LocalService that move money or change an account.
 #include <thread>
 
+#include "api/attempts.h"
 #include "api/forward/session_forwarding.h"
 #include "client/local/local_transfer.h"
 #include "client/service/local_service.h"
+#include "log/log_reader.h"
+#include "service/final_refusal.h"
 #include "service/message_lock.h"
 
 namespace casbook::service {
@@ -56,9 +59,33 @@ class LocalService::View final : public BookView, public client::AccountSource {
 };
 
 Result<void> LocalService::change(const client::AnyRequest& request, const AccountReading*) {
+  ChangeOptions how = level_.to_change_in(book_);
+  // A forwarded change may arrive after the command has given up, and after a later change.
+  const ClusterStatus cluster = book_.activity().cluster;
+  if (client::find_changed_account(request) && cluster.forwards && !cluster.leads) {
+    const auto confirmed = book_.confirm_read(how.timeout);
+    if (!confirmed) return confirmed.error();
+    how.unchanged_since = *confirmed;
+  }
   View view(*this);
   const auto call = client::resolve_change(request, view);
-  return call ? client::commit_change(*call, session(), level_.to_change_in(book_)) : call.error();
+  return call ? client::commit_change(*call, session(), how) : call.error();
+}
+
+// Only a forwarded attempt can outlive the command.
+Result<void> LocalService::send_stamped(RequestStep requests, bool is_list,
+                                        std::span<Receipt> receipts) {
+  const std::vector<NamedRequest> given(requests.begin(), requests.end());
+  const int64_t deadline_ns = api::deadline_after(level_.timeout);
+  const auto core = BookAccess::core_of(book_);
+  for (Position stamp = core->forwards() ? log::last_position(core->store) : Position{};;) {
+    const auto scope = api::stamp_session(session(), {stamp});
+    auto sent = send(requests, is_list, level_.to_send_in(book_), receipts);
+    if (sent || sent.error().reason != base::Reason::stale_stamp) return sent;
+    if (base::monotonic_ns() >= deadline_ns) return Code::outcome_unknown;
+    stamp.value = static_cast<uint64_t>(sent.error().amount.value_or(1));
+    std::ranges::copy(given, requests.begin());
+  }
 }
 
 Result<void> LocalService::send(RequestStep requests, bool is_list, Until until,
@@ -75,11 +102,30 @@ Result<void> LocalService::send(RequestStep requests, bool is_list, Until until,
 
 Result<std::vector<Receipt>> LocalService::submit(RequestStep requests, bool is_list) {
   std::vector<Receipt> receipts(requests.size());
-  View view(*this);
-  auto done = client::TransferSteps{requests, is_list}.resolve_names(view);
-  if (done) done = send(requests, is_list, level_.to_send_in(book_), receipts);
+  const std::vector<NamedRequest> given(requests.begin(), requests.end());
+  const auto done = attempt_finally(*this, given[0].id(), find_payer(given[0].id()), [&] {
+    std::ranges::copy(given, requests.begin());
+    View view(*this);
+    const auto resolved = client::TransferSteps{requests, is_list}.resolve_names(view);
+    return resolved ? send_stamped(requests, is_list, receipts) : resolved;
+  });
   if (!done) return done.error();
   return receipts;
+}
+
+Result<bool> LocalService::end_attempts(const PaymentId& id,
+                                        const std::optional<AccountId>& payer) {
+  const book::PayerSlot slot = payer ? book::PayerSlot(slot_of(*payer)) : std::nullopt;
+  const auto here = [&]() -> Result<book::EndedAttempts> {
+    auto made = api::end_attempts(session(), id, slot);
+    if (!made) return made;
+    const auto reached = book_.wait(made->floor, *level_.to_change_in(book_).level, level_.timeout);
+    return reached ? made : reached.error();
+  };
+  const auto ended = SessionAccess::impl_of(session()).here_or_forwarded(level_.timeout, here, [&] {
+    return api::EndAttemptsCall{id, slot};
+  });
+  return ended ? Result(ended->is_id_used) : ended.error();
 }
 
 // In a cluster, an answer counts by default when a majority has it, because the next leader may

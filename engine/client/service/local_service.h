@@ -44,6 +44,7 @@ class LocalService final : public LedgerService {
   Result<void> check_answered() const override;
   Error explain_unwritable(const Error& error) const override;
   Result<std::vector<Receipt>> submit(RequestStep requests, bool is_list) override;
+  Result<bool> end_attempts(const PaymentId& id, const std::optional<AccountId>& payer) override;
   PipelineRules begin_pipelines() override;
   void submit_pipeline(std::span<const RequestStep> steps,
                        std::vector<Result<Receipt>>& answers) override;
@@ -67,6 +68,7 @@ class LocalService final : public LedgerService {
   Result<Value> doubt_absence(Result<Value> read) const;
   api::PaymentSelector add_payer(api::PaymentSelector selector) const;
   Result<void> send(RequestStep requests, bool is_list, Until until, std::span<Receipt> receipts);
+  Result<void> send_stamped(RequestStep requests, bool is_list, std::span<Receipt> receipts);
   Result<Receipt> send_step(RequestStep step);
   void forward_together(std::span<const RequestStep> steps, std::vector<Result<Receipt>>& answers);
   Result<BookSnapshot> take_snapshot(const AccountQuery& query);

@@ -1,4 +1,5 @@
 // The calls of RemoteService that move money.
+#include "client/remote/remote_commands.h"
 #include "client/remote/remote_replies.h"
 #include "client/service/remote_service.h"
 #include "service/requests/request_fields.h"
@@ -204,6 +205,14 @@ Result<std::vector<Receipt>> RemoteService::submit(service::RequestStep requests
     }
     return receipts;
   });
+}
+
+Result<bool> RemoteService::end_attempts(const PaymentId& id,
+                                         const std::optional<AccountId>& payer) {
+  forget_missing_accounts();
+  GatewayRequest command = write_ending_command({id, payer});
+  command.words.insert(command.words.end(), {"LEVEL", level_word()});
+  return read_reply(client_.call(command), [](ReplyPart ended) { return ended["used"].flag(); });
 }
 
 // Each pipeline costs a round trip and a sync.

@@ -48,6 +48,7 @@ class RemoteService final : public service::LedgerService {
                               const service::StatementSink& sink) override;
   Result<void> check_answered() const override;
   Result<std::vector<Receipt>> submit(service::RequestStep requests, bool is_list) override;
+  Result<bool> end_attempts(const PaymentId& id, const std::optional<AccountId>& payer) override;
   service::PipelineRules begin_pipelines() override;
   void submit_pipeline(std::span<const service::RequestStep> steps,
                        std::vector<Result<Receipt>>& answers) override;

@@ -109,7 +109,10 @@ TEST(HeldAnswers, ReportOneWaitForThoseThatBeginAndEndTogether) {
   const auto observe = [&](Level level, int64_t began_ns) { waits.emplace_back(level, began_ns); };
   EXPECT_TRUE(answers.settle({.quorum_lsn = 4, .durable_lsn = 4}, 100, observe));
   EXPECT_EQ(answers.awaited(), nullptr);
-  EXPECT_EQ(waits, (Waits{{Level::quorum, 10}, {Level::durable, 10}, {Level::durable, 20}}));
+  EXPECT_EQ(
+      waits,
+      (Waits{
+          {Level::quorum, 10}, {Level::durable, 10}, {Level::durable, 20}, {Level::durable, 30}}));
 }
 
 TEST(HeldAnswers, EndAtALockThatAGroupHasLost) {

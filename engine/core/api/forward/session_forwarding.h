@@ -27,6 +27,7 @@ auto Session::Impl::anywhere(std::chrono::milliseconds timeout, Local local, Rem
   api::CallOptions options{.deadline_ns = api::deadline_after(timeout)};
   const bool is_leader = leads();
   options.begun_after = log::durable_position(place->core->store);
+  options.stamp = place->writer.stamp().position;
   if (is_leader) {
     auto answer = local();
     if (answer || !api::passes_with_failover(answer.error().code) ||

@@ -4,6 +4,7 @@
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
 #include "cli/payment_json.h"
+#include "service/final_refusal.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -58,6 +59,23 @@ Error soften_conflict(const Draft& draft, Error error) {
                             "the ledger of " + base::quoted(posting.spelling) +
                                 " is not known in this group. Send the retry to a gateway");
   return error;
+}
+
+std::optional<AccountId> find_named_payer(const PayArguments& arguments) {
+  std::string name = arguments.debits.empty() ? arguments.payer : arguments.debits[0];
+  if (!arguments.debits.empty() && arguments.amount.empty()) name = name.substr(0, name.rfind('='));
+  const auto id = AccountId::parse(name);
+  return id ? std::optional(*id) : std::nullopt;
+}
+
+Result<Draft> complete_draft(const RequestForm& form, Draft draft) {
+  if (auto completed = form.complete(draft); !completed)
+    return draft.book.explain_unwritable(completed.error());
+  if (draft.request.postings.empty() && !draft.arguments.payer.empty())
+    draft.request.account = account_id(draft.arguments.payer);
+  if (const AccountId* const payer = draft.request.find_payer())
+    draft.book.name_payer(draft.request.id(), *payer);
+  return draft;
 }
 
 }  // namespace
@@ -235,12 +253,8 @@ Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,
   });
   for (const std::string& own : {arguments.id, arguments.related})
     name_payer(book, own, arguments.payer);
-  if (auto completed = form.complete(draft); !completed)
-    return book.explain_unwritable(completed.error());
-  if (draft.request.postings.empty() && !arguments.payer.empty())
-    draft.request.account = account_id(arguments.payer);
-  if (const AccountId* const payer = draft.request.find_payer()) book.name_payer(id, *payer);
-  return draft;
+  return service::attempt_finally(book, id, find_named_payer(arguments),
+                                  [&] { return complete_draft(form, draft); });
 }
 
 Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::string& level) {

@@ -223,7 +223,7 @@ uint64_t pay_by_tags(const char* name, Flow flow, uint64_t callers, Clock::time_
       throw BadResultAccess(ended->error());
     ++sent;
   };
-  while (sent < callers) send();
+  for (uint64_t i = 0; i < callers; ++i) send();
   for (uint64_t paid = 0; paid < sent;) {
     const bool goes_on = Clock::now() < end;
     for (const client::Completed& ended : shop.collect(std::chrono::seconds(1))) {

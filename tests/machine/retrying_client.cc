@@ -6,6 +6,7 @@
 #include <casbook/client.h>
 
 #include "api/attempts.h"
+#include "base/error.h"
 #include "machine/support/simulation.h"
 #include "machine/support/site.h"
 #include "support/run_settings.h"

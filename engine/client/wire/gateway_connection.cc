@@ -118,7 +118,7 @@ Result<void> GatewayConnection::take_own_reply(const std::string& command, RespV
     return {};
   }
   if (reply.type == RespValue::Type::error) {
-    const Error error =
+    Error error =
         parse_gateway_error(command == "AUTH" ? describe_auth_error(reply.text) : reply.text).error;
     // Whatever keeps this gateway from its book, another may do, or this one later.
     if (command != "CASBOOK.IDENTITY") return error;

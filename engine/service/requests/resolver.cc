@@ -43,7 +43,7 @@ Result<void> check_ledger(std::span<const Posting> related, NamedRequest& reques
   // Since the first attempt of a retry, the related ID may have been used in another ledger.
   const api::Lookup first(view.find_first_attempt(request));
   if (first.is_unknown()) return first.error();
-  const Error mismatch = refuse_ledger_of_amount(request, *ledger);
+  Error mismatch = refuse_ledger_of_amount(request, *ledger);
   if (first.is_absent()) return mismatch;
   const auto own = find_ledger_among(book::postings_of(first->payment), request, view.book());
   if (!own || *own != request.ledger) return mismatch;

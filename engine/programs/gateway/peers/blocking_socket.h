@@ -3,6 +3,8 @@
 
 #include <poll.h>
 
+#include <chrono>
+
 #include "client/wire/socket.h"
 
 namespace casbook::gateway {

@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
 
 from client_scene import ClientScene, top_up
-from scene import PATIENCE, main, need, run, until
+from scene import PATIENCE, Scene, main, need, run, until
 from tcp_relay import TcpRelay
 
 from casbook import AsyncClient, BadArgument, Client, Error, LeaseState
@@ -99,6 +99,25 @@ class Connections(GatewayScene):
             with self.subTest(url), self.assertRaises(Error) as caught:
                 Client(url)
             self.assertNotIn("SECRET", str(caught.exception))
+
+
+class Names(Scene):
+    def test_a_later_address_of_a_name_is_found_while_the_name_server_hangs(self):
+        if self.ran_in_namespaces():
+            return
+        host = self.served_host()
+        port = host.start_gateway("--listen", host.gateway_endpoint).address[1]
+        for name, text in {"hosts": f"127.0.0.1 pay\n{host.address} pay\n", "host.conf": "multi on\n",
+                           "resolv.conf": "nameserver 127.0.0.1\noptions timeout:30\n"}.items():
+            if not os.path.exists(f"/etc/{name}"):
+                self.skipTest(f"/etc/{name} is missing")
+            (self.folder / name).write_text(text)
+            run("mount", "--bind", self.folder / name, f"/etc/{name}")
+        self.enterContext(socket.socket(type=socket.SOCK_DGRAM)).bind(("127.0.0.1", 53))
+        self.enterContext(socket.create_server(("127.0.0.1", port)))
+        with Client(f"redis://unanswered.test:{port},pay:{port}") as client:
+            client.pay(top_up(1))
+            self.assertEqual(client.read_account("alice").available, 100)
 
 
 class Certificates(GatewayScene):

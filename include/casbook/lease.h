@@ -124,7 +124,8 @@ struct LeaseInfo {
   int64_t until_ms = 0;  // date of its end, unless it is renewed; 0: it has none
   bool shared = false, revoking = false;
   uint32_t permits = 1;
-  std::vector<LeaseWaiter> line{};  // the waiters, first to last
+  // The waiters, first to last. Of a long line it has only a part, with the first of each process.
+  std::vector<LeaseWaiter> line{};
 };
 
 }  // namespace casbook

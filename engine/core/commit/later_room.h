@@ -15,6 +15,8 @@
 namespace casbook::commit {
 
 constexpr uint64_t kLineBoardBytes = 8256, kWaiterBytes = 144;
+// Files that release 0.4 has built lack this room, and lease/lines.h then uses a smaller pool.
+constexpr uint64_t kPooledEntryBytesPerSession = uint64_t{128} * 48;
 constexpr uint64_t kDescriptorBytesPerSession =
     kDescriptorsPerSession * sizeof(Descriptor) + sizeof(WideBody);
 
@@ -26,7 +28,8 @@ inline void add_later_room(arena::CreateRequest& request) {
   };
   const uint64_t sessions = request.geometry.sessions;
   grow(arena::Region::sessions,
-       sessions * (sizeof(arena::SessionSlot) + kWaiterBytes) + kLineBoardBytes);
+       sessions * (sizeof(arena::SessionSlot) + kWaiterBytes + kPooledEntryBytesPerSession) +
+           kLineBoardBytes);
   grow(arena::Region::descriptors, sessions * kDescriptorBytesPerSession);
   grow(arena::Region::cells, arena::bytes_of_all_cells(request));
 }

@@ -49,7 +49,8 @@ Result<Position> Leases::commit(const Moment& at, WriteSet& set, Kind kind) cons
 Result<Grant> Leases::try_acquire(log::LogWriter& writer, std::string_view name,
                                   const AcquireOptions& options, int64_t date_ms, Ticket ticket) {
   if (auto ok = check_request(store_, name, options); !ok) return ok.error();
-  const Request request{table_.key_of(name), options, ticket};
+  const Key key = table_.key_of(name);
+  const Request request{key, options, std::min(ticket, ticket_in(key.hash))};
   return retry_conflicts([&] { return attempt({writer, date_ms, clock_.read(date_ms)}, request); });
 }
 
@@ -134,6 +135,8 @@ int64_t Leases::plan_grant(const Moment& at, Slot& slot, std::string_view name,
 
 Result<Grant> Leases::commit_grant(const Moment& at, WriteSet& set, const Request& request,
                                    Unit unit, int64_t deadline_ns) {
+  if (must_check_stamp(at))
+    if (auto fresh = stamp_check_(request.key.name, set); !fresh) return fresh.error();
   note_text(set, request.key.name);
   if (!request.options.value.empty()) note_text(set, request.options.value);
   base::fault_point(FaultPoint::lease_before_acquire);

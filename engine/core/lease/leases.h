@@ -66,6 +66,14 @@ class Leases {
   // Marks the next calls as repetitions of attempts that began after `position`. A lease remembers
   // only its last operation ID, so they fail with outcome_unknown if that was replaced since.
   void set_first_attempt(std::optional<Position> position) { first_attempt_ = position; }
+  // Lets the next calls act for the waiter that joined the line of `name` at `arrival`, unless 0.
+  void act_for_waiter(std::string_view name, Arrival arrival) {
+    waiter_ticket_ = ticket_of(arrival);
+    if (waiter_ticket_ != kNoTicket) waiter_hash_ = table_.key_of(name).hash;
+  }
+  // If the writer has a stamp, a grant commits only if `check` succeeds, which may add guards.
+  using StampCheck = std::function<Result<void>(std::string_view name, commit::WriteSet& set)>;
+  void set_stamp_check(StampCheck check) { stamp_check_ = std::move(check); }
 
   // leases.cc
   Result<Grant> try_acquire(log::LogWriter& writer, std::string_view name,
@@ -116,6 +124,9 @@ class Leases {
     int64_t deadline_ns = kNever;
   };
 
+  Ticket ticket_in(uint64_t hash) const { return hash == waiter_hash_ ? waiter_ticket_ : kNoTicket; }
+  bool must_check_stamp(const Moment& at) const { return at.writer.stamp().is_set() && stamp_check_; }
+
   // leases.cc
   Result<Grant> attempt(const Moment& at, const Request& request);
   Result<Grant> meet_holder(const Moment& at, const Request& request, Slot& slot);
@@ -159,6 +170,9 @@ class Leases {
   Obstacle obstacle_;
   RecentClock clock_;
   std::optional<Position> first_attempt_;
+  uint64_t waiter_hash_ = 0;
+  Ticket waiter_ticket_ = kNoTicket;
+  StampCheck stamp_check_;
 };
 
 // Adds a text to a record's notes: its bytes, then its words. A record has a name, then a value.

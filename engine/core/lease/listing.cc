@@ -23,6 +23,7 @@ std::vector<Lines::Waiting> Listing::list_waiters() const {
     slot.read(store_, nullptr, unit);
     list.push_back({table_.key_of(slot.name()).hash, 0, {.pid = pid_of(store_.mapping(), owner)}});
   }
+  std::ranges::stable_sort(list, {}, &Lines::Waiting::hash);
   return list;
 }
 
@@ -55,16 +56,19 @@ LeaseInfo Listing::describe(const Slot& slot, std::span<const Lines::Waiting> wa
   info.shared = slot.seat() != 0;
   if (Slot own; info.shared && table_.find(key, nullptr, own) && own.is_shared())
     info.permits = own.shares().permits;
-  for (const Lines::Waiting& waiting : waiters)
-    if (waiting.hash == key.hash) info.line.push_back(waiting.waiter);
-  info.waiters = static_cast<uint32_t>(info.line.size());
+  for (auto next = std::ranges::lower_bound(waiters, key.hash, {}, &Lines::Waiting::hash);
+       next != waiters.end() && next->hash == key.hash; ++next) {
+    info.line.push_back(next->waiter);
+    info.waiters += next->count;
+  }
   return info;
 }
 
 std::vector<LeaseInfo> Listing::holders(std::string_view name) const {
-  const auto waiters = list_waiters();
+  const Key key = table_.key_of(name);
+  const auto waiters = lines_.exist() ? lines_.list(key.hash) : list_waiters();
   std::vector<LeaseInfo> list;
-  table_.for_each_holder(table_.key_of(name), nullptr,
+  table_.for_each_holder(key, nullptr,
                          [&](const Slot& slot) { list.push_back(describe(slot, waiters)); });
   return list;
 }
@@ -115,7 +119,7 @@ Census Listing::count() const {
     ++(deadline_here(slot, now) <= now || owners_.is_dead(slot) ? census.lapsed : census.held);
   }
   for (const Lines::Waiting& waiting : list_waiters()) {
-    ++census.waiters;
+    census.waiters += waiting.count;
     census.longest_wait = std::max(census.longest_wait, waiting.waiter.waited);
   }
   return census;

@@ -60,7 +60,7 @@ Result<LeaseView> Step::read(std::string_view text) {
   if (!name) return failure_.error();
   LeaseView view;
   view.held = name->is_held;
-  view.awaited = leases_.lines_.has_earlier(name->key.hash, kNoTicket);
+  view.awaited = leases_.lines_.has_earlier(name->key.hash, leases_.ticket_in(name->key.hash));
   view.version = {name->slot.version()};
   if (!view.held) return view;
   const bool is_new = name->write == Write::grant;
@@ -174,12 +174,14 @@ Result<Position> Step::finish(const Result<void>& work) {
   Slot room[Draft::kSlotsMax];
   Draft draft(room);
   if (auto planned = plan(draft); !planned) return planned.error();
-  auto position = with_write_set([&](commit::WriteSet& set) {
+  auto position = with_write_set([&](commit::WriteSet& set) -> Result<Position> {
     draft.add_to(set);
     note_text(set, first->key.name);
     note_text(set, first->write == Write::grant ? first->granted->value : std::string_view());
     if (set.entries().front().unit() != set.entries().back().unit()) note_grants(set);
     if (condition_) set.guard(condition_->unit, condition_->version);
+    if (first->write == Write::grant && leases_.must_check_stamp(at_))
+      if (auto fresh = leases_.stamp_check_(first->key.name, set); !fresh) return fresh.error();
     base::fault_point(base::FaultPoint::lease_before_step);
     return leases_.commit(at_, set, commit::Kind::lease_change);
   });

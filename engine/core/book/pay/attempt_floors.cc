@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/error.h"
+#include "base/hash.h"
 #include "book/accounts/accounts.h"
 #include "book/ids/id_home.h"
 #include "log/log_reader.h"
@@ -38,6 +39,21 @@ bool is_stamp_stale_slow(log::LogWriter& writer, const Tables& tables, const Pay
 Error stale_stamp_error(const commit::Store& store) {
   return base::error_for(base::Reason::stale_stamp,
                          static_cast<int64_t>(log::last_position(store).value));
+}
+
+Result<void> guard_floor(log::LogWriter& writer, const Tables& tables, const PaymentId& id,
+                         commit::WriteSet& set) {
+  const commit::Store& store = writer.store();
+  const Unit home = find_home_bucket(store, tables, id);
+  const uint64_t version = commit::read_cell<1>(store, writer.executor(), home).version;
+  if (is_stamp_stale(writer, tables, id) && !base::mutated(base::Mutant::lease_stamp_ignored))
+    return stale_stamp_error(store);
+  set.guard(home, version);
+  return {};
+}
+
+PaymentId floor_id_of_lease(std::string_view name) {
+  return {ExternalId::of_number(1, base::hash_bytes(name.data(), name.size()))};
 }
 
 Result<EndedAttempts> end_attempts(log::LogWriter& writer, const Tables& tables,

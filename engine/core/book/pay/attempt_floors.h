@@ -43,6 +43,11 @@ inline bool is_stamp_stale(log::LogWriter& writer, const Tables& tables, const P
 }
 // Returns the refusal of such an attempt. Its amount is a new stamp.
 Error stale_stamp_error(const commit::Store& store);
+// For a commit that does not use the ID: checks the stamp, and guards the bucket with the floor.
+Result<void> guard_floor(log::LogWriter& writer, const Tables& tables, const PaymentId& id,
+                         commit::WriteSet& set);
+// Returns the ID whose floor ends the attempts to acquire this lease.
+PaymentId floor_id_of_lease(std::string_view name);
 
 struct EndedAttempts {
   Position floor;

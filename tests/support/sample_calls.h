@@ -63,6 +63,9 @@ inline std::vector<api::Bytes> encode_sample_calls(const SampleHandles& of) {
   add(api::EndAttemptsCall{*PaymentId::parse("late"), 7});
   add(api::FileBlocksCall{{7, 1}, std::string(book::kFileBlockBytes, 'x')});
   add(api::ReopenAccountCall{of.spare});
+  add(api::AwaitTurnCall{{"one", 5, 2, 3, 4, 6}});
+  add(api::UseTurnCall{"one", 5});
+  add(api::AbandonCall{"two", 3});
   add(api::ConfigureCall{{{"app.colour", "red"}, {"app.size"}}, Position{}, 1000});
   add(api::AcquireCall{{"one"}, false, acquisition, of.holder});
   add(api::AcquireCall{{"two", "three"}, true, acquisition, of.holder});

@@ -19,4 +19,23 @@ inline Result<book::EndedAttempts> end_attempts(Session& session, const PaymentI
   });
 }
 
+// Ends the earlier attempts to acquire a lease, and frees what they have granted to the owner. An
+// attempt commits either before the floor is raised, and is then found, or never.
+Result<void> abandon_acquisition(Session& session, std::string_view name, uint64_t owner_id);
+
+// Lets the session act for a waiter of the lease while it lives. See lease/wait_queues.h.
+class TurnScope {
+ public:
+  TurnScope(Session& session, std::string_view name, lease::Arrival arrival)
+      : session_(SessionAccess::impl_of(session)) {
+    session_.place->leases.act_for_waiter(name, arrival);
+  }
+  ~TurnScope() { session_.place->leases.act_for_waiter({}, 0); }
+  TurnScope(const TurnScope&) = delete;
+  TurnScope& operator=(const TurnScope&) = delete;
+
+ private:
+  SessionAccess::Impl& session_;
+};
+
 }  // namespace casbook::api

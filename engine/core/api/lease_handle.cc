@@ -31,7 +31,8 @@ class LeaseHandle::Impl {
   Impl& operator=(const Impl&) = delete;
 
   Result<void> acquire(AcquireOptions options);
-  Result<void> adopt(std::chrono::milliseconds ttl, const Grant& grant, int64_t asked_ns);
+  Result<void> adopt(LeaseHandleAccess::Adoption adoption);
+  void watch();
   // Reads the lease's status, renews it if that is allowed and due, and reports any change.
   enum class Visit { read, tend, tend_in_background };
   LeaseStatus update(Visit visit);
@@ -53,6 +54,7 @@ class LeaseHandle::Impl {
 
  private:
   static constexpr int64_t kPauseNsMax = 20'000'000;
+  static constexpr int64_t kWatchPauseNs = 80'000'000;
   static constexpr std::chrono::milliseconds kGrantWait{5000}, kRenewalWait{1};
   struct Renewed {
     Position position;
@@ -67,6 +69,7 @@ class LeaseHandle::Impl {
   Result<void> wait_for_majority(Position position, std::chrono::milliseconds timeout) const;
   Result<Grant> acquire_safely(const AcquireOptions& options);
   Result<void> renew_in_background();
+  std::chrono::nanoseconds plan_pause();
   Result<Released> release_by_line(api::RenewalLine& line, const Lease& lease);
   void report(LeaseState state, bool is_new);
   // The caller of these holds the mutex.
@@ -82,6 +85,7 @@ class LeaseHandle::Impl {
   const std::string name_;
   const RenewalOptions options_;
   std::chrono::milliseconds ttl_{};
+  std::function<void(LeaseState)> tell_adopter_;
   std::stop_source stop_;
   api::Renewal renewal_;
   api::CallbackQueue callbacks_;
@@ -90,6 +94,7 @@ class LeaseHandle::Impl {
 
   std::mutex mutex_;         // of what is below
   bool is_watched_ = false;  // The program may have registered a callback with `stop_`.
+  bool is_adopter_watching_ = false;
   Lease lease_;
   LeaseState state_ = LeaseState::held;
   Renewed confirmed_;
@@ -139,19 +144,45 @@ Result<void> LeaseHandle::Impl::acquire(AcquireOptions options) {
   return options_.thread ? renew_in_background() : Result<void>();
 }
 
-Result<void> LeaseHandle::Impl::adopt(std::chrono::milliseconds ttl, const Grant& grant,
-                                      int64_t asked_ns) {
-  ttl_ = ttl;
+Result<void> LeaseHandle::Impl::adopt(LeaseHandleAccess::Adoption adoption) {
+  CASBOOK_ASSERT(adoption.on_change && adoption.ttl <= kLeaseTtlMax);
+  const Grant& grant = adoption.grant;
+  ttl_ = adoption.ttl;
   lease_ = grant.lease;
-  confirmed_ = {grant.position, asked_ns, after(asked_ns, grant.remaining)};
+  confirmed_ = {grant.position, adoption.asked_ns, after(adoption.asked_ns, grant.remaining)};
+  tell_adopter_ = std::move(adoption.on_change);
   return renew_in_background();
 }
 
 Result<void> LeaseHandle::Impl::renew_in_background() {
   if (auto opened = renewal_.open(book_); !opened) return opened;
   session_ = &*renewal_.line()->session;
-  renewal_.start(pause(), [this] { return !has_ended(update(Visit::tend_in_background).state); });
+  renewal_.start(plan_pause(), [this] {
+    const bool goes_on = !has_ended(update(Visit::tend_in_background).state);
+    return goes_on ? std::optional(plan_pause()) : std::nullopt;
+  });
   return {};
+}
+
+// An adopted lease is left alone until its next renewal, because each reader of its state looks
+// into the book itself.
+std::chrono::nanoseconds LeaseHandle::Impl::plan_pause() {
+  const std::lock_guard lock(mutex_);
+  const int64_t now_ns = base::boot_clock_ns();
+  if (!tell_adopter_ || state_ != LeaseState::held || pending_ || forwarded_ ||
+      is_renewal_due(now_ns))
+    return pause();
+  const int64_t left_ns =
+      std::min(confirmed_.at_ns + ttl_ns() / 4, until_ns() - (ttl_ns() - ttl_ns() / 4)) - now_ns;
+  return std::chrono::nanoseconds(is_adopter_watching_ ? std::min(left_ns, kWatchPauseNs)
+                                                       : left_ns);
+}
+
+void LeaseHandle::Impl::watch() {
+  std::unique_lock lock(mutex_);
+  if (std::exchange(is_adopter_watching_, true)) return;
+  lock.unlock();
+  renewal_.hurry();
 }
 
 bool LeaseHandle::Impl::is_renewal_due(int64_t now_ns) const {
@@ -262,6 +293,7 @@ LeaseStatus LeaseHandle::Impl::update(Visit visit) {
 void LeaseHandle::Impl::report(LeaseState state, bool is_new) {
   if (state != LeaseState::held) stop_.request_stop();
   if (is_new && options_.on_change) options_.on_change(state);
+  if (is_new && tell_adopter_) tell_adopter_(state);
 }
 
 // Works like Session::release(), but does not keep the shared session while it waits.
@@ -306,14 +338,14 @@ Result<Released> LeaseHandle::Impl::release() {
   return released;
 }
 
-Result<LeaseHandle> LeaseHandleAccess::adopt(const Book& book, std::string_view name,
-                                             std::chrono::milliseconds ttl, const Grant& grant,
-                                             int64_t asked_ns) {
-  auto impl =
-      std::make_unique<LeaseHandle::Impl>(BookAccess::share(book), nullptr, name, RenewalOptions{});
-  if (auto adopted = impl->adopt(ttl, grant, asked_ns); !adopted) return adopted.error();
+Result<LeaseHandle> LeaseHandleAccess::adopt(const Book& book, Adoption adoption) {
+  auto impl = std::make_unique<LeaseHandle::Impl>(BookAccess::share(book), nullptr, adoption.name,
+                                                  RenewalOptions{});
+  if (auto adopted = impl->adopt(std::move(adoption)); !adopted) return adopted.error();
   return LeaseHandle(std::move(impl));
 }
+
+void LeaseHandleAccess::watch(LeaseHandle& handle) { handle.impl_->watch(); }
 
 Result<LeaseHandle> LeaseHandle::acquire(Session& session, std::string_view name,
                                          const AcquireOptions& options, RenewalOptions renewal) {

@@ -1,5 +1,6 @@
 #include "api/renewer.h"
 
+#include <bit>
 #include <condition_variable>
 #include <map>
 
@@ -17,12 +18,14 @@ class Renewer {
   ~Renewer();
 
   Result<std::shared_ptr<RenewalLine>> share_line(Book& book);
-  void add(Renewal& renewal);
+  void add(Renewal& renewal, std::chrono::nanoseconds pause);
+  void hurry(Renewal& renewal);
   void remove(Renewal& renewal);
 
  private:
   // Not base::monotonic_ns(), because the thread sleeps by the kernel's clock.
   static int64_t now_ns() { return std::chrono::steady_clock::now().time_since_epoch().count(); }
+  void schedule(Renewal& renewal, std::optional<std::chrono::nanoseconds> pause);
   void run();
   void tend_due(std::unique_lock<std::mutex>& lock);
   bool advance_callers();
@@ -32,7 +35,8 @@ class Renewer {
   std::condition_variable added_;
   std::condition_variable tended_;
   std::map<const BookAccess::Impl*, std::weak_ptr<RenewalLine>> lines_;
-  std::list<Renewal*> renewals_;
+  std::multimap<int64_t, Renewal*> renewals_;  // by the time at which each is due
+  std::map<RenewalLine*, size_t> used_lines_;  // with the number of their renewals
   const Renewal* running_ = nullptr;
   int64_t wake_ns_ = 0;
   bool must_end_ = false;
@@ -86,46 +90,62 @@ Result<std::shared_ptr<RenewalLine>> Renewer::share_line(Book& book) {
   return line;
 }
 
-void Renewer::add(Renewal& renewal) {
+// The caller holds the mutex.
+void Renewer::schedule(Renewal& renewal, std::optional<std::chrono::nanoseconds> pause) {
+  constexpr int64_t kGridNsMax = 200 * base::kNsPerMs;
+  int64_t due_ns = INT64_MAX;
+  if (pause) {
+    const auto grid_ns = static_cast<int64_t>(std::bit_floor(
+        static_cast<uint64_t>(std::clamp<int64_t>(pause->count() / 4, 1, kGridNsMax))));
+    due_ns = (now_ns() + pause->count() + grid_ns - 1) / grid_ns * grid_ns;
+  }
+  if (renewal.place_) renewals_.erase(*renewal.place_);
+  renewal.place_ = renewals_.emplace(due_ns, &renewal);
+  if (due_ns < wake_ns_) added_.notify_one();
+}
+
+void Renewer::add(Renewal& renewal, std::chrono::nanoseconds pause) {
   const std::lock_guard lock(mutex_);
-  renewal.due_ns_ = now_ns() + renewal.pause_ns_;
-  renewal.place_ = renewals_.insert(renewals_.end(), &renewal);
-  if (renewal.due_ns_ < wake_ns_) added_.notify_one();
+  schedule(renewal, pause);
+  ++used_lines_[renewal.line()];
+}
+
+void Renewer::hurry(Renewal& renewal) {
+  std::unique_lock lock(mutex_);
+  tended_.wait(lock, [&] { return running_ != &renewal; });
+  if (renewal.place_) schedule(renewal, std::chrono::nanoseconds(0));
 }
 
 void Renewer::remove(Renewal& renewal) {
   std::unique_lock lock(mutex_);
   tended_.wait(lock, [&] { return running_ != &renewal; });
+  if (!renewal.place_) return;
   renewals_.erase(*std::exchange(renewal.place_, std::nullopt));
+  if (--used_lines_[renewal.line()] == 0) used_lines_.erase(renewal.line());
 }
 
-// Each round visits all leases, so it also tends those that are nearly due. Leases with the same
-// pause then share their rounds.
 void Renewer::tend_due(std::unique_lock<std::mutex>& lock) {
   constexpr int64_t kIdleNs = 1000 * base::kNsPerMs;
   const int64_t begun_ns = now_ns();
-  wake_ns_ = begun_ns + kIdleNs;
-  for (Renewal* const renewal : renewals_) {
-    if (renewal->due_ns_ - renewal->pause_ns_ / 2 <= begun_ns) {
-      running_ = renewal;
-      lock.unlock();
-      const bool goes_on = renewal->tend_();
-      lock.lock();
-      running_ = nullptr;
-      tended_.notify_all();
-      renewal->due_ns_ = goes_on ? begun_ns + renewal->pause_ns_ : INT64_MAX;
-    }
-    wake_ns_ = std::min(wake_ns_, renewal->due_ns_);
+  wake_ns_ = 0;
+  // Progress: each renewal is due later afterwards.
+  while (!renewals_.empty() && renewals_.begin()->first < begun_ns) {
+    Renewal& renewal = *renewals_.begin()->second;
+    running_ = &renewal;
+    lock.unlock();
+    const auto pause = renewal.tend_();
+    lock.lock();
+    running_ = nullptr;
+    tended_.notify_all();
+    schedule(renewal, pause);
   }
+  wake_ns_ = std::min(begun_ns + kIdleNs, renewals_.empty() ? INT64_MAX : renewals_.begin()->first);
 }
 
 // Sends and receives the forwarded renewals. Returns whether some are still under way.
 bool Renewer::advance_callers() {
-  std::vector<RenewalLine*> lines;
-  for (const Renewal* const renewal : renewals_)
-    if (std::ranges::count(lines, renewal->line()) == 0) lines.push_back(renewal->line());
   bool is_busy = false;
-  for (RenewalLine* const line : lines) {
+  for (const auto& [line, count] : used_lines_) {
     const std::lock_guard lock(line->mutex);
     if (line->caller.is_idle()) continue;
     line->caller.advance(SessionAccess::impl_of(*line->session).book->share().get());
@@ -154,15 +174,18 @@ Result<void> Renewal::open(Book& book) {
   return {};
 }
 
-void Renewal::start(std::chrono::nanoseconds pause, std::function<bool()> tend) {
-  CASBOOK_ASSERT(line_ && !place_);
-  pause_ns_ = pause.count();
+void Renewal::start(std::chrono::nanoseconds pause, Tend tend) {
+  CASBOOK_ASSERT(line_ && !tend_);
   tend_ = std::move(tend);
-  renewer_->add(*this);
+  renewer_->add(*this, pause);
+}
+
+void Renewal::hurry() {
+  if (tend_) renewer_->hurry(*this);
 }
 
 void Renewal::stop() {
-  if (place_) renewer_->remove(*this);
+  if (tend_) renewer_->remove(*this);
 }
 
 void CallbackQueue::post(std::function<void()> callback) {

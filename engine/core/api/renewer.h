@@ -8,6 +8,7 @@
 
 #include <functional>
 #include <list>
+#include <map>
 #include <mutex>
 #include <thread>
 
@@ -36,9 +37,13 @@ class Renewal {
 
   // Errors: no_memory; those of Book::open_session().
   Result<void> open(Book& book);
-  // Has the thread call `tend` after each `pause`, until it returns false.
-  // Precondition: open() has succeeded.
-  void start(std::chrono::nanoseconds pause, std::function<bool()> tend);
+  // Has the thread call `tend` after `pause`, and then after each pause that it returns. A pause
+  // can take a quarter longer, so that leases share their wake-ups. Precondition: open() has
+  // succeeded.
+  using Tend = std::function<std::optional<std::chrono::nanoseconds>()>;
+  void start(std::chrono::nanoseconds pause, Tend tend);
+  // Cuts the present pause short.
+  void hurry();
   // Waits for a call of `tend` that is running. The line stays usable.
   void stop();
   // Returns null before open().
@@ -49,10 +54,8 @@ class Renewal {
 
   std::shared_ptr<Renewer> renewer_;
   std::shared_ptr<RenewalLine> line_;
-  std::function<bool()> tend_;
-  int64_t pause_ns_ = 0;
-  int64_t due_ns_ = 0;
-  std::optional<std::list<Renewal*>::iterator> place_;
+  Tend tend_;
+  std::optional<std::multimap<int64_t, Renewal*>::iterator> place_;  // under the renewer's mutex
 };
 
 // Runs the program's callbacks in order, on a thread that exists only while there are some.
@@ -78,11 +81,18 @@ class CallbackQueue {
 namespace casbook {
 
 struct LeaseHandleAccess {
-  // Returns a handle that renews a grant in the background, and never releases it. The grant was
-  // requested at `asked_ns` of the boot clock. Errors: those of api::Renewal::open().
-  static Result<LeaseHandle> adopt(const Book& book, std::string_view name,
-                                   std::chrono::milliseconds ttl, const Grant& grant,
-                                   int64_t asked_ns);
+  struct Adoption {
+    std::string_view name;
+    std::chrono::milliseconds ttl;
+    Grant grant;
+    int64_t asked_ns;                           // when the grant was requested, by the boot clock
+    std::function<void(LeaseState)> on_change;  // runs on any thread, and must not block
+  };
+  // Returns a handle that renews a grant in the background, and never releases it. Between the
+  // renewals it costs nothing. Errors: those of api::Renewal::open().
+  static Result<LeaseHandle> adopt(const Book& book, Adoption adoption);
+  // Makes such a handle notice a revocation between its renewals too.
+  static void watch(LeaseHandle& handle);
 };
 
 }  // namespace casbook

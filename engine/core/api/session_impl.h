@@ -11,6 +11,7 @@
 #include "api/book_impl.h"
 #include "api/session_entry.h"
 #include "base/clock.h"
+#include "book/pay/attempt_floors.h"
 #include "book/pay/compound_payer.h"
 #include "book/file_block.h"
 
@@ -22,7 +23,11 @@ struct Session::Impl {
         : core(std::move(shared)),
           writer(core->store, slot),
           payer(writer, core->tables),
-          leases(core->store, core->attachment->ref(), &core->lives) {}
+          leases(core->store, core->attachment->ref(), &core->lives) {
+      leases.set_stamp_check([this](std::string_view name, commit::WriteSet& set) {
+        return book::guard_floor(writer, core->tables, book::floor_id_of_lease(name), set);
+      });
+    }
     ~Place() {
       if (!core->is_forked()) core->attachment->close_session(writer.session());
     }

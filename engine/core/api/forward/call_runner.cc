@@ -1,7 +1,9 @@
 #include "api/forward/call_runner.h"
 
+#include "api/attempts.h"
 #include "api/book_impl.h"
 #include "base/probe.h"
+#include "lease/arguments.h"
 #include "log/log_reader.h"
 
 namespace casbook::api {
@@ -18,6 +20,7 @@ CallRunner::CallRunner(std::shared_ptr<Core> core, uint64_t term, StartThread st
       book_(BookAccess::pin(core_)) {}
 
 CallRunner::~CallRunner() {
+  turns_.reset();
   for (Waiter& waiter : waiters_) waiter.stop.request_stop();
   for (Waiter& waiter : waiters_) waiter.thread.join();
 }
@@ -48,10 +51,14 @@ void CallRunner::run_one(const CallHead& head, std::span<const std::byte> body,
   base::fault_point(base::FaultPoint::forward_before_run);
   answer_.clear();
   auto call = session_ ? decode_call(body) : Result<AnyCall>(session_.error());
-  const CallEnd end = call ? run_call({*session_, head}, *call, answer_) : CallEnd::answered;
+  const CallEnd end = call ? run_in_turn(answers.link, head, *call) : CallEnd::answered;
   base::fault_point(base::FaultPoint::forward_after_run);
   Result<void> refusal = call ? Result<void>() : call.error();
-  if (end == CallEnd::must_wait) refusal = begin_waiting(answers.link, head, std::move(*call));
+  if (end == CallEnd::must_wait) {
+    const auto* const wait = std::get_if<AwaitTurnCall>(&*call);
+    refusal = wait ? await_turn(answers.link, head, *wait)
+                   : begin_waiting(answers.link, head, std::move(*call));
+  }
   if (!refusal) CallWriter{answer_}(Result<void>(in_view_of_attempts(refusal.error(), head)));
   answers.has_lost_lead = end == CallEnd::lost_lead || (!refusal && is_shut(refusal.error()));
   if (answers.has_lost_lead || answer_.empty()) return;
@@ -59,6 +66,42 @@ void CallRunner::run_one(const CallHead& head, std::span<const std::byte> body,
   answer_head.elapsed_ms = 0;
   if (end == CallEnd::committed) answer_head.flags = 0;
   append_answer(answer_head, answer_, answers);
+}
+
+// A turn lasts until its caller has got the lease, which can take a step several calls.
+CallEnd CallRunner::run_in_turn(uint64_t link, const CallHead& head, const AnyCall& call) {
+  const auto turn = next_turns_.extract({link, head.caller});
+  if (const auto* const next = std::get_if<UseTurnCall>(&call))
+    next_turns_.emplace(std::pair(link, head.caller), *next);
+  if (!turn) return run_call({*session_, head}, call, answer_);
+  const auto& [name, arrival] = turn.mapped();
+  const TurnScope scope(*session_, name, arrival);
+  bool has_granted = false;
+  const CallEnd end = run_call({*session_, head, std::nullopt, &has_granted}, call, answer_);
+  if (turns_) turns_->note_attempt(name, arrival, has_granted);
+  return end;
+}
+
+Result<void> CallRunner::await_turn(uint64_t link, const CallHead& head,
+                                    const AwaitTurnCall& call) {
+  if (auto named = lease::check_name(call.terms.name); !named) return named;
+  if (!turns_) {
+    const auto answer = [this](uint64_t to, const CallHead& asked,
+                               const Result<lease::Arrival>& turn) {
+      CallBatch answers{.term = term_, .link = to};
+      Bytes body;
+      CallWriter{body}(turn);
+      append_answer(asked, body, answers);
+      answer_late_(std::move(answers));
+    };
+    auto turns = std::make_unique<TurnServer>(
+        *core_, SessionAccess::impl_of(*session_).place->writer.session(), answer);
+    if (auto started = turns->start(start_thread_); !started)
+      return base::error_of(Code::backpressure, base::cause_of(started.error()));
+    turns_ = std::move(turns);
+  }
+  turns_->join(link, head, call.terms);
+  return {};
 }
 
 Result<void> CallRunner::begin_waiting(uint64_t link, const CallHead& head, AnyCall&& call) {
@@ -105,6 +148,12 @@ void CallRunner::cancel(uint64_t link, const CallHead& head) {
         (head.caller == base::kAllCallers || head.caller == waiter.head.caller) &&
         (head.number == base::kAllCalls || head.number == waiter.head.number))
       waiter.stop.request_stop();
+  if (turns_) turns_->cancel(link, head);
+  if (head.number != base::kAllCalls) return;
+  std::erase_if(next_turns_, [&](const auto& turn) {
+    return turn.first.first == link &&
+           (head.caller == base::kAllCallers || head.caller == turn.first.second);
+  });
 }
 
 // Whatever the call has seen or done stands at or before the end of the log as read here.

@@ -1,8 +1,8 @@
 // The leader's side of forwarding, in one file of the book and one term: runs the calls of a link
 // in their order.
 //
-// A call that has to wait for a lease gets a thread and a session of its own, and so stands in the
-// same line as the waiters of this host. Such calls take at most half of the book's sessions.
+// The calls that wait for their turn at a lease share one thread (turn_server.h). Any other call
+// that has to wait gets a thread and a session of its own, up to half of the book's sessions.
 #pragma once
 
 #include <functional>
@@ -11,6 +11,7 @@
 
 #include "api/core.h"
 #include "api/forward/run_call.h"
+#include "api/forward/turn_server.h"
 
 namespace casbook::api {
 
@@ -48,6 +49,8 @@ class CallRunner {
 
   void run_one(const base::CallHead& head, std::span<const std::byte> body,
                base::CallBatch& answers);
+  CallEnd run_in_turn(uint64_t link, const base::CallHead& head, const AnyCall& call);
+  Result<void> await_turn(uint64_t link, const base::CallHead& head, const AwaitTurnCall& call);
   Result<void> begin_waiting(uint64_t link, const base::CallHead& head, AnyCall&& call);
   void wait(Waiter& waiter);
   void cancel(uint64_t link, const base::CallHead& head);
@@ -61,6 +64,8 @@ class CallRunner {
   Book book_;
   Result<Session> session_ = Code::sessions_full;
   std::list<Waiter> waiters_;
+  std::unique_ptr<TurnServer> turns_;  // It begins with the first wait.
+  std::map<std::pair<uint64_t, uint32_t>, UseTurnCall> next_turns_;  // by link and caller
   Bytes answer_;
 };
 

@@ -98,7 +98,21 @@ CallPtr Caller::enqueue(Bytes body, const CallOptions& options) {
 }
 
 CallPtr Caller::submit(const AnyCall& call, const CallOptions& options) {
+  if (options.turn && options.turn->arrival != 0)
+    enqueue(encode_call(*options.turn), {.deadline_ns = options.deadline_ns, .is_hint = true});
   return enqueue(encode_call(call), options);
+}
+
+CallPtr Caller::submit_wait(const lease::WaitTerms& terms, int64_t deadline_ns) {
+  return submit(AwaitTurnCall{terms},
+                {.deadline_ns = deadline_ns, .is_measured = false, .is_hint = true});
+}
+
+bool Caller::has_only_sent_hints() const {
+  const auto is_sent_hint = [](const CallPtr& call) {
+    return call->state_ == State::sent && call->options_.is_hint;
+  };
+  return is_idle() || (out_.empty() && std::ranges::all_of(calls_, is_sent_hint));
 }
 
 CallPtr Caller::submit_read(int64_t deadline_ns) {
@@ -109,6 +123,10 @@ void Caller::cancel(ForwardedCall& call) {
   if (call.state_ == State::unsent) return give_up(call, {Code::wait_cancelled});
   if (call.state_ == State::sent)
     base::append_call_frame(out_, {.number = call.number_, .kind = CallKind::cancel});
+  if (call.options_.is_hint && !call.is_done()) {
+    call.failure_ = Error{Code::wait_cancelled};
+    call.state_ = State::done;
+  }
   call.options_.deadline_ns = std::min(call.options_.deadline_ns, deadline_after(kForwardTimeout));
 }
 
@@ -150,7 +168,7 @@ void Caller::take_answer(const CallHead& head, std::span<const std::byte> body) 
     return give_up(*call, base::error_of(Code::backpressure,
                                          "too many calls of this host are waiting for the leader"));
   }
-  call->state_ = State::answered;
+  call->state_ = call->options_.is_hint ? State::done : State::answered;
   call->position_ = {head.position};
   call->lease_wait_ns_ = int64_t{head.elapsed_ms} * kNsPerMs;
   call->sent_ns_ += call->lease_wait_ns_;
@@ -166,7 +184,7 @@ void Caller::lose_line() {
   is_restarting_ = true;  // An answered call may be undone, and no later one may overtake it.
   for (const CallPtr& call : std::exchange(sent_, {})) {
     if (call->is_done()) continue;
-    call->options_.may_have_run = true;
+    call->options_.may_have_run = !call->options_.is_hint;
     put_back(*call);
   }
   retry_pause_ns_ = std::clamp(2 * retry_pause_ns_, kNsPerMs / 2, kCallerPauseNsMax);

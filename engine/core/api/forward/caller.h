@@ -36,8 +36,10 @@ struct CallOptions {
   // While this host rebuilds its book, the call is done as soon as its answer is durable. The
   // caller must then not expect this host's book to show the result.
   bool may_precede_book = false;
-  Position stamp{};         // See book/pay/attempt_floors.h. It is only for payments and accounts.
+  Position stamp{};  // See book/pay/attempt_floors.h. It is for payments, accounts and grants.
   bool is_measured = true;  // await() adds its time to the book's histogram of waits.
+  bool is_hint = false;     // Its answer shows no state of the book, so it is done when answered.
+  std::optional<UseTurnCall> turn{};  // for which it acts
 };
 
 class ForwardedCall {
@@ -54,6 +56,8 @@ class ForwardedCall {
     const auto reached = outcome();
     return reached ? decode_answer<Answer>(answer_) : Result<Answer>(reached.error());
   }
+  // Returns whether it was sent more than once, so that an earlier copy may still be under way.
+  bool was_repeated() const { return options_.may_have_run; }
   // Returns whether it was done before this host's book had its position.
   bool precedes_book() const { return precedes_book_; }
   // Returns an upper bound on the time since the leader made the answer.
@@ -93,6 +97,7 @@ class Caller {
   CallPtr submit(const AnyCall& call, const CallOptions& options);
   // Submits a call that only asks for a position which a majority confirms as the latest.
   CallPtr submit_read(int64_t deadline_ns);
+  CallPtr submit_wait(const lease::WaitTerms& terms, int64_t deadline_ns);
   // Ends the call's wait for a lease. If the lease was granted before that, the call still has it.
   void cancel(ForwardedCall& call);
 
@@ -106,6 +111,8 @@ class Caller {
   // awaited_position(), and in any case after pause_ns().
   bool is_idle() const { return calls_.empty(); }
   bool awaits_answers() const { return !is_idle() && !sent_.empty(); }
+  // Returns whether only the descriptor, or a deadline, can bring news.
+  bool has_only_sent_hints() const;
   int descriptor() const { return line_->descriptor(); }
   uint64_t lines_opened() const { return lines_opened_; }
   std::optional<Position> awaited_position() const;

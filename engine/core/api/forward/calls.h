@@ -9,6 +9,7 @@
 #include "book/file_block.h"
 #include "book/pay/attempt_floors.h"
 #include "book/pay/compound.h"
+#include "lease/wait_queues.h"
 
 namespace casbook::api {
 
@@ -204,14 +205,39 @@ struct LeaseStepCall {
   CASBOOK_CALL_FIELDS(of.operation_id, of.reads, of.writes)
 };
 
+// Waits in the line of a lease until it is the caller's turn to try, or until it is cancelled.
+struct AwaitTurnCall {
+  using Answer = lease::Arrival;
+  lease::WaitTerms terms;
+  CASBOOK_CALL_FIELDS(of.terms)
+};
+
+// Lets the caller's next call act for a waiter. If an older leader refuses this one, that call
+// still runs.
+struct UseTurnCall {
+  using Answer = void;
+  std::string name;
+  lease::Arrival arrival = 0;
+  CASBOOK_CALL_FIELDS(of.name, of.arrival)
+};
+
+// See abandon_acquisition() in api/attempts.h.
+struct AbandonCall {
+  using Answer = void;
+  std::string name;
+  uint64_t owner_id = 0;
+  CASBOOK_CALL_FIELDS(of.name, of.owner_id)
+};
+
 #undef CASBOOK_CALL_FIELDS
 
 // The order is part of the wire, so add at the end only.
-using AnyCall = std::variant<PayCall, CompoundCall, VoidCall, ExpireHoldsCall, ForgetRefundsCall,
-                             OpenLedgerCall, OpenAccountCall, ChangeAccountCall, CloseAccountCall,
-                             ConfigureCall, AcquireCall, RenewCall, ReleaseCall, FreeCall,
-                             DowngradeCall, PermitsCall, RevokeCall, LeaseStatusCall, LeaseStepCall,
-                             ReopenAccountCall, FileBlocksCall, EndAttemptsCall>;
+using AnyCall =
+    std::variant<PayCall, CompoundCall, VoidCall, ExpireHoldsCall, ForgetRefundsCall,
+                 OpenLedgerCall, OpenAccountCall, ChangeAccountCall, CloseAccountCall,
+                 ConfigureCall, AcquireCall, RenewCall, ReleaseCall, FreeCall, DowngradeCall,
+                 PermitsCall, RevokeCall, LeaseStatusCall, LeaseStepCall, ReopenAccountCall,
+                 FileBlocksCall, EndAttemptsCall, AwaitTurnCall, UseTurnCall, AbandonCall>;
 
 Bytes encode_call(const AnyCall& call);
 // Errors: format_newer if it is a call of a later release; damaged.

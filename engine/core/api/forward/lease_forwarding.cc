@@ -10,15 +10,10 @@ Result<Grant> as_of_now(Result<Grant> grant, const ForwardedCall& call) {
   return grant->remaining.count() > 0 ? grant : Code::lease_expired;
 }
 
-Result<std::vector<Grant>> forward_acquire(SessionAccess::Impl& session, AcquireCall call,
-                                           int64_t begun_ns, const CallOptions& options) {
-  const bool has_own_id = call.options.operation_id != 0;
-  if (!has_own_id) call.options.operation_id = base::random_word();
-  call.holder = session.name_holder();
-  if (std::chrono::milliseconds& wait = call.options.wait; wait.count() > 0) {
-    const std::chrono::milliseconds passed((base::monotonic_ns() - begun_ns) / base::kNsPerMs);
-    wait = std::max(wait - passed, std::chrono::milliseconds(1));
-  }
+namespace {
+
+Result<std::vector<Grant>> send_acquisition(SessionAccess::Impl& session, const AcquireCall& call,
+                                            const CallOptions& options) {
   const CallPtr sent = session.caller().submit(call, preceding_book(options));
   session.await(*sent, call.options.wait.count() > 0 ? call.options.stop : std::stop_token());
   auto grants = sent->answer<AcquireCall::Answer>();
@@ -27,9 +22,61 @@ Result<std::vector<Grant>> forward_acquire(SessionAccess::Impl& session, Acquire
     const auto now = as_of_now(grant, *sent);
     if (!now) return now.error();
     grant = *now;
-    grant.replayed &= has_own_id;
   }
   return grants;
+}
+
+// Alternates between attempts and waits for a turn, so that a paused caller is granted nothing.
+// Returns nothing if the leader is of an earlier release, which has to do the waiting itself.
+std::optional<Result<std::vector<Grant>>> acquire_in_turn(SessionAccess::Impl& session,
+                                                          AcquireCall call, int64_t until_ns,
+                                                          CallOptions options) {
+  const AcquireOptions& asked = call.options;
+  const uint64_t holder_word = asked.detached ? lease::kDetached : call.holder.word;
+  lease::WaitTerms terms{.name = call.names[0],
+                         .permits = asked.permits,
+                         .owner_id = asked.owner_id,
+                         .identity = lease::identify_by_owner(holder_word, asked.owner_id)};
+  call.options.wait = {};
+  // Bounded by `until_ns`.
+  for (;;) {
+    options.turn = {terms.name, terms.arrival};
+    auto grants = send_acquisition(session, call, options);
+    if (grants || grants.error().code != Code::lease_held) return grants;
+    if (asked.stop.stop_requested()) return Code::wait_cancelled;
+    if (base::monotonic_ns() >= until_ns) return Code::wait_timeout;
+    const CallPtr wait = session.caller().submit_wait(terms, until_ns);
+    session.caller().await(*session.book, *wait, asked.stop);
+    const auto turn = wait->answer<lease::Arrival>();
+    if (turn) terms.arrival = *turn;
+    if (turn || base::monotonic_ns() >= until_ns) continue;
+    if (asked.stop.stop_requested()) return Code::wait_cancelled;
+    if (turn.error().code == Code::format_newer) return std::nullopt;
+    if (turn.error().code != Code::outcome_unknown) return turn.error();
+  }
+}
+
+}  // namespace
+
+Result<std::vector<Grant>> forward_acquire(SessionAccess::Impl& session, AcquireCall call,
+                                           int64_t begun_ns, const CallOptions& options) {
+  const bool has_own_id = call.options.operation_id != 0;
+  if (!has_own_id) call.options.operation_id = base::random_word();
+  call.holder = session.name_holder();
+  std::chrono::milliseconds& wait = call.options.wait;
+  std::optional<Result<std::vector<Grant>>> grants;
+  if (wait.count() > 0 && call.names.size() == 1 && !call.is_all_or_none) {
+    const std::chrono::nanoseconds time = std::min(wait, kLeaseTtlMax);
+    grants = acquire_in_turn(session, call, begun_ns + time.count(), options);
+  }
+  if (!grants && wait.count() > 0) {
+    const std::chrono::milliseconds passed((base::monotonic_ns() - begun_ns) / base::kNsPerMs);
+    wait = std::max(wait - passed, std::chrono::milliseconds(1));
+  }
+  if (!grants) grants = send_acquisition(session, call, options);
+  if (*grants)
+    for (Grant& grant : **grants) grant.replayed &= has_own_id;
+  return std::move(*grants);
 }
 
 Result<Grant> forward_for_grant(SessionAccess::Impl& session, const AnyCall& call,
@@ -48,7 +95,7 @@ Result<Revoked> forward_revoke(SessionAccess::Impl& session, const RevokeCall& c
 
 Result<Position> forward_step(SessionAccess::Impl& session, const RemoteStep::Work& work,
                               const CallOptions& options) {
-  RemoteStep step(options.deadline_ns);
+  RemoteStep step({.deadline_ns = options.deadline_ns});
   // Bounded by the deadline.
   for (;;) {
     if (auto result = step.run(*session.book->share(), session.caller(), work)) return *result;

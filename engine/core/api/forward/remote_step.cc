@@ -34,7 +34,7 @@ std::optional<Result<Position>> RemoteStep::run(const Core& core, Caller& caller
   record(core, work);
   if (call_ && !has_guessed_ && request_.writes.empty())
     return failure_ ? Result(known_at_) : failure_.error();
-  call_ = caller.submit(request_, {.deadline_ns = deadline_ns_, .needs_confirmation = true});
+  call_ = caller.submit(request_, options_);
   return std::nullopt;
 }
 

@@ -17,7 +17,10 @@ class RemoteStep final : public LeaseStep {
  public:
   using Work = std::function<Result<void>(LeaseStep&)>;
 
-  explicit RemoteStep(int64_t deadline_ns) : deadline_ns_(deadline_ns) {}
+  // Of the options it takes the deadline, the stamp and the turn.
+  explicit RemoteStep(CallOptions options) : options_(std::move(options)) {
+    options_.needs_confirmation = true;
+  }
 
   // Both return the step's result, which belongs to the last run of the work, if there is one.
   // After the first, await call(). The second then tells whether the work has to run again.
@@ -38,7 +41,7 @@ class RemoteStep final : public LeaseStep {
   StepRead* open_exclusive(std::string_view name);
   void record(const Core& core, const Work& work);
 
-  const int64_t deadline_ns_;
+  CallOptions options_;
   std::vector<StepRead> known_;  // as the leader last had them
   Position known_at_;
   CallPtr call_;

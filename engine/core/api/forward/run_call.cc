@@ -156,8 +156,17 @@ class CallExecution {
       options.operation_id = 0;
     impl_.holder = call.holder;
     auto grants = acquire(call, options);
+    if (grants) note_grant();
     const bool is_held = !grants && grants.error().code == Code::lease_held;
     return is_held && waits && !context_.may_wait ? kCallMustWait : grants;
+  }
+
+  // The runner takes these two itself.
+  Result<lease::Arrival> operator()(const AwaitTurnCall&) { return kCallMustWait; }
+  Result<void> operator()(const UseTurnCall&) { return {}; }
+
+  auto operator()(const AbandonCall& call) {
+    return abandon_acquisition(session_, call.name, call.owner_id);
   }
 
   Result<void> operator()(const FreeCall& call) {
@@ -206,11 +215,18 @@ class CallExecution {
     if (!position) return position.error();
     if (is_applied) answer.position = *position;
     if (answer.position) answer.reads.clear();
+    if (answer.position &&
+        std::ranges::count(call.writes, StepWrite::Kind::grant, &StepWrite::kind))
+      note_grant();
     return answer;
   }
 
  private:
   bool may_have_run() const { return (context_.head.flags & base::kCallMayHaveRun) != 0; }
+
+  void note_grant() const {
+    if (context_.has_granted) *context_.has_granted = true;
+  }
 
   ChangeOptions change_options() const {
     if (!may_have_run() && (context_.head.flags & base::kCallIsConditional) == 0) return {};

@@ -12,6 +12,7 @@ struct CallContext {
   base::CallHead head;
   // Only with this may the call wait for a lease. A stop request cancels the wait.
   std::optional<std::stop_token> may_wait{};
+  bool* has_granted = nullptr;  // is set if the call has acquired a lease, or applied its step
 };
 
 enum class CallEnd {

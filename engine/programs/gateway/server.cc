@@ -229,10 +229,13 @@ void GatewayServer::end_turn() {
   follow_book();
   service_.forwarder.advance(service_.file());
   wait_watch_.advance();
+  service_.turns.advance(service_.file());
   // By index: an eviction or a wake-up adds a pending connection.
   for (size_t i = 0; i < buffers_.pending.size(); ++i) buffers_.pending[i]->resume();
   service_.forwarder.advance(service_.file());
   const Watermarks seen = send_answers(false);
+  // A request that this wakes is run in the next turn, which begins at once.
+  service_.turns.advance(service_.file());
   std::erase_if(buffers_.pending, [this](Connection* connection) {
     return connection->is_closed() ? connections_.erase(connection->id()) != 0
                                    : connection->try_leave_agenda();
@@ -274,6 +277,8 @@ void GatewayServer::arrange_wake(const Watermarks& seen) {
   if (quorum_lsn != kNone) service_.file()->demand(Level::quorum, quorum_lsn);
   if (durable_lsn != kNone) service_.file()->demand(Level::durable, durable_lsn);
   if (const auto pause_ms = service_.forwarder.arrange_wake(service_.file()))
+    resume_ms = std::min(resume_ms, loop_.now_ms() + *pause_ms);
+  if (const auto pause_ms = service_.turns.arrange_wake(service_.file()))
     resume_ms = std::min(resume_ms, loop_.now_ms() + *pause_ms);
   if (resume_ms != kNone)
     uv_timer_start(

@@ -102,6 +102,13 @@ int64_t deadline_ns_of(const Call& call) {
       std::chrono::milliseconds(std::max(call.deadline_ms(), now_ms + 1) - now_ms));
 }
 
+api::CallOptions options_of_lock(const Call& call) {
+  return {.deadline_ns = deadline_ns_of(call),
+          .needs_confirmation = true,
+          .stamp = call.stamp,
+          .turn = call.turn};
+}
+
 api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t payments,
                               std::optional<Position> unchanged_since) {
   CASBOOK_ASSERT(call.is_forwarded);

@@ -15,7 +15,7 @@ namespace casbook::gateway {
 
 // A step that is on its way to the leader, with what its last run has produced.
 struct ForwardedStep {
-  explicit ForwardedStep(int64_t deadline_ns) : remote(deadline_ns) {}
+  explicit ForwardedStep(api::CallOptions options) : remote(std::move(options)) {}
 
   api::RemoteStep remote;
   Reply reply;
@@ -43,6 +43,8 @@ Error await_own_call(Call& call, const api::CallPtr& sent);
 
 // Returns the deadline of the request on the monotonic clock.
 int64_t deadline_ns_of(const Call& call);
+// Returns the options of a call that may grant a lock, with the request's stamp and turn.
+api::CallOptions options_of_lock(const Call& call);
 // Sends payments, which count as `payments` against the connection's limit.
 api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t payments,
                               std::optional<Position> unchanged_since = {});

@@ -25,6 +25,7 @@ BookFile::BookFile(std::shared_ptr<api::Core> core, Book book, Session session, 
     : core_(std::move(core)),
       book_(std::make_shared<const Book>(std::move(book))),
       session_(std::move(session)),
+      session_slot_(SessionAccess::impl_of(session_).place->writer.session()),
       wake_(wake),
       first_incarnation_(log::current_incarnation(core_->store)),
       opened_ns_(base::monotonic_ns()) {}

@@ -30,6 +30,7 @@ class BookFile {
   std::shared_ptr<const Book> share_book() const { return book_; }
   std::shared_ptr<api::Core> share_core() const { return core_; }
   Session& session() { return session_; }
+  uint32_t session_slot() const { return session_slot_; }  // in core()
   AccountCache& accounts() { return accounts_; }
   const book::SlotTable& slots() const { return slots_; }
   // Opens the session on first use, and fails like PinnedSession::open().
@@ -76,6 +77,7 @@ class BookFile {
   const std::shared_ptr<api::Core> core_;
   const std::shared_ptr<const Book> book_;
   Session session_;
+  const uint32_t session_slot_;
   AccountCache accounts_{*core_};
   const book::SlotTable slots_{core_->store};
   std::unique_ptr<sharding::PinnedSession> pinned_session_;

@@ -22,6 +22,7 @@ struct Call {
   std::optional<uint32_t> slot{}, group{};
   bool is_between_groups = false;  // CASBOOK.GROUP, which even a book without slots answers
   Position stamp{};                // of the option STAMP
+  std::optional<api::UseTurnCall> turn{};  // of the waiter for which an attempt on a lock acts
 
   BookFile* file = nullptr;        // once entered
   KeyStep* step = nullptr;         // within a step

@@ -13,6 +13,7 @@
 #include "gateway/keys/counter_memory.h"
 #include "gateway/limits/quotas.h"
 #include "gateway/locks/grants.h"
+#include "gateway/locks/lock_turns.h"
 #include "gateway/lua/scripts.h"
 #include "gateway/peers/shared_peer_state.h"
 #include "gateway/protocol/passwords.h"
@@ -60,7 +61,9 @@ struct Service {
   std::map<uint64_t, Client*> clients{};
   GrantMemory grants{clients};
   CounterMemory counted{};
-  WaitLines lines{};
+  WaitLines lines{};       // of those that wait for an element of a list
+  WaitLines lock_waits{};  // only to count and cancel them, because `turns` has their order
+  LockTurns turns{loop};
   Subscriptions subscriptions{ring_jobs};
   Channels channels{};
   size_t client_bytes = 0;

@@ -100,7 +100,6 @@ Result<void> release_key(Call& call, std::string_view key) {
   if (!view) return view.error();
   call.step->release(key);
   call.changes->note_release(key, view->lease.token);
-  call_waiter(call, key);
   return {};
 }
 

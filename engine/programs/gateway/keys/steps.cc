@@ -6,6 +6,7 @@
 #include "gateway/keys/key_access.h"
 #include "gateway/keys/split_script.h"
 #include "gateway/limits/holdings.h"
+#include "gateway/locks/lock_attempt.h"
 
 namespace casbook::gateway {
 
@@ -207,7 +208,7 @@ Result<void> finish_forwarded_step(Call& call, const Result<Position>& position)
 }
 
 Result<void> forward_step(Call& call, const std::function<Result<void>(Call&)>& work) {
-  if (!call.client.step) call.client.step = std::make_shared<ForwardedStep>(deadline_ns_of(call));
+  if (!call.client.step) call.client.step = std::make_shared<ForwardedStep>(options_of_lock(call));
   ForwardedStep& step = *call.client.step;
   const auto result = step.remote.run(
       call.file->core(), call.service.forwarder.caller(),
@@ -227,6 +228,7 @@ Result<void> try_step(Call& call, const std::function<Result<void>(Call&)>& work
   if (auto entered = call.enter_to_change(Effect::changes_leases); !entered) return entered;
   call.service.scripts.renew_budget();
   if (call.is_forwarded) return forward_step(call, work);
+  const LockAttempt attempt(call);
   uint32_t tries = 0;
   std::optional<StepChanges> changes;
   const auto position = call.file->session().change_leases([&](LeaseStep& step) -> Result<void> {

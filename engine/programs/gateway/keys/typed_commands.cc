@@ -121,8 +121,7 @@ Result<void> run_blpop(Call& call) {
   if (!time) return time.error();
   const WaitRequest request{.lease = call.client.lease_of(call.words[1]),
                             .time = *time,
-                            .write_nothing = &Reply::nil_array,
-                            .awaited = Awaited::element};
+                            .write_nothing = &Reply::nil_array};
   return wait_in_line(call, request, [&](bool is_first) {
     return run_step(call, [is_first](Call& inner) { return pop_element(inner, is_first); });
   });

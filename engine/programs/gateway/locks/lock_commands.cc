@@ -1,9 +1,11 @@
 // CASBOOK.LOCK, .UNLOCK, .RENEW and .CANCEL: locks that have an owner, and a line to wait in.
+#include "api/attempts.h"
+#include "gateway/cluster/forwarding.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/options.h"
 #include "gateway/keys/key_access.h"
 #include "gateway/keys/steps.h"
-#include "gateway/locks/shares.h"
+#include "gateway/locks/lock_waiting.h"
 #include "gateway/locks/waiting.h"
 
 namespace casbook::gateway {
@@ -31,6 +33,21 @@ Result<void> take_claim_entry(LockClaim& into, Words values) {
   into.entry = values[0];
   if (!into.entry.empty() && into.entry.size() <= kValueBytesMax) return {};
   return base::bad_argument("ENTRY: expected 1 to 256 bytes");
+}
+
+Result<void> take_claim_ticket(LockClaim& into, Words values) {
+  return parse_within("TICKET", values[0], 0, lease::kArrivalMax, into.ticket.emplace());
+}
+
+Result<void> take_claim_token(LockClaim& into, Words values) {
+  into.token = values[0];
+  return into.token.empty() ? base::bad_argument("TOKEN: expected a fencing token")
+                            : Result<void>();
+}
+
+Result<void> take_claim_stamped(LockClaim& into, Words) {
+  into.ends_attempts = true;
+  return {};
 }
 
 constexpr ClaimOption kClaimEntryOption{"entry", 1, take_claim_entry};
@@ -82,14 +99,12 @@ Result<void> run_lock(Call& call) {
                                              kClaimEntryOption,
                                              {"wait", 1, take_claim_wait},
                                              {"shared", 0, take_permits},
-                                             {"permits", 1, take_permits}};
+                                             {"permits", 1, take_permits},
+                                             {"ticket", 1, take_claim_ticket},
+                                             kStampOption<LockClaim>};
   LockClaim claim{call};
   if (auto parsed = parse_claim(claim, kOptions); !parsed) return parsed;
-  const WaitRequest request{.lease = call.client.lease_of(claim.key),
-                            .owner = std::string(claim.owner),
-                            .time = claim.wait,
-                            .entry = std::string(claim.entry)};
-  return wait_in_line(call, request, [&](bool is_first) {
+  return wait_for_lock(claim, [&](bool is_first) {
     if (claim.permits != 1) return try_share(claim, is_first);
     return run_step(call, [&](Call&) { return lock_exclusively(claim, is_first); });
   });
@@ -128,7 +143,7 @@ Result<void> run_unlock(Call& call) {
 }
 
 Result<void> renew_exclusive(const LockClaim& claim, const KeyView& view) {
-  bool is_own = is_owned_by(view, claim);
+  bool is_own = is_owned_by(view, claim) && is_claimed_token(claim, view.lease.token);
   if (is_own && !claim.entry.empty()) {
     const auto entries = claim.call.step->read_entries(claim.key);
     if (!entries) return entries.error();
@@ -139,18 +154,41 @@ Result<void> renew_exclusive(const LockClaim& claim, const KeyView& view) {
 }
 
 Result<void> run_renew(Call& call) {
-  static constexpr ClaimOption kOptions[] = {kClaimTtlOption, kClaimEntryOption};
+  static constexpr ClaimOption kOptions[] = {
+      kClaimTtlOption, kClaimEntryOption, {"token", 1, take_claim_token}};
   LockClaim claim{call};
   if (auto parsed = parse_claim(claim, kOptions); !parsed) return parsed;
   return change_lock(claim, renew_exclusive, renew_share);
 }
 
+// Ends the stamped requests for the lock that any gateway may still run, and answers with `count`.
+Result<void> end_lock_attempts(const LockClaim& claim, int64_t count) {
+  Call& call = claim.call;
+  if (slots_of(call.service)) call.slot = slot_of(claim.key);
+  if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
+  const PaymentId id = book::floor_id_of_lease(call.client.lease_of(claim.key));
+  // A leader of release 0.4 has no floors, and ignores stamps.
+  const auto write = [count](Reply& reply, const Result<book::EndedAttempts>& ended) {
+    const bool is_done = ended || ended.error().code == Code::format_newer;
+    return is_done ? answered(reply.integer(count)) : ended.error();
+  };
+  if (!call.is_forwarded)
+    return write(call.reply, api::end_attempts(call.file->session(), id, call.slot));
+  const api::CallPtr sent = forward_payments(call, api::EndAttemptsCall{id, call.slot}, 1);
+  answer_when_forwarded(call, [sent, write](Reply& reply) {
+    return write(reply, sent->answer<book::EndedAttempts>());
+  });
+  return {};
+}
+
 Result<void> run_cancel(Call& call) {
+  static constexpr ClaimOption kOptions[] = {kClaimEntryOption, {"stamped", 0, take_claim_stamped}};
   LockClaim claim{call};
-  if (auto parsed = parse_claim(claim, {&kClaimEntryOption, 1}); !parsed) return parsed;
-  const size_t count =
-      call.service.lines.cancel(call.client.lease_of(claim.key), claim.owner, claim.entry);
-  return answered(call.reply.integer(static_cast<int64_t>(count)));
+  if (auto parsed = parse_claim(claim, kOptions); !parsed) return parsed;
+  const auto count = static_cast<int64_t>(
+      call.service.lock_waits.cancel(call.client.lease_of(claim.key), claim.owner, claim.entry));
+  return claim.ends_attempts ? end_lock_attempts(claim, count)
+                             : answered(call.reply.integer(count));
 }
 
 constexpr Command kLockCommands[] = {

@@ -6,6 +6,7 @@
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/commands.h"
 #include "gateway/limits/holdings.h"
+#include "gateway/locks/lock_attempt.h"
 
 namespace casbook::gateway {
 
@@ -94,6 +95,11 @@ Result<OwnShares> enter_for_share(const LockClaim& claim) {
 
 }  // namespace
 
+bool is_claimed_token(const LockClaim& claim, Position token) {
+  return claim.token.empty() ||
+         claim.token == FencingToken{epoch_of_key(claim.call.service, claim.key), token}.text();
+}
+
 Result<void> try_share(const LockClaim& claim, bool is_first) {
   Call& call = claim.call;
   api::CallPtr& sent = call.client.share_call;
@@ -109,14 +115,20 @@ Result<void> try_share(const LockClaim& claim, bool is_first) {
       if (auto claimed = claim_room(call, Holding::locks, 1); !claimed)
         return confirm_over_quota(call, Holding::locks, claimed.error());
     const api::AcquireCall request = plan_share(claim);
-    if (!call.is_forwarded)
+    // An owner enters again past all waiters, which may be waiting for it.
+    if (own->other_entries != 0) call.turn = {request.names[0], 1};
+    if (!call.is_forwarded) {
+      const LockAttempt attempt(call);
       return write_share(call.reply,
                          call.file->session().try_acquire(request.names[0], request.options));
-    sent = call.service.forwarder.caller().submit(
-        request, {.deadline_ns = deadline_ns_of(call), .needs_confirmation = true});
+    }
+    sent = call.service.forwarder.caller().submit(request, options_of_lock(call));
   }
   if (!sent->is_done()) return await_own_call(call, sent);
-  const auto grant = api::first_answer(std::exchange(sent, {})->answer<std::vector<Grant>>());
+  auto grant = api::first_answer(sent->answer<std::vector<Grant>>());
+  // The earlier copy could be granted after this one has been released, unless the client ends it.
+  if (std::exchange(sent, {})->was_repeated() && call.stamp != Position{})
+    grant = Code::outcome_unknown;
   call.condition = {.is_forwarded = true};
   const auto written = write_share(call.reply, grant);
   return written ? written : without_redirect(written.error());
@@ -130,7 +142,6 @@ Result<void> release_share(const LockClaim& claim) {
   // Without an ID it cannot release the other shares, so its client must not repeat it for them.
   const uint32_t others = share || !claim.entry.empty() ? own->other_entries : 0;
   if (!share) return write_release(call.reply, Code::lease_missing, others);
-  call.service.lines.call_first(call.client.lease_of(claim.key));
   if (!call.is_forwarded)
     return write_release(call.reply, call.file->session().release(*share), others);
   const auto sent = forward_payments(call, api::ReleaseCall{*share, base::random_word()}, 1);
@@ -145,7 +156,7 @@ Result<void> renew_share(const LockClaim& claim) {
   const auto own = enter_for_share(claim);
   if (!own) return own.error();
   const std::optional<Lease>& share = own->claimed;
-  if (!share) return answered(call.reply.integer(0));
+  if (!share || !is_claimed_token(claim, share->token)) return answered(call.reply.integer(0));
   const std::chrono::milliseconds ttl = claim.ttl.value_or(kNoEnd);
   if (!call.is_forwarded)
     return write_renewal(call.reply, call.file->session().set_ttl(*share, ttl), ttl);

@@ -15,7 +15,13 @@ struct LockClaim {
   std::chrono::milliseconds wait{};
   uint32_t permits = 1;
   std::string_view entry{};  // empty if the request has no entry ID
+  std::optional<lease::Arrival> ticket{};
+  std::string_view token{};
+  bool ends_attempts = false;
 };
+
+// Returns true if the request names this token, or none.
+bool is_claimed_token(const LockClaim& claim, Position token);
 
 // These answer as the commands do. Precondition: the user has the right over the key.
 Result<void> try_share(const LockClaim& claim, bool is_first);

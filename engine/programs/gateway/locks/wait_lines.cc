@@ -14,7 +14,7 @@ std::shared_ptr<Wait> WaitLines::join(Wait wait) {
     line->second.erase(place);
     if (line->second.empty())
       lines_.erase(line);
-    else if (was_first)
+    else if (was_first && !line->second.front().turn)
       line->second.front().client.wake();
   };
   return {&*place, leave};

@@ -13,6 +13,7 @@
 namespace casbook::gateway {
 
 struct Client;
+struct LockTurn;
 struct Subscription;
 
 struct Wait {
@@ -28,6 +29,7 @@ struct Wait {
     uint64_t time_ms = 0;
     std::optional<uint64_t> lease_stamp{};
   } alarm{};
+  std::shared_ptr<LockTurn> turn{};              // of a wait for a lock
   std::shared_ptr<Subscription> subscription{};  // A subscriber is in no line.
 };
 

@@ -9,33 +9,14 @@ namespace {
 constexpr uint64_t kWatchPeriodMs = 20;
 // With many awaited leases, it looks less often, so that its work in a second stays the same.
 constexpr uint64_t kLeaseLooksPerMs = 10;
-// No commit announces that a holder has died, or that a process has left the engine's own line.
-constexpr uint64_t kProcessLookMs = 100;
-// A follower does not see the processes that wait on the leader.
 constexpr uint64_t kWaiterSleepMsMax = 2000;
 
-// Returns a number that changes with each commit to the lease or to one of its shares.
+// Returns a number that changes with each commit to the lease.
 uint64_t stamp_lease(const BookFile& file, const std::string& name) {
   const lease::Table table(file.core().store);
-  const lease::Key key = table.key_of(name);
   lease::Slot slot;
-  const bool is_shared = table.find(key, nullptr, slot) && slot.is_shared();
-  uint64_t stamp = slot.version();
-  const auto include = [&](const lease::Slot& seat) { stamp = std::max(stamp, seat.version()); };
-  if (is_shared) table.for_each_holder(key, nullptr, include);
-  return stamp;
-}
-
-// Returns how long the lease stays taken unless a commit changes it.
-uint64_t estimate_hold_ms(const BookFile& file, const std::string& name) {
-  std::optional<uint64_t> shortest_ms;
-  for (const LeaseInfo& holder : file.book().lease_holders(name)) {
-    if (holder.remaining.count() <= 0) continue;
-    auto ms = static_cast<uint64_t>(holder.remaining / std::chrono::milliseconds(1));
-    if (!holder.detached || holder.waiters != 0) ms = std::min(ms, kProcessLookMs);
-    shortest_ms = std::min(ms, shortest_ms.value_or(kWaiterSleepMsMax));
-  }
-  return shortest_ms.value_or(0);
+  table.find(table.key_of(name), nullptr, slot);
+  return slot.version();
 }
 
 }  // namespace
@@ -43,10 +24,8 @@ uint64_t estimate_hold_ms(const BookFile& file, const std::string& name) {
 Wait::Alarm plan_alarm(const Service& service, const std::string& lease, Awaited awaited) {
   const BookFile* const file = service.file();
   if (!file || awaited == Awaited::payment) return {};
-  const uint64_t stamp = stamp_lease(*file, lease);
-  const uint64_t sleep_ms =
-      awaited == Awaited::release ? estimate_hold_ms(*file, lease) : kWaiterSleepMsMax;
-  return {.time_ms = service.loop.now_ms() + sleep_ms, .lease_stamp = stamp};
+  return {.time_ms = service.loop.now_ms() + kWaiterSleepMsMax,
+          .lease_stamp = stamp_lease(*file, lease)};
 }
 
 void WaitWatch::advance() {

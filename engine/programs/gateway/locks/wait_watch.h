@@ -1,7 +1,7 @@
 // Wakes the sleeping requests that have something to find. An expiry, a payment, a process on the
 // host and another gateway do not call them.
 //
-// It compares the versions of each awaited lease, and starts the scans for the subscribers. A
+// It compares the versions of each awaited list, and starts the scans for the subscribers. A
 // request that is woken in vain only goes back to sleep.
 #pragma once
 
@@ -9,7 +9,7 @@
 
 namespace casbook::gateway {
 
-enum class Awaited { release, element, payment };
+enum class Awaited { element, payment };
 
 // Returns the alarm for the case that an attempt which begins after this call finds nothing.
 Wait::Alarm plan_alarm(const Service& service, const std::string& lease, Awaited awaited);

@@ -17,7 +17,7 @@ Result<void> wait_in_line(Call& call, const WaitRequest& request,
   const bool is_subscriber = request.awaited == Awaited::payment;
   const bool is_first = is_subscriber || !call.service.lines.has_earlier(request.lease, wait.get());
   // An attempt that is with the leader may succeed, so it has to end first.
-  if (wait && !call.client.step && !call.client.share_call) {
+  if (wait && !call.client.step) {
     if (wait->is_cancelled) return Code::wait_cancelled;
     if (!is_first && now_ms < wait->until_ms) return call.sleep_until(wait->until_ms);
     if (!is_first) {
@@ -32,7 +32,7 @@ Result<void> wait_in_line(Call& call, const WaitRequest& request,
   if (request.time.count() == 0) return {};
   if (!wait) {
     const auto time_ms = static_cast<uint64_t>(std::min(request.time, kLeaseTtlMax).count());
-    const Wait begun{call.client, request.lease, request.owner, request.entry, now_ms + time_ms};
+    const Wait begun{call.client, request.lease, {}, {}, now_ms + time_ms};
     wait = is_subscriber ? std::make_shared<Wait>(begun) : call.service.lines.join(begun);
   }
   if (now_ms >= wait->until_ms) return {};

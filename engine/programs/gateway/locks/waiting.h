@@ -1,4 +1,4 @@
-// A request that waits in line (wait_lines.h). It stays postponed, and is run again when it is
+// A request that waits for an element or a payment. It stays postponed, and is run again when it is
 // called by another request or by the watch (wait_watch.h).
 #pragma once
 
@@ -9,11 +9,9 @@ namespace casbook::gateway {
 
 struct WaitRequest {
   std::string lease{};
-  std::string owner{};  // by which it can be cancelled
   std::chrono::milliseconds time{};
   Reply& (Reply::*write_nothing)() = &Reply::nil;
-  std::string entry{};  // of CASBOOK.LOCK
-  Awaited awaited = Awaited::release;
+  Awaited awaited = Awaited::element;
 };
 
 // Parses "ms" or "forever".

@@ -44,6 +44,10 @@ std::optional<Resolved<AnyAnswer>> Client::submit(const AnyRequest& request, uin
   return dispatcher_->submit(request, tag, timeout);
 }
 
+std::optional<Resolved<AnyAnswer>> Client::submit_loss_wait(const HeldLease& lease, uint64_t tag) {
+  return dispatcher_->submit_loss_wait(lease, tag);
+}
+
 std::vector<Completed> Client::collect(std::chrono::milliseconds wait, size_t count_max) {
   return dispatcher_->collect(wait, count_max);
 }
@@ -63,5 +67,9 @@ const Fence& HeldLease::fence() const { return holding_->fence(); }
 LeaseState HeldLease::state() const { return holding_->status().state; }
 
 std::chrono::nanoseconds HeldLease::remaining() const { return holding_->status().remaining; }
+
+bool HeldLease::wait_for_loss(std::chrono::milliseconds wait, const std::stop_token& stop) const {
+  return holding_->wait_for_loss(wait, stop);
+}
 
 }  // namespace casbook::client

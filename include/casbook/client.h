@@ -42,7 +42,7 @@ struct ClientOptions {
   // How many requests may be submitted and not yet collected.
   uint32_t queue = 65'536;
   // These two apply to a book on this host. The client opens up to `sessions` sessions, so that as
-  // many threads can commit at the same instant, and one more while it holds leases.
+  // many threads can commit at the same instant, and one more from its first lease on.
   uint32_t sessions = 2;
   std::string directory = "/dev/shm";
 };
@@ -69,8 +69,8 @@ class CASBOOK_EXPORT Client {
   ~Client();
 
   // Blocks until the request has ended. `stop` ends it early, as unresolved with wait_cancelled.
-  Resolved<AnyAnswer> call(const AnyRequest& request, Timeout timeout = {},
-                           const std::stop_token& stop = {});
+  [[gnu::abi_tag("v2")]] Resolved<AnyAnswer> call(const AnyRequest& request, Timeout timeout = {},
+                                                  const std::stop_token& stop = {});
   template <class Request>
   Resolved<typename Request::Answer> call(Request request, Timeout timeout = {},
                                           const std::stop_token& stop = {}) {
@@ -82,8 +82,12 @@ class CASBOOK_EXPORT Client {
   // Starts a request, and never waits for a daemon, a gateway or another request. It returns the
   // outcome if the request has ended at once, as when it is paid at `memory` or finds
   // the queue full (backpressure). Otherwise collect() returns the outcome, exactly once.
-  [[nodiscard]] std::optional<Resolved<AnyAnswer>> submit(const AnyRequest& request, uint64_t tag,
-                                                          Timeout timeout = {});
+  [[nodiscard, gnu::abi_tag("v2")]] std::optional<Resolved<AnyAnswer>> submit(
+      const AnyRequest& request, uint64_t tag, Timeout timeout = {});
+  // Works like submit(), for a request that ends with Done when HeldLease::wait_for_loss() would
+  // return true. It has no timeout, and a full queue does not refuse it.
+  [[nodiscard]] std::optional<Resolved<AnyAnswer>> submit_loss_wait(const HeldLease& lease,
+                                                                    uint64_t tag);
   // Returns outcomes of submitted requests. If there is none, it waits up to `wait` for one.
   std::vector<Completed> collect(std::chrono::milliseconds wait = {}, size_t count_max = SIZE_MAX);
   // Returns a descriptor that is readable while there is something to collect, and after close().

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <variant>
 #include <vector>
@@ -111,7 +112,7 @@ struct Fence {
 class Holding;
 
 // A lease that its client renews. Release it with ReleaseLease. Otherwise the client releases it
-// shortly after the last copy is destroyed, or when it is closed. Thread-safe, and never blocks.
+// shortly after it has ended or the last copy is destroyed, or when it is closed. Thread-safe.
 class CASBOOK_EXPORT HeldLease {
  public:
   explicit HeldLease(std::shared_ptr<Holding> holding);
@@ -122,6 +123,10 @@ class CASBOOK_EXPORT HeldLease {
   // These two mean the same as in LeaseHandle.
   LeaseState state() const;
   std::chrono::nanoseconds remaining() const;
+  // Blocks until the lease is being revoked or has ended, also by a release, and then returns true.
+  // Returns false if `wait` is over first, or if a stop is requested. No other function blocks.
+  bool wait_for_loss(std::chrono::milliseconds wait = kNoEnd,
+                     const std::stop_token& stop = {}) const;
 
  private:
   friend class Holding;

@@ -187,7 +187,8 @@ struct FollowPayments {
   uint32_t count = 100;
 };
 
-// Each request is a separate owner. The waiters of one client are served in order.
+// Waiters are served in the order of their arrival at the leader. If the request does not end as
+// paid, the client releases whatever its attempts have been granted.
 // Errors: lease_held if it is not free within `wait`.
 struct AcquireLease {
   using Answer = HeldLease;
@@ -195,6 +196,12 @@ struct AcquireLease {
   std::chrono::milliseconds ttl{5000};
   std::chrono::milliseconds wait{};
   uint32_t permits = 1;  // how many may hold it together
+  // Without an owner, each request is a separate one. An owner that holds the lease through this
+  // client re-enters at once, and keeps its fence, TTL and value until it has released each entry.
+  // It is declined with lease_deadlock if it asks with other `permits`. Up to 256 bytes.
+  std::string owner{};
+  // Describes the holder in `casbook lease list`, after its host and process. Up to 64 bytes.
+  std::string value{};
 };
 
 // Also succeeds if the lease was released or lost before.

@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "base/quiet_thread.h"
 #include "base/random_word.h"
-#include "client/calls/fork_mark.h"
+#include "client/calls/holding.h"
 #include "client/calls/request.h"
 
 namespace casbook::client {
@@ -28,7 +28,7 @@ class AttemptListener {
   virtual void adopt(const RequestPtr& request) = 0;
 };
 
-// Thread-safe. Only commit_directly() and close() block.
+// Thread-safe. Only commit_directly(), start() and close() block.
 class Backend {
  public:
   struct Submission {
@@ -46,9 +46,11 @@ class Backend {
   virtual Ended commit_directly(Submission&) { return std::nullopt; }
   // Passes all transfers that it has kept to the listener. After the last call, it keeps none.
   virtual void return_kept(bool /*is_last*/) {}
-  // Begins an attempt of each request.
+  // Begins an attempt of each request. The thread of a blocking call may wait briefly for a level.
   virtual void start(Requests requests) = 0;
   virtual void note_ended(Requests requests) = 0;
+  // Returns how long close() waits for the last releases.
+  virtual std::chrono::seconds release_timeout() const = 0;
   // Frees its threads, sessions and connections.
   virtual void close() = 0;
 
@@ -69,29 +71,5 @@ inline Result<void> start_loop(std::thread& into, const char* name, std::functio
       }
   });
 }
-
-// A granted lease, which the backend renews until stop(). Thread-safe.
-class Holding {
- public:
-  Holding(Fence fence, const Backend& backend)
-      : fence_(std::move(fence)), backend_(backend.number()) {}
-  virtual ~Holding() = default;
-  static const std::shared_ptr<Holding>& of(const HeldLease& lease) { return lease.holding_; }
-
-  const Fence& fence() const { return fence_; }
-  bool is_of(const Backend& backend) const { return backend.number() == backend_; }
-  LeaseStatus status() {
-    return mark_.is_forked() ? LeaseStatus{LeaseState::expired} : read_status();
-  }
-  // Ends the renewals. The state has ended afterwards.
-  virtual void stop() = 0;
-
- private:
-  virtual LeaseStatus read_status() = 0;
-
-  const Fence fence_;
-  const uint64_t backend_;
-  const ForkMark mark_;
-};
 
 }  // namespace casbook::client

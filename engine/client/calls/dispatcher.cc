@@ -10,15 +10,15 @@ namespace casbook::client {
 
 namespace {
 
-constexpr std::chrono::seconds kLastReleasesTimeout{2};
 // For this long, an invalid transfer waits to learn whether its ID has been paid.
 constexpr int64_t kDefectLookupNs = 5000 * base::kNsPerMs;
 
 }  // namespace
 
-void Dispatcher::Alarm::ring(std::shared_ptr<Holding> dropped_lease) {
+void Dispatcher::Alarm::ring(HoldingPtr orphan, bool is_for_loss) {
   const std::lock_guard lock(mutex);
-  if (dropped_lease) dropped_leases.push_back(std::move(dropped_lease));
+  if (orphan) orphans.push_back(std::move(orphan));
+  has_loss |= is_for_loss;
   has_rung = true;
   rung.notify_one();
 }
@@ -26,7 +26,10 @@ void Dispatcher::Alarm::ring(std::shared_ptr<Holding> dropped_lease) {
 Dispatcher::Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& options)
     : options_(options),
       backend_(std::move(backend)),
-      event_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {}
+      event_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      queue_([alarm = alarm_, mark = mark_](const HoldingPtr& lease) {
+        if (!mark.is_forked()) alarm->ring(lease);
+      }) {}
 
 Result<std::unique_ptr<Dispatcher>> Dispatcher::start(std::unique_ptr<Backend> backend,
                                                       const ClientOptions& options) {
@@ -53,7 +56,11 @@ Result<void> Dispatcher::check_call(const Backend::Submission& sent) const {
   if (is_closed()) return client_closed();
   if (sent.timeout.count() <= 0) return check_timeout(sent.timeout);
   const auto* const release = std::get_if<ReleaseLease>(&sent.request);
-  if (!release || Holding::of(release->lease)->is_of(*backend_)) return {};
+  return release ? check_own(release->lease) : Result<void>();
+}
+
+Result<void> Dispatcher::check_own(const HeldLease& lease) const {
+  if (Holding::of(lease)->backend() == backend_->number()) return {};
   return base::bad_argument("lease: expected a lease of this client");
 }
 
@@ -125,25 +132,39 @@ void Dispatcher::adopt(const RequestPtr& request) {
   publish(lock);
 }
 
-// The caller gets a handle whose last copy releases the lease, however the request ends.
-void Dispatcher::take_grant(Attempt& attempt) {
-  auto& handle = std::get<HeldLease>(*attempt.result);
-  const std::shared_ptr<Holding> lease = Holding::of(handle);
-  {
-    const std::lock_guard lock(mutex_);
-    queue_.keep_lease(lease);
-  }
-  const auto drop = [lease, alarm = alarm_, mark = mark_](Holding*) {
-    if (!mark.is_forked()) alarm->ring(lease);
-  };
-  handle = HeldLease({lease.get(), drop});
-  if (has_ended(handle.state())) attempt.result = Code::lease_expired;
+Ended Dispatcher::submit_loss_wait(const HeldLease& lease, uint64_t tag) {
+  if (is_forked()) return unresolved({Code::forked});
+  if (auto own = check_own(lease); !own) return unresolved(own.error());
+  Holding& holding = *Holding::of(lease);
+  const std::stop_token lost = holding.signal().lost();
+  holding.watch();
+  if (has_ended(holding.status().state) || lost.stop_requested())
+    return Resolved<AnyAnswer>{AnyAnswer(Done{}), Resolution::paid};
+  const auto request = std::make_shared<Request>(ReleaseLease{lease}, kLeaseTtlMax, 0);
+  request->tag = tag;
+  const std::lock_guard lock(mutex_);
+  if (is_closed()) return Resolved<AnyAnswer>{AnyAnswer(Done{}), Resolution::paid};
+  loss_waits_.emplace_back(request, lost, [this] { alarm_->ring({}, true); });
+  try_count_uncollected(1);
+  return std::nullopt;
+}
+
+// The caller holds the mutex.
+void Dispatcher::end_loss_waits(std::optional<uint64_t> cancelled_tag) {
+  loss_waits_.remove_if([&](const LossWait& wait) {
+    if (wait.is_lost.stop_requested())
+      wait.request->outcome = Resolved<AnyAnswer>{AnyAnswer(Done{}), Resolution::paid};
+    else if (wait.request->tag == cancelled_tag)
+      wait.request->outcome = unresolved({Code::wait_cancelled});
+    else
+      return false;
+    completed_.push_back(wait.request);
+    return true;
+  });
 }
 
 void Dispatcher::settle(Requests requests) {
   if (requests.empty()) return;
-  for (const RequestPtr& request : requests)
-    if (is_one_of<AcquireLease>(request->asked) && request->last.result) take_grant(request->last);
   Lock lock(mutex_);
   const int64_t now_ns = base::monotonic_ns();
   for (const RequestPtr& request : requests) queue_.settle(request, now_ns);
@@ -187,6 +208,7 @@ void Dispatcher::cancel(uint64_t tag) {
   backend_->return_kept(false);
   Lock lock(mutex_);
   queue_.cancel(tag, base::monotonic_ns());
+  end_loss_waits(tag);
   publish(lock);
 }
 
@@ -210,20 +232,19 @@ void Dispatcher::publish(Lock& lock) {
     woken.unlock();
     request->waiter->woken.notify_one();
   }
-  for (const RequestPtr& request : started)
-    if (const auto* const release = std::get_if<ReleaseLease>(&request->asked))
-      Holding::of(release->lease)->stop();
   if (!started.empty()) backend_->start(started);
 }
 
 bool Dispatcher::run_timer() {
   Lock alarm(alarm_->mutex);
   alarm_->has_rung = false;
-  const auto dropped = std::exchange(alarm_->dropped_leases, {});
+  const auto orphans = std::exchange(alarm_->orphans, {});
+  const bool has_loss = std::exchange(alarm_->has_loss, false);
   alarm.unlock();
   Lock lock(mutex_);
   const int64_t now_ns = base::monotonic_ns();
-  for (const auto& lease : dropped) queue_.release_lease(lease, now_ns);
+  for (const HoldingPtr& lease : orphans) queue_.release_lease(lease, now_ns);
+  if (has_loss) end_loss_waits(std::nullopt);
   queue_.advance(now_ns);
   const int64_t due_ns = timer_due_ns_ = queue_.next_due_ns();
   const bool goes_on = !must_stop_;
@@ -243,15 +264,15 @@ void Dispatcher::close() {
   Lock lock(mutex_);
   is_closed_.store_relaxed(true);
   queue_.close(base::monotonic_ns());
+  end_loss_waits(std::nullopt);
   publish(lock);
   lock.lock();
-  has_ended_.wait_for(lock, kLastReleasesTimeout, [this] { return queue_.is_idle(); });
+  has_ended_.wait_for(lock, backend_->release_timeout(), [this] { return queue_.is_idle(); });
   lock.unlock();
   backend_->close();
   lock.lock();
   must_stop_ = true;
-  queue_.close(base::monotonic_ns());  // A lease that was granted meanwhile is left to expire.
-  publish(lock);
+  lock.unlock();
   alarm_->ring();
   if (timer_.joinable()) timer_.join();
 }

@@ -1,7 +1,8 @@
 // Runs a RequestQueue on a Backend, and hands the outcomes to the callers. Its one thread keeps the
 // queue's time. Thread-safe. Client documents the public functions.
 //
-// One mutex guards the queue. No thread calls the backend while it holds that mutex.
+// One mutex guards the queue. A thread that holds it may read and stop leases, but makes no other
+// call of the backend.
 #pragma once
 
 #include <deque>
@@ -18,6 +19,7 @@ class Dispatcher final : private AttemptListener {
 
   Resolved<AnyAnswer> call(const AnyRequest& request, Timeout timeout, const std::stop_token& stop);
   Ended submit(const AnyRequest& request, uint64_t tag, Timeout timeout);
+  Ended submit_loss_wait(const HeldLease& lease, uint64_t tag);
   std::vector<Completed> collect(std::chrono::milliseconds wait, size_t count_max);
   int descriptor() const { return event_.fd(); }
   void cancel(uint64_t tag);
@@ -28,12 +30,21 @@ class Dispatcher final : private AttemptListener {
   using Lock = std::unique_lock<std::mutex>;
   // Wakes the thread. A handle of a lease can be destroyed anywhere, and can outlive the client.
   struct Alarm {
-    void ring(std::shared_ptr<Holding> dropped_lease = {});
+    void ring(HoldingPtr orphan = {}, bool is_for_loss = false);
 
     std::mutex mutex;
     std::condition_variable rung;
     bool has_rung = false;
-    std::vector<std::shared_ptr<Holding>> dropped_leases;
+    bool has_loss = false;
+    std::vector<HoldingPtr> orphans;
+  };
+  struct LossWait {
+    LossWait(RequestPtr its_request, const std::stop_token& lost, std::function<void()> on_loss)
+        : request(std::move(its_request)), is_lost(lost), callback(lost, std::move(on_loss)) {}
+
+    RequestPtr request;  // It only carries the tag and the outcome, and keeps the lease.
+    std::stop_token is_lost;
+    std::stop_callback<std::function<void()>> callback;
   };
 
   Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& options);
@@ -48,7 +59,8 @@ class Dispatcher final : private AttemptListener {
   bool try_count_uncollected(int64_t change, int64_t limit = INT64_MAX);
   Result<void> check_call(const Backend::Submission& sent) const;
   static Ended prepare(Backend::Submission& sent);
-  void take_grant(Attempt& attempt);
+  Result<void> check_own(const HeldLease& lease) const;
+  void end_loss_waits(std::optional<uint64_t> cancelled_tag);
   // Passes on the queue's news, and unlocks.
   void publish(Lock& lock);
   bool run_timer();
@@ -64,6 +76,7 @@ class Dispatcher final : private AttemptListener {
 
   std::mutex mutex_;  // of what is below
   RequestQueue queue_;
+  std::list<LossWait> loss_waits_;
   int64_t timer_due_ns_ = 0;
   std::deque<TaggedReceipt> receipts_;
   std::deque<RequestPtr> completed_;

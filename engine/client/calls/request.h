@@ -3,9 +3,11 @@
 
 #include <condition_variable>
 #include <list>
+#include <thread>
 
 #include <casbook/client.h>
 
+#include "client/calls/holding.h"
 #include "client/wire/gateway_request.h"
 #include "service/requests/named_request.h"
 
@@ -89,7 +91,10 @@ struct Request {
   uint32_t gap_count = 0;
   int64_t poll_pause_ns = 20'000'000;       // between the attempts of a wait, at most
   std::string cursor;                       // how far a subscription has got
-  uint64_t owner = 0;                       // of a lease, which makes a repetition safe
+  HolderId holder;                          // of the lease that it acquires
+  uint64_t arrival = 0;                     // its place in the line of that lease, or 0
+  bool polls_lease = false;                 // The book cannot keep it in that line.
+  HoldingPtr released;                      // the grant that it releases in the book
   std::optional<Position> unchanged_since;  // makes the change of an account safe to repeat
   uint64_t group = 0;                       // which has that position
   std::unique_ptr<CommandExtras> command;
@@ -103,6 +108,7 @@ struct Request {
     std::mutex mutex;
     std::condition_variable woken;
     bool is_woken = false;
+    const std::thread::id thread = std::this_thread::get_id();
   };
   std::optional<uint64_t> tag;
   std::unique_ptr<Waiter> waiter;
@@ -119,6 +125,8 @@ struct Request {
   PlaceIn<uint64_t> open_;
   PlaceIn<int64_t> paused_;
   std::optional<std::list<RequestPtr>::iterator> in_line_;
+  PlaceIn<std::pair<std::string, std::string>> of_owner_;
+  RequestPtr resumed_;  // the acquisition that waits for this release of its attempt in doubt
 };
 
 }  // namespace casbook::client

@@ -3,6 +3,7 @@
 #include <numeric>
 
 #include "api/following.h"
+#include "base/probe.h"
 #include "client/calls/resolution.h"
 
 namespace casbook::client {
@@ -16,13 +17,6 @@ std::chrono::milliseconds wait_of(const AnyRequest& request) {
   if (const auto* const claim = std::get_if<AcquireLease>(&request)) return claim->wait;
   if (const auto* const following = std::get_if<FollowPayments>(&request)) return following->wait;
   return {};
-}
-
-// Returns when the next waiter may take a released lease. For a tenth of the time, the lease stays
-// free for longer than the pause of other clients, whose waiters would otherwise starve.
-int64_t find_handover_ns(int64_t now_ns) {
-  constexpr int64_t kYieldNs = 25 * base::kNsPerMs;
-  return now_ns % (10 * kYieldNs) < kYieldNs ? now_ns + kYieldNs : now_ns;
 }
 
 // Returns whether a scan between these cursors may have stopped before the end of the log.
@@ -42,7 +36,7 @@ Request::Request(AnyRequest request, std::chrono::milliseconds timeout, int64_t 
       wait_until_ns(now_ns + bounded_ns(wait_of(asked))),
       deadline_ns(wait_until_ns + bounded_ns(timeout)) {
   if (const auto* const following = std::get_if<FollowPayments>(&asked)) cursor = following->cursor;
-  if (is_one_of<AcquireLease>(asked)) owner = base::random_word() | 1;
+  if (is_one_of<AcquireLease>(asked)) holder.id = base::random_word() | 1;
 }
 
 void RequestQueue::admit(const RequestPtr& request, int64_t now_ns) {
@@ -50,13 +44,35 @@ void RequestQueue::admit(const RequestPtr& request, int64_t now_ns) {
   request->open_ = open_.emplace_hint(open_.end(), request->tag.value_or(0), request);
   if (is_closed_ && has_caller(*request)) return end(request, unresolved(client_closed()));
   next_sweep_ns_ = std::min(next_sweep_ns_, request->deadline_ns);
-  if (const auto* const release = std::get_if<ReleaseLease>(&request->asked))
-    leases_.erase(Holding::of(release->lease));
-  const auto* const claim = std::get_if<AcquireLease>(&request->asked);
-  if (!claim || request->wait_until_ns <= now_ns) return start(request);
-  std::list<RequestPtr>& line = lines_[claim->name];
-  request->in_line_ = line.insert(line.end(), request);
-  line.size() == 1 ? start(request) : pause_until(request, request->wait_until_ns);
+  if (const auto* const claim = std::get_if<AcquireLease>(&request->asked))
+    return admit_acquisition(request, *claim, now_ns);
+  if (const auto* const release = std::get_if<ReleaseLease>(&request->asked)) {
+    request->released = leases_.release(Holding::of(release->lease));
+    if (!request->released) return end(request, {AnyAnswer(Done{}), Resolution::paid});
+  }
+  start(request);
+}
+
+void RequestQueue::admit_acquisition(const RequestPtr& request, const AcquireLease& claim,
+                                     int64_t now_ns) {
+  if (try_reenter(request)) return;
+  request->holder.description = describe_holder(claim);
+  if (!claim.owner.empty())
+    request->of_owner_ = of_owners_.emplace(std::pair(claim.name, claim.owner), request);
+  const auto line = lines_.find(claim.name);
+  if (line == lines_.end() || request->wait_until_ns <= now_ns) return start(request);
+  request->in_line_ = line->second.insert(line->second.end(), request);
+  pause_until(request, request->wait_until_ns);
+}
+
+bool RequestQueue::try_reenter(const RequestPtr& request) {
+  auto entry = leases_.try_reenter(std::get<AcquireLease>(request->asked));
+  if (!entry) return false;
+  if (*entry)
+    end(request, {AnyAnswer(**entry), Resolution::paid});
+  else
+    end(request, {entry->error(), Resolution::declined});
+  return true;
 }
 
 void RequestQueue::start(const RequestPtr& request) {
@@ -72,19 +88,12 @@ void RequestQueue::settle(const RequestPtr& request, int64_t now_ns) {
   Attempt& last = request->last;
   const bool acquires = is_one_of<AcquireLease>(request->asked);
   running_acquisitions_ -= acquires;
+  if (acquires && try_settle_acquisition(request, now_ns)) return;
   if (!request->open_) return void(last = {});
-  // A grant can outlast its TTL on its way through an outage. The request then needs a new owner.
-  if (acquires && !last.result && last.result.error().code == Code::lease_expired) {
-    request->owner += 2;
-    request->in_doubt_since_ns.reset();
-    request->pause_ns_ = kRetryPauseNsMax;
-    last.verdict = Verdict::repeat;
-  }
   if (last.verdict == Verdict::answered && try_wait_on(request, now_ns)) return;
   if (Ended outcome = resolve(*request)) {
-    if (const auto* const release = std::get_if<ReleaseLease>(&request->asked))
-      wake_line(release->lease.fence().lease, find_handover_ns(now_ns));
-    return end(request, std::move(*outcome));
+    end(request, std::move(*outcome));
+    return act_on_outcome(request, now_ns);
   }
   // A pause would only let the new stamp age.
   if (last.verdict != Verdict::repeat ||
@@ -92,6 +101,58 @@ void RequestQueue::settle(const RequestPtr& request, int64_t now_ns) {
     return start(request);
   request->obstacle_ = std::make_unique<Error>(last.result.error());
   pause(request, kRetryPauseNsMax, now_ns);
+}
+
+// Keeps a grant, or releases what may be one. Returns whether the request waits for that release.
+bool RequestQueue::try_settle_acquisition(const RequestPtr& request, int64_t now_ns) {
+  const auto& claim = std::get<AcquireLease>(request->asked);
+  Attempt& last = request->last;
+  if (auto* const lease = last.result ? std::get_if<HeldLease>(&*last.result) : nullptr) {
+    const HoldingPtr grant = Holding::of(*lease);
+    if (request->open_ && !has_ended(grant->status().state)) {
+      *lease = leases_.keep(claim, grant);
+      return false;
+    }
+    grant->stop();
+    last.result = Code::lease_expired;
+  }
+  if (last.result) return false;
+  // A grant can outlast its TTL on its way through an outage.
+  const bool has_expired = last.result.error().code == Code::lease_expired;
+  if (has_expired) last.verdict = Verdict::repeat;
+  if (!std::exchange(request->in_doubt_since_ns, std::nullopt) && !has_expired) return false;
+  if (base::mutated(base::Mutant::client_doubtful_grant_kept)) {
+    request->holder.id += 2;
+    return false;
+  }
+  const RequestPtr release =
+      start_release(std::make_shared<Holding>(Fence{claim.name, {}}, request->holder, 0), now_ns);
+  if (!request->open_ || last.verdict != Verdict::repeat) return false;
+  release->resumed_ = request;
+  request->obstacle_ = std::make_unique<Error>(last.result.error());
+  return true;
+}
+
+// Passes on what the answer to one request means for others.
+void RequestQueue::act_on_outcome(const RequestPtr& request, int64_t now_ns) {
+  const Resolved<AnyAnswer>& outcome = *request->outcome;
+  if (request->released) wake_line(request->released->fence().lease);
+  if (const RequestPtr resumed = std::move(request->resumed_); resumed && resumed->open_) {
+    // A late copy of the release must not hit the next grant. A leader of release 0.4 cannot end
+    // attempts, but gives the same holder its grant again.
+    if (outcome || outcome.error().code != Code::format_newer) resumed->holder.id += 2;
+    pause(resumed, kRetryPauseNsMax, now_ns);
+  }
+  const auto* const claim = std::get_if<AcquireLease>(&request->asked);
+  if (claim && outcome && !claim->owner.empty()) {
+    auto [next, after] = of_owners_.equal_range({claim->name, claim->owner});
+    while (next != after) try_reenter(RequestPtr((next++)->second));
+  }
+  const auto transfers = transfers_of(request->asked);
+  if (outcome.resolution == Resolution::declined &&
+      outcome.error().code == Code::lease_superseded && transfers.size() == 1 &&
+      transfers[0].guards.size() == 1)
+    leases_.note_superseded(transfers[0].guards[0]);
 }
 
 // Returns whether the request keeps waiting for its lease or for payments.
@@ -111,6 +172,14 @@ bool RequestQueue::try_wait_on(const RequestPtr& request, int64_t now_ns) {
   }
   if (now_ns >= request->wait_until_ns) return false;
   request->obstacle_.reset();
+  if (request->polls_lease) {
+    std::list<RequestPtr>& line = lines_[std::get<AcquireLease>(request->asked).name];
+    if (!request->in_line_) request->in_line_ = line.insert(line.end(), request);
+    if (line.front() != request) {
+      pause_until(request, request->wait_until_ns);
+      return true;
+    }
+  }
   pause(request, std::min(request->poll_pause_ns, request->wait_until_ns - now_ns), now_ns);
   return true;
 }
@@ -120,16 +189,20 @@ void RequestQueue::end(const RequestPtr& request, Resolved<AnyAnswer>&& outcome)
   request->has_ended.store_release(true);  // [request-ended] before its caller learns of the end
   request->outcome = std::move(outcome);
   if (request->paused_) paused_.erase(*std::exchange(request->paused_, std::nullopt));
-  if (request->in_line_) {
-    const auto line = lines_.find(std::get<AcquireLease>(request->asked).name);
-    const bool was_first = line->second.front() == request;
-    line->second.erase(*std::exchange(request->in_line_, std::nullopt));
-    if (line->second.empty())
-      lines_.erase(line);
-    else if (was_first)
-      wake_line(line->first, 0);
-  }
+  leave_lines(request);
   open_.erase(*std::exchange(request->open_, std::nullopt));
+}
+
+void RequestQueue::leave_lines(const RequestPtr& request) {
+  if (request->of_owner_) of_owners_.erase(*std::exchange(request->of_owner_, std::nullopt));
+  if (!request->in_line_) return;
+  const auto line = lines_.find(std::get<AcquireLease>(request->asked).name);
+  const bool was_first = line->second.front() == request;
+  line->second.erase(*std::exchange(request->in_line_, std::nullopt));
+  if (line->second.empty())
+    lines_.erase(line);
+  else if (was_first)
+    wake_line(line->first);
 }
 
 void RequestQueue::pause_until(const RequestPtr& request, int64_t due_ns) {
@@ -144,18 +217,16 @@ void RequestQueue::pause(const RequestPtr& request, int64_t pause_ns_max, int64_
   pause_until(request, now_ns - now_ns % pause_ns + pause_ns);
 }
 
-void RequestQueue::wake_line(const std::string& lease, int64_t due_ns) {
+void RequestQueue::wake_line(const std::string& lease) {
   const auto line = lines_.find(lease);
-  if (line != lines_.end() && line->second.front()->paused_)
-    pause_until(line->second.front(), std::min(due_ns, line->second.front()->wait_until_ns));
+  if (line != lines_.end() && line->second.front()->paused_) pause_until(line->second.front(), 0);
 }
 
 void RequestQueue::cancel(const RequestPtr& request, Error error, int64_t now_ns) {
   if (!request->open_) return;
   end(request, unresolved(std::move(error)));
   // A caller that does not wait for its release still wants it.
-  if (is_one_of<ReleaseLease>(request->asked) && has_caller(*request))
-    admit(std::make_shared<Request>(request->asked, ClientOptions{}.timeout, now_ns), now_ns);
+  if (request->released && has_caller(*request)) start_release(request->released, now_ns);
 }
 
 void RequestQueue::cancel(uint64_t tag, int64_t now_ns) {
@@ -164,10 +235,15 @@ void RequestQueue::cancel(uint64_t tag, int64_t now_ns) {
       cancel(request, {Code::wait_cancelled}, now_ns);
 }
 
-void RequestQueue::release_lease(const std::shared_ptr<Holding>& lease, int64_t now_ns) {
-  if (!leases_.contains(lease)) return;
-  const ReleaseLease release{HeldLease(lease)};
-  admit(std::make_shared<Request>(release, ClientOptions{}.timeout, now_ns), now_ns);
+// It has no timeout, because a recovery gives the lease its whole TTL again.
+RequestPtr RequestQueue::start_release(const HoldingPtr& lease, int64_t now_ns) {
+  auto release = std::make_shared<Request>(ReleaseLease{HeldLease(lease)}, kLeaseTtlMax, now_ns);
+  admit(release, now_ns);
+  return release;
+}
+
+void RequestQueue::release_lease(const HoldingPtr& lease, int64_t now_ns) {
+  if (leases_.contains(lease)) start_release(lease, now_ns);
 }
 
 void RequestQueue::close(int64_t now_ns) {
@@ -175,7 +251,7 @@ void RequestQueue::close(int64_t now_ns) {
   for (auto next = open_.begin(); next != open_.end();)
     if (const RequestPtr request = (next++)->second; has_caller(*request))
       cancel(request, client_closed(), now_ns);
-  while (!leases_.empty()) release_lease(*leases_.begin(), now_ns);
+  while (const HoldingPtr lease = leases_.find_any()) start_release(lease, now_ns);
 }
 
 Error RequestQueue::explain_timeout(const Request& request) {

@@ -5,17 +5,24 @@
 //                  '--------------------'----> ended, by an answer, its deadline or a cancellation
 //
 //  1. Each request ends exactly once, also while an attempt is running. No attempt follows that.
-//  2. Of the waiters for one lease, only the first makes attempts until its wait is over.
+//  2. An acquisition that may have been granted is released, and its attempts are ended, before it
+//     is tried again, and also if it has ended. Each release is retried until it succeeds.
+//  3. A backend keeps the waiters for a lease in the book's line. If it cannot, as with a gateway
+//  of
+//     release 0.4, they line up here, and only the first polls.
 #pragma once
 
-#include <unordered_set>
-
 #include "client/calls/backend.h"
+#include "client/calls/held_leases.h"
 
 namespace casbook::client {
 
 class RequestQueue {
  public:
+  // `orphan` should have release_lease() called soon.
+  explicit RequestQueue(HeldLeases::Orphan orphan = [](const HoldingPtr&) {})
+      : leases_(std::move(orphan)) {}
+
   void admit(const RequestPtr& request, int64_t now_ns);
   // Acts on the request's last attempt.
   void settle(const RequestPtr& request, int64_t now_ns);
@@ -25,13 +32,14 @@ class RequestQueue {
 
   void cancel(const RequestPtr& request, Error error, int64_t now_ns);
   void cancel(uint64_t tag, int64_t now_ns);
-  // The queue keeps each granted lease until a request releases it.
-  void keep_lease(const std::shared_ptr<Holding>& lease) { leases_.insert(lease); }
-  // Starts such a request, unless the lease has had one.
-  void release_lease(const std::shared_ptr<Holding>& lease, int64_t now_ns);
+  // The queue keeps each granted lease until a request releases it. This starts such a request,
+  // unless the lease has had one.
+  void release_lease(const HoldingPtr& lease, int64_t now_ns);
   // Cancels the callers' requests, also later ones, and releases all leases.
   void close(int64_t now_ns);
-  bool is_idle() const { return open_.empty() && leases_.empty() && running_acquisitions_ == 0; }
+  bool is_idle() const {
+    return open_.empty() && !leases_.find_any() && running_acquisitions_ == 0;
+  }
 
   // These two return what has happened since they were last called.
   std::vector<RequestPtr> take_started() { return std::exchange(started_, {}); }
@@ -41,7 +49,13 @@ class RequestQueue {
   void start(const RequestPtr& request);
   void pause_until(const RequestPtr& request, int64_t due_ns);
   void pause(const RequestPtr& request, int64_t pause_ns_max, int64_t now_ns);
-  void wake_line(const std::string& lease, int64_t due_ns);
+  void admit_acquisition(const RequestPtr& request, const AcquireLease& claim, int64_t now_ns);
+  void leave_lines(const RequestPtr& request);
+  void wake_line(const std::string& lease);
+  RequestPtr start_release(const HoldingPtr& lease, int64_t now_ns);
+  bool try_settle_acquisition(const RequestPtr& request, int64_t now_ns);
+  bool try_reenter(const RequestPtr& request);
+  void act_on_outcome(const RequestPtr& request, int64_t now_ns);
   bool try_wait_on(const RequestPtr& request, int64_t now_ns);
   void end(const RequestPtr& request, Resolved<AnyAnswer>&& outcome);
   static Error explain_timeout(const Request& request);
@@ -49,7 +63,8 @@ class RequestQueue {
   std::multimap<uint64_t, RequestPtr> open_;  // by tag
   std::multimap<int64_t, RequestPtr> paused_;
   std::map<std::string, std::list<RequestPtr>> lines_;
-  std::unordered_set<std::shared_ptr<Holding>> leases_;
+  std::multimap<std::pair<std::string, std::string>, RequestPtr> of_owners_;  // by name and owner
+  HeldLeases leases_;
   size_t running_acquisitions_ = 0;
   int64_t next_sweep_ns_ = kNever;
   bool is_closed_ = false;

@@ -114,6 +114,7 @@ class Checks {
   void operator()(const AcquireLease& of) {
     lease(of.name).wait(of.wait).within("ttl in ms", of.ttl.count(), 1, kLeaseTtlMax.count());
     within("permits", of.permits, 1, kSharedLease);
+    text("owner", of.owner, 0, kLeaseOwnerBytesMax).text("value", of.value, 0, kLeaseValueBytesMax);
   }
 
  private:

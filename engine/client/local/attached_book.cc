@@ -35,6 +35,13 @@ Result<FilePtr> AttachedBook::find_file() {
   return file;
 }
 
+void AttachedBook::keep_renewer(const FilePtr& file) {
+  const std::lock_guard lock(mutex_);
+  if (idle_renewal_ || file != file_) return;
+  auto renewal = std::make_unique<api::Renewal>();
+  if (renewal->open(file->named)) idle_renewal_ = std::move(renewal);
+}
+
 void AttachedBook::leave_replaced_file() {
   const FilePtr file = known_file();
   if (!file || !api::is_over(*file->core) || file->core->mapping->name().holds()) return;
@@ -45,8 +52,10 @@ void AttachedBook::leave_replaced_file() {
 
 // An idle seat would keep the memory of the old file in use.
 void AttachedBook::replace_file(FilePtr next) {
+  std::unique_ptr<api::Renewal> renewal;
   {
     const std::lock_guard lock(mutex_);
+    idle_renewal_.swap(renewal);
     file_.swap(next);
   }
   for (Seat& seat : seats_) {

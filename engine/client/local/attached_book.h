@@ -3,6 +3,7 @@
 
 #include <mutex>
 
+#include "api/renewer.h"
 #include "api/session_impl.h"
 #include "client/calls/backend.h"
 #include "client/local/plain_payer.h"
@@ -47,6 +48,9 @@ class AttachedBook {
   size_t index_of(const LockedSeat& taken) const { return taken.seat - seats_.data(); }
   // Returns the file that was found last, or null.
   FilePtr known_file();
+  // Keeps the thread and the session that renew leases for as long as this file has the name, so
+  // that they are not started for each lease.
+  void keep_renewer(const FilePtr& file);
   // Frees the memory of a file that has lost its name, which the host may need for the next one.
   void leave_replaced_file();
   void close();
@@ -60,8 +64,9 @@ class AttachedBook {
   std::mutex attaching_;
   bool is_closed_ = false;
   std::optional<uint64_t> hash_seed_;  // All files of one book have the same, also after a restore.
-  std::mutex mutex_;                   // of file_
+  std::mutex mutex_;                   // of the next two
   FilePtr file_;
+  std::unique_ptr<api::Renewal> idle_renewal_;
   std::vector<Seat> seats_;
 };
 

@@ -5,6 +5,7 @@
 #include "client/calls/resolution.h"
 #include "client/local/local_round.h"
 #include "client/local/log_watcher.h"
+#include "client/local/turn_watcher.h"
 
 namespace casbook::client {
 
@@ -69,6 +70,8 @@ class LocalBackend final : public Backend {
   void return_kept(bool is_last) override { watcher_.return_kept(is_last); }
   void start(Requests requests) override;
   void note_ended(Requests requests) override;
+  // The leases of a client that has closed are free in any case.
+  std::chrono::seconds release_timeout() const override { return std::chrono::seconds(2); }
   void close() override;
 
  private:
@@ -80,6 +83,9 @@ class LocalBackend final : public Backend {
   };
 
   Ended continue_refused(Submission& sent, const FilePtr& file, const Error& refusal);
+  bool try_attempt_here(const RequestPtr& request);
+  bool try_continue_lease(const RequestPtr& request, bool is_alone);
+  void distribute(Requests requests);
   bool run_worker(Step step);
 
   const Level level_;
@@ -87,6 +93,7 @@ class LocalBackend final : public Backend {
   std::stop_source stop_;
   AttachedBook attached_;
   LogWatcher watcher_;
+  TurnWatcher turns_{attached_, *this};
   std::mutex mutex_;  // of the workers' threads and queues
   std::array<Worker, kWorkerCount> workers_;
 };
@@ -129,8 +136,55 @@ Ended LocalBackend::continue_refused(Submission& sent, const FilePtr& file, cons
   return refusal.recorded && sent.begun->step == Step::done ? resolve(*sent.begun) : std::nullopt;
 }
 
+// On a leader, an attempt on a lease waits for nothing, and so needs no other thread.
+bool LocalBackend::try_attempt_here(const RequestPtr& request) {
+  const FilePtr file = attached_.known_file();
+  if (!file || file->core->has_moved()) return false;
+  LocalRound round({*this, attached_, file, level_, Step::lease},
+                   workers_[static_cast<size_t>(Step::lease)].caller);
+  if (round.is_forwarded()) return false;
+  round.run({&request, 1});
+  return true;
+}
+
+// Returns whether it has taken the request. Otherwise that goes on in its step.
+bool LocalBackend::try_continue_lease(const RequestPtr& request, bool is_alone) {
+  if (request->step.value_or(Step::lease) == Step::lease)
+    return is_alone && try_attempt_here(request);
+  const auto& [result, verdict] = request->last;
+  if (!result && result.error().code == Code::lease_held && verdict == Verdict::answered &&
+      base::monotonic_ns() < request->wait_until_ns && turns_.try_add(request))
+    return true;
+  if (request->arrival != 0 && (verdict != Verdict::repeat || request->is_abandoned()))
+    turns_.end_turn(*request);
+  if (request->step == Step::level && request->waiter &&
+      request->waiter->thread == std::this_thread::get_id()) {
+    const std::chrono::nanoseconds left(request->deadline_ns - base::monotonic_ns());
+    const auto timeout =
+        std::min(kDirectWaitMax, std::chrono::floor<std::chrono::milliseconds>(left));
+    if (api::wait_unmeasured(*request->file->core, request->awaited, Level::durable, timeout)) {
+      request->file.reset();
+      request->step = Step::done;
+    }
+  }
+  return false;
+}
+
 // It also takes the requests whose attempt continues in another step.
 void LocalBackend::start(Requests requests) {
+  const auto is_of_lease = [](const RequestPtr& one) {
+    return is_one_of<AcquireLease, ReleaseLease>(one->asked);
+  };
+  if (std::ranges::none_of(requests, is_of_lease)) return distribute(requests);
+  std::vector<RequestPtr> others;
+  for (const RequestPtr& request : requests)
+    if (!is_of_lease(request) || !try_continue_lease(request, requests.size() == 1))
+      others.push_back(request);
+  distribute(others);
+}
+
+void LocalBackend::distribute(Requests requests) {
+  if (requests.empty()) return;
   std::vector<RequestPtr> watched;
   std::vector<RequestPtr> done;
   std::array<bool, kWorkerCount> has_work{};
@@ -186,6 +240,9 @@ bool LocalBackend::run_worker(Step step) {
 
 // Counts the whole wait of each change, with its retries and also if it has timed out.
 void LocalBackend::note_ended(Requests requests) {
+  for (const RequestPtr& request : requests)
+    if (is_one_of<AcquireLease>(request->asked) && request->wait_until_ns > request->began_ns)
+      turns_.remove(request);
   const FilePtr file = level_ == Level::memory ? nullptr : attached_.known_file();
   for (const RequestPtr& request : requests)
     if (file && !is_read(request->asked) && request->wait_until_ns == request->began_ns)
@@ -197,6 +254,7 @@ void LocalBackend::close() {
     const std::lock_guard lock(mutex_);
     stop_.request_stop();
   }
+  turns_.stop();
   attached_.close();
   for (Worker& worker : workers_) {
     worker.has_work.notify_one();

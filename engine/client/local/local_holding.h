@@ -2,27 +2,40 @@
 #pragma once
 
 #include "api/renewer.h"
-#include "client/calls/backend.h"
+#include "client/calls/holding.h"
 
 namespace casbook::client {
 
 class LocalHolding final : public Holding {
  public:
-  LocalHolding(const std::string& name, LeaseHandle handle, const Backend& backend)
-      : Holding({name, handle.lease().token}, backend), handle_(std::move(handle)) {}
+  // The handle must report its changes to `signal`.
+  LocalHolding(const std::string& name, LeaseHandle handle, uint64_t backend, LossSignal signal)
+      : Holding({name, handle.lease().token}, {}, backend, std::move(signal)),
+        handle_(std::move(handle)) {}
+
+  void watch() override {
+    const std::lock_guard lock(mutex_);
+    if (handle_) LeaseHandleAccess::watch(*handle_);
+  }
 
   void stop() override {
     const std::lock_guard lock(mutex_);
     if (!handle_) return;
-    const LeaseState state = handle_->state();
+    const LeaseState state = read_state();
     last_ = {has_ended(state) ? state : LeaseState::released, handle_->lease()};
     handle_.reset();
   }
 
  private:
+  // The book forgets how a grant has ended when a later one is released.
+  LeaseState read_state() const {
+    const LeaseState state = handle_->state();
+    return state == LeaseState::released ? LeaseState::revoked : state;
+  }
+
   LeaseStatus read_status() override {
     const std::lock_guard lock(mutex_);
-    return handle_ ? LeaseStatus{handle_->state(), handle_->lease(), handle_->remaining()} : last_;
+    return handle_ ? LeaseStatus{read_state(), handle_->lease(), handle_->remaining()} : last_;
   }
 
   std::mutex mutex_;

@@ -77,14 +77,16 @@ void LocalRound::finish(Request& request, Result<AnyAnswer> result) {
 }
 
 api::CallOptions LocalRound::forwarding_of(const Request& request) const {
-  return {.deadline_ns = api::deadline_after(std::min(kRoundTimeout, window_ / 4)),
-          .needs_confirmation = setting_.is_current,
-          .may_have_run = setting_.step == Step::lease && request.in_doubt_since_ns,
-          .begun_after = log::durable_position(file_.core->store),
-          .unchanged_since = request.unchanged_since,
-          .may_precede_book = true,
-          .stamp = setting_.step == Step::lease ? Position{} : request.stamp,
-          .is_measured = false};
+  const auto* const claim = std::get_if<AcquireLease>(&request.asked);
+  return {
+      .deadline_ns = api::deadline_after(std::min(kRoundTimeout, window_ / 4)),
+      .needs_confirmation = setting_.is_current,
+      .begun_after = log::durable_position(file_.core->store),
+      .unchanged_since = request.unchanged_since,
+      .may_precede_book = true,
+      .stamp = request.released ? Position{} : request.stamp,
+      .is_measured = false,
+      .turn = claim ? std::optional(api::UseTurnCall{claim->name, request.arrival}) : std::nullopt};
 }
 
 template <class Commit>
@@ -117,6 +119,9 @@ void LocalRound::await_forwarded() {
     request->last =
         outcome ? make_attempt(read(*call)) : make_attempt(outcome.error(), Verdict::failed);
     request->step = Step::done;
+    // The earlier copy could be granted after this one has been released.
+    if (call->was_repeated() && is_one_of<AcquireLease>(request->asked))
+      request->last = {Code::outcome_unknown, Verdict::repeat};
     const Result<AnyAnswer>& result = request->last.result;
     if (!result && result.error().code == Code::outcome_unknown) request->add_doubt(begun_ns_);
     if (outcome) request->awaited = *outcome;
@@ -188,6 +193,20 @@ void LocalRound::start_change(Request& request) {
 }
 
 // The lease is renewed from its grant on, because the wait for its level can outlast its TTL.
+Result<AnyAnswer> LocalRound::adopt(const AcquireLease& asked, Request& request,
+                                    const Result<Grant>& grant) {
+  if (!grant) return grant.error();
+  request.add_doubt(begun_ns_);
+  setting_.attached.keep_renewer(setting_.file);
+  const LossSignal signal;
+  auto handle =
+      LeaseHandleAccess::adopt(file_.named, {asked.name, asked.ttl, *grant, begun_ns_,
+                                             [signal](LeaseState state) { signal.report(state); }});
+  if (!handle) return handle.error();
+  return AnyAnswer(HeldLease(std::make_shared<LocalHolding>(asked.name, std::move(*handle),
+                                                            setting_.backend.number(), signal)));
+}
+
 void LocalRound::start(const AcquireLease& asked, Request& request) {
   const api::Core& core = *file_.core;
   // Such a lease would exclude no holder in another group.
@@ -197,31 +216,35 @@ void LocalRound::start(const AcquireLease& asked, Request& request) {
                       "a lease in a sharded deployment needs a client with the gateways' URL"));
   const auto holder =
       core.forwards() ? BookAccess::impl_of(file_.named).host_holder() : std::nullopt;
+  const bool stores_value = core.store.has_later_room() || !asked.value.empty();
   const api::AcquireCall call{.names = {asked.name},
                               .options = {.ttl = asked.ttl,
-                                          .owner_id = request.owner,
-                                          .operation_id = request.owner,
-                                          .permits = asked.permits},
+                                          .owner_id = request.holder.id,
+                                          .operation_id = request.holder.id,
+                                          .permits = asked.permits,
+                                          .value = stores_value ? request.holder.description : ""},
                               .holder = holder.value_or(api::name_attachment(core))};
   const auto here = [&](Session& session) {
     SessionAccess::impl_of(session).holder = holder;
+    const api::TurnScope turn(session, asked.name, request.arrival);
     const auto grant = session.try_acquire(asked.name, call.options);
     return grant ? Result(std::vector{*grant}) : grant.error();
   };
-  change(request, call, here,
-         [this, &asked](const Result<std::vector<Grant>>& grants) -> Result<AnyAnswer> {
-           const auto grant = api::first_answer(grants);
-           auto handle = grant ? LeaseHandleAccess::adopt(file_.named, asked.name, asked.ttl,
-                                                          *grant, begun_ns_)
-                               : grant.error();
-           if (!handle) return handle.error();
-           return AnyAnswer(HeldLease(
-               std::make_shared<LocalHolding>(asked.name, std::move(*handle), setting_.backend)));
-         });
+  change(request, call, here, [this, &asked, &request](const Result<std::vector<Grant>>& grants) {
+    return adopt(asked, request, api::first_answer(grants));
+  });
 }
 
-void LocalRound::start(const ReleaseLease& asked, Request& request) {
-  const api::ReleaseCall call{Holding::of(asked.lease)->status().lease, base::random_word()};
+void LocalRound::start(const ReleaseLease&, Request& request) {
+  Holding& lease = *request.released;
+  if (lease.is_in_doubt()) {
+    const api::AbandonCall call{lease.fence().lease, lease.holder().id};
+    const auto here = [&](Session& session) {
+      return api::abandon_acquisition(session, call.name, call.owner_id);
+    };
+    return change(request, call, here, [](const Result<void>& freed) { return as_done(freed); });
+  }
+  const api::ReleaseCall call{lease.status().lease, is_forwarded_ ? base::random_word() : 0};
   const auto here = [&](Session& session) { return session.release(call.lease); };
   change(request, call, here, [](const Result<Released>& released) {
     const Code code = released ? Code{} : released.error().code;

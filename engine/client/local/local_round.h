@@ -37,6 +37,7 @@ class LocalRound {
  public:
   LocalRound(const RoundSetting& setting, api::Caller& caller);
 
+  bool is_forwarded() const { return is_forwarded_; }
   // Passes each request back to the backend as soon as its own step is over.
   void run(Requests requests);
 
@@ -55,6 +56,7 @@ class LocalRound {
   void start(const FollowPayments& asked, Request& request);
   void start(const AcquireLease& asked, Request& request);
   void start(const ReleaseLease& asked, Request& request);
+  Result<AnyAnswer> adopt(const AcquireLease& asked, Request& request, const Result<Grant>& grant);
   void start_transfer(Request& request);
   void start_change(Request& request);
   void end_attempts(Request& request);

@@ -7,9 +7,10 @@ namespace casbook::client {
 namespace {
 
 bool is_plain_transfer(const Transfer& of) {
-  return of.kind == PaymentKind::payment && !has_terms(of) && of.guards.empty() &&
-         of.postings.size() >= 2 && of.postings.size() <= kPaymentPostingsMax &&
-         is_valid_text(of.id) && is_valid_text(of.reference);
+  return of.kind == PaymentKind::payment && !has_terms(of) &&
+         of.guards.size() <= kPaymentGuardsMax && of.postings.size() >= 2 &&
+         of.postings.size() <= kPaymentPostingsMax && is_valid_text(of.id) &&
+         is_valid_text(of.reference);
 }
 
 }  // namespace
@@ -35,6 +36,17 @@ bool PlainPayer::try_post(const Transfer::Leg& leg, const LedgerInfo& ledger, Pa
   return units >= 0;
 }
 
+// The general path takes shares, and explains a stale token.
+bool PlainPayer::try_guard(const Fence& fence, Payment& into) const {
+  const lease::Table table(core_.store);
+  lease::Slot slot;
+  if (!is_valid_text(fence.lease) || !table.find(table.key_of(fence.lease), nullptr, slot) ||
+      !slot.has_holder() || slot.lease().token != fence.token)
+    return false;
+  into.guard(slot.lease());
+  return true;
+}
+
 std::optional<Result<Receipt>> PlainPayer::try_pay(const Transfer& transfer, Session& session) {
   if (!is_plain_transfer(transfer)) return std::nullopt;
   const auto id = ExternalId::parse(transfer.id);
@@ -45,6 +57,8 @@ std::optional<Result<Receipt>> PlainPayer::try_pay(const Transfer& transfer, Ses
   payment.reference(transfer.reference);
   for (const Transfer::Leg& leg : transfer.postings)
     if (!try_post(leg, *ledger, payment)) return std::nullopt;
+  for (const Fence& fence : transfer.guards)
+    if (!try_guard(fence, payment)) return std::nullopt;
   return session.pay(payment);
 }
 

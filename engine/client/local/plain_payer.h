@@ -20,6 +20,7 @@ class PlainPayer {
 
  private:
   const LedgerInfo* find_ledger(const std::string& name);
+  bool try_guard(const Fence& fence, Payment& into) const;
   bool try_post(const Transfer::Leg& leg, const LedgerInfo& ledger, Payment& into);
 
   const api::Core& core_;

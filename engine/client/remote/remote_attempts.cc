@@ -23,8 +23,8 @@ bool is_stale_and_empty(const GatewayReply& reply) {
 }
 
 void note_release(const Request& request, bool was_held) {
-  if (const auto* const release = std::get_if<ReleaseLease>(&request.asked))
-    static_cast<RemoteHolding&>(*Holding::of(release->lease)).note_release(was_held);
+  if (request.released && !request.released->is_in_doubt())
+    static_cast<RemoteHolding&>(*request.released).note_release(was_held);
 }
 
 // The reply to a payment across groups waits for the other group, which must delay no other reply.
@@ -67,6 +67,8 @@ void RemoteAttempts::start(const RequestPtr& request) {
     end_attempts(request);
   else if (const std::string* const account = find_changed_account(request->asked))
     change_account(request, *account);
+  else if (request->released && request->released->is_in_doubt())
+    end_acquisition(request);
   else
     send(request, 0);
 }
@@ -78,8 +80,23 @@ void RemoteAttempts::send(const RequestPtr& request, uint32_t scale, bool has_re
   if (!command) return finish(request, {command.error()});
   command->is_tagged |= command->slot && may_cross_groups(request->asked, *command->slot, router_);
   ask(request, std::move(*command), [this](const RequestPtr& same, GatewayReply& reply) {
-    finish(same, read_success(*same, reply));
+    const bool is_turn =
+        is_one_of<AcquireLease>(same->asked) && reply.value->type == RespValue::Type::integer;
+    if (!is_turn) return finish(same, read_success(*same, reply));
+    same->arrival = static_cast<uint64_t>(std::max<int64_t>(reply.value->integer, 0));
+    start(same);
   });
+}
+
+// An attempt is granted either before the first command, and is then released, or never.
+void RemoteAttempts::end_acquisition(const RequestPtr& request) {
+  const Holding& lease = *request->released;
+  GatewayRequest command =
+      write_lock_command("CASBOOK.CANCEL", lease.fence().lease, lease.holder());
+  command.newer_words = {"STAMPED"};
+  command.is_tagged = true;
+  ask(request, std::move(command),
+      [this](const RequestPtr& same, GatewayReply&) { send(same, 0); });
 }
 
 // The reply waits for the best level, so no failover can give one of its ledgers another scale. The
@@ -183,17 +200,14 @@ Attempt RemoteAttempts::read_success(Request& request, GatewayReply& reply) {
 Attempt RemoteAttempts::read_grant(Request& request, const GatewayReply& reply) {
   CASBOOK_ASSERT(backend_ != nullptr);
   const auto& claim = std::get<AcquireLease>(request.asked);
-  // The gateway has done the waiting, and the request should soon be in its line again.
-  if (!reply.is_of_older_release) request.poll_pause_ns = base::kNsPerMs;
+  request.polls_lease = reply.is_of_older_release;
   if (reply.value->type == RespValue::Type::nil) return {Code::lease_held};
+  request.add_doubt(reply.sent_ns);
   auto fence =
       read_reply(reply.value, [&](ReplyPart token) { return read_fence(claim.name, token); });
   if (!fence) return {fence.error(), Verdict::failed};
-  // A repetition extends an exclusive lock, but not a share.
-  const int64_t sent_ns =
-      claim.permits == 1 ? reply.sent_ns : request.in_doubt_since_ns.value_or(reply.sent_ns);
-  const auto lease = std::make_shared<RemoteHolding>(std::move(*fence), request.owner, claim.ttl,
-                                                     sent_ns, *backend_);
+  const auto lease = std::make_shared<RemoteHolding>(std::move(*fence), request.holder, claim.ttl,
+                                                     reply.sent_ns, backend_->number());
   schedule_renewal(lease, 0);
   return {AnyAnswer(HeldLease(lease))};
 }
@@ -206,12 +220,12 @@ void RemoteAttempts::schedule_renewal(const std::shared_ptr<RemoteHolding>& leas
 
 // Renewals are not tagged, so the silence of their gateway shows soon.
 void RemoteAttempts::renew(const std::shared_ptr<RemoteHolding>& lease) {
-  router_.send(
-      {write_lock_command("CASBOOK.RENEW", lease->fence().lease, lease->owner(), lease->ttl()),
-       [this, lease](GatewayReply& reply) {
-         const bool is_taken = lease->take_renewal(reply.value, reply.sent_ns);
-         schedule_renewal(lease, is_taken ? 0 : kRenewalRetryNs);
-       }});
+  const auto expiry = *expiries_.emplace(lease->expires_ns(), lease).first;
+  router_.send({lease->write_renewal(), [this, lease, expiry](GatewayReply& reply) {
+                  expiries_.erase(expiry);
+                  const bool is_taken = lease->take_renewal(reply.value, reply.sent_ns);
+                  schedule_renewal(lease, is_taken ? 0 : kRenewalRetryNs);
+                }});
 }
 
 std::vector<RequestPtr> RemoteAttempts::advance(int64_t until_ns, int wake) {
@@ -220,8 +234,12 @@ std::vector<RequestPtr> RemoteAttempts::advance(int64_t until_ns, int wake) {
        renewals_.erase(renewals_.begin()))
     if (const auto lease = renewals_.begin()->second.lock(); lease && lease->renewal_due_ns())
       renew(lease);
-  if (!renewals_.empty())
-    until_ns = std::min(until_ns, base::monotonic_ns() + renewals_.begin()->first - boot_ns);
+  // Reading the status signals the loss.
+  while (!expiries_.empty() && expiries_.begin()->first <= boot_ns)
+    expiries_.extract(expiries_.begin()).value().second->status();
+  const int64_t due_ns = std::min(renewals_.empty() ? kNever : renewals_.begin()->first,
+                                  expiries_.empty() ? kNever : expiries_.begin()->first);
+  if (due_ns != kNever) until_ns = std::min(until_ns, base::monotonic_ns() + due_ns - boot_ns);
   router_.advance(finished_.empty() ? until_ns : 0, wake);
   return std::exchange(finished_, {});
 }

@@ -2,6 +2,8 @@
 // It has no thread, so the client's loop and the program `casbook` can both drive it.
 #pragma once
 
+#include <set>
+
 #include "client/remote/remote_holding.h"
 #include "client/wire/gateway_router.h"
 
@@ -28,6 +30,7 @@ class RemoteAttempts {
   void read_ledgers(const RequestPtr& request, const std::string& missing);
   void change_account(const RequestPtr& request, const std::string& account);
   void end_attempts(const RequestPtr& request);
+  void end_acquisition(const RequestPtr& request);
   Attempt read_success(Request& request, GatewayReply& reply);
   Attempt read_grant(Request& request, const GatewayReply& reply);
   void remember_unstamped(const Request& request);
@@ -38,6 +41,8 @@ class RemoteAttempts {
   const Backend* const backend_;
   std::vector<RequestPtr> finished_;
   std::multimap<int64_t, std::weak_ptr<RemoteHolding>> renewals_;  // by the boot clock
+  // The leases whose renewal has no reply yet, by the time at which they expire.
+  std::set<std::pair<int64_t, std::shared_ptr<RemoteHolding>>> expiries_;
   // The IDs of attempts in doubt at a gateway of release 0.4, which nothing can end.
   std::set<std::string> unstamped_ids_;
 };

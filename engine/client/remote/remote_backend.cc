@@ -30,11 +30,17 @@ class RemoteBackend final : public Backend {
   }
 
   void note_ended(Requests requests) override {
-    const auto may_wait = [](const RequestPtr& one) { return one->wait_until_ns > one->began_ns; };
-    // A request that the loop itself has ended has got its reply.
-    if (std::ranges::any_of(requests, may_wait) && !is_loop_thread)
-      post([&] { inbox_.has_abandoned_waits = true; });
+    // A request that the loop itself has ended has got its reply, unless its owner has re-entered.
+    const auto may_wait = [](const RequestPtr& one) {
+      const auto* const claim = std::get_if<AcquireLease>(&one->asked);
+      return one->wait_until_ns > one->began_ns &&
+             (!is_loop_thread || (claim && !claim->owner.empty()));
+    };
+    if (std::ranges::any_of(requests, may_wait)) post([&] { inbox_.has_abandoned_waits = true; });
   }
+
+  // That is enough to give up one gateway that hangs.
+  std::chrono::seconds release_timeout() const override { return std::chrono::seconds(5); }
 
   void close() override {
     post([&] { inbox_.must_stop = true; });

@@ -95,16 +95,17 @@ class CommandWriter final : private ScaleSource {
   }
 
   Result<void> operator()(const AcquireLease& of) {
-    into_ = write_lock_command("CASBOOK.LOCK", of.name, request_.owner, of.ttl);
+    into_ = write_lock_command("CASBOOK.LOCK", of.name, request_.holder, of.ttl);
     if (of.permits != 1) add("PERMITS", std::to_string(of.permits));
-    // The TTL counts from the request, and a wait must be over before its gateway is given up.
-    into_.wait = std::min({find_wait_left(), of.ttl / 4, std::chrono::milliseconds(1000)});
+    // A wait then ends with a turn, and never with a grant. So the TTL counts from the request.
+    into_.newer_words = {"TICKET", std::to_string(request_.arrival)};
+    into_.wait = std::min(find_wait_left(), kLeaseTtlMax);
     return {};
   }
 
-  Result<void> operator()(const ReleaseLease& of) {
-    const auto& lease = static_cast<const RemoteHolding&>(*Holding::of(of.lease));
-    into_ = write_lock_command("CASBOOK.UNLOCK", lease.fence().lease, lease.owner());
+  Result<void> operator()(const ReleaseLease&) {
+    const Holding& lease = *request_.released;
+    into_ = write_lock_command("CASBOOK.UNLOCK", lease.fence().lease, lease.holder());
     return {};
   }
 
@@ -195,7 +196,7 @@ Result<GatewayRequest> write_request(const Request& request, const BookFacts& fa
     command.words.insert(command.words.end(),
                          {"UNCHANGED", std::to_string(request.unchanged_since->value)});
   command.is_change = !is_read(asked);
-  command.is_stamped = is_one_of<Transfer, Linked>(asked) || request.unchanged_since;
+  command.is_stamped = is_one_of<Transfer, Linked, AcquireLease>(asked) || request.unchanged_since;
   command.is_tagged =
       is_one_of<FindPayment, ListHolds, ReadStatement, FollowPayments, AcquireLease, ReleaseLease>(
           asked);

@@ -1,27 +1,39 @@
 #include "client/remote/remote_holding.h"
 
-#include <unistd.h>
-
 #include <casbook/slots.h>
 
 #include "base/clock.h"
 
 namespace casbook::client {
 
-GatewayRequest write_lock_command(const char* verb, const std::string& name, uint64_t owner,
+GatewayRequest write_lock_command(const char* verb, const std::string& name, const HolderId& holder,
                                   std::chrono::milliseconds ttl) {
-  const std::string holder = "pid " + std::to_string(getpid()) + " " + std::to_string(owner);
+  std::string owner = holder.description + " #";
+  for (int shift = 60; shift >= 0; shift -= 4) owner += "0123456789abcdef"[holder.id >> shift & 15];
   GatewayRequest request{
-      .words = {verb, name, holder, "ENTRY", "1"}, .slot = slot_of(name), .lane = Lane::leases};
+      .words = {verb, name, owner, "ENTRY", "1"}, .slot = slot_of(name), .lane = Lane::leases};
   if (ttl.count() != 0)
     request.words.insert(request.words.end(), {"TTL", std::to_string(ttl.count())});
   return request;
+}
+
+GatewayRequest RemoteHolding::write_renewal() const {
+  GatewayRequest request = write_lock_command("CASBOOK.RENEW", fence().lease, holder(), ttl_);
+  const std::string epoch = fence().epoch == 0 ? "" : std::to_string(fence().epoch) + ":";
+  request.newer_words = {"TOKEN", epoch + std::to_string(fence().token.value)};
+  return request;
+}
+
+int64_t RemoteHolding::expires_ns() {
+  const std::lock_guard lock(mutex_);
+  return confirmed_ns_ + std::chrono::nanoseconds(ttl_).count();
 }
 
 // The caller holds the mutex.
 LeaseStatus RemoteHolding::judge() {
   const auto left = ttl_ - std::chrono::nanoseconds(base::boot_clock_ns() - confirmed_ns_);
   if (!end_ && left.count() <= 0) end_ = is_revoking_ ? LeaseState::revoked : LeaseState::expired;
+  if (end_ || is_revoking_) signal().report(end_.value_or(LeaseState::revoking));
   if (end_) return {*end_};
   if (is_revoking_) return {LeaseState::revoking};  // The gateway does not tell the grace time.
   return {left <= ttl_ / 2 ? LeaseState::in_doubt : LeaseState::held, {}, left};
@@ -51,6 +63,12 @@ bool RemoteHolding::take_renewal(const Result<RespValue>& reply, int64_t sent_ns
   if (reply) confirmed_ns_ = sent_ns;
   if (reply && reply->integer != 1) end_ = LeaseState::revoked;
   return true;
+}
+
+void RemoteHolding::note_superseded() {
+  const std::lock_guard lock(mutex_);
+  if (!has_ended(judge().state)) end_ = LeaseState::superseded;
+  signal().report(*end_);
 }
 
 void RemoteHolding::stop() {

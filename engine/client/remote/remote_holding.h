@@ -5,24 +5,26 @@
 
 namespace casbook::client {
 
-// Returns CASBOOK.LOCK, .RENEW or .UNLOCK. Its ENTRY makes it safe to repeat.
-GatewayRequest write_lock_command(const char* verb, const std::string& name, uint64_t owner,
+// Returns CASBOOK.LOCK, .RENEW, .CANCEL or .UNLOCK. Its ENTRY makes it safe to repeat.
+GatewayRequest write_lock_command(const char* verb, const std::string& name, const HolderId& holder,
                                   std::chrono::milliseconds ttl = {});
 
 // Times are of the boot clock, and are read before a request is sent. So the lease never ends
 // earlier in the book than here, unless it is revoked.
 class RemoteHolding final : public Holding {
  public:
-  RemoteHolding(Fence fence, uint64_t owner, std::chrono::milliseconds ttl, int64_t sent_ns,
-                const Backend& backend)
-      : Holding(std::move(fence), backend), owner_(owner), ttl_(ttl), confirmed_ns_(sent_ns) {}
+  RemoteHolding(Fence fence, HolderId holder, std::chrono::milliseconds ttl, int64_t sent_ns,
+                uint64_t backend)
+      : Holding(std::move(fence), std::move(holder), backend), ttl_(ttl), confirmed_ns_(sent_ns) {}
 
-  uint64_t owner() const { return owner_; }
-  std::chrono::milliseconds ttl() const { return ttl_; }
+  // The renewal fails if the lock has another token, as after a move of its slot.
+  GatewayRequest write_renewal() const;
+  int64_t expires_ns();
   // Returns nothing once the lease has ended.
   std::optional<int64_t> renewal_due_ns();
   // Returns false if the reply says nothing about the lease.
   bool take_renewal(const Result<RespValue>& reply, int64_t sent_ns);
+  void note_superseded() override;
   void stop() override;
   // The first release can show that the lease was lost after its last renewal.
   void note_release(bool was_held);
@@ -31,7 +33,6 @@ class RemoteHolding final : public Holding {
   LeaseStatus read_status() override;
   LeaseStatus judge();
 
-  const uint64_t owner_;
   const std::chrono::milliseconds ttl_;
   std::mutex mutex_;
   int64_t confirmed_ns_;

@@ -71,6 +71,8 @@ void GatewayConnection::send(Exchange&& exchange, const std::string& level) {
     words.push_back(std::to_string(number));
   };
   if (request.is_search) add("TIMEOUT", request.search_timeout.count());
+  if (!is_of_older_release())
+    words.insert(words.end(), request.newer_words.begin(), request.newer_words.end());
   if (request.is_stamped && !is_of_older_release()) add("STAMP", stamp_.value);
   exchange.sent_ns = base::boot_clock_ns();
   if (request.is_tagged && !is_of_older_release()) {
@@ -186,7 +188,11 @@ Result<void> GatewayConnection::receive(Replies& replies) {
 
 Result<int64_t> GatewayConnection::flush() {
   const int64_t now_ns = base::monotonic_ns();
-  const int64_t ping_ns = silent_since_ns_ + (is_busy() ? kBusyKeepAliveNs : kIdleKeepAliveNs);
+  // A waiter would miss its turn, and its first attempt may still be open.
+  const bool awaits_lease =
+      !tagged_.empty() && tagged_.begin()->second.request.lane == Lane::leases;
+  const int64_t ping_ns =
+      silent_since_ns_ + (is_busy() || awaits_lease ? kBusyKeepAliveNs : kIdleKeepAliveNs);
   if (in_order_.empty() && now_ns >= ping_ns) send_own({"PING"});
   if (is_connected_ && !output_.empty()) {
     const ssize_t sent = ::send(socket_.fd(), output_.data(), output_.size(), MSG_NOSIGNAL);

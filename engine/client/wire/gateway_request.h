@@ -24,7 +24,8 @@ struct GatewayRequest {
   bool is_optional = false;  // See GatewayClient.
   Lane lane = Lane::payments;
   std::chrono::milliseconds search_timeout = std::chrono::minutes(2);
-  // These three have no effect with a gateway of release 0.4.
+  // These four have no effect with a gateway of release 0.4.
+  std::vector<std::string> newer_words{};  // follow the words
   bool is_stamped = false;
   bool is_tagged = false;  // Its reply may come out of order.
   std::chrono::milliseconds wait{};

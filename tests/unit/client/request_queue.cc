@@ -117,13 +117,46 @@ TEST_F(ClientQueue, StopsResendingAfterHalfTheWindow) {
   EXPECT_FALSE(check_window(request.in_doubt_since_ns, 120min));
 }
 
-TEST_F(ClientQueue, LetsOnlyTheFirstWaiterAskForALease) {
-  std::vector<RequestPtr> line(3);
-  for (RequestPtr& waiter : line) waiter = start(AcquireLease{.name = "job", .wait = 1h});
+TEST_F(ClientQueue, LetsOnlyTheFirstWaiterPollAnOlderGateway) {
+  const AcquireLease claim{.name = "job", .wait = 1h};
+  std::vector<RequestPtr> line{start(claim)};
+  line[0]->polls_lease = true;
+  answer(Code::lease_held);
+  while (line.size() < 3) line.push_back(start(claim));
   EXPECT_EQ(answer(Code::lease_held), line[0]);
   EXPECT_EQ(answer(done_), line[0]);
   queue_.cancel(*line[1]->tag, now_ns_);
   EXPECT_EQ(answer(done_), line[2]);
+}
+
+TEST_F(ClientQueue, GivesEachWaiterItsOwnPlaceInTheBook) {
+  for (int i = 0; i < 3; ++i) start(AcquireLease{.name = "job", .wait = 1h});
+  EXPECT_EQ(queue_.take_started().size(), 3U);
+}
+
+TEST_F(ClientQueue, ReleasesAnAcquisitionInDoubtBeforeItTriesAgain) {
+  const RequestPtr request = start(AcquireLease{"job"});
+  const uint64_t first_holder = request->holder.id;
+  request->add_doubt(0);
+  answer(Code::outcome_unknown);
+  const RequestPtr release = answer(Code::not_leader);
+  ASSERT_TRUE(release->released && release->released->is_in_doubt());
+  EXPECT_EQ(release->released->holder().id, first_holder);
+  EXPECT_EQ(answer(done_), release);
+  EXPECT_EQ(answer(Code::lease_held), request);
+  EXPECT_NE(request->holder.id, first_holder) << "a late copy of the release would hit it";
+  EXPECT_EQ(request->outcome.value().resolution, declined);
+  EXPECT_TRUE(queue_.is_idle());
+}
+
+TEST_F(ClientQueue, ReleasesACancelledAcquisitionHoweverLongTheOutageLasts) {
+  const RequestPtr request = start(AcquireLease{"job"});
+  request->add_doubt(0);
+  queue_.cancel(*request->tag, now_ns_);
+  answer(Code::outcome_unknown);
+  for (int i = 0; i < 2000; ++i) ASSERT_TRUE(answer(Code::not_leader)->released);
+  answer(done_);
+  EXPECT_TRUE(queue_.is_idle());
 }
 
 TEST_F(ClientQueue, EndsEachRequestOnceInAnyOrderOfEvents) {

@@ -15,8 +15,10 @@ import casbook.Outcome;
 import casbook.PaymentPage;
 import casbook.Request;
 import casbook.Transfer;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.BooleanSupplier;
@@ -74,6 +76,20 @@ abstract class BookCase {
     while (!condition.getAsBoolean()) {
       Thread.sleep(2);
     }
+  }
+
+  /** Runs the command casbook on the book's host, and returns its output. */
+  static String command(String... words) throws Exception {
+    List<String> line = new ArrayList<>(List.of(words));
+    line.add(0, "casbook");
+    Process process = new ProcessBuilder(line).redirectErrorStream(true).start();
+    String said = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+    assertEquals(0, process.waitFor(), said);
+    return said;
+  }
+
+  static Thread startVirtual(Runnable work) throws ReflectiveOperationException {
+    return (Thread) Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, work);
   }
 
   @BeforeEach

@@ -212,10 +212,6 @@ class ConcurrencyTest extends BookCase {
     assertEquals(own + 1, page.get().payments().get(0).id());
   }
 
-  private static Thread startVirtual(Runnable work) throws ReflectiveOperationException {
-    return (Thread) Thread.class.getMethod("startVirtualThread", Runnable.class).invoke(null, work);
-  }
-
   private String openIdleAccount() {
     paid(Request.openAccount(own + "idle", "EUR"));
     return own + "idle";

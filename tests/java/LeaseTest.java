@@ -1,5 +1,7 @@
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertNotNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -12,7 +14,7 @@ import casbook.Request;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.Future;
+import java.util.concurrent.FutureTask;
 import java.util.concurrent.locks.LockSupport;
 import org.junit.jupiter.api.Test;
 
@@ -67,25 +69,45 @@ class LeaseTest extends BookCase {
   }
 
   @Test
-  void forgottenLeaseIsReleased() throws Exception {
-    long token = paid(acquire).fence().token();
-    Future<Outcome<Lease>> next = client.callAsync(acquire);
-    while (!next.isDone()) {
+  void clientKeepsALeaseExactlyUntilItIsReleased() throws Exception {
+    WeakReference<Lease> weak = new WeakReference<>(paid(acquire));
+    System.gc();
+    assertNotNull(weak.get());
+    expectDeclined(Code.LEASE_HELD, client.call(Request.acquireLease(own)));
+    paid(Request.releaseLease(weak.get()));
+    until(() -> {
       System.gc();
-      Thread.sleep(100);
-    }
-    assertTrue(next.get().orThrow().fence().token() > token);
+      return weak.get() == null;
+    });
   }
 
   @Test
-  void guardedTransferKeepsItsLease() {
+  void ownerReentersUntilItHasClosedEachEntry() throws Exception {
+    Request<Lease> owned = Request.acquireLease(own).owner("order-1").value("f\u00fcr 17");
+    Lease outer = paid(owned);
+    Lease inner = paid(owned);
+    assertEquals(outer.fence(), inner.fence());
+    assertTrue(command("lease", "list", "till", "--json").contains(" f\u00fcr 17"));
+    inner.close();
+    inner.close();
+    expectDeclined(Code.LEASE_HELD, client.call(Request.acquireLease(own).owner("order-2")));
+    paid(topUp(1, 1).guard(outer));
+    outer.close();
+    paid(Request.acquireLease(own));
+  }
+
+  @Test
+  void waitForLossEndsAtItsTimeAtAnInterruptAndAtAClose() throws Exception {
     Lease lease = paid(acquire);
-    WeakReference<Lease> weak = new WeakReference<>(lease);
-    var guarded = topUp(1, 1).guard(lease);
-    lease = null;
-    System.gc();
-    assertNotEquals(null, weak.get());
-    paid(guarded);
+    assertFalse(lease.awaitLoss(Duration.ZERO) || lease.awaitLoss(Duration.ofMillis(10)));
+    Thread.currentThread().interrupt();
+    assertThrows(InterruptedException.class, lease::awaitLoss);
+    FutureTask<Boolean> loss = new FutureTask<>(() -> lease.awaitLoss(LONG_WAIT));
+    Thread watcher = new Thread(loss);
+    watcher.start();
+    until(() -> watcher.getState() == Thread.State.TIMED_WAITING);
+    client.close();
+    assertTrue(loss.get() && lease.awaitLoss(Duration.ZERO));
   }
 
   @Test

@@ -27,10 +27,10 @@ class Served(Scene):
 
     def run_junit(self, book: str) -> None:
         done = run(*JAVA, "-Djdk.virtualThreadScheduler.maxPoolSize=1", f"-Dbook={book}", f"-Ddirectory={self.host.shm}",
-                   "-Djava.util.concurrent.ForkJoinPool.common.parallelism=2",
+                   "-Djava.util.concurrent.ForkJoinPool.common.parallelism=2", f"-Ddaemon={self.host.daemon.pid}",
                    "-cp", f"{CLASSES}:{os.environ['CASBOOK_CLASS_PATH']}", "org.junit.platform.console.ConsoleLauncher",
                    "--scan-class-path", CLASSES, "--fail-if-no-tests", "--disable-banner", "--disable-ansi-colors",
-                   code=None, cwd=self.folder)
+                   code=None, cwd=self.folder, env=self.host.env)
         print(done.stdout, done.stderr)
         self.assertEqual(done.returncode, 0)
         self.assertNotRegex(done.stdout + done.stderr, "in native method|WARNING: JNI|Warning: |Exception in thread")

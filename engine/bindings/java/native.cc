@@ -101,6 +101,17 @@ jbyteArray submit(JNIEnv* env, jlong address, jlong tag, jbyteArray array, jint 
   return copy_to_java(env, bytes, array, size);
 }
 
+jbyteArray submit_loss_wait(JNIEnv* env, jlong address, jlong tag, jlong lease) {
+  const auto ended = run_with_enough_stack([&] {
+    return std::bit_cast<Client*>(address)->submit_loss_wait(*std::bit_cast<HeldLease*>(lease),
+                                                             static_cast<uint64_t>(tag));
+  });
+  if (!ended) return nullptr;
+  std::string bytes;
+  AnswerWriter(bytes).write(*ended);
+  return copy_to_java(env, bytes);
+}
+
 jbyteArray collect(JNIEnv* env, jlong address, jlong wait_ms) {
   const std::chrono::milliseconds wait(wait_ms);
   std::string bytes;
@@ -163,6 +174,15 @@ bool register_methods(JNIEnv* env) {
 }  // namespace
 
 }  // namespace casbook::java
+
+// The JVM finds this method by its name. Registering it would fail with the jar of release 0.4.
+// NOLINTNEXTLINE(readability-identifier-naming)
+extern "C" JNIEXPORT jbyteArray Java_casbook_Native_submitLossWait(JNIEnv* env, jclass native,
+                                                                   jlong address, jlong tag,
+                                                                   jlong lease) {
+  namespace java = casbook::java;
+  return java::call_guarded<java::submit_loss_wait, jbyteArray>(env, native, address, tag, lease);
+}
 
 JNIEXPORT jint JNI_OnLoad(JavaVM* vm, void*) {
   JNIEnv* env = nullptr;

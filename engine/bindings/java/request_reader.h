@@ -114,6 +114,7 @@ class RequestReader {
   void get(client::AcquireLease& of) {
     read(of.name, of.wait);
     read_if_set(of.ttl, of.permits);
+    if (!rest_.empty()) read(of.owner, of.value);  // The jar of release 0.4 sends neither.
   }
 
   void get(client::ClientOptions& of) {

@@ -8,6 +8,8 @@ public final class AcquireLease extends Request<Lease> {
   private long waitMs;
   private Long ttlMs;
   private Long permits;
+  private String owner = "";
+  private String value = "";
 
   AcquireLease(String name) {
     super(AnyRequest.ACQUIRE_LEASE);
@@ -32,8 +34,25 @@ public final class AcquireLease extends Request<Lease> {
     return this;
   }
 
+  /**
+   * Sets an owner of up to 256 bytes. Without one, each call is a separate owner. An owner that
+   * holds the lease through the same client re-enters at once, and keeps its fence, TTL and value
+   * until it has closed each {@link Lease} that it got.
+   */
+  public AcquireLease owner(String owner) {
+    this.owner = owner;
+    return this;
+  }
+
+  /** Sets a text of up to 64 bytes that {@code casbook lease list} shows for the holder. */
+  public AcquireLease value(String value) {
+    this.value = value;
+    return this;
+  }
+
   @Override
   void write(Encoder out) {
     out.text(name, "name").number(waitMs).optional(ttlMs).optional(permits);
+    out.text(owner, "owner").text(value, "value");
   }
 }

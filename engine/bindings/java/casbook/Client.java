@@ -1,8 +1,10 @@
 package casbook;
 
 import java.time.Duration;
+import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * A thread-safe client that is durable by default and retries by itself. One is enough for a whole
@@ -19,6 +21,7 @@ import java.util.concurrent.CompletableFuture;
  */
 public final class Client implements AutoCloseable {
   private final Connection connection;
+  private final Map<LeaseLock.Holder, LeaseLock.Entries> lockHolders = new ConcurrentHashMap<>();
 
   private Client(Connection connection) {
     this.connection = connection;
@@ -62,7 +65,7 @@ public final class Client implements AutoCloseable {
    *
    * <p>If you cancel or complete this future, as {@code orTimeout} does, the request is cancelled.
    * A payment may then still take effect, and a lease that arrives late is released. Cancelling a
-   * dependent stage does not cancel the request.
+   * dependent stage does not cancel the request, so its lease would stay held.
    */
   public <T> CompletableFuture<Outcome<T>> callAsync(Request<T> request) {
     return connection.callAsync(request, null);
@@ -71,6 +74,11 @@ public final class Client implements AutoCloseable {
   /** Works like {@link #callAsync(Request)}, and overrides {@link ClientOptions#timeout}. */
   public <T> CompletableFuture<Outcome<T>> callAsync(Request<T> request, Duration timeout) {
     return connection.callAsync(request, Encoder.toMillis(timeout, "timeout"));
+  }
+
+  /** Returns the lock of the lease with this name. It does not lock it. */
+  public LeaseLock lock(String name) {
+    return new LeaseLock(connection, lockHolders, name, null, "");
   }
 
   /**

@@ -5,6 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -47,6 +48,9 @@ final class Connection {
   // request that ends at once therefore needs no entry.
   private final Map<Long, Object> undelivered = new ConcurrentHashMap<>();
 
+  // Keeps the unreleased leases from the garbage collector, whose cleaner would release them.
+  private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
+
   private Connection(long address, long queue) {
     this.address = address;
     deliveries = new Deliveries(queue);
@@ -64,7 +68,7 @@ final class Connection {
     newDaemon("casbook-collector", STACK_BYTES, () -> openAndCollect(arguments, queue, opened))
         .start();
     try {
-      Pending.awaitDone(opened);
+      Pending.watch(opened).await();
       return opened.get();
     } catch (InterruptedException interrupt) {
       opened.thenAccept(Connection::beginClose);
@@ -82,12 +86,31 @@ final class Connection {
     if (Thread.currentThread().isInterrupted() && request.type() != AnyRequest.RELEASE_LEASE) {
       return isClosing.get() ? Pending.cast(CLOSED) : new Outcome.Unresolved<>(INTERRUPTED);
     }
-    CompletableFuture<Outcome<T>> future = submit(request, timeoutMs, false);
-    return future instanceof Pending<T> pending ? pending.await() : future.join();
+    return await(submit(request, timeoutMs, false), true);
+  }
+
+  <T> Outcome<T> callUninterruptibly(Request<T> request, Long timeoutMs) {
+    return await(submit(request, timeoutMs, false), false);
   }
 
   <T> CompletableFuture<Outcome<T>> callAsync(Request<T> request, Long timeoutMs) {
     return submit(request, timeoutMs, true);
+  }
+
+  /** Returns whether the lease was lost, or the client closed, within the time. */
+  boolean awaitLoss(Lease lease, long waitNs) throws InterruptedException {
+    CompletableFuture<?> lost = submitLossWait(lease);
+    try {
+      return Pending.watch(lost).await(waitNs, TimeUnit.NANOSECONDS);
+    } finally {
+      lost.cancel(true);
+    }
+  }
+
+  Lease keepLease(long leaseAddress, Fence fence) {
+    Lease lease = new Lease(this, leaseAddress, fence);
+    leases.add(lease);
+    return lease;
   }
 
   void cancel(long tag) {
@@ -116,6 +139,10 @@ final class Connection {
     }
   }
 
+  private static <T> Outcome<T> await(CompletableFuture<Outcome<T>> future, boolean interruptible) {
+    return future instanceof Pending<T> pending ? pending.await(interruptible) : future.join();
+  }
+
   private <T> CompletableFuture<Outcome<T>> submit(
       Request<T> request, Long timeoutMs, boolean isShared) {
     Objects.requireNonNull(request, "request");
@@ -132,18 +159,39 @@ final class Connection {
       }
       long tag = lastTag.incrementAndGet();
       byte[] answer = Native.submit(address, tag, out.bytes(), out.size());
-      if (answer == null) {
-        return expect(tag, request, isShared);
+      if (request instanceof ReleaseLease release) {
+        leases.remove(release.lease());
       }
-      return CompletableFuture.completedFuture(Pending.cast(new Decoder(answer).outcome(this)));
+      return toFuture(answer, tag, isShared);
     } finally {
       leave();
       Reference.reachabilityFence(request); // It may own a lease whose address was encoded.
     }
   }
 
-  private <T> Pending<T> expect(Long tag, Request<T> request, boolean isShared) {
-    Pending<T> pending = new Pending<>(this, tag, request, isShared);
+  private CompletableFuture<Outcome<Void>> submitLossWait(Lease lease) {
+    users.incrementAndGet();
+    try {
+      if (isClosing.get()) {
+        return CompletableFuture.completedFuture(Pending.cast(CLOSED));
+      }
+      long tag = lastTag.incrementAndGet();
+      return toFuture(Native.submitLossWait(address, tag, lease.address()), tag, false);
+    } finally {
+      leave();
+      Reference.reachabilityFence(lease);
+    }
+  }
+
+  private <T> CompletableFuture<Outcome<T>> toFuture(byte[] answer, long tag, boolean isShared) {
+    if (answer == null) {
+      return expect(tag, isShared);
+    }
+    return CompletableFuture.completedFuture(Pending.cast(new Decoder(answer).outcome(this)));
+  }
+
+  private <T> Pending<T> expect(Long tag, boolean isShared) {
+    Pending<T> pending = new Pending<>(this, tag, isShared);
     if (undelivered.putIfAbsent(tag, pending) instanceof Outcome<?> early) {
       pending.accept(early);
       pending.deliver();
@@ -255,6 +303,7 @@ final class Connection {
       }
     }
     Native.destroy(address);
+    leases.clear();
     destroyed.countDown();
   }
 

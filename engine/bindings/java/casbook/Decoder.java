@@ -89,7 +89,7 @@ final class Decoder {
       case HOLD_LIST -> new HoldList(list(HoldView::read), text());
       case PAYMENT_VIEW -> PaymentView.read(this);
       case PAYMENT_PAGE -> new PaymentPage(list(PaymentView::read), text());
-      case HELD_LEASE -> new Lease(connection, number(), new Fence(text(), number(), number()));
+      case HELD_LEASE -> connection.keepLease(number(), new Fence(text(), number(), number()));
     };
   }
 }

@@ -3,12 +3,14 @@ package casbook;
 import java.lang.ref.Cleaner;
 import java.lang.ref.Reference;
 import java.time.Duration;
+import java.time.temporal.ChronoUnit;
+import java.util.concurrent.TimeUnit;
 
 /**
  * A lease that its client renews until it is closed. It is thread-safe. Pass it to {@link
  * Transfer#guard(Lease)}, so that a payment commits only while the lease is yours.
  *
- * <p>The client also releases a lease that has been garbage collected, so keep a reference to it.
+ * <p>The client keeps a lease even if you have no reference to it, so always close it.
  */
 public final class Lease implements AutoCloseable {
   private static final Cleaner CLEANER = Cleaner.create();
@@ -47,6 +49,17 @@ public final class Lease implements AutoCloseable {
     }
   }
 
+  /** Waits until the lease is being revoked or has ended, also by a release or a close. */
+  public void awaitLoss() throws InterruptedException {
+    awaitLoss(ChronoUnit.FOREVER.getDuration());
+  }
+
+  /** Works like {@link #awaitLoss()}, and returns false if the time is over first. */
+  public boolean awaitLoss(Duration wait) throws InterruptedException {
+    long waitNs = TimeUnit.NANOSECONDS.convert(wait);
+    return connection.awaitLoss(this, waitNs) || state() == LeaseState.REVOKING || hasEnded();
+  }
+
   /**
    * Releases the lease, and waits for that unless the thread is interrupted. If the book does not
    * respond, the lease expires instead. Use {@link Request#releaseLease} to see the outcome.
@@ -56,7 +69,11 @@ public final class Lease implements AutoCloseable {
     connection.call(Request.releaseLease(this), null);
   }
 
-  void write(Encoder out) {
-    out.number(address);
+  boolean hasEnded() {
+    return state().compareTo(LeaseState.EXPIRED) >= 0;
+  }
+
+  long address() {
+    return address;
   }
 }

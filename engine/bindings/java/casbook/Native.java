@@ -10,6 +10,9 @@ final class Native {
   /** Returns the outcome, which may overwrite the request, or null if it must be collected. */
   static native byte[] submit(long client, long tag, byte[] request, int size);
 
+  /** Works like submit, for a request that ends when the lease is lost. */
+  static native byte[] submitLossWait(long client, long tag, long lease);
+
   /** Blocks until there is an outcome or the client closes. Returns a list of tags and outcomes. */
   static native byte[] collect(long client, long waitMs);
 

@@ -9,15 +9,13 @@ final class Pending<T> extends CompletableFuture<Outcome<T>> {
   private final Connection connection;
   private final Long tag;
   private final boolean isShared;
-  private Request<T> request; // keeps the leases that guard it from the garbage collector
   private Outcome<T> outcome;
   private volatile boolean isGivenUp;
 
   /** A shared future is given to the application, and so may have dependent stages. */
-  Pending(Connection connection, Long tag, Request<T> request, boolean isShared) {
+  Pending(Connection connection, Long tag, boolean isShared) {
     this.connection = connection;
     this.tag = tag;
-    this.request = request;
     this.isShared = isShared;
   }
 
@@ -28,16 +26,16 @@ final class Pending<T> extends CompletableFuture<Outcome<T>> {
   }
 
   /**
-   * Parks until the future is done. In a ForkJoinPool, get() and join() would run other tasks
-   * meanwhile, and those would find the caller's monitors and leases held.
+   * Returns a latch that opens when the future is done. In a ForkJoinPool, get() and join() would
+   * run other tasks while they wait, and those would find the caller's monitors and locks held.
    */
-  static void awaitDone(CompletableFuture<?> future) throws InterruptedException {
+  static CountDownLatch watch(CompletableFuture<?> future) {
     CountDownLatch done = new CountDownLatch(1);
     future.handle((value, failure) -> {
       done.countDown();
       return null;
     });
-    done.await();
+    return done;
   }
 
   boolean isShared() {
@@ -46,7 +44,6 @@ final class Pending<T> extends CompletableFuture<Outcome<T>> {
 
   /** Stores the outcome for {@link #deliver}, unless there already is one. */
   void accept(Outcome<?> ended) {
-    request = null;
     if (outcome == null) {
       outcome = cast(ended);
     }
@@ -66,14 +63,17 @@ final class Pending<T> extends CompletableFuture<Outcome<T>> {
   }
 
   /** Parks until the request has ended. After a cancellation, the client ends it at once. */
-  Outcome<T> await() {
+  Outcome<T> await(boolean isInterruptible) {
+    CountDownLatch done = watch(this);
     boolean wasInterrupted = false;
     while (!isDone()) {
       try {
-        awaitDone(this);
+        done.await();
       } catch (InterruptedException interrupt) {
         wasInterrupted = true;
-        connection.cancel(tag);
+        if (isInterruptible) {
+          connection.cancel(tag);
+        }
       }
     }
     if (wasInterrupted) {

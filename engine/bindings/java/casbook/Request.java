@@ -93,14 +93,14 @@ public abstract class Request<T> {
     return new FollowPayments(cursor);
   }
 
-  /** Acquires a lease. Each call is a separate owner, so a lease is not re-entrant. */
+  /** Acquires a lease that belongs to no thread, unlike that of {@link Client#lock}. */
   public static AcquireLease acquireLease(String name) {
     return new AcquireLease(name);
   }
 
   /** Releases a lease. It also succeeds if the lease was released or lost before. */
   public static Request<Void> releaseLease(Lease lease) {
-    return of(AnyRequest.RELEASE_LEASE, Objects.requireNonNull(lease, "lease")::write);
+    return new ReleaseLease(Objects.requireNonNull(lease, "lease"));
   }
 
   final AnyRequest type() {

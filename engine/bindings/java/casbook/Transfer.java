@@ -18,7 +18,6 @@ public final class Transfer extends Request<Receipt> {
   private final String related;
   private final List<Leg> postings = new ArrayList<>(2);
   private final List<Fence> guards = new ArrayList<>();
-  private List<Lease> leases; // keeps them from the garbage collector, which would release them
   private long ttlMs;
   private Money amount;
   private String reference = "";
@@ -132,11 +131,7 @@ public final class Transfer extends Request<Receipt> {
 
   /** Lets the transfer commit only while the lease has this holder's token. */
   public Transfer guard(Lease lease) {
-    if (leases == null) {
-      leases = new ArrayList<>();
-    }
-    leases.add(Objects.requireNonNull(lease, "lease"));
-    return guard(lease.fence());
+    return guard(Objects.requireNonNull(lease, "lease").fence());
   }
 
   /** Lets the transfer commit only while the lease has this token, in place of an earlier one. */

@@ -19,6 +19,10 @@ async def use(blocking: Client, waiting: AsyncClient, transfer: Transfer) -> int
     with blocking.lease("a") as one:
         async with waiting.lease("b") as two:
             transfer.guard(one).guard(two)
+    with blocking.lock("c") as three:
+        async with waiting.lock("d") as four:
+            await four.wait_for_loss_async()
+            three.wait_for_loss(1)
     async for page in waiting.follow():
         return page.items[0].position + next(blocking.holds("a")).items[0].amount
     waiting.pay(transfer).position  # type: ignore[attr-defined]

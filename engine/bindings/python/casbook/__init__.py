@@ -13,6 +13,7 @@ from .errors import (BadArgument, Declined, Error, Failure, LeaseLost, OutcomeUn
                      Unavailable, Unreachable, Unresolved)
 from .held_lease import HeldLease
 from .lease import Lease, LeaseState
+from .lease_lock import AsyncLeaseLock, LeaseLock
 from .payment import Payment
 from .request import UNLIMITED, Request
 from .retries import retrying, retrying_async
@@ -22,9 +23,9 @@ from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt
 __version__ = "0.5.0"
 
 __all__ = [
-    "Account", "AccountView", "AsyncClient", "BadArgument", "Balance", "Book", "Client", "Declined", "Effect", "Error",
-    "Failure", "Fence", "HeldLease", "Hold", "HoldView", "Lease", "LeaseLost", "LeaseState", "Level", "OutcomeUnknown",
-    "Page", "Paid", "Payment", "PaymentInfo", "PaymentView", "Posting", "PostingView", "Receipt", "Refused", "Request",
-    "Retry", "Route", "StatementPage", "Transfer", "Transient", "UNLIMITED", "Unavailable", "Unreachable", "Unresolved",
-    "retrying", "retrying_async",
+    "Account", "AccountView", "AsyncClient", "AsyncLeaseLock", "BadArgument", "Balance", "Book", "Client", "Declined",
+    "Effect", "Error", "Failure", "Fence", "HeldLease", "Hold", "HoldView", "Lease", "LeaseLock", "LeaseLost",
+    "LeaseState", "Level", "OutcomeUnknown", "Page", "Paid", "Payment", "PaymentInfo", "PaymentView", "Posting",
+    "PostingView", "Receipt", "Refused", "Request", "Retry", "Route", "StatementPage", "Transfer", "Transient",
+    "UNLIMITED", "Unavailable", "Unreachable", "Unresolved", "retrying", "retrying_async",
 ]

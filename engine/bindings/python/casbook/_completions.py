@@ -10,7 +10,7 @@ from ._extension import native
 from .errors import Error
 
 if TYPE_CHECKING:
-    from ._native import ClientHandle
+    from ._native import ClientHandle, LeaseHandle
 
 
 class Completions:
@@ -27,7 +27,7 @@ class Completions:
         self._waiters: dict[int, Future[None]] = {}
         self._tags_by_loop: dict[AbstractEventLoop, set[int]] = {}
 
-    async def call(self, request: Sequence[object], timeout: object) -> Any:
+    async def call(self, request: Sequence[object] | LeaseHandle, timeout: object) -> Any:
         loop = get_running_loop()
         tag = next(self._tags)
         # The waiter comes first, because the loop of another thread may collect the outcome at once.

@@ -34,7 +34,8 @@ def _import(path: str) -> ModuleType:
                           "Python's headers installed (libpython3-dev)")
     loader = ExtensionFileLoader(_NAME, path)
     module = loader.create_module(ModuleSpec(_NAME, loader, origin=path))
-    if module.INTERFACE != _INTERFACE:
+    # The extension of release 0.4 has the same interface, but lacks later additions.
+    if module.INTERFACE != _INTERFACE or not hasattr(module, "wait_for_loss"):
         raise ImportError(f"{path} does not match this Python package: install the same release of both")
     return module
 

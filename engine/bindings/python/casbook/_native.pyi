@@ -14,8 +14,11 @@ def descriptor(client: ClientHandle, /) -> int: ...
 def call(client: ClientHandle, request: Sequence[object], timeout: object, /) -> Any:
     """Waits without the GIL. An exception of a signal handler cancels the request."""
 
-def submit(client: ClientHandle, request: Sequence[object], timeout: object, tag: int, /) -> Any:
-    """Returns Ellipsis if the request has not ended at once. Then take() or abandon() must follow."""
+def submit(client: ClientHandle, request: Sequence[object] | LeaseHandle, timeout: object, tag: int, /) -> Any:
+    """Returns Ellipsis if the request has not ended at once. Then take() or abandon() must follow.
+
+    A lease in place of a request waits for its loss.
+    """
 
 def list_ended(client: ClientHandle, /) -> list[int]:
     """Clears the descriptor, and returns the tags of all outcomes that have not been taken yet."""
@@ -27,3 +30,6 @@ def abandon(client: ClientHandle, tag: int, /) -> None:
 
 def read_lease(lease: LeaseHandle, /) -> tuple[str, float]:
     """Returns the name of the state, and the remaining seconds."""
+
+def wait_for_loss(lease: LeaseHandle, wait_ms: int, /) -> bool:
+    """Waits without the GIL, and runs no signal handlers."""

@@ -13,6 +13,7 @@ from ._extension import load, native
 from ._signatures import listing, request, scope
 from .answers import AccountView, Frozen, HoldView, Page, Paid, PaymentView
 from .held_lease import HeldLease
+from .lease_lock import Holders
 from .transfer import Transfer
 from .values import Level
 
@@ -44,6 +45,7 @@ class Operations:
         opening = (book, level.name, timeout, queue, sessions, directory or os.environ.get("CASBOOK_DIR") or None)
         self._handle = native.open(_bridge, opening, threading.main_thread().ident or 0)
         self._call = self._make_call(self._handle)
+        self._lock_holders: Holders = {}
 
     def __reduce__(self) -> str:
         raise TypeError("a client cannot be copied or pickled: open one in each process")
@@ -135,13 +137,16 @@ class Operations:
 
     @scope
     def lease(self, name: Id, *, ttl: Duration | None = None, wait: Duration = 0, permits: int = 1,
-              timeout: Duration | None = None) -> ContextManager[HeldLease]:
-        """Holds a lease during one `with` block. It is not re-entrant, and the default TTL is 5 s.
+              owner: Id | None = None, value: str = "", timeout: Duration | None = None) -> ContextManager[HeldLease]:
+        """Holds a lease during one `with` block. The default TTL is 5 s.
 
         Entering raises Declined with the code lease_held if none of the `permits` is free within `wait`.
         Leaving raises LeaseLost if the lease has ended inside the block.
+
+        An `owner` that holds the lease through this client re-enters at once. Without one, each block is a separate
+        owner. `casbook lease list` shows the `value`, which has up to 64 bytes.
         """
-        return self._make_holding(self._call, ("AcquireLease", name, ttl, wait, permits), timeout)
+        return self._make_holding(self._call, ("AcquireLease", name, ttl, wait, permits, owner, value), timeout)
 
 
 def _to_list(values: Iterable[T], field: str) -> list[T]:

@@ -5,11 +5,13 @@ import asyncio
 from functools import partial
 from typing import TYPE_CHECKING
 
+from ._arguments import Duration, Id
 from ._completions import Completions
 from ._extension import native
 from ._operations import Call, Operations
 from ._pages import AsyncPages, Pages
 from .held_lease import holding, holding_async
+from .lease_lock import AsyncLeaseLock, LeaseLock
 
 if TYPE_CHECKING:
     from ._native import ClientHandle
@@ -33,6 +35,10 @@ class Client(Operations):
 
     def _make_call(self, handle: ClientHandle) -> Call:
         return partial(native.call, handle)
+
+    def lock(self, name: Id, *, ttl: Duration | None = None, value: str = "") -> LeaseLock:
+        """Returns a re-entrant lock for threads, without acquiring it. The arguments are those of lease()."""
+        return LeaseLock(self._call, self._lock_holders, name, ttl, value)
 
     def close(self) -> None:
         """Ends all open and later requests as Unresolved, and releases the leases. Idempotent."""
@@ -59,6 +65,10 @@ class AsyncClient(Operations):
 
     def _make_call(self, handle: ClientHandle) -> Call:
         return Completions(handle).call
+
+    def lock(self, name: Id, *, ttl: Duration | None = None, value: str = "") -> AsyncLeaseLock:
+        """Returns a re-entrant lock for tasks, without acquiring it. The arguments are those of lease()."""
+        return AsyncLeaseLock(self._call, self._lock_holders, name, ttl, value)
 
     async def close(self) -> None:
         """Ends all open and later requests as Unresolved, and releases the leases. Idempotent."""

@@ -95,7 +95,7 @@ class Unreachable(Transient, Failure):
 
 
 class LeaseLost(Error):
-    """The lease ended inside its `with` block, so another holder may have worked at the same time."""
+    """The lease ended inside its `with` block or under its lock, so another holder may have worked at the same time."""
 
     code, number, retry = "lease_expired", 121, Retry.AFTER_CHANGE
 

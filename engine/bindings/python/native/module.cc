@@ -13,7 +13,7 @@ namespace casbook::python {
 
 namespace {
 
-// Bump this and _INTERFACE in _extension.py when a function, a request or an answer changes.
+// Bump this and _INTERFACE in _extension.py when an earlier package would no longer work.
 constexpr int kInterface = 1;
 // A signal does not interrupt poll() if it arrives just before the call, or on another thread.
 constexpr int kSignalCheckMs = 50;
@@ -49,6 +49,12 @@ struct OpenClient {
   std::optional<Outcome> submit(const client::AnyRequest& request, uint64_t tag,
                                 client::Timeout timeout) {
     std::optional<Outcome> outcome = client.submit(request, tag, timeout);
+    if (!outcome) awaited.insert(awaited.end(), tag);
+    return outcome;
+  }
+
+  std::optional<Outcome> submit_loss_wait(const client::HeldLease& lease, uint64_t tag) {
+    std::optional<Outcome> outcome = client.submit_loss_wait(lease, tag);
     if (!outcome) awaited.insert(awaited.end(), tag);
     return outcome;
   }
@@ -91,6 +97,10 @@ struct OpenClient {
 
 OpenClient& client_of(PyObject* capsule) {
   return open_capsule<OpenClient>(capsule, kClientCapsule);
+}
+
+const client::HeldLease& lease_of(PyObject* capsule) {
+  return open_capsule<client::HeldLease>(capsule, kLeaseCapsule);
 }
 
 uint64_t read_number(PyObject* number) {
@@ -142,9 +152,12 @@ Object call(Arguments arguments) {
 
 Object submit(Arguments arguments) {
   OpenClient& self = client_of(arguments[0]);
-  const client::AnyRequest request = read_request(self.package.bridge, arguments[1]);
+  const uint64_t tag = read_number(arguments[3]);
   const client::Timeout timeout = read_timeout(self.package.bridge, arguments[2]);
-  const auto outcome = self.submit(request, read_number(arguments[3]), timeout);
+  const auto outcome =
+      PyCapsule_IsValid(arguments[1], kLeaseCapsule)
+          ? self.submit_loss_wait(lease_of(arguments[1]), tag)
+          : self.submit(read_request(self.package.bridge, arguments[1]), tag, timeout);
   return outcome ? deliver_outcome(self.package, *outcome) : Object::share(Py_Ellipsis);
 }
 
@@ -174,9 +187,17 @@ Object get_descriptor(Arguments arguments) {
 }
 
 Object read_lease(Arguments arguments) {
-  const auto& lease = open_capsule<client::HeldLease>(arguments[0], kLeaseCapsule);
+  const client::HeldLease& lease = lease_of(arguments[0]);
   const std::chrono::duration<double> remaining = lease.remaining();
   return Object(Py_BuildValue("sd", lease_state_name(lease.state()), remaining.count()));
+}
+
+Object wait_for_loss(Arguments arguments) {
+  const client::HeldLease& lease = lease_of(arguments[0]);
+  const std::chrono::milliseconds wait(read_number(arguments[1]));
+  bool is_lost = false;
+  run_without_gil([&] { is_lost = lease.wait_for_loss(wait); });
+  return Object::share(is_lost ? Py_True : Py_False);
 }
 
 template <Object (*function)(Arguments), Py_ssize_t arity>
@@ -209,6 +230,7 @@ PyObject* create_module() {
                                     define<abandon, 2>("abandon"),
                                     define<get_descriptor, 1>("descriptor"),
                                     define<read_lease, 1>("read_lease"),
+                                    define<wait_for_loss, 2>("wait_for_loss"),
                                     {}};
   static PyModuleDef definition = {PyModuleDef_HEAD_INIT, "casbook._native", nullptr, 0, functions};
   PyObject* made = PyModule_Create(&definition);

@@ -123,6 +123,9 @@ client::AcquireLease read_claim(Fields& from) {
   if (from.is_given()) claim.ttl = from.duration("ttl");
   claim.wait = from.duration("wait");
   claim.permits = from.natural<uint32_t>("permits");
+  if (from.count_left() == 0) return claim;  // as from the package of release 0.4
+  if (from.is_given()) claim.owner = from.id("owner");
+  claim.value = from.text("value");
   return claim;
 }
 

@@ -95,7 +95,7 @@ enum {
   CASBOOK_LIST_HOLDS,       // account, [cursor, count]
   CASBOOK_READ_STATEMENT,   // account, [cursor, count, from_ms, to_ms, newest_first]
   CASBOOK_FOLLOW_PAYMENTS,  // [cursor, count, accounts, account_count, wait_ms]
-  CASBOOK_ACQUIRE_LEASE,    // name, [ttl_ms, wait_ms, permits]
+  CASBOOK_ACQUIRE_LEASE,    // name, [ttl_ms, wait_ms, permits, owner, value]
   CASBOOK_RELEASE_LEASE     // lease
 };
 
@@ -126,6 +126,8 @@ typedef struct {
   int64_t ttl_ms;  // 5 s by default
   int64_t wait_ms;
   const casbook_held_lease* lease;
+  const char* owner;  // re-enters a lease that it holds through this client; up to 256 bytes
+  const char* value;  // describes the holder in `casbook lease list`; up to 64 bytes
 } casbook_client_request;
 
 // Answers. The library allocates the views and sets their `size`. A list is an array of pointers,
@@ -294,6 +296,15 @@ void casbook_outcome_free(casbook_outcome*);
 // Returns CASBOOK_HELD, CASBOOK_REVOKING, CASBOOK_IN_DOUBT, or at least CASBOOK_ENDED. It also gets
 // the time that is left, unless that pointer is NULL. It is thread-safe and never blocks.
 int casbook_held_lease_state(const casbook_held_lease*, int64_t* remaining_ms);
+// Blocks until the lease is being revoked or has ended, also by a release, and then returns 1.
+// Returns 0 if the wait is over first, or if the stop is requested. The stop may be NULL. Do not
+// free the lease's outcome meanwhile.
+int casbook_held_lease_wait_for_loss(const casbook_held_lease*, int64_t wait_ms,
+                                     const casbook_stop*);
+// Works like casbook_client_submit(), for a request that is paid when the previous function would
+// return 1. It has no timeout, and a full queue does not refuse it.
+int casbook_client_submit_loss_wait(casbook_client*, const casbook_held_lease*, uint64_t tag,
+                                    casbook_outcome*);
 
 // Returns an object with which another thread cancels blocking calls, or NULL without memory.
 casbook_stop* casbook_stop_new(void);

@@ -101,6 +101,34 @@ static void a_lease_guards_until_it_is_released(void) {
   casbook_outcome_free(&held);
 }
 
+static void an_owner_reenters_unless_its_request_is_of_release_04(void) {
+  casbook_client_request* const claim =
+      CASBOOK_REQUEST(CASBOOK_ACQUIRE_LEASE, .name = "owned", .owner = "me", .value = "run 17");
+  casbook_outcome held = {.size = sizeof held};
+  CASBOOK_CHECK(!casbook_client_call(client, claim, NULL, &held));
+  CASBOOK_CHECK(!call(claim) && last.fence->token == held.fence->token);
+  claim->value = "A value has at most 64 bytes, and this one has a few more than that.";
+  CASBOOK_CHECK(call(claim) == CASBOOK_BAD_ARGUMENT);
+  claim->size = 168;
+  CASBOOK_CHECK(call(claim) == CASBOOK_LEASE_HELD);
+  CASBOOK_CHECK(CASBOOK_CALL(CASBOOK_READ_ACCOUNT, .account = "bank", .owner = "me"));
+  casbook_outcome_free(&held);
+}
+
+static void a_holder_waits_for_the_loss_of_its_lease(void) {
+  casbook_outcome held = acquire("watched", 0);
+  casbook_stop* stop = casbook_stop_new();
+  casbook_stop_request(stop);
+  CASBOOK_CHECK(!casbook_held_lease_wait_for_loss(held.lease, 1, NULL));
+  CASBOOK_CHECK(!casbook_held_lease_wait_for_loss(held.lease, CASBOOK_FOREVER, stop));
+  CASBOOK_CHECK(casbook_client_submit_loss_wait(client, NULL, 7, &last) == CASBOOK_BAD_ARGUMENT);
+  CASBOOK_CHECK(casbook_client_submit_loss_wait(client, held.lease, 7, &last) == CASBOOK_PENDING);
+  CASBOOK_CHECK(!CASBOOK_CALL(CASBOOK_RELEASE_LEASE, .lease = held.lease) && !collect(7));
+  CASBOOK_CHECK(casbook_held_lease_wait_for_loss(held.lease, CASBOOK_FOREVER, NULL));
+  casbook_stop_free(stop);
+  casbook_outcome_free(&held);
+}
+
 static void freeing_an_outcome_releases_its_lease(void) {
   casbook_outcome first = acquire("pool", 2);
   casbook_outcome second = acquire("pool", 2);
@@ -158,6 +186,8 @@ int main(int argc, char** argv) {
   linked_payments_appear_in_pages();
   a_hold_has_its_ttl();
   a_lease_guards_until_it_is_released();
+  an_owner_reenters_unless_its_request_is_of_release_04();
+  a_holder_waits_for_the_loss_of_its_lease();
   freeing_an_outcome_releases_its_lease();
   another_thread_stops_a_call();
   cancelling_and_closing_end_submitted_requests();

@@ -72,6 +72,9 @@ template <>
 inline constexpr size_t kFirstSize<casbook_account_info> = offsetof(casbook_account_info, whole_id);
 template <>
 inline constexpr size_t kFirstSize<casbook_outcome> = offsetof(casbook_outcome, must_retry);
+template <>
+inline constexpr size_t kFirstSize<casbook_client_request> = offsetof(casbook_client_request,
+                                                                      owner);
 
 template <class T>
 bool has_valid_size(const T& theirs) {

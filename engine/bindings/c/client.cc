@@ -42,7 +42,26 @@ int run_guarded(Work work) {
   return deliver(nullptr, 0, [&](casbook_outcome&) { work(); });
 }
 
+// Lets `start` submit a request, and delivers its outcome if it has ended at once.
+template <class Start>
+int deliver_submitted(casbook_outcome* theirs, uint64_t tag, Start start) {
+  if (!theirs) return CASBOOK_BAD_ARGUMENT;
+  return deliver(theirs, tag, [&](casbook_outcome& into) {
+    casbook_outcome pending = into;
+    pending.code = CASBOOK_PENDING;
+    Out(theirs, "outcome").put(pending);
+    if (auto ended = start())
+      describe_outcome(std::move(*ended), into);
+    else
+      into.code = CASBOOK_PENDING;
+  });
+}
+
 client::Client& client_of(casbook_client* handle) { return given(handle, "client")->client; }
+
+std::stop_token token_of(const casbook_stop* stop) {
+  return stop ? stop->source.get_token() : std::stop_token();
+}
 
 }  // namespace
 
@@ -71,24 +90,24 @@ CASBOOK_EXPORT int casbook_client_call(casbook_client* handle,
   if (!outcome) return CASBOOK_BAD_ARGUMENT;
   return deliver(outcome, 0, [&](casbook_outcome& into) {
     const TimedRequest timed = read_client_request(request);
-    const std::stop_token token = stop ? stop->source.get_token() : std::stop_token();
-    describe_outcome(client_of(handle).call(timed.request, timed.timeout, token), into);
+    describe_outcome(client_of(handle).call(timed.request, timed.timeout, token_of(stop)), into);
   });
 }
 
 CASBOOK_EXPORT int casbook_client_submit(casbook_client* handle,
                                          const casbook_client_request* request, uint64_t tag,
                                          casbook_outcome* outcome) {
-  if (!outcome) return CASBOOK_BAD_ARGUMENT;
-  return deliver(outcome, tag, [&](casbook_outcome& into) {
+  return deliver_submitted(outcome, tag, [&] {
     const TimedRequest timed = read_client_request(request);
-    casbook_outcome pending = into;
-    pending.code = CASBOOK_PENDING;
-    Out(outcome, "outcome").put(pending);
-    if (auto ended = client_of(handle).submit(timed.request, tag, timed.timeout))
-      describe_outcome(std::move(*ended), into);
-    else
-      into.code = CASBOOK_PENDING;
+    return client_of(handle).submit(timed.request, tag, timed.timeout);
+  });
+}
+
+CASBOOK_EXPORT int casbook_client_submit_loss_wait(casbook_client* handle,
+                                                   const casbook_held_lease* held, uint64_t tag,
+                                                   casbook_outcome* outcome) {
+  return deliver_submitted(outcome, tag, [&] {
+    return client_of(handle).submit_loss_wait(given(held, "lease")->lease, tag);
   });
 }
 
@@ -119,6 +138,15 @@ CASBOOK_EXPORT int casbook_held_lease_state(const casbook_held_lease* held, int6
   if (remaining_ms)
     *remaining_ms = held ? held->lease.remaining() / std::chrono::milliseconds(1) : 0;
   return held ? static_cast<int>(held->lease.state()) : int{CASBOOK_ENDED};
+}
+
+CASBOOK_EXPORT int casbook_held_lease_wait_for_loss(const casbook_held_lease* held, int64_t wait_ms,
+                                                    const casbook_stop* stop) {
+  bool is_lost = true;  // If the wait fails, the holder had better stop.
+  run_guarded([&] {
+    is_lost = given(held, "lease")->lease.wait_for_loss(read_duration(wait_ms), token_of(stop));
+  });
+  return is_lost;
 }
 
 CASBOOK_EXPORT casbook_stop* casbook_stop_new() {

@@ -139,6 +139,8 @@ client::AcquireLease use_claim(casbook_client_request& of) {
   client::AcquireLease claim{.name = use_text(of.name), .wait = read_duration(use(of.wait_ms))};
   if (of.ttl_ms != 0) claim.ttl = read_duration(use(of.ttl_ms));
   if (of.permits != 0) claim.permits = use(of.permits);
+  claim.owner = use_text(of.owner);
+  claim.value = use_text(of.value);
   return claim;
 }
 
@@ -209,6 +211,8 @@ void refuse_unused(const casbook_client_request& of) {
   refuse(of.ttl_ms, "ttl_ms");
   refuse(of.wait_ms, "wait_ms");
   refuse(of.lease, "lease");
+  refuse(of.owner, "owner");
+  refuse(of.value, "value");
 }
 
 }  // namespace

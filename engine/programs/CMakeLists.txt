@@ -2,8 +2,10 @@
 
 set(programs ${CMAKE_CURRENT_SOURCE_DIR})
 
-# Output, exit codes, and the options that the command passes to other programs.
-casbook_add_layer(program_support ROOT ${programs} FOLDERS shared ON support PRECOMPILED json)
+# Output, exit codes, the stored form of Redis keys, and the options that the command passes to other programs.
+pkg_check_modules(libsodium REQUIRED IMPORTED_TARGET libsodium)
+casbook_add_layer(program_support ROOT ${programs} FOLDERS shared ON support PRECOMPILED json
+  PRIVATE PkgConfig::libsodium)
 
 # The include directories for sources that reach no probe. Those are compiled once, for both engines.
 function(casbook_compile_unprobed target)

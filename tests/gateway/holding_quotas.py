@@ -134,7 +134,7 @@ class OneHost(BookCase):
             refusals += filter(lambda reply: reply != "OK", [self.till("SET", f"{n:256}", "v" * 256, "PX", 1)])
             time.sleep(0.003)
         self.assert_refused(refusals[0], FULL)
-        self.assertLessEqual(len(self.host.ask("lease list b")), 5 * 7)
+        self.assertLessEqual(len(self.host.ask("lease list b --all")), 5 * 7)
 
     def test_a_raised_quota_applies_at_once(self):
         fill(self.till)

@@ -10,7 +10,7 @@ LONG_VALUE = LONG_KEY[::-1]
 
 
 def count_leases(host):
-    return len(host.ask("lease list b"))
+    return len(host.ask("lease list b --all"))
 
 
 class LongKeys(BookCase):
@@ -40,7 +40,7 @@ class LongKeys(BookCase):
 
     def test_a_client_cannot_reach_the_leases_that_store_another_key(self):
         self.redis("SET", LONG_KEY, LONG_VALUE)
-        names = [lease["name"] for lease in self.host.ask("lease list b")]
+        names = [lease["name"] for lease in self.host.ask("lease list b --all")]
         self.assertEqual([self.redis("DEL", name) for name in names], [0] * 5)
         self.assertEqual(self.redis("GET", LONG_KEY), LONG_VALUE)
 
@@ -52,7 +52,7 @@ class LongKeys(BookCase):
         self.host.clear_shm()
         redis = self.host.start().start_gateway("--socket", "none").connect()
         self.assertEqual([redis("GET", LONG_KEY), redis("CASBOOK.TOKEN", LONG_KEY)], [LONG_VALUE, token])
-        self.assertTrue(all(lease["remaining_seconds"] > 8000 for lease in self.host.ask("lease list b")))
+        self.assertTrue(all(lease["remaining_seconds"] > 8000 for lease in self.host.ask("lease list b --all")))
         self.assertEqual(fields(redis(*payment("one").split(), "GUARD", LONG_KEY, token))["replayed"], 0)
         redis("SET", LONG_KEY, "next")
         self.assert_refused(redis(*payment("two").split(), "GUARD", LONG_KEY, token), "lease_superseded")

@@ -139,7 +139,7 @@ class Entries(BookCase):
             self.assertIsNone(redis(f"CASBOOK.UNLOCK {key} other ENTRY a"))
             self.assertEqual([redis(f"CASBOOK.RENEW {key} me ENTRY {entry} TTL 900000") for entry in "ab"], [1, 0])
             self.assertEqual([redis(f"CASBOOK.UNLOCK {key} me ENTRY a") for _ in range(2)], [0, None])
-        self.assertEqual(self.host.ask("lease list b"), [])
+        self.assertEqual(self.host.ask("lease list b --all"), [])
 
     def test_late_requests_leave_the_owners_next_entry_alone(self):
         self.redis("CASBOOK.LOCK k me ENTRY old TTL 1")
@@ -162,7 +162,7 @@ class Entries(BookCase):
         self.assertEqual(tokens, {self.redis("CASBOOK.LOCK k me TTL forever")})
         self.assert_refused(self.redis("CASBOOK.LOCK k me ENTRY 12 TTL forever"), "at most 12 entries")
         self.assert_refused(self.redis("CASBOOK.UNLOCK", "k", "me", "ENTRY", ""), "ENTRY: expected")
-        self.assertEqual((list_locks(self.redis)[0]["count"], len(self.host.ask("lease list b"))), (13, 2))
+        self.assertEqual((list_locks(self.redis)[0]["count"], len(self.host.ask("lease list b --all"))), (13, 2))
         self.assertEqual([self.redis("CASBOOK.UNLOCK k me " + entry) for entry in ("", "ENTRY 11", "", "ENTRY 10")],
                          [12, 11, 10, 10])
 

@@ -3,6 +3,8 @@
 
 #include "cli/commands/lease_commands.h"
 #include "cli/open_book.h"
+#include "client/service/remote_service.h"
+#include "shared/lease_holders.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -12,7 +14,9 @@ namespace {
 constexpr CommandText kListLeasesText{
     "list", "List the leases, their holders and their waiters",
     "Prints one line for each holder. A negative remaining time means that the lease\n"
-    "has expired, and that no other owner has acquired it yet.\n"
+    "has expired, and that no other owner has acquired it yet. Only the leader of a\n"
+    "cluster knows the waiters. The other lease commands take the column name, even\n"
+    "if the lease stores a Redis key with another name.\n"
     "\n"
     "Examples:\n"
     "  casbook lease list demo\n"
@@ -26,6 +30,11 @@ constexpr CommandText kWatchLeaseText{
     "\n"
     "Example:\n"
     "  casbook lease watch demo settlement --token 281474976710700 --json"};
+
+struct ListLeasesArguments {
+  std::string book;
+  bool shows_stored = false;
+};
 
 Json lease_date(int64_t ms) { return ms == 0 ? Json() : Json(format_time(ms)); }
 
@@ -58,16 +67,18 @@ Json line_json(const LeaseInfo& lease, bool as_json) {
   return as_json || !line.empty() ? line : Json();
 }
 
-Json lease_json(const LeaseInfo& lease, bool as_json) {
+Json lease_json(const ListedHolder& holder, bool knows_waiters, bool as_json) {
+  const LeaseInfo& lease = holder.lease;
+  const auto show = [&](const std::string& text) { return as_json ? text : printable_value(text); };
   const bool has_lapsed = lease.remaining.count() <= 0 || !lease.owner_alive;
   return {{"name", lease.name},
           {"token", std::to_string(lease.lease.token.value)},
           {"owner_id", std::to_string(lease.owner_id)},
           {"detached", lease.detached},
           {"owner_alive", lease.owner_alive},
-          {"pid", lease.detached ? Json() : Json(lease.pid)},
-          {"count", lease.count},
-          {"waiters", lease.waiters},
+          {"pid", holder.pid == 0 && (lease.detached || !as_json) ? Json() : Json(holder.pid)},
+          {"count", holder.count},
+          {"waiters", knows_waiters || as_json ? Json(lease.waiters) : Json("unknown")},
           {"remaining", remaining_text(lease.remaining, as_json)},
           {"remaining_seconds", remaining_seconds(lease.remaining)},
           {"state", has_lapsed       ? "expired"
@@ -77,15 +88,46 @@ Json lease_json(const LeaseInfo& lease, bool as_json) {
           {"permits", lease.permits},
           {"since", lease_date(lease.since_ms)},
           {"until", lease_date(lease.until_ms)},
-          {"value", as_json ? lease.value : printable_value(lease.value)},
-          {"value_hex", hex_of_value(lease.value)},
-          {"line", line_json(lease, as_json)}};
+          {"value", show(holder.description)},
+          {"value_hex", hex_of_value(holder.value)},
+          {"line", line_json(lease, as_json)},
+          {"host", holder.host.empty() ? Json() : Json(show(holder.host))},
+          {"key", as_json || holder.key != lease.name ? Json(show(holder.key)) : Json()},
+          {"database", holder.database},
+          {"waiters_known", knows_waiters}};
 }
 
-ExitCode list_leases(const std::string& name, const Common& common) {
-  const auto book = open_book(name, common, service::Access::read);
-  auto leases = book ? (*book)->leases() : book.error();
-  if (!leases) return refuse(common, leases.error());
+// Returns false on a follower, because only the leader has the lines.
+Result<bool> knows_lease_waiters(service::LedgerService& book) {
+  if (const Book* const local = book.local()) {
+    const ClusterStatus cluster = local->activity().cluster;
+    return !cluster.clustered || cluster.leads;
+  }
+  const auto info = dynamic_cast<client::RemoteService&>(book).client().call({{"INFO"}});
+  if (!info) return info.error();
+  return info->text.find("\ncasbook_leads:0") == std::string::npos;
+}
+
+Result<std::vector<ListedHolder>> read_lease_rows(service::LedgerService& book, bool shows_stored) {
+  auto leases = book.leases();
+  if (!leases) return leases.error();
+  std::sort(leases->begin(), leases->end(), [](const LeaseInfo& one, const LeaseInfo& other) {
+    return std::tie(one.name, one.lease.token) < std::tie(other.name, other.lease.token);
+  });
+  const std::string own_host = book.local() ? read_host_name() : "";
+  if (!shows_stored) return describe_holders(std::move(*leases), own_host);
+  std::vector<ListedHolder> rows;
+  for (LeaseInfo& lease : *leases)
+    rows.push_back(describe_stored_lease(std::move(lease), own_host));
+  return rows;
+}
+
+ExitCode list_leases(const ListLeasesArguments& arguments, const Common& common) {
+  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto rows = book ? read_lease_rows(**book, arguments.shows_stored) : book.error();
+  if (!rows) return refuse(common, rows.error());
+  const auto knows_waiters = knows_lease_waiters(**book);
+  if (!knows_waiters) return refuse(common, knows_waiters.error());
   Table table({{"name"},
                {"token", Align::right},
                {"owner_id", Align::right},
@@ -100,13 +142,13 @@ ExitCode list_leases(const std::string& name, const Common& common) {
                {"since"},
                {"until"},
                {"value"},
-               {"line"}},
+               {"line"},
+               {"host"},
+               {"key", Align::left, "-"},
+               {"database", Align::right, "0"}},
               common.json);
-  std::sort(leases->begin(), leases->end(), [](const LeaseInfo& one, const LeaseInfo& other) {
-    return std::tie(one.name, one.lease.token) < std::tie(other.name, other.lease.token);
-  });
-  for (const LeaseInfo& lease : *leases)
-    if (!table.add(lease_json(lease, common.json))) break;
+  for (const ListedHolder& holder : *rows)
+    if (!table.add(lease_json(holder, *knows_waiters, common.json))) break;
   table.finish();
   return ExitCode::done;
 }
@@ -149,10 +191,13 @@ ExitCode watch_lease(const LeaseArguments& arguments, const Common& common) {
 }  // namespace
 
 void add_lease_listing_commands(Menu& menu, CLI::App& group) {
-  auto book = std::make_shared<std::string>();
-  add_book(menu.command(group, kListLeasesText,
-                        [book](const Common& common) { return list_leases(*book, common); }),
-           *book);
+  const auto arguments = std::make_shared<ListLeasesArguments>();
+  CLI::App& list = menu.command(group, kListLeasesText, [arguments](const Common& common) {
+    return list_leases(*arguments, common);
+  });
+  add_book(list, arguments->book);
+  list.add_flag("--all", arguments->shows_stored,
+                "Print the leases as they are stored, with those that a gateway adds");
   const LeaseCommand watch(menu, group, kWatchLeaseText, watch_lease);
   watch.add_token("Token of the holder to watch (default: the current holder)");
   watch.app.add_flag("--until-asked", watch.arguments->until_asked,

@@ -19,6 +19,7 @@
 #include "lease/listing.h"
 #include "maintenance/host/history_lag.h"
 #include "maintenance/host/troubles.h"
+#include "shared/lease_holders.h"
 
 namespace casbook::daemon {
 
@@ -132,16 +133,18 @@ std::string as_label(std::string_view bytes) {
 void add_lease_holders(Figures& figures, const api::Core& core, bool shows_values) {
   constexpr size_t kLookedAtMax = 4096, kShownMax = 64;
   constexpr double kLastedSeconds = 10;
-  auto holders = lease::Listing(core.store, core.lives).all(kLookedAtMax);
-  std::erase_if(holders, [](const LeaseInfo& info) {
+  auto holders = describe_holders(lease::Listing(core.store, core.lives).all(kLookedAtMax));
+  std::erase_if(holders, [](const ListedHolder& holder) {
+    const LeaseInfo& info = holder.lease;
     return info.remaining.count() <= 0 || !info.owner_alive ||
            (info.waiters == 0 && seconds_since(info.since_ms) < kLastedSeconds);
   });
   holders.resize(std::min(holders.size(), kShownMax));
   const auto add_each = [&](const char* name, const char* help, auto figure) {
-    for (const LeaseInfo& info : holders) {
+    for (const ListedHolder& holder : holders) {
+      const LeaseInfo& info = holder.lease;
       Labels labels{{"lease", as_label(info.name)}};
-      if (shows_values) labels.push_back({"value", as_label(info.value)});
+      if (shows_values) labels.push_back({"value", as_label(holder.description)});
       labels.push_back({"token", std::to_string(info.lease.token.value)});
       figures.add(name, help, figure(info), labels);
     }
@@ -162,8 +165,10 @@ void add_limits(Figures& figures, const api::Core& core, const BookActivity& act
                 static_cast<double>(count) / static_cast<double>(std::max<uint64_t>(count_max, 1)));
   };
   const arena::Geometry& geometry = core.mapping->geometry();
-  add_fill("accounts", core.accounts.accounts_opened(), core.mapping->capacity(arena::GrowingTable::accounts));
-  add_fill("ledgers", core.accounts.ledgers_opened(), core.mapping->capacity(arena::GrowingTable::ledgers));
+  add_fill("accounts", core.accounts.accounts_opened(),
+           core.mapping->capacity(arena::GrowingTable::accounts));
+  add_fill("ledgers", core.accounts.ledgers_opened(),
+           core.mapping->capacity(arena::GrowingTable::ledgers));
   add_fill("leases", activity.leases_held, core.mapping->capacity(arena::GrowingTable::leases));
   add_fill("sessions", activity.sessions, geometry.sessions);
   add_fill("holds", book::estimate_hold_fill(core.store, core.tables).used,
@@ -218,7 +223,8 @@ void add_journal(Figures& figures, const JournalStatus& status, const arena::Jou
   figures.add("history_pause_seconds", "Pause of the journal for each record, because of that lag",
               static_cast<double>(find_record_pause_ns(lag)) / 1e9);
   if (const auto backup_ms = backup::read_backup_time(status.directory))
-    figures.add("backup_age_seconds", "Time since a backup from this host last had all durable payments",
+    figures.add("backup_age_seconds",
+                "Time since a backup from this host last had all durable payments",
                 seconds_since(*backup_ms));
   if (status.checkpoint_ms == 0) return;  // none yet, so nothing has an age
   figures.add("checkpoint_age_seconds", "Time since the last checkpoint was taken",
@@ -318,7 +324,8 @@ constexpr GatewayMetric kGatewayMetrics[] = {
      "Other groups to which a gateway refuses payments because it cannot reach them"},
     {"casbook_slots_to_move", "gateway_slots_to_move",
      "Slots that the group still has to give to other groups, on the leader"},
-    {"casbook_move_failing", "gateway_move_failing", "1 while the attempts to move slots fail, otherwise 0"},
+    {"casbook_move_failing", "gateway_move_failing",
+     "1 while the attempts to move slots fail, otherwise 0"},
 };
 
 void add_gateways(Figures& figures, const std::vector<GatewayStatus>& gateways) {

@@ -13,6 +13,7 @@
 #include "log/growth.h"
 #include "maintenance/host/troubles.h"
 #include "shared/feed_mark.h"
+#include "shared/lease_holders.h"
 
 namespace casbook::daemon {
 
@@ -151,20 +152,37 @@ Look look_at_hosts(const ClusterStatus& cluster) {
   return hosts;
 }
 
-// Lists the leases with the most waiters first.
-Look look_at_leases(const api::Core& core, bool shows_values) {
+// A Redis client can release a detached lease by presenting its value. Without a login, the process
+// is therefore shown only if that leaves a client's random suffix secret.
+Look look_at_holder(const ListedHolder& holder, bool shows_values) {
+  const LeaseInfo& info = holder.lease;
+  const bool has_suffix = holder.description != holder.value;
+  const bool shows_process = holder.pid != 0 && (shows_values || !info.detached || has_suffix);
+  return {
+      {"name", base::visible(info.name)},
+      {"value", shows_values ? base::visible(holder.description) : ""},
+      {"remaining_ns", info.remaining == kNoEndRemaining ? Look() : Look(info.remaining.count())},
+      {"waiters", info.waiters},
+      {"key", base::visible(holder.key)},
+      {"host", shows_process ? Look(base::visible(holder.host)) : Look()},
+      {"pid", shows_process ? Look(holder.pid) : Look()}};
+}
+
+// Lists the holders with the most waiters first.
+void add_holders_to_look(Look& book, const api::Core& core, bool shows_values) {
   constexpr size_t kLookedAtMax = 4096, kShownMax = 20;
-  auto holders = lease::Listing(core.store, core.lives).all(kLookedAtMax);
-  std::ranges::stable_sort(holders, std::greater(), &LeaseInfo::waiters);
-  Look leases = Look::array();
-  for (const LeaseInfo& info : holders)
-    if (info.remaining.count() > 0 && info.owner_alive && leases.size() < kShownMax)
-      leases += Look{{"name", base::visible(info.name)},
-                     {"value", shows_values ? base::visible(info.value) : ""},
-                     {"remaining_ns",
-                      info.remaining == kNoEndRemaining ? Look() : Look(info.remaining.count())},
-                     {"waiters", info.waiters}};
-  return leases;
+  auto leases = lease::Listing(core.store, core.lives).all(kLookedAtMax);
+  book["are_all_holders_counted"] = leases.size() < kLookedAtMax;
+  auto holders = describe_holders(std::move(leases), read_host_name());
+  std::erase_if(holders, [](const ListedHolder& holder) {
+    return holder.lease.remaining.count() <= 0 || !holder.lease.owner_alive;
+  });
+  book["lease_holders"] = holders.size();
+  std::ranges::stable_sort(holders, std::greater(),
+                           [](const ListedHolder& holder) { return holder.lease.waiters; });
+  holders.resize(std::min(holders.size(), kShownMax));
+  book["leases"] = Look::array();
+  for (const ListedHolder& holder : holders) book["leases"] += look_at_holder(holder, shows_values);
 }
 
 Look look_at_book(const std::shared_ptr<api::Core>& core, const PageContext& context,
@@ -172,26 +190,28 @@ Look look_at_book(const std::shared_ptr<api::Core>& core, const PageContext& con
   const BookActivity activity = BookAccess::wrap(core).activity();
   const arena::Mapping& mapping = *core->mapping;
   // The page needs "file" because the counters restart with each file.
-  return {{"file", std::to_string(mapping.header().incarnation)},
-          {"at_ms", base::monotonic_ns() / base::kNsPerMs},
-          {"term", activity.position.term()},
-          {"lsn", activity.position.lsn()},
-          {"durable_lsn", activity.durable.lsn()},
-          {"payments", activity.payments},
-          {"latency",
-           {{"commit", look_at_durations(mapping.commit_times().pay, arena::kCommitTimeUnit)},
-            {"wait for quorum", look_at_durations(mapping.replication().wait)},
-            {"wait for durable", look_at_durations(mapping.journal().wait)},
-            {"disk sync", look_at_durations(mapping.journal().sync)}}},
-          {"refusals", look_at_refusals(mapping)},
-          {"tables", look_at_tables(*core, activity, history)},
-          {"room", look_at_room(mapping, context)},
-          {"gateways", look_at_gateways(context)},
-          {"feeds", look_at_feeds(mapping, activity.durable.lsn())},
-          {"leads", activity.cluster.leads},
-          {"hosts", look_at_hosts(activity.cluster)},
-          {"lease_waiters", activity.lease_waiters},
-          {"leases", look_at_leases(*core, context.is_logged_in)}};
+  Look book{{"file", std::to_string(mapping.header().incarnation)},
+            {"at_ms", base::monotonic_ns() / base::kNsPerMs},
+            {"term", activity.position.term()},
+            {"lsn", activity.position.lsn()},
+            {"durable_lsn", activity.durable.lsn()},
+            {"payments", activity.payments},
+            {"latency",
+             {{"commit", look_at_durations(mapping.commit_times().pay, arena::kCommitTimeUnit)},
+              {"wait for quorum", look_at_durations(mapping.replication().wait)},
+              {"wait for durable", look_at_durations(mapping.journal().wait)},
+              {"disk sync", look_at_durations(mapping.journal().sync)}}},
+            {"refusals", look_at_refusals(mapping)},
+            {"tables", look_at_tables(*core, activity, history)},
+            {"room", look_at_room(mapping, context)},
+            {"gateways", look_at_gateways(context)},
+            {"feeds", look_at_feeds(mapping, activity.durable.lsn())},
+            {"leads", activity.cluster.leads},
+            {"hosts", look_at_hosts(activity.cluster)},
+            {"lease_waiters", activity.lease_waiters},
+            {"waiters_known", !activity.cluster.clustered || activity.cluster.leads}};
+  add_holders_to_look(book, *core, context.is_logged_in);
+  return book;
 }
 
 }  // namespace

@@ -1,9 +1,8 @@
 // CASBOOK.LOCKS. It reads the whole table of leases, so another thread does the work.
-#include <map>
-
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/options.h"
 #include "gateway/keys/key_access.h"
+#include "shared/lease_holders.h"
 
 namespace casbook::gateway {
 
@@ -20,49 +19,15 @@ struct LockFilter {
   size_t count = kListedLocksDefault;
 };
 
-struct ListedHolder {
-  std::string key;
-  std::string value;
-  int64_t count = 1;
-  LeaseInfo lease;
-};
-
-using LeaseValues = std::map<std::string, std::string>;
-
-// Returns nothing for a key of another database.
-std::optional<ListedHolder> describe_holder(const LeaseInfo& lease, const LeaseValues& companions,
-                                            uint32_t database) {
-  ListedHolder holder{lease.name, lease.value, lease.count, lease};
-  if (!is_encoded(lease.value)) return database == 0 ? std::optional(holder) : std::nullopt;
-  const KeyHead head = read_key_head(lease.name, lease.value);
-  if (head.database != database) return std::nullopt;
-  const auto read_value = [&](const std::string& name) {
-    const auto found = companions.find(name);
-    return lease.shared || found == companions.end() ? std::string() : found->second;
-  };
-  DecodedKey decoded = decode_key(lease.name, lease.value, true, read_value);
-  holder.key = std::move(decoded.key);
-  holder.value = std::move(decoded.value);
-  if (has_count(head.type))
-    holder.count = LockEntries::decode(read_value(name_count(lease.name))).count();
-  return holder;
-}
-
 // A page never ends between the holders of one key.
 Result<std::vector<ListedHolder>> list_holders(const Book& book, const LockFilter& filter) {
-  const std::vector<LeaseInfo> leases = book.leases();
-  LeaseValues companions;
-  for (const LeaseInfo& lease : leases)
-    if (is_part_or_count(lease.name)) companions.emplace(lease.name, lease.value);
-  std::vector<ListedHolder> holders;
-  for (const LeaseInfo& lease : leases) {
-    if (is_part_or_count(lease.name) || lease.remaining.count() <= 0 || !lease.owner_alive)
-      continue;
-    auto holder = describe_holder(lease, companions, filter.database);
-    if (holder && holder->key.starts_with(filter.prefix) && holder->key > filter.after &&
-        has_right_over_key(*filter.user, Right::read, holder->key))
-      holders.push_back(std::move(*holder));
-  }
+  std::vector<ListedHolder> holders = describe_holders(book.leases());
+  const auto is_listed = [&](const ListedHolder& holder) {
+    return holder.lease.remaining.count() > 0 && holder.lease.owner_alive &&
+           holder.database == filter.database && holder.key.starts_with(filter.prefix) &&
+           holder.key > filter.after && has_right_over_key(*filter.user, Right::read, holder.key);
+  };
+  std::erase_if(holders, std::not_fn(is_listed));
   std::ranges::sort(holders, [](const ListedHolder& a, const ListedHolder& b) {
     return std::tie(a.key, a.lease.lease.token) < std::tie(b.key, b.lease.lease.token);
   });
@@ -76,7 +41,7 @@ void write_holder(Call& call, const ListedHolder& holder) {
   const LeaseInfo& lease = holder.lease;
   const FencingToken token{epoch_of_key(call.service, lease.name), lease.lease.token};
   const auto left = std::chrono::ceil<std::chrono::milliseconds>(lease.remaining);
-  const size_t waiters = lease.waiters + call.service.lines.count(lease.name);
+  const size_t waiters = std::max<size_t>(lease.waiters, call.service.lock_waits.count(lease.name));
   Reply& reply = call.reply.map(7);
   reply.text("key").text(holder.key);
   reply.text("value").text(holder.value);

@@ -79,9 +79,11 @@ add_served_bench(bench_replicated ${replicated_sources} ${hosts_sources})
 target_include_directories(bench_replicated PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 add_bench_test(bench_replicated --tiny)
 
-# It links the shared library, as the other languages of client/measure.py do.
-add_executable(bench_payer client/payer.cc)
-target_link_libraries(bench_payer PRIVATE casbook_shared Threads::Threads)
+# These link the shared library, as the other languages of client/measure.py do.
+foreach(driver IN ITEMS payer leases)
+  add_executable(bench_${driver} client/${driver}.cc)
+  target_link_libraries(bench_${driver} PRIVATE casbook_shared Threads::Threads)
+endforeach()
 
 # --- the comparison with TigerBeetle ---------------------------------------------------------------
 
@@ -121,7 +123,9 @@ list(FILTER designs_sources EXCLUDE REGEX "/(redis|postgres|rabbitmq|zookeeper|e
 find_package(TBB REQUIRED)
 
 function(add_designs target)
-  target_sources(${target} PRIVATE ${designs_sources} locks/casbook.cc locks/scene.cc locks/tables.cc)
+  target_sources(${target} PRIVATE ${designs_sources}
+    locks/casbook.cc locks/casbook_client.cc locks/lineup.cc locks/scene.cc locks/tables.cc)
+  add_dependencies(${target} casbook_gateway)
   target_link_libraries(${target} PRIVATE TBB::tbb)
   add_peer(${target} REDIS hiredis "peers/redis.cc;locks/redis.cc")
   add_peer(${target} POSTGRES libpq peers/postgres.cc)
@@ -141,7 +145,7 @@ function(add_designs target)
 endfunction()
 
 add_served_bench(bench_peers
-  peers/main.cc peers/crew.cc peers/measure.cc peers/report.cc durable/disk.cc)
+  peers/main.cc peers/crew.cc peers/measure.cc peers/report.cc durable/disk.cc locks/contention.cc)
 add_designs(bench_peers)
 add_bench_test(bench_peers --tiny)
 
@@ -174,7 +178,9 @@ if(Python3_FOUND)
   add_script_test(bench.client client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1)
   add_script_test(bench.client_baseline client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1
     --baseline ${PROJECT_BINARY_DIR})
-  set_tests_properties(bench.client bench.client_baseline bench.events bench.speed PROPERTIES TIMEOUT 300 RUN_SERIAL ON)
+  add_script_test(bench.client_leases client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1 --leases)
+  set_tests_properties(bench.client bench.client_baseline bench.client_leases bench.events bench.speed
+    PROPERTIES TIMEOUT 300 RUN_SERIAL ON)
   set_tests_properties(bench.gateway bench.groups PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 300)
   add_script_test(bench.in_turn in_turn.py self-test)
   add_script_test(bench_steady in_turn.py ${CMAKE_CURRENT_BINARY_DIR}/steady.json $<TARGET_FILE:bench_steady> --processes 1)

@@ -2,16 +2,19 @@
 """Measures the client in each language. The sides take turns, and each turn has a new book.
 
   bench/client/measure.py build/release [--rounds 3] [--seconds 10] [--dir DIR] [--tiny]
-                          [--baseline BUILD_OF_0.4] [--rows ROW...]
+                          [--baseline BUILD_OF_0.4] [--rows ROW... | --leases]
 
 The durable rates use a book as `casbook init` configures it. Release 0.3 takes part if
 `scripts/test-upgrade --build-only` has built it.
 
 With --baseline, it instead compares the C++ client with that of an optimised build of release 0.4, using text IDs and
-references. The driver is the same, and each side has its own library, daemon and gateway.
+references. Each side has its own library, daemon and gateway, and the same driver, compiled with its own headers.
+
+With --leases, it measures the CPU of the C++ client's leases. bench/locks/README.md describes that.
 """
 import argparse
 import os
+import re
 import statistics
 import sys
 from pathlib import Path
@@ -68,6 +71,15 @@ def make_environment(side: Side) -> dict[str, str]:
             "LD_LIBRARY_PATH": str(side.build / "engine"), "PYTHONPATH": str(side.source / "engine/bindings/python")}
 
 
+def compile_driver(name: str, build: Path, folder: Path) -> Path:
+    """Compiles a driver for another build, because the C++ requests of a later release have more members."""
+    cache = dict(re.findall(r"(?m)^(\w+):\w+=(.*)$", (build / "CMakeCache.txt").read_text()))
+    sanitizers = [f"-fsanitize={cache['CASBOOK_SANITIZE']}"] if cache.get("CASBOOK_SANITIZE") else []
+    run(cache["CMAKE_CXX_COMPILER"], "-std=c++20", "-O2", "-pthread", *sanitizers, HERE / f"{name}.cc",
+        f"-I{cache['CMAKE_HOME_DIRECTORY']}/include", f"-L{build}/engine", "-lcasbook", "-o", folder / name, timeout=None)
+    return folder / name
+
+
 def measure(side: Side, arguments: list[int], directory: Path) -> float:
     casbook = side.build / "casbook"
     with Workspace(directory) as space:
@@ -76,7 +88,10 @@ def measure(side: Side, arguments: list[int], directory: Path) -> float:
             run(casbook, "create", BOOK, "--payments", 4 * arguments[0] + 500_000)
         else:
             run(casbook, "init", BOOK, "--dir", space.folder)
-            Process(space, casbook, "serve", f"{BOOK}.toml", cwd=space.folder).await_words("event=serving")
+            daemon = Process(space, casbook, "serve", f"{BOOK}.toml", cwd=space.folder)
+            daemon.await_words("event=serving")
+            if side.way == "idle":
+                arguments = [*arguments, daemon.pid]
         run(casbook, "ledger", "open", BOOK, "EUR", "--scale", 2)
         run(casbook, "account", "open", BOOK, *(f"a{i}" for i in range(1000)), "--ledger", "EUR")
         book = start_gateway(space, casbook) if side.by_url else BOOK
@@ -92,15 +107,34 @@ def compare(title: str, sides: list[Side], arguments: list[int], options: argpar
               flush=True)
 
 
+def list_releases(driver: str, way: str, options: argparse.Namespace, folder: Path) -> list[Side]:
+    sides = [Side("this build", [options.build / f"bench/bench_{driver}"], way, options.build)]
+    if options.baseline:
+        sides.insert(0, Side("baseline", [compile_driver(driver, options.baseline, folder)], way, options.baseline))
+    for side in sides:
+        if f"=> {side.build}/engine/libcasbook" not in run("ldd", *side.command, env=make_environment(side)).stdout:
+            sys.exit(f"{side.command[0]} does not load the library of {side.build}")
+    return sides
+
+
 def compare_releases(options: argparse.Namespace) -> None:
-    driver = options.build / "bench/bench_payer"
-    for row in (ROWS[name] for name in options.rows or ROWS):
-        sides = [Side(name, [driver], row.way, build, by_url=row.by_url)
-                 for name, build in (("baseline", options.baseline), ("this build", options.build))]
-        for side in sides:
-            if f"=> {side.build}/engine/libcasbook" not in run("ldd", driver, env=make_environment(side)).stdout:
-                sys.exit(f"{driver} does not load the library of {side.build}")
-        compare(row.title, sides, [min(row.callers, 20), 1] if options.tiny else [row.callers, options.seconds], options)
+    with Workspace(options.build) as drivers:
+        releases = list_releases("payer", "", options, drivers.folder)
+        for row in (ROWS[name] for name in options.rows or ROWS):
+            sides = [side._replace(way=row.way, by_url=row.by_url) for side in releases]
+            compare(row.title, sides, [min(row.callers, 20), 1] if options.tiny else [row.callers, options.seconds], options)
+
+
+def compare_leases(options: argparse.Namespace) -> None:
+    leases, waiters, seconds = (20, 10, 1) if options.tiny else (6000, 1000, options.seconds)
+    with Workspace(options.build) as drivers:
+        releases = list_releases("leases", "idle", options, drivers.folder)
+        compare(f"CPU of {leases:,} idle leases and {waiters:,} waiters, with the daemon, in us a second", releases,
+                [seconds, leases, waiters], options)
+    for title, by_url in ("by name", False), ("by URL", True):
+        sides = [releases[-1]._replace(name=name, way=way, by_url=by_url)
+                 for name, way in (("three payments", "payments"), ("acquire, pay, release", "cycle"))]
+        compare(f"CPU of one caller {title}, in ns", sides, [max(seconds // 4, 1)], options)
 
 
 def compare_languages(options: argparse.Namespace) -> None:
@@ -133,9 +167,13 @@ def main() -> None:
     parser.add_argument("--dir", type=Path)
     parser.add_argument("--tiny", action="store_true")
     parser.add_argument("--baseline", type=lambda text: Path(text).resolve())
-    parser.add_argument("--rows", nargs="+", choices=ROWS)
+    subjects = parser.add_mutually_exclusive_group()
+    subjects.add_argument("--rows", nargs="+", choices=ROWS)
+    subjects.add_argument("--leases", action="store_true")
     options = parser.parse_args()
-    if options.baseline:
+    if options.leases:
+        compare_leases(options)
+    elif options.baseline:
         compare_releases(options)
     elif options.rows:
         parser.error("--rows needs --baseline")

@@ -6,7 +6,7 @@
 //   references bench_payer BOOK card CALLERS SECONDS                       durable card requests a
 //   second
 //
-// It also runs with the library of release 0.4, so it must call no later function.
+// It is also compiled against release 0.4, so it must use nothing later.
 #include <algorithm>
 #include <atomic>
 #include <charconv>

@@ -1,8 +1,10 @@
 #include "locks/scene.h"
 
 #include <atomic>
+#include <span>
 #include <thread>
 
+#include "base/assert.h"
 #include "spread.h"
 #include "workload/process.h"
 
@@ -14,6 +16,7 @@ using workload::monotonic_ns;
 using workload::sleep_us;
 
 constexpr uint32_t kTurnsMax = 1024;
+constexpr uint32_t kContendersMax = 64;
 
 struct Turn {
   std::atomic<int64_t> granted_ns, releasing_ns, released_ns;
@@ -21,7 +24,11 @@ struct Turn {
 
 struct Board {
   std::atomic<uint32_t> connected, called, asking, inside, grants, may_release, has_failed;
+  std::atomic<bool> is_measuring;
   std::atomic<double> pair_us;
+  std::atomic<uint64_t> handovers, longest_wait;
+  std::atomic<uint32_t> last_holder;
+  std::atomic<uint64_t> asked_at[kContendersMax];  // in hand-overs
   Turn turns[kTurnsMax];
 };
 
@@ -88,6 +95,21 @@ class Scene {
   workload::Shared<Board> board_;
 };
 
+// Returns only after a failure.
+void contend(Lock& lock, Board& board, uint32_t number) {
+  for (++board.connected; board.called == 0;) sleep_us(5000);
+  for (;;) {
+    const uint64_t asked = board.handovers;
+    board.asked_at[number] = asked;
+    if (!lock.lock() || ++board.inside != 1) return;
+    if (board.is_measuring)
+      board.longest_wait = std::max<uint64_t>(board.longest_wait, board.handovers - asked);
+    if (board.last_holder.exchange(number) != number) ++board.handovers;
+    --board.inside;
+    if (!lock.unlock()) return;
+  }
+}
+
 }  // namespace
 
 std::optional<double> time_pair(const Service& service, double seconds) {
@@ -123,6 +145,36 @@ std::optional<Handover> time_line(const Service& service, uint32_t waiters, uint
     grants.push_back(static_cast<double>(board.turns[i + 1].granted_ns - turn.releasing_ns) / 1e3);
   }
   return Handover{bench::median(releases), bench::median(grants)};
+}
+
+std::optional<Contention> time_contention(const Service& service, uint32_t processes,
+                                          double seconds) {
+  CASBOOK_ASSERT(processes <= kContendersMax);
+  const Scene scene(service);
+  Board& board = scene.board();
+  std::vector<Child> callers;
+  for (uint32_t i = 0; i < processes; ++i)
+    callers.emplace_back([&] {
+      contend(*scene.connect(kPatienceMs), board, i);
+      board.has_failed = 1;
+    });
+  if (!scene.await([&] { return board.connected == processes; })) return {};
+  board.called = processes;
+  const auto span_us = static_cast<int64_t>(seconds * 1e6);
+  sleep_us(span_us / 2);
+  if (!scene.await([&] { return board.handovers > processes; })) return {};
+  board.is_measuring = true;
+  const uint64_t before = board.handovers;
+  const int64_t began = monotonic_ns();
+  sleep_us(span_us);
+  const uint64_t after = board.handovers;
+  const int64_t took_ns = monotonic_ns() - began;
+  if (board.has_failed) return {};
+  uint64_t longest_wait = board.longest_wait;
+  for (const auto& asked : std::span(board.asked_at, processes))  // A starving caller still waits.
+    longest_wait = std::max(longest_wait, after - std::min<uint64_t>(asked, after));
+  return Contention{static_cast<double>(after - before) * 1e9 / static_cast<double>(took_ns),
+                    longest_wait};
 }
 
 std::optional<double> time_death(const Service& service, uint32_t waiters, uint32_t dead) {

@@ -23,6 +23,14 @@ struct Handover {
 // Each caller holds the lock for a millisecond and joins the line again.
 std::optional<Handover> time_line(const Service& service, uint32_t waiters, uint32_t turns);
 
+struct Contention {
+  double handovers_per_second;  // grants to another process than the previous holder
+  uint64_t longest_wait;        // the most hand-overs between a call and its grant
+};
+// Each process releases the lock as soon as it has it, and asks again. A warm-up comes first.
+std::optional<Contention> time_contention(const Service& service, uint32_t processes,
+                                          double seconds);
+
 // Kills the holder, and the first `dead` of the waiters. Returns the milliseconds to the next
 // grant.
 std::optional<double> time_death(const Service& service, uint32_t waiters, uint32_t dead);

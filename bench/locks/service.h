@@ -7,7 +7,7 @@
 namespace casbook::locks {
 
 struct Place {
-  std::string address;  // HOST:PORT, or the name of a book
+  std::string address;  // HOST:PORT, or the name or URL of a book
   std::string name;
   int64_t ttl_ms = 0;
 };
@@ -29,6 +29,7 @@ constexpr int64_t kPatienceMs = 60'000;
 // Those of a library that this program was built without are not linked.
 std::unique_ptr<Lock> connect_casbook(const Place& place);
 std::unique_ptr<Lock> connect_casbook_durable(const Place& place);
+std::unique_ptr<Lock> connect_casbook_client(const Place& place);
 std::unique_ptr<Lock> connect_redis(const Place& place);
 std::unique_ptr<Lock> connect_etcd(const Place& place);
 std::unique_ptr<Lock> connect_zookeeper(const Place& place);

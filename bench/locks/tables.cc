@@ -2,9 +2,7 @@
 
 #include <sys/resource.h>
 
-#include "locks/scene.h"
-#include "peers/endpoint.h"
-#include "served/served_book.h"
+#include "locks/lineup.h"
 #include "table.h"
 
 namespace casbook::locks {
@@ -23,32 +21,12 @@ std::string figure_or_failed(std::optional<double> value) {
   return value ? bench::figure(*value) : kFailed;
 }
 
-std::vector<Service> list_servers() {
-  return {
-#if CASBOOK_PEER_REDIS
-    {"redis", peers::endpoint_text("CASBOOK_PEER_REDIS"), connect_redis},
-        {"redis-durable", peers::endpoint_text("CASBOOK_PEER_REDIS_DURABLE"), connect_redis},
-#endif
-#if CASBOOK_PEER_ZOOKEEPER
-        {"zookeeper", peers::endpoint_text("CASBOOK_PEER_ZOOKEEPER"), connect_zookeeper},
-#endif
-#if CASBOOK_PEER_ETCD
-        {"etcd", peers::endpoint_text("CASBOOK_PEER_ETCD"), connect_etcd},
-#endif
-  };
-}
-
 bool print_rows(const Choice& choice, const bench::Place& place, Table table,
                 const Measure& measure) {
   rlimit files{};
   getrlimit(RLIMIT_NOFILE, &files);
   files.rlim_cur = files.rlim_max;  // a connection for each waiter
   setrlimit(RLIMIT_NOFILE, &files);
-  const auto is_chosen = [&](const std::string& name) {
-    return choice.only.empty() ||
-           std::any_of(choice.only.begin(), choice.only.end(),
-                       [&](const std::string& begin) { return name.starts_with(begin); });
-  };
   const auto add = [&](const Service& service) {
     Table::Row row{service.name};
     if (service.address.empty())
@@ -61,20 +39,21 @@ bool print_rows(const Choice& choice, const bench::Place& place, Table table,
   const uint32_t sessions = line_lengths(choice).back() + 8;
   bool is_well = true;
   // Only its death frees the lease of a victim, so its TTL may be one that no busy machine misses.
-  if (is_chosen("casbook")) {
+  if (is_chosen(choice, "casbook")) {
     const std::string name = "locks-" + std::to_string(getpid());
     is_well = Book::create(name, {.accounts = 1, .payments = 100, .sessions = sessions}) &&
               add({"casbook", name, connect_casbook, 2 * kPatienceMs});
     (void)Book::destroy(name);
   }
-  if (is_chosen("casbook-durable")) {
+  if (is_chosen(choice, "casbook-durable")) {
     bench::ServedBook book(place.folder("locks"),
                            {.accounts = 16, .payments = 100, .sessions = sessions});
     is_well &= book.serve().empty() &&
                add({"casbook-durable", book.name(), connect_casbook_durable, 2 * kPatienceMs});
   }
-  for (const Service& service : list_servers())
-    if (is_chosen(service.name)) add(service);
+  const ClientServices clients(choice, place);
+  for (const Service& service : clients.list()) is_well &= add(service) && !service.address.empty();
+  for (const Service& service : list_servers(choice)) add(service);
   table.print();
   return is_well;
 }

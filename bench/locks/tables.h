@@ -1,4 +1,4 @@
-// The lock services side by side, as Markdown. Both return false if a row of casbook's failed.
+// The lock services side by side, as Markdown. All return false if a row of casbook's failed.
 #pragma once
 
 #include <string>
@@ -15,6 +15,8 @@ struct Choice {
 
 // Acquire and release, lines of 1, 10 and 1,000 waiters, and the grant after a holder's death.
 bool print_speeds(const Choice& choice, const bench::Place& place);
+// Hand-overs a second and the longest wait among 16 processes, for the client, ZooKeeper and etcd.
+bool print_contention(const Choice& choice, const bench::Place& place);
 // Kills the holder of a lock with such lines: alone, and with the front half of the line.
 bool print_deaths(const Choice& choice, const bench::Place& place);
 

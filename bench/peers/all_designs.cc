@@ -65,6 +65,8 @@ const std::vector<Listed>& all_designs() {
       {"etcd-compare", CASBOOK_ETCD(make_etcd_compare)},
       {"casbook-lease-durable", make_casbook_lease_durable},
       {"casbook-plain-durable", make_casbook_plain_durable},
+      {"casbook-client", make_casbook_client},
+      {"casbook-client-url", make_casbook_client_url},
   };
   return all;
 }

@@ -42,5 +42,7 @@ std::unique_ptr<Design> make_casbook_plain();
 std::unique_ptr<Design> make_casbook_random_ids();
 std::unique_ptr<Design> make_casbook_lease_durable();
 std::unique_ptr<Design> make_casbook_plain_durable();
+std::unique_ptr<Design> make_casbook_client();
+std::unique_ptr<Design> make_casbook_client_url();
 
 }  // namespace casbook::peers

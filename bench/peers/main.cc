@@ -1,11 +1,12 @@
 // The lock designs and ledgers that people use, and casbook, on the same payments in one run.
 // Prints Markdown; what it is doing meanwhile goes to the standard error.
 //
-//   bench_peers [--tiny | --long] [--memory | --durable | --locks] [--only NAME]... [--json FILE]
-//               [--accounts N] [--payments N] [--repeats N] [--seconds S] [--handicap-ns N]
-//               [--list]
+//   bench_peers [--tiny | --long] [--memory | --durable | --locks | --contention] [--only NAME]...
+//               [--json FILE] [--accounts N] [--payments N] [--repeats N] [--seconds S]
+//               [--handicap-ns N] [--list]
 //
-//   --locks        only the table of lock services, which --memory leaves out
+//   --locks        only the tables of lock services, which --memory leaves out
+//   --contention   only the one of those in which 16 processes contend for a lock
 //   --only         designs whose name begins so
 //   --payments     ids that a design has room for
 //   --handicap-ns  burnt in each payment of casbook's: whether a comparison notices
@@ -26,6 +27,7 @@ namespace {
 struct Options {
   Effort effort;
   bool with_memory = true, with_durable = true, with_locks = true, is_list = false;
+  bool with_contention = true;
   std::vector<std::string> only{};
   std::string json{};
 };
@@ -66,9 +68,11 @@ Options read_options(int argc, char** argv) {
     else if (option == "--long")
       options.effort = Effort::at_length();
     else if (option == "--memory")
-      options.with_durable = options.with_locks = false;
+      options.with_durable = options.with_locks = options.with_contention = false;
     else if (option == "--locks")
       options.with_memory = options.with_durable = false;
+    else if (option == "--contention")
+      options.with_memory = options.with_durable = options.with_locks = false;
     else if (option == "--durable")
       options.with_memory = false;
     else if (option == "--list")
@@ -122,7 +126,8 @@ int run(const Options& options) {
     for (Subject& subject : durable.subjects) subject.crew.reset();
   }
   const locks::Choice choice{options.effort.form == std::string("tiny"), options.only};
-  const bool are_locks_whole = !options.with_locks || locks::print_speeds(choice, place);
+  bool are_locks_whole = !options.with_contention || locks::print_contention(choice, place);
+  if (options.with_locks) are_locks_whole &= locks::print_speeds(choice, place);
   if (!options.json.empty() && !write_json(options.json, memory, durable, options.effort))
     give_up("cannot write", options.json.c_str());
   return is_whole(memory) && is_whole(durable) && are_locks_whole ? 0 : 1;

@@ -11,6 +11,7 @@
 #include "arena/arena.h"
 #include "served/place.h"
 #include "workload/accounts.h"
+#include "workload/process.h"
 
 namespace casbook::bench {
 namespace {
@@ -34,6 +35,28 @@ void write_config(const std::string& path, const std::string& book, const std::s
   if (shape.spin_us != 0) file << "spin_us = " << shape.spin_us << "\n";
   file << "[checkpoint]\nevery_bytes = " << shape.checkpoint_bytes << "\n"
        << "every = \"0s\"\n";
+}
+
+// Leaves out the page, whose port another book may have.
+void copy_init_config(const std::string& from, const std::string& to) {
+  std::ifstream source(from);
+  std::ofstream copy(to);
+  for (std::string line; std::getline(source, line);)
+    if (line != "[metrics]" && !line.starts_with("address = ")) copy << line << "\n";
+}
+
+// Returns an empty text until the gateway is ready.
+std::string find_gateway_address(const std::string& log_path) {
+  constexpr std::string_view kHost = "127.0.0.1:";
+  std::ifstream log(log_path);
+  std::string address;
+  for (std::string line; std::getline(log, line);) {
+    if (line.find("event=gateway_ready") != std::string::npos) return address;
+    const size_t at = line.find(kHost);
+    if (at != std::string::npos && line.find("event=listening") != std::string::npos)
+      address = line.substr(at, line.find_first_of("\" ", at) - at);
+  }
+  return {};
 }
 
 // What a service manager listens on: the daemon says READY=1 there when the book is served.
@@ -87,6 +110,15 @@ ServedBook::ServedBook(std::string folder, const ServedShape& shape)
   write_config(folder_ + "/casbook.toml", name_, journal, shape_);
 }
 
+ServedBook::ServedBook(std::string folder) : folder_(std::move(folder)), name_(own_name()) {
+  const std::string log = folder_ + "/command.log";
+  if (!run_to_end({.words = {casbook_command(), "init", name_, "--dir", folder_}, .output = log})) {
+    std::fprintf(stderr, "benchmark: %s\n", last_line(log).c_str());
+    std::exit(1);
+  }
+  copy_init_config(folder_ + "/" + name_ + ".toml", folder_ + "/casbook.toml");
+}
+
 ServedBook::~ServedBook() { lose_arena(); }
 
 std::string ServedBook::serve() {
@@ -101,6 +133,22 @@ std::string ServedBook::serve() {
   ready_ns_ = now_ns();
   view_ =
       std::make_unique<View>(must(arena::attach(kArenaDirectory, name_, arena::Access::read_only)));
+  return {};
+}
+
+std::string ServedBook::start_gateway() {
+  const std::string log = folder_ + "/gateway.log";
+  gateway_ = Process({.words = {casbook_command(), "gateway", folder_ + "/casbook.toml", "--listen",
+                                "127.0.0.1:0"},
+                      .output = log});
+  std::string address;
+  workload::await([&] {
+    address = find_gateway_address(log);
+    return !address.empty() || !gateway_.is_running();
+  });
+  if (address.empty()) return "casbook gateway did not get ready: " + last_line(log);
+  const std::string password = last_line(folder_ + "/" + name_ + ".password");  // only from init
+  gateway_url_ = "redis://" + (password.empty() ? "" : "default:" + password + "@") + address;
   return {};
 }
 
@@ -139,6 +187,7 @@ void ServedBook::attach() {
 void ServedBook::lose_arena() {
   book_.reset();
   view_.reset();
+  gateway_.stop(SIGKILL);
   daemon_.stop(SIGKILL);
   (void)Book::destroy(name_, kArenaDirectory);
 }

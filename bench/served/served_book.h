@@ -33,12 +33,18 @@ class ServedBook {
  public:
   // Its journal goes into `folder`. Nothing is started yet.
   ServedBook(std::string folder, const ServedShape& shape);
+  // Has the settings of `casbook init`, except for the ports.
+  explicit ServedBook(std::string folder);
   ~ServedBook();  // removes the arena too
   ServedBook(const ServedBook&) = delete;
   ServedBook& operator=(const ServedBook&) = delete;
 
   // Starts the daemon and waits until the book is served. What is in the way; empty: nothing.
   std::string serve();
+  // Starts a gateway on a free port of the loopback interface. Call it after serve(), which it
+  // answers like.
+  std::string start_gateway();
+  const std::string& gateway_url() const { return gateway_url_; }
   // When the daemon said so, by now_ns().
   int64_t ready_ns() const { return ready_ns_; }
   // Opens and funds the accounts. Once, while it is served.
@@ -67,9 +73,9 @@ class ServedBook {
  private:
   struct View;
 
-  std::string folder_, name_;
+  std::string folder_, name_, gateway_url_;
   ServedShape shape_;
-  Process daemon_;
+  Process daemon_, gateway_;
   int64_t ready_ns_ = 0;
   std::unique_ptr<View> view_;
   std::optional<Book> book_;

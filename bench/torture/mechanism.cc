@@ -81,6 +81,9 @@ const std::map<std::string, const char*>& all_mechanisms() {
        "The payment names both leases' tokens, and the commit that moves the money checks "
        "them: a late holder is refused, whatever any clock says. The kernel frees the leases "
        "of the dead; who waits looks each 10 ms."},
+      {"casbook-client", "As casbook-lease. The client renews the leases until it is stopped."},
+      {"casbook-client-url",
+       "As casbook-client, but the leases of a dead holder are free only after their TTL."},
       {"casbook-plain",
        "The book itself checks funds and id in the commit; there is no holder to stop."},
       {"casbook-random-ids", "As casbook-plain."},

@@ -16,6 +16,8 @@ using peers::Group;
 // The shortest TTL that a design's server takes and keeps to.
 int64_t ttl_ms_of(const About& about, const Effort& effort) {
   if (!about.uses_ttl) return effort.ttl_ms;
+  // The client's payment waits for several syncs while it holds its first lease.
+  if (about.name.starts_with("casbook-client")) return std::max<int64_t>(effort.ttl_ms, 200);
   switch (about.group) {
     case Group::zookeeper:
       return 1000;  // two of its ticks

@@ -139,7 +139,7 @@ std::string ServedBook::serve() {
 std::string ServedBook::start_gateway() {
   const std::string log = folder_ + "/gateway.log";
   gateway_ = Process({.words = {casbook_command(), "gateway", folder_ + "/casbook.toml", "--listen",
-                                "127.0.0.1:0"},
+                                "127.0.0.1:0", "--socket", "none"},
                       .output = log});
   std::string address;
   workload::await([&] {

@@ -10,7 +10,6 @@ namespace casbook::machine {
 
 namespace {
 
-constexpr uint16_t kPublicPort = 7379;
 constexpr uint16_t kFirstListeningPort = 7500;
 constexpr const char* kDeadAddress = "127.0.1.99";
 
@@ -28,7 +27,7 @@ Gateways::Gateways(Site& site, Network& network)
     network.add_address(member.address, member.port);
     start(member);
   }
-  network.add_address(kDeadAddress, kPublicPort);
+  network.add_address(kDeadAddress, kGatewayPort);
   network.set_reach(kDeadAddress, Network::Reach::unreachable);
   for (const Host& host : hosts)
     network.add_socket_path(arena::call_socket_path(
@@ -94,7 +93,7 @@ void Gateways::start(Member& member) {
   std::ofstream(config.users_file) << "default nopass read pay lease manage\n";
   if (site_.is_cluster())
     for (const Member& peer : members_)
-      config.peers[peer.host->config().cluster.node] = {peer.address, kPublicPort};
+      config.peers[peer.host->config().cluster.node] = {peer.address, kGatewayPort};
   member.process = member.host->run("gateway", [config] { return gateway::serve(config); }).process;
 }
 

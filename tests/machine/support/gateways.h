@@ -7,6 +7,9 @@
 
 namespace casbook::machine {
 
+// Clients reach each gateway at this port of its address.
+constexpr uint16_t kGatewayPort = 7379;
+
 class Gateways {
  public:
   struct Member {

@@ -81,6 +81,13 @@ int adjtimex(timex* state) noexcept {
 // The holder of a lease contains this number, which therefore affects the size of the journal.
 pid_t getpid() noexcept { return Scheduler::find() ? machine::kProcessId : CASBOOK_REAL(getpid)(); }
 
+// So does this name.
+int gethostname(char* name, size_t bytes) noexcept {
+  if (!Scheduler::find()) return CASBOOK_REAL(gethostname)(name, bytes);
+  std::strncpy(name, "machine", bytes);
+  return 0;
+}
+
 // oneTBB asks for the processors of getpid(), and the journal's pipeline uses a thread for each.
 // The kernel would answer for whichever real process has that number.
 int sched_getaffinity(pid_t process, size_t bytes, cpu_set_t* processors) noexcept {

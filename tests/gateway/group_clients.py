@@ -4,8 +4,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from group_sales import SaleCase
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase
+from scene import PATIENCE, until
 
-from casbook import BadArgument, Client, Transfer, Unresolved
+from casbook import BadArgument, Client, LeaseLost, LeaseState, Transfer, Unresolved
 
 
 class ShardedClient(SaleCase):
@@ -28,6 +29,18 @@ class ShardedClient(SaleCase):
                 self.assertRaises(BadArgument, refused)
         with Client("b", directory=self.one.shm) as local, self.assertRaises(BadArgument), local.lease("job"):
             pass
+
+    def test_a_lease_ends_and_becomes_free_when_its_slot_moves(self):
+        url, name = f"redis://{self.one.gateway.endpoint}", f"{{{ALICE}}}job"
+        with Client(url) as client, Client(url) as standby:
+            with self.assertRaises(LeaseLost), client.lease(name, ttl=3600) as moved:
+                self.swap_groups()
+                until(lambda: moved.state >= LeaseState.EXPIRED)
+                # The first holder has not left its block, so its client must release the lease by itself.
+                with standby.lease(name, ttl=3600, wait=PATIENCE) as lease:
+                    standby.pay(Transfer("tip", "EUR").debit(ALICE, 100).credit(SHOP, 100).guard(lease))
+            self.assertGreater((lease.fence.epoch, lease.fence.token), (moved.fence.epoch, moved.fence.token))
+        self.assertEqual(self.all_funds(), "99.00/0.00 0.00/0.00 1.00/0.00")
 
     def test_a_late_unfreeze_does_not_lift_a_freeze_that_another_group_has_made(self):
         self.two.casbook(f"account freeze b {BOB}")

@@ -66,6 +66,7 @@ inline std::vector<api::Bytes> encode_sample_calls(const SampleHandles& of) {
   add(api::AwaitTurnCall{{"one", 5, 2, 3, 4, 6}});
   add(api::UseTurnCall{"one", 5});
   add(api::AbandonCall{"two", 3});
+  add(api::EndTurnCall{"one", 5});
   add(api::ConfigureCall{{{"app.colour", "red"}, {"app.size"}}, Position{}, 1000});
   add(api::AcquireCall{{"one"}, false, acquisition, of.holder});
   add(api::AcquireCall{{"two", "three"}, true, acquisition, of.holder});

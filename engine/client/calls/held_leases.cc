@@ -56,8 +56,7 @@ std::optional<Result<HeldLease>> HeldLeases::try_reenter(const AcquireLease& req
   const auto known =
       request.owner.empty() ? owners_.end() : owners_.find({request.name, request.owner});
   if (known == owners_.end()) return std::nullopt;
-  const LeaseState state = known->second->grant->status().state;
-  if (state == LeaseState::revoking || has_ended(state)) return std::nullopt;
+  if (has_ended(known->second->grant->status().state)) return std::nullopt;
   if (known->second->permits == request.permits) return enter(known->second);
   return base::error_of(Code::lease_deadlock, "the owner holds the lease with other permits");
 }

@@ -65,6 +65,8 @@ class Holding {
   virtual void note_superseded() {}
   // Ends the renewals. The state has ended afterwards.
   virtual void stop() {}
+  // The first release that may have run can show that the lease had been lost before.
+  virtual void note_release(bool /*was_held*/) {}
 
  private:
   virtual LeaseStatus read_status() { return {}; }

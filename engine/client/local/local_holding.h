@@ -26,6 +26,12 @@ class LocalHolding final : public Holding {
     handle_.reset();
   }
 
+  void note_release(bool was_held) override {
+    const std::lock_guard lock(mutex_);
+    if (!std::exchange(has_sent_release_, true) && !was_held && last_.state == LeaseState::released)
+      last_.state = LeaseState::revoked;
+  }
+
  private:
   // The book forgets how a grant has ended when a later one is released.
   LeaseState read_state() const {
@@ -41,6 +47,7 @@ class LocalHolding final : public Holding {
   std::mutex mutex_;
   std::optional<LeaseHandle> handle_;
   LeaseStatus last_;
+  bool has_sent_release_ = false;
 };
 
 }  // namespace casbook::client

@@ -246,9 +246,11 @@ void LocalRound::start(const ReleaseLease&, Request& request) {
   }
   const api::ReleaseCall call{lease.status().lease, is_forwarded_ ? base::random_word() : 0};
   const auto here = [&](Session& session) { return session.release(call.lease); };
-  change(request, call, here, [](const Result<Released>& released) {
+  change(request, call, here, [&lease, &request](const Result<Released>& released) {
     const Code code = released ? Code{} : released.error().code;
     const bool was_gone = code == Code::lease_missing || code == Code::lease_superseded;
+    if (released || was_gone || code == Code::outcome_unknown)
+      lease.note_release(!was_gone || request.in_doubt_since_ns);
     return was_gone ? AnyAnswer(Done{}) : as_done(released);
   });
 }

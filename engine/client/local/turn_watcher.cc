@@ -44,7 +44,7 @@ void TurnWatcher::remove(const RequestPtr& request) {
 void TurnWatcher::end_turn(const Request& request) {
   const std::lock_guard lock(mutex_);
   turns_.end_turn(std::get<AcquireLease>(request.asked).name, request.arrival);
-  if (turns_.queues()) take_turns();
+  turns_.queues() ? take_turns() : wake();
 }
 
 void TurnWatcher::stop() {
@@ -54,8 +54,9 @@ void TurnWatcher::stop() {
   lock.unlock();
   if (thread_.joinable()) thread_.join();
   lock.lock();
+  const auto core = turns_.core();
   turns_.reset();
-  caller_.advance(nullptr);  // sends the cancellations
+  caller_.advance(core.get());  // sends the cancellations and the ends of turns
   waiting_.clear();
   ids_.clear();
   due_.clear();

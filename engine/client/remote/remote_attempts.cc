@@ -23,8 +23,7 @@ bool is_stale_and_empty(const GatewayReply& reply) {
 }
 
 void note_release(const Request& request, bool was_held) {
-  if (request.released && !request.released->is_in_doubt())
-    static_cast<RemoteHolding&>(*request.released).note_release(was_held);
+  if (request.released) request.released->note_release(was_held);
 }
 
 // The reply to a payment across groups waits for the other group, which must delay no other reply.
@@ -42,7 +41,15 @@ bool may_cross_groups(const AnyRequest& request, uint32_t slot, GatewayRouter& r
 
 void RemoteAttempts::finish(const RequestPtr& request, Attempt attempt) {
   request->last = std::move(attempt);
-  finished_.push_back(request);
+  if (request->arrival == 0 || request->last.result || !request->is_abandoned())
+    return finished_.push_back(request);
+  // The lease is kept free for this waiter until its turn is used or given back.
+  const std::string& name = std::get<AcquireLease>(request->asked).name;
+  GatewayRequest command = write_lock_command("CASBOOK.CANCEL", name, request->holder);
+  command.newer_words = {"TICKET", std::to_string(request->arrival)};
+  command.is_tagged = true;
+  router_.send(
+      {std::move(command), [this, request](GatewayReply&) { finished_.push_back(request); }});
 }
 
 template <class Proceed>
@@ -97,6 +104,10 @@ void RemoteAttempts::end_acquisition(const RequestPtr& request) {
   command.is_tagged = true;
   ask(request, std::move(command),
       [this](const RequestPtr& same, GatewayReply&) { send(same, 0); });
+  // That reply waits for a sync, which may outlast this process. So a first release goes at once.
+  command = write_lock_command("CASBOOK.UNLOCK", lease.fence().lease, lease.holder());
+  command.is_tagged = true;
+  router_.send({std::move(command), [](GatewayReply&) {}});
 }
 
 // The reply waits for the best level, so no failover can give one of its ledgers another scale. The

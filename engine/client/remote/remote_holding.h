@@ -26,8 +26,7 @@ class RemoteHolding final : public Holding {
   bool take_renewal(const Result<RespValue>& reply, int64_t sent_ns);
   void note_superseded() override;
   void stop() override;
-  // The first release can show that the lease was lost after its last renewal.
-  void note_release(bool was_held);
+  void note_release(bool was_held) override;
 
  private:
   LeaseStatus read_status() override;

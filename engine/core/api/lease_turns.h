@@ -4,6 +4,9 @@
 // A turn is only advice to try now. Every wait therefore simply ends when the book's file or this
 // host's role changes, and its caller's next attempt finds out what that means. One thread at a
 // time, and no call blocks.
+//
+// A caller's line to its daemon has room for a limited number of calls. Further waits are deferred:
+// they are forwarded in order as room becomes free, and the first for each lease polls meanwhile.
 #pragma once
 
 #include "api/forward/caller.h"
@@ -33,7 +36,9 @@ class LeaseTurns {
   // Returns the file of the waits, or null once there have been none for a while.
   const std::shared_ptr<Core>& core() const { return core_; }
   // Returns null if the waits are forwarded.
-  const lease::WaitQueues* queues() const { return queues_.get(); }
+  const lease::WaitQueues* queues() const {
+    return route_ == Route::forwarded ? nullptr : queues_.get();
+  }
   // Returns the event of queues() for another thread, which may outlive them, or null.
   std::shared_ptr<arena::EventLine> share_event() const;
   // Returns when advance() has to be called at the latest.
@@ -48,15 +53,19 @@ class LeaseTurns {
 
   Route find_route(const Core& core) const;
   void take_answers();
+  void forward_deferred();
+  size_t count_forwarded() const { return waits_.size() - deferred_.size(); }
 
   Caller& caller_;
   std::shared_ptr<Core> core_;
   Route route_ = Route::here;
   std::unique_ptr<lease::WaitQueues> queues_;
   std::map<uint64_t, OpenWait> waits_;
+  std::map<std::pair<lease::Arrival, uint64_t>, lease::WaitTerms> deferred_;  // by arrival and ID
   std::vector<lease::EndedWait> ended_;
   uint64_t last_id_ = 0;
   int64_t check_ns_ = 0;
+  int64_t turns_end_ns_ = 0;    // of those that the leader has given
   int64_t polls_until_ns_ = 0;  // The leader has refused a forwarded wait.
 };
 

@@ -1,5 +1,7 @@
 // The pool of entries for waiters without a session of their own: open addressing by the line's
 // bucket. An entry is free if its ticket is 0, or if its session has stopped looking (Q3).
+#include <bitset>
+
 #include "lease/lines.h"
 
 namespace casbook::lease {
@@ -17,14 +19,21 @@ bool Lines::is_pool_user(uint32_t session) const {
 
 PooledEntry* Lines::claim_pooled(Ticket ticket, uint64_t hash, bool is_first) const {
   CASBOOK_ASSERT(exist() && ticket != 0 && ticket != kNoTicket);
+  // The bound keeps the sweeps of a full pool cheap, and leaves room for a waiter of each session.
+  const uint64_t home_size = pool_.size() / kLineBuckets;
   const uint64_t steps_max =
-      is_first ? std::min<uint64_t>(pool_.size(), kSessionsMax) : pool_.size() / kLineBuckets / 2;
+      is_first ? std::min<uint64_t>(pool_.size(), 2 * home_size + store_.sessions() + 32)
+               : home_size / 2;
+  std::bitset<kSessionsMax> is_looking;
   for (uint64_t step = 0; step < steps_max; ++step) {
     PooledEntry& pooled = probe_pool(hash, step);
     // Relaxed: the CAS below fails if these are out of date.
     const base::Pair seen{pooled.entry.lo.load_relaxed(), pooled.entry.hi.load_relaxed()};
     const auto user = static_cast<uint32_t>(seen.lo % kSessionsMax);
-    if (seen.lo != 0 && is_pool_user(user) && !is_overdue(user)) continue;
+    if (seen.lo != 0 && (is_looking[user] || (is_pool_user(user) && !is_overdue(user)))) {
+      is_looking[user] = true;
+      continue;
+    }
     // [line] LINEARIZATION POINT of joining. Release: publishes the WaiterLines.
     if (!pooled.entry.cas16_acq_rel(seen, {ticket, hash})) continue;
     base::AtomicU64& reach = bucket(hash).reach;

@@ -63,9 +63,9 @@ struct LineBoard {
 };
 struct WaiterLines {  // written by the waiter, and `event` also by those that wake it
   arena::EventLine event;
-  base::AtomicU64 attachment;                      // +64
-  base::AtomicU64 since_ns, due_ns;                // +72  CLOCK_MONOTONIC; due_ns is its next poll
-  base::AtomicU64 owner_id, permits;               // +88  only displayed
+  base::AtomicU64 attachment;         // +64
+  base::AtomicU64 since_ns, due_ns;   // +72  CLOCK_MONOTONIC; due_ns is its next poll
+  base::AtomicU64 owner_id, permits;  // +88  only displayed
   base::AtomicU64 pool_user;  // +104 its pooled entries count only while this is `attachment`
   base::AtomicU64 reserved[2];
 };

@@ -10,6 +10,9 @@ namespace {
 
 // A follower cannot tell whether a lease has expired, so its first waiter asks in each such sweep.
 constexpr uint64_t kSweepsBetweenPolls = 4;
+// Only each such sweep visits all members of a longer queue.
+constexpr uint64_t kSweepsBetweenVisits = 20;
+constexpr size_t kShortQueueMax = 64;
 
 uint64_t identify_holder(const Slot& slot) {
   if ((slot[kTraits] & kByStepBit) != 0) return identify_by_value(slot.value());
@@ -103,8 +106,12 @@ void WaitQueues::plan_sweep(int64_t now_ns) {
 }
 
 Arrival WaitQueues::join(uint64_t id, const WaitTerms& terms) {
-  CASBOOK_ASSERT(!waiting_.contains(id));
-  if (queues_.empty()) plan_sweep(base::monotonic_ns());
+  CASBOOK_ASSERT(!contains(id));
+  if (queues_.empty()) {
+    plan_sweep(base::monotonic_ns());
+    silent_hosts_.clear();
+  }
+  silent_hosts_.erase(terms.host);
   last_arrival_ = uses_lines_ ? lines_.draw_arrival() : arrival_after(last_arrival_);
   // An arrival from a host whose clock is ahead must not stay behind all later ones.
   const Arrival arrival =
@@ -112,10 +119,13 @@ Arrival WaitQueues::join(uint64_t id, const WaitTerms& terms) {
   const auto place = queues_.try_emplace(terms.name, Queue{table_.key_of(terms.name).hash}).first;
   Queue& queue = place->second;
   auto member = find_turn(queue, arrival);
-  if (member == queue.members.end()) member = queue.members.emplace(arrival, Member{});
+  if (member == queue.members.end())
+    member = queue.members.emplace(arrival, Member{});
+  else
+    members_.erase(member->second.id);
   member->second = {.id = id, .terms = terms, .pooled = member->second.pooled};
   member->second.terms.arrival = arrival;
-  waiting_.emplace(id, std::pair(place, member));
+  members_.emplace(id, std::pair(place, member));
   if (member != queue.members.begin()) {
     publish(queue, member->second, false);
   } else if (const auto next = std::next(member);
@@ -133,7 +143,7 @@ void WaitQueues::remove(Queue& queue, Members::iterator member) {
   if (const auto next = std::next(member); was_first && next != queue.members.end())
     publish(queue, next->second, true);
   withdraw(queue, member->second);
-  if (member->second.turn_ends_ns == 0) waiting_.erase(member->second.id);
+  members_.erase(member->second.id);
   const std::string name = std::move(queue.members.extract(member).mapped().terms.name);
   publish_first(queue);
   if (!was_first) return;
@@ -148,7 +158,7 @@ void WaitQueues::remove(Queue& queue, Members::iterator member) {
 }
 
 void WaitQueues::leave(uint64_t id) {
-  if (const auto found = waiting_.find(id); found != waiting_.end())
+  if (const auto found = members_.find(id); found != members_.end())
     remove(found->second.first->second, found->second.second);
 }
 
@@ -230,9 +240,18 @@ void WaitQueues::offer_turn(const std::string& name, Queue& queue) {
   if (first.turn_ends_ns != 0 || !admits({name, queue.hash}, first.terms.permits) ||
       (uses_lines_ && lines_.has_earlier(queue.hash, ticket_of(arrival))))
     return;
-  waiting_.erase(first.id);
   begin_turn(first);
   ended_.push_back({first.id, arrival});
+}
+
+void WaitQueues::take_turn_back(Queue& queue) {
+  const WaitTerms& missed = queue.members.begin()->second.terms;
+  const bool is_host_silent = missed.host != 0 && !silent_hosts_.insert(missed.host).second;
+  const auto is_paused = [&](const WaitTerms& of) {
+    return is_host_silent ? of.host == missed.host : missed.party != 0 && of.party == missed.party;
+  };
+  for (auto& [name, other] : queues_) send_back(other, is_paused);
+  remove(queue, queue.members.begin());
 }
 
 void WaitQueues::sweep(const std::string& name, Queue& queue, int64_t now_ns) {
@@ -243,17 +262,19 @@ void WaitQueues::sweep(const std::string& name, Queue& queue, int64_t now_ns) {
     if (store_.is_replicated() && log::durable_position(store_).lsn() < first.turn_lsn)
       first.turn_ends_ns = now_ns + line_time(kTurnNs);
     if (now_ns < first.turn_ends_ns) return publish_first(queue);
-    const uint64_t party = first.terms.party;
-    for (auto& [other_name, other] : queues_)
-      send_back(other, [party](const WaitTerms& of) { return party != 0 && of.party == party; });
-    remove(queue, queue.members.begin());
+    take_turn_back(queue);
   }
   // Whichever entries were removed during a pause, the counts must agree with the pool again.
-  for (auto& [arrival, member] : queue.members)
-    if (member.pooled && !has_entry(queue, member)) withdraw(queue, member);
+  const bool visits_all =
+      queue.members.size() <= kShortQueueMax || sweep_count_ % kSweepsBetweenVisits == 0;
+  if (visits_all)
+    for (auto& [arrival, member] : queue.members)
+      if (member.pooled && !has_entry(queue, member)) withdraw(queue, member);
   publish_first(queue);
   // A process of release 0.4 does not know the pool, and may have marked the bucket as empty.
   if (queue.listed != 0 && !lines_.may_have_waiters(queue.hash)) lines_.count_join(0, queue.hash);
+  const auto may_reenter = [](const auto& one) { return one.second.terms.identity != 0; };
+  if (!visits_all || std::ranges::none_of(queue.members, may_reenter)) return;
   if (Slot slot;
       table_.find({name, queue.hash}, nullptr, slot) && slot.has_holder() && !slot.is_revoking()) {
     const uint64_t holder = identify_holder(slot);
@@ -273,6 +294,7 @@ std::vector<EndedWait> WaitQueues::advance() {
     ++sweep_count_;
     plan_sweep(now_ns);
     for (auto& [name, queue] : queues_) sweep(name, queue, now_ns);
+    plan_sweep(base::monotonic_ns());  // A long sweep must not be due again at once.
   }
   has_changed_ = false;
   for (auto next = queues_.begin(); next != queues_.end();) {

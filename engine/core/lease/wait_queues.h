@@ -11,12 +11,13 @@
 // W2  A release marks the entry and wakes the session. Each kSweepNs, advance() also looks at every
 //     queue for what raises no event: an expiry, a death, or its own entries' removal by Q3.
 // W3  If a turn runs out, all waiters of its party are told to ask again. A paused caller with many
-//     waiters thus delays each line only once.
+//     waiters thus delays each line only once. A silent host delays it twice.
 //
 // Crash windows: a session that dies leaves its entries, which Q3 removes. One thread at a time.
 #pragma once
 
 #include <map>
+#include <set>
 #include <unordered_map>
 
 #include "lease/lines.h"
@@ -35,6 +36,7 @@ struct WaitTerms {
   uint64_t party = 0;     // Waiters with the same number other than 0 are paused together.
   // If this comes to be the identity of the holder, the waiter is told to ask again, and re-enters.
   uint64_t identity = 0;
+  uint64_t host = 0;  // It is set by the leader, and groups the parties in the same way.
 
   static void fields(auto& io, auto& of) {  // for forwarding
     io(of.name, of.arrival, of.permits, of.owner_id, of.party, of.identity);
@@ -63,8 +65,9 @@ class WaitQueues {
 
   // Precondition: no waiter has this `id`.
   Arrival join(uint64_t id, const WaitTerms& terms);
-  // Does nothing unless the waiter is still waiting.
+  // Ends the wait or its turn, if there still is one.
   void leave(uint64_t id);
+  bool contains(uint64_t id) const { return members_.contains(id); }
   // These two do nothing unless it is the turn of that arrival.
   void end_turn(std::string_view name, Arrival arrival);
   void extend_turn(std::string_view name, Arrival arrival);
@@ -110,6 +113,7 @@ class WaitQueues {
   bool has_lapsed(const Slot& slot);
   bool admits(const Key& key, uint32_t permits);
   void offer_turn(const std::string& name, Queue& queue);
+  void take_turn_back(Queue& queue);
   void sweep(const std::string& name, Queue& queue, int64_t now_ns);
 
   const commit::Store& store_;
@@ -127,7 +131,8 @@ class WaitQueues {
   uint64_t sweep_count_ = 0;
   Arrival last_arrival_ = 0;
   Queues queues_;
-  std::unordered_map<uint64_t, std::pair<Queues::iterator, Members::iterator>> waiting_;
+  std::unordered_map<uint64_t, std::pair<Queues::iterator, Members::iterator>> members_;
+  std::set<uint64_t> silent_hosts_;  // Each has let its last turn run out.
   std::vector<EndedWait> ended_;
   std::map<std::pair<uint64_t, uint64_t>, bool> is_holder_dead_;  // within one advance()
 };

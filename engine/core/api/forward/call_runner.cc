@@ -73,6 +73,8 @@ CallEnd CallRunner::run_in_turn(uint64_t link, const CallHead& head, const AnyCa
   const auto turn = next_turns_.extract({link, head.caller});
   if (const auto* const next = std::get_if<UseTurnCall>(&call))
     next_turns_.emplace(std::pair(link, head.caller), *next);
+  if (const auto* const ended = std::get_if<EndTurnCall>(&call); ended && turns_)
+    turns_->note_attempt(ended->name, ended->arrival, true);
   if (!turn) return run_call({*session_, head}, call, answer_);
   const auto& [name, arrival] = turn.mapped();
   const TurnScope scope(*session_, name, arrival);

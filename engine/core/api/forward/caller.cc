@@ -108,6 +108,12 @@ CallPtr Caller::submit_wait(const lease::WaitTerms& terms, int64_t deadline_ns) 
                 {.deadline_ns = deadline_ns, .is_measured = false, .is_hint = true});
 }
 
+CallPtr Caller::submit_end_of_turn(std::string_view name, lease::Arrival arrival) {
+  const int64_t deadline_ns = base::monotonic_ns() + lease::kTurnNs;
+  return submit(EndTurnCall{std::string(name), arrival},
+                {.deadline_ns = deadline_ns, .is_measured = false, .is_hint = true});
+}
+
 bool Caller::has_only_sent_hints() const {
   const auto is_sent_hint = [](const CallPtr& call) {
     return call->state_ == State::sent && call->options_.is_hint;

@@ -221,6 +221,14 @@ struct UseTurnCall {
   CASBOOK_CALL_FIELDS(of.name, of.arrival)
 };
 
+// Lets the next waiter try, because this one has given up or has got the lease.
+struct EndTurnCall {
+  using Answer = void;
+  std::string name;
+  lease::Arrival arrival = 0;
+  CASBOOK_CALL_FIELDS(of.name, of.arrival)
+};
+
 // See abandon_acquisition() in api/attempts.h.
 struct AbandonCall {
   using Answer = void;
@@ -232,12 +240,12 @@ struct AbandonCall {
 #undef CASBOOK_CALL_FIELDS
 
 // The order is part of the wire, so add at the end only.
-using AnyCall =
-    std::variant<PayCall, CompoundCall, VoidCall, ExpireHoldsCall, ForgetRefundsCall,
-                 OpenLedgerCall, OpenAccountCall, ChangeAccountCall, CloseAccountCall,
-                 ConfigureCall, AcquireCall, RenewCall, ReleaseCall, FreeCall, DowngradeCall,
-                 PermitsCall, RevokeCall, LeaseStatusCall, LeaseStepCall, ReopenAccountCall,
-                 FileBlocksCall, EndAttemptsCall, AwaitTurnCall, UseTurnCall, AbandonCall>;
+using AnyCall = std::variant<PayCall, CompoundCall, VoidCall, ExpireHoldsCall, ForgetRefundsCall,
+                             OpenLedgerCall, OpenAccountCall, ChangeAccountCall, CloseAccountCall,
+                             ConfigureCall, AcquireCall, RenewCall, ReleaseCall, FreeCall,
+                             DowngradeCall, PermitsCall, RevokeCall, LeaseStatusCall, LeaseStepCall,
+                             ReopenAccountCall, FileBlocksCall, EndAttemptsCall, AwaitTurnCall,
+                             UseTurnCall, AbandonCall, EndTurnCall>;
 
 Bytes encode_call(const AnyCall& call);
 // Errors: format_newer if it is a call of a later release; damaged.

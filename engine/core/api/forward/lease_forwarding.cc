@@ -42,9 +42,17 @@ std::optional<Result<std::vector<Grant>>> acquire_in_turn(SessionAccess::Impl& s
   for (;;) {
     options.turn = {terms.name, terms.arrival};
     auto grants = send_acquisition(session, call, options);
-    if (grants || grants.error().code != Code::lease_held) return grants;
-    if (asked.stop.stop_requested()) return Code::wait_cancelled;
-    if (base::monotonic_ns() >= until_ns) return Code::wait_timeout;
+    if (grants) return grants;
+    if (grants.error().code == Code::lease_held && asked.stop.stop_requested())
+      grants = Code::wait_cancelled;
+    else if (grants.error().code == Code::lease_held && base::monotonic_ns() >= until_ns)
+      grants = Code::wait_timeout;
+    if (grants.error().code != Code::lease_held) {
+      if (terms.arrival != 0)
+        session.caller().await(*session.book,
+                               *session.caller().submit_end_of_turn(terms.name, terms.arrival));
+      return grants;
+    }
     const CallPtr wait = session.caller().submit_wait(terms, until_ns);
     session.caller().await(*session.book, *wait, asked.stop);
     const auto turn = wait->answer<lease::Arrival>();

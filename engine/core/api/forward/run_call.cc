@@ -161,9 +161,10 @@ class CallExecution {
     return is_held && waits && !context_.may_wait ? kCallMustWait : grants;
   }
 
-  // The runner takes these two itself.
+  // The runner takes these three itself.
   Result<lease::Arrival> operator()(const AwaitTurnCall&) { return kCallMustWait; }
   Result<void> operator()(const UseTurnCall&) { return {}; }
+  Result<void> operator()(const EndTurnCall&) { return {}; }
 
   auto operator()(const AbandonCall& call) {
     return abandon_acquisition(session_, call.name, call.owner_id);

@@ -30,8 +30,14 @@ void TurnServer::answer_turns(Lock& lock) {
   std::vector<std::pair<OpenCall, lease::Arrival>> ended;
   for (const lease::EndedWait& turn : queues_.advance()) {
     const OpenCall call = calls_.extract(turn.id).mapped();
-    ids_.erase({call.link, call.head.caller, call.head.number});
+    answered_.emplace_back(call.link, call.head.caller, call.head.number);
     ended.emplace_back(call, turn.arrival);
+  }
+  for (; !answered_.empty(); answered_.pop_front()) {
+    const auto oldest = ids_.find(answered_.front());
+    if (oldest == ids_.end()) continue;
+    if (queues_.contains(oldest->second)) break;
+    ids_.erase(oldest);
   }
   lock.unlock();
   for (const auto& [call, arrival] : ended) answer_(call.link, call.head, arrival);
@@ -40,6 +46,7 @@ void TurnServer::answer_turns(Lock& lock) {
 void TurnServer::join(uint64_t link, const base::CallHead& head, lease::WaitTerms terms) {
   const uint64_t party[] = {link, head.caller, terms.party};
   terms.party = base::hash_bytes(party, sizeof party);
+  terms.host = link + 1;
   Lock lock(mutex_);
   if (!ids_.emplace(CallKey{link, head.caller, head.number}, ++last_id_).second) return;
   calls_.emplace(last_id_, OpenCall{link, head});
@@ -57,16 +64,16 @@ void TurnServer::cancel(uint64_t link, const base::CallHead& cancellation) {
   Lock lock(mutex_);
   for (auto next = ids_.lower_bound({link, cancellation.caller, cancellation.number});
        next != ids_.end() && next->first <= last; next = ids_.erase(next)) {
-    cancelled.push_back(calls_.extract(next->second).mapped().head);
+    if (const auto call = calls_.extract(next->second)) cancelled.push_back(call.mapped().head);
     queues_.leave(next->second);
   }
   answer_turns(lock);
   for (const base::CallHead& head : cancelled) answer_(link, head, Code::wait_cancelled);
 }
 
-void TurnServer::note_attempt(std::string_view name, lease::Arrival arrival, bool has_granted) {
+void TurnServer::note_attempt(std::string_view name, lease::Arrival arrival, bool is_over) {
   Lock lock(mutex_);
-  has_granted ? queues_.end_turn(name, arrival) : queues_.extend_turn(name, arrival);
+  is_over ? queues_.end_turn(name, arrival) : queues_.extend_turn(name, arrival);
   answer_turns(lock);
 }
 

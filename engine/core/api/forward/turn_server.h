@@ -1,6 +1,7 @@
 // Keeps the waiters of other hosts in the leader's lines, with one thread for all. Thread-safe.
 #pragma once
 
+#include <deque>
 #include <functional>
 #include <mutex>
 #include <thread>
@@ -26,9 +27,11 @@ class TurnServer {
 
   Result<void> start(const std::function<Result<std::thread>(std::function<void()>)>& start_thread);
   void join(uint64_t link, const base::CallHead& head, lease::WaitTerms terms);
-  // Answers the calls that the cancellation names with wait_cancelled.
+  // Answers the calls that the cancellation names with wait_cancelled. If the answer has crossed
+  // the cancellation, it ends the turn.
   void cancel(uint64_t link, const base::CallHead& cancellation);
-  void note_attempt(std::string_view name, lease::Arrival arrival, bool has_granted);
+  // Ends the turn if it is over, and otherwise gives it its whole time again.
+  void note_attempt(std::string_view name, lease::Arrival arrival, bool is_over);
 
  private:
   using CallKey = std::tuple<uint64_t, uint32_t, uint64_t>;  // link, caller, number
@@ -48,6 +51,7 @@ class TurnServer {
   lease::WaitQueues queues_;
   std::map<CallKey, uint64_t> ids_;
   std::unordered_map<uint64_t, OpenCall> calls_;
+  std::deque<CallKey> answered_;  // They stay in ids_ for as long as their turns may last.
   uint64_t last_id_ = 0;
   bool is_idle_ = false;  // The thread sleeps without a deadline.
   bool must_stop_ = false;

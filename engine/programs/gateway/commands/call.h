@@ -20,8 +20,8 @@ struct Call {
   WaitPolicy wait_policy = client.wait_policy;
   // In a sharded deployment, set the request's slot, or else its group, before entering the book.
   std::optional<uint32_t> slot{}, group{};
-  bool is_between_groups = false;  // CASBOOK.GROUP, which even a book without slots answers
-  Position stamp{};                // of the option STAMP
+  bool is_between_groups = false;          // CASBOOK.GROUP, which even a book without slots answers
+  Position stamp{};                        // of the option STAMP
   std::optional<api::UseTurnCall> turn{};  // of the waiter for which an attempt on a lock acts
 
   BookFile* file = nullptr;        // once entered

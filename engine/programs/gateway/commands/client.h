@@ -109,6 +109,7 @@ struct Client {
   uint32_t claimed_room = 0;                                // see claim_room()
   api::CallPtr share_call{};
   std::shared_ptr<Wait> wait{};
+  std::shared_ptr<LockTurn> lock_turn{};
   std::optional<Position> followed_to{};
   std::optional<uint64_t> retry_ms{};  // the time of the next attempt; soon if absent
   // When the first measured wait of the current slice of requests began, or 0. The requests of a
@@ -139,6 +140,7 @@ struct Client {
     claimed_room = 0;
     share_call.reset();
     wait.reset();
+    lock_turn.reset();
     followed_to.reset();
   }
   uint32_t count_topics() const { return static_cast<uint32_t>(channels.size() + patterns.size()); }

@@ -182,9 +182,11 @@ Result<void> end_lock_attempts(const LockClaim& claim, int64_t count) {
 }
 
 Result<void> run_cancel(Call& call) {
-  static constexpr ClaimOption kOptions[] = {kClaimEntryOption, {"stamped", 0, take_claim_stamped}};
+  static constexpr ClaimOption kOptions[] = {
+      kClaimEntryOption, {"stamped", 0, take_claim_stamped}, {"ticket", 1, take_claim_ticket}};
   LockClaim claim{call};
   if (auto parsed = parse_claim(claim, kOptions); !parsed) return parsed;
+  call.service.turns.end_turn(call.client.lease_of(claim.key), claim.ticket.value_or(0));
   const auto count = static_cast<int64_t>(
       call.service.lock_waits.cancel(call.client.lease_of(claim.key), claim.owner, claim.entry));
   return claim.ends_attempts ? end_lock_attempts(claim, count)

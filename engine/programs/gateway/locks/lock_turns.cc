@@ -17,14 +17,23 @@ LockTurns::~LockTurns() {
   if (relay_.joinable()) relay_.join();
 }
 
-std::shared_ptr<LockTurn> LockTurns::join(const BookFile& file, Client& client,
-                                          const lease::WaitTerms& terms) {
+std::shared_ptr<LockTurn> LockTurns::share(LockTurn turn) {
   const auto leave = [this](LockTurn* wait) {
     const std::unique_ptr<LockTurn> owned(wait);
     if (waiting_.erase(wait->id) != 0) turns_.leave(wait->id);
     if (wait->is_due && !wait->is_passed_on) turns_.end_turn(wait->lease, wait->arrival);
   };
-  std::shared_ptr<LockTurn> wait(new LockTurn{client, terms.name}, leave);
+  return {new LockTurn(std::move(turn)), leave};
+}
+
+std::shared_ptr<LockTurn> LockTurns::resume(Client& client, const std::string& lease,
+                                            lease::Arrival arrival) {
+  return share({.client = client, .lease = lease, .arrival = arrival, .is_due = true});
+}
+
+std::shared_ptr<LockTurn> LockTurns::join(const BookFile& file, Client& client,
+                                          const lease::WaitTerms& terms) {
+  std::shared_ptr<LockTurn> wait = share({client, terms.name});
   wait->id = turns_.join(file.share_core(), file.session_slot(), terms);
   waiting_.emplace(wait->id, wait.get());
   return wait;

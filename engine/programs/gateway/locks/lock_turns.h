@@ -17,7 +17,7 @@ struct LockTurn {
   uint64_t id = 0;
   lease::Arrival arrival = 0;  // It is known once the wait has ended.
   bool is_due = false;
-  bool is_passed_on = false;  // The client has been told of its turn, and will use it itself.
+  bool is_passed_on = false;  // Its client, or its next wait, has taken the turn over.
 };
 
 class LockTurns {
@@ -30,6 +30,9 @@ class LockTurns {
   // The wait, or its turn, ends when the result is destroyed, which must be before this object is.
   std::shared_ptr<LockTurn> join(const BookFile& file, Client& client,
                                  const lease::WaitTerms& terms);
+  // Stands for a turn that the client has been told of, and ends it in the same way.
+  std::shared_ptr<LockTurn> resume(Client& client, const std::string& lease,
+                                   lease::Arrival arrival);
   void end_turn(const std::string& lease, lease::Arrival arrival) {
     turns_.end_turn(lease, arrival);
   }
@@ -43,6 +46,7 @@ class LockTurns {
   std::optional<uint64_t> arrange_wake(BookFile* file);
 
  private:
+  std::shared_ptr<LockTurn> share(LockTurn turn);
   void relay_event();
 
   Forwarder forwarder_;  // A line of its own keeps thousands of waits from holding up payments.

@@ -1,5 +1,7 @@
 #include "gateway/locks/lock_waiting.h"
 
+#include "gateway/cluster/routing.h"
+
 namespace casbook::gateway {
 
 namespace {
@@ -25,7 +27,9 @@ std::optional<Result<void>> resume_wait(const LockClaim& claim, Wait& wait) {
     return call.sleep_until(wait.until_ms);
   if (!turn.is_due) return answered(call.reply.nil());
   ++call.service.counters.wait_attempts;
-  if (!claim.ticket) return std::nullopt;
+  if (slots_of(call.service)) call.slot = slot_of(claim.key);
+  // A client would use its turn in the key's new group, and hold up those that are still here.
+  if (!claim.ticket || !check_route(call)) return std::nullopt;
   turn.is_passed_on = true;
   return answered(call.reply.integer(static_cast<int64_t>(turn.arrival)));
 }
@@ -41,19 +45,22 @@ Result<void> wait_for_lock(const LockClaim& claim,
   if (wait && !call.client.step && !call.client.share_call)
     if (auto ended = resume_wait(claim, *wait)) return *ended;
   const std::string lease = call.client.lease_of(claim.key);
-  const lease::Arrival arrival = wait ? wait->turn->arrival : claim.ticket.value_or(0);
+  std::shared_ptr<LockTurn>& shown = call.client.lock_turn;
+  if (!wait && !shown && claim.ticket.value_or(0) != 0)
+    shown = service.turns.resume(call.client, lease, *claim.ticket);
+  // The turn ends with the request, whatever its outcome, unless the request waits again.
+  LockTurn* const own = wait ? wait->turn.get() : shown.get();
+  const lease::Arrival arrival = own ? own->arrival : 0;
   if (arrival != 0) call.turn = {lease, arrival};
   if (auto done = attempt(!service.turns.has_earlier(lease, arrival)); !done) return done;
   const uint64_t now_ms = service.loop.now_ms();
   const auto wait_ms = static_cast<uint64_t>(std::min(claim.wait, kLeaseTtlMax).count());
   const uint64_t until_ms = wait ? wait->until_ms : now_ms + wait_ms;
-  if (!call.reply.is_nil() || now_ms >= until_ms) {
-    service.turns.end_turn(lease, arrival);
-    return {};
-  }
+  if (!call.reply.is_nil() || now_ms >= until_ms) return {};
   if (wait && wait->is_cancelled) return Code::wait_cancelled;
   // A forwarded attempt can end while this host is between two files of its book.
   if (!service.file()) return Code::book_moved;
+  if (own) own->is_passed_on = true;
   auto turn = service.turns.join(*service.file(), call.client, write_terms(claim, lease, arrival));
   if (!wait)
     wait = service.lock_waits.join(

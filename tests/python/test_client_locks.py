@@ -112,6 +112,13 @@ class ByName(ClientScene):
             self.host.start()
         self.assertTrue(patient.result(PATIENCE) and self.lock.acquire(timeout=PATIENCE))
 
+    def test_a_client_that_gives_up_and_closes_during_a_stall_leaves_no_lease(self):
+        take_turn(self.lock)
+        with self.stalled_daemon():
+            self.assertFalse(self.lock.acquire(timeout=0.01))
+            self.client.close()
+        until(lambda: self.host.ask("lease list till") == [])
+
     def test_a_task_owns_its_lock_and_can_be_cancelled(self):
         async def test(client, lock):
             self.assertTrue(await asyncio.wait_for(lock.acquire(), PATIENCE))  # This may run in another task.

@@ -13,6 +13,20 @@ PYTHON_PROGRAM = """import casbook
 with casbook.Client("shop") as shop:
     shop.pay(casbook.Transfer("order-2", "EUR").debit("alice", 250).credit("bank", 250))
 print(casbook.__version__)"""
+# The bytes after the request's last field are not zero, as on a stack that has been used.
+LEASE_PROGRAM = """#include <casbook/client.h>
+#include <cstring>
+using namespace casbook::client;
+int main() {
+  auto shop = Client::open("shop");
+  alignas(AnyRequest) char room[sizeof(AnyRequest)];
+  std::memset(room, 0xff, sizeof room);
+  const AnyRequest& request = *new (room) AnyRequest(AcquireLease{.name = "job", .permits = 2});
+  const auto first = shop->call(request);
+  auto second = shop->submit(request, 1);
+  if (!second) second = shop->collect(std::chrono::seconds(30)).at(0).outcome;
+  return first && *second && shop->call(request).error().code == casbook::Code::lease_held ? 0 : 1;
+}"""
 
 
 class Programs(Scene):
@@ -30,9 +44,12 @@ class Programs(Scene):
 
     def compile_readme(self, release, headers=ROOT / "include", library=LIBRARY):
         source = re.search(r"^```cpp.*?\n(.*?)^```", (self.tree_of(release) / "source/README.md").read_text(), re.S | re.M)
+        return self.compile_program(source[1], headers, library)
+
+    def compile_program(self, source, headers, library):
         program = self.make_folder("/var/tmp") / "pay"
         run("g++", "-std=c++20", "-O2", f"-I{headers}", "-x", "c++", "-", "-x", "none", library, "-o", program,
-            input=source[1])
+            input=source)
         return program
 
     def run_on_host(self, *words, code=0):
@@ -58,6 +75,10 @@ class Programs(Scene):
         self.host = Host(self, book="shop").start()
         self.host.run("ledger open shop EUR --scale 2")
         self.assertRegex(self.run_on_host(program, code=1), "^declined: account_missing: .*alice")
+
+    def test_a_binary_of_release_04_acquires_leases(self):
+        tree = self.tree_of("04")
+        self.run_on_host(self.compile_program(LEASE_PROGRAM, tree / "source/include", tree / "engine/libcasbook.so"))
 
     def test_the_jar_of_release_04_pays(self):
         tree = self.tree_of("04")

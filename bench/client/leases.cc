@@ -1,9 +1,8 @@
 // The sides of `measure.py --leases`. Each prints one number.
 //
-//   bench_leases BOOK cycle SECONDS     nanoseconds of CPU to acquire, pay under the lease and
-//   release bench_leases BOOK payments SECONDS  nanoseconds of CPU for three payments bench_leases
-//   BOOK idle SECONDS LEASES WAITERS DAEMON_PID
-//                                       microseconds of CPU a second, here and in the daemon
+// - `BOOK cycle SECONDS`: nanoseconds of CPU to acquire, pay under the lease and release.
+// - `BOOK payments SECONDS`: nanoseconds of CPU for three payments.
+// - `BOOK idle SECONDS LEASES WAITERS DAEMON_PID`: microseconds of CPU a second, with the daemon.
 //
 // It is also compiled against release 0.4, so it must use nothing later.
 #include <iostream>

@@ -275,7 +275,9 @@ Result<LeaseStatus> Book::lease_status(std::string_view name, Position token) co
   if (auto ok = lease::check_name(name); !ok) return ok.error();
   if (auto leading = api::check_leading(*core); !leading)
     return impl_->forwards(*core) ? api::ask_lease_status(*impl_, name, token) : leading.error();
-  return read_in<LeaseStatus>(*core, lease::Listing(core->store, core->lives).status(name, token));
+  const auto self = core->attachment ? core->attachment->ref() : arena::AttachmentRef{};
+  const lease::Listing listing(core->store, core->lives, self);
+  return read_in<LeaseStatus>(*core, listing.status(name, token));
 }
 
 Position Book::position() const {

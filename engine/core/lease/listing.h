@@ -16,8 +16,9 @@ struct Census {
 
 class Listing {
  public:
-  Listing(const commit::Store& store, const arena::LifeWatch& watch)
-      : store_(store), table_(store), owners_(store, {}, &watch), lines_(store, owners_) {}
+  // The leases of `self` need no proof of life, which costs a system call.
+  Listing(const commit::Store& store, const arena::LifeWatch& watch, arena::AttachmentRef self = {})
+      : store_(store), table_(store), owners_(store, self, &watch), lines_(store, owners_) {}
   Listing(const Listing&) = delete;
   Listing& operator=(const Listing&) = delete;
 

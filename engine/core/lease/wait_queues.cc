@@ -13,6 +13,9 @@ constexpr uint64_t kSweepsBetweenPolls = 4;
 // Only each such sweep visits all members of a longer queue.
 constexpr uint64_t kSweepsBetweenVisits = 20;
 constexpr size_t kShortQueueMax = 64;
+// With more queues, a session only shows that it is alive in all but each fourth sweep.
+constexpr size_t kFewQueuesMax = 256;
+constexpr uint64_t kSweepsBetweenCrowdVisits = 4;
 
 uint64_t identify_holder(const Slot& slot) {
   if ((slot[kTraits] & kByStepBit) != 0) return identify_by_value(slot.value());
@@ -285,14 +288,17 @@ void WaitQueues::sweep(const std::string& name, Queue& queue, int64_t now_ns) {
 
 std::vector<EndedWait> WaitQueues::advance() {
   const int64_t now_ns = base::monotonic_ns();
-  const bool must_sweep = now_ns >= due_ns_;
+  bool must_sweep = now_ns >= due_ns_;
+  if (must_sweep) {
+    plan_sweep(now_ns);
+    ++sweep_count_;
+    must_sweep = queues_.size() <= kFewQueuesMax || sweep_count_ % kSweepsBetweenCrowdVisits == 0;
+  }
   // Relaxed: a stale sequence ends the caller's sleep at once.
   if (!must_sweep && !has_changed_ && event_->sequence.load_relaxed() == sequence_) return {};
   sequence_ = arena::prepare_wait(*event_);
   is_holder_dead_.clear();
   if (must_sweep) {
-    ++sweep_count_;
-    plan_sweep(now_ns);
     for (auto& [name, queue] : queues_) sweep(name, queue, now_ns);
     plan_sweep(base::monotonic_ns());  // A long sweep must not be due again at once.
   }

@@ -1,6 +1,7 @@
 #include "gateway/locks/lock_waiting.h"
 
 #include "gateway/cluster/routing.h"
+#include "gateway/commands/commands.h"
 
 namespace casbook::gateway {
 

@@ -3,6 +3,7 @@
 #include "api/history_client.h"
 #include "api/measured_waits.h"
 #include "client/calls/resolution.h"
+#include "client/local/direct_commit.h"
 #include "client/local/local_round.h"
 #include "client/local/log_watcher.h"
 #include "client/local/turn_watcher.h"
@@ -11,9 +12,6 @@ namespace casbook::client {
 
 namespace {
 
-// A caller sleeps on the book's futex for this long. Then it takes the slow path, where a stop or a
-// close can end its wait.
-constexpr std::chrono::milliseconds kDirectWaitMax{20};
 constexpr size_t kWorkerCount = static_cast<size_t>(Step::level);
 
 Step first_step_of(const Request& request) {
@@ -21,33 +19,6 @@ Step first_step_of(const Request& request) {
   if (is_one_of<ListHolds, ReadStatement>(request.asked)) return Step::statement;
   const bool needs_no_round = is_one_of<Transfer, Linked>(request.asked) && !request.refusal;
   return needs_no_round ? Step::commit : Step::read;
-}
-
-// Waits until the file has all that the cluster acknowledged before this call.
-Result<void> catch_up(const AttachedFile& file) {
-  if (!file.core->store.is_replicated())
-    return file.core->has_moved_by_now() ? Code::book_moved : Result<void>();
-  if (auto confirmed = file.named.confirm_read(kRoundTimeout); !confirmed) return confirmed.error();
-  if (BookAccess::core_of(file.named) != file.core) return Code::book_moved;
-  return {};
-}
-
-// It needs no stamp, because its request cannot end meanwhile.
-Result<AnyAnswer> commit_in_seat(AttachedBook::Seat& seat, const AnyRequest& request,
-                                 bool& needs_search) {
-  const Transfer* const single = std::get_if<Transfer>(&request);
-  const auto direct = single ? seat.plain_payer->try_pay(*single, *seat.session) : std::nullopt;
-  if (direct && *direct) {
-    const Receipt& receipt = **direct;
-    return AnyAnswer(Paid{receipt.position, receipt.time_ms, receipt.replayed});
-  }
-  LocalTransfer transfer(*seat.file, request);
-  FileView view(*seat.file, false, {});
-  const auto resolved = transfer.resolve(view);
-  needs_search = view.is_postponed();
-  if (needs_search) return Code::backpressure;
-  if (!resolved) return resolved.error();
-  return direct ? transfer.explain(direct->error()) : transfer.commit(*seat.session);
 }
 
 class LocalBackend final : public Backend {
@@ -66,7 +37,7 @@ class LocalBackend final : public Backend {
     listener_ = &listener;
     return watcher_.start(listener);
   }
-  Ended commit_directly(Submission& sent) override;
+  Ended commit_directly(Submission& sent) override { return direct_.commit(sent); }
   void return_kept(bool is_last) override { watcher_.return_kept(is_last); }
   void start(Requests requests) override;
   void note_ended(Requests requests) override;
@@ -82,7 +53,6 @@ class LocalBackend final : public Backend {
     api::Caller caller;
   };
 
-  Ended continue_refused(Submission& sent, const FilePtr& file, const Error& refusal);
   bool try_attempt_here(const RequestPtr& request);
   bool try_continue_lease(const RequestPtr& request, bool is_alone);
   void distribute(Requests requests);
@@ -93,48 +63,11 @@ class LocalBackend final : public Backend {
   std::stop_source stop_;
   AttachedBook attached_;
   LogWatcher watcher_;
+  DirectCommitter direct_{*this, attached_, watcher_, level_};
   TurnWatcher turns_{attached_, *this};
   std::mutex mutex_;  // of the workers' threads and queues
   std::array<Worker, kWorkerCount> workers_;
 };
-
-Ended LocalBackend::commit_directly(Submission& sent) {
-  auto taken = is_one_of<Transfer, Linked>(sent.request) ? attached_.try_take_seat() : std::nullopt;
-  if (!taken) return std::nullopt;
-  const api::Core& core = *taken->seat->file->core;
-  if (!api::check_leading(core) || !api::check_level(core, level_)) return std::nullopt;
-  const int64_t began_ns = level_ == Level::memory ? 0 : base::monotonic_ns();
-  bool needs_search = false;
-  Result<AnyAnswer> answer = commit_in_seat(*taken->seat, sent.request, needs_search);
-  if (!answer) {
-    Ended ended = continue_refused(sent, taken->seat->file, answer.error());
-    if (needs_search) sent.begun->step = Step::search;
-    return ended;
-  }
-  if (level_ == Level::memory) return Resolved<AnyAnswer>{std::move(answer), Resolution::paid};
-  const Commitment commitment{find_awaited(core, answer), began_ns, sent.timeout};
-  if (const auto* const single = std::get_if<Transfer>(&sent.request); single && sent.tag)
-    sent.is_kept =
-        watcher_.try_keep(*taken, commitment, {*sent.tag, std::get<Paid>(*answer)}, *single);
-  if (sent.is_kept) return std::nullopt;
-  const FilePtr file = taken->seat->file;
-  taken.reset();
-  if (!sent.tag && api::wait_unmeasured(core, commitment.awaited, level_,
-                                        std::min(kDirectWaitMax, sent.timeout))) {
-    api::record_wait(core, level_, began_ns);
-    return Resolved<AnyAnswer>{std::move(answer), Resolution::paid};
-  }
-  sent.begun = commitment.make_request(sent.request, std::move(*answer), file);
-  return std::nullopt;
-}
-
-Ended LocalBackend::continue_refused(Submission& sent, const FilePtr& file, const Error& refusal) {
-  sent.begun = std::make_shared<Request>(sent.request, sent.timeout, base::monotonic_ns());
-  const bool is_current = !refusal.recorded && !is_temporary(refusal) &&
-                          !file->core->store.is_replicated() && catch_up(*file);
-  finish_in_file({*this, attached_, file, level_, Step::commit, is_current}, *sent.begun, refusal);
-  return refusal.recorded && sent.begun->step == Step::done ? resolve(*sent.begun) : std::nullopt;
-}
 
 // On a leader, an attempt on a lease waits for nothing, and so needs no other thread.
 bool LocalBackend::try_attempt_here(const RequestPtr& request) {

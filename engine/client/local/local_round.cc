@@ -5,6 +5,7 @@
 #include "book/accounts/slot_table.h"
 #include "client/calls/resolution.h"
 #include "client/calls/views.h"
+#include "client/local/forwarded_transfer.h"
 #include "client/local/local_holding.h"
 #include "client/local/local_reads.h"
 #include "log/log_reader.h"
@@ -25,6 +26,14 @@ bool try_defer_refusal(const RoundSetting& setting, Request& request) {
 }
 
 }  // namespace
+
+Result<void> catch_up(const AttachedFile& file) {
+  if (!file.core->store.is_replicated())
+    return file.core->has_moved_by_now() ? Code::book_moved : Result<void>();
+  if (auto confirmed = file.named.confirm_read(kRoundTimeout); !confirmed) return confirmed.error();
+  if (BookAccess::core_of(file.named) != file.core) return Code::book_moved;
+  return {};
+}
 
 Level level_for(const AnyRequest& request, const AttachedFile& file, Level level) {
   return is_one_of<AcquireLease, ReleaseLease>(request) ? api::best_level(*file.core) : level;
@@ -149,8 +158,9 @@ void LocalRound::start_transfer(Request& request) {
     finish(request, resolved.error());
   else if (!is_forwarded_)
     commit_here(request, [&](Session& session) { return transfer->commit(session); });
-  else if (const auto call = transfer->forward(caller_, forwarding_of(request)))
-    forwarded_.push_back({*call, [transfer](const auto& done) { return transfer->read(done); }});
+  else if (const auto call = forward_transfer(*transfer, caller_, forwarding_of(request)))
+    forwarded_.push_back(
+        {*call, [transfer](const auto& done) { return read_forwarded(*transfer, done); }});
   else
     finish(request, call.error());
 }

@@ -25,6 +25,8 @@ struct RoundSetting {
   bool is_current = false;
 };
 
+// Waits until the file has all that the cluster acknowledged before this call.
+Result<void> catch_up(const AttachedFile& file);
 // Returns the level that the request's answer waits for.
 Level level_for(const AnyRequest& request, const AttachedFile& file, Level level);
 // Returns the position that has to reach the level before the answer may be given.

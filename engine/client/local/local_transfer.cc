@@ -1,7 +1,5 @@
 #include "client/local/local_transfer.h"
 
-#include "service/requests/commit_request.h"
-
 namespace casbook::client {
 
 bool reads_related(const AnyRequest& request) {
@@ -70,32 +68,19 @@ Result<AnyAnswer> LocalTransfer::commit(Session& session) {
   return paid ? answer(receipts) : explain(paid.error());
 }
 
-Result<api::CallPtr> LocalTransfer::forward(api::Caller& caller, api::CallOptions options) {
+std::optional<PaymentId> LocalTransfer::find_voided_hold() const {
   CASBOOK_ASSERT(!members_.empty());
-  if (!members_[0].has_own_id()) return caller.submit(api::VoidCall{members_[0].id()}, options);
-  const service::CommitRequest request(steps_.members, steps_.is_list);
-  options.may_precede_book = !reads_related(request_);
-  is_single_payment_ = request.is_single_payment();
-  if (is_single_payment_)
-    return caller.submit(api::PayCall{{request.compound().payments}}, options);
-  // A request that breaks the limits cannot be encoded for the leader.
-  if (auto sound = book::check_compound(request.compound()); !sound) return sound.error();
-  return caller.submit(api::call_of(request.compound()), options);
+  return members_[0].has_own_id() ? std::nullopt : std::optional(members_[0].id());
 }
 
-Result<AnyAnswer> LocalTransfer::read(const api::ForwardedCall& done) {
-  if (!members_[0].has_own_id()) {
-    const auto hold = done.answer<HoldInfo>();
-    if (!hold) return explain(hold.error());
-    return AnyAnswer(Paid{hold->ended, hold->ended_ms, members_[0].findings.had_hold_ended});
-  }
-  if (is_single_payment_) {
-    Result<Receipt> receipt = Code::outcome_unknown;
-    api::read_payment_answers(done, {&receipt, 1});
-    return receipt ? answer({&*receipt, 1}) : explain(receipt.error());
-  }
-  auto receipts = done.answer<api::CompoundCall::Answer>();
-  return receipts ? answer(*receipts) : explain(receipts.error());
+const book::Compound& LocalTransfer::compound() {
+  CASBOOK_ASSERT(!members_.empty());
+  if (!commit_request_) commit_request_.emplace(steps_.members, steps_.is_list);
+  return commit_request_->compound();
+}
+
+AnyAnswer LocalTransfer::answer(const HoldInfo& voided) const {
+  return Paid{voided.ended, voided.ended_ms, members_[0].findings.had_hold_ended};
 }
 
 Error LocalTransfer::explain(const Error& refusal) const {

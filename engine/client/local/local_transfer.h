@@ -3,6 +3,7 @@
 
 #include "api/forward/caller.h"
 #include "client/local/file_view.h"
+#include "service/requests/commit_request.h"
 
 namespace casbook::client {
 
@@ -35,19 +36,23 @@ class LocalTransfer {
   Result<void> resolve(FileView& view);
   // Commits at the level `memory`.
   Result<AnyAnswer> commit(Session& session);
-  Result<api::CallPtr> forward(api::Caller& caller, api::CallOptions options);
-  Result<AnyAnswer> read(const api::ForwardedCall& done);
   // Words the book's refusal with the names of the request.
   Error explain(const Error& refusal) const;
 
- private:
+  // The next five serve forwarding. Only a void without an ID of its own has such a hold.
+  std::optional<PaymentId> find_voided_hold() const;
+  // Returns what any other transfer commits. It is valid while this object lives.
+  const book::Compound& compound();
   Result<AnyAnswer> answer(std::span<Receipt> receipts) const;
+  AnyAnswer answer(const HoldInfo& voided) const;
+  const AnyRequest& request() const { return request_; }
 
+ private:
   const AttachedFile& file_;
   const AnyRequest& request_;
-  bool is_single_payment_ = false;
   NamedRequests members_;
   TransferSteps steps_;
+  std::optional<service::CommitRequest> commit_request_;
 };
 
 // Returns whether resolving the request reads a hold or a payment, which a follower may lack.

@@ -40,11 +40,14 @@ std::vector<std::byte> spoil(std::vector<std::byte> body, std::mt19937_64& rando
 bool expect_only_valid_records(const std::vector<std::byte>& body) {
   journal::BodyReader reader(body);
   log::EncodedRecord scratch;
+  journal::BodyReader skipping(body);
+  for (journal::BodyRecord skipped; skipping.skip(skipped);) continue;
   for (journal::BodyRecord record; reader.next(record);) {
     const auto words = reader.expand(record, scratch);
     EXPECT_TRUE(log::is_record(words));
     EXPECT_EQ(words[2], record.position.value);
   }
+  EXPECT_TRUE(skipping.is_at_end() || !reader.is_at_end());
   return reader.is_at_end();
 }
 

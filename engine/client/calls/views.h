@@ -31,17 +31,23 @@ inline HoldView printable(HoldView hold) {
 
 // Escapes all texts of the payment if one of them is not UTF-8, as the gateway does.
 inline PaymentView printable(PaymentView payment) {
-  payment.user = printable(payment.user);
-  std::vector<std::string*> texts{&payment.id, &payment.related, &payment.reference,
-                                  &payment.counterparty};
-  for (PostingView& posting : payment.postings) {
-    texts.push_back(&posting.account);
-    posting.ledger = printable(posting.ledger);
-  }
-  for (Effect& effect : payment.effects) texts.push_back(&effect.account);
-  if (std::ranges::all_of(texts, [](const std::string* text) { return base::is_utf8(*text); }))
-    return payment;
-  for (std::string* const text : texts) *text = as_utf8(*text);
+  const auto visit_texts = [&payment](const auto& visit) {
+    for (std::string* const text :
+         {&payment.id, &payment.related, &payment.reference, &payment.counterparty})
+      visit(*text);
+    for (PostingView& posting : payment.postings) visit(posting.account);
+    for (Effect& effect : payment.effects) visit(effect.account);
+  };
+  const auto is_utf8 = [](const std::string& text) {
+    const auto is_ascii = [](char byte) { return static_cast<unsigned char>(byte) < 0x80; };
+    return std::ranges::all_of(text, is_ascii) || base::is_utf8(text);
+  };
+  if (!is_utf8(payment.user)) payment.user = as_utf8(payment.user);
+  for (PostingView& posting : payment.postings)
+    if (!is_utf8(posting.ledger)) posting.ledger = as_utf8(posting.ledger);
+  bool is_all_utf8 = true;
+  visit_texts([&](const std::string& text) { is_all_utf8 &= is_utf8(text); });
+  if (!is_all_utf8) visit_texts([](std::string& text) { text = as_utf8(text); });
   return payment;
 }
 

@@ -2,6 +2,7 @@
 
 #include "api/history_client.h"
 #include "api/refusal.h"
+#include "book/accounts/reading.h"
 #include "client/calls/resolution.h"
 #include "client/calls/views.h"
 #include "log/log_reader.h"
@@ -19,9 +20,37 @@ HoldView view_hold(const HoldInfo& hold, const AccountInfo& account) {
   return printable(std::move(view));
 }
 
-// `lines` has the payment's effects, by the index of the account.
-Result<PaymentView> view_payment(const api::Core& core, const PaymentInfo& payment,
-                                 const std::map<uint32_t, const HistoryLine*>& lines) {
+// The effects of a payment, each with the index of its account.
+using Effects = std::span<const std::pair<uint32_t, const HistoryLine*>>;
+
+// Reads each ledger only once for a page of payments.
+class PaymentViewer {
+ public:
+  explicit PaymentViewer(const api::Core& core) : core_(core) {}
+
+  Result<PaymentView> view(const PaymentInfo& payment, Effects effects);
+
+ private:
+  // The pointer is valid until the next call.
+  Result<const LedgerInfo*> find_ledger_of(uint32_t account);
+  std::string name_account(uint32_t account) const { return core_.accounts.id_at(account).text(); }
+
+  const api::Core& core_;
+  std::vector<LedgerInfo> ledgers_;
+};
+
+Result<const LedgerInfo*> PaymentViewer::find_ledger_of(uint32_t account) {
+  const uint64_t traits = book::peek_traits(core_.store, core_.tables, account);
+  if (!(traits & book::kOpened)) return Code::account_missing;
+  const auto index = static_cast<uint32_t>(traits & book::kLedgerMask);
+  const auto known = std::ranges::find(ledgers_, index, &LedgerInfo::index);
+  if (known != ledgers_.end()) return &*known;
+  auto ledger = core_.accounts.ledger_at(index);
+  if (!ledger) return Code::damaged;
+  return &ledgers_.emplace_back(std::move(*ledger));
+}
+
+Result<PaymentView> PaymentViewer::view(const PaymentInfo& payment, Effects effects) {
   PaymentView view{
       .id = payment.id.value.text(), .position = payment.position, .time_ms = payment.time_ms};
   if (!payment.executed) view.refusal = payment.refusal;
@@ -35,17 +64,19 @@ Result<PaymentView> view_payment(const api::Core& core, const PaymentInfo& payme
     if (payment.counterparty.group != 0)
       view.counterparty = payment.counterparty.account.value.text();
   }
+  view.postings.reserve(payment.posting_count);
   for (const Posting& posting : book::postings_of(payment)) {
-    const auto account = core.accounts.info(posting.account);
-    if (!account) return account.error();
-    view.postings.push_back(
-        {posting.side, book::name_party(payment, view.postings.size(), account->id.value.text()),
-         account->ledger, account->scale, posting.amount});
+    const uint32_t account = posting.account.index;
+    const auto ledger = find_ledger_of(account);
+    if (!ledger) return ledger.error();
+    view.postings.push_back({posting.side,
+                             book::name_party(payment, view.postings.size(), name_account(account)),
+                             (*ledger)->name, (*ledger)->scale, posting.amount});
   }
-  for (const auto& [index, line] : lines) {
-    const auto account = core.accounts.info({index, 0});
-    if (!account) return account.error();
-    view.effects.push_back({account->id.value.text(), account->scale, line->change,
+  for (const auto& [account, line] : effects) {
+    const auto ledger = find_ledger_of(account);
+    if (!ledger) return ledger.error();
+    view.effects.push_back({name_account(account), (*ledger)->scale, line->change,
                             line->held_change, line->available_after, line->held_after});
   }
   return printable(std::move(view));
@@ -128,7 +159,7 @@ Result<PaymentView> LocalReader::read(const FindPayment& request) {
   const auto found =
       view.find_payment({.id = checked_payment(request.id), .slot = slot_of_payer(request.payer)});
   if (!found) return found.error();
-  auto payment = view_payment(*file.core, found->payment, {});
+  auto payment = PaymentViewer(*file.core).view(found->payment, {});
   if (!payment || payment->postings.empty()) return payment;
   const auto refunded = file.book.refunded(found->payment);
   if (!refunded && !api::lacks_sums(refunded.error())) return refunded.error();
@@ -150,8 +181,11 @@ Result<PaymentPage> LocalReader::read(const ReadStatement& request) {
                          checked_cursor(request.cursor), request.count, search_time});
   if (!lines) return lines.error();
   PaymentPage page{.next = format_page_cursor(lines->next)};
+  page.payments.reserve(lines->lines.size());
+  PaymentViewer viewer(*file.core);
   for (const HistoryLine& line : lines->lines) {
-    auto payment = view_payment(*file.core, line.payment, {{account->account.index, &line}});
+    const std::pair effect(account->account.index, &line);
+    auto payment = viewer.view(line.payment, {&effect, 1});
     if (!payment) return payment.error();
     page.payments.push_back(std::move(*payment));
   }
@@ -180,11 +214,13 @@ Result<PaymentPage> LocalReader::follow(const FollowPayments& request, const std
   if (found->payments.empty() && found->last == end && file.book.staleness())
     return host_is_stale();
   PaymentPage page{.next = api::format_follow_cursor(core.store, found->last)};
+  PaymentViewer viewer(core);
   for (const api::ScannedPayment& scanned : found->payments) {
     std::map<uint32_t, const HistoryLine*> lines;
     for (const auto& [index, place] : scanned.lines)
       lines[index] = &found->lines.at(index).at(place);
-    auto payment = view_payment(core, scanned.payment, lines);
+    const std::vector<Effects::value_type> effects(lines.begin(), lines.end());
+    auto payment = viewer.view(scanned.payment, effects);
     if (!payment) return payment.error();
     page.payments.emplace_back(std::move(*payment)).item = scanned.item;
   }

@@ -46,6 +46,7 @@ Result<AskedPage> ask_page(const Core& core, Account account, const StatementOpt
   if (!reply) return reply.error();
   AskedPage asked{{.next = reply->next}, reply->end};
   std::vector<HistoryLine>& lines = asked.page.lines;
+  lines.reserve(std::min<size_t>(options.count_max, reply->records.size() / log::kRecordHeadWords));
   const auto read = read_reply(*reply, [&](const log::Record& record) {
     const auto known = static_cast<ptrdiff_t>(lines.size());
     book::append_history(core.tables, record, account, lines);

@@ -69,6 +69,13 @@ bool passes_check(std::span<const std::byte> body, Range lsns, FrameCheck check)
   return reader.is_at_end();
 }
 
+// Returns this thread's, or null. Creating one costs as much as decompressing a frame.
+ZSTD_DCtx* find_decompressor() {
+  thread_local std::unique_ptr<ZSTD_DCtx, size_t (*)(ZSTD_DCtx*)> own{nullptr, ZSTD_freeDCtx};
+  if (!own) own.reset(ZSTD_createDCtx());
+  return own.get();
+}
+
 class FrameReader {
  public:
   FrameReader(const journal::Storage& storage, const journal::File& file,
@@ -134,7 +141,8 @@ class FrameReader {
                                ? journal::round_up_to_block(offset + bytes + kReadAheadBytes)
                                : offset + bytes;
       const uint64_t size = std::min(end, header_.file_bytes) - window_offset_;
-      window_ = blocks_.resize(size).first(size);
+      if (size > room_.size()) room_ = blocks_.resize(size);
+      window_ = room_.first(size);
       if (auto read = file_.read(window_offset_, window_); !read) return read.error();
     }
     return Bytes(window_).subspan(offset - window_offset_, bytes);
@@ -212,10 +220,11 @@ class FrameReader {
     return stored;
   }
   Result<Bytes> decompress(Bytes stored) {
-    if (!decompressor_) return Code::no_memory;
+    ZSTD_DCtx* const decompressor = find_decompressor();
+    if (!decompressor) return Code::no_memory;
     words_.resize(frame().body_bytes / sizeof(uint64_t) + 1);
     const auto body = std::as_writable_bytes(std::span(words_)).first(frame().body_bytes);
-    if (ZSTD_decompressDCtx(decompressor_.get(), body.data(), body.size(), stored.data(),
+    if (ZSTD_decompressDCtx(decompressor, body.data(), body.size(), stored.data(),
                             frame().compressed_bytes) != body.size())
       return damage("a frame");
     return Bytes(body);
@@ -232,8 +241,6 @@ class FrameReader {
   const journal::Storage& storage_;
   const journal::File& file_;
   const ArchiveHeader& header_;
-  const std::unique_ptr<ZSTD_DCtx, size_t (*)(ZSTD_DCtx*)> decompressor_{ZSTD_createDCtx(),
-                                                                         ZSTD_freeDCtx};
   // These describe the beginning of the next frame or section.
   uint64_t lsn_;
   uint64_t offset_ = kBlockBytes;
@@ -243,7 +250,8 @@ class FrameReader {
   uint64_t next_frame_ = 0;
   bool reads_ahead_ = false;
   DiskBlocks blocks_;
-  std::span<std::byte> window_;  // in `blocks_`
+  std::span<std::byte> room_;    // all of `blocks_`, which only grow, because that clears them
+  std::span<std::byte> window_;  // in `room_`
   uint64_t window_offset_ = 0;
   std::vector<uint64_t> words_;
 };

@@ -40,10 +40,10 @@ BodyEnd read_body(std::span<const std::byte> body, Range lsns, Selection& wanted
   journal::BodyRecord record;
   log::EncodedRecord scratch;
   for (uint64_t lsn = lsns.first; wanted.has_next_in(lsns); ++lsn) {
-    const bool is_read = lsn == wanted.next() ? reader.next(record) : reader.skip(record);
-    if (!is_read || record.position.lsn() != lsn) return BodyEnd::malformed;
+    for (const uint64_t next = wanted.next(); lsn < next; ++lsn)
+      if (!reader.skip(record) || record.position.lsn() != lsn) return BodyEnd::malformed;
+    if (!reader.next(record) || record.position.lsn() != lsn) return BodyEnd::malformed;
     if (lsn == lsns.last && !reader.is_at_end()) return BodyEnd::malformed;
-    if (lsn != wanted.next()) continue;
     if (!sink(reader.expand(record, scratch))) return BodyEnd::stopped;
     wanted.advance();
   }

@@ -65,11 +65,34 @@ std::byte* put_numbers(const std::array<uint64_t, kCount>& numbers, std::byte* c
   return to;
 }
 
+constexpr uint64_t kMaskOfLength[] = {0,          0xff,         0xffff,         0xffffff,
+                                      0xffffffff, 0xffffffffff, 0xffffffffffff, 0xffffffffffffff,
+                                      UINT64_MAX};
+
+constexpr bool has_length_above_8(uint64_t lengths) {
+  constexpr uint64_t kSevens = 0x7777777777777777;
+  return (lengths & ~kSevens & ((lengths & kSevens) + kSevens)) != 0;
+}
+
+// Returns how many bytes the numbers take. It reads a whole word for each.
+template <size_t kCount>
+size_t read_numbers(const std::byte* from, uint64_t lengths,
+                    std::array<uint64_t, kCount>& numbers) {
+  size_t at = 0;
+#pragma GCC unroll 16
+  for (uint64_t& number : numbers) {
+    const size_t length = lengths & 15;
+    uint64_t word = 0;
+    std::memcpy(&word, from + at, sizeof word);
+    number = word & kMaskOfLength[length];
+    at += length;
+    lengths >>= 4;
+  }
+  return at;
+}
+
 template <size_t kCount>
 bool take_numbers(std::span<const std::byte>& bytes, std::array<uint64_t, kCount>& numbers) {
-  static constexpr uint64_t kMaskOfLength[] = {
-      0,         0xff, 0xffff, 0xffffff, 0xffffffff, 0xffffffffff, 0xffffffffffff, 0xffffffffffffff,
-      UINT64_MAX};
   // Whole words are read, so the end of a body is read from a padded copy.
   std::array<std::byte, kCount / 2 + sizeof numbers> padded;
   const std::byte* from = bytes.data();
@@ -78,24 +101,41 @@ bool take_numbers(std::span<const std::byte>& bytes, std::array<uint64_t, kCount
     std::ranges::copy(bytes, padded.begin());
     from = padded.data();
   }
-  constexpr uint64_t kSevens = 0x7777777777777777;
   uint64_t lengths = 0;
   std::memcpy(&lengths, from, sizeof lengths);
   lengths &= kMaskOfLength[kCount / 2];
-  const bool has_length_above_8 = (lengths & ~kSevens & ((lengths & kSevens) + kSevens)) != 0;
-  if (has_length_above_8) return false;
-  size_t at = kCount / 2;
-#pragma GCC unroll 16
-  for (size_t i = 0; i < kCount; ++i) {
-    const size_t length = lengths >> 4 * i & 15;
-    uint64_t word = 0;
-    std::memcpy(&word, from + at, sizeof word);
-    numbers[i] = word & kMaskOfLength[length];
-    at += length;
-  }
+  if (has_length_above_8(lengths)) return false;
+  const size_t at = kCount / 2 + read_numbers(from + kCount / 2, lengths, numbers);
   if (at > bytes.size()) return false;
   bytes = bytes.subspan(at);
   return true;
+}
+
+// Works as take_numbers() does, but returns only the first numbers of the `kCount`.
+template <size_t kCount, size_t kWanted>
+bool pass_numbers(std::span<const std::byte>& bytes, std::array<uint64_t, kWanted>& first) {
+  constexpr uint64_t kOnes = 0x0101010101010101;
+  static_assert(kCount < 16 && kWanted <= kCount);
+  if (bytes.size() < kCount / 2 + kCount * sizeof(uint64_t)) [[unlikely]] {
+    std::array<uint64_t, kCount> all{};
+    const bool is_taken = take_numbers(bytes, all);
+    std::copy_n(all.begin(), kWanted, first.begin());
+    return is_taken;
+  }
+  uint64_t lengths = 0;
+  std::memcpy(&lengths, bytes.data(), sizeof lengths);
+  lengths &= kMaskOfLength[kCount / 2];
+  if (has_length_above_8(lengths)) return false;
+  read_numbers(bytes.data() + kCount / 2, lengths, first);
+  const uint64_t pairs = (lengths & 15 * kOnes) + (lengths >> 4 & 15 * kOnes);
+  bytes = bytes.subspan(kCount / 2 + (pairs * kOnes >> 56));
+  return true;
+}
+
+template <class Numbers>
+bool pass_group(std::span<const std::byte>& bytes) {
+  std::array<uint64_t, 0> none{};
+  return pass_numbers<std::tuple_size_v<Numbers>>(bytes, none);
 }
 
 std::byte* put_text(const uint64_t* words, size_t size, std::byte* to) {
@@ -202,6 +242,44 @@ bool PaymentCoder::decode_extension(std::span<const std::byte>& bytes, Position 
          take_text(bytes, shape.reference_bytes,
                    {extension.reference, commit::count_reference_words(shape.reference_bytes)}) &&
          decode_user(bytes, {extension.user, shape.user_words});
+}
+
+bool PaymentCoder::skip_extension(std::span<const std::byte>& bytes) {
+  std::array<uint64_t, 1> head{};
+  if (!pass_numbers<std::tuple_size_v<ShapeNumbers>>(bytes, head)) return false;
+  const auto shape = commit::ExtensionShape::unpack(static_cast<uint32_t>(head[0]));
+  if (!shape.is_valid()) return false;
+  for (uint32_t posting = 2; posting < shape.postings; ++posting)
+    if (!pass_group<PostingNumbers>(bytes)) return false;
+  if (shape.has_id_rest) {
+    std::array<uint64_t, commit::kIdRestWords> rest{};
+    if (!pass_numbers<std::tuple_size_v<IdRestNumbers>>(bytes, rest)) return false;
+    for (size_t i = 0; i < rest.size(); ++i) id_rest_[i] ^= rest[i];
+  }
+  if (shape.is_placed && !pass_group<PlacedNumbers>(bytes)) return false;
+  const size_t text_bytes = shape.id_text_bytes + shape.reference_bytes;
+  if (text_bytes > bytes.size()) return false;
+  bytes = bytes.subspan(text_bytes);
+  uint64_t user[commit::kUserWordsMax];
+  return decode_user(bytes, {user, shape.user_words});
+}
+
+[[CASBOOK_FLATTEN, gnu::hot]] bool PaymentCoder::skip(std::span<const std::byte>& bytes) {
+  std::span<const std::byte> rest = bytes;
+  if (rest.empty()) return false;
+  const auto flags = static_cast<uint8_t>(rest[0]);
+  if (!(flags & kIsPayment) || flags > kAllPaymentFlags) return false;
+  rest = rest.subspan(1);
+  std::array<uint64_t, 3> id_and_answer{};
+  if (!pass_numbers<std::tuple_size_v<CommonNumbers>>(rest, id_and_answer)) return false;
+  if (flags & kHasEvicted && !pass_group<EvictedNumbers>(rest)) return false;
+  if (flags & kHasRare && !pass_group<RareNumbers>(rest)) return false;
+  if (flags & kHasExtension && !skip_extension(rest)) return false;
+  id_[0] ^= id_and_answer[0];
+  id_[1] ^= id_and_answer[1];
+  answer_ ^= id_and_answer[2];
+  bytes = rest;
+  return true;
 }
 
 void PaymentCoder::remember(const commit::PaymentWords& words) {

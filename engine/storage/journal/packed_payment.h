@@ -30,6 +30,8 @@ class PaymentCoder {
   size_t encode(const commit::PaymentImage& payment, Position position, std::span<std::byte> into);
   // Takes a payment off the front of `bytes`, which are input. Returns false if they are invalid.
   bool decode(std::span<const std::byte>& bytes, Position position, commit::PaymentImage& payment);
+  // Does the same, but reads and checks only what the following payments depend on.
+  bool skip(std::span<const std::byte>& bytes);
   // Returns whether the same bytes mean the same payment to both.
   bool operator==(const PaymentCoder& other) const {
     static_assert(std::has_unique_object_representations_v<PaymentCoder>);
@@ -41,6 +43,7 @@ class PaymentCoder {
                               std::byte* to);
   bool decode_extension(std::span<const std::byte>& bytes, Position position,
                         commit::PaymentImage& payment);
+  bool skip_extension(std::span<const std::byte>& bytes);
   std::byte* encode_user(std::span<const uint64_t> user, std::byte* to);
   bool decode_user(std::span<const std::byte>& bytes, std::span<uint64_t> user);
   void remember(const commit::PaymentWords& words);

@@ -191,11 +191,16 @@ bool BodyReader::next(BodyRecord& record) {
 }
 
 bool BodyReader::skip(BodyRecord& record) {
-  const size_t bytes = paid_ && !has_failed_ ? find_packed_record(rest_).size() : 0;
-  if (bytes == 0) return next(record);
+  if (!paid_ || has_failed_ || rest_.empty() || rest_[0] == std::byte{}) return next(record);
+  if (rest_[0] == kPackedRecordMark) {
+    const size_t bytes = find_packed_record(rest_).size();
+    has_failed_ = bytes == 0;
+    rest_ = rest_.subspan(bytes);
+  } else {
+    has_failed_ = !coder_.skip(rest_);
+  }
   record.position = {next_.value++};
-  rest_ = rest_.subspan(bytes);
-  return true;
+  return !has_failed_;
 }
 
 bool BodyReader::take_encoded(BodyRecord& record) {

@@ -41,8 +41,10 @@ Result<AccountInfo> FileView::describe_account(const std::string& id) {
 }
 
 Result<api::FoundPayment> FileView::find_payment(const api::PaymentSelector& selector) {
-  auto found = api::find_payment(*file_.core, *this, selector,
-                                 api::look_up(book(), selector.id, selector.slot));
+  auto known = api::look_up(book(), selector.id, selector.slot);
+  if (known && !known->record_held && fetched_)
+    if (const PaymentInfo* const fetched = fetched_->find(*known)) known = *fetched;
+  auto found = api::find_payment(*file_.core, *this, selector, known);
   if (is_postponed_) return Code::backpressure;
   // The client waits for a restart or a fetch, and does not answer without the record.
   if (found && found->record_error && is_temporary(*found->record_error))

@@ -3,6 +3,7 @@
 
 #include <forward_list>
 
+#include "api/fetched_payments.h"
 #include "client/local/account_changes.h"
 #include "client/local/attached_book.h"
 #include "service/requests/resolver.h"
@@ -12,8 +13,10 @@ namespace casbook::client {
 class FileView final : public service::BookView, public AccountSource, private api::HistorySource {
  public:
   // With a `search_time` of 0, the view never blocks, and is postponed if it needs the history.
-  FileView(const AttachedFile& file, bool is_forwarded, std::chrono::milliseconds search_time)
-      : file_(file), is_forwarded_(is_forwarded), search_time_(search_time) {}
+  // It looks into `fetched`, which is of the same file, before it asks the daemon for a record.
+  FileView(const AttachedFile& file, bool is_forwarded, std::chrono::milliseconds search_time,
+           const api::FetchedPayments* fetched = nullptr)
+      : file_(file), is_forwarded_(is_forwarded), search_time_(search_time), fetched_(fetched) {}
 
   const Book& book() const override { return file_.book; }
   Result<uint32_t> find_scale(const std::string& ledger) override;
@@ -36,6 +39,7 @@ class FileView final : public service::BookView, public AccountSource, private a
   const AttachedFile& file_;
   const bool is_forwarded_;
   const std::chrono::milliseconds search_time_;
+  const api::FetchedPayments* const fetched_;
   bool is_postponed_ = false;
   std::optional<LedgerInfo> first_ledger_;  // needs no allocation
   std::forward_list<LedgerInfo> other_ledgers_;

@@ -6,6 +6,7 @@
 #include <casbook/book.h>
 
 #include "api/handle_stamps.h"
+#include "api/kept_sockets.h"
 #include "arena/arena.h"
 #include "arena/attachment.h"
 #include "base/clock.h"
@@ -56,6 +57,7 @@ struct Core {
   // Not 0: the file that has the name now is another book, or is not attached by this one.
   // Relaxed: each call tries to follow the name itself before it reads this.
   base::AtomicU64 is_stranded{};
+  mutable KeptSockets history_sockets;
   std::unique_ptr<arena::Attachment> attachment;  // null: read-only. Last: freed first.
 };
 

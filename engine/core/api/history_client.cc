@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <optional>
 #include <thread>
 
 #include <poll.h>
@@ -25,24 +26,41 @@ bool await_reply(const arena::OsFile& socket, int64_t until_ns) {
   return true;
 }
 
-// Errors: backpressure if the daemon did not reply.
-Result<HistoryReply> exchange(const std::string& book_path, std::span<const std::byte> message,
-                              int64_t until_ns) {
-  const auto socket = arena::connect_to_daemon(arena::history_socket_path(book_path), book_path);
-  if (!socket) return socket.error();
+// Returns nothing if the daemon did not reply. The socket is kept only after a whole reply.
+std::optional<Result<HistoryReply>> exchange_on(const Core& core, KeptSockets::Socket socket,
+                                                std::span<const std::byte> message,
+                                                int64_t until_ns) {
+  const arena::OsFile& file = socket.file;
   HistoryReplyHead head;
-  if (!arena::send_all(*socket, message, until_ns) || !await_reply(*socket, until_ns) ||
-      !arena::receive_all(*socket, std::as_writable_bytes(std::span(&head, 1)), until_ns))
-    return Code::backpressure;
+  if (!arena::send_all(file, message, until_ns) || !await_reply(file, until_ns) ||
+      !arena::receive_all(file, std::as_writable_bytes(std::span(&head, 1)), until_ns))
+    return std::nullopt;
   if (head.body_bytes > kHistoryReplyBytesMax || head.code > UINT8_MAX)
     return base::error_of(Code::damaged, "the daemon's reply about the history is malformed");
   HistoryReply reply{std::vector<uint64_t>((head.body_bytes + 7) / 8), head.next, head.end};
   const auto body = std::as_writable_bytes(std::span(reply.records)).first(head.body_bytes);
-  if (!arena::receive_all(*socket, body, until_ns)) return Code::backpressure;
+  if (!arena::receive_all(file, body, until_ns)) return std::nullopt;
+  core.history_sockets.keep(std::move(socket));
   if (head.code == 0) return reply;
   Error error{.code = static_cast<Code>(head.code)};
   base::take_received_text(error, {reinterpret_cast<const char*>(body.data()), body.size()});
   return error;
+}
+
+// Errors: backpressure if the daemon is busy or did not reply.
+Result<HistoryReply> exchange(const Core& core, std::span<const std::byte> message,
+                              int64_t until_ns) {
+  if (auto kept = core.history_sockets.take()) {
+    if (auto reply = exchange_on(core, std::move(*kept), message, until_ns))
+      return std::move(*reply);
+    if (search_stop.stop_requested() || base::monotonic_ns() >= until_ns) return Code::backpressure;
+  }
+  const std::string& book_path = core.mapping->path();
+  auto socket = arena::connect_to_daemon(arena::history_socket_path(book_path), book_path);
+  if (!socket) return socket.error();
+  auto reply = exchange_on(core, KeptSockets::identify(std::move(*socket)), message, until_ns);
+  if (!reply) return Code::backpressure;
+  return std::move(*reply);
 }
 
 }  // namespace
@@ -62,7 +80,7 @@ Result<HistoryReply> ask_history(const Core& core, HistoryRequest request,
   std::memcpy(message.data(), &request, sizeof request);
   message.insert(message.end(), call.begin(), call.end());
   for (;; std::this_thread::sleep_for(kHistoryRetryPause)) {
-    auto reply = exchange(core.mapping->path(), std::as_bytes(std::span(message)), until_ns);
+    auto reply = exchange(core, std::as_bytes(std::span(message)), until_ns);
     const Code code = reply ? Code{} : reply.error().code;
     // A daemon that has just started gives its socket the book's permissions within a second.
     if (code != Code::backpressure && code != Code::no_permission) return reply;

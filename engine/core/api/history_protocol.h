@@ -1,9 +1,13 @@
 // How the library asks its host's daemon about the history. The library thereby needs no access to
 // the journal directory, and no code that reads it.
 //
-// A connection to arena::history_socket_path() carries one request and one reply. The reply is a
-// head, followed by encoded records (log/record.h) or by the detail of an error. Both ends treat
-// what they receive as input.
+// A connection to arena::history_socket_path() carries one request at a time. The reply is a head,
+// followed by encoded records (log/record.h) or by the detail of an error. Both ends treat what
+// they receive as input.
+//
+// The daemon may close the connection after any reply, and release 0.4 always does. No request
+// changes anything, so the library then repeats the next one on a new connection. The library
+// closes a connection on which a reply is outstanding, so that no later request can receive it.
 #pragma once
 
 #include <casbook/history.h>
@@ -36,7 +40,25 @@ enum class HistoryKind : uint64_t {
   catalog = 4,       // `count_max` words follow, as storage/history/catalog_calls.h describes
   held = 5,  // `count_max` indexes of accounts follow. The reply has what each held at `position`.
   records = 6,  // up to `count_max` consecutive records after `position`
+  // Release 0.4 refuses the following kinds with bad_argument.
+  listed = 7,   // `count_max` ascending LSNs follow. The reply has those that could be read.
+  spilled = 8,  // A SpilledQuery follows. The reply has the words of the run's entries.
 };
+
+// Returns whether `count_max` words follow the request.
+constexpr bool has_call(HistoryKind kind) {
+  return kind == HistoryKind::catalog || kind == HistoryKind::held || kind == HistoryKind::listed ||
+         kind == HistoryKind::spilled;
+}
+
+// Asks for the entries with one hash, in the ID run that has this range and salt.
+struct SpilledQuery {
+  uint64_t after = 0;
+  uint64_t until = 0;
+  uint64_t salt = 0;
+  uint64_t hash = 0;
+};
+using SpilledQueryWords = std::array<uint64_t, 4>;
 
 struct HistoryRequest {
   static constexpr int64_t kNoTime = INT64_MIN;

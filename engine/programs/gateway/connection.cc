@@ -2,10 +2,11 @@
 
 #include <sys/socket.h>
 
+#include "api/fetched_payments.h"
 #include "base/clock.h"
 #include "gateway/commands/dispatch.h"
-#include "gateway/payments/fetched_payments.h"
 #include "gateway/payments/prefetch.h"
+#include "gateway/payments/sought_ids.h"
 #include "support/event_log.h"
 
 namespace casbook::gateway {
@@ -330,7 +331,7 @@ std::vector<PaymentId> Connection::look_far_ahead() {
     early_input_.append(received.data(), bytes);
   }
   return list_sought_ids(buffers_.readers.front(), std::string(running_input_) + early_input_,
-                         budget / FetchedPayments::kBytesOfPayment);
+                         budget / api::FetchedPayments::kBytesOfPayment);
 }
 
 void Connection::end_slice() {

@@ -6,6 +6,7 @@
 
 #include <sys/resource.h>
 
+#include "api/run_keeper.h"
 #include "base/clock.h"
 #include "daemon/metrics/gateway_status.h"
 #include "gateway/access.h"
@@ -73,6 +74,7 @@ class GatewayServer {
   Loop loop_;
   Handle<uv_async_t> wake_{loop_, this, uv_async_init, nullptr};
   Service service_;
+  api::RunKeeper run_keeper_;
   SharedBuffers buffers_{std::vector(kPrefetchedRequestsMax, RequestReader(config().request)),
                          [this] { shed_memory(); }};
   WaitWatch wait_watch_{service_};
@@ -303,6 +305,7 @@ void GatewayServer::tick() {
   service_.observe_topology();
   if (config().has_users_in_book()) book_users_.follow(service_);
   if (service_.file()) peer_threads_.start_missing(service_.file()->core());
+  run_keeper_.tend(service_.file() ? &service_.file()->core() : nullptr);
   for (Listener& listener : listeners_) listener.resume();
   for (auto& [id, connection] : connections_) {
     connection.check_standing();

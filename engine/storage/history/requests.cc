@@ -1,13 +1,16 @@
 #include "history/requests.h"
 
+#include <algorithm>
 #include <cstring>
 
 #include "api/book_impl.h"
 #include "api/payment_uses.h"
+#include "base/clock.h"
 #include "history/account_page.h"
 #include "history/account_stays.h"
 #include "history/catalog_calls.h"
 #include "history/past.h"
+#include "log/log_reader.h"
 #include "log/terms.h"
 
 namespace casbook::past {
@@ -106,6 +109,10 @@ Result<HistoryReply> answer_held(Past& past, Position at, std::span<const uint64
   return reply;
 }
 
+bool is_full(const HistoryReply& reply) {
+  return reply.records.size() * sizeof(uint64_t) >= api::kHistoryReplyBytesMax / 2;
+}
+
 Result<HistoryReply> answer_records(Past& past, const HistoryRequest& request) {
   const uint64_t after = request.position.lsn();
   const Range range{
@@ -116,9 +123,31 @@ Result<HistoryReply> answer_records(Past& past, const HistoryRequest& request) {
   if (!past.timeline().has(range)) return api::records_after_cursor_missing();
   const auto read = past.timeline().read(range, [&](const log::Record& record) {
     append_encoded(record, reply.records);
-    return reply.records.size() * sizeof(uint64_t) < api::kHistoryReplyBytesMax / 2;
+    return !is_full(reply);
   });
   if (!read) return read.error();
+  return reply;
+}
+
+// It stops after half of the time, so that the caller can use the part that a slow disk has given.
+Result<HistoryReply> answer_listed(Timeline& timeline, const HistoryRequest& request,
+                                   std::span<const uint64_t> lsns,
+                                   const std::function<bool()>& must_stop) {
+  if (std::ranges::adjacent_find(lsns, std::greater_equal()) != lsns.end())
+    return base::bad_argument("expected ascending LSNs");
+  const auto timeout_ms = std::min<uint64_t>(request.timeout_ms, api::kHistoryTimeoutMax.count());
+  const int64_t until_ns =
+      base::monotonic_ns() + static_cast<int64_t>(timeout_ms) * base::kNsPerMs / 2;
+  const Range logged{1, log::last_position(timeline.core().store).lsn()};
+  Selection wanted;
+  for (const uint64_t lsn : lsns)
+    if (logged.has(lsn) && timeline.has({lsn, lsn})) wanted.add({lsn, lsn});
+  HistoryReply reply;
+  // The caller asks for each missing record again, and so learns the error.
+  (void)!timeline.read(std::move(wanted), [&](const log::Record& record) {
+    append_encoded(record, reply.records);
+    return !is_full(reply) && base::monotonic_ns() < until_ns && !must_stop();
+  });
   return reply;
 }
 
@@ -128,6 +157,8 @@ Result<HistoryReply> answer_kind(Past& past, const HistoryRequest& request,
   if (request.kind == HistoryKind::payment) return answer_payment(past, request, must_stop);
   if (request.kind == HistoryKind::held) return answer_held(past, request.position, call);
   if (request.kind == HistoryKind::records) return answer_records(past, request);
+  if (request.kind == HistoryKind::listed)
+    return answer_listed(past.timeline(), request, call, must_stop);
   return answer_page(past, request, must_stop);
 }
 
@@ -157,11 +188,11 @@ Result<HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog,
     return HistoryReply{std::move(*words)};
   }
   if (request.book != api::BookMark::of(*catalog->core())) return Code::book_moved;
-  if (request.kind < HistoryKind::payment || request.kind > HistoryKind::records)
-    return base::bad_argument("kind: expected 1 to 6");
+  if (request.kind < HistoryKind::payment || request.kind > HistoryKind::listed)
+    return base::bad_argument("kind: expected 1 to 8");
   const bool needs_tail = request.kind == HistoryKind::payment
                               ? request.position == Position{}
-                              : request.kind != HistoryKind::records;
+                              : request.kind < HistoryKind::records;
   auto timeline = std::make_unique<Timeline>(catalog);
   const auto opened =
       timeline->open(needs_tail ? Timeline::Tail::awaited : Timeline::Tail::omitted);

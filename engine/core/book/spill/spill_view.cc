@@ -3,7 +3,9 @@
 #include <algorithm>
 
 #include "base/error.h"
+#include "book/spill/open_runs.h"
 #include "book/spill/run_reader.h"
+#include "book/spill/shared_spill.h"
 #include "book/spill/spill_state.h"
 #include "log/durable.h"
 
@@ -19,13 +21,13 @@ Filter reopen_filter(const commit::Store& store) {
   const FilterOwner owner{log::journal_of(store).id, mapping.geometry().hash_seed};
   const auto opened = FilterFile::open(mapping.path(), owner, false);
   if (!opened) return nullptr;
-  mapping.id_filter().offer(*opened);
+  SharedSpill{*opened, SharedSpill::of(mapping).runs}.offer_to(mapping);
   return *opened;
 }
 
 // Returns null if no filter covers the position.
 Filter find_filter(const commit::Store& store, uint64_t spilled, CatalogHead& head) {
-  auto filter = std::static_pointer_cast<const FilterFile>(store.mapping().id_filter().try_get());
+  Filter filter = SharedSpill::of(store.mapping()).filter;
   head = filter ? filter->read_head() : CatalogHead{};
   if (filter && head.covered >= spilled) return filter;
   if (filter && filter->has_name()) return nullptr;
@@ -82,6 +84,17 @@ class RunWalk {
     return false;
   }
 
+  // Visits the run's entries with that hash, and returns what read() does.
+  bool find(const RunSummary& run, uint64_t hash, const RunReader::Visit& visit) {
+    // An open run has the catalog's salt, so the catalog also covers what that run has forgotten.
+    const auto words =
+        open_runs_ ? open_runs_->find(filter_->runs_directory(), run, hash) : std::nullopt;
+    if (!words) return read(run.range, [&](const RunReader& one) { return one.find(hash, visit); });
+    for (size_t at = 0; at < words->size(); at += SpillEntry(&(*words)[at]).size())
+      visit(SpillEntry(&(*words)[at]));
+    return true;
+  }
+
  private:
   bool read_from(const Result<RunReader>& run, const ReadRun& read_run) {
     if (!run || run->header().hash_seed != store_.mapping().geometry().hash_seed) return false;
@@ -102,6 +115,7 @@ class RunWalk {
   }
 
   const commit::Store& store_;
+  const std::shared_ptr<OpenRuns> open_runs_ = SharedSpill::of(store_.mapping()).runs.lock();
   const uint64_t spilled_;
   Filter filter_;
   Catalog catalog_;
@@ -113,9 +127,8 @@ bool search_runs(RunWalk& walk, const SpillKey& key, const RunReader::Visit& vis
                  const SpillSearch& search) {
   const Suspicion suspicion(walk.filter(), walk.catalog().head, key);
   const std::vector<RunSummary> runs = walk.catalog().runs;
-  const auto find = [&](const RunReader& run) { return run.find(key.hash, visit); };
   for (size_t i = runs.size(); i-- > 0 && search.entry.empty();)
-    if (suspicion.falls_on(runs[i]) && !walk.read(runs[i].range, find)) return false;
+    if (suspicion.falls_on(runs[i]) && !walk.find(runs[i], key.hash, visit)) return false;
   return true;
 }
 

@@ -1,6 +1,9 @@
 #include "daemon/serving/history_service.h"
 
 #include <algorithm>
+#include <bit>
+#include <cstring>
+#include <vector>
 
 #include "arena/local_socket.h"
 #include "base/assert.h"
@@ -13,7 +16,7 @@ namespace casbook::daemon {
 
 namespace {
 
-constexpr int kHistoryConnectionsMax = 8;
+constexpr size_t kSearchesMax = 8;
 constexpr int kHistoryBacklog = 128;
 // For receiving a request, and for sending a reply.
 constexpr int64_t kHistoryPatienceNs = 2'000'000'000;
@@ -22,6 +25,29 @@ std::string find_book_path(const Config& config) {
   const auto path = arena::book_path(config.create.directory, config.book);
   CASBOOK_ASSERT(path);  // The configuration has been checked.
   return *path;
+}
+
+bool send_history_reply(const arena::OsFile& socket, const Result<api::HistoryReply>& reply) {
+  // A short reply is sent in one piece, so that it wakes its reader only once.
+  constexpr size_t kJoinedBytesMax = 128 << 10;
+  const std::span<const std::byte> body = reply ? std::as_bytes(std::span(reply->records))
+                                                : std::as_bytes(std::span(reply.error().detail));
+  api::HistoryReplyHead head{.body_bytes = body.size()};
+  if (reply) {
+    head.next = reply->next;
+    head.end = reply->end;
+  } else {
+    // The library takes no_permission for a fault of the socket, and retries.
+    const Code code = reply.error().code;
+    head.code = static_cast<uint64_t>(code == Code::no_permission ? Code::io_error : code);
+  }
+  const size_t joined_bytes = std::min(body.size(), kJoinedBytesMax);
+  std::vector<std::byte> first(sizeof head + joined_bytes);
+  std::memcpy(first.data(), &head, sizeof head);
+  if (joined_bytes != 0) std::memcpy(&first[sizeof head], body.data(), joined_bytes);
+  const int64_t until_ns = base::monotonic_ns() + kHistoryPatienceNs;
+  return arena::send_all(socket, first, until_ns) &&
+         arena::send_all(socket, body.subspan(joined_bytes), until_ns);
 }
 
 }  // namespace
@@ -37,7 +63,14 @@ HistoryService::HistoryService(const Config& config)
 
 HistoryService::~HistoryService() {
   if (has_name()) unlink(path_.c_str());
+  stop_serving();
+}
+
+void HistoryService::stop_serving() {
+  if (!acceptor_) return;
+  idle_.dismiss();
   acceptor_.reset();
+  idle_.resume();
 }
 
 bool HistoryService::has_name() const {
@@ -46,7 +79,7 @@ bool HistoryService::has_name() const {
 }
 
 Result<void> HistoryService::listen() {
-  acceptor_.reset();
+  stop_serving();
   // Another daemon may serve a book of this name, and this one is then about to fail.
   if (arena::connect_to(path_))
     return Error{.code = Code::already_served, .detail = "another process listens on " + path_};
@@ -56,7 +89,7 @@ Result<void> HistoryService::listen() {
   if (lstat(path_.c_str(), &named) != 0) return arena::os_error(errno, "stat", path_);
   identity_ = arena::identity_of(named);
   auto acceptor =
-      Acceptor::begin(std::move(*listener), {.connections_max = kHistoryConnectionsMax},
+      Acceptor::begin(std::move(*listener), {.connections_max = kSearchesMax + idle_.count_max()},
                       [this](arena::OsFile socket, const Acceptor::MustStop& must_stop) {
                         serve(socket, must_stop);
                       });
@@ -88,6 +121,7 @@ std::optional<uint64_t> HistoryService::take_damaged_lsn() {
 
 void HistoryService::refresh() {
   release_stale_files();
+  open_runs_.close_unused();
   const auto listening = has_name() ? Result<void>() : listen();
   if (!listening)
     return raise_trouble({.name = "history_unavailable",
@@ -100,51 +134,79 @@ void HistoryService::refresh() {
 }
 
 void HistoryService::serve(const arena::OsFile& socket, const Acceptor::MustStop& must_stop) {
+  // Progress: each round answers a request.
+  while (serve_request(socket, must_stop) && idle_.await_request(socket)) continue;
+}
+
+bool HistoryService::serve_request(const arena::OsFile& socket,
+                                   const Acceptor::MustStop& must_stop) {
   const int64_t until_ns = base::monotonic_ns() + kHistoryPatienceNs;
   uint64_t first_word = 0;
   const auto receive = [&](auto& value, size_t known_bytes) {
     const auto bytes = std::as_writable_bytes(std::span(&value, 1)).subspan(known_bytes);
     return arena::receive_all(socket, bytes, until_ns);
   };
-  if (!receive(first_word, 0)) return;
+  if (!receive(first_word, 0)) return false;
   if (first_word == book::kIdRunMagic) {
     book::PageRequest request;
     if (receive(request, sizeof first_word)) spill::serve_pages(socket, runs_directory_, request);
-    return;
+    return false;
   }
   api::HistoryRequest request{.protocol = first_word};
-  if (!receive(request, sizeof first_word)) return;
-  const bool has_call =
-      (request.kind == api::HistoryKind::catalog || request.kind == api::HistoryKind::held) &&
-      request.count_max <= past::kCatalogCallWordsMax;
-  std::vector<uint64_t> call(has_call ? request.count_max : 0);
-  if (arena::receive_all(socket, std::as_writable_bytes(std::span(call)), until_ns))
-    answer(socket, request, call, must_stop);
+  if (!receive(request, sizeof first_word)) return false;
+  // The words of a request that this release does not know would be taken for the next request.
+  const bool is_known =
+      request.protocol == api::kHistoryProtocol && request.kind >= api::HistoryKind::payment &&
+      request.kind <= api::HistoryKind::spilled &&
+      (!api::has_call(request.kind) || request.count_max <= past::kCatalogCallWordsMax);
+  std::vector<uint64_t> call(is_known && api::has_call(request.kind) ? request.count_max : 0);
+  return arena::receive_all(socket, std::as_writable_bytes(std::span(call)), until_ns) &&
+         answer(socket, request, call, must_stop) && is_known;
 }
 
-void HistoryService::answer(const arena::OsFile& socket, const api::HistoryRequest& request,
+bool HistoryService::answer(const arena::OsFile& socket, const api::HistoryRequest& request,
                             std::span<const uint64_t> call, const Acceptor::MustStop& must_stop) {
-  const int64_t begun_ns = base::monotonic_ns();
+  // A payer waits for this, so it does not queue behind searches.
+  if (request.protocol == api::kHistoryProtocol && request.kind == api::HistoryKind::spilled)
+    return send_history_reply(socket, find_spilled(call));
+  if (!try_begin_search()) return send_history_reply(socket, Code::backpressure);
+  const bool is_sent = send_history_reply(socket, search(request, call, must_stop));
+  end_search();
+  return is_sent;
+}
+
+bool HistoryService::try_begin_search() {
+  const std::lock_guard lock(search_mutex_);
+  if (search_count_ == kSearchesMax) return false;
+  ++search_count_;
+  return true;
+}
+
+void HistoryService::end_search() {
+  const std::lock_guard lock(search_mutex_);
+  CASBOOK_ASSERT(search_count_ != 0);
+  --search_count_;
+}
+
+Result<api::HistoryReply> HistoryService::search(const api::HistoryRequest& request,
+                                                 std::span<const uint64_t> call,
+                                                 const Acceptor::MustStop& must_stop) {
   const auto timeout_ms = std::min<uint64_t>(request.timeout_ms, api::kHistoryTimeoutMax.count());
-  const int64_t until_ns = begun_ns + static_cast<int64_t>(timeout_ms) * base::kNsPerMs;
+  const int64_t until_ns = base::monotonic_ns() + static_cast<int64_t>(timeout_ms) * base::kNsPerMs;
   const auto is_over = [&] { return must_stop() || base::monotonic_ns() > until_ns; };
   const auto catalog = find_catalog();
-  const auto reply =
-      catalog ? past::answer_request(*catalog, request, call, is_over) : catalog.error();
-  const std::span<const std::byte> body = reply ? std::as_bytes(std::span(reply->records))
-                                                : std::as_bytes(std::span(reply.error().detail));
-  api::HistoryReplyHead head{.body_bytes = body.size()};
-  if (reply) {
-    head.next = reply->next;
-    head.end = reply->end;
-  } else {
-    // The library takes no_permission for a fault of the socket, and retries.
-    const Code code = reply.error().code;
-    head.code = static_cast<uint64_t>(code == Code::no_permission ? Code::io_error : code);
-  }
-  const int64_t sent_ns = base::monotonic_ns() + kHistoryPatienceNs;
-  if (arena::send_all(socket, std::as_bytes(std::span(&head, 1)), sent_ns))
-    (void)arena::send_all(socket, body, sent_ns);
+  return catalog ? past::answer_request(*catalog, request, call, is_over) : catalog.error();
+}
+
+// After a failure, the caller asks for the run's pages, which also reports damage.
+Result<api::HistoryReply> HistoryService::find_spilled(std::span<const uint64_t> call) {
+  api::SpilledQueryWords words{};
+  if (call.size() != words.size()) return base::bad_argument("count_max: expected 4");
+  std::ranges::copy(call, words.begin());
+  const auto [after, until, salt, hash] = std::bit_cast<api::SpilledQuery>(words);
+  auto entries = open_runs_.find(runs_directory_, {.range = {after, until}, .salt = salt}, hash);
+  if (!entries) return Code::book_missing;
+  return api::HistoryReply{std::move(*entries)};
 }
 
 }  // namespace casbook::daemon

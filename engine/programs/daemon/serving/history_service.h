@@ -5,7 +5,9 @@
 #pragma once
 
 #include "api/history_protocol.h"
+#include "book/spill/open_runs.h"
 #include "daemon/runtime/acceptor.h"
+#include "daemon/serving/idle_connections.h"
 #include "history/catalog.h"
 #include "maintenance/host/config.h"
 
@@ -32,8 +34,17 @@ class HistoryService {
   Result<void> listen();
   Result<std::shared_ptr<past::Catalog>> find_catalog();
   void release_stale_files();
-  void answer(const arena::OsFile& socket, const api::HistoryRequest& request,
+  void stop_serving();
+  bool try_begin_search();
+  void end_search();
+  Result<api::HistoryReply> search(const api::HistoryRequest& request,
+                                   std::span<const uint64_t> call,
+                                   const Acceptor::MustStop& must_stop);
+  Result<api::HistoryReply> find_spilled(std::span<const uint64_t> call);
+  // These two return whether the connection can carry another request.
+  bool answer(const arena::OsFile& socket, const api::HistoryRequest& request,
               std::span<const uint64_t> call, const Acceptor::MustStop& must_stop);
+  bool serve_request(const arena::OsFile& socket, const Acceptor::MustStop& must_stop);
   void serve(const arena::OsFile& socket, const Acceptor::MustStop& must_stop);
 
   const std::string book_;
@@ -44,6 +55,10 @@ class HistoryService {
   arena::FileIdentity identity_;
   std::mutex catalog_mutex_;
   std::shared_ptr<past::Catalog> catalog_;  // null until the first request
+  book::OpenRuns open_runs_;
+  std::mutex search_mutex_;  // of `search_count_`
+  size_t search_count_ = 0;
+  IdleConnections idle_;
   std::unique_ptr<Acceptor> acceptor_;
 };
 

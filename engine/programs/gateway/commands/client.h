@@ -13,6 +13,10 @@
 #include "gateway/protocol/request_words.h"
 #include "gateway/protocol/users.h"
 
+namespace casbook::api {
+class FetchedPayments;
+}  // namespace casbook::api
+
 namespace casbook::gateway {
 
 // A connection that has not authenticated within this time is closed.
@@ -41,7 +45,6 @@ struct Transaction {
   bool is_spoilt = false;  // a command was refused after MULTI
 };
 
-class FetchedPayments;
 struct ForwardedStep;
 struct RateTurn;
 class SplitScript;
@@ -82,7 +85,8 @@ struct Client {
 
   // Returns the IDs that the current request and those after it refund or look up.
   std::function<std::vector<PaymentId>()> list_sought_ids{};
-  std::shared_ptr<const FetchedPayments> fetched{};
+  std::shared_ptr<const api::FetchedPayments> fetched{};
+  uint64_t fetched_file_number = 0;
   bool has_fetched = false;  // for the current request
 
   // See forwarding.h.

@@ -1,9 +1,10 @@
 #include "gateway/payments/lookups.h"
 
+#include "api/fetched_payments.h"
 #include "base/clock.h"
 #include "book/accounts/reading.h"
 #include "gateway/cluster/forwarding.h"
-#include "gateway/payments/fetched_payments.h"
+#include "gateway/payments/sought_ids.h"
 #include "service/history/payment_finder.h"
 
 namespace casbook::gateway {
@@ -25,7 +26,8 @@ class NoHistory final : public api::HistorySource {
 Result<const PaymentInfo*> fetch_with_pipeline(Call& call, const PaymentInfo& known) {
   Client& client = call.client;
   const uint64_t number = call.service.file_number;
-  const PaymentInfo* const found = client.fetched ? client.fetched->find(number, known) : nullptr;
+  const bool is_of_file = client.fetched && client.fetched_file_number == number;
+  const PaymentInfo* const found = is_of_file ? client.fetched->find(known) : nullptr;
   if (found || client.has_fetched || guess_sought_id(call.words).empty()) return found;
   const std::string key = "pipeline " + std::to_string(number);
   std::vector<PaymentId> ids;
@@ -37,14 +39,16 @@ Result<const PaymentInfo*> fetch_with_pipeline(Call& call, const PaymentInfo& kn
   // That leaves the request enough time for a search of its own.
   const int64_t until_ns =
       base::monotonic_ns() + call.wait_policy.timeout.count() * base::kNsPerMs / 4;
-  const auto fetch = [core = call.file->share_core(), number, ids = std::move(ids), until_ns] {
-    return Result(std::make_shared<const FetchedPayments>(core, number, ids, until_ns));
+  const auto fetch = [core = call.file->share_core(), ids = std::move(ids), until_ns] {
+    const std::chrono::milliseconds left((until_ns - base::monotonic_ns()) / base::kNsPerMs);
+    return Result(std::make_shared<const api::FetchedPayments>(*core, ids, left));
   };
   const auto fetched = call.offload(call.service.journal_jobs, key, fetch);
   if (!fetched) return fetched.error();
   client.fetched = *fetched;
+  client.fetched_file_number = number;
   client.has_fetched = true;
-  return client.fetched->find(number, known);
+  return client.fetched->find(known);
 }
 
 }  // namespace

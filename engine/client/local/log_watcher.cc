@@ -39,6 +39,7 @@ void LogWatcher::stop() {
   }
   wake();
   if (thread_.joinable()) thread_.join();
+  run_keeper_.tend(nullptr);
 }
 
 void LogWatcher::wake() {
@@ -156,6 +157,8 @@ bool LogWatcher::run_turn() {
   listener_->settle(std::exchange(done, {}));
   if (now_ns >= next_check_ns_) {
     attached_.leave_replaced_file();
+    const FilePtr file = attached_.known_file();
+    run_keeper_.tend(file ? file->core.get() : nullptr);
     next_check_ns_ = now_ns + kFileCheckPeriodNs;
   }
   sleep();

@@ -5,6 +5,7 @@
 // earlier ones. An answer that its file has lost is tried again, whether it was a receipt or not.
 #pragma once
 
+#include "api/run_keeper.h"
 #include "client/local/receipt_ring.h"
 
 namespace casbook::client {
@@ -59,6 +60,7 @@ class LogWatcher {
   FilePtr failed_file_;  // It gets no further, or has lost a position.
   int64_t due_ns_ = 0;
   int64_t next_check_ns_ = 0;
+  api::RunKeeper run_keeper_;
 
   std::mutex mutex_;  // of what is below
   std::condition_variable woken_;

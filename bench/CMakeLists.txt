@@ -87,16 +87,23 @@ endforeach()
 
 # --- the comparison with TigerBeetle ---------------------------------------------------------------
 
-add_library(bench_load_caller STATIC speed/load/caller.cc speed/load/workload.cc)
+add_library(bench_load_caller STATIC speed/load/caller.cc speed/load/tally.cc speed/load/window.cc
+  speed/load/workload.cc)
 target_include_directories(bench_load_caller PUBLIC
   ${CMAKE_CURRENT_SOURCE_DIR} ${PROJECT_SOURCE_DIR}/engine/core ${PROJECT_SOURCE_DIR}/engine/programs)
 
 # It links the shared library, so that it can load that of another build.
-add_executable(bench_load speed/load/main.cc speed/load/gateway_target.cc speed/load/library_target.cc
-  speed/load/resp_connection.cc speed/load/tigerbeetle_target.cc)
+add_executable(bench_load speed/load/main.cc speed/load/client_target.cc speed/load/gateway_target.cc
+  speed/load/library_target.cc speed/load/resp_connection.cc speed/load/tigerbeetle_target.cc)
 target_link_libraries(bench_load PRIVATE bench_load_caller casbook_shared Threads::Threads)
 target_link_options(bench_load PRIVATE LINKER:--enable-new-dtags)  # LD_LIBRARY_PATH then takes precedence.
-add_dependencies(bench_load casbook_cli casbook_gateway)
+
+# Everything that scripts/bench runs.
+add_custom_target(bench_speed)
+add_dependencies(bench_speed bench_load casbook_cli casbook_gateway)
+if(TARGET casbook_java)
+  add_dependencies(bench_speed casbook_java)
+endif()
 
 set(CASBOOK_TIGERBEETLE_HEADER "" CACHE FILEPATH "TigerBeetle's tb_client.h, for scripts/bench")
 set(CASBOOK_TIGERBEETLE_LIBRARY "" CACHE FILEPATH "TigerBeetle's C client library, for scripts/bench")
@@ -176,10 +183,9 @@ if(Python3_FOUND)
   add_script_test(bench.backup backup/measure.py $<TARGET_FILE:casbook_cli> --payments 3000 --rounds 1)
   add_script_test(bench.speed speed/test_measure.py ${PROJECT_BINARY_DIR})
   add_script_test(bench.client client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1)
-  add_script_test(bench.client_baseline client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1
+  add_script_test(bench.client_leases client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1 --leases
     --baseline ${PROJECT_BINARY_DIR})
-  add_script_test(bench.client_leases client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1 --leases)
-  set_tests_properties(bench.client bench.client_baseline bench.client_leases bench.events bench.speed
+  set_tests_properties(bench.client bench.client_leases bench.events bench.speed
     PROPERTIES TIMEOUT 300 RUN_SERIAL ON)
   set_tests_properties(bench.gateway bench.groups PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 300)
   add_script_test(bench.in_turn in_turn.py self-test)

@@ -20,5 +20,9 @@ foreach(script instructions latency flamegraph trace lines)
   set_tests_properties(perf.${script} PROPERTIES LABELS bench TIMEOUT 120 SKIP_RETURN_CODE 77)
 endforeach()
 
+add_test(NAME perf.instructions.client
+  COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/instructions --client refund --count 16 --files --build ${PROJECT_BINARY_DIR})
+set_tests_properties(perf.instructions.client PROPERTIES LABELS bench TIMEOUT 120 SKIP_RETURN_CODE 77)
+
 add_test(NAME perf.flamegraph.book COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/test_flamegraph.py ${PROJECT_BINARY_DIR})
 set_tests_properties(perf.flamegraph.book PROPERTIES LABELS bench TIMEOUT 120)

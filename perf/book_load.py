@@ -11,10 +11,12 @@ ROOT = Path(__file__).resolve().parents[1]
 sys.dont_write_bytecode = True
 sys.path += [str(ROOT), str(ROOT / "scripts")]
 from bench.speed.init_book import InitBook
-from bench.speed.rows import ROWS, TINY, Scale
+from bench.speed.rows import ROWS, TINY, Measure, Scale
 from bench.speed.turn import measure_turn
 from harness.polling import Failure
 from harness.workspace import Workspace
+
+SCENARIOS = [name for name, row in ROWS.items() if row.measure is not Measure.INSTRUCTIONS]
 
 
 def print_processes(book: InitBook) -> None:
@@ -36,7 +38,7 @@ def profile_row(options: argparse.Namespace) -> None:
         print_processes(book)
         tell_profiler("enable")
 
-    row = dataclasses.replace(ROWS[options.row], times_single_payments=False)
+    row = ROWS[options.row]
     scale = dataclasses.replace(TINY if options.tiny else Scale(), seconds=options.seconds)
     build = options.build.resolve()
     with Workspace(os.environ.get("CASBOOK_BENCH_DIR") or build / "bench") as workspace:
@@ -49,10 +51,10 @@ def profile_row(options: argparse.Namespace) -> None:
 
 def main() -> None:
     if sys.argv[1:] == ["--list"]:
-        print("\n".join(ROWS))
+        print("\n".join(SCENARIOS))
         return
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("row", choices=ROWS)
+    parser.add_argument("row", choices=SCENARIOS)
     parser.add_argument("--seconds", type=float, required=True)
     parser.add_argument("--tiny", type=int)
     for option in ("--build", "--commands", "--answers"):

@@ -7,7 +7,7 @@ from typing import Callable
 
 from bench.speed.init_book import BOOK, InitBook
 from bench.speed.ledger import WAIT_SECONDS_MAX
-from bench.speed.rows import Row, Scale
+from bench.speed.rows import Row, Scale, Way
 from harness.host import Host
 from harness.polling import until
 from harness.workspace import Workspace
@@ -34,7 +34,7 @@ class Cluster(InitBook):
     """Each event returns when the cluster is whole again."""
 
     def __init__(self, workspace: Workspace, program: Path, driver: Path, scale: Scale) -> None:
-        row = Row("Routine events", host_count=3, arena={"accounts": 2 * scale.accounts, "holds": HOLDS})
+        row = Row("Routine events", way=Way.GATEWAY, host_count=3, arena={"accounts": 2 * scale.accounts, "holds": HOLDS})
         super().__init__(workspace, program, driver, row, scale)
         for host in self.hosts:
             if host.gateway_endpoint != self.caller_arguments["endpoint"]:

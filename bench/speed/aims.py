@@ -1,7 +1,8 @@
-"""Lists the ratios that casbook aims for. They are reported, and no test depends on them."""
+"""Lists the ratios and budgets that casbook aims for. They are reported, and no test depends on them."""
 from typing import NamedTuple
 
-from bench.speed.results import TIGERBEETLE, Results, Subject
+from bench.speed.results import BASELINE, SERIAL_PREFIX, TIGERBEETLE, Results, Subject
+from bench.speed.rows import ROWS, find_tigerbeetle_row
 
 
 class Aim(NamedTuple):
@@ -9,40 +10,55 @@ class Aim(NamedTuple):
     figure: str
     bound: float
     row: str
-    other_row: str
-    other_system: str | None = None  # By default, both rows come from the same build.
+    # The next three name the divisor. Without a row, the figure is not divided.
+    other_row: str = ""
+    other_system: str = ""  # By default, both rows come from the same build.
+    other_figure: str = ""
 
     @property
     def is_minimum(self) -> bool:
         return self.figure == "settled_rate"
 
-    def list_ratios(self, results: Results, system: str) -> list[float]:
+    def list_values(self, results: Results, system: str) -> list[float]:
+        if not self.other_row:
+            return results.list_values(Subject(self.row, system), self.figure)
         other = Subject(self.other_row, self.other_system or system)
-        return results.list_ratios(Subject(self.row, system), other, self.figure)
+        return results.list_ratios(Subject(self.row, system), other, self.figure, self.other_figure)
 
-    def is_met(self, ratio: float) -> bool:
-        return ratio >= self.bound if self.is_minimum else ratio <= self.bound
+    def is_met(self, value: float) -> bool:
+        return value >= self.bound if self.is_minimum else value <= self.bound
 
 
 def compare(title: str, figure: str, bound: float, row: str) -> Aim:
-    return Aim(f"{title}, to TigerBeetle's", figure, bound, row, row, TIGERBEETLE)
+    return Aim(f"{title}, to TigerBeetle's", figure, bound, row, find_tigerbeetle_row(row), TIGERBEETLE)
+
+
+def compare_rate(row: str, bound: float) -> Aim:
+    return compare(f"{ROWS[row].title}: rate", "settled_rate", bound, row)
 
 
 AIMS = [
-    compare("Rate of the gateway with UUIDv7s", "settled_rate", 3, "gateway"),
-    compare("Rate of the gateway with random IDs", "settled_rate", 6, "random"),
-    compare("Rate of the library with UUIDv7s", "settled_rate", 5, "library")._replace(other_row="gateway"),
-    compare("Rate of the gateway on three hosts", "settled_rate", 2, "cluster"),
-    compare("Rate of the card flow", "settled_rate", 2, "card"),
-    compare("Rate of 64 callers without batches", "settled_rate", 3, "unbatched"),
-    Aim("CPU of a payment, to that without archive and old IDs", "server_cpu_us", 1.75, "gateway", "bare"),
-    Aim("Rate of the card flow, to that with immediate refunds", "settled_rate", 0.5, "card", "card-immediate"),
-    Aim("CPU of a card request with immediate refunds, to a payment's", "server_cpu_us", 3,
-        "card-immediate", "gateway"),
-    Aim("Bytes written for such a request, to a payment's", "written_bytes", 3, "card-immediate", "gateway"),
-    compare("Median time of a statement beside 20,000 payments a second", "paced statement p50_ms", 2, "reads"),
-    compare("Median time of a statement at full load", "full statement p50_ms", 2, "reads"),
-    compare("p99 at 20,000 payments a second", "p99_ms", 0.25, "open-loop"),
-    compare("Memory", "memory_mb", 0.1, "gateway"),
-    compare("Bytes stored for a payment", "stored_bytes", 0.1, "gateway"),
+    compare_rate("payments", 2),
+    compare_rate("fee", 3),
+    compare_rate("card", 2),
+    compare_rate("card-url", 1.5),
+    compare_rate("threads", 4),
+    compare_rate("card-threads", 3),
+    compare_rate("processes", 3),
+    compare_rate("card-processes", 2),
+    compare_rate("leader", 1.3),
+    compare_rate("follower", 1.1),
+    compare("p99 of the card flow at full load", "p99_ms", 0.1, "card"),
+    compare("Median time of a statement of 100 lines", "idle statement p50_ms", 2, "reads"),
+    Aim("The library's instructions for a durable payment", "payment library", 4000, "instructions"),
+    Aim("The library's instructions for a hold", "hold library", 10_000, "instructions"),
+    Aim("The library's instructions for a capture", "capture library", 10_000, "instructions"),
+    # The baseline is meant to be release 0.4, which the driver reaches only by URL.
+    Aim("CPU of the busiest serial stage for a card request, to the baseline's indexer", "busiest_stage_us", 0.4,
+        "card", "card-url", BASELINE, f"{SERIAL_PREFIX}daemon: indexer"),
+    Aim("Card flow from Java: rate, to that from C++", "settled_rate", 0.7, "card-java", "card"),
+    compare_rate("gateway", 2.1),
+    Aim("Median time of one caller's payment, to a bare sync", "p50_ms", 1.4, "single", "single", "", "bare_sync_ms"),
+    compare("p99 at 10,000 card requests a second", "p99_ms", 0.1, "card-paced"),
+    compare("Memory", "memory_mb", 0.15, "gateway"),
 ]

@@ -15,16 +15,18 @@ import re
 import signal
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path += [str(ROOT), str(ROOT / "scripts")]
+from bench.speed.builds import find_obstacle
 from bench.speed.draw import draw_chart
 from bench.speed.init_book import InitBook
 from bench.speed.report import format_report
 from bench.speed.results import BASELINE, CASBOOK, TIGERBEETLE, Results, Sample, Subject
-from bench.speed.rows import ROWS, TINY, Scale
+from bench.speed.rows import ROWS, TINY, Scale, find_tigerbeetle_row
 from bench.speed.tigerbeetle import TigerBeetle
 from bench.speed.turn import measure_turn
 from harness.polling import Failure
@@ -39,13 +41,17 @@ def existing_path(text: str) -> Path:
 
 
 def parse_options() -> argparse.Namespace:
-    rows = "rows:\n" + "\n".join(f"  {name:22}{row.title}" for name, row in ROWS.items())
+    rows = "rows:\n" + "\n".join(f"  {name:22}{row.title}{'' if row.is_default else ' (only if named)'}"
+                                 for name, row in ROWS.items())
     parser = argparse.ArgumentParser("scripts/bench", description=__doc__, epilog=rows, allow_abbrev=False,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     add = parser.add_argument
-    add("--rows", nargs="+", choices=ROWS, default=list(ROWS), metavar="ROW", help="measures only these rows")
+    add("--rows", nargs="+", choices=[*ROWS, "all"], default=[name for name, row in ROWS.items() if row.is_default],
+        metavar="ROW", help="measures these rows, or all")
     add("--seconds", type=float, default=Scale.seconds, help="the duration of each load (default: %(default)s)")
     add("--turns", type=int, default=3, help="the measurements of each row (default: %(default)s)")
+    add("--refund-age", type=int, default=Scale.refund_age, metavar="CAPTURES",
+        help="how long a capture waits for its refund; fewer shorten the card flow's warm-up (default: %(default)s)")
     add("--tigerbeetle", type=existing_path, metavar="PROGRAM", help="lets this TigerBeetle take turns with casbook")
     add("--tigerbeetle-client", type=existing_path, nargs=2, metavar=("HEADER", "LIBRARY"),
         help="its tb_client.h, and its libtb_client.a or .so")
@@ -56,8 +62,8 @@ def parse_options() -> argparse.Namespace:
         help="the folder for the results (default: build/bench-results)")
     add("--tiny", action="store_true", help="uses a tiny input, only to show that everything works")
     options = parser.parse_args()
-    if not options.seconds > 0 or options.turns < 1:
-        parser.error("--seconds and --turns must be positive")
+    if not options.seconds > 0 or options.turns < 1 or options.refund_age < 0:
+        parser.error("--seconds and --turns must be positive, and --refund-age must not be negative")
     if options.tigerbeetle and not (options.tigerbeetle_client or options.built):
         parser.error("--tigerbeetle needs --tigerbeetle-client")
     return options
@@ -69,7 +75,7 @@ def build_programs(tigerbeetle_client: list[Path] | None) -> Path:
     for command in (["scripts/setup", "build", "bench"],
                     ["cmake", "--preset", "bench", "--log-level=WARNING", f"-DCASBOOK_TIGERBEETLE_HEADER={header}",
                      f"-DCASBOOK_TIGERBEETLE_LIBRARY={library}"],
-                    ["cmake", "--build", "build/release", "--target", "bench_load"]):
+                    ["cmake", "--build", "build/release", "--target", "bench_speed"]):
         if subprocess.run(command, cwd=ROOT, stdout=sys.stderr).returncode != 0:
             sys.exit(f"scripts/bench: {' '.join(command)} failed")
     return ROOT / "build/release"
@@ -79,16 +85,41 @@ def describe_conditions(programs: dict[str, Path], scale: Scale) -> str:
     model = re.search(r"^model name\s*: (.*)", Path("/proc/cpuinfo").read_text(), re.MULTILINE)
     sentences = [f"This run began on {datetime.date.today()}, on {os.cpu_count()} cores of "
                  f"{model[1] if model else platform.machine()} with Linux {platform.release()}.",
-                 f"Each load lasted {scale.seconds:g} s, among {scale.accounts:,} accounts."]
+                 f"Each load lasted {scale.seconds:g} s, among {scale.accounts:,} accounts. "
+                 f"The servers then had to be idle for {scale.quiet_seconds:g} s. "
+                 f"A refund came {scale.refund_age:,} captures after its own."]
     for system, program in programs.items():
         version = run(program, "version" if system == TIGERBEETLE else "--version").stdout.partition("\n")[0]
         sentences.append(f"The {system} program was `{program}`, which reports `{version}`.")
     return " ".join(sentences)
 
 
+def choose_scale(options: argparse.Namespace) -> Scale:
+    if options.tiny:
+        return TINY
+    quiet_seconds = Scale.quiet_seconds if options.seconds >= Scale.seconds else Scale.quiet_seconds / 2
+    return Scale(seconds=options.seconds, quiet_seconds=quiet_seconds, refund_age=options.refund_age)
+
+
+def list_subjects(rows: list[str], programs: dict[str, Path], driver: Path) -> list[Subject]:
+    """Returns what each turn measures. The systems of a row are neighbours."""
+    subjects = []
+    for name in (name for name in ROWS if name in rows or "all" in rows):
+        for system, program in programs.items():
+            if system == TIGERBEETLE:
+                subjects += [Subject(find_tigerbeetle_row(name), system)] if ROWS[name].has_tigerbeetle else []
+            elif obstacle := find_obstacle(ROWS[name], program, driver):
+                print(f"scripts/bench: {system} skips the row {name}: {obstacle}", file=sys.stderr)
+            else:
+                subjects.append(Subject(name, system))
+    return list(dict.fromkeys(subjects))
+
+
 def measure_subject(subject: Subject, program: Path, build: Path, scale: Scale) -> Sample:
     """Starts new servers for one turn. Returns an empty sample if the turn fails."""
     row = ROWS[subject.row]
+    if scale is not TINY:
+        os.sync()  # Otherwise the disk would still be deleting the files of the last turn.
     try:
         with Workspace(os.environ.get("CASBOOK_BENCH_DIR") or build / "bench") as workspace:
             arguments = (workspace, program, build / "bench/bench_load", row, scale)
@@ -114,14 +145,16 @@ def main() -> int:
     for program in (*programs.values(), build / "bench/bench_load"):
         if not program.is_file() or not os.access(program, os.X_OK):
             sys.exit(f"scripts/bench: there is no program at {program}")
-    scale = TINY if options.tiny else Scale(seconds=options.seconds)
-    subjects = [Subject(row, system) for row in ROWS if row in options.rows
-                for system in programs if system != TIGERBEETLE or ROWS[row].has_tigerbeetle]
+    scale = choose_scale(options)
+    subjects = list_subjects(options.rows, programs, build / "bench/bench_load")
+    if not subjects:
+        sys.exit("scripts/bench: there is nothing to measure")
     results = Results(describe_conditions(programs, scale))
     options.out.mkdir(parents=True, exist_ok=True)
     for turn in range(1, options.turns + 1):
         for subject in subjects:
-            print(f"scripts/bench: turn {turn} of {options.turns}: {subject.row}, {subject.system}", file=sys.stderr)
+            print(f"scripts/bench: {time.strftime('%X')} turn {turn} of {options.turns}: {subject.row}, {subject.system}",
+                  file=sys.stderr)
             results.add(subject, measure_subject(subject, programs[subject.system], build, scale))
             write_files(results, options.out)
         subjects.reverse()  # A drift of the machine then favours no system.

@@ -7,6 +7,9 @@ BASELINE = "baseline"  # another build of casbook
 TIGERBEETLE = "TigerBeetle"
 
 Sample = dict[str, float]  # It is empty if the turn failed.
+# These begin the names of a stage's figures: the microseconds of its busiest thread, and those of all its threads.
+SERIAL_PREFIX = "serial_us "
+THREADS_PREFIX = "threads_us "
 
 
 class Subject(NamedTuple):
@@ -34,7 +37,8 @@ class Results:
     def list_values(self, subject: Subject, figure: str) -> list[float]:
         return [sample[figure] for sample in self.list_turns(subject) if figure in sample]
 
-    def list_ratios(self, subject: Subject, other: Subject, figure: str) -> list[float]:
+    def list_ratios(self, subject: Subject, other: Subject, figure: str, other_figure: str = "") -> list[float]:
         """Returns one ratio for each turn in which both have the figure."""
+        divisor = other_figure or figure
         pairs = zip(self.list_turns(subject), self.list_turns(other))
-        return [above[figure] / below[figure] for above, below in pairs if figure in above and below.get(figure)]
+        return [above[figure] / below[divisor] for above, below in pairs if figure in above and below.get(divisor)]

@@ -17,10 +17,11 @@ def list_addresses(count: int) -> str:
 
 class TigerBeetle(Ledger):
     def __init__(self, workspace: Workspace, program: Path, driver: Path, row: Row, scale: Scale) -> None:
-        assert row.has_tigerbeetle
+        assert row.has_tigerbeetle and not row.tigerbeetle_row
         super().__init__(workspace, driver, scale.accounts)
         addresses = list_addresses(row.host_count)
-        self.caller_arguments |= {"target": "tigerbeetle", "addresses": addresses}
+        self.caller_arguments |= {"target": "tigerbeetle", "addresses": addresses,
+                                  "references": int(row.way.uses_client)}
         folder = make_folder(workspace, workspace.folder)
         self.disk_folders.append(folder)
         for index in reversed(range(row.host_count)):
@@ -29,4 +30,4 @@ class TigerBeetle(Ledger):
             replica = Process(workspace, program, "start", f"--addresses={addresses}", file)
             replica.await_words("listening on")
             self.servers[f"replica {index}"] = replica
-        self.settle(scale.quiet_seconds)
+        self.settle(scale.quiet_seconds / 4)

@@ -3,55 +3,18 @@
 #include <algorithm>
 #include <cmath>
 #include <numbers>
-#include <sstream>
-#include <stdexcept>
 #include <thread>
 
 #include "base/assert.h"
 #include "base/clock.h"
+#include "speed/load/window.h"
 
 namespace casbook::load {
 namespace {
 
-constexpr int64_t kRetryNsMax = 60'000'000'000;
 constexpr int kPauseMsMax = 16;
 
-int64_t count_merchant_cents(const Request& request) {
-  if (request.kind == Kind::pay && request.from == kFirstMerchant) return -request.cents;
-  if (request.to != kFirstMerchant || request.is_repeat) return 0;
-  if (request.kind == Kind::capture) return request.cents - kFeeCents;
-  if (request.kind == Kind::refund) return kFeeCents - request.cents;
-  return request.kind == Kind::pay ? request.cents : 0;
-}
-
-[[noreturn]] void reject_answer(const Request& request, const Answer& answer) {
-  constexpr const char* kKinds[] = {"payment", "hold",      "capture", "refund",
-                                    "lookup",  "statement", "balance"};
-  constexpr const char* kStatuses[] = {"done", "replayed", "refused"};
-  std::ostringstream text;
-  text << "a " << (request.is_repeat ? "repeated " : "") << kKinds[static_cast<int>(request.kind)]
-       << " of account " << request.from
-       << " got the wrong answer: " << kStatuses[static_cast<int>(answer.status)]
-       << ", with the value " << answer.value;
-  throw std::runtime_error(text.str());
-}
-
 }  // namespace
-
-void Tally::add(const Tally& other) {
-  latencies.add(other.latencies);
-  merchant_cents += other.merchant_cents;
-  for (const auto& [code, count] : other.errors) errors[code] += count;
-}
-
-bool is_right_answer(const Request& request, const Answer& answer) {
-  CASBOOK_ASSERT(answer.status != Status::failed);
-  if (request.from == kEmptyAccount) return answer.status == Status::refused;
-  if (request.is_repeat) return answer.status == Status::replayed;
-  if (request.kind == Kind::lookup && answer.value != request.cents) return false;
-  if (request.kind == Kind::statement && answer.value != kStatementLines) return false;
-  return answer.status == Status::done || (answer.status == Status::replayed && request.has_failed);
-}
 
 Caller::Caller(const WorkloadOptions& options, uint32_t number, std::unique_ptr<Target> target)
     : number_(number), workload_(options, number), target_(std::move(target)) {
@@ -61,10 +24,10 @@ Caller::Caller(const WorkloadOptions& options, uint32_t number, std::unique_ptr<
 Tally Caller::run(const Pace& pace) {
   CASBOOK_ASSERT(pace.seconds > 0 && pace.batch_max > 0 && pace.rate >= 0);
   if (pace.patience_ms != 0) return run_impatiently(pace);
+  if (pace.window != 0) return Window(workload_, *target_, pace).run();
   const bool is_paced = pace.rate > 0;
   const double interval_ns = is_paced ? 1e9 / pace.rate : 0;
-  const uint64_t count =
-      is_paced ? std::min<uint64_t>(pace.count, std::ceil(pace.rate * pace.seconds)) : pace.count;
+  const uint64_t count = pace.count_requests();
   const int64_t start_ns = base::monotonic_ns();
   Tally tally;
   for (uint64_t sent = 0; sent < count;) {
@@ -85,7 +48,7 @@ Tally Caller::run(const Pace& pace) {
     sent += size;
     if (!is_paced && base::monotonic_ns() - start_ns >= pace.seconds * 1e9) break;
   }
-  tally.errors = target_->take_errors();
+  tally.add(target_->take_errors());
   return tally;
 }
 
@@ -105,7 +68,7 @@ Tally Caller::run_impatiently(const Pace& pace) {
     }
     try_batch(tally);
   }
-  tally.errors = target_->take_errors();
+  tally.add(target_->take_errors());
   return tally;
 }
 
@@ -119,11 +82,7 @@ int64_t Caller::read_merchant_cents() {
 void Caller::complete_batch(Tally& tally) {
   const int64_t deadline_ns = base::monotonic_ns() + kRetryNsMax;
   for (int pause_ms = 1; !try_batch(tally); pause_ms = std::min(2 * pause_ms, kPauseMsMax)) {
-    if (base::monotonic_ns() > deadline_ns) {
-      std::string text = "requests keep failing:";
-      for (const auto& [code, count] : target_->take_errors()) text.append(" ").append(code);
-      throw std::runtime_error(text);
-    }
+    if (base::monotonic_ns() > deadline_ns) give_up(target_->take_errors());
     std::this_thread::sleep_for(std::chrono::milliseconds(pause_ms));
   }
 }
@@ -141,9 +100,8 @@ bool Caller::try_batch(Tally& tally) {
       batch_[failed_count++] = request;
       continue;
     }
-    if (!is_right_answer(request, answers_[i])) reject_answer(request, answers_[i]);
-    tally.latencies.record(answered_ns - request.due_ns);
-    tally.merchant_cents += count_merchant_cents(request);
+    tally.count(request, answers_[i], answered_ns, target_->retries_itself());
+    workload_.note_answered(request);
   }
   batch_.resize(failed_count);
   return failed_count == 0;

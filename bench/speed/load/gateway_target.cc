@@ -53,12 +53,10 @@ void write_request(RespWriter& out, const Request& request) {
                              Cents{kFeeCents});
     case Kind::refund:
       return out.add_command("CASBOOK.REFUND", request.id, "EUR", "OF", request.original);
-    case Kind::lookup:
-      return out.add_command("CASBOOK.PAYMENT", request.id);
-    case Kind::statement:
-      return out.add_command("CASBOOK.STATEMENT", request.from, "NEWEST", "COUNT", kStatementLines);
     case Kind::balance:
       return out.add_command("CASBOOK.BALANCE", request.from);
+    default:
+      throw std::runtime_error("the target gateway takes only plain payments and the card flow");
   }
 }
 
@@ -159,17 +157,7 @@ class GatewayTarget final : public Target {
     if (map.type != '*') return judge_error(map);
     Answer answer{Status::done};
     int64_t unread_count = 0;
-    if (kind == Kind::lookup) {
-      unread_count = seek_field(map, "postings");
-      unread_count += connection_->read().number - 1;
-      unread_count += connection_->read().number - 3;
-      connection_->skip(2);  // The side and the account precede the first posting's amount.
-      answer.value = parse_cents(connection_->read().text);
-    } else if (kind == Kind::statement) {
-      unread_count = seek_field(map, "payments");
-      answer.value = connection_->read().number;
-      unread_count += answer.value;
-    } else if (kind == Kind::balance) {
+    if (kind == Kind::balance) {
       unread_count = seek_field(map, "available");
       answer.value = parse_cents(connection_->read().text);
     } else {

@@ -1,4 +1,4 @@
-// Executes requests through casbook's public C++ interface, on a single host.
+// Executes batches of payments through a session of casbook's library, on a single host.
 #include <algorithm>
 #include <stdexcept>
 #include <vector>
@@ -23,15 +23,13 @@ class LibraryTarget final : public Target {
 
   void execute(std::span<const Request> requests, std::span<Answer> answers) override {
     CASBOOK_ASSERT(!requests.empty() && requests.size() == answers.size());
-    if (is_read(requests[0].kind)) {
-      for (size_t i = 0; i < requests.size(); ++i) answers[i] = read(requests[i]);
+    if (requests[0].kind == Kind::balance) {
+      answers[0] = read_balance(requests[0].from);
       return;
     }
-    if (requests[0].kind == Kind::pay) {
-      pay(requests, answers);
-    } else {
-      for (size_t i = 0; i < requests.size(); ++i) answers[i] = judge(submit(requests[i]));
-    }
+    if (requests[0].kind != Kind::pay)
+      throw std::runtime_error("the target library takes only plain payments");
+    pay(requests, answers);
     // One wait covers the whole batch, because the term does not change while the daemon runs.
     const auto synced = book_->wait(book_->position(), Level::durable, std::chrono::seconds(5));
     if (synced) return;
@@ -65,30 +63,8 @@ class LibraryTarget final : public Target {
     }
   }
 
-  Result<Receipt> submit(const Request& request) {
-    Payment payment(to_payment_id(request.id));
-    if (request.kind == Kind::refund)
-      return session_.refund({.of = to_payment_id(request.original)}, payment);
-    payment.debit(accounts_[request.from], request.cents);
-    if (request.kind == Kind::hold) return session_.hold(payment, kHoldTtl);
-    CASBOOK_ASSERT(request.kind == Kind::capture);
-    payment.credit(accounts_[request.to], request.cents - kFeeCents);
-    payment.credit(accounts_[kFeeAccount], kFeeCents);
-    return session_.capture(to_payment_id(request.original), payment);
-  }
-
-  Answer read(const Request& request) {
-    if (request.kind == Kind::lookup) {
-      const auto found = book_->find_payment(to_payment_id(request.id));
-      return found ? Answer{Status::done, found->postings[0].amount} : judge(found.error());
-    }
-    if (request.kind == Kind::statement) {
-      const auto page = book_->statement(accounts_[request.from],
-                                         {.newest_first = true, .count_max = kStatementLines});
-      return page ? Answer{Status::done, std::ssize(page->lines)} : judge(page.error());
-    }
-    CASBOOK_ASSERT(request.kind == Kind::balance);
-    const auto balance = book_->balance(accounts_[request.from]);
+  Answer read_balance(uint32_t account) {
+    const auto balance = book_->balance(accounts_[account]);
     return balance ? Answer{Status::done, balance->available} : judge(balance.error());
   }
 

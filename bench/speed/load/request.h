@@ -23,9 +23,12 @@ struct Uuid {
   uint64_t low = 0;
 };
 
-enum class Kind : uint8_t { pay, hold, capture, refund, lookup, statement, balance };
+enum class Kind : uint8_t { pay, pay_with_fee, hold, capture, refund, lookup, statement, balance };
 
 constexpr bool is_read(Kind kind) { return kind >= Kind::lookup; }
+constexpr bool has_fee(Kind kind) {
+  return kind == Kind::pay_with_fee || kind == Kind::capture || kind == Kind::refund;
+}
 
 // A capture, a refund and a lookup carry the accounts and the amount of the request that they name.
 struct Request {
@@ -36,6 +39,7 @@ struct Request {
   uint32_t to = 0;
   int64_t cents = 0;
   int64_t due_ns = 0;
+  uint64_t order = 0;  // for text IDs and references; a hold shares it with its capture and refund
   Uuid id{};
   Uuid original{};  // the hold of a capture, or the capture of a refund
 };
@@ -46,6 +50,11 @@ enum class Status : uint8_t { done, replayed, refused, failed };
 struct Answer {
   Status status = Status::failed;
   int64_t value = 0;  // the cents of a lookup or a balance, or the number of a statement's lines
+};
+
+struct TaggedAnswer {
+  uint32_t tag = 0;
+  Answer answer;
 };
 
 }  // namespace casbook::load

@@ -1,8 +1,14 @@
 // Executes requests through TigerBeetle's C client, which the user supplies.
 //
 // A hold is a pending transfer. A capture posts it, and a linked transfer moves the fee. A refund
-// reverses both, after one request has looked up the captures of all refunds in the batch.
+// reverses both, after it has looked up the capture. A reference becomes user_data_128.
+#include <algorithm>
+#include <array>
+#include <condition_variable>
+#include <cstring>
+#include <deque>
 #include <future>
+#include <mutex>
 #include <stdexcept>
 #include <vector>
 
@@ -17,6 +23,28 @@ namespace {
 
 constexpr size_t kEventsMax = 8189;  // in one request
 
+// Gets the reply to a packet, on the client's thread.
+class Receiver {
+ public:
+  virtual ~Receiver() = default;
+  virtual void receive(std::string_view reply) = 0;
+};
+
+struct PromisedReply final : Receiver {
+  // Takes over the promise, because the caller may return before set_value() does.
+  void receive(std::string_view reply) override {
+    std::promise<std::string> taken = std::move(promise);
+    taken.set_value(std::string(reply));
+  }
+
+  std::promise<std::string> promise;
+};
+
+void expect_success(const tb_packet_t& packet) {
+  if (packet.status != TB_PACKET_OK)
+    throw std::runtime_error("a packet ended with the status " + std::to_string(packet.status));
+}
+
 // All callers share one client, which combines their concurrent requests into batches.
 class SharedClient {
  public:
@@ -30,34 +58,39 @@ class SharedClient {
   SharedClient(const SharedClient&) = delete;
   SharedClient& operator=(const SharedClient&) = delete;
 
+  // The packet, the events and the receiver must stay in place until the reply arrives.
+  template <class Event>
+  void submit(tb_packet_t& packet, TB_OPERATION operation, std::span<Event> events,
+              Receiver& receiver) {
+    CASBOOK_ASSERT(!events.empty() && events.size() <= kEventsMax);
+    packet = {};
+    packet.operation = operation;
+    packet.data = events.data();
+    packet.data_size = events.size_bytes();
+    packet.user_data = &receiver;
+    if (tb_client_submit(&client_, &packet) != TB_CLIENT_OK)
+      throw std::runtime_error("TigerBeetle's client is closed");
+  }
+
   // Sends one request, and waits for its results.
   template <class Output, class Event>
   std::vector<Output> call(TB_OPERATION operation, std::vector<Event>& events) {
-    CASBOOK_ASSERT(!events.empty() && events.size() <= kEventsMax);
-    std::promise<std::string> promise;
-    std::future<std::string> reply = promise.get_future();
-    tb_packet_t packet{};
-    packet.operation = operation;
-    packet.data = events.data();
-    packet.data_size = events.size() * sizeof(Event);
-    packet.user_data = &promise;
-    if (tb_client_submit(&client_, &packet) != TB_CLIENT_OK)
-      throw std::runtime_error("TigerBeetle's client is closed");
+    PromisedReply receiver;
+    std::future<std::string> reply = receiver.promise.get_future();
+    tb_packet_t packet;
+    submit(packet, operation, std::span(events), receiver);
     const std::string bytes = reply.get();
-    if (packet.status != TB_PACKET_OK)
-      throw std::runtime_error("a packet ended with the status " + std::to_string(packet.status));
+    expect_success(packet);
     std::vector<Output> results(bytes.size() / sizeof(Output));
     bytes.copy(reinterpret_cast<char*>(results.data()), results.size() * sizeof(Output));
     return results;
   }
 
  private:
-  // Takes over the promise, because the caller may return before set_value() does.
   static void complete(uintptr_t, tb_packet_t* packet, uint64_t, const uint8_t* reply,
                        uint32_t reply_bytes) {
-    auto promise = std::move(*static_cast<std::promise<std::string>*>(packet->user_data));
-    const auto* const start = reinterpret_cast<const char*>(reply);
-    promise.set_value(std::string(start, start + reply_bytes));
+    static_cast<Receiver*>(packet->user_data)
+        ->receive({reinterpret_cast<const char*>(reply), reply_bytes});
   }
 
   tb_client_t client_{};
@@ -65,8 +98,38 @@ class SharedClient {
 
 tb_uint128_t to_number(Uuid id) { return tb_uint128_t{id.high} << 64 | id.low; }
 
-bool has_fee(const Request& request) {
-  return request.kind == Kind::capture || request.kind == Kind::refund;
+using TransferPair = std::array<tb_transfer_t, 2>;
+
+// Returns the part of `pair` that it has filled.
+std::span<tb_transfer_t> write_transfers(const Request& request, bool has_reference,
+                                         TransferPair& pair) {
+  auto& [main, fee] = pair;
+  main = {.id = to_number(request.id),
+          .debit_account_id = request.from,
+          .credit_account_id = request.to,
+          .amount = static_cast<uint64_t>(request.cents),
+          .user_data_128 = has_reference ? request.order : 0,
+          .ledger = 1,
+          .code = 1};
+  if (request.kind == Kind::hold) {
+    main.flags = TB_TRANSFER_PENDING;
+    main.timeout = kHoldTtl.count();
+  }
+  if (!has_fee(request.kind)) return {&main, 1};
+  main.flags = TB_TRANSFER_LINKED;
+  fee = {.id = main.id + 1,
+         .debit_account_id = request.to,
+         .credit_account_id = kFeeAccount,
+         .amount = kFeeCents,
+         .ledger = 1,
+         .code = 1};
+  if (request.kind == Kind::capture) {
+    main.flags |= TB_TRANSFER_POST_PENDING_TRANSFER;
+    main.pending_id = to_number(request.original);
+  }
+  if (request.kind == Kind::refund)
+    for (tb_transfer_t& one : pair) std::swap(one.debit_account_id, one.credit_account_id);
+  return pair;
 }
 
 Status judge_transfer(uint32_t status) {
@@ -78,9 +141,55 @@ Status judge_transfer(uint32_t status) {
   throw std::runtime_error("a transfer ended with the status " + std::to_string(status));
 }
 
+struct Slot;
+
+// Takes the answered slots from the client's thread to the caller's.
+class Inbox {
+ public:
+  void add(Slot& slot) {
+    const std::lock_guard lock(mutex_);
+    if (slots_.empty()) has_slots_.notify_one();
+    slots_.push_back(&slot);
+  }
+
+  void take_all(int64_t wait_ns, std::vector<Slot*>& taken) {
+    taken.clear();
+    std::unique_lock lock(mutex_);
+    if (wait_ns > 0)
+      has_slots_.wait_for(lock, std::chrono::nanoseconds(wait_ns), [&] { return !slots_.empty(); });
+    taken.swap(slots_);
+  }
+
+ private:
+  std::mutex mutex_;
+  std::condition_variable has_slots_;
+  std::vector<Slot*> slots_;
+};
+
+// Holds a tagged request, which is a packet of its own.
+struct Slot final : Receiver {
+  Slot(Inbox& destination, uint32_t own_tag) : inbox(destination), tag(own_tag) {}
+
+  void receive(std::string_view reply) override {
+    has_result = reply.size() >= sizeof(result);
+    if (has_result) std::memcpy(&result, reply.data(), sizeof(result));
+    inbox.add(*this);
+  }
+
+  Inbox& inbox;
+  const uint32_t tag;
+  bool has_result = false;
+  tb_create_transfer_result_t result{};  // of the first transfer, which a failed fee makes fail
+  tb_packet_t packet{};
+  tb_uint128_t original = 0;
+  std::span<tb_transfer_t> transfers;
+  TransferPair pair{};
+};
+
 class TigerBeetleTarget final : public Target {
  public:
-  explicit TigerBeetleTarget(std::shared_ptr<SharedClient> client) : client_(std::move(client)) {}
+  TigerBeetleTarget(std::shared_ptr<SharedClient> client, bool has_references)
+      : has_references_(has_references), client_(std::move(client)) {}
 
   void execute(std::span<const Request> requests, std::span<Answer> answers) override {
     CASBOOK_ASSERT(!requests.empty() && requests.size() == answers.size());
@@ -93,7 +202,33 @@ class TigerBeetleTarget final : public Target {
       first += create_transfers(requests.subspan(first), answers.subspan(first));
   }
 
+  void submit(const Request& request, uint32_t tag, std::vector<TaggedAnswer>&) override {
+    CASBOOK_ASSERT(!is_read(request.kind));
+    while (slots_.size() <= tag) slots_.emplace_back(inbox_, slots_.size());
+    Slot& slot = slots_[tag];
+    slot.transfers = write_transfers(request, has_references_, slot.pair);
+    if (request.kind != Kind::refund) return submit_transfers(slot);
+    slot.original = to_number(request.original);
+    client_->submit(slot.packet, TB_OPERATION_LOOKUP_TRANSFERS, std::span(&slot.original, 1), slot);
+  }
+
+  void collect(int64_t wait_ns, std::vector<TaggedAnswer>& answers) override {
+    inbox_.take_all(wait_ns, answered_);
+    for (Slot* const slot : answered_) {
+      expect_success(slot->packet);
+      if (!slot->has_result) throw std::runtime_error("a reply is empty");
+      if (slot->packet.operation == TB_OPERATION_LOOKUP_TRANSFERS)
+        submit_transfers(*slot);
+      else
+        answers.push_back({slot->tag, {judge_transfer(slot->result.status)}});
+    }
+  }
+
  private:
+  void submit_transfers(Slot& slot) {
+    client_->submit(slot.packet, TB_OPERATION_CREATE_TRANSFERS, slot.transfers, slot);
+  }
+
   void look_up_originals(std::span<const Request> requests) {
     std::vector<tb_uint128_t> ids;
     for (const Request& request : requests)
@@ -111,43 +246,24 @@ class TigerBeetleTarget final : public Target {
   size_t create_transfers(std::span<const Request> requests, std::span<Answer> answers) {
     transfers_.clear();
     size_t count = 0;
-    while (count < requests.size() && transfers_.size() + has_fee(requests[count]) < kEventsMax)
+    while (count < requests.size() &&
+           transfers_.size() + has_fee(requests[count].kind) < kEventsMax)
       add_request(requests[count++]);
     const auto results =
         client_->call<tb_create_transfer_result_t>(TB_OPERATION_CREATE_TRANSFERS, transfers_);
     size_t next = 0;
     for (size_t i = 0; i < count; ++i) {
       answers[i] = {judge_transfer(results.at(next).status)};
-      next += has_fee(requests[i]) ? 2 : 1;  // A fee that fails makes the linked transfer fail.
+      next +=
+          has_fee(requests[i].kind) ? 2 : 1;  // A fee that fails makes the linked transfer fail.
     }
     return count;
   }
 
   void add_request(const Request& request) {
-    const tb_uint128_t id = to_number(request.id);
-    tb_transfer_t& transfer = add_transfer(id, request.from, request.to, request.cents);
-    if (request.kind == Kind::hold) {
-      transfer.flags = TB_TRANSFER_PENDING;
-      transfer.timeout = kHoldTtl.count();
-    } else if (request.kind == Kind::capture) {
-      transfer.flags = TB_TRANSFER_POST_PENDING_TRANSFER | TB_TRANSFER_LINKED;
-      transfer.pending_id = to_number(request.original);
-      add_transfer(id + 1, request.to, kFeeAccount, kFeeCents);
-    } else if (request.kind == Kind::refund) {
-      transfer.flags = TB_TRANSFER_LINKED;
-      std::swap(transfer.debit_account_id, transfer.credit_account_id);
-      add_transfer(id + 1, kFeeAccount, request.to, kFeeCents);
-    }
-  }
-
-  tb_transfer_t& add_transfer(tb_uint128_t id, uint32_t from, uint32_t to, uint64_t cents) {
-    transfers_.push_back({.id = id,
-                          .debit_account_id = from,
-                          .credit_account_id = to,
-                          .amount = cents,
-                          .ledger = 1,
-                          .code = 1});
-    return transfers_.back();
+    TransferPair pair;
+    for (const tb_transfer_t& transfer : write_transfers(request, has_references_, pair))
+      transfers_.push_back(transfer);
   }
 
   int64_t read(const Request& request) {
@@ -159,7 +275,10 @@ class TigerBeetleTarget final : public Target {
                                                .flags = TB_ACCOUNT_FILTER_DEBITS |
                                                         TB_ACCOUNT_FILTER_CREDITS |
                                                         TB_ACCOUNT_FILTER_REVERSED}};
-      return std::ssize(client_->call<tb_transfer_t>(TB_OPERATION_GET_ACCOUNT_TRANSFERS, filter));
+      const auto lines = client_->call<tb_transfer_t>(TB_OPERATION_GET_ACCOUNT_TRANSFERS, filter);
+      return std::ranges::count_if(lines, [&](const tb_transfer_t& line) {
+        return line.debit_account_id == request.from || line.credit_account_id == request.from;
+      });
     }
     CASBOOK_ASSERT(request.kind == Kind::balance);
     std::vector<tb_uint128_t> ids{request.from};
@@ -167,8 +286,12 @@ class TigerBeetleTarget final : public Target {
     return static_cast<int64_t>(account.credits_posted - account.debits_posted);
   }
 
-  std::shared_ptr<SharedClient> client_;
+  const bool has_references_;
   std::vector<tb_transfer_t> transfers_;
+  Inbox inbox_;
+  std::deque<Slot> slots_;  // by tag
+  std::vector<Slot*> answered_;
+  std::shared_ptr<SharedClient> client_;
 };
 
 void create_accounts(SharedClient& client, uint32_t account_count) {
@@ -188,17 +311,18 @@ void create_accounts(SharedClient& client, uint32_t account_count) {
 
 }  // namespace
 
-Connector make_tigerbeetle_connector(const std::string& addresses, uint32_t account_count) {
+Connector make_tigerbeetle_connector(const std::string& addresses, uint32_t account_count,
+                                     bool has_references) {
   const auto client = std::make_shared<SharedClient>(addresses);
   create_accounts(*client, account_count);
-  return [=] { return std::make_unique<TigerBeetleTarget>(client); };
+  return [=] { return std::make_unique<TigerBeetleTarget>(client, has_references); };
 }
 
 }  // namespace casbook::load
 #else
 namespace casbook::load {
 
-Connector make_tigerbeetle_connector(const std::string&, uint32_t) {
+Connector make_tigerbeetle_connector(const std::string&, uint32_t, bool) {
   throw std::runtime_error("this build lacks TigerBeetle's client; see scripts/bench --help");
 }
 

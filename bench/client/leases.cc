@@ -5,11 +5,12 @@
 // - `BOOK idle SECONDS LEASES WAITERS DAEMON_PID`: microseconds of CPU a second, with the daemon.
 //
 // It is also compiled against release 0.4, so it must use nothing later.
-#include <iostream>
 #include <span>
 #include <thread>
 
 #include <casbook/client.h>
+
+#include "print_figure.h"
 
 namespace casbook::bench {
 namespace {
@@ -113,10 +114,6 @@ double measure(std::span<char*> words) {
 }  // namespace
 }  // namespace casbook::bench
 
-int main(int argc, char** argv) try {
-  std::cout << static_cast<uint64_t>(casbook::bench::measure({argv, static_cast<size_t>(argc)}))
-            << '\n';
-} catch (const std::exception& failure) {
-  std::cerr << failure.what() << '\n';
-  return 1;
+int main(int argc, char** argv) {
+  return casbook::bench::print_figure(casbook::bench::measure, {argv, argv + argc});
 }

@@ -2,15 +2,13 @@
 """Measures the client in each language. The sides take turns, and each turn has a new book.
 
   bench/client/measure.py build/release [--rounds 3] [--seconds 10] [--dir DIR] [--tiny]
-                          [--baseline BUILD_OF_0.4] [--rows ROW... | --leases]
+                          [--leases [--baseline BUILD_OF_0.4]]
 
 The durable rates use a book as `casbook init` configures it. Release 0.3 takes part if
 `scripts/test-upgrade --build-only` has built it.
 
-With --baseline, it instead compares the C++ client with that of an optimised build of release 0.4, using text IDs and
-references. Each side has its own library, daemon and gateway, and the same driver, compiled with its own headers.
-
-With --leases, it measures the CPU of the C++ client's leases. bench/locks/README.md describes that.
+With --leases, it instead measures the CPU of the C++ client's leases. bench/locks/README.md describes that. A baseline
+has its own library and daemon, and the same driver, compiled with its own headers.
 """
 import argparse
 import os
@@ -38,20 +36,6 @@ class Side(NamedTuple):
     build: Path
     source: Path = ROOT
     by_url: bool = False
-
-
-class Row(NamedTuple):
-    title: str
-    way: str
-    callers: int
-    by_url: bool = False
-
-
-ROWS = {"tags": Row("Durable payments a second with tags", "text-tags", 16_000),
-        "threads": Row("Durable payments a second of blocking threads", "text-threads", 64),
-        "single": Row("Durable payments a second of one blocking caller", "text-threads", 1),
-        "card": Row("Durable requests a second in the card flow", "card", 16_000),
-        "url": Row("Durable payments a second with tags, by URL", "text-tags", 16_000, by_url=True)}
 
 
 def remove_book() -> None:
@@ -117,14 +101,6 @@ def list_releases(driver: str, way: str, options: argparse.Namespace, folder: Pa
     return sides
 
 
-def compare_releases(options: argparse.Namespace) -> None:
-    with Workspace(options.build) as drivers:
-        releases = list_releases("payer", "", options, drivers.folder)
-        for row in (ROWS[name] for name in options.rows or ROWS):
-            sides = [side._replace(way=row.way, by_url=row.by_url) for side in releases]
-            compare(row.title, sides, [min(row.callers, 20), 1] if options.tiny else [row.callers, options.seconds], options)
-
-
 def compare_leases(options: argparse.Namespace) -> None:
     leases, waiters, seconds = (20, 10, 1) if options.tiny else (6000, 1000, options.seconds)
     with Workspace(options.build) as drivers:
@@ -167,16 +143,12 @@ def main() -> None:
     parser.add_argument("--dir", type=Path)
     parser.add_argument("--tiny", action="store_true")
     parser.add_argument("--baseline", type=lambda text: Path(text).resolve())
-    subjects = parser.add_mutually_exclusive_group()
-    subjects.add_argument("--rows", nargs="+", choices=ROWS)
-    subjects.add_argument("--leases", action="store_true")
+    parser.add_argument("--leases", action="store_true")
     options = parser.parse_args()
     if options.leases:
         compare_leases(options)
     elif options.baseline:
-        compare_releases(options)
-    elif options.rows:
-        parser.error("--rows needs --baseline")
+        parser.error("--baseline needs --leases; scripts/bench --baseline compares payments")
     else:
         compare_languages(options)
 

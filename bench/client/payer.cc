@@ -2,21 +2,16 @@
 //
 //   bench_payer BOOK session|c|memory COUNT                     nanoseconds of CPU for a payment
 //   bench_payer BOOK batches|durable|threads CALLERS SECONDS    durable payments a second
-//   bench_payer BOOK text-tags|text-threads CALLERS SECONDS     the same with text IDs and
-//   references bench_payer BOOK card CALLERS SECONDS                       durable card requests a
-//   second
-//
-// It is also compiled against release 0.4, so it must use nothing later.
 #include <algorithm>
 #include <atomic>
 #include <charconv>
-#include <deque>
-#include <iostream>
 #include <thread>
 
 #include <casbook/c_client.h>
 #include <casbook/casbook.h>
 #include <casbook/client.h>
+
+#include "print_figure.h"
 
 namespace casbook::bench {
 namespace {
@@ -24,99 +19,27 @@ namespace {
 using Clock = std::chrono::steady_clock;
 
 constexpr uint64_t kAccounts = 1000;
-constexpr const char* kReference = "Invoice 2026-000123456";
 
 class Orders {
  public:
-  explicit Orders(bool has_text) : has_text_(has_text) {
+  Orders() {
     for (uint64_t i = 0; i < kAccounts; ++i) names_.push_back("a" + std::to_string(i));
   }
 
   const std::vector<std::string>& names() const { return names_; }
   uint64_t id(uint64_t n) const { return first_id_ + n; }
-  static std::string text_id(uint64_t n) { return "order-" + std::to_string(200'000'000 + n); }
   static uint64_t payer(uint64_t n) { return n % kAccounts; }
   static uint64_t payee(uint64_t n) { return (7 * n + 1) % kAccounts; }
 
   client::AnyRequest transfer(uint64_t n) const {
-    auto made = client::Transfer::payment(has_text_ ? text_id(n) : std::to_string(id(n)), "EUR");
-    if (has_text_) made.reference = kReference;
+    auto made = client::Transfer::payment(std::to_string(id(n)), "EUR");
     made.debit(names_[payer(n)], 1).credit(names_[payee(n)], 1);
     return made;
   }
 
  private:
-  const bool has_text_;
   const uint64_t first_id_ = std::chrono::system_clock::now().time_since_epoch().count();
   std::vector<std::string> names_;
-};
-
-// The next two make the requests for pay_by_tags(). next_tag() chooses one, and request() builds
-// it.
-class PlainFlow {
- public:
-  explicit PlainFlow(const Orders& orders) : orders_(orders) {}
-
-  uint64_t next_tag() { return count_++; }
-  client::AnyRequest request(uint64_t tag) const { return orders_.transfer(tag); }
-  static void note_paid(uint64_t) {}
-
- private:
-  const Orders& orders_;
-  uint64_t count_ = 0;
-};
-
-// Places holds, captures the oldest with a fee, and refunds some captures much later.
-class CardFlow {
- public:
-  // With 16,000 callers, 48,000 holds stay open and a refund comes 160,000 captures after its own.
-  CardFlow(const Orders& orders, uint64_t callers)
-      : names_(orders.names()), open_holds_(3 * callers), waiting_refunds_(callers / 2) {}
-
-  uint64_t next_tag() {
-    if (refunds_.size() > waiting_refunds_) return take_oldest(refunds_);
-    return captures_.size() > open_holds_ ? take_oldest(captures_) : kStepCount * order_count_++;
-  }
-
-  client::AnyRequest request(uint64_t tag) const {
-    client::Transfer made = make_step(tag / kStepCount, tag % kStepCount);
-    made.reference = kReference;
-    return made;
-  }
-
-  void note_paid(uint64_t tag) {
-    if (tag % kStepCount == kHold) captures_.push_back(tag + 1);
-    if (tag % (kStepCount * kRefundedOneIn) == kCapture) refunds_.push_back(tag + 1);
-  }
-
- private:
-  // A tag is the order's number times kStepCount, plus the step.
-  static constexpr uint64_t kHold = 0, kCapture = 1, kRefund = 2, kStepCount = 3;
-  static constexpr uint64_t kRefundedOneIn = 20;
-  // The merchants have the first accounts. The fees have the next one, and the cards the rest.
-  static constexpr uint64_t kMerchants = 100, kFirstCard = kMerchants + 1;
-
-  static uint64_t take_oldest(std::deque<uint64_t>& tags) {
-    const uint64_t tag = tags.front();
-    tags.pop_front();
-    return tag;
-  }
-
-  client::Transfer make_step(uint64_t n, uint64_t step) const {
-    const std::string order = Orders::text_id(n);
-    const std::string& card = names_[kFirstCard + n % (kAccounts - kFirstCard)];
-    if (step == kRefund) return client::Transfer::refund(order + "-back", "EUR", order + "-sale");
-    auto made = step == kHold ? client::Transfer::hold(order + "-auth", "EUR", std::chrono::days(7))
-                              : client::Transfer::capture(order + "-sale", "EUR", order + "-auth");
-    made.debit(card, 1000);
-    if (step == kCapture) made.credit(names_[n % kMerchants], 980).credit(names_[kMerchants], 20);
-    return made;
-  }
-
-  const std::vector<std::string>& names_;
-  const uint64_t open_holds_, waiting_refunds_;
-  uint64_t order_count_ = 0;
-  std::deque<uint64_t> captures_, refunds_;  // the tags whose previous step is paid
 };
 
 template <class Pay>
@@ -213,13 +136,12 @@ uint64_t pay_in_batches(const char* name, const Orders& orders, uint64_t size,
   return paid;
 }
 
-template <class Flow>
-uint64_t pay_by_tags(const char* name, Flow flow, uint64_t callers, Clock::time_point end) {
+uint64_t pay_by_tags(const char* name, const Orders& orders, uint64_t callers,
+                     Clock::time_point end) {
   client::Client shop = *client::Client::open(name);
   uint64_t sent = 0;
   const auto send = [&] {
-    const uint64_t tag = flow.next_tag();
-    if (const auto ended = shop.submit(flow.request(tag), tag))
+    if (const auto ended = shop.submit(orders.transfer(sent), sent))
       throw BadResultAccess(ended->error());
     ++sent;
   };
@@ -228,7 +150,6 @@ uint64_t pay_by_tags(const char* name, Flow flow, uint64_t callers, Clock::time_
     const bool goes_on = Clock::now() < end;
     for (const client::Completed& ended : shop.collect(std::chrono::seconds(1))) {
       *ended.outcome;
-      flow.note_paid(ended.tag);
       ++paid;
       if (goes_on) send();
     }
@@ -251,16 +172,15 @@ uint64_t pay_by_threads(const char* name, const Orders& orders, uint64_t callers
 
 double measure(std::span<char*> words) {
   const std::string way = words.size() > 3 ? words[2] : "";
-  const Orders orders(way.starts_with("text-"));
+  const Orders orders;
   if (way == "session") return pay_by_session(words[1], orders, std::stoull(words[3]));
   if (way == "c") return pay_by_c_client(words[1], orders, std::stoull(words[3]));
   if (way == "memory") return pay_by_client(words[1], orders, std::stoull(words[3]));
   if (words.size() != 5) throw std::invalid_argument("usage: see bench/client/payer.cc");
   const auto pay = [&](uint64_t callers, Clock::time_point end) {
     if (way == "batches") return pay_in_batches(words[1], orders, callers, end);
-    if (way.ends_with("threads")) return pay_by_threads(words[1], orders, callers, end);
-    if (way == "card") return pay_by_tags(words[1], CardFlow(orders, callers), callers, end);
-    return pay_by_tags(words[1], PlainFlow(orders), callers, end);
+    if (way == "threads") return pay_by_threads(words[1], orders, callers, end);
+    return pay_by_tags(words[1], orders, callers, end);
   };
   const auto begun = Clock::now();
   const uint64_t paid =
@@ -271,10 +191,6 @@ double measure(std::span<char*> words) {
 }  // namespace
 }  // namespace casbook::bench
 
-int main(int argc, char** argv) try {
-  std::cout << static_cast<uint64_t>(casbook::bench::measure({argv, static_cast<size_t>(argc)}))
-            << '\n';
-} catch (const std::exception& failure) {
-  std::cerr << failure.what() << '\n';
-  return 1;
+int main(int argc, char** argv) {
+  return casbook::bench::print_figure(casbook::bench::measure, {argv, argv + argc});
 }

@@ -4,7 +4,7 @@
 
 #include "peers/casbook_caller.h"
 #include "peers/designs.h"
-#include "served/served_book.h"
+#include "peers/served_place.h"
 
 namespace casbook::peers {
 namespace {
@@ -124,20 +124,8 @@ class CasbookClient : public Design {
 
  private:
   std::string make() override {
-    served_ = std::make_unique<bench::ServedBook>(
-        shape().folder,
-        bench::ServedShape{.accounts = shape().accounts,
-                           .payments = shape().payments,
-                           .window = std::to_string(shape().id_window_ms / 1000) + "s",
-                           .sessions = 64});
-    std::string why = served_->serve();
-    if (why.empty() && is_by_url_) why = served_->start_gateway();
-    if (!why.empty()) return why;
-    place_.name = served_->name();
-    auto book = Book::attach(place_.name);
-    if (!book) return book.error().message();
-    auto session = book->open_session();
-    return session ? open_casbook_accounts(*session, shape(), place_) : session.error().message();
+    const std::string why = serve_place(shape(), 64, served_, place_);
+    return why.empty() && is_by_url_ ? served_->start_gateway() : why;
   }
 
   const bool is_by_url_;

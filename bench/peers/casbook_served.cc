@@ -1,7 +1,7 @@
 // A book that a daemon serves: each payment is in the synced journal when it is answered.
 #include "peers/casbook_caller.h"
 #include "peers/designs.h"
-#include "served/served_book.h"
+#include "peers/served_place.h"
 
 namespace casbook::peers {
 namespace {
@@ -38,17 +38,7 @@ class CasbookServed : public Design {
 
  private:
   std::string make() override {
-    served_ = std::make_unique<bench::ServedBook>(
-        shape().folder,
-        bench::ServedShape{.accounts = shape().accounts,
-                           .payments = shape().payments,
-                           .window = std::to_string(shape().id_window_ms / 1000) + "s"});
-    if (std::string why = served_->serve(); !why.empty()) return why;
-    place_.name = served_->name();
-    auto book = Book::attach(place_.name);
-    if (!book) return book.error().message();
-    auto session = book->open_session();
-    return session ? open_casbook_accounts(*session, shape(), place_) : session.error().message();
+    return serve_place(shape(), bench::ServedShape{}.sessions, served_, place_);
   }
 
   std::unique_ptr<bench::ServedBook> served_;

@@ -15,6 +15,7 @@
 #include "base/assert.h"
 #include "base/blake2b.h"
 #include "base/id_bits.h"
+#include "base/id_spelling.h"
 #include "base/limits.h"
 #include "base/older_ids.h"
 #include "base/quote.h"
@@ -250,7 +251,7 @@ ExternalId ExternalId::canonical() const {
   if (has_digest()) return classify(bytes_of(words_, kIdBytesMax));
   ExternalId id = *this;
   id.blanks_before_ = id.blanks_after_ = 0;
-  if (kind_ != Kind::text) return id;
+  if (kind_ != Kind::text || base::is_canonical_text(id)) return id;
   const std::string_view text = base::trim_blanks(bytes_of(words_, size_)).text;
   auto uuid = base::read_plain_uuid(text);
   if (!uuid) uuid = base::read_braced_uuid(text);
@@ -264,7 +265,10 @@ ExternalId ExternalId::canonical() const {
 
 bool ExternalId::operator==(const ExternalId& other) const {
   if (base::is_same_text(*this, other)) return true;
-  if (kind_ != Kind::text && other.kind_ != Kind::text) return false;
+  const auto is_canonical = [](const ExternalId& id) {
+    return id.kind_ != Kind::text || base::is_canonical_text(id);
+  };
+  if (is_canonical(*this) && is_canonical(other)) return false;
   return base::is_same_text(canonical(), other.canonical());
 }
 

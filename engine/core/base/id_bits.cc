@@ -2,12 +2,13 @@
 
 #include <array>
 
+#include "base/id_spelling.h"
+
 namespace casbook::base {
 namespace {
 
 __extension__ using Wide = unsigned __int128;
 
-constexpr size_t kUuidCharacters = 36, kPlainUuidCharacters = 32, kUlidCharacters = 26;
 constexpr int64_t kYear2015Ms = 1'420'070'400'000, kYear2101Ms = 4'133'980'800'000;
 
 // Flags that classify a character. They are stored above the value of its digit.
@@ -55,7 +56,7 @@ std::optional<IdBits> read_uuid(std::string_view text) {
 }
 
 std::optional<IdBits> read_braced_uuid(std::string_view text) {
-  if (text.size() != kUuidCharacters + 2 || text.front() != '{' || text.back() != '}')
+  if (text.size() != kBracedUuidCharacters || text.front() != '{' || text.back() != '}')
     return std::nullopt;
   return read_uuid(text.substr(1, kUuidCharacters));
 }

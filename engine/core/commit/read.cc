@@ -13,6 +13,7 @@ namespace {
 void load_words(const Store& store, Unit unit, uint32_t words, CellImage& image) {
   Cell& cell = store.cell(unit);
   image.count = words;
+#pragma GCC unroll 4
   for (uint32_t i = 0; i < words; ++i) {
     image.value[i] = cell.word(i).lo.load_relaxed();
     image.word_version[i] = cell.word(i).hi.load_relaxed();

@@ -11,12 +11,14 @@ void WriteSet::put_slow(const EntryValue& entry) {
   }
   for (; at > 0 && entries_[at - 1].where > entry.where; --at) entries_[at] = entries_[at - 1];
   entries_[at] = entry;
-  if (at > 0) check_neighbours(at);
-  if (at + 1 < count_) check_neighbours(at + 1);
+  if (at > 0 && !follows(entries_[at - 1], entry.where, entry.a)) check_neighbours(at);
+  if (at + 1 < count_ && !follows(entry, entries_[at + 1].where, entries_[at + 1].a))
+    check_neighbours(at + 1);
 }
 
 std::span<const EntryValue> WriteSet::entries_of(Unit unit) const {
   const EntryValue* const end = entries_ + count_;
+  if (count_ == 0 || end[-1].unit() < unit) return {end, end};
   const EntryValue* const first =
       std::partition_point(entries_, end, [&](const EntryValue& e) { return e.unit() < unit; });
   return {first, std::find_if(first, end, [&](const EntryValue& e) { return e.unit() != unit; })};
@@ -28,10 +30,20 @@ void WriteSet::amend(Unit unit, uint32_t word, uint64_t cell_version, uint64_t v
   const uint64_t where = make_where(unit, word, Mode::set);
   uint32_t at = count_;
   while (at > 0 && entries_[at - 1].where > where) --at;
-  if (at == 0 || entries_[at - 1].where != where)
+  if (at > 0 && entries_[at - 1].where == where) {
+    doomed_ |= entries_[at - 1].a != cell_version;
+    entries_[at - 1].b = value;
+    return;
+  }
+  // The words of a new hold come before the last entry, which is the reach of its home.
+  const EntryValue added{where, cell_version, value, old_value};
+  if (at == 0 || at + 1 != count_ || count_ == kWideEntriesMax ||
+      !follows(entries_[at - 1], where, cell_version) ||
+      !follows(added, entries_[at].where, entries_[at].a))
     return set(unit, word, cell_version, value, old_value);
-  doomed_ |= entries_[at - 1].a != cell_version;
-  entries_[at - 1].b = value;
+  entries_[count_++] = entries_[at];
+  entries_[at] = added;
+  modes_ |= bit(Mode::set);
 }
 
 void WriteSet::merge(const WriteSet& later) {

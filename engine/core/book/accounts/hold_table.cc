@@ -4,6 +4,8 @@
 
 #include "base/error.h"
 #include "base/hash.h"
+#include "base/id_spelling.h"
+#include "base/inlining.h"
 #include "book/accounts/slot_check.h"
 #include "book/spill/spill_state.h"
 #include "book/spill/spilled_entries.h"
@@ -20,7 +22,7 @@ PaymentId HoldCell::id() const {
 }
 
 HoldKey HoldKey::of_hold(const PaymentId& id) {
-  if (id.value.kind() != ExternalId::Kind::text)
+  if (id.value.kind() != ExternalId::Kind::text || base::is_canonical_text(id.value))
     return {id.value.words(), static_cast<uint64_t>(id.value.kind())};
   const ExternalId canonical = id.value.canonical();
   return {canonical.words(), static_cast<uint64_t>(canonical.kind())};
@@ -44,12 +46,18 @@ HoldKey HoldKey::of_id_text(const PaymentId& id, uint32_t part) {
 }
 
 HoldKey HoldKey::of(const HoldCell& cell) {
-  if (cell.state() >= kIdTextState && cell.state() < kFileBlockState) {
-    HoldKey key{.kind = cell.state()};
-    std::copy_n(cell.image.value + kHoldKey, key.words.size(), key.words.begin());
-    return key;
+  const uint64_t* const words = cell.image.value + kHoldKey;
+  const auto with_all_words = [words](uint64_t kind) {
+    return HoldKey{{words[0], words[1], words[2], words[3], words[4]}, kind};
+  };
+  if (cell.state() >= kIdTextState && cell.state() < kFileBlockState)
+    return with_all_words(cell.state());
+  if (cell.state() < kRefundsState) {
+    const uint64_t info = cell.image.value[kHoldInfo];
+    const uint64_t kind = info >> 8 & 0xff;
+    return base::is_canonical_text(kind, info >> 16 & 0xff, words) ? with_all_words(kind)
+                                                                   : of_hold(cell.id());
   }
-  if (cell.state() < kRefundsState) return of_hold(cell.id());
   return {{cell.image.value[kHoldKey], cell.image.value[kHoldKey + 1]},
           cell.state() == kRefundsState ? 0 : cell.state()};
 }
@@ -71,15 +79,17 @@ HoldCell HoldTable::read(uint32_t index) const {
   return cell;
 }
 
-uint32_t HoldTable::probe(const HoldKey& key, commit::Probe at) const {
-  const arena::Mapping& mapping = store_.mapping();
-  const uint64_t hash = base::hash_bytes(&key, sizeof key, mapping.geometry().hash_seed);
-  const uint64_t first_count = mapping.first_cells(arena::CellTable::holds).count - 1;
+uint64_t HoldTable::hash_of(const HoldKey& key) const {
+  return hash_spilled_cell(key, store_.mapping().geometry().hash_seed);
+}
+
+[[CASBOOK_FLATTEN]] uint32_t HoldTable::probe(uint64_t hash, commit::Probe at) const {
+  const uint64_t first_count = store_.mapping().first_cells(arena::CellTable::holds).count - 1;
   return 1 + static_cast<uint32_t>(commit::draw_cell(hash, at, first_count));
 }
 
 void HoldTable::put_reach(const HoldKey& key, commit::Probe at, uint64_t version) const {
-  const HoldCell home = read(probe(key));
+  const HoldCell home = read(probe(hash_of(key)));
   commit::put_word(store_, tables_.hold(home.index), kReach,
                    commit::Reach{home.image.value[kReach]}.including(at).word, version);
 }
@@ -103,14 +113,20 @@ HoldTable::Filter HoldTable::in_slot(PayerSlot slot) const {
 
 HoldCell HoldTable::find(const HoldKey& key, HoldCell& home, const Filter& accepts) const {
   // The home is read first. Every key that it knows is then in a part that this thread sees.
-  home = read(probe(key));
+  const uint64_t hash = hash_of(key);
+  home.index = probe(hash);
+  if (home.index < count())
+    read_unit(tables_.hold(home.index), home.image);
+  else
+    home.image = {};
   HoldCell cell;
   const auto has_key = [&](commit::Probe at) {
-    cell.index = probe(key, at);
-    if (at.part == 0 && at.step == 0)
-      cell.image = home.image;
-    else
+    if (at.part == 0 && at.step == 0) {
+      cell = home;
+    } else {
+      cell.index = probe(hash, at);
       read_unit(tables_.hold(cell.index), cell.image);
+    }
     return cell.state() != 0 && HoldKey::of(cell) == key && (!accepts || accepts(cell));
   };
   if (!commit::Reach{home.image.value[kReach]}.search(doublings(), has_key)) cell = {};
@@ -126,11 +142,11 @@ Result<HoldCell> HoldTable::recall(const HoldKey& key, HoldCell& home,
                                    const Filter& accepts) const {
   const HoldCell in_table = find(key, home, accepts);
   if (in_table.index != 0) return in_table;
-  const uint64_t hash = hash_spilled_cell(key, store_.mapping().geometry().hash_seed);
-  const auto search = find_spilled(store_, {hash}, [&key, &accepts](const SpillEntry& entry) {
-    return !entry.is_id() && HoldKey::of(cell_of(entry)) == key &&
-           (!accepts || accepts(cell_of(entry)));
-  });
+  const auto search =
+      find_spilled(store_, {hash_of(key)}, [&key, &accepts](const SpillEntry& entry) {
+        return !entry.is_id() && HoldKey::of(cell_of(entry)) == key &&
+               (!accepts || accepts(cell_of(entry)));
+      });
   if (!search) return search.error();
   if (search->entry.empty()) return in_table;
   const HoldCell cell = cell_of(SpillEntry(search->entry.data()));

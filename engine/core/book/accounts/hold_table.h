@@ -168,14 +168,17 @@ class HoldTable {
   uint32_t doublings() const {
     return store_.mapping().count_doublings(arena::GrowingTable::holds);
   }
-  // Returns the index of a cell in a key's sequences, which by default is its home.
-  uint32_t probe(const HoldKey& key, commit::Probe at = {}) const;
+  // Returns the hash that places a key, in this table and on disk.
+  uint64_t hash_of(const HoldKey& key) const;
+  // Returns the index of a cell in the sequences of a key's hash, which by default is its home.
+  uint32_t probe(uint64_t hash, commit::Probe at = {}) const;
   // Reads the cells that a key may take into `cell`, until `accept` returns true for one.
   template <class Accept>
   std::optional<commit::Probe> find_room(const HoldKey& key, HoldCell& cell, Accept accept) const {
+    const uint64_t hash = hash_of(key);
     std::optional<commit::Probe> found;
     commit::Reach{}.search(doublings(), [&](commit::Probe at) {
-      cell.index = probe(key, at);
+      cell.index = probe(hash, at);
       read_unit(tables_.hold(cell.index), cell.image);
       if (accept(cell)) found = at;
       return found.has_value();

@@ -6,6 +6,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/hash.h"
+#include "base/id_spelling.h"
 #include "base/ordinal.h"
 
 namespace casbook::book {
@@ -339,10 +340,17 @@ Relation relation_of(const PaymentTerms& terms) {
 
 void PaymentContent::relate(const Relation& relation) {
   if (relation.kind != PaymentKind::payment) {
-    const ExternalId id = relation.related.value.canonical();
-    uint64_t words[8] = {static_cast<uint64_t>(relation.kind), static_cast<uint64_t>(relation.term),
-                         id_head(id)};
-    std::copy(id.words().begin(), id.words().end(), words + 3);
+    uint64_t words[8] = {static_cast<uint64_t>(relation.kind),
+                         static_cast<uint64_t>(relation.term)};
+    const auto take_id = [&words](const ExternalId& id) {
+      words[2] = id_head(id);
+      std::ranges::copy(id.words(), words + 3);
+    };
+    const ExternalId& related = relation.related.value;
+    if (base::is_canonical_text(related))
+      take_id(related);
+    else if (is_given(relation.related))
+      take_id(related.canonical());
     hash_ = base::hash_bytes(words, sizeof words, hash_);
   }
   if (relation.flags == 0 && relation.new_ttl_ms == 0) return;

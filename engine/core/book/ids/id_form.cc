@@ -1,6 +1,7 @@
 #include "book/ids/id_form.h"
 
 #include "base/id_bits.h"
+#include "base/id_spelling.h"
 #include "base/older_ids.h"
 
 namespace casbook::book {
@@ -20,6 +21,10 @@ void IdForm::take_bits(uint64_t high, uint64_t low, uint8_t of_kind) {
 }
 
 bool IdForm::take_text(const ExternalId& id) {
+  if (base::is_canonical_text(id)) [[likely]] {
+    take_words(id);
+    return base::OlderIds::had_blanks(id);
+  }
   // Release 0.1 stored this ID with its blanks.
   if (base::OlderIds::keeps_blanks(id)) return take_trimmed(base::OlderIds::trimmed(id)), true;
   return take_trimmed(id) || base::OlderIds::had_blanks(id);

@@ -213,19 +213,25 @@ IdForm PaymentIds::form_to_store(IdForm form, int64_t now_ms) const {
 bool PaymentIds::plan_common(const Key& key, int64_t now_ms) {
   const Unit unit = tables_.payments(key.home);
   HomeRoom room{.entry = last_entry_};
-  if (key.form.is_long() ||
-      !find_room_for_new_id(store_.cell(unit), bucket_, key, *this, now_ms, room))
-    return false;
+  commit::Cell& home = store_.cell(unit);
+  const bool is_long = key.form.is_long();
+  const bool has_room =
+      is_long ? bucket_.entries == commit::kIdEntriesMax &&
+                    find_room_for_new_id<true>(home, bucket_, key, *this, now_ms, room)
+              : find_room_for_new_id(home, bucket_, key, *this, now_ms, room);
+  if (!has_room) return false;
   last_entry_ = room.entry;
+  uint64_t summary = bucket_.with_print(room.prints, room.entry, key.fingerprint);
+  if (is_long) summary = bucket_.with_print(summary, room.rest_entry, continuation_);
   target_ = {.unit = unit,
              .version = room.version,
              .entry = room.entry,
-             .continuation = 0,
+             .continuation = room.rest_entry,
              .form = &key.form,
              .old_summary = room.prints,
              .old_gone = room.gone,
              .old_over = 0,
-             .summary = bucket_.with_print(room.prints, room.entry, key.fingerprint),
+             .summary = summary,
              .gone = room.gone_after,
              .clears_over = false};
   return true;

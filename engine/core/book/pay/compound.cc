@@ -54,9 +54,9 @@ const char* find_stray_term(const PaymentTerms& terms) {
 Result<void> check_terms(const Payment& payment, const PaymentTerms& terms) {
   if (terms.kind == PaymentKind::hold_expiry || terms.kind > PaymentKind::hold_change)
     return bad_argument("kind: expected payment, hold, capture, hold_change, hold_void or refund");
-  const std::string kind = payment_kind_name(terms.kind);
+  const auto kind = [&terms] { return std::string(payment_kind_name(terms.kind)); };
   if (const char* stray = find_stray_term(terms))
-    return bad_argument(std::string(stray) + ": expected none in a " + kind);
+    return bad_argument(std::string(stray) + ": expected none in a " + kind());
   if (terms.balanced > BalancedSide::credit)
     return bad_argument("balancing: expected the side debit or credit");
   if (terms.closes_account && terms.balanced == BalancedSide::none)
@@ -65,8 +65,8 @@ Result<void> check_terms(const Payment& payment, const PaymentTerms& terms) {
     return bad_argument("refund: the ID of the payment to refund is missing");
   if (is_step_of_hold(terms.kind) && !is_given(terms.related))
     return bad_argument("the ID of the hold is missing");
-  if (terms.related == payment.id())
-    return bad_argument("a " + kind + " needs a payment ID of its own");
+  if (is_given(terms.related) && terms.related == payment.id())
+    return bad_argument("a " + kind() + " needs a payment ID of its own");
   return {};
 }
 
@@ -186,6 +186,7 @@ Result<void> check_postings(const Payment& payment) {
     return at_posting(bad_argument("amount: expected more than zero in some posting"), payment, 0);
   if (has_remote_account(payment)) return {};
   for (const Posting& one : postings) {
+    if (&one != &postings[0] && one.account.ledger == postings[0].account.ledger) continue;
     WideAmount sum = 0;
     for (const Posting& other : postings)
       if (other.account.ledger == one.account.ledger) sum += signed_amount(other);
@@ -258,6 +259,7 @@ Result<void> check_compound(const Compound& request) {
   for (size_t p = 0; p < payments.size(); ++p) {
     if (auto sound = check_payment(payments[p], request.terms_of(p)); !sound)
       return request.at_payment(sound.error(), p);
+    if (payments.size() == 1) break;
     if (auto sound = check_against_others(request, p); !sound)
       return request.at_payment(sound.error(), p);
   }

@@ -2,10 +2,8 @@
 
 #include "base/error.h"
 #include "book/accounts/accounts.h"
-#include "book/accounts/reading.h"
 #include "book/ids/long_ids.h"
 #include "book/pay/attempt_floors.h"
-#include "book/pay/refunds.h"
 #include "book/pay/request_prefetch.h"
 
 namespace casbook::book {
@@ -15,19 +13,9 @@ using commit::Outcome;
 
 namespace {
 
-Kind record_kind_of(const Compound& request, bool is_refused) {
+Kind choose_record_kind(const Compound& request, bool is_refused) {
   if (request.is_list) return is_refused ? Kind::linked_refusal : Kind::linked_payments;
-  if (is_refused) return Kind::refusal;
-  switch (request.terms_of(0).kind) {
-    case PaymentKind::hold:
-      return Kind::hold;
-    case PaymentKind::hold_change:
-      return Kind::hold_change;
-    case PaymentKind::hold_void:
-      return Kind::hold_void;
-    default:
-      return Kind::payment;
-  }
+  return is_refused ? Kind::refusal : record_kind_of(request.terms_of(0));
 }
 
 // A refund without postings that names no account may have been sent for any payee before. If it
@@ -54,8 +42,9 @@ void CompoundPayer::Attempt::refuse(Error error) {
 Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> guards,
                                 std::span<Receipt> receipts) {
   if (!store_.has_later_room()) return needs_upgrade("holds, refunds and linked payments");
+  PaymentIds::Key last_key;
   for (size_t p = 0; p < request.payments.size(); ++p)
-    prefetch_request(store_, tables_, ids_, request.payments[p], request.terms_of(p));
+    prefetch_request(store_, tables_, ids_, request.payments[p], request.terms_of(p), last_key);
   if (const auto feature = find_later_feature(request))
     if (auto admitted = admit_long_ids(writer_, tables_, *feature); !admitted) return admitted;
   const auto has_user = [](const Payment& payment) { return !payment.user().empty(); };
@@ -64,6 +53,7 @@ Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> 
     if (!is_admitted) return is_admitted.error();
     if (!*is_admitted) return pay_without_users(request, guards, receipts);
   }
+  if (older_.is_over() && common_.try_pay(request, guards, last_key, receipts[0])) return {};
   for (size_t p = 0; p < request.payments.size(); ++p) contents_[p] = content_of(request, p);
   balances_.clear();
   named_slot_ = request.slot;
@@ -91,7 +81,8 @@ Result<CompoundPayer::Step> CompoundPayer::attempt(Attempt& now) {
   if (!(store_.control().gate.load_acquire() & 1)) return store_.closed_code();
   ids_.keep_age(writer_, now.date_ms);
   slots_.begin();
-  if (auto planned = plan_.make(now.request, *this); !planned) now.refuse(planned.error());
+  if (auto planned = plan_.read(now.request, slots_.is_placed(), named_slot_); !planned)
+    now.refuse(planned.error());
   if (slots_.is_placed() && !now.request.slot && !now.request.is_list && !plan_.refunds().empty())
     named_slot_ = choose_refund_slot(holds_.table(), ids_, slots_, plan_);
   choose_contents(now);
@@ -138,51 +129,10 @@ Result<bool> CompoundPayer::has_placed_hold(const Attempt& now) {
   const Compound& request = now.request;
   for (size_t p = 0; p < request.terms.size(); ++p) {
     if (request.terms[p].kind != PaymentKind::hold) continue;
-    homes_.resize(std::max(homes_.size(), p + 1));
-    const Payment& hold = request.payments[p];
-    const auto found = holds_.table().recall(HoldKey::of_hold(hold.id()), homes_[p],
-                                             holds_.table().in_slot(slot_of(hold)));
-    if (!found) return found.error();
-    if (found->index != 0) return true;
+    Result<bool> found = plan_.is_placed_already(p, slot_of(request.payments[p]));
+    if (!found || *found) return found;
   }
   return false;
-}
-
-Result<HoldCell> CompoundPayer::read_hold(const PlannedPayment& step) {
-  const PaymentId& id = step.terms->related;
-  // Progress: another round follows a commit on the account's holds, this one's or another's.
-  for (;;) {
-    auto found = slots_.is_placed() && step.terms->kind == PaymentKind::capture
-                     ? holds_.table().recall_captured(id, *step.sent)
-                     : holds_.table().recall_hold(id, named_slot_);
-    if (found && found->is_open()) prefetch_neighbours(store_, tables_, *found);
-    if (!found || found->index == 0 || !holds_.is_due(*found)) return found;
-    // The expiry is committed, so that a session with another clock gives the same answer.
-    if (auto ended = holds_.try_end(*found, HoldState::expired); !ended) return ended.error();
-  }
-}
-
-uint32_t CompoundPayer::read_ledger(uint32_t account) {
-  return peek_traits(store_, tables_, account) & kLedgerMask;
-}
-
-Result<PaymentInfo> CompoundPayer::read_original(const Refund& refund) {
-  return find_original(store_, tables_, ids_, refund);
-}
-
-Result<void> CompoundPayer::read_refunds(PlannedRefunds& refunds) {
-  // Read the floor first, because the cell of the sums can be reused once it passes the payment.
-  const HoldCell head = holds_.table().read(0);
-  if (refunds.original.position.value < head.image.value[kRefundFloor]) return refunds_forgotten();
-  if (&refunds == plan_.refunds().data()) floor_version_ = head.image.version;
-  const auto own = read_sums(holds_.table(), HoldKey::of_refunds(refunds.original));
-  if (!own) return own.error();
-  const auto elsewhere = read_moved_refunds(store_, tables_, refunds.original);
-  if (!elsewhere) return elsewhere.error();
-  refunds.own = *own;
-  refunds.elsewhere = *elsewhere;
-  refunds.sums = add_sums(own->sums, *elsewhere);
-  return {};
 }
 
 void CompoundPayer::judge(Attempt& now) {
@@ -206,7 +156,7 @@ void CompoundPayer::judge(Attempt& now) {
 void CompoundPayer::add_notes(const Attempt& now) {
   const Compound& request = now.request;
   const bool is_refused = now.verdict.code != Code{};
-  set_.describe(record_kind_of(request, is_refused), now.date_ms);
+  set_.describe(choose_record_kind(request, is_refused), now.date_ms);
   if (request.is_list) set_.note(request.payments.size());
   for (size_t p = 0; p < request.payments.size(); ++p) {
     const PlannedPayment& planned = plan_.payments()[p];
@@ -255,58 +205,14 @@ Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
   return Step::go_on;
 }
 
-Result<void> CompoundPayer::add_refunds(const PlannedRefunds& refunds) {
-  SumsCell after = refunds.own;
-  std::ranges::transform(refunds.sums, refunds.elsewhere, after.sums.begin(), std::minus());
-  return write_sums(holds_, set_, after);
-}
-
-Result<void> CompoundPayer::add_hold(const Attempt& now, size_t payment) {
-  const Payment& hold = now.request.payments[payment];
-  const auto cell = holds_.take_cell(set_, HoldKey::of_hold(hold.id()), homes_[payment]);
-  if (!cell) return cell.error();
-  holds_.add_open(set_, *cell,
-                  {hold, now.request.terms[payment].ttl, kept_contents_[payment], now.date_ms, 0,
-                   tag_of_user(hold.user())});
-  return holds_.add_id_text(set_, hold.id());
-}
-
-// The cells that were found are written first. One whose sums are on disk too counts as free, and
-// must not be taken for another key of this commit.
-Result<void> CompoundPayer::add_table(const Attempt& now) {
-  for (const PlannedHold& hold : plan_.holds())
-    holds_.add_update(set_, hold.read, hold.after,
-                      hold.ttl.count() != 0 ? std::optional(hold.ttl) : std::nullopt);
-  for (const bool is_found : {true, false})
-    for (const PlannedRefunds& refunds : plan_.refunds())
-      if ((refunds.own.cell.index != 0) == is_found)
-        if (auto added = add_refunds(refunds); !added) return added;
-  if (!plan_.refunds().empty()) set_.guard(tables_.hold(0), floor_version_);
-  for (size_t p = 0; p < now.request.terms.size(); ++p)
-    if (now.request.terms[p].kind == PaymentKind::hold)
-      if (auto added = add_hold(now, p); !added) return now.request.at_payment(added.error(), p);
-  return {};
-}
-
-// Guards the cells whose content or absence determined the amounts of a refusal.
-void CompoundPayer::guard_table() {
-  const auto guard = [this](const HoldCell& cell) {
-    set_.guard(tables_.hold(cell.index), cell.image.version);
-  };
-  for (const PlannedHold& hold : plan_.holds()) guard(hold.read);
-  for (const PlannedRefunds& refunds : plan_.refunds())
-    guard(refunds.own.cell.index != 0 ? refunds.own.cell : refunds.own.home);
-  for (size_t p = 0; p < plan_.payments().size(); ++p)
-    if (plan_.payments()[p].terms->kind == PaymentKind::hold) guard(homes_[p]);
-}
-
 Result<CompoundPayer::Step> CompoundPayer::commit(const Attempt& now) {
   const Verdict& verdict = now.verdict;
   if (verdict.code != Code{}) {
     balances_.add_refusal(set_, verdict.code);
-    guard_table();
+    plan_.add_guards(set_);
   } else {
-    if (auto added = add_table(now); !added) return added.error();
+    if (auto added = plan_.add_changes(now.request, kept_contents_, set_); !added)
+      return added.error();
     balances_.add_changes(set_);
   }
   base::fault_point(base::FaultPoint::payment_planned);

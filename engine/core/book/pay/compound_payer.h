@@ -1,19 +1,17 @@
 // Executes compound requests: lists, holds and their steps, refunds, and balancing payments. Each
-// is one commit, and its refusals have the precedence that pay.h describes.
+// is one commit, and its refusals have the precedence that pay.h describes. Most requests end on
+// the short path (common_compound.h). This is the general path, which takes all others.
 //
 // LINEARIZATION POINT: the claim of that commit. Crash windows: those of a payment.
 #pragma once
 
-#include "book/pay/compound.h"
-#include "book/pay/holds.h"
+#include "book/pay/common_compound.h"
 #include "book/pay/pay.h"
-#include "book/pay/request_plan.h"
 #include "book/pay/running_balances.h"
 
 namespace casbook::book {
 
-// NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): the class is final
-class CompoundPayer final : PlanSource {
+class CompoundPayer {
  public:
   CompoundPayer(log::LogWriter& writer, const Tables& tables)
       : writer_(writer),
@@ -23,7 +21,9 @@ class CompoundPayer final : PlanSource {
         older_(writer, tables),
         holds_(writer, tables, ids_.age()),
         balances_(writer, tables),
-        slots_(store_, tables) {}
+        slots_(store_, tables),
+        plan_(store_, tables, ids_, holds_),
+        common_(writer, tables, ids_, plan_, set_) {}
 
   // Precondition: check_compound(). `guards` stand for those of all payments, in order; there is a
   // receipt for each payment.
@@ -56,20 +56,11 @@ class CompoundPayer final : PlanSource {
   Result<bool> has_placed_hold(const Attempt& now);
   void judge(Attempt& now);
   Result<Step> add_ids(Attempt& now);
-  Result<void> add_refunds(const PlannedRefunds& refunds);
-  Result<void> add_hold(const Attempt& now, size_t payment);
-  Result<void> add_table(const Attempt& now);
-  void guard_table();
   void add_notes(const Attempt& now);
   Result<Step> commit(const Attempt& now);
   std::optional<IdAnswer> find_answer(const Attempt& now, size_t payment) const;
   Result<Step> replay(const Attempt& now) const;
   Result<Step> replay_one(const Attempt& now, size_t payment, const IdAnswer& answer) const;
-
-  Result<HoldCell> read_hold(const PlannedPayment& step) override;
-  uint32_t read_ledger(uint32_t account) override;
-  Result<PaymentInfo> read_original(const Refund& refund) override;
-  Result<void> read_refunds(PlannedRefunds& refunds) override;
 
   log::LogWriter& writer_;
   const commit::Store& store_;
@@ -82,11 +73,9 @@ class CompoundPayer final : PlanSource {
   uint64_t contents_[kLinkedPaymentsMax];
   uint64_t kept_contents_[kLinkedPaymentsMax];  // as stored under the IDs: see placed_content()
   PayerSlot named_slot_;                        // Compound::slot
-  RequestPlan plan_;
-  std::vector<HoldCell> homes_;  // of the holds to be placed, by payment
-  uint64_t floor_version_ =
-      0;  // of the cell with the refund floor, before the first sums were read
+  TablePlan plan_;
   commit::WriteSet set_, id_set_;
+  CommonCompoundPayer common_;
 };
 
 }  // namespace casbook::book

@@ -15,6 +15,38 @@ using base::Mutant;
 using commit::Outcome;
 using commit::WriteSet;
 
+namespace {
+
+// Returns the value that `set` is going to write into a word, if it writes that word.
+std::optional<uint64_t> find_planned(const WriteSet& set, Unit unit, uint32_t word) {
+  const uint64_t where = commit::make_where(unit, word, commit::Mode::set);
+  const auto entries = set.entries();
+  // The entries are sorted, and those of holds come last.
+  size_t end = entries.size();
+  while (end > 0 && entries[end - 1].where > where) --end;
+  if (end == 0 || entries[end - 1].where != where) return std::nullopt;
+  return entries[end - 1].b;
+}
+
+struct CellWord {
+  uint64_t value;
+  uint64_t cell_version;
+};
+
+// Works like commit::read_word(), but returns the version of the whole cell.
+CellWord read_cell_word(log::LogWriter& writer, Unit unit, uint32_t word) {
+  commit::Cell& cell = writer.store().cell(unit);
+  const uint64_t state = cell.state.load_acquire();  // [release]
+  const uint64_t value = cell.word(word).lo.load_relaxed();
+  base::acquire_fence();  // [lock]
+  if (!commit::is_reference(state) && cell.state.load_relaxed() == state) return {value, state};
+  commit::CellImage image;
+  commit::read_cell(writer.store(), writer.executor(), unit, word + 1, image);
+  return {image.value[word], image.version};
+}
+
+}  // namespace
+
 void Holds::put(WriteSet& set, const HoldCell& cell, uint32_t word, uint64_t value) const {
   const uint64_t version = base::mutated(Mutant::hold_read_late)
                                ? table_.read(cell.index).image.version
@@ -40,11 +72,11 @@ Result<HoldCell> Holds::take_cell(WriteSet& set, const HoldKey& key, const HoldC
     return table_.is_free(cell, age_.horizon()) && !is_taken_in(set, cell);
   };
   if (HoldCell cell; const auto at = table_.find_room(key, cell, is_usable)) {
-    commit::CellImage reached = home.image;
-    commit::overlay(set, tables_.hold(home.index), reached);
-    put(set, home, kReach, commit::Reach{reached.value[kReach]}.including(*at).word);
     for (uint32_t word = 0; word < kReach; ++word)
       if (cell.image.value[word] != 0) put(set, cell, word, 0);
+    const uint64_t reach =
+        find_planned(set, tables_.hold(home.index), kReach).value_or(home.image.value[kReach]);
+    put(set, home, kReach, commit::Reach{reach}.including(*at).word);
     return cell;
   }
   if (has_met_spillable && urge_spill(writer_, tables_)) return awaiting_spill();
@@ -58,11 +90,10 @@ uint32_t Holds::relink(WriteSet& set, uint32_t account, uint32_t index, Link lin
   if (index >= table_.count()) return 0;  // damage, which fsck names
   const Unit unit = index == 0 ? tables_.profile(account) : tables_.hold(index);
   const uint32_t word = index == 0 ? uint32_t{kHolds} : uint32_t{kHoldLinks};
-  commit::CellImage image;
-  commit::read_cell(writer_.store(), writer_.executor(), unit, word + 1, image);
-  commit::overlay(set, unit, image);
-  const uint64_t links = image.value[word], shift = link == Link::older ? 32 : 0;
-  set.amend(unit, word, image.version,
+  const CellWord read = read_cell_word(writer_, unit, word);
+  const uint64_t links = find_planned(set, unit, word).value_or(read.value);
+  const uint64_t shift = link == Link::older ? 32 : 0;
+  set.amend(unit, word, read.cell_version,
             (links & ~(uint64_t{UINT32_MAX} << shift)) | uint64_t{to} << shift, links);
   return static_cast<uint32_t>(links >> shift);
 }
@@ -79,18 +110,18 @@ void Holds::add_open(WriteSet& set, const HoldCell& cell, const NewHold& hold) c
   const Posting& debit = hold.payment.postings()[0];
   const uint32_t account = debit.account.index;
   const uint32_t newest = relink(set, account, 0, Link::older, cell.index);
-  relink(set, account, newest, Link::newer, cell.index);
   put(set, cell, kHoldInfo, hold_info(HoldState::open, id, account, hold.payee_group));
   put(set, cell, kHoldAmount, static_cast<uint64_t>(debit.amount + hold.captured));
-  if (hold.captured != 0) put(set, cell, kHoldCaptured, static_cast<uint64_t>(hold.captured));
   put(set, cell, kHoldLinks, uint64_t{newest} << 32);
   put(set, cell, kHoldDue, due_after(hold.ttl));
+  if (hold.captured != 0) put(set, cell, kHoldCaptured, static_cast<uint64_t>(hold.captured));
   put(set, cell, kHoldContent, hold.content);
   const uint64_t code = hold.payment.code() | uint64_t{hold.user_tag} << 32;
   if (code != 0) put(set, cell, kHoldCode, code);
   put(set, cell, kHoldPlacedMs, static_cast<uint64_t>(hold.date_ms));
   for (uint32_t i = 0; i < id.words().size(); ++i)
     if (id.words()[i] != 0) put(set, cell, kHoldKey + i, id.words()[i]);
+  relink(set, account, newest, Link::newer, cell.index);
 }
 
 Result<void> Holds::add_id_text(WriteSet& set, const PaymentId& id, Room room) {
@@ -126,12 +157,15 @@ void Holds::add_update(WriteSet& set, const HoldCell& hold, const HoldCell& afte
 }
 
 void Holds::add_end(WriteSet& set, const HoldCell& hold, HoldState state, int64_t date_ms) const {
-  HoldCell linked = hold;  // The same commit may have ended a neighbour.
-  commit::overlay(set, tables_.hold(hold.index), linked.image);
-  relink(set, hold.account(), linked.older(), Link::newer, linked.newer());
-  relink(set, hold.account(), linked.newer(), Link::older, linked.older());
-  put(set, hold, kHoldInfo, with_state(hold.image.value[kHoldInfo], state));
+  // The same commit may have ended a neighbour.
+  const uint64_t links = find_planned(set, tables_.hold(hold.index), kHoldLinks)
+                             .value_or(hold.image.value[kHoldLinks]);
+  const auto older = static_cast<uint32_t>(links >> 32);
+  const auto newer = static_cast<uint32_t>(links);
   put(set, hold, kHoldEndedMs, static_cast<uint64_t>(date_ms));
+  put(set, hold, kHoldInfo, with_state(hold.image.value[kHoldInfo], state));
+  relink(set, hold.account(), older, Link::newer, newer);
+  relink(set, hold.account(), newer, Link::older, older);
 }
 
 // The commit accepts any version of the account. No limit applies, since the money is its own.

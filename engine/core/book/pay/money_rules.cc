@@ -48,11 +48,6 @@ uint32_t PlannedPayment::balanced_posting() const {
   return sent->postings()[0].side == side ? 0 : 1;
 }
 
-WideAmount PlannedPayment::step_of(uint32_t account) const {
-  const bool is_captured = terms->kind == PaymentKind::capture && account == hold.account.index;
-  return net_of(postings_of(payment()), account) - (is_captured ? hold.held_change : 0);
-}
-
 Amount PlannedPayment::asked() const {
   if (is_balancing()) return sent->postings()[0].amount;
   return terms->kind == PaymentKind::hold_change ? terms->amount.value_or(0) : 0;
@@ -85,21 +80,8 @@ Code RunningAccount::close() {
 }
 
 Code RunningAccount::advance(uint32_t account, const PlannedPayment& planned) {
-  const WideAmount step = planned.step_of(account);
-  const bool is_of_hold =
-      planned.terms->kind != PaymentKind::payment && account == planned.hold.account.index;
-  moved += step;
-  held_moved += is_of_hold ? planned.hold.held_change : 0;
-  has_hold_step |= is_of_hold;
-  AccountState state = static_cast<const AccountState&>(*this);
-  if (is_closing) state.traits |= kClosed;
-  const bool takes_hold = planned.terms->kind == PaymentKind::hold || planned.hold.held_change > 0;
-  const AccountMove move{.account = account,
-                         .step = step,
-                         .moved = moved,
-                         .held = held_moved,
-                         .is_bound = !is_of_hold || takes_hold};
-  if (const Code code = judge_move(state, planned.payment(), move); code != Code{}) return code;
+  AccountMove move;
+  if (const Code code = move_by(account, planned, move); code != Code{}) return code;
   if (base::mutated(base::Mutant::list_bounds_of_last)) least = INT64_MIN;
   least = std::max(least, (move.is_debit() ? min : INT64_MIN) - moved);
   most = std::min(most, (move.is_credit() ? max : INT64_MAX) - moved);

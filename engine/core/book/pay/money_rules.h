@@ -88,6 +88,11 @@ struct PlannedPayment {
   Amount asked() const;
 };
 
+inline WideAmount PlannedPayment::step_of(uint32_t account) const {
+  const bool is_captured = terms->kind == PaymentKind::capture && account == hold.account.index;
+  return net_of(postings_of(payment()), account) - (is_captured ? hold.held_change : 0);
+}
+
 // An account that the payments of one commit move in turn.
 struct RunningAccount : AccountState {
   WideAmount moved = 0, held_moved = 0;  // by the payments so far
@@ -99,12 +104,33 @@ struct RunningAccount : AccountState {
   bool is_closing = false;
 
   // Judges the next payment, and adds it to `moved`.
+  Code move_by(uint32_t account, const PlannedPayment& planned, AccountMove& move);
+  // Does that, and narrows the range of `available`.
   Code advance(uint32_t account, const PlannedPayment& planned);
   // Gives a balancing payment of this account its amount.
   void balance(PlannedPayment& planned);
   // Errors: account_not_empty.
   Code close();
 };
+
+inline Code RunningAccount::move_by(uint32_t account, const PlannedPayment& planned,
+                                    AccountMove& move) {
+  const WideAmount step = planned.step_of(account);
+  const bool is_of_hold =
+      planned.terms->kind != PaymentKind::payment && account == planned.hold.account.index;
+  moved += step;
+  held_moved += is_of_hold ? planned.hold.held_change : 0;
+  has_hold_step |= is_of_hold;
+  AccountState state = static_cast<const AccountState&>(*this);
+  if (is_closing) state.traits |= kClosed;
+  const bool takes_hold = planned.terms->kind == PaymentKind::hold || planned.hold.held_change > 0;
+  move = {.account = account,
+          .step = step,
+          .moved = moved,
+          .held = held_moved,
+          .is_bound = !is_of_hold || takes_hold};
+  return judge_move(state, planned.payment(), move);
+}
 
 bool is_first_of_account(const Payment& payment, uint32_t posting);
 

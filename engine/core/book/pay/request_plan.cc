@@ -59,8 +59,7 @@ Result<PlannedHold*> RequestPlan::find_hold(const PlannedPayment& step, PlanSour
   if (cell->index == 0) return hold_missing(id);
   for (PlannedHold& known : holds_)
     if (known.id == id && known.read.account() == cell->account()) return &known;
-  holds_.push_back({id, *cell, *cell});
-  return &holds_.back();
+  return &holds_.emplace_back(id, *cell);
 }
 
 Result<void> RequestPlan::plan_hold_step(PlannedPayment& planned, PlanSource& source) {
@@ -91,7 +90,7 @@ Result<void> RequestPlan::plan_refund(PlannedPayment& planned, PlanSource& sourc
     return other.original.id == original->id && other.original.position == original->position;
   });
   if (refunds == refunds_.end()) {
-    refunds = refunds_.insert(refunds, {*original});
+    refunds = refunds_.emplace(refunds, *original);
     if (auto read = source.read_refunds(*refunds); !read) return read;
   }
   Payment payment = *planned.sent;

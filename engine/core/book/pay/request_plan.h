@@ -16,6 +16,8 @@ namespace casbook::book {
 
 // An open hold that the request captures, changes or voids.
 struct PlannedHold {
+  PlannedHold(const PaymentId& of, const HoldCell& cell) : id(of), read(cell), after(cell) {}
+
   PaymentId id;
   HoldCell read;
   HoldCell after;                   // with its new state, amount and captured sum
@@ -24,6 +26,8 @@ struct PlannedHold {
 
 // The sums of a payment that the request refunds.
 struct PlannedRefunds {
+  explicit PlannedRefunds(const PaymentInfo& of) : original(of) {}
+
   PaymentInfo original;
   Refunded sums{};  // including the refunds of the request
   // Where the source has found them, and how much of them other groups have paid.

@@ -2,33 +2,34 @@
 
 #include "base/assert.h"
 #include "book/postings.h"
-#include "book/spill/spilled_entries.h"
 
 namespace casbook::book {
 namespace {
 
-void prefetch_cell(const commit::Store& store, Unit unit, uint32_t words) {
-  for (Unit line = 0; line < commit::units_of(words); ++line)
-    base::prefetch_for_write(&store.cell(unit + line));
+[[gnu::always_inline]] inline void prefetch_cell(const commit::Store& store, Unit unit,
+                                                 uint32_t words) {
+  const auto* const first = reinterpret_cast<const std::byte*>(&store.cell(unit));
+#pragma GCC unroll 8
+  for (uint64_t line = 0; line < commit::units_of(words); ++line)
+    base::prefetch_for_write(first + line * commit::kUnitBytes);
 }
 
 }  // namespace
 
 void prefetch_request(const commit::Store& store, const Tables& tables, const PaymentIds& ids,
-                      const Payment& payment, const PaymentTerms& terms) {
+                      const Payment& payment, const PaymentTerms& terms, PaymentIds::Key& key) {
   CASBOOK_ASSERT(tables.hold_cells() != 0);
   const bool is_hold = terms.kind == PaymentKind::hold;
   const bool changes_ring = is_hold || is_step_of_hold(terms.kind);
   if (changes_ring) {
     // In a table that is half full, most searches end at one of these.
     constexpr uint64_t kProbes = 2;
-    const HoldKey key = HoldKey::of_hold(is_hold ? payment.id() : terms.related);
     const HoldTable table(store, tables);
+    const uint64_t hash = table.hash_of(HoldKey::of_hold(is_hold ? payment.id() : terms.related));
     for (uint32_t part = 0; part <= table.doublings(); ++part)
       for (uint32_t step = 0; step < (part == 0 ? kProbes : 1); ++step)
-        prefetch_cell(store, tables.hold(table.probe(key, {part, step})), kHoldWords);
-    if (is_hold)
-      ids.spill_view().prefetch(hash_spilled_cell(key, store.mapping().geometry().hash_seed));
+        prefetch_cell(store, tables.hold(table.probe(hash, {part, step})), kHoldWords);
+    if (is_hold) ids.spill_view().prefetch(hash);
   }
   for (const Posting& posting : postings_of(payment)) {
     const uint32_t account = posting.account.index;
@@ -37,7 +38,6 @@ void prefetch_request(const commit::Store& store, const Tables& tables, const Pa
     if (changes_ring && posting.side == Side::debit)
       prefetch_cell(store, tables.profile(account), store.words_in(arena::CellTable::profiles));
   }
-  PaymentIds::Key key;
   ids.make_key(payment.id(), key);
   ids.spill_view().prefetch(key.hash);
   prefetch_cell(store, tables.payments(key.home), tables.id_bucket().words);

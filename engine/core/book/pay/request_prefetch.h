@@ -8,9 +8,9 @@
 
 namespace casbook::book {
 
-// Precondition: the book has a table of holds.
+// Also computes the key of the payment's ID. Precondition: the book has a table of holds.
 void prefetch_request(const commit::Store& store, const Tables& tables, const PaymentIds& ids,
-                      const Payment& payment, const PaymentTerms& terms);
+                      const Payment& payment, const PaymentTerms& terms, PaymentIds::Key& key);
 // Prefetches the holds whose links change when this one ends.
 void prefetch_neighbours(const commit::Store& store, const Tables& tables, const HoldCell& hold);
 

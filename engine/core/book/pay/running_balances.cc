@@ -4,34 +4,39 @@
 
 namespace casbook::book {
 
+// A change of the limits also writes the traits, so their version protects the profile's read.
+AccountVersions read_account(log::LogWriter& writer, const Tables& tables, uint32_t account,
+                             AccountState& state) {
+  const commit::Store& store = writer.store();
+  const auto hot = commit::read_cell<3>(store, writer.executor(), tables.account(account));
+  const uint64_t traits = hot.value[kTraits];
+  const auto limit = [&](uint32_t word) {
+    return static_cast<Amount>(
+        commit::read_word(store, writer.executor(), tables.profile(account), word).value);
+  };
+  state.traits = traits;
+  state.available = static_cast<Amount>(hot.value[kAvailable]);
+  state.held = static_cast<Amount>(hot.value[kHeld]);
+  state.min = traits & kMinIsZero ? 0 : traits & kHasMin ? limit(kMinAvailable) : INT64_MIN;
+  state.max = traits & kHasMax ? limit(kMaxAvailable) : INT64_MAX;
+  return {hot.version, hot.word_version[kTraits]};
+}
+
 RunningBalances::Leg& RunningBalances::leg_of(uint32_t account) {
   for (Leg& leg : std::span(legs_, count_))
     if (leg.account == account) return leg;
-  const Leg before = legs_[count_];
-  const bool is_known = count_ < known_ && before.account == account;
-  Leg& leg = legs_[count_++] = {};
+  Leg& leg = legs_[count_];
+  const bool is_known = count_ < known_ && leg.account == account;
+  const bool was_busy = leg.is_busy;
+  const uint64_t former_version = leg.version;
+  leg = {};
   leg.account = account;
-  known_ = std::max(known_, count_);
-  if (account < tables_.account_count()) read(leg);
-  leg.is_busy = (is_known && (before.is_busy || before.version != leg.version)) ||
-                base::tuning.begin_slow != 0;
+  known_ = std::max(known_, ++count_);
+  if (account < tables_.account_count())
+    static_cast<AccountVersions&>(leg) = read_account(writer_, tables_, account, leg);
+  leg.is_busy =
+      (is_known && (was_busy || former_version != leg.version)) || base::tuning.begin_slow != 0;
   return leg;
-}
-
-// A change of the limits also writes the traits, so their version protects the profile's read.
-void RunningBalances::read(Leg& leg) const {
-  const commit::Store& store = writer_.store();
-  const auto hot = commit::read_cell<3>(store, writer_.executor(), tables_.account(leg.account));
-  leg.version = hot.version;
-  leg.traits = hot.value[kTraits], leg.traits_version = hot.word_version[kTraits];
-  leg.available = static_cast<Amount>(hot.value[kAvailable]);
-  leg.held = static_cast<Amount>(hot.value[kHeld]);
-  const auto limit = [&](uint32_t word) {
-    return static_cast<Amount>(
-        commit::read_word(store, writer_.executor(), tables_.profile(leg.account), word).value);
-  };
-  leg.min = leg.traits & kMinIsZero ? 0 : leg.traits & kHasMin ? limit(kMinAvailable) : INT64_MIN;
-  leg.max = leg.traits & kHasMax ? limit(kMaxAvailable) : INT64_MAX;
 }
 
 Verdict RunningBalances::judge(std::span<PlannedPayment> payments) {

@@ -12,6 +12,14 @@
 
 namespace casbook::book {
 
+struct AccountVersions {
+  uint64_t version = 0;
+  uint64_t traits_version = 0;
+};
+// Reads an account with its limits. Precondition: the table of accounts has that index.
+AccountVersions read_account(log::LogWriter& writer, const Tables& tables, uint32_t account,
+                             AccountState& state);
+
 class RunningBalances {
  public:
   RunningBalances(log::LogWriter& writer, const Tables& tables)
@@ -31,16 +39,14 @@ class RunningBalances {
             const commit::CommitResult& result, std::span<Receipt> receipts);
 
  private:
-  struct Leg : RunningAccount {
+  struct Leg : RunningAccount, AccountVersions {
     uint32_t account = 0;
     bool is_busy = false;
-    uint64_t version = 0, traits_version = 0;
 
     uint32_t entries() const { return 1 + (held_moved != 0) + is_closing; }
     bool may_be_added() const;
   };
   Leg& leg_of(uint32_t account);
-  void read(Leg& leg) const;
   void add_busy(commit::WriteSet& set, const Leg& leg) const;
 
   log::LogWriter& writer_;

@@ -24,27 +24,19 @@ class Checks {
     return *this;
   }
 
-  Checks& that(bool holds, const char* problem) {
-    return holds ? *this : also(base::bad_argument(problem));
-  }
+  Checks& that(bool holds, const char* problem) { return holds ? *this : refuse(problem); }
 
   Checks& within(const char* field, int64_t value, int64_t min, int64_t max) {
-    if (value >= min && value <= max) [[likely]]
-      return *this;
-    return also(
-        bad_word(field, std::to_string(min) + " to " + std::to_string(max), std::to_string(value)));
+    return value >= min && value <= max ? *this : refuse_number(field, value, min, max);
   }
 
   Checks& utf8(const char* field, std::string_view value) {
-    return is_valid_text(value) ? *this : also(bad_word(field, "UTF-8", value));
+    return is_ascii_without_nul(value) ? *this : utf8_slow(field, value);
   }
 
   Checks& text(const char* field, std::string_view value, size_t min, size_t max) {
-    if (value.size() >= min && value.size() <= max && value.find('\0') == value.npos) [[likely]]
-      return utf8(field, value);
-    return also(bad_word(
-        field, std::to_string(min) + " to " + std::to_string(max) + " bytes without a NUL byte",
-        value));
+    const bool is_plain = value.size() >= min && value.size() <= max && is_ascii_without_nul(value);
+    return is_plain ? *this : text_slow(field, value, min, max);
   }
 
   template <class Id>
@@ -118,25 +110,45 @@ class Checks {
   }
 
  private:
+  [[gnu::noinline, gnu::cold]] Checks& refuse(const char* problem) {
+    return also(base::bad_argument(problem));
+  }
+
+  [[gnu::noinline, gnu::cold]] Checks& refuse_number(const char* field, int64_t value, int64_t min,
+                                                     int64_t max) {
+    return also(
+        bad_word(field, std::to_string(min) + " to " + std::to_string(max), std::to_string(value)));
+  }
+
+  [[gnu::noinline]] Checks& utf8_slow(const char* field, std::string_view value) {
+    return base::is_utf8(value) ? *this : also(bad_word(field, "UTF-8", value));
+  }
+
+  [[gnu::noinline]] Checks& text_slow(const char* field, std::string_view value, size_t min,
+                                      size_t max) {
+    if (value.size() >= min && value.size() <= max && value.find('\0') == value.npos)
+      return utf8_slow(field, value);
+    return also(bad_word(
+        field, std::to_string(min) + " to " + std::to_string(max) + " bytes without a NUL byte",
+        value));
+  }
+
   Result<void> result_;
 };
 
-// Lets a transfer be checked without a book.
-class AnyScale final : public ScaleSource {
- public:
-  Result<uint32_t> find_scale(const std::string&) override { return uint32_t{0}; }
-};
-
-std::string spell(const Money& money, const std::string& ledger, ScaleSource& scales,
-                  Checks& checks) {
+void check_amount(const Money& money, Checks& checks) {
   const auto* const units = std::get_if<Amount>(&money);
   checks.money("amount", money).within("amount", units ? *units : 0, 0, INT64_MAX);
-  if (!checks.result()) return {};
-  if (!units) return std::get<std::string>(money);
-  const auto scale = scales.find_scale(ledger);
-  if (scale) return format_amount(*units, *scale);
-  checks.also(scale.error());
-  return {};
+}
+
+void check_leg(const Transfer::Leg& leg, Checks& checks) {
+  checks.that(leg.side <= Side::credit, "side: expected debit or credit");
+  if (!leg.ledger.empty()) checks.ledger(leg.ledger);
+  check_amount(leg.amount, checks);
+}
+
+void check_guard(const Fence& fence, Checks& checks) {
+  checks.lease(fence.lease).that(fence.token.term() != 0, "guard: expected the token of a lease");
 }
 
 void check_shape(const Transfer& of, Checks& checks) {
@@ -158,7 +170,7 @@ void check_shape(const Transfer& of, Checks& checks) {
       "related: expected the hold's ID, because a void without its own ID has no other field");
 }
 
-void name_transfer(const Transfer& of, ScaleSource& scales, NamedRequests& list, Checks& checks) {
+void name_transfer(const Transfer& of, NamedRequests& list, Checks& checks) {
   PaymentId id;
   check_shape(of, checks.id("payment id", of.id, id));
   if (!checks.result()) return;
@@ -173,18 +185,17 @@ void name_transfer(const Transfer& of, ScaleSource& scales, NamedRequests& list,
   if (of.original != Position{}) into.original_at = of.original;
   if (!of.payer.empty() && of.postings.empty())
     checks.id("payer", of.payer, into.account.emplace());
-  if (of.amount) into.amount = spell(*of.amount, of.ledger, scales, checks);
+  if (of.amount) check_amount(*of.amount, checks);
+  into.amount = of.amount;
   for (const Transfer::Leg& leg : of.postings) {
     service::NamedPosting& posting = into.postings.emplace_back();
-    checks.that(leg.side <= Side::credit, "side: expected debit or credit");
-    checks.id("account", leg.account, posting.account);
-    if (!leg.ledger.empty()) checks.ledger(leg.ledger);
+    check_leg(leg, checks.id("account", leg.account, posting.account));
     posting.side = leg.side;
     posting.ledger.append(leg.ledger.empty() ? of.ledger : leg.ledger);
-    posting.amount = spell(leg.amount, posting.ledger, scales, checks);
+    posting.amount = leg.amount;
   }
   for (const Fence& fence : of.guards) {
-    checks.lease(fence.lease).that(fence.token.term() != 0, "guard: expected the token of a lease");
+    check_guard(fence, checks);
     into.guards.push_back({fence.lease, fence.token, fence.epoch});
   }
 }
@@ -205,16 +216,26 @@ Result<void> check_options(const ClientOptions& options) {
 
 Result<void> check_request(const AnyRequest& request) {
   if (is_one_of<Transfer, Linked>(request)) {
-    AnyScale scales;
     NamedRequests named;
-    return name_transfers(request, scales, named);
+    return name_transfers(request, named);
   }
   Checks checks;
   std::visit(checks, request);
   return checks.result();
 }
 
-Result<void> name_transfers(const AnyRequest& request, ScaleSource& scales, NamedRequests& into) {
+[[gnu::flatten]] Result<void> check_fields(const Transfer& transfer) {
+  CASBOOK_ASSERT(!transfer.amount && transfer.payer.empty());
+  Checks checks;
+  check_shape(transfer, checks.utf8("payment id", transfer.id));
+  checks.utf8("related id", transfer.related);
+  for (const Transfer::Leg& leg : transfer.postings)
+    check_leg(leg, checks.utf8("account", leg.account));
+  for (const Fence& fence : transfer.guards) check_guard(fence, checks);
+  return checks.result();
+}
+
+Result<void> name_transfers(const AnyRequest& request, NamedRequests& into) {
   CASBOOK_ASSERT(into.empty());
   const bool is_list = is_one_of<Linked>(request);
   const auto transfers = transfers_of(request);
@@ -225,7 +246,7 @@ Result<void> name_transfers(const AnyRequest& request, ScaleSource& scales, Name
     return base::bad_argument("transfers: expected 1 to 32, with at most 64 postings");
   Checks checks;
   for (size_t i = 0; i < transfers.size(); ++i) {
-    name_transfer(transfers[i], scales, into, checks);
+    name_transfer(transfers[i], into, checks);
     if (is_list && checks.result())
       checks.that(into[i].has_own_id(),
                   "related: expected the hold's ID, because a linked void needs its own");

@@ -2,6 +2,8 @@
 // Errors: bad_argument, which names the field.
 #pragma once
 
+#include <cstring>
+
 #include "client/calls/backend.h"
 #include "service/requests/named_request.h"
 
@@ -9,10 +11,26 @@ namespace casbook::client {
 
 constexpr size_t kDecimalBytesMax = 80;
 
+// Returns whether all bytes are from 1 to 127, as in nearly every text.
+inline bool is_ascii_without_nul(std::string_view text) {
+  constexpr uint64_t kOnes = 0x0101010101010101;
+  uint64_t bits = 0;
+  uint64_t word = 0;
+  if (text.size() < sizeof word) {
+    for (const unsigned char byte : text) bits |= (byte - 1U) | byte;
+    return bits < 0x80;
+  }
+  const auto take = [&](size_t at) {
+    std::memcpy(&word, text.data() + at, sizeof word);
+    bits |= (word - kOnes) | word;
+  };
+  for (size_t at = 0; at < text.size() - sizeof word; at += sizeof word) take(at);
+  take(text.size() - sizeof word);
+  return (bits & 0x80 * kOnes) == 0;
+}
+
 inline bool is_valid_text(std::string_view text) {
-  unsigned char bits = 0;
-  for (const unsigned char byte : text) bits |= byte;
-  return bits < 0x80 || base::is_utf8(text);
+  return is_ascii_without_nul(text) || base::is_utf8(text);
 }
 
 // Returns whether it has a field of PaymentTerms other than its kind.
@@ -21,13 +39,6 @@ inline bool has_terms(const Transfer& of) {
          of.closes_account || of.balanced != BalancedSide::none || of.original != Position{};
 }
 
-class ScaleSource {
- public:
-  virtual Result<uint32_t> find_scale(const std::string& ledger) = 0;
-
-  virtual ~ScaleSource() = default;
-};
-
 using NamedRequests = boost::container::small_vector<service::NamedRequest, 1>;
 
 Result<void> check_options(const ClientOptions& options);
@@ -35,7 +46,9 @@ Result<void> check_timeout(std::chrono::milliseconds timeout);
 // Makes all checks that need no book.
 Result<void> check_request(const AnyRequest& request);
 // Makes those checks for a Transfer or a Linked, and converts it for the ledger service.
-Result<void> name_transfers(const AnyRequest& request, ScaleSource& scales, NamedRequests& into);
+Result<void> name_transfers(const AnyRequest& request, NamedRequests& into);
+// Makes them for a transfer without `amount` and `payer`, except that it parses no ID.
+Result<void> check_fields(const Transfer& transfer);
 Result<AccountLimits> limits_of(const Bounds& bounds, uint32_t scale);
 
 // Precondition of these three: the text is from a request that has passed its checks.

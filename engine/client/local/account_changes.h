@@ -8,8 +8,10 @@
 
 namespace casbook::client {
 
-class AccountSource : public ScaleSource {
+class AccountSource {
  public:
+  virtual ~AccountSource() = default;
+  virtual Result<uint32_t> find_scale(const std::string& ledger) = 0;
   // Errors: account_missing.
   virtual Result<AccountInfo> describe_account(const std::string& id) = 0;
 };

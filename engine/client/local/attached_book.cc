@@ -61,7 +61,7 @@ void AttachedBook::replace_file(FilePtr next) {
   for (Seat& seat : seats_) {
     const std::lock_guard lock(seat.mutex);
     seat.session.reset();
-    seat.plain_payer.reset();
+    seat.names.reset();
     seat.file.reset();
   }
 }
@@ -72,7 +72,7 @@ Result<void> AttachedBook::open_session(Seat& seat, const FilePtr& file) {
   if (!session) return session.error();
   seat.session.reset();
   seat.file.reset();
-  seat.plain_payer.emplace(*file->core);
+  seat.names.emplace(*file->core);
   seat.session = std::move(*session);
   seat.file = file;
   return {};
@@ -90,12 +90,23 @@ Result<AttachedBook::LockedSeat> AttachedBook::take_seat(const FilePtr& file) {
   return failure;
 }
 
+// A thread begins at the seat that it had last, so threads on different cores keep to their own
+// cache lines. A commit takes about a microsecond, which is far less than the slow path would.
 std::optional<AttachedBook::LockedSeat> AttachedBook::try_take_seat() {
-  for (Seat& seat : seats_) {
-    std::unique_lock lock(seat.mutex, std::try_to_lock);
-    if (!lock) continue;
-    if (!seat.session && !open_session(seat, known_file())) break;
-    return LockedSeat{std::move(lock), &seat};
+  constexpr size_t kRetriesMax = 100;
+  thread_local size_t last_index = 0;
+  size_t index = last_index < seats_.size() ? last_index : 0;
+  for (size_t tries = 0; tries < seats_.size() + kRetriesMax; ++tries) {
+    Seat& seat = seats_[index];
+    if (std::unique_lock lock(seat.mutex, std::try_to_lock); lock) {
+      // In a full book, only the first seats have a session.
+      const bool is_open = seat.session || open_session(seat, known_file());
+      last_index = is_open ? index : 0;
+      if (!is_open) return std::nullopt;
+      return LockedSeat{std::move(lock), &seat};
+    }
+    index = (index + 1) % seats_.size();
+    if (tries >= seats_.size()) base::spin_pause();
   }
   return std::nullopt;
 }

@@ -6,7 +6,7 @@
 #include "api/renewer.h"
 #include "api/session_impl.h"
 #include "client/calls/backend.h"
-#include "client/local/plain_payer.h"
+#include "client/local/cached_names.h"
 
 namespace casbook::client {
 
@@ -27,8 +27,8 @@ class AttachedBook {
   struct alignas(64) Seat {
     std::mutex mutex;
     FilePtr file;
-    std::optional<Session> session;         // in `file`
-    std::optional<PlainPayer> plain_payer;  // in `file`
+    std::optional<Session> session;    // in `file`
+    std::optional<CachedNames> names;  // in `file`
   };
   struct LockedSeat {
     std::unique_lock<std::mutex> lock;
@@ -43,7 +43,7 @@ class AttachedBook {
   Result<FilePtr> find_file();
   // Errors: those of Book::open_session().
   Result<LockedSeat> take_seat(const FilePtr& file);
-  // Returns a seat in the file that was found last, if one is free.
+  // Returns a seat in the file that was found last, if one is free within a few microseconds.
   std::optional<LockedSeat> try_take_seat();
   size_t index_of(const LockedSeat& taken) const { return taken.seat - seats_.data(); }
   // Returns the file that was found last, or null.

@@ -8,22 +8,36 @@ namespace casbook::client {
 
 namespace {
 
-// It needs no stamp, because its request cannot end meanwhile.
-Result<AnyAnswer> commit_in_seat(AttachedBook::Seat& seat, const AnyRequest& request,
-                                 bool& needs_search) {
-  const Transfer* const single = std::get_if<Transfer>(&request);
-  const auto direct = single ? seat.plain_payer->try_pay(*single, *seat.session) : std::nullopt;
-  if (direct && *direct) {
-    const Receipt& receipt = **direct;
-    return AnyAnswer(Paid{receipt.position, receipt.time_ms, receipt.replayed});
-  }
+Result<Receipt> commit_resolved(const PaymentRequest& request, Session& session) {
+  if (request.terms.kind == PaymentKind::payment) return session.pay(request.payment);
+  Receipt receipt;
+  return SessionAccess::impl_of(session).pay_compound(
+      book::Compound::of_one(request.payment, request.terms), {.timeout = {}}, {&receipt, 1});
+}
+
+// With a `refusal`, it only words that one.
+[[gnu::noinline]] Result<AnyAnswer> commit_with_lookups(AttachedBook::Seat& seat,
+                                                        const AnyRequest& request,
+                                                        const Error* refusal, bool& needs_search) {
   LocalTransfer transfer(*seat.file, request);
   FileView view(*seat.file, false, {});
   const auto resolved = transfer.resolve(view);
   needs_search = view.is_postponed();
   if (needs_search) return Code::backpressure;
   if (!resolved) return resolved.error();
-  return direct ? transfer.explain(direct->error()) : transfer.commit(*seat.session);
+  return refusal ? transfer.explain(*refusal) : transfer.commit(*seat.session);
+}
+
+// It needs no stamp, because its request cannot end meanwhile.
+Result<AnyAnswer> commit_in_seat(AttachedBook::Seat& seat, const AnyRequest& request,
+                                 bool& needs_search) {
+  const Transfer* const single = std::get_if<Transfer>(&request);
+  const PaymentRequest* const resolved = single ? seat.names->try_resolve(*single) : nullptr;
+  if (!resolved) return commit_with_lookups(seat, request, nullptr, needs_search);
+  const Result<Receipt> receipt = commit_resolved(*resolved, *seat.session);
+  if (receipt) return AnyAnswer(Paid{receipt->position, receipt->time_ms, receipt->replayed});
+  const bool is_final = !may_depend_on_lookup(*resolved, receipt.error());
+  return commit_with_lookups(seat, request, is_final ? &receipt.error() : nullptr, needs_search);
 }
 
 }  // namespace

@@ -54,7 +54,7 @@ Result<void> TransferSteps::complete(const Book& book, std::span<Receipt> receip
 }
 
 Result<void> LocalTransfer::resolve(FileView& view) {
-  if (auto named = name_transfers(request_, view, members_); !named) return named;
+  if (auto named = name_transfers(request_, members_); !named) return named;
   steps_ = {{members_.data(), members_.size()}, is_one_of<Linked>(request_)};
   if (auto resolved = steps_.resolve_names(view); !resolved) return resolved;
   return steps_.resolve_terms(view);

@@ -15,7 +15,7 @@ GatewayRequest write_account_command(const char* verb, const std::string& accoun
   return {{verb, account}, slot_of(checked_account(account))};
 }
 
-class CommandWriter final : private ScaleSource {
+class CommandWriter {
  public:
   CommandWriter(const Request& request, const BookFacts& facts, uint32_t scale,
                 std::string& missing_ledger, GatewayRequest& into)
@@ -110,7 +110,7 @@ class CommandWriter final : private ScaleSource {
   }
 
  private:
-  Result<uint32_t> find_scale(const std::string& ledger) override {
+  Result<uint32_t> find_scale(const std::string& ledger) {
     for (const auto& [name, scale] : facts_.scales)
       if (name == ledger) return scale;
     missing_ledger_ = ledger;
@@ -161,10 +161,29 @@ class CommandWriter final : private ScaleSource {
     return {};
   }
 
+  // The gateway's commands take only decimal amounts.
+  Result<void> write_decimal(service::WrittenAmount& amount, const std::string& ledger) {
+    const auto* const units = std::get_if<Amount>(&amount);
+    if (!units) return {};
+    const auto scale = find_scale(ledger);
+    if (!scale) return scale.error();
+    amount = format_amount(*units, *scale);
+    return {};
+  }
+
+  Result<void> write_decimals(service::NamedRequest& member) {
+    for (service::NamedPosting& posting : member.postings)
+      if (auto written = write_decimal(posting.amount, posting.ledger); !written) return written;
+    return member.amount ? write_decimal(*member.amount, member.ledger) : Result<void>();
+  }
+
   Result<void> write_transfers() {
     NamedRequests own;
     if (!request_.command)
-      if (auto named = name_transfers(request_.asked, *this, own); !named) return named;
+      if (auto named = name_transfers(request_.asked, own); !named) return named;
+    for (size_t i = 0; i < own.size(); ++i)
+      if (auto written = write_decimals(own[i]); !written)
+        return is_one_of<Linked>(request_.asked) ? service::at_member(written.error(), i) : written;
     const auto members = request_.command ? request_.command->members
                                           : std::span(std::as_const(own).data(), own.size());
     into_.words = service::write_command(members);

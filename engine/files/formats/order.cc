@@ -59,7 +59,7 @@ Result<void> parse_money(const OrderText& text, uint32_t scale, service::NamedRe
     return base::bad_argument("hold_change: expected an amount, a hold ttl or both");
   }
   if (is_change)
-    order.amount = asked;
+    order.amount = std::string(asked);
   else if (auto read = parse_accounts(text, asked, order); !read)
     return read;
   auto units = order.parse_units(asked, scale);

@@ -62,7 +62,7 @@ class OlderMatcher {
     for (const service::NamedPosting& posting : order.postings) {
       const auto found = search_.book.find_account(posting.account);
       order.payment.add({found ? *found : remote_account(posting.account), posting.side,
-                         *order.parse_units(posting.amount, ledger.scale)});
+                         *order.parse_units(service::decimal_of(posting.amount), ledger.scale)});
     }
     return order.payment;
   }

@@ -61,7 +61,8 @@ std::string BatchIds::hash_row(const PlannedRow& row, const service::NamedReques
   const auto add = [&content](std::string_view part) { content.append(part).append(1, '\0'); };
   for (const service::NamedPosting& posting : order.postings)
     add(posting.account.value.canonical().text());
-  add(std::to_string(*order.parse_units(order.postings[0].amount, ledger.scale)));
+  const std::string& amount = service::decimal_of(order.postings[0].amount);
+  add(std::to_string(*order.parse_units(amount, ledger.scale)));
   add(ledger.name);
   add(order.payment.reference());
   add(std::to_string(order.payment.code()));

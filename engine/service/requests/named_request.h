@@ -1,8 +1,11 @@
-// A request as users write it, with names and decimal amounts. A linked list is a span of these.
+// A request as users write it, with names in place of handles. A linked list is a span of these.
 #pragma once
+
+#include <variant>
 
 #include <boost/container/small_vector.hpp>
 
+#include "base/assert.h"
 #include "book/payment_kinds.h"
 #include "book/posting_sums.h"
 #include "support/amount_text.h"
@@ -13,11 +16,26 @@
 
 namespace casbook::service {
 
+// A number of minor units, or a decimal text in major units. Only the client has the first form.
+using WrittenAmount = std::variant<Amount, std::string>;
+
+// Precondition: the amount is a text.
+inline const std::string& decimal_of(const WrittenAmount& amount) {
+  CASBOOK_ASSERT(std::holds_alternative<std::string>(amount));
+  return *std::get_if<std::string>(&amount);
+}
+
+// Returns the minor units of a posting. A balancing payment may have the maximum "all".
+inline Result<Amount> parse_units(std::string_view decimal, uint32_t scale, bool is_balancing) {
+  if (is_balancing && is_keyword(decimal, "all")) return kAmountUnlimited;
+  return parse_posted_amount(decimal, scale);
+}
+
 struct NamedPosting {
   Side side = Side::debit;
   AccountId account;
   std::string spelling;  // of the account in the request
-  std::string amount;
+  WrittenAmount amount;
   std::string ledger;
 
   std::string describe() const {
@@ -57,7 +75,7 @@ struct NamedRequest {
   boost::container::small_vector<NamedPosting, 2> postings;
   std::vector<NamedGuard> guards;
   std::string ledger;                   // of `amount`, and of the postings that are added next
-  std::optional<std::string> amount;    // of a refund without postings, or of a change of a hold
+  std::optional<WrittenAmount> amount;  // of a refund without postings, or of a change of a hold
   std::optional<Position> original_at;  // chooses among the payments with the related ID
   std::optional<AccountId> account;     // routes a request that has no debit
   Findings findings;
@@ -90,15 +108,13 @@ struct NamedRequest {
     NamedPosting& posting = postings.emplace_back();
     posting.side = side;
     posting.spelling.append(name);  // That is cheaper than assigning.
-    posting.amount.append(decimal);
+    posting.amount.emplace<std::string>(decimal);
     posting.ledger.append(ledger);
     return parse_id(field, name, posting.account);
   }
 
-  // Returns the minor units of a posting. A balancing payment may have the maximum "all".
   Result<Amount> parse_units(std::string_view decimal, uint32_t scale) const {
-    if (is_balancing() && is_keyword(decimal, "all")) return kAmountUnlimited;
-    return parse_posted_amount(decimal, scale);
+    return service::parse_units(decimal, scale, is_balancing());
   }
 };
 

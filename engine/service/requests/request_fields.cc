@@ -35,7 +35,7 @@ Result<void> take_posting(NamedRequest& into, Words values) {
 
 template <auto kMember>
 Result<void> take_text(NamedRequest& into, Words values) {
-  into.*kMember = values[0];
+  into.*kMember = std::string(values[0]);
   return {};
 }
 
@@ -165,7 +165,7 @@ constexpr RequestField kRequestFields[] = {
     {.keyword = "counter", .value_count = 2, .may_repeat = true, .take = take_counter},
     {.kinds = kOf<Kind::refund, Kind::hold_change>, .keyword = "amount", .value_count = 1,
      .take = take_text<&NamedRequest::amount>,
-     .write = [](auto& of) { return of.amount ? WordList{*of.amount} : Written(); }},
+     .write = [](auto& of) { return of.amount ? WordList{decimal_of(*of.amount)} : Written(); }},
     {.kinds = kWithoutDebit, .keyword = "account", .value_count = 1,
      .take = [](auto& into, Words id) { return parse_id("ACCOUNT", id[0], into.account.emplace()); },
      .write = [](auto& of) { return of.account ? id_if_any(of.account->value) : Written(); }},
@@ -285,7 +285,8 @@ WordList write_command(std::span<const NamedRequest> requests) {
     if (request.postings.empty() && !request.ledger.empty()) use_ledger(request.ledger);
     for (const NamedPosting& posting : request.postings) {
       use_ledger(posting.ledger);
-      add(in_capitals(side_name(posting.side)), posting.account.value.text(), posting.amount);
+      add(in_capitals(side_name(posting.side)), posting.account.value.text(),
+          decimal_of(posting.amount));
     }
     for (const NamedGuard& guard : request.guards) {
       CASBOOK_ASSERT(guard.token);

@@ -181,15 +181,10 @@ Result<void> resolve_postings(NamedRequest& request, NameView& view) {
   request.terms.original.reset();
   for (const NamedPosting& posting : request.postings) {
     if (auto allowed = view.check_posting(posting); !allowed) return allowed;
-    const auto ledger = view.find_ledger(posting.ledger);
-    if (!ledger) return ledger.error();
-    const auto units = request.parse_units(posting.amount, (*ledger)->scale);
-    if (!units) return units.error();
-    const auto account = view.find_account(posting);
-    if (!account) return account.error();
-    // The handle has the ledger that was asked for, so that the book finds a mismatch.
-    payment.add({{account->index, (*ledger)->index}, posting.side, *units});
-    request.findings.scale = (*ledger)->scale;
+    const auto scale =
+        resolve_posting(posting, posting.ledger, request.is_balancing(), view, payment);
+    if (!scale) return scale.error();
+    request.findings.scale = *scale;
   }
   return {};
 }
@@ -218,7 +213,9 @@ Result<void> resolve_amount(NamedRequest& request, NameView& view) {
   const auto ledger = view.find_ledger(request.ledger);
   if (!ledger) return ledger.error();
   if (!request.amount) return {};
-  const auto units = parse_amount(*request.amount, (*ledger)->scale);
+  const auto* const decimal = std::get_if<std::string>(&*request.amount);
+  const auto units = decimal ? parse_amount(*decimal, (*ledger)->scale)
+                             : Result(std::get<Amount>(*request.amount));
   if (!units) return units.error();
   request.terms.amount = *units;
   request.findings.scale = (*ledger)->scale;

@@ -68,6 +68,26 @@ Result<void> expect_no_other_holder(const Book& book, const PaymentId& hold, boo
 // Returns the lease with that name and token, whether or not it is held.
 FoundGuard lease_by_name(const Book& book, std::string_view name, Position token);
 
+// Adds a posting in that ledger to the payment, and returns the ledger's scale. Every interface
+// resolves its postings here. `view` has the first two functions of NameView for its type of
+// posting.
+template <class Posting, class View>
+Result<uint32_t> resolve_posting(const Posting& posting, std::string_view ledger_name,
+                                 bool is_balancing, View& view, Payment& payment) {
+  const auto ledger = view.find_ledger(ledger_name);
+  if (!ledger) return ledger.error();
+  const uint32_t scale = (*ledger)->scale;
+  const auto* const decimal = std::get_if<std::string>(&posting.amount);
+  const auto units = decimal ? parse_units(*decimal, scale, is_balancing)
+                             : Result(std::get<Amount>(posting.amount));
+  if (!units) return units.error();
+  const auto account = view.find_account(posting);
+  if (!account) return account.error();
+  // The handle has the ledger that was asked for, so that the book finds a mismatch.
+  payment.add({{account->index, (*ledger)->index}, posting.side, *units});
+  return scale;
+}
+
 // A request is resolved in these three steps. The first discards what an earlier attempt has added.
 Result<void> resolve_postings(NamedRequest& request, NameView& view);
 Result<void> resolve_guards(NamedRequest& request, BookView& view);

@@ -45,7 +45,7 @@ Result<void> post_credits(Draft& draft, const service::Names::Known& payer,
     return base::bad_argument("--credit: expected at most 7 accounts");
   Sum total = 0;
   for (const service::NamedPosting& posting : postings)
-    total += *parse_posted_amount(posting.amount, payer.scale);
+    total += *parse_posted_amount(service::decimal_of(posting.amount), payer.scale);
   if (auto posted = draft.post(Side::debit, payer.id, format_sum(total, payer.scale)); !posted)
     return posted;
   std::rotate(postings.begin(), postings.end() - 1, postings.end());

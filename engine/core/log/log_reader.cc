@@ -1,5 +1,7 @@
 #include "log/log_reader.h"
 
+#include <algorithm>
+
 #include "log/block_space.h"
 #include "log/durable.h"
 #include "log/payment_words.h"
@@ -84,6 +86,18 @@ void make_mark_record(uint64_t lsn, uint64_t mark, EncodedRecord& encoded) {
   record.position = Position::of(commit::mark_epoch(mark), lsn);
   record.kind = commit::mark_kind(mark);
   encode(image_of(record), encoded);
+}
+
+// Relaxed: a stale place fetches lines in vain.
+void prefetch_copy(const commit::Store& store, uint64_t lsn) {
+  constexpr uint64_t kUsualRecordWords = 112;  // of a hold or a capture
+  constexpr uint64_t kLineWords = commit::kUnitBytes / sizeof(uint64_t);
+  const commit::IndexSlot& index = store.index(lsn);
+  if (index.lo.load_relaxed() != lsn) return;
+  uint64_t words_max = 0;
+  const base::AtomicU64* const words = find_record_words(store, index.hi.load_relaxed(), words_max);
+  for (uint64_t i = 0; words && i < std::min(words_max, kUsualRecordWords); i += kLineWords)
+    base::prefetch(words + i);
 }
 
 }  // namespace
@@ -172,7 +186,8 @@ void prefetch_next_records(const commit::Store& store, uint64_t lsn) {
   // Relaxed: a stale reference fetches lines in vain.
   const commit::LogSlot& slot = store.slot(lsn + kAhead);
   const uint64_t reference = slot.hi.load_relaxed();
-  if (slot.lo.load_relaxed() != lsn + kAhead || !commit::is_payment(reference)) return;
+  if (slot.lo.load_relaxed() != lsn + kAhead) return;
+  if (!commit::is_payment(reference)) return prefetch_copy(store, lsn + kAhead);
   const auto* const lines = reinterpret_cast<const std::byte*>(store.find_payment(reference));
   for (uint64_t i = 0; lines && i < commit::kPaymentLines; ++i)
     base::prefetch(lines + i * commit::kUnitBytes);

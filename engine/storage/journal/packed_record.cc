@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <utility>
 
 #include "base/assert.h"
 #include "base/inlining.h"
@@ -22,6 +23,35 @@ constexpr uint32_t kFirstDifferenceCode = 10;
 constexpr uint32_t kDifferenceBytesMax = 15 - kFirstDifferenceCode;
 
 constexpr size_t count_code_bytes(size_t words) { return (words - kFirstCodedWord + 1) / 2; }
+static_assert(kItemCodesAt + count_code_bytes(log::kRecordWordsMax) +
+                  log::kRecordWordsMax * sizeof(uint64_t) <=
+              sizeof(PackedRecordRoom));
+
+// The codes of a record, a byte for each word. It has room to convert eight of them at a time.
+using WordCodes = std::array<uint8_t, log::kRecordWordsMax + sizeof(uint64_t)>;
+
+// Both may touch three bytes after the codes of the item.
+void join_codes(const WordCodes& codes, size_t words, std::byte* to) {
+  for (size_t at = kFirstCodedWord; at < words; at += sizeof(uint64_t), to += sizeof(uint32_t)) {
+    uint64_t bits = 0;
+    std::memcpy(&bits, &codes[at], sizeof bits);
+    bits = (bits | bits >> 4) & 0x00ff00ff00ff00ff;
+    bits = (bits | bits >> 8) & 0x0000ffff0000ffff;
+    const auto joined = static_cast<uint32_t>(bits | bits >> 16);
+    std::memcpy(to, &joined, sizeof joined);
+  }
+}
+
+void split_codes(const std::byte* from, size_t words, WordCodes& codes) {
+  for (size_t at = kFirstCodedWord; at < words; at += sizeof(uint64_t), from += sizeof(uint32_t)) {
+    uint32_t joined = 0;
+    std::memcpy(&joined, from, sizeof joined);
+    uint64_t bits = (joined | uint64_t{joined} << 16) & 0x0000ffff0000ffff;
+    bits = (bits | bits << 8) & 0x00ff00ff00ff00ff;
+    bits = (bits | bits << 4) & 0x0f0f0f0f0f0f0f0f;
+    std::memcpy(&codes[at], &bits, sizeof bits);
+  }
+}
 
 // Codes the words in order. Each call of `coder` returns its word, which later predictions use.
 template <class Coder>
@@ -41,22 +71,37 @@ void code_words(uint64_t head, Position position, Coder& coder) {
   for (uint32_t left = log::count_notes(head); left != 0; --left) coder.code_value(at++, 0);
 }
 
-// The lengths are unpredictable, so both coders choose among them without branches.
+// Records of one kind have their zeros and their predictable words in the same places, so branches
+// pay for those. The lengths are unpredictable, and are found without branches.
 class WordPacker {
  public:
-  WordPacker(std::span<const uint64_t> record, std::byte* codes)
-      : record_(record.data()), codes_(codes), end_(codes + count_code_bytes(record.size())) {}
+  WordPacker(std::span<const uint64_t> record, WordCodes& codes, std::byte* numbers)
+      : record_(record.data()), codes_(codes), end_(numbers) {}
 
-  uint64_t code(size_t at, uint64_t predicted) { return put(at, choose(record_[at], predicted)); }
+  uint64_t code(size_t at, uint64_t predicted) {
+    const uint64_t word = record_[at];
+    if (word == 0)
+      codes_[at] = 0;
+    else if (word == predicted)
+      codes_[at] = kFirstDifferenceCode;
+    else
+      put(at, choose(word, predicted));
+    return word;
+  }
   // Also looks for an earlier copy of the word.
   uint64_t code_value(size_t at, uint64_t predicted) {
     constexpr uint64_t kOdd = 0x9e3779b97f4a7c15;
     const uint64_t word = record_[at];
-    uint8_t& earlier = seen_[word * kOdd >> 57];
+    // A truncated index only misses.
+    const uint8_t earlier = std::exchange(seen_[word * kOdd >> 57], static_cast<uint8_t>(at));
+    if (word == 0) {
+      codes_[at] = 0;
+      return 0;
+    }
     Choice choice = choose(word, predicted);
     if (record_[earlier] == word && choice.bytes > 1) choice = {kRepeatCode, 1, earlier};
-    earlier = static_cast<uint8_t>(at);  // A truncated index only misses.
-    return put(at, choice);
+    put(at, choice);
+    return word;
   }
   std::byte* end() const { return end_; }
 
@@ -68,57 +113,71 @@ class WordPacker {
   };
 
   static Choice choose(uint64_t word, uint64_t predicted) {
-    const uint64_t limit = std::min(word, uint64_t{1} << 8 * kDifferenceBytesMax);
-    const uint64_t is_difference = (word ^ predicted) < limit;
-    const uint64_t number = word ^ (predicted & (0 - is_difference));
-    const uint32_t bytes = count_significant_bytes(number);
-    return {static_cast<uint32_t>(bytes + kFirstDifferenceCode * is_difference), bytes, number};
+    const uint64_t difference = word ^ predicted;
+    if (difference < std::min(word, uint64_t{1} << 8 * kDifferenceBytesMax)) {
+      const uint32_t bytes = count_significant_bytes(difference);
+      return {kFirstDifferenceCode + bytes, bytes, difference};
+    }
+    const uint32_t bytes = count_significant_bytes(word);
+    return {bytes, bytes, word};
   }
 
-  uint64_t put(size_t at, const Choice& choice) {
-    const uint64_t word = record_[at];
-    pair_ = at % 2 == 0 ? choice.code : pair_ | choice.code << 4;
-    codes_[(at - kFirstCodedWord) / 2] = static_cast<std::byte>(pair_);
+  void put(size_t at, const Choice& choice) {
+    codes_[at] = static_cast<uint8_t>(choice.code);
     std::memcpy(end_, &choice.number, sizeof choice.number);
     end_ += choice.bytes;
-    return word;
   }
 
   const uint64_t* const record_;
-  std::byte* const codes_;
+  WordCodes& codes_;
   std::byte* end_;
-  uint32_t pair_ = 0;
   uint8_t seen_[128] = {};  // indexes of words, by their hashes
 };
 
+// What each code means. Masks are faster than shifts by a variable.
+struct CodeMeanings {
+  uint64_t bytes[16];
+  uint64_t number_mask[16];
+  uint64_t prediction_mask[16];
+};
+
+constexpr CodeMeanings kCodeMeanings = [] {
+  CodeMeanings meanings{};
+  for (uint32_t code = 0; code < std::size(meanings.bytes); ++code) {
+    const uint32_t bytes = code == kRepeatCode ? 1 : code % kFirstDifferenceCode;
+    meanings.bytes[code] = bytes;
+    meanings.number_mask[code] = bytes == 0 ? 0 : UINT64_MAX >> (64 - 8 * bytes);
+    meanings.prediction_mask[code] = code >= kFirstDifferenceCode ? UINT64_MAX : 0;
+  }
+  return meanings;
+}();
+
 class WordUnpacker {
  public:
-  WordUnpacker(std::span<const std::byte> item, std::span<uint64_t> record)
-      : item_(item), record_(record.data()), end_(kItemCodesAt + count_code_bytes(record.size())) {}
+  // Precondition: eight bytes can be read from `numbers` for each word, whatever the codes say.
+  WordUnpacker(const WordCodes& codes, const std::byte* numbers, uint64_t* record)
+      : codes_(codes), end_(numbers), record_(record) {}
 
   uint64_t code(size_t at, uint64_t predicted) {
-    static constexpr uint8_t kBytesOfCode[] = {0, 1, 2, 3, 4, 5, 6, 7, 8, 1, 0, 1, 2, 3, 4, 5};
-    const auto pair = static_cast<uint32_t>(item_[kItemCodesAt + (at - kFirstCodedWord) / 2]);
-    const uint32_t code = pair >> 4 * (at % 2) & 15;
-    end_ += kBytesOfCode[code];
-    // The eight bytes that end with the number are always within the item.
+    const size_t code = codes_[at];
     uint64_t word = 0;
-    std::memcpy(&word, &item_[std::min(end_, item_.size()) - sizeof word], sizeof word);
-    const uint32_t half_shift = 32 - 4 * kBytesOfCode[code];
-    word = word >> half_shift >> half_shift;
-    word ^= predicted & (0 - uint64_t{code >= kFirstDifferenceCode});
+    std::memcpy(&word, end_, sizeof word);
+    end_ += kCodeMeanings.bytes[code];
+    word &= kCodeMeanings.number_mask[code];
+    word ^= predicted & kCodeMeanings.prediction_mask[code];
     // The record's checksum finds an index that was too large.
-    if (code == kRepeatCode) word = record_[std::min<uint64_t>(word, at - 1)];
+    if (code == kRepeatCode) [[unlikely]]
+      word = record_[std::min<uint64_t>(word, at - 1)];
     record_[at] = word;
     return word;
   }
   uint64_t code_value(size_t at, uint64_t predicted) { return code(at, predicted); }
-  size_t end() const { return end_; }
+  const std::byte* end() const { return end_; }
 
  private:
-  const std::span<const std::byte> item_;
+  const WordCodes& codes_;
+  const std::byte* end_;
   uint64_t* const record_;
-  size_t end_;
 };
 
 }  // namespace
@@ -127,8 +186,15 @@ class WordUnpacker {
                                                            PackedRecordRoom& room) {
   CASBOOK_ASSERT(record.size() >= log::kRecordHeadWords &&
                  log::encoded_words(record[1]) == record.size());
-  WordPacker packer(record, &room[kItemCodesAt]);
+  WordCodes codes;
+  std::byte* const numbers = &room[kItemCodesAt + count_code_bytes(record.size())];
+  WordPacker packer(record, codes, numbers);
   code_words(record[1], {record[2]}, packer);
+  std::memset(&codes[record.size()], 0, sizeof(uint64_t));
+  uint32_t first_numbers = 0;
+  std::memcpy(&first_numbers, numbers, sizeof first_numbers);
+  join_codes(codes, record.size(), &room[kItemCodesAt]);
+  std::memcpy(numbers, &first_numbers, sizeof first_numbers);
   const auto bytes = static_cast<uint16_t>(packer.end() - room.data());
   room[0] = kPackedRecordMark;
   std::memcpy(&room[kItemSizeAt], &bytes, sizeof bytes);
@@ -151,10 +217,19 @@ std::span<const std::byte> find_packed_record(std::span<const std::byte> bytes) 
   record.resize(log::encoded_words(head[1]));
   if (record.empty()) return false;
   std::memcpy(record.data(), head, sizeof head);
-  WordUnpacker unpacker(item, record);
-  if (unpacker.end() > item.size()) return false;
+  const size_t numbers_at = kItemCodesAt + count_code_bytes(record.size());
+  const size_t bytes_max = numbers_at + (record.size() - kFirstCodedWord) * sizeof(uint64_t);
+  if (item.size() < numbers_at || item.size() > bytes_max) return false;
+  // Codes that reach beyond the item read the zeros of this copy, and are refused at the end.
+  PackedRecordRoom padded;
+  std::memcpy(padded.data(), item.data(), item.size());
+  std::memset(&padded[item.size()], 0, bytes_max - item.size());
+  WordCodes codes;
+  split_codes(&padded[kItemCodesAt], record.size(), codes);
+  WordUnpacker unpacker(codes, &padded[numbers_at], record.data());
   code_words(head[1], position, unpacker);
-  return unpacker.end() == item.size() && record[2] == position.value && log::is_record(record);
+  return unpacker.end() == padded.data() + item.size() && record[2] == position.value &&
+         log::is_record(record);
 }
 
 }  // namespace casbook::journal

@@ -18,6 +18,7 @@ using book::RunHeader;
 constexpr uint64_t kFreshFilterBits = 48;
 constexpr uint64_t kFullFilterBits = 32;
 constexpr uint64_t kFilterEntriesMin = 4096;
+constexpr size_t kFilterBatchHashes = 32;
 // A merge interrupts only work that is at least this many times as large.
 constexpr uint64_t kInterruptedWorkRatio = 8;
 
@@ -89,10 +90,19 @@ Result<void> IdStore::insert_run(Filter& filter, const RunHeader& run,
   if (filter.has(run)) return {};
   const auto reader = open_run(run.summary.range);
   if (!reader) return reader.error();
+  // The filter is larger than the cache, so the blocks of a batch are prefetched together.
+  std::vector<uint64_t> hashes;
+  const auto insert_batch = [&] {
+    for (const uint64_t hash : hashes) filter.file->insert(hash);
+    hashes.clear();
+  };
   const auto insert = [&](const book::SpillEntry& entry) {
-    if (entry.is_filtered()) filter.file->insert(entry.hash(run.hash_seed));
+    if (!entry.is_filtered()) return;
+    filter.file->prefetch(hashes.emplace_back(entry.hash(run.hash_seed)));
+    if (hashes.size() == kFilterBatchHashes) insert_batch();
   };
   if (auto scanned = reader->scan(insert, must_stop); !scanned) return scanned;
+  insert_batch();
   filter.reaches[reader->header().summary.salt] = reader->range().until;
   filter.inserted += run.summary.filtered;
   return {};

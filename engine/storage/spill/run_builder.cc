@@ -25,9 +25,9 @@ constexpr size_t kNumberBlocksMax = 4096;
 // An ID that is dated further ahead of its commit would make the current dates suspect.
 constexpr int64_t kDateAheadMsMax = 1000;
 constexpr size_t kPrefetchDistance = 8;
+constexpr size_t kShortEntryWords = 5;  // Even these often span two cache lines.
 constexpr size_t kAddsBetweenLooks = 1 << 16;
-constexpr size_t kFewEntries = 1 << 14;
-constexpr size_t kUsualEntries = 1 << 19;
+constexpr size_t kChunkWords = 1 << 15;
 
 bool needs_filter(const SpillEntry& entry, const book::NumberRanges& running) {
   if (!entry.is_id()) return true;
@@ -40,13 +40,12 @@ bool needs_filter(const SpillEntry& entry, const book::NumberRanges& running) {
 }  // namespace
 
 void RunBuilder::add(const SpillEntry& entry) {
-  // Growing to a usual size in small steps would copy every entry, and fault its pages in twice.
-  if (places_.size() == kFewEntries) {
-    places_.reserve(kUsualEntries);
-    words_.reserve(words_.size() / places_.size() * kUsualEntries);
-  }
-  places_.push_back({entry.hash(hash_seed_), words_.size()});
-  words_.insert(words_.end(), entry.words().begin(), entry.words().end());
+  // A chunk never grows beyond its capacity, so its words stay in place.
+  if (chunks_.empty() || chunks_.back().size() + entry.size() > kChunkWords)
+    chunks_.emplace_back().reserve(kChunkWords);
+  std::vector<uint64_t>& chunk = chunks_.back();
+  const auto copied = chunk.insert(chunk.end(), entry.words().begin(), entry.words().end());
+  places_.push_back({entry.hash(hash_seed_), &*copied});
 }
 
 // Precondition: the places are still in the order in which they were added.
@@ -57,7 +56,7 @@ book::NumberRanges RunBuilder::find_running_numbers() {
   };
   std::map<book::IdNumber, Block> blocks;
   for (const Place& place : places_) {
-    const SpillEntry entry(&words_[place.offset]);
+    const SpillEntry entry(place.words);
     if (entry.kind() != book::kNumberKind) continue;
     const book::IdNumber number = book::number_of(entry.form());
     auto block = blocks.find(number >> kNumberBlockBits);
@@ -97,12 +96,14 @@ Result<void> RunBuilder::write(journal::Storage& storage, const std::string& pur
   const book::NumberRanges running = find_running_numbers();
   sort();
   const std::vector<Place> places = std::exchange(places_, {});
-  std::vector<uint64_t> words = std::exchange(words_, {});
+  const std::vector<std::vector<uint64_t>> chunks = std::exchange(chunks_, {});
   IdRunWriter writer(storage, purpose,
                      {range, hash_seed_, ancestry_.incarnation_of({range.until})});
   for (size_t i = 0; i < places.size(); ++i) {
-    base::prefetch(&words[places[std::min(i + kPrefetchDistance, places.size() - 1)].offset]);
-    uint64_t* const entry = &words[places[i].offset];
+    const uint64_t* const later = places[std::min(i + kPrefetchDistance, places.size() - 1)].words;
+    base::prefetch(later);
+    base::prefetch(later + kShortEntryWords - 1);
+    uint64_t* const entry = places[i].words;
     if (needs_filter(SpillEntry(entry), running)) *entry |= SpillEntry::kFilteredBit;
     if (auto added = writer.add(SpillEntry(entry), places[i].hash); !added) return added;
   }

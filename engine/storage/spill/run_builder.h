@@ -23,7 +23,7 @@ class RunBuilder {
  private:
   struct Place {
     uint64_t hash;
-    uint64_t offset;
+    uint64_t* words;  // in a chunk
   };
 
   book::NumberRanges find_running_numbers();
@@ -32,7 +32,8 @@ class RunBuilder {
   const uint64_t hash_seed_;
   const log::Ancestry ancestry_;
   book::NumberRanges known_numbers_;
-  std::vector<uint64_t> words_;
+  // One large allocation would come from the kernel for each run, and fault all its pages in.
+  std::vector<std::vector<uint64_t>> chunks_;
   std::vector<Place> places_;
 };
 

@@ -1,5 +1,7 @@
 #include "book/spill/spilled_entries.h"
 
+#include <algorithm>
+
 #include "base/assert.h"
 #include "base/hash.h"
 #include "book/ids/id_entry.h"
@@ -11,6 +13,40 @@ namespace {
 static_assert(SpillEntry::kSpilledCellWords == kReach);
 
 using VisitEntry = std::function<Result<void>(const SpillEntry&)>;
+
+struct CellRow {
+  Unit first;
+  uint64_t count;
+  uint32_t words;  // of each cell
+};
+
+// Calls visit(index) for each cell that a commit after the position `after` may have written. Of
+// the other cells it loads only the version. The tables are far larger than the cache, so it works
+// in batches, whose loads overlap.
+template <class Visit>
+Result<void> visit_changed_cells(const commit::Store& store, CellRow row, uint64_t after,
+                                 const Visit& visit) {
+  constexpr uint64_t kBatchCells = 16;
+  const uint64_t units = commit::units_of(row.words);
+  const auto prefetch = [&](uint64_t index, uint64_t line) {
+    base::prefetch(&store.cell(row.first + index * units + line));
+  };
+  for (uint64_t begin = 0; begin < row.count; begin += kBatchCells) {
+    uint64_t changed[kBatchCells];
+    size_t changed_count = 0;
+    for (uint64_t index = begin; index < std::min(begin + kBatchCells, row.count); ++index) {
+      prefetch(std::min(index + 2 * kBatchCells, row.count - 1), 0);
+      changed[changed_count] = index;
+      // Relaxed: a commit within the range has left its version or its lock, which is greater.
+      changed_count += store.cell(row.first + index * units).state.load_relaxed() > after;
+    }
+    for (const uint64_t index : std::span(changed, changed_count))
+      for (uint64_t line = 1; line < units; ++line) prefetch(index, line);
+    for (const uint64_t index : std::span(changed, changed_count))
+      if (auto visited = visit(index); !visited) return visited;
+  }
+  return {};
+}
 
 Result<void> scan_bucket(const commit::CellImage& bucket, const commit::IdBucket& shape,
                          SpillRange range, const VisitEntry& visit) {
@@ -70,20 +106,25 @@ Result<int64_t> scan_tables(const commit::Store& store, SpillRange range, const 
   const commit::IdBucket& shape = tables.id_bucket();
   uint64_t gone_ms = 0;
   commit::CellImage bucket;
-  for (uint64_t index = 0; index < tables.payment_buckets(); ++index) {
-    // Relaxed: a commit within the range has left its version or its lock, which is greater.
-    if (store.cell(tables.payments(index)).state.load_relaxed() <= range.after) continue;
+  const auto visit_bucket = [&](uint64_t index) {
     commit::peek_cell(store, tables.payments(index), shape.words, bucket);
     gone_ms = std::max(gone_ms, bucket.value[kGone]);
-    if (auto scanned = scan_bucket(bucket, shape, range, visit); !scanned) return scanned.error();
-  }
-  Result<void> visited;
-  HoldTable(store, tables).visit_all([&](const HoldCell& cell) {
-    if (!cell.is_spillable() || !range.has(cell.last_change())) return true;
+    return scan_bucket(bucket, shape, range, visit);
+  };
+  const HoldTable holds(store, tables);
+  const auto visit_hold = [&](uint64_t index) -> Result<void> {
+    if (index == 0) return {};  // It has other state.
+    const HoldCell cell = holds.read(static_cast<uint32_t>(index));
+    if (!cell.is_spillable() || !range.has(cell.last_change())) return {};
     const SpillWords words = encode_spilled_cell(cell, store.mapping().geometry().hash_seed);
-    visited = visit(SpillEntry(words.data()));
-    return static_cast<bool>(visited);
-  });
+    return visit(SpillEntry(words.data()));
+  };
+  auto visited =
+      visit_changed_cells(store, {tables.payments(0), tables.payment_buckets(), shape.words},
+                          range.after, visit_bucket);
+  if (visited)
+    visited = visit_changed_cells(store, {tables.hold(0), holds.count(), kHoldWords}, range.after,
+                                  visit_hold);
   if (!visited) return visited.error();
   return static_cast<int64_t>(gone_ms);
 }

@@ -94,7 +94,8 @@ class Checkpoints {
   uint64_t archived_below_ = 0;   // an LSN; likewise
   past::ListingCache listing_cache_;
   MemoryCheck memory_check_{store_, storage_, journal_id_};
-  past::JournalPass pass_{store_, storage_, journal_id_, [this] { return readable_end_lsn(); }};
+  past::JournalPass pass_{store_, storage_, journal_id_, [this] { return readable_end_lsn(); },
+                          past::JournalPass::kParallelRecordsMin / base::tuning.file_size_divisor};
   past::JournalPass::Yield passed_;  // for the checkpoint that is being taken
   journal::KnownHeaders known_headers_;
 

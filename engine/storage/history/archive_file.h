@@ -79,6 +79,9 @@ Result<void> check_archive_file(const journal::Storage& storage, const ArchiveHe
 Result<void> verify_archive_file(const journal::Storage& storage, const ArchiveHeader& header);
 Result<void> verify_archive_file(const journal::Storage& storage, const std::string& name);
 
+struct ArchiveFrame;
+class FrameMaker;
+
 // Writes a run of records to as many files as it takes.
 //
 // A file is written under a temporary name, synced, read back and renamed, and the directory is
@@ -94,9 +97,10 @@ class ArchiveWriter {
   // Removes a file that is not finished.
   ~ArchiveWriter();
 
-  // `source` is the same record as a body of this layout had it, which saves packing it again.
-  // Precondition: the record follows the last one.
-  Result<void> add(std::span<const uint64_t> record, const journal::BodyRecord* source = nullptr);
+  // Precondition of both: the records follow the last one, and all are added in the same way.
+  Result<void> add(std::span<const uint64_t> record);
+  // Takes records that were committed a moment ago. If they come in a rush, they stay uncompressed.
+  Result<void> add_new(const ArchiveFrame& frame) { return add_frame(frame, true); }
   // Makes all that was added durable.
   Result<void> finish();
 
@@ -104,12 +108,16 @@ class ArchiveWriter {
   class Section;
 
   Result<void> begin_file(Position first);
+  Result<void> add_ended_frames();
+  Result<void> add_frame(const ArchiveFrame& frame, bool is_new);
   Result<void> write_section();
+  Result<void> finish_file();
 
   journal::Storage& storage_;
   const arena::FixedHeader layout_;
   const IncarnationOf incarnation_of_;
   const std::string temporary_name_;
+  const std::unique_ptr<FrameMaker> frames_;
   const std::unique_ptr<Section> section_;
   std::unique_ptr<journal::File> file_;
   ArchiveHeader header_{};

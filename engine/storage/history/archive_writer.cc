@@ -1,3 +1,4 @@
+#include <algorithm>
 #include <cstring>
 
 #include <zstd.h>
@@ -5,62 +6,49 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "history/archive_format.h"
+#include "history/archive_frames.h"
 
 namespace casbook::past {
 
 namespace {
 
-// A lookup decompresses one frame, which has about 200 payments.
-constexpr uint64_t kFrameBytes = 16 << 10;
 constexpr int kCompressionLevel = 1;
-// Packed records shrink by only a third, at 100 MB/s. A book that fills a section of 2 MiB in less
-// than this time needs the processor more than the space, so its next section is not compressed.
-// That applies only to new records, which come with their source. Any later copy is compressed.
-constexpr int64_t kHurriedSectionMs = 500;
+// Packed records shrink by only a third, at 100 MB/s. A book that fills a section of 512 KiB in
+// less than this time needs the processor more than the space, so its next section is not
+// compressed. That applies only to new records. Any later copy is compressed.
+constexpr int64_t kHurriedSectionMs = 125;
 
 }  // namespace
 
-// Collects the frames of one section in memory.
+// Collects the frames of one section in memory, behind room for a full directory.
 class ArchiveWriter::Section {
  public:
-  explicit Section(const arena::FixedHeader& layout) : paid_(commit::paid_cells_of(layout)) {}
-
-  // Returns false if the frame is full, or has records of another term.
-  bool add_to_frame(std::span<const uint64_t> record, const journal::BodyRecord* source) {
-    if (!body_) {
-      body_.emplace(journal::BodyForm::packed, paid_, std::as_writable_bytes(std::span(room_)));
-      if (directory_.count == 0) first_lsn_ = position_in(record).lsn();
-    }
-    if (source) dates_.add(position_in(record).lsn(), date_in(record));
-    if (source && !source->item.empty()) return body_->copy(*source, kFrameBytes);
-    if (commit::PaymentImage payment; log::find_payment_words(paid_, record, payment))
-      return body_->add(payment, position_in(record).lsn(), kFrameBytes);
-    return body_->add(record, kFrameBytes);
-  }
-
-  Result<void> end_frame() {
-    CASBOOK_ASSERT(body_ && body_->count() != 0 && !is_full());
+  Result<void> add(const ArchiveFrame& frame, bool is_new) {
+    CASBOOK_ASSERT(!is_full());
     if (!compressor_) return Code::no_memory;
-    const size_t body_bytes = body_->finish();
-    const size_t used = frames_.size();
-    frames_.resize(used + ZSTD_compressBound(body_bytes));
-    const size_t bytes = ZSTD_compressCCtx(compressor_.get(), &frames_[used], frames_.size() - used,
-                                           room_.data(), body_bytes, level_);
+    const size_t bytes_max = ZSTD_compressBound(frame.body.size());
+    if (room_.size() < used_ + bytes_max) room_ = blocks_.resize(used_ + bytes_max);
+    const size_t bytes = ZSTD_compressCCtx(compressor_.get(), &room_[used_], bytes_max,
+                                           frame.body.data(), frame.body.size(), level_);
     if (ZSTD_isError(bytes)) return base::error_of(Code::no_memory, ZSTD_getErrorName(bytes));
-    frames_.resize(used + bytes);
-    directory_.frames[directory_.count++] = {.records = body_->count(),
-                                             .body_bytes = static_cast<uint32_t>(body_bytes),
-                                             .compressed_bytes = static_cast<uint32_t>(bytes)};
-    body_.reset();
+    used_ += bytes;
+    if (directory_.count == 0) first_lsn_ = frame.first.lsn();
+    if (is_new) dates_.add(frame.dates);
+    directory_.frames[directory_.count++] = {
+        .records = static_cast<uint32_t>(frame.last.lsn() - frame.first.lsn() + 1),
+        .body_bytes = static_cast<uint32_t>(frame.body.size()),
+        .compressed_bytes = static_cast<uint32_t>(bytes)};
     return {};
   }
 
-  // Returns the bytes of the section in `blocks`, which is empty, and begins the next section.
-  std::span<const std::byte> take(DiskBlocks& blocks) {
-    CASBOOK_ASSERT(!body_ && directory_.count != 0);
-    const auto bytes = blocks.resize(directory_.bytes() + frames_.size());
+  // Returns the bytes of the section, which are valid until add(), and begins the next section.
+  std::span<const std::byte> take() {
+    CASBOOK_ASSERT(directory_.count != 0);
+    const auto frames = room_.first(used_).subspan(sizeof directory_);
+    const auto bytes = room_.first(journal::round_up_to_block(directory_.bytes() + frames.size()));
     auto rest = bytes.subspan(directory_.bytes());
-    std::memcpy(rest.data(), frames_.data(), frames_.size());
+    if (!is_full()) std::memmove(rest.data(), frames.data(), frames.size());
+    std::ranges::fill(rest.subspan(frames.size()), std::byte{});
     for (uint64_t i = 0; i < directory_.count; ++i) {
       FrameDirectory::Frame& frame = directory_.frames[i];
       const bool is_last = i + 1 == directory_.count;
@@ -74,7 +62,7 @@ class ArchiveWriter::Section {
     if (is_full()) level_ = is_hurried ? ZSTD_minCLevel() : kCompressionLevel;
     dates_ = {};
     directory_.count = 0;
-    frames_.clear();
+    used_ = sizeof directory_;
     return bytes;
   }
 
@@ -82,16 +70,14 @@ class ArchiveWriter::Section {
   uint64_t first_lsn() const { return first_lsn_; }
 
  private:
-  const commit::PaidCells paid_;
   const std::unique_ptr<ZSTD_CCtx, size_t (*)(ZSTD_CCtx*)> compressor_{ZSTD_createCCtx(),
                                                                        ZSTD_freeCCtx};
-  std::vector<uint64_t> room_ =
-      std::vector<uint64_t>(journal::room_after(kFrameBytes) / sizeof(uint64_t));
-  std::optional<journal::BodyWriter> body_;  // in `room_`
   FrameDirectory directory_{};
-  std::vector<std::byte> frames_;
+  DiskBlocks blocks_;
+  std::span<std::byte> room_;  // all of `blocks_`
+  size_t used_ = sizeof directory_;
   uint64_t first_lsn_ = 0;
-  Dates dates_;
+  Dates dates_;  // of the new records
   int level_ = kCompressionLevel;
 };
 
@@ -101,7 +87,8 @@ ArchiveWriter::ArchiveWriter(journal::Storage& storage, const arena::FixedHeader
       layout_(layout),
       incarnation_of_(std::move(incarnation_of)),
       temporary_name_(std::move(temporary_name)),
-      section_(std::make_unique<Section>(layout)) {}
+      frames_(std::make_unique<FrameMaker>(commit::paid_cells_of(layout))),
+      section_(std::make_unique<Section>()) {}
 
 ArchiveWriter::~ArchiveWriter() {
   if (file_) (void)!storage_.remove(temporary_name_);  // else the next writer does
@@ -123,25 +110,31 @@ Result<void> ArchiveWriter::begin_file(Position first) {
   return {};
 }
 
-Result<void> ArchiveWriter::add(std::span<const uint64_t> record,
-                                const journal::BodyRecord* source) {
-  CASBOOK_ASSERT(!file_ || position_in(record).lsn() == header_.last.lsn() + 1);
+Result<void> ArchiveWriter::add(std::span<const uint64_t> record) {
+  frames_->add(record);
+  return add_ended_frames();
+}
+
+Result<void> ArchiveWriter::add_ended_frames() {
+  for (const ArchiveFrame& frame : frames_->take_frames())
+    if (auto added = add_frame(frame, false); !added) return added;
+  return {};
+}
+
+Result<void> ArchiveWriter::add_frame(const ArchiveFrame& frame, bool is_new) {
+  CASBOOK_ASSERT(!file_ || frame.first.lsn() == header_.last.lsn() + 1);
   if (!file_)
-    if (auto begun = begin_file(position_in(record)); !begun) return begun;
-  if (!section_->add_to_frame(record, source)) {
-    if (auto ended = section_->end_frame(); !ended) return ended;
-    if (section_->is_full())
-      if (auto written = write_section(); !written) return written;
-    const bool is_added = section_->add_to_frame(record, source);
-    CASBOOK_ASSERT(is_added);  // An empty frame has room for any record.
-  }
-  has_only_copied_items_ &= source && !source->item.empty();
-  header_.last = position_in(record);
-  header_.record_bytes += record.size_bytes();
-  header_.dates.add(header_.last.lsn(), date_in(record));
+    if (auto begun = begin_file(frame.first); !begun) return begun;
+  if (section_->is_full())
+    if (auto written = write_section(); !written) return written;
+  if (auto added = section_->add(frame, is_new); !added) return added;
+  has_only_copied_items_ &= frame.has_only_copied_items;
+  header_.last = frame.last;
+  header_.record_bytes += frame.record_bytes;
+  header_.dates.add(frame.dates);
   const bool is_full = header_.record_bytes >= kArchiveRecordBytesMax ||
                        table_.count + 1 == SectionTable::kSectionsMax;
-  return is_full ? finish() : Result<void>();
+  return is_full ? finish_file() : Result<void>();
 }
 
 Result<void> ArchiveWriter::write_section() {
@@ -149,15 +142,18 @@ Result<void> ArchiveWriter::write_section() {
   table_.places[table_.count++] = {
       .records_before = static_cast<uint32_t>(section_->first_lsn() - header_.first.lsn()),
       .block = static_cast<uint32_t>(header_.file_bytes / journal::kBlockBytes)};
-  DiskBlocks blocks;
-  const auto bytes = section_->take(blocks);
+  const auto bytes = section_->take();
   const uint64_t offset = std::exchange(header_.file_bytes, header_.file_bytes + bytes.size());
   return file_->write(offset, bytes);
 }
 
 Result<void> ArchiveWriter::finish() {
-  if (!file_) return {};
-  if (auto ended = section_->end_frame(); !ended) return ended;
+  frames_->end_frame();
+  if (auto added = add_ended_frames(); !added) return added;
+  return file_ ? finish_file() : Result<void>();
+}
+
+Result<void> ArchiveWriter::finish_file() {
   if (auto written = write_section(); !written) return written;
   header_.checksum = sum_header(header_, kArchiveMagic);
   header_.incarnation = incarnation_of_ ? incarnation_of_(header_.last) : 0;

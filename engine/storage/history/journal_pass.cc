@@ -3,16 +3,27 @@
 #include <thread>
 
 #include "base/assert.h"
+#include "history/journal_piece.h"
 #include "journal/checkpoint.h"
+#include "journal/pipeline.h"
 
 namespace casbook::past {
 
+namespace {
+
+// Decoding is about three quarters of the work on a piece, so more threads would only wait.
+constexpr size_t kParallelPiecesMax = 4;
+
+}  // namespace
+
 JournalPass::JournalPass(const commit::Store& book, const journal::Storage& journal,
-                         uint64_t journal_id, std::function<uint64_t()> readable_end_lsn)
+                         uint64_t journal_id, std::function<uint64_t()> readable_end_lsn,
+                         uint64_t parallel_records_min)
     : book_(book),
       journal_(journal),
       journal_id_(journal_id),
       readable_end_lsn_(std::move(readable_end_lsn)),
+      parallel_records_min_(parallel_records_min),
       archive_(book, journal.describe()) {}
 
 void JournalPass::read(Range range, const Visit& visit, const MustStop& must_stop) {
@@ -32,7 +43,7 @@ JournalPass::Yield JournalPass::cut(Pause pause, Position last, const MustStop& 
   advance({last.lsn() + 1, last.lsn()}, {}, must_stop);
   Yield yield;
   if (sum_ && last_ == last)
-    yield = {journal::SumChange{after_, sum_->value()}, archive_.finish()};
+    yield = {journal::SumChange{after_, *sum_}, archive_.finish()};
   else
     archive_.drop();
   begin_after(last);
@@ -67,7 +78,7 @@ void JournalPass::begin_after(Position position) {
   first_lsn_of_layout_ = std::min(first_lsn_of_layout_, position.lsn() + 1);
   after_ = position;
   last_ = position;
-  sum_.emplace(position.lsn() + 1);
+  sum_ = 0;
   archive_.begin();
 }
 
@@ -78,50 +89,62 @@ void JournalPass::advance(Range visited, const Visit& visit, const MustStop& mus
 }
 
 BodyEnd JournalPass::read_entries(Range visited, const Visit& visit, const MustStop& must_stop) {
-  uint64_t next_lsn = std::min(visited.first, last_.lsn() + 1);
-  if (next_lsn > visited.last) return BodyEnd::read;
+  Range unread{std::min(visited.first, last_.lsn() + 1), visited.last};
+  if (unread.is_empty()) return BodyEnd::read;
   // A checkpoint may be removing segments. The next call then begins at the same record.
-  auto segments = journal::list_segments(journal_, journal_id_, next_lsn);
-  if (!segments) return BodyEnd::stopped;
+  auto segments = journal::list_segments(journal_, journal_id_, unread.first);
+  if (!segments || must_stop()) return BodyEnd::stopped;
   journal::EntryReader reader(journal_, std::move(*segments));
-  if (!reader.try_jump(offsets_->find(next_lsn), next_lsn) || !reader.skip_to(next_lsn))
+  if (!reader.try_jump(offsets_->find(unread.first), unread.first) || !reader.skip_to(unread.first))
     return BodyEnd::stopped;
-  // It never uses the entry after the last record, which may be half written.
-  while (next_lsn <= visited.last) {
-    if (must_stop()) return BodyEnd::stopped;
-    const auto entry = reader.next();
-    if (!entry || !*entry || (*entry)->header.first_lsn > next_lsn) return BodyEnd::malformed;
-    if (reader.end().next_lsn <= next_lsn) continue;
-    offsets_->note_read((*entry)->header, (*entry)->offset);
-    if (const BodyEnd end = read_entry(**entry, visited, visit); end != BodyEnd::read) return end;
-    next_lsn = reader.end().next_lsn;
+  const PiecePlan plan{visited, last_.lsn() + 1, archive_.is_taking()};
+  bool is_readable = true;
+  const auto read_next = [&](JournalPiece& piece) {
+    is_readable = fill(piece, reader, unread);
+    return is_readable && !piece.is_empty();
+  };
+  const auto decode = [&](JournalPiece& piece) {
+    piece.decode(book_, plan);
+    return true;
+  };
+  BodyEnd end = BodyEnd::read;
+  journal::Pipeline<JournalPiece> pipeline;
+  const auto finish = [&](JournalPiece& piece) {
+    end = use(piece, visit);
+    if (end == BodyEnd::read && must_stop()) end = BodyEnd::stopped;
+    if (end != BodyEnd::read) pipeline.fail(0, {Code::wait_cancelled});
+    return end == BodyEnd::read;
+  };
+  if (unread.count() >= parallel_records_min_) {
+    (void)!pipeline.run(kParallelPiecesMax, read_next, decode, finish);  // `end` has the result
+  } else {
+    for (JournalPiece piece; end == BodyEnd::read && read_next(piece); finish(piece)) decode(piece);
   }
-  return BodyEnd::read;
+  return is_readable ? end : BodyEnd::malformed;
 }
 
-BodyEnd JournalPass::read_entry(const journal::Entry& entry, Range visited, const Visit& visit) {
-  const journal::EntryHeader& header = entry.header;
-  const commit::PaidCells& paid = book_.paid_cells();
-  journal::BodyReader body(entry.body);
-  const bool has_layout = body.has_layout(paid);
-  journal::BodyRecord record;
-  log::EncodedRecord scratch;
-  for (uint64_t lsn = header.first_lsn; lsn < header.first_lsn + header.count; ++lsn) {
-    if (lsn > visited.last) return BodyEnd::stopped;
-    if (!body.next(record) || record.position != Position::of(header.term, lsn))
-      return BodyEnd::malformed;
-    if (record.is_packed() &&
-        !(has_layout && log::expand_payment(paid, record.payment, lsn, scratch)))
-      return BodyEnd::malformed;
-    const auto words = record.is_packed() ? scratch.span() : record.encoded;
-    if (lsn == last_.lsn() + 1) {
-      sum_->add_record(words);
-      archive_.add(words, record);
-      last_ = record.position;
-    }
-    if (visited.has(lsn) && !visit(record, words)) return BodyEnd::stopped;
+// Returns false if the journal lacks an entry. It never uses the entry after the last record, which
+// may be half written.
+bool JournalPass::fill(JournalPiece& piece, journal::EntryReader& reader, Range& unread) const {
+  piece.begin(unread.first);
+  while (!unread.is_empty() && !piece.is_full()) {
+    const auto entry = reader.next();
+    if (!entry || !*entry || (*entry)->header.first_lsn > unread.first) return false;
+    if (reader.end().next_lsn <= unread.first) continue;
+    offsets_->note_read((*entry)->header, (*entry)->offset);
+    piece.add(**entry);
+    unread.first = reader.end().next_lsn;
   }
-  return body.is_at_end() ? BodyEnd::read : BodyEnd::malformed;
+  return true;
+}
+
+BodyEnd JournalPass::use(JournalPiece& piece, const Visit& visit) {
+  std::optional<DecodedPiece> decoded = piece.take_decoded();
+  if (!decoded) return BodyEnd::malformed;
+  sum_ = sum_.value() + decoded->sum;
+  for (const ArchiveFrame& frame : decoded->frames) archive_.add(frame);
+  last_ = decoded->last.value_or(last_);
+  return !decoded->keys || visit(std::move(*decoded->keys)) ? BodyEnd::read : BodyEnd::stopped;
 }
 
 }  // namespace casbook::past

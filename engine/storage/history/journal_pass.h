@@ -5,6 +5,9 @@
 // position. The pass only saves work. Where it fails, each of the three reads the records itself,
 // and reports what is wrong with them.
 //
+// A pass that is far behind decodes pieces of the journal on several threads, and uses them in
+// order. The results do not depend on the number of threads.
+//
 // One object serves one file of a book. Everything here blocks, and any thread may call.
 #pragma once
 
@@ -16,12 +19,18 @@
 
 namespace casbook::past {
 
+class JournalPiece;
+class RunPart;
+
 class JournalPass {
  public:
+  // These two may be called on another thread, but never on two at once.
   using MustStop = std::function<bool()>;
-  // Takes a record as its body has it and as its words, and returns whether to go on.
-  using Visit = std::function<bool(const journal::BodyRecord&, std::span<const uint64_t>)>;
+  using Visit = std::function<bool(RunPart)>;  // returns whether to go on
   using Pause = std::unique_lock<std::mutex>;
+
+  // Under a full load, the indexer reads half as many records at a time while it keeps up.
+  static constexpr uint64_t kParallelRecordsMin = 1 << 19;
 
   // What was gathered since the previous cut, or else since the newest checkpoint.
   struct Yield {
@@ -31,10 +40,11 @@ class JournalPass {
 
   // `readable_end_lsn` returns the LSN before which all records are committed and in `journal`.
   JournalPass(const commit::Store& book, const journal::Storage& journal, uint64_t journal_id,
-              std::function<uint64_t()> readable_end_lsn);
+              std::function<uint64_t()> readable_end_lsn,
+              uint64_t parallel_records_min = kParallelRecordsMin);
 
-  // Visits as many records from the beginning of `range` as it can, which may be none.
-  // Precondition: the book has them.
+  // Visits the parts of an index run that begins with `range`, as far as it can read them.
+  // Precondition: the book has those records, and their offsets fit into a run.
   void read(Range range, const Visit& visit, const MustStop& must_stop);
 
   // Keeps read() from going past the position of a checkpoint before the cut.
@@ -51,12 +61,14 @@ class JournalPass {
   void begin_after(Position position);
   void advance(Range visited, const Visit& visit, const MustStop& must_stop);
   BodyEnd read_entries(Range visited, const Visit& visit, const MustStop& must_stop);
-  BodyEnd read_entry(const journal::Entry& entry, Range visited, const Visit& visit);
+  bool fill(JournalPiece& piece, journal::EntryReader& reader, Range& unread) const;
+  BodyEnd use(JournalPiece& piece, const Visit& visit);
 
   const commit::Store& book_;
   const journal::Storage& journal_;
   const uint64_t journal_id_;
   const std::function<uint64_t()> readable_end_lsn_;
+  const uint64_t parallel_records_min_;
   const std::shared_ptr<journal::EntryOffsets> offsets_ =
       journal::EntryOffsets::share(journal_.describe());
 
@@ -67,7 +79,7 @@ class JournalPass {
   // failed has no sum.
   Position after_;
   Position last_;
-  std::optional<journal::ValueSum> sum_;
+  std::optional<uint64_t> sum_;
   PendingArchive archive_;
 };
 

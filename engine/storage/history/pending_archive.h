@@ -23,9 +23,10 @@ class PendingArchive {
 
   // Takes records from now on, if the archive is active.
   void begin();
-  // As ArchiveWriter::add().
-  void add(std::span<const uint64_t> record, const journal::BodyRecord& source) {
-    if (writer_ && !writer_->add(record, &source)) drop();
+  bool is_taking() const { return writer_.has_value(); }
+  // As ArchiveWriter::add_new().
+  void add(const ArchiveFrame& frame) {
+    if (writer_ && !writer_->add_new(frame)) drop();
   }
   // Finishes the last file, and returns all in order. No record is taken until begin().
   std::vector<ArchiveHeader> finish();

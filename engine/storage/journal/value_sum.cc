@@ -3,16 +3,23 @@
 #include <algorithm>
 
 #include "base/assert.h"
-#include "base/hash.h"
 #include "log/record.h"
 
 namespace casbook::journal {
 
 namespace {
 
+constexpr size_t kWordsPerChange = sizeof(log::Change) / sizeof(uint64_t);
+
+// Folding the product keeps the weights from being linear in the place, where equal and opposite
+// errors in equally distant words would cancel.
 uint64_t weight_of(commit::Unit unit, uint32_t word) {
+  __extension__ using Wide = unsigned __int128;
+  constexpr uint64_t kOdd = 0x9e3779b97f4a7c15;
+  constexpr uint64_t kOtherOdd = 0xc2b2ae3d27d4eb4f;
   const uint64_t place = unit * (kCellWordsMax + 1) + word;
-  return base::hash_bytes(&place, sizeof place) | 1;
+  const Wide product = static_cast<Wide>((place + 1) * kOtherOdd) * kOdd;
+  return (static_cast<uint64_t>(product >> 64) ^ static_cast<uint64_t>(product)) | 1;
 }
 
 }  // namespace
@@ -32,14 +39,22 @@ bool ValueSum::has_change(commit::Unit unit, uint64_t position) const {
 }
 
 void ValueSum::add_record(std::span<const uint64_t> words) {
-  constexpr size_t kWordsPerChange = sizeof(log::Change) / sizeof(uint64_t);
   const size_t end = log::kRecordHeadWords + kWordsPerChange * log::count_changes(words[1]);
   CASBOOK_ASSERT(end <= words.size());
-  for (size_t at = log::kRecordHeadWords; at < end; at += kWordsPerChange) {
-    const log::Change change{words[at], words[at + 1], words[at + 2], words[at + 3]};
-    if (change.writes() && (late_versions_.empty() || !has_change(change.unit(), words[2])))
-      sum_ += weight_of(change.unit(), change.word()) * (change.new_value - change.old_value);
+  for (size_t at = log::kRecordHeadWords; at < end; at += kWordsPerChange)
+    if (late_versions_.empty() || !has_change(log::Change{.where = words[at]}.unit(), words[2]))
+      sum_ += sum_changes(words.subspan(at, kWordsPerChange));
+}
+
+uint64_t sum_changes(std::span<const uint64_t> changes) {
+  CASBOOK_ASSERT(changes.size() % kWordsPerChange == 0);
+  uint64_t sum = 0;
+  for (size_t at = 0; at < changes.size(); at += kWordsPerChange) {
+    const log::Change change{changes[at], changes[at + 1], changes[at + 2], changes[at + 3]};
+    if (change.writes())
+      sum += weight_of(change.unit(), change.word()) * (change.new_value - change.old_value);
   }
+  return sum;
 }
 
 uint64_t sum_values(const commit::Store& store) {

@@ -40,6 +40,9 @@ struct SumChange {
   uint64_t value = 0;
 };
 
+// Returns what the changes of a record add to the sum. They are the words of whole log::Changes.
+uint64_t sum_changes(std::span<const uint64_t> changes);
+
 // Returns the sum of a book in which no session commits.
 uint64_t sum_values(const commit::Store& store);
 

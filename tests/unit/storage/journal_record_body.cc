@@ -45,6 +45,22 @@ TEST_F(RecordBody, AllFormsGiveTheRecordsOfTheRingByteForByte) {
       EXPECT_EQ(read(leader_.entries(bytes_max, form)), ring_) << bytes_max;
 }
 
+TEST_F(RecordBody, SkippingRecordsChangesNoLaterOne) {
+  for (const uint64_t bytes_max : {uint64_t{999}, uint64_t{1} << 20}) {
+    for (const raft::LogEntry& entry : leader_.entries(bytes_max, BodyForm::packed)) {
+      BodyReader body(entry.body);
+      log::EncodedRecord scratch;
+      BodyRecord record;
+      for (BodyReader reading = body; body.skip(record); reading = body) {
+        const uint64_t lsn = record.position.lsn();
+        ASSERT_TRUE(reading.next(record));
+        ASSERT_TRUE(std::ranges::equal(reading.expand(record, scratch), ring_.at(lsn - 1))) << lsn;
+      }
+      EXPECT_TRUE(body.is_at_end());
+    }
+  }
+}
+
 TEST_F(RecordBody, TheSampleUsesEveryGroupOfNumbers) {
   int evicting = 0;
   int guarded = 0;
@@ -148,7 +164,7 @@ TEST_F(RecordBody, APackedPaymentHasTheIndexKeysOfItsRecord) {
     commit::PaymentImage payment;
     std::vector<past::IndexKey> keys;
     if (!log::fetch_payment_words(leader_.store(), lsn, payment)) continue;
-    if (!past::try_add_keys(payment, keys)) continue;
+    past::add_keys(payment, keys);
     log::Record record;
     log::unpack(ring_[lsn - 1], record);
     std::vector<past::IndexKey> expected;
@@ -156,7 +172,7 @@ TEST_F(RecordBody, APackedPaymentHasTheIndexKeysOfItsRecord) {
     EXPECT_TRUE(std::ranges::is_permutation(keys, expected)) << lsn;
     ++compared;
   }
-  EXPECT_GT(compared, 200);
+  EXPECT_GT(compared, 600);
 }
 
 TEST_F(RecordBody, TheArchiveGivesTheSameRecordsBackAcrossTerms) {

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "api/plan.h"
+#include "history/archive_frames.h"
 #include "history/archive_tidying.h"
 #include "journal/paced_storage.h"
 #include "log/record.h"
@@ -20,15 +21,21 @@ Result<void> write(FaultyStorage& disk, uint64_t count, uint64_t records_per_ms 
   past::ArchiveWriter writer(disk, shape.header);
   log::Record record;
   log::EncodedRecord encoded;
+  past::FrameMaker new_frames(commit::paid_cells_of(shape.header));
   record.note_count = 20;
   for (uint64_t lsn = 1; lsn <= count; ++lsn) {
     record.position = Position::of(1, lsn);
     record.time_ms = static_cast<int64_t>(1 + (lsn - 1) / records_per_ms);
     std::fill_n(record.notes, record.note_count, lsn);
     log::encode(log::image_of(record), encoded);
-    const journal::BodyRecord source{.position = record.position, .encoded = encoded.span()};
-    if (auto added = writer.add(encoded.span(), is_new ? &source : nullptr); !added) return added;
+    if (is_new)
+      new_frames.add(encoded.span());
+    else if (auto added = writer.add(encoded.span()); !added)
+      return added;
   }
+  new_frames.end_frame();
+  for (const past::ArchiveFrame& frame : new_frames.take_frames())
+    if (auto added = writer.add_new(frame); !added) return added;
   return writer.finish();
 }
 

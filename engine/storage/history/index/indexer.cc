@@ -1,6 +1,7 @@
 #include "history/index/indexer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "base/assert.h"
 #include "history/index/index.h"
@@ -49,22 +50,21 @@ class Indexer {
   }
 
   Result<void> collect(Range piece, NewRun& run) {
-    const auto goes_on = [&] {
-      const uint64_t lsn = run.header().records.last;
-      if (lsn % kRecordsBetweenLooks != 0) return !run.is_full();
-      options_.note_progress(lsn);
+    const auto add = [&](RunPart part) {
+      run.add(std::move(part));
+      options_.note_progress(run.header().records.last);
       return !run.is_full() && !options_.must_stop();
-    };
-    const auto add = [&](const journal::BodyRecord& source, std::span<const uint64_t> words) {
-      run.add(source, words);
-      return goes_on();
     };
     if (options_.pass) options_.pass->read(piece, add, options_.must_stop);
     if (run.is_full()) return {};
-    piece.first = run.header().records.last + 1;
-    return timeline_.read(piece, [&](const log::Record& record) {
-      run.add(record);
-      return goes_on();
+    const auto begin_part = [&](uint64_t lsn) {
+      return RunPart(piece.first, {lsn, std::min(lsn + kRecordsBetweenLooks - 1, piece.last)});
+    };
+    const Range rest{run.header().records.last + 1, piece.last};
+    RunPart part = begin_part(rest.first);
+    return timeline_.read(rest, [&](const log::Record& record) {
+      part.add(timeline_.core().tables, record);
+      return !part.is_complete() || add(std::exchange(part, begin_part(record.position.lsn() + 1)));
     });
   }
 
@@ -72,7 +72,7 @@ class Indexer {
     const uint64_t count_min = rest.last == timeline_.end().lsn() ? options_.new_records_min : 1;
     while (rest.count() >= count_min) {
       const Range piece = intersect(rest, {1, rest.first + options_.new_records_max - 1});
-      NewRun run(timeline_.core().tables, piece, options_.chunk_records);
+      NewRun run(piece.first, options_.chunk_records);
       const auto read = collect(piece, run);
       if (options_.must_stop()) return Code::wait_cancelled;
       if (!read && first_read_error_) first_read_error_ = read;
@@ -156,7 +156,7 @@ Result<uint64_t> update_index(const std::shared_ptr<Catalog>& catalog,
   const std::string directory = find_journal_directory(*catalog->core());
   CASBOOK_ASSERT(!directory.empty() && options.chunk_records != 0);
   CASBOOK_ASSERT(options.new_records_min != 0 && options.new_records_max != 0);
-  CASBOOK_ASSERT(options.new_records_max <= uint64_t{1} << NewRun::kOffsetBits);
+  CASBOOK_ASSERT(options.new_records_max <= uint64_t{1} << kRunOffsetBits);
   const auto storage = journal::DirectoryStorage::open(index_path(directory));
   if (!storage) return storage.error();
   Indexer indexer(catalog, **storage, options, Runs::small);

@@ -39,15 +39,23 @@ class MergeInput {
   uint64_t next_leaf_ = 0;
 };
 
-// Takes entries in order until one input needs a refill.
+// Takes entries in order until one input needs a refill. Of two inputs with the same key, the
+// earlier one has the earlier records.
 void take_merged(std::vector<MergeInput>& inputs, std::vector<IndexEntry>& merged) {
-  const auto has_smaller_head = [](const MergeInput& a, const MergeInput& b) {
-    return a.head() < b.head();
-  };
   for (bool goes_on = !inputs.empty(); goes_on;) {
-    MergeInput& least = *std::min_element(inputs.begin(), inputs.end(), has_smaller_head);
-    merged.push_back(least.take());
-    goes_on = !least.is_done();
+    size_t least = 0;
+    IndexKey key = inputs[0].head().key;
+    for (size_t i = 1; i < inputs.size(); ++i) {
+      // The keys of IDs are random, so a branch would often be mispredicted.
+      const IndexKey other = inputs[i].head().key;
+      least += (i - least) * size_t{other < key};
+      key = std::min(key, other);
+    }
+    MergeInput& input = inputs[least];
+    do {
+      merged.push_back(input.take());
+      goes_on = !input.is_done();
+    } while (goes_on && input.head().key == key);
   }
 }
 
@@ -102,7 +110,10 @@ Result<void> merge_runs(std::span<const RunFile> inputs, RunWriter& writer,
                         const std::function<bool()>& must_stop) {
   std::vector<Dates> chunks;
   std::vector<MergeInput> open;
+  uint64_t last_lsn = 0;
   for (const RunFile& run : inputs) {
+    CASBOOK_ASSERT(last_lsn < run.records().first);
+    last_lsn = run.records().last;
     const auto more = run.read_chunks();
     if (!more) return more.error();
     chunks.insert(chunks.end(), more->begin(), more->end());

@@ -28,6 +28,7 @@ MergeChoice choose_merge(std::span<const Range> runs);
 Result<void> expect_room_to_merge(const std::string& directory, uint64_t bytes);
 
 // Writes the entries and chunks of all inputs, and finishes the writer.
+// Precondition: the records of each input follow those of the one before it.
 // Errors: damaged, wait_cancelled, those of the disk.
 Result<void> merge_runs(std::span<const RunFile> inputs, RunWriter& writer,
                         const std::function<bool()>& must_stop);

@@ -47,23 +47,39 @@ Result<void> RunWriter::begin_block() {
   return {};
 }
 
+// Returns how many entries fitted. It works on copies, because its stores could alias any member.
+size_t RunWriter::fill_leaf(std::span<const IndexEntry> entries) {
+  RunBlock& leaf = blocks_.back();
+  const Range records = header_.records;
+  IndexEntry previous = previous_;
+  char* end = leaf.body + body_bytes_;
+  size_t count = 0;
+  for (; count < entries.size() && end <= leaf.body + kLeafFullBytes; ++count) {
+    const IndexEntry entry = entries[count];
+    CASBOOK_ASSERT(previous < entry && records.has(entry.lsn));
+    end = base::put_varint(entry.key - previous.key, end);
+    end = base::put_varint(entry.lsn - (entry.key == previous.key ? previous.lsn : records.first),
+                           end);
+    previous = entry;
+  }
+  leaf.count += count;
+  body_bytes_ = static_cast<size_t>(end - leaf.body);
+  previous_ = previous;
+  return count;
+}
+
 Result<void> RunWriter::add(std::span<const IndexEntry> entries) {
-  for (const IndexEntry& entry : entries) {
-    CASBOOK_ASSERT(previous_ < entry && header_.records.has(entry.lsn));
+  while (!entries.empty()) {
     if (body_bytes_ > kLeafFullBytes) {
+      CASBOOK_ASSERT(previous_ < entries[0] && header_.records.has(entries[0].lsn));
       if (auto begun = begin_block(); !begun) return begun;
       ++header_.leaf_count;
-      blocks_.back().first = entry;
+      blocks_.back().first = previous_ = entries[0];
+      blocks_.back().count = 1;
       body_bytes_ = 0;
-    } else {
-      char* const body = blocks_.back().body;
-      const uint64_t base_lsn = entry.key == previous_.key ? previous_.lsn : header_.records.first;
-      char* end = base::put_varint(entry.key - previous_.key, body + body_bytes_);
-      end = base::put_varint(entry.lsn - base_lsn, end);
-      body_bytes_ = static_cast<size_t>(end - body);
+      entries = entries.subspan(1);
     }
-    ++blocks_.back().count;
-    previous_ = entry;
+    entries = entries.subspan(fill_leaf(entries));
   }
   return {};
 }

@@ -27,6 +27,7 @@ class RunWriter {
 
  private:
   Result<void> begin_block();
+  size_t fill_leaf(std::span<const IndexEntry> entries);
   Result<void> flush();
 
   journal::Storage& storage_;

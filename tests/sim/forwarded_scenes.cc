@@ -9,6 +9,7 @@ namespace casbook::test::forwarded_scenes_test {
 namespace {
 
 constexpr int64_t kPatience = 10 * kSimSecond;
+constexpr int64_t kRunDelay = 3 * kSimSecond;
 
 class Scene : public SimScene {
  public:
@@ -81,13 +82,55 @@ class Scene : public SimScene {
     await_calls();
   }
 
+  void pay_beside_a_slow_host() {
+    SimNode& other_host = node(host_.id() % count() + 1);
+    SimCaller& other = other_caller_.emplace(events_, truth_, other_host, traffic_);
+    delay_next_run();
+    submit_payment(1);
+    await_delayed_run();
+    submit_payment(2);
+    submit_payment(3, other);
+    if (!run_until([&] { return other.is_idle(); }, 1)) truth_.fail("a slow host holds up another");
+    if (!truth_.paid(3) || truth_.paid(2)) truth_.fail("the wrong payment has overtaken the first");
+    await_calls();
+  }
+
+  // The first copy of the acquisition has yet to run when its host's next link repeats it.
+  void release_after_a_slow_acquisition() {
+    constexpr uint64_t kOperation = 77;
+    const api::AcquireCall call{
+        .names = {"safe"},
+        .options = {.ttl = std::chrono::hours(1), .detached = true, .operation_id = kOperation}};
+    std::optional<Lease> lease;
+    delay_next_run();
+    caller_.submit(call, kPatience, [&lease](const api::ForwardedCall& done) {
+      if (const auto grant = api::first_answer(done.answer<api::AcquireCall::Answer>()))
+        lease = grant->lease;
+    });
+    await_delayed_run();
+    host_.kill();
+    host_.start();
+    await_calls();
+    if (!lease) return truth_.fail("the acquisition has failed");
+    caller_.submit(api::ReleaseCall{*lease, 78}, kPatience, [](const api::ForwardedCall&) {});
+    await_calls();
+    run_for(kRunDelay);
+    if (truth_.is_held_by(kOperation)) truth_.fail("the lease is held after its release");
+  }
+
  private:
-  void submit_payment(uint64_t id) {
-    const api::Core& core = *caller_.attach();
+  void delay_next_run() { old_leader_.next_run_delay_ns = kRunDelay; }
+  void await_delayed_run() {
+    if (!run_until([&] { return old_leader_.next_run_delay_ns == 0; }, 1))
+      truth_.fail("setup: the leader has not taken the call");
+  }
+  void submit_payment(uint64_t id) { submit_payment(id, caller_); }
+  static void submit_payment(uint64_t id, SimCaller& caller) {
+    const api::Core& core = *caller.attach();
     Payment payment({ExternalId::of_number(id)});
     payment.debit(*core.accounts.find(sim_account_id(0)), 1);
     payment.credit(*core.accounts.find(sim_account_id(1)), 1);
-    caller_.submit(api::PayCall{{{&payment, 1}}}, kPatience, [](const api::ForwardedCall&) {});
+    caller.submit(api::PayCall{{{&payment, 1}}}, kPatience, [](const api::ForwardedCall&) {});
   }
   void await_calls() {
     if (!run_until([&] { return caller_.is_idle(); }, 5)) truth_.fail("a call has no answer");
@@ -97,6 +140,7 @@ class Scene : public SimScene {
   SimNode& host_;
   SimCallTraffic traffic_;
   SimCaller caller_;
+  std::optional<SimCaller> other_caller_;
 };
 
 using Script = void (Scene::*)();
@@ -136,6 +180,14 @@ TEST(UndoneAnswer, IsSentAgainBeforeLaterCalls) {
 TEST(UndoneAnswer, ThatIsKeptIsFound) {
   expect_found(base::Mutant::forward_undone_kept, &Scene::pay_around_a_failover,
                "which was undone");
+}
+
+TEST(SlowRun, HoldsUpOnlyItsOwnHost) {
+  EXPECT_EQ(find_violation(&Scene::pay_beside_a_slow_host, 5), "");
+}
+
+TEST(SlowRun, IsNotOvertakenByTheNextLinkOfItsHost) {
+  EXPECT_EQ(find_violation(&Scene::release_after_a_slow_acquisition, 5), "");
 }
 
 TEST(ResentAcquisition, GetsItsFirstGrant) {

@@ -1,5 +1,7 @@
 #include "node/call_server.h"
 
+#include <algorithm>
+
 #include "base/probe.h"
 
 namespace casbook::replicate {
@@ -49,31 +51,46 @@ void CallServer::receive(uint64_t from, const CallData& frame) {
 
 // An empty call needs nothing of the book but its end, so it passes the queue.
 void CallServer::take_call(Link& link, const CallHead& head, std::span<const std::byte> body) {
-  if (head.kind != base::CallKind::call || !body.empty()) return enqueue(link.id, head, body);
+  if (head.kind != base::CallKind::call || !body.empty()) return enqueue(link, head, body);
   CallHead read = head;
   read.kind = base::CallKind::answer;
   read.position = Position::of(term_, node_.book.end_lsn() - 1).value;
   answer(link, read);
 }
 
-void CallServer::enqueue(uint64_t link, const CallHead& head, std::span<const std::byte> body) {
-  if (queue_.empty() || queue_.back().link != link ||
-      queue_.back().frames.size() >= kCallBatchBytesMax)
-    queue_.push_back({term_, link});
-  base::append_call_frame(queue_.back().frames, head, body);
+void CallServer::enqueue(Link& link, const CallHead& head, std::span<const std::byte> body) const {
+  std::deque<CallBatch>& queue = link.queue;
+  if (queue.empty() || queue.back().link != link.id ||
+      queue.back().frames.size() >= kCallBatchBytesMax)
+    queue.push_back({term_, link.id});
+  base::append_call_frame(queue.back().frames, head, body);
 }
 
-// Each link gets a turn before another gets its next.
+bool CallServer::has_calls() const {
+  return std::ranges::any_of(links_, [](const auto& entry) { return entry.second.has_calls(); });
+}
+
+// Each host gets a turn before another gets its next.
 std::optional<CallBatch> CallServer::take_calls() {
-  if (queue_.empty()) return std::nullopt;
-  CallBatch calls = std::move(queue_.front());
-  queue_.pop_front();
-  std::stable_partition(queue_.begin(), queue_.end(),
-                        [&](const CallBatch& next) { return next.link != calls.link; });
+  const auto is_ready = [](const auto& entry) { return entry.second.has_calls(); };
+  auto next = std::find_if(links_.upper_bound(last_served_node_), links_.end(), is_ready);
+  if (next == links_.end()) next = std::ranges::find_if(links_, is_ready);
+  if (next == links_.end()) return std::nullopt;
+  auto& [node, link] = *next;
+  CallBatch calls = std::move(link.queue.front());
+  link.queue.pop_front();
+  link.running_id = calls.link;
+  last_served_node_ = node;
   return calls;
 }
 
 void CallServer::finish(CallBatch answers) {
+  for (auto& [node, link] : links_)
+    if (answers.term == term_ && link.running_id == answers.link) link.running_id = 0;
+  answer_late(std::move(answers));
+}
+
+void CallServer::answer_late(CallBatch answers) {
   Link* const link = answers.term == term_ ? find_open(answers.link) : nullptr;
   if (!link) return;
   const bool is_sound = base::take_call_frames(
@@ -111,8 +128,8 @@ void CallServer::close(Link& link) {
   link.stream->collect(last_frames_, false);
   link.stream.reset();
   link.must_report_closing = true;
-  std::erase_if(queue_, [&](const CallBatch& calls) { return calls.link == link.id; });
-  enqueue(link.id,
+  std::erase_if(link.queue, [&](const CallBatch& calls) { return calls.link == link.id; });
+  enqueue(link,
           {.number = base::kAllCalls, .caller = base::kAllCallers, .kind = base::CallKind::cancel});
 }
 

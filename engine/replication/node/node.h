@@ -83,6 +83,7 @@ class Node {
   bool has_calls() const;
   std::optional<base::CallBatch> take_calls();
   Result<void> finish_calls(base::CallBatch answers, int64_t now_ns);
+  Result<void> answer_calls_late(base::CallBatch answers, int64_t now_ns);
   // Returns when the book last had all that the cluster had committed, or 0 if not in this run.
   int64_t current_ns() const { return current_ns_; }
 
@@ -132,6 +133,7 @@ class Node {
   Result<void> deliver(uint64_t from, Message&& message);
   Result<void> deliver_to_rules(uint64_t from, raft::Rpc&& rpc);
   void deliver_call_data(uint64_t from, const CallData& frame);
+  Result<void> send_answers(int64_t now_ns);
   void exchange_calls(std::vector<Outgoing>& messages);
   void tend_preferred_leader();
   Result<void> settle();

@@ -24,6 +24,16 @@ std::optional<base::CallBatch> Node::take_calls() {
 Result<void> Node::finish_calls(base::CallBatch answers, int64_t now_ns) {
   parts_.now_ns = now_ns;
   if (leadership_) leadership_->calls().finish(std::move(answers));
+  return send_answers(now_ns);
+}
+
+Result<void> Node::answer_calls_late(base::CallBatch answers, int64_t now_ns) {
+  parts_.now_ns = now_ns;
+  if (leadership_) leadership_->calls().answer_late(std::move(answers));
+  return send_answers(now_ns);
+}
+
+Result<void> Node::send_answers(int64_t now_ns) {
   // The entry goes first, because the caller waits for it longest.
   if (auto collected = collect(now_ns); !collected) return collected.error();
   return settle();

@@ -60,36 +60,48 @@ void SimNode::end_calls() {
     if (!std::exchange(connection->is_closed, true)) connection->wake_caller();
   runner_.reset();
   is_callers_scheduled_ = false;
-  is_runner_busy_ = false;
+  is_runner_woken_ = false;
+  taken_calls_.clear();
+  answers_.clear();
 }
 
-// --- runner ---
+// --- runners ---
 
 void SimNode::wake_runner() {
-  if (node_->has_calls() && !std::exchange(is_runner_busy_, true))
-    after(some(kCallThreadWakeNs), &SimNode::on_run_calls);
+  if (node_->has_calls() && !std::exchange(is_runner_woken_, true))
+    after(some(kCallThreadWakeNs), &SimNode::on_take_calls);
 }
 
-// Other events come between a run and its answers, because the runner does not hold the mutex.
-void SimNode::on_run_calls() {
+// A runner does not hold the mutex. So other events, and the runs of other threads, come between
+// these three steps.
+void SimNode::on_take_calls() {
+  is_runner_woken_ = false;
   auto calls = node_->take_calls();
-  is_runner_busy_ = calls.has_value();
   if (!calls) return;
+  const int64_t ns = std::exchange(next_run_delay_ns, 0) +
+                     some(random_.one_in(16) ? kSlowCallRunNs : kCallThreadWakeNs);
+  taken_calls_.emplace(events_.now() + ns, std::move(*calls));
+  after(ns, &SimNode::on_run_calls);
+  wake_runner();
+}
+
+void SimNode::on_run_calls() {
+  base::CallBatch calls = std::move(taken_calls_.extract(taken_calls_.begin()).mapped());
   const uint64_t led_term = is_leading() ? node_->book().led_term() : 0;
   if (runner_ && runner_->term() != led_term) runner_.reset();
-  if (calls->term == led_term && !runner_)
+  if (calls.term == led_term && !runner_)
     runner_.emplace(book_.core(), led_term, refuse_waiter_thread, nullptr);
-  events_.note(who(), "runs calls", calls->link, calls->frames.size());
-  if (calls->term == led_term)
-    answers_ = runner_->run(std::move(*calls));
-  else
-    answers_ = {.term = calls->term, .link = calls->link, .has_lost_lead = true};
-  after(some(random_.one_in(8) ? kSlowCallRunNs : kCallThreadWakeNs), &SimNode::on_calls_run);
+  events_.note(who(), "runs calls", calls.link, calls.frames.size());
+  base::CallBatch answers{.term = calls.term, .link = calls.link, .has_lost_lead = true};
+  if (calls.term == led_term) answers = runner_->run(std::move(calls));
+  const int64_t ns = some(random_.one_in(8) ? kSlowCallRunNs : kCallThreadWakeNs);
+  answers_.emplace(events_.now() + ns, std::move(answers));
+  after(ns, &SimNode::on_calls_run);
 }
 
 void SimNode::on_calls_run() {
-  is_runner_busy_ = false;
-  auto done = node_->finish_calls(std::exchange(answers_, {}), events_.now());
+  auto done =
+      node_->finish_calls(std::move(answers_.extract(answers_.begin()).mapped()), events_.now());
   if (done) done = collect_all();
   settle(done);
 }

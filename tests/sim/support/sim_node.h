@@ -99,6 +99,7 @@ class SimNode {
   // It has no scrub, so only a start that reads all segments finds their damage.
   bool may_have_damage = false;
   int64_t disk_ns = 200 * kSimUs;               // until something completes, up to twice that
+  int64_t next_run_delay_ns = 0;                // The next calls that a runner takes run this late.
   std::function<void()> on_power_lost = [] {};  // whoever else lives on this host is gone too
   uint64_t repair_bytes() const;
   // Where the copies come from. Returns null for an ID after the last.
@@ -161,6 +162,7 @@ class SimNode {
   void deliver_mail();
   void end_calls();
   void wake_runner();
+  void on_take_calls();
   void on_run_calls();
   void on_calls_run();
 
@@ -248,8 +250,9 @@ class SimNode {
   Connections connections_;
   uint32_t last_caller_ = 0;
   std::optional<api::CallRunner> runner_;
-  base::CallBatch answers_;  // that the runner has yet to hand to the node
-  bool is_callers_scheduled_ = false, is_runner_busy_ = false;
+  std::multimap<int64_t, base::CallBatch> taken_calls_;  // by the time when their threads run them
+  std::multimap<int64_t, base::CallBatch> answers_;      // by the time when the node gets them
+  bool is_callers_scheduled_ = false, is_runner_woken_ = false;
 };
 
 }  // namespace casbook::test

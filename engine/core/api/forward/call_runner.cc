@@ -25,14 +25,39 @@ CallRunner::~CallRunner() {
   for (Waiter& waiter : waiters_) waiter.thread.join();
 }
 
-CallBatch CallRunner::run(CallBatch calls) {
-  CASBOOK_ASSERT(calls.term == term_);
+// Progress: a run that has a session returns it without waiting for another.
+Result<Session> CallRunner::borrow_session() {
+  std::unique_lock lock(mutex_);
+  if (idle_sessions_.empty() && session_count_ < std::max(core_->store.sessions() / 8, 1U)) {
+    auto session = book_.open_session();
+    if (session) ++session_count_;
+    if (session || session_count_ == 0) return session;
+  }
+  has_idle_session_.wait(lock, [this] { return !idle_sessions_.empty(); });
+  Session session = std::move(idle_sessions_.back());
+  idle_sessions_.pop_back();
+  return session;
+}
+
+void CallRunner::return_session(Session&& session) {
+  const std::lock_guard lock(mutex_);
+  idle_sessions_.push_back(std::move(session));
+  has_idle_session_.notify_one();
+}
+
+void CallRunner::join_ended_waiters() {
+  const std::lock_guard lock(mutex_);
   waiters_.remove_if([](Waiter& waiter) {
     if (waiter.has_ended.load_relaxed() == 0) return false;  // The join orders the rest.
     waiter.thread.join();
     return true;
   });
-  if (!session_) session_ = book_.open_session();
+}
+
+CallBatch CallRunner::run(CallBatch calls) {
+  CASBOOK_ASSERT(calls.term == term_);
+  join_ended_waiters();
+  Result<Session> session = borrow_session();
   CallBatch answers{.term = term_, .link = calls.link};
   // [gate] The daemon ends this runner before it opens the next term, so no call runs in that one.
   answers.has_lost_lead = core_->store.control().gate.load_acquire() >> 1 != term_;
@@ -40,51 +65,66 @@ CallBatch CallRunner::run(CallBatch calls) {
     if (head.kind == base::CallKind::cancel)
       cancel(calls.link, head);
     else if (!answers.has_lost_lead)
-      run_one(head, body, answers);
+      run_one(session, head, body, answers);
   });
   CASBOOK_ASSERT(is_sound && calls.frames.empty());
+  if (session) return_session(std::move(*session));
   return answers;
 }
 
-void CallRunner::run_one(const CallHead& head, std::span<const std::byte> body,
-                         CallBatch& answers) {
+void CallRunner::run_one(Result<Session>& session, const CallHead& head,
+                         std::span<const std::byte> body, CallBatch& answers) {
   base::fault_point(base::FaultPoint::forward_before_run);
-  answer_.clear();
-  auto call = session_ ? decode_call(body) : Result<AnyCall>(session_.error());
-  const CallEnd end = call ? run_in_turn(answers.link, head, *call) : CallEnd::answered;
+  Bytes answer;
+  answer.reserve(base::kCallCostUnitBytes + body.size() / 2);
+  auto call = session ? decode_call(body) : Result<AnyCall>(session.error());
+  const CallEnd end =
+      call ? run_in_turn(answers.link, {*session, head}, *call, answer) : CallEnd::answered;
   base::fault_point(base::FaultPoint::forward_after_run);
   Result<void> refusal = call ? Result<void>() : call.error();
   if (end == CallEnd::must_wait) {
     const auto* const wait = std::get_if<AwaitTurnCall>(&*call);
-    refusal = wait ? await_turn(answers.link, head, *wait)
+    const std::lock_guard lock(mutex_);
+    refusal = wait ? await_turn(answers.link, {*session, head}, *wait)
                    : begin_waiting(answers.link, head, std::move(*call));
   }
-  if (!refusal) CallWriter{answer_}(Result<void>(in_view_of_attempts(refusal.error(), head)));
+  if (!refusal) CallWriter{answer}(Result<void>(in_view_of_attempts(refusal.error(), head)));
   answers.has_lost_lead = end == CallEnd::lost_lead || (!refusal && is_shut(refusal.error()));
-  if (answers.has_lost_lead || answer_.empty()) return;
+  if (answers.has_lost_lead || answer.empty()) return;
   CallHead answer_head = head;
   answer_head.elapsed_ms = 0;
   if (end == CallEnd::committed) answer_head.flags = 0;
-  append_answer(answer_head, answer_, answers);
+  append_answer(answer_head, answer, answers);
 }
 
-// A turn lasts until its caller has got the lease, which can take a step several calls.
-CallEnd CallRunner::run_in_turn(uint64_t link, const CallHead& head, const AnyCall& call) {
+// Returns the turn for which the call acts, and notes what the call says about other turns.
+std::optional<UseTurnCall> CallRunner::take_turn(uint64_t link, const CallHead& head,
+                                                 const AnyCall& call) {
+  const std::lock_guard lock(mutex_);
   const auto turn = next_turns_.extract({link, head.caller});
   if (const auto* const next = std::get_if<UseTurnCall>(&call))
     next_turns_.emplace(std::pair(link, head.caller), *next);
   if (const auto* const ended = std::get_if<EndTurnCall>(&call); ended && turns_)
     turns_->note_attempt(ended->name, ended->arrival, true);
-  if (!turn) return run_call({*session_, head}, call, answer_);
-  const auto& [name, arrival] = turn.mapped();
-  const TurnScope scope(*session_, name, arrival);
+  return turn ? std::optional(std::move(turn.mapped())) : std::nullopt;
+}
+
+// A turn lasts until its caller has got the lease, which can take a step several calls.
+CallEnd CallRunner::run_in_turn(uint64_t link, CallContext context, const AnyCall& call,
+                                Bytes& answer) {
+  const auto turn = take_turn(link, context.head, call);
+  if (!turn) return run_call(context, call, answer);
+  const TurnScope scope(context.session, turn->name, turn->arrival);
   bool has_granted = false;
-  const CallEnd end = run_call({*session_, head, std::nullopt, &has_granted}, call, answer_);
-  if (turns_) turns_->note_attempt(name, arrival, has_granted);
+  context.has_granted = &has_granted;
+  const CallEnd end = run_call(context, call, answer);
+  const std::lock_guard lock(mutex_);
+  if (turns_) turns_->note_attempt(turn->name, turn->arrival, has_granted);
   return end;
 }
 
-Result<void> CallRunner::await_turn(uint64_t link, const CallHead& head,
+// The caller holds the mutex, as for the next function.
+Result<void> CallRunner::await_turn(uint64_t link, const CallContext& context,
                                     const AwaitTurnCall& call) {
   if (auto named = lease::check_name(call.terms.name); !named) return named;
   if (!turns_) {
@@ -97,12 +137,12 @@ Result<void> CallRunner::await_turn(uint64_t link, const CallHead& head,
       answer_late_(std::move(answers));
     };
     auto turns = std::make_unique<TurnServer>(
-        *core_, SessionAccess::impl_of(*session_).place->writer.session(), answer);
+        *core_, SessionAccess::impl_of(context.session).place->writer.session(), answer);
     if (auto started = turns->start(start_thread_); !started)
       return base::error_of(Code::backpressure, base::cause_of(started.error()));
     turns_ = std::move(turns);
   }
-  turns_->join(link, head, call.terms);
+  turns_->join(link, context.head, call.terms);
   return {};
 }
 
@@ -145,6 +185,7 @@ void CallRunner::wait(Waiter& waiter) {
 }
 
 void CallRunner::cancel(uint64_t link, const CallHead& head) {
+  const std::lock_guard lock(mutex_);
   for (Waiter& waiter : waiters_)
     if (waiter.link == link &&
         (head.caller == base::kAllCallers || head.caller == waiter.head.caller) &&

@@ -1,12 +1,15 @@
 // The leader's side of forwarding, in one file of the book and one term: runs the calls of a link
-// in their order.
+// in their order, and those of different links in parallel. Each run borrows a session. The runner
+// opens further ones as they are needed, up to an eighth of the book's.
 //
 // The calls that wait for their turn at a lease share one thread (turn_server.h). Any other call
 // that has to wait gets a thread and a session of its own, up to half of the book's sessions.
 #pragma once
 
+#include <condition_variable>
 #include <functional>
 #include <list>
+#include <mutex>
 #include <thread>
 
 #include "api/core.h"
@@ -15,7 +18,7 @@
 
 namespace casbook::api {
 
-// One thread at a time.
+// Thread-safe.
 class CallRunner {
  public:
   using StartThread = std::function<Result<std::thread>(std::function<void()> body)>;
@@ -30,7 +33,8 @@ class CallRunner {
   CallRunner& operator=(const CallRunner&) = delete;
 
   uint64_t term() const { return term_; }
-  // Returns the answers to those calls that do not wait. Precondition: they are of this term.
+  // Returns the answers to those calls that do not wait. It blocks while other runs have all its
+  // sessions. Precondition: the calls are of this term, and no others of their host are running.
   base::CallBatch run(base::CallBatch calls);
 
  private:
@@ -47,10 +51,15 @@ class CallRunner {
     std::thread thread{};
   };
 
-  void run_one(const base::CallHead& head, std::span<const std::byte> body,
-               base::CallBatch& answers);
-  CallEnd run_in_turn(uint64_t link, const base::CallHead& head, const AnyCall& call);
-  Result<void> await_turn(uint64_t link, const base::CallHead& head, const AwaitTurnCall& call);
+  Result<Session> borrow_session();
+  void return_session(Session&& session);
+  void join_ended_waiters();
+  void run_one(Result<Session>& session, const base::CallHead& head,
+               std::span<const std::byte> body, base::CallBatch& answers);
+  CallEnd run_in_turn(uint64_t link, CallContext context, const AnyCall& call, Bytes& answer);
+  std::optional<UseTurnCall> take_turn(uint64_t link, const base::CallHead& head,
+                                       const AnyCall& call);
+  Result<void> await_turn(uint64_t link, const CallContext& context, const AwaitTurnCall& call);
   Result<void> begin_waiting(uint64_t link, const base::CallHead& head, AnyCall&& call);
   void wait(Waiter& waiter);
   void cancel(uint64_t link, const base::CallHead& head);
@@ -62,11 +71,14 @@ class CallRunner {
   const StartThread start_thread_;
   const AnswerLate answer_late_;
   Book book_;
-  Result<Session> session_ = Code::sessions_full;
+
+  std::mutex mutex_;  // of what is below. No call runs under it.
+  std::condition_variable has_idle_session_;
+  std::vector<Session> idle_sessions_;
+  uint32_t session_count_ = 0;
   std::list<Waiter> waiters_;
   std::unique_ptr<TurnServer> turns_;  // It begins with the first wait.
   std::map<std::pair<uint64_t, uint32_t>, UseTurnCall> next_turns_;  // by link and caller
-  Bytes answer_;
 };
 
 }  // namespace casbook::api

@@ -29,6 +29,7 @@ constexpr uint64_t kTicksBetweenEvidenceLooks = 50;
 // Followers apply what is on disk: readers there would wait for so long.
 constexpr std::chrono::milliseconds kWriteDelayMax{10};
 constexpr std::chrono::seconds kCloseAtMost{3};
+constexpr uint32_t kRunnerThreads = 4;  // one for each follower of five hosts
 
 }  // namespace
 
@@ -73,8 +74,9 @@ Result<void> ClusterNode::start() {
                                 {"completer", Haste::answers, [this] { complete(); }},
                                 {"preparer", Haste::work, [this] { prepare(); }},
                                 {"reader", Haste::work, [this] { read_back(); }},
-                                {"worker", Haste::work, [this] { work(); }},
-                                {"runner", Haste::answers, [this] { run_calls(); }}};
+                                {"worker", Haste::work, [this] { work(); }}};
+  for (uint32_t i = 0; i < kRunnerThreads; ++i)
+    plans.push_back({"runner", Haste::answers, [this, i] { run_calls(i == 0); }});
   if (config_.cluster.forwards) {
     if (auto opened = open_caller_socket(); !opened) return opened;
     plans.push_back({"callers", Haste::answers, [this] { serve_callers(); }});

@@ -7,7 +7,7 @@
 //   reader      entries that are on disk alone, for followers that lack them; the file `runs`
 //   worker      the book: applies what is committed, promotes, rebuilds
 //   callers     the calls of this host's processes -> the leader; only with cluster.forward
-//   runner      on the leader, runs the calls that were forwarded
+//   runner      on the leader, several of these run the calls that were forwarded
 //
 // Each event is handled in the thread in which it occurs, under one mutex; no thread hands over to
 // another. A failed disk ends the node: the others elect a leader among themselves.
@@ -20,6 +20,7 @@
 #include <thread>
 #include <utility>
 
+#include "api/forward/call_runner.h"
 #include "api/forward/dead_holders.h"
 #include "base/atomic.h"
 #include "daemon/cluster/caller_socket.h"
@@ -129,8 +130,10 @@ class ClusterNode {
   Result<void> open_caller_socket();
   void serve_callers();
   void free_dead_holders(const api::Core& core);
-  void run_calls();
-  void finish_calls(base::CallBatch&& answers);
+  struct RunnerRound;
+  void run_calls(bool is_first);
+  void end_runner_round(RunnerRound& round);  // in a turn, as is the next
+  void begin_runner_round(RunnerRound& round);
   void hand_to_runner(base::CallBatch&& answers);
 
   // --- cluster_node_threads.cc
@@ -175,13 +178,14 @@ class ClusterNode {
   bool is_quiet_ = false;  // nothing is begun any more: neither entries nor answers
   std::optional<Error> failure_;
   bool has_work_ = false;         // for the worker, at the end of the turn
-  bool has_runner_ = false;  // calls of the last term that this node led may still be running
+  std::shared_ptr<api::CallRunner> runner_;  // of the last term that this node led
+  uint32_t runner_users_ = 0;  // threads that may run calls in it or an earlier one, or destroy one
   bool is_worker_asleep_ = true;  // else it looks for entries by itself
   base::AtomicU64 is_over_{};     // is_stopping_ or failure_: to be read without the mutex
   base::AtomicU64 must_restart_{};  // read without the mutex too; nothing is read by it
   Bell worker_;
   Bell runner_bell_;
-  std::vector<base::CallBatch> waiters_answers_;  // for the runner to finish
+  std::vector<base::CallBatch> waiters_answers_;  // for a runner to pass on
   std::unique_ptr<CallerSocket> callers_;  // null without cluster.forward; it has its own mutex
   base::AtomicU64 has_lost_caller_{};      // a hint, read without the mutex
   api::DeadHolders dead_holders_;          // main thread

@@ -1,5 +1,4 @@
 // The threads of a node that forward calls (core/api/forward/README.md).
-#include "api/forward/call_runner.h"
 #include "daemon/cluster/cluster_node.h"
 #include "maintenance/host/threads.h"
 
@@ -8,6 +7,7 @@ namespace casbook::daemon {
 namespace {
 
 constexpr std::chrono::milliseconds kCallsIdle{20};
+constexpr std::chrono::milliseconds kFurtherRunnersIdle{10'000};
 
 }  // namespace
 
@@ -47,16 +47,14 @@ void ClusterNode::free_dead_holders(const api::Core& core) {
   dead_holders_.look(core);
 }
 
-// --- runner ---
+// --- runners ---
 
-void ClusterNode::finish_calls(base::CallBatch&& answers) {
-  const Turn turn(*this);
-  if (is_quiet_) return;
-  const int64_t now_ns = base::monotonic_ns();
-  auto done = node_->finish_calls(std::move(answers), now_ns);
-  if (done) done = collect_beside(now_ns);
-  settle(done);
-}
+struct ClusterNode::RunnerRound {
+  std::optional<base::CallBatch> batch;  // first the calls, and then their answers
+  std::shared_ptr<api::CallRunner> runner;
+  std::shared_ptr<api::CallRunner> ended_runner;
+  bool is_user = false;  // It counts in runner_users_.
+};
 
 // A waiter's thread is about to end, so it must not take a turn: the turn could begin a sync.
 void ClusterNode::hand_to_runner(base::CallBatch&& answers) {
@@ -67,42 +65,63 @@ void ClusterNode::hand_to_runner(base::CallBatch&& answers) {
   runner_bell_.ring();
 }
 
-// Calls run without the node's mutex, because one may have to read an old payment ID from disk.
-void ClusterNode::run_calls() {
+void ClusterNode::end_runner_round(RunnerRound& round) {
+  runner_users_ -= std::exchange(round.is_user, false);
+  std::optional<base::CallBatch> answers = std::exchange(round.batch, std::nullopt);
+  std::vector<base::CallBatch> late_answers = std::exchange(waiters_answers_, {});
+  if (is_quiet_ || (!answers && late_answers.empty())) return;
+  const int64_t now_ns = base::monotonic_ns();
+  auto done = answers ? node_->finish_calls(std::move(*answers), now_ns) : Result<void>();
+  for (base::CallBatch& late : late_answers)
+    if (done) done = node_->answer_calls_late(std::move(late), now_ns);
+  if (done) done = collect_beside(now_ns);
+  settle(done);
+}
+
+void ClusterNode::begin_runner_round(RunnerRound& round) {
   const auto start_waiter = [](std::function<void()> body) {
     return try_start_thread({"lease-waiter", Haste::answers, std::move(body)});
   };
-  std::optional<api::CallRunner> runner;
-  while (!must_stop()) {
-    std::optional<base::CallBatch> calls;
-    std::vector<base::CallBatch> waiters_answers;
-    uint64_t led_term = 0;
-    std::shared_ptr<ServedArena> served;
-    {
-      const std::lock_guard lock(mutex_);
-      calls = node_->take_calls();
-      waiters_answers.swap(waiters_answers_);
-      if (node_->standing() == replicate::Standing::leading) led_term = node_->book().led_term();
-      served = arena_->served();
-      has_runner_ = runner || led_term != 0;
-    }
-    for (base::CallBatch& answers : waiters_answers) finish_calls(std::move(answers));
-    // It holds the file, whose memory the next one may need.
-    if (runner && runner->term() != led_term) {
-      runner.reset();
-      runner_bell_.ring();  // The next round tells the worker.
-    }
-    if (calls && calls->term == led_term && !runner)
-      runner.emplace(served->core(), led_term, start_waiter,
-                     std::bind_front(&ClusterNode::hand_to_runner, this));
-    served.reset();
-    if (!calls)
-      runner_bell_.wait_for(kCallsIdle);
-    else if (calls->term == led_term)
-      finish_calls(runner->run(std::move(*calls)));
-    else
-      finish_calls({.term = calls->term, .link = calls->link, .has_lost_lead = true});
+  const bool leads = node_->standing() == replicate::Standing::leading;
+  const uint64_t led_term = leads ? node_->book().led_term() : 0;
+  // It holds the file, whose memory the next one may need.
+  if (runner_ && runner_->term() != led_term) round.ended_runner = std::move(runner_);
+  round.batch = node_->take_calls();
+  if (round.batch && round.batch->term == led_term) {
+    if (!runner_)
+      runner_ =
+          std::make_shared<api::CallRunner>(arena_->served()->core(), led_term, start_waiter,
+                                            std::bind_front(&ClusterNode::hand_to_runner, this));
+    round.runner = runner_;
   }
+  round.is_user = round.runner || round.ended_runner;
+  runner_users_ += round.is_user;
+}
+
+// Calls run without the node's mutex, because one may have to read an old payment ID from disk. A
+// CallRunner is destroyed without it too, because it joins threads that take it. The first thread
+// wakes often, so that it notices the end of a term.
+void ClusterNode::run_calls(bool is_first) {
+  RunnerRound round;
+  while (!must_stop()) {
+    {
+      const Turn turn(*this);
+      end_runner_round(round);
+      begin_runner_round(round);
+    }
+    round.ended_runner.reset();
+    if (const auto runner = std::move(round.runner))
+      round.batch = runner->run(std::move(*round.batch));
+    else if (round.batch)
+      round.batch = base::CallBatch{
+          .term = round.batch->term, .link = round.batch->link, .has_lost_lead = true};
+    else if (!round.is_user)
+      runner_bell_.wait_for(is_first ? kCallsIdle : kFurtherRunnersIdle);
+  }
+  runner_bell_.ring();  // for the next thread
+  const std::lock_guard lock(mutex_);
+  ++runner_users_;
+  round.ended_runner = std::move(runner_);  // The lock ends before the round.
 }
 
 }  // namespace casbook::daemon

@@ -168,7 +168,7 @@ void ClusterNode::read_back() {
 // follow its own repetition.
 bool ClusterNode::may_begin_task() const {
   const bool is_elected = node_->rules().role() == raft::Role::leader && node_->standing() == replicate::Standing::following;
-  return !is_closing_ && !is_quiet_ && !(is_elected && has_runner_);
+  return !is_closing_ && !is_quiet_ && !(is_elected && (runner_ || runner_users_ != 0));
 }
 
 // Entries to apply are gathered, for a thread that wakes for each is in the way of the answers; it

@@ -2,12 +2,15 @@
 
 The cluster of release 0.1 is upgraded in tests/stress/cluster_resize.cc.
 """
+import asyncio
 import os
 import signal
 from pathlib import Path
 
 from scene import BUILD, Group, Host, Scene, flip_bit_at, main, open_accounts, payment, until
 from torn_writes import kill_with_equal_logs, tear_next_entry
+
+from casbook import AsyncClient, Declined, Transfer
 
 LONG_ID = "order:5f0c2e7a-81d4-4c3b-a6e9-0123456789ab"
 
@@ -88,6 +91,31 @@ class Upgrade(Scene):
 
     def test_a_cluster_of_release_03_is_upgraded_host_by_host(self):
         self.upgrade_forwarding_cluster("CASBOOK_RELEASE_03", has_long_account_ids=False)
+
+    def test_a_client_on_a_follower_pays_through_a_leader_of_either_release(self) -> None:
+        group = self.serve_cluster_of("CASBOOK_RELEASE_04", "forward = true")
+        older, newer, own = group
+        for host in newer, own:
+            self.install(host, BUILD / "casbook")
+            host.daemon.stop()
+            until(lambda: host.run("health till", None).returncode == 0, host.start().daemon.said)
+
+        async def sell(client: AsyncClient, id: str) -> None:
+            await client.pay(Transfer(id, "EUR").debit("bank", 100).credit("alice", 100))
+            await client.pay(Transfer.hold(f"{id}-auth", "EUR", 3600).debit("bank", 200))
+            await client.pay(Transfer.capture(f"{id}-sale", "EUR", f"{id}-auth").debit("bank", 200).credit("alice", 200))
+            await client.pay(Transfer.refund(f"{id}-back", "EUR", f"{id}-sale"))
+            with self.assertRaises(Declined):
+                await client.pay(Transfer(f"{id}-lost", "EUR").debit("bank", 100).credit("nobody", 100))
+
+        async def sell_under_each_leader() -> None:
+            async with AsyncClient("till", directory=own.shm) as client:
+                for turn, leader in enumerate((older, newer, older)):
+                    until(lambda: self.hand_over(group, leader), leader.daemon.said)
+                    await asyncio.gather(*(sell(client, f"{turn}-{n}") for n in range(20)))
+
+        asyncio.run(sell_under_each_leader())
+        self.assertEqual(own.ask("balance till alice")[0]["available"], "60.00")
 
     def upgrade_forwarding_cluster(self, variable, has_long_account_ids):
         group = self.serve_cluster_of(variable, "forward = true")

@@ -53,6 +53,11 @@ inline std::vector<api::Bytes> encode_sample_calls(const SampleHandles& of) {
   add_request(PaymentRequest::refund({payment_id(1), 5}, refunded[0]));
   add_request(PaymentRequest::refund({payment_id(1), 5, original}, refunded[0]));
   add_request(PaymentRequest::sweep_and_close(transfer("sweep")));
+  const Payment mixed[] = {transfer("a"), Payment(payment_id("b")).debit(of.payer, 25),
+                           transfer("c"), transfer("d")};
+  add(api::RequestsCall{{mixed},
+                        {{1, {.kind = PaymentKind::hold, .ttl = milliseconds(60'000)}},
+                         {2, {.kind = PaymentKind::capture, .related = payment_id("b")}}}});
   add(api::VoidCall{payment_id("hold")});
   add(api::ExpireHoldsCall{});
   add(api::ForgetRefundsCall{{2}});

@@ -57,7 +57,18 @@ struct CommandExtras {
 };
 
 // Where an attempt by name continues. The first five have a thread each, because they block.
-enum class Step : uint8_t { commit, read, search, statement, lease, level, subscription, done };
+// A request is in `forwarded` if its batch was already under way when the queue got it.
+enum class Step : uint8_t {
+  commit,
+  read,
+  search,
+  statement,
+  lease,
+  level,
+  subscription,
+  forwarded,
+  done
+};
 
 struct AttachedFile;
 struct Request;

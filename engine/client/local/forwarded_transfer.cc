@@ -10,19 +10,28 @@ bool is_single_payment(const book::Compound& request) {
 
 }  // namespace
 
-Result<api::CallPtr> forward_transfer(LocalTransfer& transfer, api::Caller& caller,
-                                      api::CallOptions options) {
-  if (const auto hold = transfer.find_voided_hold())
-    return caller.submit(api::VoidCall{*hold}, options);
+Result<void> check_forwardable(LocalTransfer& transfer) {
+  if (transfer.find_voided_hold()) return {};
   const book::Compound& request = transfer.compound();
-  options.may_precede_book = !reads_related(transfer.request());
-  if (is_single_payment(request)) return caller.submit(api::PayCall{{request.payments}}, options);
-  // A request that breaks the limits cannot be encoded for the leader.
-  if (auto sound = book::check_compound(request); !sound) return sound.error();
-  return caller.submit(api::call_of(request), options);
+  return is_single_payment(request) ? Result<void>() : book::check_compound(request);
 }
 
-Result<AnyAnswer> read_forwarded(LocalTransfer& transfer, const api::ForwardedCall& done) {
+bool can_share_call(const LocalTransfer& transfer) {
+  return is_one_of<Transfer>(transfer.request()) && !transfer.find_voided_hold();
+}
+
+Result<AnyAnswer> read_receipt(const LocalTransfer& transfer, Result<Receipt>& receipt) {
+  return receipt ? transfer.answer({&*receipt, 1}) : transfer.explain(receipt.error());
+}
+
+api::Bytes encode_lone_call(LocalTransfer& transfer) {
+  if (const auto hold = transfer.find_voided_hold()) return api::encode_call(api::VoidCall{*hold});
+  const book::Compound& request = transfer.compound();
+  if (is_single_payment(request)) return api::encode_call(api::PayCall{{request.payments}});
+  return api::encode_call(api::call_of(request));
+}
+
+Result<AnyAnswer> read_lone_answer(LocalTransfer& transfer, const api::ForwardedCall& done) {
   if (transfer.find_voided_hold()) {
     const auto hold = done.answer<HoldInfo>();
     if (!hold) return transfer.explain(hold.error());
@@ -31,7 +40,7 @@ Result<AnyAnswer> read_forwarded(LocalTransfer& transfer, const api::ForwardedCa
   if (is_single_payment(transfer.compound())) {
     Result<Receipt> receipt = Code::outcome_unknown;
     api::read_payment_answers(done, {&receipt, 1});
-    return receipt ? transfer.answer({&*receipt, 1}) : transfer.explain(receipt.error());
+    return read_receipt(transfer, receipt);
   }
   auto receipts = done.answer<api::CompoundCall::Answer>();
   return receipts ? transfer.answer(*receipts) : transfer.explain(receipts.error());

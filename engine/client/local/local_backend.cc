@@ -6,6 +6,7 @@
 #include "client/local/direct_commit.h"
 #include "client/local/local_round.h"
 #include "client/local/log_watcher.h"
+#include "client/local/transfer_forwarder.h"
 #include "client/local/turn_watcher.h"
 
 namespace casbook::client {
@@ -19,6 +20,10 @@ Step first_step_of(const Request& request) {
   if (is_one_of<ListHolds, ReadStatement>(request.asked)) return Step::statement;
   const bool needs_no_round = is_one_of<Transfer, Linked>(request.asked) && !request.refusal;
   return needs_no_round ? Step::commit : Step::read;
+}
+
+bool is_awaited_here(const Request& request) {
+  return request.waiter && request.waiter->thread == std::this_thread::get_id();
 }
 
 class LocalBackend final : public Backend {
@@ -35,10 +40,17 @@ class LocalBackend final : public Backend {
 
   Result<void> start_threads(AttemptListener& listener) override {
     listener_ = &listener;
+    forwarder_.set_listener(listener);
     return watcher_.start(listener);
   }
-  Ended commit_directly(Submission& sent) override { return direct_.commit(sent); }
-  void return_kept(bool is_last) override { watcher_.return_kept(is_last); }
+  Ended commit_directly(Submission& sent) override {
+    sent.is_kept = forwarder_.try_keep(sent);
+    return sent.is_kept ? std::nullopt : direct_.commit(sent);
+  }
+  void return_kept(bool is_last) override {
+    watcher_.return_kept(is_last);
+    forwarder_.return_kept(is_last);
+  }
   void start(Requests requests) override;
   void note_ended(Requests requests) override;
   // The leases of a client that has closed are free in any case.
@@ -53,7 +65,7 @@ class LocalBackend final : public Backend {
     api::Caller caller;
   };
 
-  bool try_attempt_here(const RequestPtr& request);
+  bool try_attempt_here(const RequestPtr& request, Step step);
   bool try_continue_lease(const RequestPtr& request, bool is_alone);
   void distribute(Requests requests);
   bool run_worker(Step step);
@@ -64,18 +76,20 @@ class LocalBackend final : public Backend {
   AttachedBook attached_;
   LogWatcher watcher_;
   DirectCommitter direct_{*this, attached_, watcher_, level_};
+  TransferForwarder forwarder_{*this, attached_, level_};
   TurnWatcher turns_{attached_, *this};
   std::mutex mutex_;  // of the workers' threads and queues
   std::array<Worker, kWorkerCount> workers_;
 };
 
-// On a leader, an attempt on a lease waits for nothing, and so needs no other thread.
-bool LocalBackend::try_attempt_here(const RequestPtr& request) {
+// An attempt on a lease waits for nothing on a leader, and one of a transfer waits for nothing on a
+// follower. So they need no other thread.
+bool LocalBackend::try_attempt_here(const RequestPtr& request, Step step) {
   const FilePtr file = attached_.known_file();
   if (!file || file->core->has_moved()) return false;
-  LocalRound round({*this, attached_, file, level_, Step::lease},
-                   workers_[static_cast<size_t>(Step::lease)].caller);
-  if (round.is_forwarded()) return false;
+  LocalRound round({*this, attached_, file, level_, step},
+                   workers_[static_cast<size_t>(step)].caller, forwarder_);
+  if (round.is_forwarded() != (step == Step::commit)) return false;
   round.run({&request, 1});
   return true;
 }
@@ -83,15 +97,14 @@ bool LocalBackend::try_attempt_here(const RequestPtr& request) {
 // Returns whether it has taken the request. Otherwise that goes on in its step.
 bool LocalBackend::try_continue_lease(const RequestPtr& request, bool is_alone) {
   if (request->step.value_or(Step::lease) == Step::lease)
-    return is_alone && try_attempt_here(request);
+    return is_alone && try_attempt_here(request, Step::lease);
   const auto& [result, verdict] = request->last;
   if (!result && result.error().code == Code::lease_held && verdict == Verdict::answered &&
       base::monotonic_ns() < request->wait_until_ns && turns_.try_add(request))
     return true;
   if (request->arrival != 0 && (verdict != Verdict::repeat || request->is_abandoned()))
     turns_.end_turn(*request);
-  if (request->step == Step::level && request->waiter &&
-      request->waiter->thread == std::this_thread::get_id()) {
+  if (request->step == Step::level && is_awaited_here(*request)) {
     const std::chrono::nanoseconds left(request->deadline_ns - base::monotonic_ns());
     const auto timeout =
         std::min(kDirectWaitMax, std::chrono::floor<std::chrono::milliseconds>(left));
@@ -105,6 +118,9 @@ bool LocalBackend::try_continue_lease(const RequestPtr& request, bool is_alone) 
 
 // It also takes the requests whose attempt continues in another step.
 void LocalBackend::start(Requests requests) {
+  if (requests.size() == 1 && !requests[0]->step && is_awaited_here(*requests[0]) &&
+      first_step_of(*requests[0]) == Step::commit && try_attempt_here(requests[0], Step::commit))
+    return;
   const auto is_of_lease = [](const RequestPtr& one) {
     return is_one_of<AcquireLease, ReleaseLease>(one->asked);
   };
@@ -125,6 +141,7 @@ void LocalBackend::distribute(Requests requests) {
   if (stop_.stop_requested()) return;
   for (const RequestPtr& request : requests) {
     const Step step = request->step.value_or(first_step_of(*request));
+    if (step == Step::forwarded) continue;
     if (step >= Step::level) {
       (step == Step::done ? done : watched).push_back(request);
       continue;
@@ -163,7 +180,9 @@ bool LocalBackend::run_worker(Step step) {
     if (auto current = catch_up(**file); !current) file = current.error();
   if (file) {
     api::stop_searches_with(stop_.get_token());
-    LocalRound({*this, attached_, *file, level_, step, must_be_current}, worker.caller).run(batch);
+    LocalRound({*this, attached_, *file, level_, step, must_be_current}, worker.caller, forwarder_)
+        .run(batch);
+    if (step != Step::lease && step != Step::statement) forwarder_.await_room();
     return true;
   }
   for (const RequestPtr& request : batch) fail_attempt(*request, file.error());
@@ -188,6 +207,7 @@ void LocalBackend::close() {
     stop_.request_stop();
   }
   turns_.stop();
+  forwarder_.stop();
   attached_.close();
   for (Worker& worker : workers_) {
     worker.has_work.notify_one();

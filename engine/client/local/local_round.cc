@@ -5,9 +5,11 @@
 #include "book/accounts/slot_table.h"
 #include "client/calls/resolution.h"
 #include "client/calls/views.h"
+#include "client/local/fetched_originals.h"
 #include "client/local/forwarded_transfer.h"
 #include "client/local/local_holding.h"
 #include "client/local/local_reads.h"
+#include "client/local/transfer_forwarder.h"
 #include "log/log_reader.h"
 
 namespace casbook::client {
@@ -15,9 +17,9 @@ namespace casbook::client {
 namespace {
 
 // Hands a transfer's refusal on to a confirmed round, if a lack of news may have caused it.
-bool try_defer_refusal(const RoundSetting& setting, Request& request) {
+bool try_defer_refusal(bool is_current, Request& request) {
   const auto& [result, verdict] = request.last;
-  if (result || verdict != Verdict::answered || setting.is_current ||
+  if (result || verdict != Verdict::answered || is_current ||
       !is_one_of<Transfer, Linked>(request.asked) ||
       (result.error().recorded && result.error().code != Code::payment_conflict))
     return false;
@@ -52,7 +54,7 @@ void finish_in_file(const RoundSetting& setting, Request& request, Result<AnyAns
   request.last = make_attempt(std::move(result));
   request.step = Step::done;
   if (is_lease_held || request.last.verdict == Verdict::repeat ||
-      try_defer_refusal(setting, request) ||
+      try_defer_refusal(setting.is_current, request) ||
       level_for(request.asked, *setting.file, setting.level) == Level::memory)
     return;
   request.awaited = find_awaited(*setting.file->core, request.last.result);
@@ -65,10 +67,26 @@ void fail_attempt(Request& request, const Error& error) {
   request.step = Step::done;
 }
 
-LocalRound::LocalRound(const RoundSetting& setting, api::Caller& caller)
+void finish_forwarded(Request& request, const ForwardedAttempt& attempt, const ReadAnswer& read) {
+  const auto outcome = attempt.call.outcome();
+  request.last =
+      outcome ? make_attempt(read(attempt.call)) : make_attempt(outcome.error(), Verdict::failed);
+  request.step = Step::done;
+  // The earlier copy could be granted after this one has been released.
+  if (attempt.call.was_repeated() && is_one_of<AcquireLease>(request.asked))
+    request.last = {Code::outcome_unknown, Verdict::repeat};
+  const Result<AnyAnswer>& result = request.last.result;
+  if (!result && result.error().code == Code::outcome_unknown) request.add_doubt(attempt.begun_ns);
+  if (outcome) request.awaited = *outcome;
+  try_defer_refusal(attempt.is_current, request);
+}
+
+LocalRound::LocalRound(const RoundSetting& setting, api::Caller& caller,
+                       TransferForwarder& forwarder)
     : setting_(setting),
       file_(*setting.file),
       caller_(caller),
+      forwarder_(forwarder),
       is_forwarded_(file_.must_forward()),
       window_(file_.core->mapping->geometry().window_ms) {}
 
@@ -78,7 +96,7 @@ std::chrono::milliseconds LocalRound::search_time(const Request& request) const 
 }
 
 FileView LocalRound::make_view(const Request& request) const {
-  return {file_, is_forwarded_, search_time(request)};
+  return {file_, is_forwarded_, search_time(request), &fetched_};
 }
 
 void LocalRound::finish(Request& request, Result<AnyAnswer> result) {
@@ -124,17 +142,7 @@ void LocalRound::await_forwarded() {
   for (const auto& [call, read, request] : std::exchange(forwarded_, {})) {
     if (!call->is_done()) setting_.backend.start(std::exchange(answered, {}));
     caller_.await(BookAccess::impl_of(file_.named), *call);
-    const auto outcome = call->outcome();
-    request->last =
-        outcome ? make_attempt(read(*call)) : make_attempt(outcome.error(), Verdict::failed);
-    request->step = Step::done;
-    // The earlier copy could be granted after this one has been released.
-    if (call->was_repeated() && is_one_of<AcquireLease>(request->asked))
-      request->last = {Code::outcome_unknown, Verdict::repeat};
-    const Result<AnyAnswer>& result = request->last.result;
-    if (!result && result.error().code == Code::outcome_unknown) request->add_doubt(begun_ns_);
-    if (outcome) request->awaited = *outcome;
-    try_defer_refusal(setting_, *request);
+    finish_forwarded(*request, {*call, setting_.is_current, begun_ns_}, read);
     answered.push_back(request);
   }
   setting_.backend.start(answered);
@@ -145,7 +153,7 @@ void LocalRound::start_transfer(Request& request) {
     request.step = Step::read;
     return;
   }
-  const auto transfer = std::make_shared<LocalTransfer>(file_, request.asked);
+  auto transfer = std::make_unique<LocalTransfer>(file_, request.asked);
   FileView view = make_view(request);
   const auto resolved = request.refusal ? Result<void>() : transfer->resolve(view);
   if (auto in_time = check_window(request.in_doubt_since_ns, window_); !in_time)
@@ -158,11 +166,20 @@ void LocalRound::start_transfer(Request& request) {
     finish(request, resolved.error());
   else if (!is_forwarded_)
     commit_here(request, [&](Session& session) { return transfer->commit(session); });
-  else if (const auto call = forward_transfer(*transfer, caller_, forwarding_of(request)))
-    forwarded_.push_back(
-        {*call, [transfer](const auto& done) { return read_forwarded(*transfer, done); }});
+  else if (auto sound = check_forwardable(*transfer); !sound)
+    finish(request, sound.error());
   else
-    finish(request, call.error());
+    to_forward_ = std::move(transfer);
+}
+
+// Returns whether the forwarder has taken the request, which another thread may then change.
+bool LocalRound::try_forward(const RequestPtr& request, Position shown) {
+  const auto added =
+      forwarder_.add(request, {setting_.file, std::move(to_forward_), setting_.is_current, shown});
+  if (added) return true;
+  request->last = {added.error(), Verdict::repeat};
+  request->step = Step::done;
+  return false;
 }
 
 void LocalRound::end_attempts(Request& request) {
@@ -295,8 +312,7 @@ void LocalRound::start(const Kind& asked, Request& request) {
 }
 
 // A follower that rebuilds its book lags, but the leader's last answer has shown a later position.
-void LocalRound::start_attempt(Request& request) {
-  const Position shown = std::exchange(request.awaited, {});
+void LocalRound::start_attempt(Request& request, Position shown) {
   request.stamp =
       std::max(log::last_position(file_.core->store), is_forwarded_ ? shown : Position{});
   if (request.is_abandoned()) return fail_attempt(request, {Code::wait_cancelled});
@@ -305,16 +321,19 @@ void LocalRound::start_attempt(Request& request) {
 
 void LocalRound::run(Requests requests) {
   constexpr int64_t kBatchNsMax = 2 * base::kNsPerMs;
+  if (setting_.step == Step::search) fetched_ = fetch_originals(*file_.core, requests);
   std::vector<RequestPtr> finished;
   int64_t due_ns = base::monotonic_ns() + kBatchNsMax;
   for (const RequestPtr& request : requests) {
-    const bool may_block = search_time(*request).count() != 0;
+    const bool may_block = search_time(*request).count() != 0 && !fetched_.is_complete();
     if (may_block || base::monotonic_ns() > due_ns) {
       setting_.backend.start(std::exchange(finished, {}));
       due_ns = base::monotonic_ns() + kBatchNsMax;
     }
     if (may_block) await_forwarded();
-    start_attempt(*request);
+    const Position shown = std::exchange(request->awaited, {});
+    start_attempt(*request, shown);
+    if (to_forward_ && try_forward(request, shown)) continue;
     if (!forwarded_.empty() && !forwarded_.back().request)
       forwarded_.back().request = request;
     else

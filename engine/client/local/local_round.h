@@ -1,7 +1,7 @@
 // The attempts of one batch in one file of a book on this host. One thread.
 //
 // On a leader, a change commits at `memory`, and its answer then waits in Step::level. A follower
-// forwards the changes of the batch together.
+// leaves its transfers to the TransferForwarder, and forwards the batch's other changes together.
 //
 // A host of a cluster may be out of date, so only its commits and recorded refusals are trusted at
 // once. Every other answer comes from a round that a majority has confirmed as current.
@@ -9,6 +9,8 @@
 
 #include <functional>
 
+#include "api/fetched_payments.h"
+#include "api/forward/caller.h"
 #include "client/local/local_transfer.h"
 
 namespace casbook::client {
@@ -35,19 +37,29 @@ Position find_awaited(const api::Core& core, const Result<AnyAnswer>& answer);
 void finish_in_file(const RoundSetting& setting, Request& request, Result<AnyAnswer> result);
 void fail_attempt(Request& request, const Error& error);
 
+struct ForwardedAttempt {
+  const api::ForwardedCall& call;  // It is done.
+  bool is_current;                 // as in its round
+  int64_t begun_ns;                // by the boot clock
+};
+using ReadAnswer = std::function<Result<AnyAnswer>(const api::ForwardedCall&)>;
+// Does the same for an attempt that the leader has made. It calls `read` if there is an answer.
+void finish_forwarded(Request& request, const ForwardedAttempt& attempt, const ReadAnswer& read);
+
+class TransferForwarder;
+
 class LocalRound {
  public:
-  LocalRound(const RoundSetting& setting, api::Caller& caller);
+  LocalRound(const RoundSetting& setting, api::Caller& caller, TransferForwarder& forwarder);
 
   bool is_forwarded() const { return is_forwarded_; }
   // Passes each request back to the backend as soon as its own step is over.
   void run(Requests requests);
 
  private:
-  using Read = std::function<Result<AnyAnswer>(const api::ForwardedCall&)>;
   struct Forwarded {
     api::CallPtr call;
-    Read read;
+    ReadAnswer read;
     RequestPtr request{};
   };
 
@@ -62,7 +74,8 @@ class LocalRound {
   void start_transfer(Request& request);
   void start_change(Request& request);
   void end_attempts(Request& request);
-  void start_attempt(Request& request);
+  void start_attempt(Request& request, Position shown);
+  bool try_forward(const RequestPtr& request, Position shown);
 
   // Runs `here` with a session, or forwards `call`. `convert` makes the answer of either result.
   template <class Call, class Here, class Convert>
@@ -78,10 +91,13 @@ class LocalRound {
   const RoundSetting setting_;
   AttachedFile& file_;
   api::Caller& caller_;
+  TransferForwarder& forwarder_;
   const bool is_forwarded_;
   const int64_t begun_ns_ = base::boot_clock_ns();
   const std::chrono::milliseconds window_;
   std::vector<Forwarded> forwarded_;
+  std::unique_ptr<LocalTransfer> to_forward_;  // of the attempt that has just been started
+  api::FetchedPayments fetched_;
 };
 
 }  // namespace casbook::client

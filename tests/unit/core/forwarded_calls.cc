@@ -3,6 +3,7 @@
 
 #include "api/book_impl.h"
 #include "api/forward/call_runner.h"
+#include "api/forward/requests_writer.h"
 #include "base/older_ids.h"
 #include "support/cluster_book.h"
 #include "support/lease_book.h"
@@ -94,6 +95,26 @@ TEST(CallBytes, OfAPaymentNeverChange) {
             "030201d80400"      // the credit, and none too many
             "01070800"          // one guard, and none too many
             "01");              // keeps its order
+}
+
+TEST(CallBytes, OfRequestsNeverChangeAndCanBeWrittenOneByOne) {
+  const Payment payments[] = {Payment(payment_id("a")), Payment(payment_id("b"))};
+  const PaymentTerms hold{.kind = PaymentKind::hold, .ttl = 2ms};
+  api::RequestsWriter writer;
+  writer.add(payments[0], {});
+  writer.add(payments[1], hold);
+  EXPECT_EQ(hex(writer.encode()),
+            hex(api::encode_call(api::RequestsCall{{payments}, {{1, hold}}})));
+  EXPECT_EQ(hex(writer.encode()),
+            "1a02"                      // RequestsCall, with two payments
+            "030161000000000000000000"  // the first, which has only an ID
+            "030162000000000000000000"  // the second
+            "0101"                      // terms for one, which is the second
+            "03"                        // a hold
+            "0010" +
+                std::string(32, '0') +  // without a related ID
+                "04"                    // its TTL
+                "0000000000");          // and no other terms
 }
 
 TEST(CallBytes, KeepEveryFormOfAnId) {
@@ -345,6 +366,73 @@ TEST_F(RepeatedCall, OfADowngradeKeepsItsOwnHolder) {
   EXPECT_EQ(reentered.count, 2u);
 }
 
+// --- separate requests ---
+
+class SeparateRequests : public LeaseBook {
+ protected:
+  template <class Call>
+  Result<typename Call::Answer> run(const Call& call, uint8_t flags = 0) {
+    Bytes answer;
+    api::run_call({session_, {.position = stamp_.value, .flags = flags}}, call, answer);
+    return api::decode_answer<typename Call::Answer>(answer);
+  }
+  Payment transfer(const char* id, Account from, Amount amount) const {
+    return Payment(payment_id(id)).debit(from, amount).credit(payee_, amount);
+  }
+  std::vector<Code> run_for_codes(const api::RequestsCall& call, uint8_t flags = 0) {
+    std::vector<Code> codes;
+    for (const Result<Receipt>& answer : must(run(call, flags))) codes.push_back(code_of(answer));
+    return codes;
+  }
+
+  const Account payer_ = small_.open_with("payer", 100);
+  Position stamp_;
+};
+
+TEST_F(SeparateRequests, RunInTheirOrderAndAreRefusedOneByOne) {
+  const Payment payments[] = {Payment(payment_id("hold")).debit(payer_, 60),
+                              transfer("too much", payer_, 50),
+                              transfer("sale", payer_, 20),
+                              transfer("no hold", payer_, 1),
+                              transfer("invalid", payer_, -1),
+                              transfer("the rest", payer_, 80),
+                              Payment(payment_id("back"))};
+  const api::RequestsCall call{{payments},
+                               {{0, {.kind = PaymentKind::hold, .ttl = kLong}},
+                                {2, {.kind = PaymentKind::capture, .related = payment_id("hold")}},
+                                {3, {.kind = PaymentKind::capture, .related = payment_id("none")}},
+                                {6, {.kind = PaymentKind::refund, .related = payment_id("sale")}}}};
+  const std::vector codes{
+      kDone, Code::insufficient_available, kDone, Code::hold_missing, Code::bad_argument, kDone,
+      kDone};
+  EXPECT_EQ(run_for_codes(call), codes);
+  EXPECT_EQ(run_for_codes(call, base::kCallMayHaveRun), codes);
+  EXPECT_EQ(small_.available(payer_), 20);
+  EXPECT_EQ(small_.available(payee_), 80);
+}
+
+TEST_F(SeparateRequests, CompareTheirStampWithTheFloorOfEachId) {
+  stamp_ = book_.position();
+  must(run(api::EndAttemptsCall{payment_id("ended")}));
+  must(run(api::EndAttemptsCall{payment_id("ended hold")}));
+  const Payment payments[] = {transfer("ended", payer_, 1),
+                              Payment(payment_id("ended hold")).debit(payer_, 2)};
+  const api::RequestsCall call{{payments}, {{1, {.kind = PaymentKind::hold, .ttl = kLong}}}};
+  for (const Result<Receipt>& answer : must(run(call, base::kCallIsStamped)))
+    EXPECT_TRUE(!answer && answer.error().reason == base::Reason::stale_stamp);
+  EXPECT_EQ(small_.available(payer_), 100);
+  stamp_ = book_.position();
+  EXPECT_EQ(run_for_codes(call, base::kCallIsStamped), (std::vector{kDone, kDone}));
+}
+
+TEST_F(SeparateRequests, WithTermsOutOfPlaceDoNotRun) {
+  const Payment payments[] = {transfer("first", payer_, 1), transfer("second", payer_, 1)};
+  EXPECT_EQ(code_of(run(api::RequestsCall{{payments}, {{2}}})), Code::damaged);
+  EXPECT_EQ(code_of(run(api::RequestsCall{{payments}, {{1}, {1}}})), Code::damaged);
+  EXPECT_EQ(code_of(run(api::RequestsCall{{payments}, {{1}, {0}}})), Code::damaged);
+  EXPECT_EQ(small_.available(payer_), 100);
+}
+
 // --- the runner ---
 
 class RemoteCalls : public LeaseBook {
@@ -361,6 +449,20 @@ class RemoteCalls : public LeaseBook {
     base::CallBatch calls{.term = runner_.term(), .link = 1};
     base::append_call_frame(calls.frames, head, body);
     return read_codes(runner_.run(std::move(calls)));
+  }
+  // Each link pays from a thread of its own.
+  void pay_on_links(uint64_t links, uint64_t count) {
+    const auto pay = [this, count](uint64_t link) {
+      for (uint64_t n = 0; n < count; ++n) {
+        const auto payment =
+            Payment(payment_id(link * count + n)).debit(small_.world, 1).credit(payee_, 1);
+        base::CallBatch calls{.term = runner_.term(), .link = link};
+        base::append_call_frame(calls.frames, {}, api::encode_call(api::PayCall{{{&payment, 1}}}));
+        runner_.run(std::move(calls));
+      }
+    };
+    std::vector<std::jthread> threads;
+    for (uint64_t link = 1; link <= links; ++link) threads.emplace_back(pay, link);
   }
   std::vector<Code> ask_for_lease(uint32_t caller, uint8_t flags = 0) {
     const api::AcquireCall call{
@@ -401,6 +503,22 @@ TEST_F(RemoteCalls, WaitInAtMostHalfOfTheSessions) {
   EXPECT_TRUE(await([&] { return ask_for_lease(half + 1).empty(); })) << "its place is free again";
   must(session_.release(lease));
   EXPECT_EQ(await_late_codes(2), (std::vector{Code::wait_cancelled, kDone}));
+}
+
+TEST_F(RemoteCalls, OfSeveralLinksTakeAtMostAnEighthOfTheSessions) {
+  const uint32_t before = book_.activity().sessions;
+  pay_on_links(4, 500);
+  EXPECT_EQ(small_.available(payee_), 2000);
+  EXPECT_LE(book_.activity().sessions, before + options().sessions / 8);
+}
+
+TEST_F(RemoteCalls, OfSeveralLinksShareTheLastSession) {
+  std::vector<Session> all;
+  for (auto session = book_.open_session(); session; session = book_.open_session())
+    all.push_back(std::move(*session));
+  all.pop_back();
+  pay_on_links(4, 500);
+  EXPECT_EQ(small_.available(payee_), 2000);
 }
 
 // Any other code would tell the caller that its earlier attempt has done nothing.

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include <poll.h>
-
 #include "api/measured_waits.h"
 #include "api/refusal.h"
 #include "base/probe.h"
@@ -88,7 +86,7 @@ void read_payment_answers(const ForwardedCall& call, std::span<Result<Receipt>> 
     std::ranges::fill(answers, all.error());
 }
 
-CallPtr Caller::enqueue(Bytes body, const CallOptions& options) {
+CallPtr Caller::submit_encoded(Bytes body, const CallOptions& options) {
   auto call = std::make_shared<ForwardedCall>(std::move(body), options);
   if (call->body_.size() > base::kCallBodyBytesMax)
     give_up(*call, base::bad_argument("a forwarded call: expected at most 256KiB of arguments"));
@@ -99,8 +97,9 @@ CallPtr Caller::enqueue(Bytes body, const CallOptions& options) {
 
 CallPtr Caller::submit(const AnyCall& call, const CallOptions& options) {
   if (options.turn && options.turn->arrival != 0)
-    enqueue(encode_call(*options.turn), {.deadline_ns = options.deadline_ns, .is_hint = true});
-  return enqueue(encode_call(call), options);
+    submit_encoded(encode_call(*options.turn),
+                   {.deadline_ns = options.deadline_ns, .is_hint = true});
+  return submit_encoded(encode_call(call), options);
 }
 
 CallPtr Caller::submit_wait(const lease::WaitTerms& terms, int64_t deadline_ns) {
@@ -122,7 +121,7 @@ bool Caller::has_only_sent_hints() const {
 }
 
 CallPtr Caller::submit_read(int64_t deadline_ns) {
-  return enqueue({}, {.deadline_ns = deadline_ns, .needs_confirmation = true});
+  return submit_encoded({}, {.deadline_ns = deadline_ns, .needs_confirmation = true});
 }
 
 void Caller::cancel(ForwardedCall& call) {
@@ -306,17 +305,21 @@ int64_t Caller::pause_ns() const {
   return has_more ? kNsPerMs : kCallerPauseNsMax;
 }
 
-void Caller::sleep(const Core& core) const {
-  // The wait below does not end for a commit that this book lacks.
-  const auto pause = std::chrono::milliseconds(find_commit_ahead(core) ? 1 : pause_ns() / kNsPerMs);
+Caller::Pause Caller::plan_pause(const Core& core) const {
+  // A wait for a position does not end for a commit that this book lacks.
+  const std::chrono::milliseconds time(find_commit_ahead(core) ? 1 : pause_ns() / kNsPerMs);
   const std::optional<Position> position = sent_.empty() ? awaited_position() : std::nullopt;
-  // That wait ends at once in a file to which nothing more is applied.
-  if (position && !is_over(core) && check_journal(core))
-    return (void)wait_unmeasured(core, *position, Level::durable, pause);
-  if (base::simulate_sleep_until(deadline_after(pause))) return;
+  // It ends at once in a file to which nothing more is applied.
+  if (position && !is_over(core) && check_journal(core)) return {time, position};
   const auto events = static_cast<short>(out_.empty() ? POLLIN : POLLIN | POLLOUT);
-  pollfd line{sent_.empty() ? -1 : descriptor(), events, 0};
-  poll(&line, 1, static_cast<int>(pause.count()));
+  return {time, std::nullopt, {sent_.empty() ? -1 : descriptor(), events, 0}};
+}
+
+void Caller::sleep(const Core& core) const {
+  auto [time, position, line] = plan_pause(core);
+  if (position) return (void)wait_unmeasured(core, *position, Level::durable, time);
+  if (base::simulate_sleep_until(deadline_after(time))) return;
+  poll(&line, 1, static_cast<int>(time.count()));
 }
 
 void Caller::await(BookAccess::Impl& book, ForwardedCall& call, const std::stop_token& stop) {

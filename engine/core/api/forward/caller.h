@@ -10,6 +10,8 @@
 #include <deque>
 #include <stop_token>
 
+#include <poll.h>
+
 #include "api/book_impl.h"
 #include "api/forward/calls.h"
 #include "api/forward/daemon_line.h"
@@ -47,6 +49,7 @@ class ForwardedCall {
   ForwardedCall(Bytes body, const CallOptions& options);
 
   bool is_done() const { return state_ == State::done; }
+  bool lacks_answer() const { return state_ == State::unsent || state_ == State::sent; }
   // The functions below require is_done(). This one returns the position that the answer shows.
   // Errors: outcome_unknown; or, if nothing was done, not_leader, backpressure, level_unavailable,
   // quarantined, no_permission and wait_cancelled.
@@ -95,6 +98,7 @@ class Caller {
 
   // The next advance() sends it.
   CallPtr submit(const AnyCall& call, const CallOptions& options);
+  CallPtr submit_encoded(Bytes body, const CallOptions& options);
   // Submits a call that only asks for a position which a majority confirms as the latest.
   CallPtr submit_read(int64_t deadline_ns);
   CallPtr submit_wait(const lease::WaitTerms& terms, int64_t deadline_ns);
@@ -119,10 +123,17 @@ class Caller {
   std::optional<Position> awaited_position() const;
   int64_t pause_ns() const;
 
+  // What a thread should wait for between two calls of advance().
+  struct Pause {
+    std::chrono::milliseconds time_max{};
+    std::optional<Position> position{};  // in the book. Without one, it polls the line.
+    pollfd line{};
+  };
+  Pause plan_pause(const Core& core) const;
+
  private:
   using State = ForwardedCall::State;
 
-  CallPtr enqueue(Bytes body, const CallOptions& options);
   void exchange();
   void take_answer(const base::CallHead& head, std::span<const std::byte> body);
   void lose_line();

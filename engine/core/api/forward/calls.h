@@ -237,6 +237,19 @@ struct AbandonCall {
   CASBOOK_CALL_FIELDS(of.name, of.owner_id)
 };
 
+// Separate requests of any kind that has a payment ID. The receipts have no balances.
+struct RequestsCall {
+  using Answer = PayCall::Answer;
+  struct Terms {
+    uint32_t index = 0;  // of the payment
+    PaymentTerms terms;
+    CASBOOK_CALL_FIELDS(of.index, of.terms)
+  };
+  PaymentList payments;      // at most kPayCallPaymentsMax
+  std::vector<Terms> terms;  // of those that are not plain, in their order
+  CASBOOK_CALL_FIELDS(of.payments, of.terms)
+};
+
 #undef CASBOOK_CALL_FIELDS
 
 // The order is part of the wire, so add at the end only.
@@ -245,7 +258,7 @@ using AnyCall = std::variant<PayCall, CompoundCall, VoidCall, ExpireHoldsCall, F
                              ConfigureCall, AcquireCall, RenewCall, ReleaseCall, FreeCall,
                              DowngradeCall, PermitsCall, RevokeCall, LeaseStatusCall, LeaseStepCall,
                              ReopenAccountCall, FileBlocksCall, EndAttemptsCall, AwaitTurnCall,
-                             UseTurnCall, AbandonCall, EndTurnCall>;
+                             UseTurnCall, AbandonCall, EndTurnCall, RequestsCall>;
 
 Bytes encode_call(const AnyCall& call);
 // Errors: format_newer if it is a call of a later release; damaged.

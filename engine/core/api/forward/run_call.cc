@@ -27,6 +27,21 @@ Error incomplete_call(const std::string& lacking) {
   return base::error_of(Code::damaged, "a forwarded call has no " + lacking);
 }
 
+Error too_many_payments() {
+  return base::bad_argument("payments: expected at most 256 in one forwarded call");
+}
+
+Error malformed_payment() {
+  return base::error_of(Code::damaged, "a forwarded payment is malformed");
+}
+
+bool has_ordered_terms(const RequestsCall& call) {
+  const auto& terms = call.terms;
+  return terms.empty() || (terms.back().index < call.payments.items.size() &&
+                           std::ranges::adjacent_find(terms, std::greater_equal(),
+                                                      &RequestsCall::Terms::index) == terms.end());
+}
+
 // Returns whether a result reports nothing but commits of the call itself. A deposed leader's
 // commit reaches no majority, so such a result needs no confirmation round.
 bool is_own_commit(const Error& error) { return error.recorded && !error.replayed; }
@@ -60,25 +75,46 @@ class CallExecution {
 
   Result<PayCall::Answer> operator()(const PayCall& call) {
     const auto payments = call.payments.items;
-    if (payments.size() > kPayCallPaymentsMax)
-      return base::bad_argument("payments: expected at most 256 in one forwarded call");
+    if (payments.size() > kPayCallPaymentsMax) return too_many_payments();
     PayCall::Answer answers(payments.size(), Receipt{});
     if (call.keeps_order)
       pay_in_order(payments, answers);
     else
       session_.pay_batch(payments, answers);
-    for (const Result<Receipt>& answer : answers)
-      if (!answer && is_shut(answer.error())) return answer.error();
-    for (Result<Receipt>& answer : answers)
-      if (!answer) answer = in_view_of_attempts(answer.error(), context_.head);
-    return answers;
+    return check_answers(std::move(answers));
+  }
+
+  Result<RequestsCall::Answer> operator()(const RequestsCall& call) {
+    const auto payments = call.payments.items;
+    if (payments.size() > kPayCallPaymentsMax) return too_many_payments();
+    if (!has_ordered_terms(call)) return malformed_payment();
+    RequestsCall::Answer answers(payments.size(), Receipt{});
+    size_t next = 0;
+    const auto pay_plain_ones = [&](size_t end) {
+      if (next != end)
+        session_.pay_batch(payments.subspan(next, end - next), std::span(answers).subspan(next));
+      next = end + 1;
+    };
+    for (const auto& [index, terms] : call.terms) {
+      pay_plain_ones(index);
+      const auto request = book::Compound::of_one(payments[index], terms);
+      if (auto paid = impl_.submit(request, {.timeout = {}}, {&*answers[index], 1}); !paid)
+        answers[index] = paid.error();
+    }
+    pay_plain_ones(payments.size());
+    for (Result<Receipt>& answer : answers) {
+      if (!answer) continue;
+      answer->balances_known = false;
+      answer->balance_count = 0;
+    }
+    return check_answers(std::move(answers));
   }
 
   Result<CompoundCall::Answer> operator()(const CompoundCall& call) {
     const auto payments = call.payments.items;
     if ((!call.is_list && payments.size() != 1) ||
         (!call.terms.empty() && call.terms.size() != payments.size()))
-      return base::error_of(Code::damaged, "a forwarded payment is malformed");
+      return malformed_payment();
     // The caller searches the history on its own host.
     return impl_.submit_list({payments, call.terms, call.is_list}, {.timeout = {}});
   }
@@ -232,6 +268,16 @@ class CallExecution {
   ChangeOptions change_options() const {
     if (!may_have_run() && (context_.head.flags & base::kCallIsConditional) == 0) return {};
     return {.unchanged_since = Position{context_.head.position}};
+  }
+
+  // If the book was shut for one payment, the caller has to send the whole call again.
+  Result<PayCall::Answer> check_answers(PayCall::Answer answers) const {
+    for (Result<Receipt>& answer : answers) {
+      if (answer) continue;
+      if (is_shut(answer.error())) return answer.error();
+      answer = in_view_of_attempts(answer.error(), context_.head);
+    }
+    return answers;
   }
 
   void pay_in_order(std::span<const Payment> payments, PayCall::Answer& answers) {

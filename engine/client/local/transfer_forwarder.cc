@@ -1,0 +1,220 @@
+#include "client/local/transfer_forwarder.h"
+
+#include <sys/eventfd.h>
+
+#include "client/local/forwarded_transfer.h"
+#include "log/log_reader.h"
+
+namespace casbook::client {
+
+namespace {
+
+// The leader has to answer these within a round's timeout, even if each needs its disk.
+constexpr size_t kUnansweredTransfersMax = 8 * api::kPayCallPaymentsMax;
+constexpr size_t kResolvedTransfersMax = 4096;
+// The thread sleeps for less than this while it has a batch.
+constexpr std::chrono::milliseconds kKeptDeadlineLead{20};
+// While the thread polls its line, it notices this late that earlier answers have been applied.
+constexpr std::chrono::milliseconds kAppliedLookPeriod{2};
+
+arena::EventLine& applied_event_of(const api::Core& core) {
+  return core.store.own_event(arena::kDurableEvent);
+}
+
+}  // namespace
+
+// --- the callers' side ---
+
+Result<void> TransferForwarder::start_thread() {
+  if (thread_.joinable()) return {};
+  if (!wake_event_.is_open()) wake_event_ = arena::OsFile(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+  if (!wake_event_.is_open()) return arena::os_error(errno, "create", "an eventfd");
+  return start_loop(thread_, "casbook-forward", [this] { return run_turn(); });
+}
+
+void TransferForwarder::stop() {
+  Lock lock(mutex_);
+  must_stop_ = true;
+  has_room_.notify_all();
+  wake(lock);
+  if (thread_.joinable()) thread_.join();
+  lock.lock();
+  open_ = {};
+  waiting_.clear();
+  sent_.clear();
+}
+
+ForwardedBatch* TransferForwarder::find_open(const FilePtr& file, bool is_confirmed) const {
+  ForwardedBatch* const batch = open_[is_confirmed];
+  return batch && batch->file() == file && !batch->is_full() ? batch : nullptr;
+}
+
+ForwardedBatch& TransferForwarder::open_batch(const FilePtr& file, Position stamp,
+                                              bool is_confirmed) {
+  return *(open_[is_confirmed] = &waiting_.emplace_back(file, stamp, is_confirmed));
+}
+
+// It returns false, and so does try_keep() until the next add().
+bool TransferForwarder::stop_keeping() {
+  is_on_follower_.store_relaxed(false);
+  return false;
+}
+
+// At `memory`, the dispatcher has not made room for the outcome yet.
+bool TransferForwarder::try_keep(const Backend::Submission& sent) {
+  if (!is_on_follower_.load_relaxed() || !sent.tag || level_ == Level::memory ||
+      sent.timeout <= kKeptDeadlineLead || !is_one_of<Transfer>(sent.request))
+    return false;
+  const auto taken = attached_.try_take_seat();
+  if (!taken) return false;
+  const FilePtr& file = taken->seat->file;
+  const auto* const resolved = taken->seat->names->try_resolve(std::get<Transfer>(sent.request));
+  // Only a follower's book has no openings that a failover could drop.
+  if (api::role_of(*file->core) != arena::ReplicaRole::following) return stop_keeping();
+  if (!resolved) return false;
+  Lock lock(mutex_);
+  if (keeps_none_) return false;
+  ForwardedBatch* batch = find_open(file, false);
+  if (!batch) {
+    const Position stamp = log::last_position(file->core->store);
+    if (file->core->has_moved() || is_for_older_leader(stamp)) return stop_keeping();
+    batch = &open_batch(file, stamp, false);
+  }
+  batch->add_kept(sent, *resolved);
+  wake_if_due(lock);
+  return true;
+}
+
+void TransferForwarder::return_kept(bool is_last) {
+  const std::lock_guard lock(mutex_);
+  keeps_none_ |= is_last;
+  for (Batches* batches : {&sent_, &waiting_})
+    for (ForwardedBatch& batch : *batches) batch.return_kept(*listener_);
+}
+
+Result<void> TransferForwarder::add(const RequestPtr& request, Resolved resolved) {
+  auto& [file, transfer, is_confirmed, stamp_min] = resolved;
+  Lock lock(mutex_);
+  if (must_stop_) return {};
+  if (auto started = start_thread(); !started) return started;
+  const Position stamp = request->stamp;
+  const bool is_older = is_for_older_leader(stamp);
+  is_on_follower_.store_relaxed(!is_older);
+  if (is_older || !can_share_call(*transfer)) {
+    waiting_.emplace_back(file, stamp, is_confirmed).add_alone(request, std::move(transfer));
+  } else {
+    ForwardedBatch* const open = find_open(file, is_confirmed);
+    const bool fits = open && stamp_min <= open->stamp() && open->stamp() <= stamp;
+    (fits ? *open : open_batch(file, stamp, is_confirmed)).add(request, std::move(transfer));
+  }
+  ++resolved_count_;
+  wake_if_due(lock);
+  return {};
+}
+
+// Bounded by the deadlines of the batches.
+void TransferForwarder::await_room() {
+  Lock lock(mutex_);
+  has_room_.wait(lock, [this] { return resolved_count_ < kResolvedTransfersMax || must_stop_; });
+}
+
+// The caller judges its calls by one book, and the next file may belong to another.
+bool TransferForwarder::may_send_next() const {
+  if (waiting_.empty() || (!sent_.empty() && sent_.front().file() != waiting_.front().file()))
+    return false;
+  const bool can_grow = waiting_.size() == 1 && !waiting_.front().is_full();
+  return can_grow ? unanswered_count_ == 0 : unanswered_count_ < kUnansweredTransfersMax;
+}
+
+// These two unlock.
+void TransferForwarder::wake_if_due(Lock& lock) { may_send_next() ? wake(lock) : lock.unlock(); }
+
+void TransferForwarder::wake(Lock& lock) {
+  const bool was_asleep = std::exchange(is_asleep_, false);
+  const auto core = std::move(sleeping_in_);
+  lock.unlock();
+  if (core)
+    arena::notify(applied_event_of(*core));
+  else if (was_asleep)
+    eventfd_write(wake_event_.fd(), 1);
+}
+
+// --- the thread ---
+
+void TransferForwarder::count_unanswered() {
+  unanswered_count_ = 0;
+  for (const ForwardedBatch& batch : sent_)
+    if (batch.call().lacks_answer()) unanswered_count_ += batch.size();
+}
+
+void TransferForwarder::submit_waiting() {
+  const int64_t now_ns = base::monotonic_ns();
+  for (Batches* batches : {&sent_, &waiting_})
+    for (ForwardedBatch& batch : *batches)
+      if (batch.kept_deadline_ns() <= now_ns + bounded_ns(kKeptDeadlineLead))
+        batch.return_kept(*listener_);
+  while (may_send_next() || (!waiting_.empty() && waiting_.front().has_expired(now_ns))) {
+    ForwardedBatch& batch = waiting_.front();
+    batch.submit(caller_, now_ns);
+    std::ranges::replace(open_, &batch, nullptr);
+    unanswered_count_ += batch.size();
+    sent_.splice(sent_.end(), waiting_, waiting_.begin());
+  }
+}
+
+void TransferForwarder::finish(Batches::iterator batch) {
+  const bool is_understood = batch->read_answers();
+  Batches done;
+  Lock lock(mutex_);
+  if (!is_understood) older_term_ = batch->call().outcome()->term();
+  batch->complete_kept(*listener_, level_);
+  done.splice(done.end(), sent_, batch);
+  resolved_count_ -= batch->count_resolved();
+  has_room_.notify_all();
+  lock.unlock();
+  backend_.start(batch->finish_requests());
+}
+
+bool TransferForwarder::run_turn() {
+  Lock lock(mutex_);
+  is_asleep_ = false;
+  sleeping_in_.reset();
+  if (must_stop_) return false;
+  submit_waiting();
+  lock.unlock();
+  std::shared_ptr<api::Core> core;
+  if (!sent_.empty()) {
+    core = BookAccess::core_of(sent_.front().file()->named);
+    caller_.advance(core.get());
+  }
+  for (auto next = sent_.begin(); next != sent_.end();)
+    if (const auto batch = next++; batch->call().is_done()) finish(batch);
+  if (sent_.empty()) core.reset();
+  sleep(core);
+  return true;
+}
+
+void TransferForwarder::sleep(const std::shared_ptr<api::Core>& core) {
+  auto [time, position, line] =
+      core ? caller_.plan_pause(*core) : api::Caller::Pause{std::chrono::hours(1), {}, {-1}};
+  const uint64_t ticket = position ? arena::prepare_wait(applied_event_of(*core)) : 0;
+  Lock lock(mutex_);
+  count_unanswered();
+  if (must_stop_ || may_send_next()) return;
+  is_asleep_ = true;
+  if (position) sleeping_in_ = core;
+  lock.unlock();
+  if (position) {
+    if (position->lsn() <= log::durable_position(core->store).lsn()) return;
+    // This host may have become the leader, whose daemon syncs on demand.
+    if (core->store.is_leading()) arena::notify(core->store.own_event(arena::kDemandEvent));
+    arena::wait(applied_event_of(*core), ticket, api::deadline_after(time));
+    return;
+  }
+  if (caller_.awaited_position()) time = std::min(time, kAppliedLookPeriod);
+  std::array<pollfd, 2> sources{{{wake_event_.fd(), POLLIN, 0}, line}};
+  poll(sources.data(), sources.size(), static_cast<int>(time.count()));
+  if (eventfd_t wakes = 0; sources[0].revents != 0) eventfd_read(wake_event_.fd(), &wakes);
+}
+
+}  // namespace casbook::client

@@ -51,7 +51,7 @@ TEST(LeaseFaults, KeepExclusionAndOrderAndFreeEveryLeaseOnOneHost) {
 
 TEST(LeaseFaults, KeepExclusionAndOrderAndFreeEveryLeaseInACluster) {
   expect_sound_runs(
-      simulate_leases, 3, 5,
+      simulate_leases, 3, 8,
       {"request arrived after its close", "call arrived after its close", "daemon paused",
        "daemon killed", "resize done", "loss awaited", "closed while waiting", "waiter paused",
        "waiter killed", "leader of a line killed"});

@@ -19,7 +19,7 @@ sys.dont_write_bytecode = True
 ROOT = Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT), str(ROOT / "scripts")]
 from bench.speed.init_book import BOOK, adapt_config
-from bench.speed.rows import Row, Scale
+from bench.speed.rows import Row
 from harness.host import Host
 from harness.workspace import Workspace
 
@@ -60,7 +60,7 @@ def time_apply(host: Host, name: str, kind: str, count: int) -> float:
 def serve_book(host: Host, row: Row) -> None:
     files = host.folder / "init"
     host.run(f"init {BOOK} --dir {files}")
-    adapt_config(host, files, row, Scale())
+    adapt_config(host, files, row)
     host.start().run(f"ledger open {BOOK} EUR --scale 2")
     host.run(f"account open {BOOK} {' '.join(f'a{n} b{n}' for n in range(ACCOUNTS))} --ledger EUR")
 

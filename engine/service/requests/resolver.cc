@@ -133,6 +133,13 @@ Result<void> resolve_balancing(NamedRequest& request, BookView& view) {
   return {};
 }
 
+// An integer is printed only so that its refusal has the same words as from a gateway.
+Result<Amount> read_positive_amount(const WrittenAmount& amount, uint32_t scale) {
+  const auto* const units = std::get_if<Amount>(&amount);
+  if (units && *units > 0) return *units;
+  return parse_amount(units ? format_amount(*units, scale) : decimal_of(amount), scale);
+}
+
 // Returns the detail of refund_exceeded, hold_exceeded or hold_ended.
 std::string describe_rest(const NamedRequest& request, const Error& refusal) {
   const bool is_refund = refusal.reason == base::Reason::rest_of_payment;
@@ -213,9 +220,7 @@ Result<void> resolve_amount(NamedRequest& request, NameView& view) {
   const auto ledger = view.find_ledger(request.ledger);
   if (!ledger) return ledger.error();
   if (!request.amount) return {};
-  const auto* const decimal = std::get_if<std::string>(&*request.amount);
-  const auto units = decimal ? parse_amount(*decimal, (*ledger)->scale)
-                             : Result(std::get<Amount>(*request.amount));
+  const auto units = read_positive_amount(*request.amount, (*ledger)->scale);
   if (!units) return units.error();
   request.terms.amount = *units;
   request.findings.scale = (*ledger)->scale;

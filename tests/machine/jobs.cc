@@ -1,10 +1,14 @@
 // Scenes in which the test decides when the daemon's background jobs run.
 #include <gtest/gtest.h>
 
+#include "api/book_impl.h"
 #include "history/archive.h"
 #include "history/index/index_files.h"
+#include "history/journal_pass.h"
 #include "journal/directory_storage.h"
 #include "journal/entry_reader.h"
+#include "log/durable.h"
+#include "log/log_reader.h"
 #include "machine/support/checks.h"
 #include "machine/support/operator.h"
 #include "machine/support/simulation.h"
@@ -90,6 +94,27 @@ TEST(JournalPass, ThatLosesItsFilesOrItsDaemonLeavesNoGapAndNoFile) {
   }
 }
 
+TEST(JournalPass, ThatIsFarBehindUsesSeveralThreadsAndIsTheSameForTheSameSeed) {
+  const auto scene = [](const std::string& directory) {
+    constexpr uint64_t kRequests = 3000;
+    base::tuning.file_size_divisor = 256;
+    static_assert(past::JournalPass::kParallelRecordsMin / 256 < kRequests);
+    Site site(directory, make_quiet_site(1));
+    scheduler().pause("indexer");
+    site.send_requests(kRequests);
+    site.await_durable();
+    scheduler().resume("indexer");
+    send_and_index(site, 0);
+    require(daemon::shown_history_lag.load_relaxed() < 100, "the indexer has not caught up");
+    Operator(site).take_checkpoint(site.any_host());
+    site.await_jobs();
+    check_history(site);
+  };
+  const Outcome first = simulate(1, scene);
+  EXPECT_EQ(first.violation, "");
+  EXPECT_EQ(first.trace, simulate(1, scene).trace);
+}
+
 TEST(HistoryLag, OfAStuckIndexerStopsNoPaymentsAndEndsWhenItGoesOn) {
   for (const uint64_t hosts : {1, 3}) {
     const Outcome outcome = simulate(1, [hosts](const std::string& directory) {
@@ -145,6 +170,59 @@ TEST(HistoryLag, SlowsTheJournalByThePauseOfEachRecord) {
       scheduler().resume("indexer");
     });
     EXPECT_EQ(outcome.violation, "") << hosts;
+  }
+}
+
+// Pays every 50 us for 200 ms, and asks for a sync each time. Returns how often the durable
+// position has advanced half a millisecond after its previous advance.
+uint64_t count_paced_syncs(Site& site) {
+  constexpr int64_t kStepNs = 50 * kMicrosecond;
+  const std::shared_ptr<api::Core> core = BookAccess::core_of(site.client().book());
+  Session session = must(BookAccess::wrap(core).open_session(), "open_session");
+  must(session.open_ledger("PACE", 2), "open_ledger");
+  const auto open = [&](uint64_t number) {
+    return must(session.open_account({ExternalId::of_number(number)}, {.ledger = "PACE"}), "open");
+  };
+  const Account from = open(7001);
+  const Account to = open(7002);
+  uint64_t paced_syncs = 0;
+  Position durable;
+  int64_t advanced_ns = 0;
+  const int64_t began_ns = scheduler().now_ns();
+  for (int64_t due_ns = began_ns; due_ns < began_ns + 200 * kMillisecond; due_ns += kStepNs) {
+    scheduler().sleep(std::max<int64_t>(due_ns - scheduler().now_ns(), 0));
+    const PaymentId id{ExternalId::of_number(static_cast<uint64_t>(due_ns))};
+    must(session.pay(Payment(id).debit(from, 1).credit(to, 1)), "pay");
+    arena::notify(core->store.own_event(arena::kDemandEvent));
+    const Position position = log::durable_position(core->store);
+    if (std::exchange(durable, position) == position) continue;
+    const int64_t gap_ns = due_ns - std::exchange(advanced_ns, due_ns);
+    paced_syncs += std::abs(gap_ns - 500 * kMicrosecond) <= kStepNs;
+  }
+  return paced_syncs;
+}
+
+TEST(SyncPacing, SpacesTheSyncsOfASteadyLoadUnlessTheRingIsSmall) {
+  for (const auto& [hosts, is_small] : {std::pair(1u, false), {3u, false}, {1u, true}}) {
+    const Outcome outcome = simulate(1, [hosts = hosts,
+                                         is_small = is_small](const auto& directory) {
+      SiteOptions options = make_quiet_site(hosts);
+      options.config.create.payments = 100'000;
+      options.config.create.records = is_small ? 1024 : 65'536;
+      options.config.journal.segment_bytes = 8 << 20;
+      Site site(directory, options);
+      site.await_leader();
+      for (Host& host : site.hosts())
+        host.disk().before = [](Operation operation, const std::string&) {
+          if (operation == Operation::sync) scheduler().sleep(150 * kMicrosecond);
+          return 0;
+        };
+      base::probes.access = nullptr;  // A preemption would take longer than a pause.
+      const uint64_t paced_syncs = count_paced_syncs(site);
+      require((paced_syncs > 100) != is_small, std::to_string(paced_syncs) + " syncs are paced");
+      site.await_durable();
+    });
+    EXPECT_EQ(outcome.violation, "") << hosts << " hosts, a small ring: " << is_small;
   }
 }
 

@@ -32,7 +32,9 @@ std::optional<int64_t> Leadership::find_end_of_pause() const {
 
 int64_t Leadership::deadline_ns() const {
   const auto end_of_pause = find_end_of_pause();
-  return std::min({next_round_ns_, end_of_pause.value_or(next_round_ns_), calls_.deadline_ns()});
+  const int64_t paced_ns = node_.now_ns < pacer_.due_ns() ? pacer_.due_ns() : next_round_ns_;
+  return std::min(
+      {next_round_ns_, end_of_pause.value_or(next_round_ns_), paced_ns, calls_.deadline_ns()});
 }
 
 void Leadership::tick() {
@@ -59,6 +61,7 @@ Result<bool> Leadership::collect() {
     request_sync(entry->index, waits);
   if (const int64_t pause_ns = node_.book.find_pause_ns(entry->count); pause_ns != 0)
     rest_until_ns_ = node_.now_ns + pause_ns;
+  pacer_.note_sync(node_.now_ns, entry->count, node_.rules().commit_index() + 1 < entry->index);
   followers_.laggards().note_entry(entry->body.size(), node_.now_ns);
   if (auto done = node_.consensus.submit(std::move(entry), node_.now_ns); !done)
     return done.error();
@@ -72,9 +75,18 @@ journal::BodyForm Leadership::choose_form() const {
   return journal::BodyForm::packed;
 }
 
+// The acknowledgements of the last entry make the node's thread notice deadline_ns(), and a single
+// voter gets none. Callers that wait for a majority's memory wait for no sync.
+bool Leadership::is_paced(uint64_t records) const {
+  if (node_.now_ns >= pacer_.due_ns() || journal::SyncPacer::is_worth_a_sync(records) || is_alone())
+    return false;
+  const Waits waits = find_waits();
+  return waits == Waits::for_disk || waits == Waits::for_nothing;
+}
+
 bool Leadership::may_take_entry() const {
   const uint64_t end = node_.book.end_lsn(), next = node_.log.next_lsn();
-  if (end <= next || node_.rules().is_transferring()) return false;
+  if (end <= next || node_.rules().is_transferring() || is_paced(end - next)) return false;
   const uint64_t last = node_.log.last_index(), commit = node_.rules().commit_index();
   return last - commit < node_.options.window_entries &&
          node_.log.bytes_behind(commit) < node_.options.window_bytes && !find_end_of_pause() &&

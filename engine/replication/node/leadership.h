@@ -3,6 +3,7 @@
 // the election until the node steps down, so nothing from one term is counted in another.
 #pragma once
 
+#include "journal/sync_pacer.h"
 #include "node/call_server.h"
 #include "node/digest_judge.h"
 #include "node/followers.h"
@@ -63,6 +64,7 @@ class Leadership {
   bool is_alone() const { return node_.rules().configuration().voters() == 1; }
   journal::BodyForm choose_form() const;
   std::optional<int64_t> find_end_of_pause() const;
+  bool is_paced(uint64_t records) const;
   bool may_take_entry() const;
   Waits find_waits() const;
   void request_sync(uint64_t index, Waits waits);
@@ -79,6 +81,7 @@ class Leadership {
   Followers followers_;
   CallServer calls_;
   DigestJudge judge_;
+  journal::SyncPacer pacer_;     // Each entry takes a sync on every host.
   uint64_t sync_requested_ = 0;  // up to this index
   Round sent_, proven_;          // the last round sent, and the last that a majority answered
   std::deque<Round> rounds_;     // sent but not yet answered by a majority

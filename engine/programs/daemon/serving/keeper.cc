@@ -97,13 +97,16 @@ void Keeper::collect() {
     const uint64_t kick = arena::prepare_wait(kick_);
     const uint64_t first_lsn = appender_.next_lsn();
     const uint64_t demanded_end = log::log_end(store_);
-    auto taken = appender_.take(store_, choose_blocking_bytes_max());
+    const int64_t began_ns = base::monotonic_ns();
+    auto taken = appender_.take(store_, choose_blocking_bytes_max(began_ns));
     if (!taken) return fail(taken.error());
     const bool is_synced = *taken == Appender::Taken::submitted && appender_.is_settled();
     if (is_synced) publish();
     if (appender_.wants_spare()) wake_preparer();
     note_stuck(*taken == Appender::Taken::no_segment);
-    std::this_thread::sleep_for(arena_.find_pause(appender_.next_lsn() - first_lsn));
+    const uint64_t records = appender_.next_lsn() - first_lsn;
+    std::this_thread::sleep_for(arena_.find_pause(records));
+    if (records != 0 && ring_outlasts_sleep) pace(records, began_ns);
     // Nobody has asked for the later records yet, so they can share a sync with still later ones.
     if (is_synced && ring_outlasts_sleep && appender_.next_lsn() >= demanded_end)
       arena_.await_demand(demand);
@@ -112,10 +115,17 @@ void Keeper::collect() {
   }
 }
 
+// Waits, at a steady load, so that more records share the next sync.
+void Keeper::pace(uint64_t records, int64_t began_ns) {
+  pacer_.note_sync(began_ns, records);
+  if (pacer_.due_ns() > began_ns &&
+      !journal::SyncPacer::is_worth_a_sync(log::log_end(store_) - appender_.next_lsn()))
+    std::this_thread::sleep_for(std::chrono::nanoseconds(pacer_.due_ns() - base::monotonic_ns()));
+}
+
 // The queue learns only by use whether io_uring works, and reports that as a trouble. So it gets an
 // entry every second, even if all entries are small.
-uint64_t Keeper::choose_blocking_bytes_max() {
-  const int64_t now_ns = base::monotonic_ns();
+uint64_t Keeper::choose_blocking_bytes_max(int64_t now_ns) {
   if (now_ns < queue_due_ns_) return kBlockingWriteBytesMax;
   if (log::log_end(store_) > appender_.next_lsn()) queue_due_ns_ = now_ns + kQueueUseNs;
   return 0;

@@ -17,6 +17,7 @@
 #include "arena/event.h"
 #include "daemon/metrics/sync_recorder.h"
 #include "journal/appender.h"
+#include "journal/sync_pacer.h"
 #include "maintenance/upkeep/served_arena.h"
 
 namespace casbook::daemon {
@@ -43,7 +44,8 @@ class Keeper {
   void prepare();
   void publish();
   void wait_for_more(journal::Appender::Taken taken, uint64_t demand_ticket, uint64_t kick_ticket);
-  uint64_t choose_blocking_bytes_max();
+  uint64_t choose_blocking_bytes_max(int64_t now_ns);
+  void pace(uint64_t records, int64_t began_ns);
   void note_stuck(bool is_stuck);
   void wake_preparer();
   void fail(const Error& error);
@@ -57,6 +59,7 @@ class Keeper {
   const int64_t flush_interval_ns_;
   arena::EventLine kick_{};  // of this process: something completed, or a segment is there
   int64_t queue_due_ns_ = 0;  // the collector's own
+  journal::SyncPacer pacer_;  // likewise
   std::mutex publishing_;     // collector and completer both publish; taken before `mutex_`
   SyncRecorder syncs_;
 

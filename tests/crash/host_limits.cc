@@ -150,6 +150,20 @@ TEST_F(TaskLimit, IsSaidAtTheStartAndWaitedOutUntilSigterm) {
   EXPECT_EQ(trouble("thread_refused"), "");
 }
 
+TEST_F(TaskLimit, LetsNoIdleReaderOfTheHistoryShutOutAnother) {
+  ASSERT_TRUE(start_with(RLIM_INFINITY).await_serving() && is_paid_through());
+  const Book first = attach(), second = attach();
+  const auto search = [](const Book& book) {
+    return code_of(book.find_payment(payment_id("never sent"), {}, 10s));
+  };
+  const Code unlimited = search(attach());
+  ASSERT_THAT(unlimited, testing::AnyOf(Code::payment_missing, Code::past_missing));
+  ASSERT_TRUE(allow(1));
+  EXPECT_EQ(search(first), unlimited);
+  EXPECT_EQ(search(second), unlimited);
+  EXPECT_EQ(search(first), unlimited);
+}
+
 TEST_F(TaskLimit, ThatLeavesNoneForIoUringOrACheckpointStopsNoPayment) {
   // These three run before the recovery, which then cannot take a task for io_uring: the main
   // thread, the history service and the reporter.

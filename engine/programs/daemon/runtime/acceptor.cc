@@ -90,7 +90,8 @@ void Acceptor::accept_one() {
   auto thread = try_start_thread({"connection", Haste::answers, serve});
   lock.unlock();
   if (thread) return connection.thread.swap(*thread);
-  serve();  // one at a time, then: an operator can still move the lead away from this host
+  // one at a time, then: an operator can still move the lead away from this host
+  options_.serve_without_thread(serve);
   clear_trouble("thread_refused", "connection");
 }
 

@@ -19,6 +19,9 @@ struct AcceptorOptions {
   size_t connections_max = 8;
   int nice = 0;                               // of its threads
   std::function<void()> turned_away = [] {};  // for each beyond so many, in the accepting thread
+  // Runs `serve` for a connection that got no thread. No other is accepted meanwhile.
+  std::function<void(const std::function<void()>& serve)> serve_without_thread =
+      [](const std::function<void()>& serve) { serve(); };
 };
 
 class Acceptor {

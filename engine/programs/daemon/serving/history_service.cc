@@ -88,11 +88,18 @@ Result<void> HistoryService::listen() {
   struct stat named;
   if (lstat(path_.c_str(), &named) != 0) return arena::os_error(errno, "stat", path_);
   identity_ = arena::identity_of(named);
-  auto acceptor =
-      Acceptor::begin(std::move(*listener), {.connections_max = kSearchesMax + idle_.count_max()},
-                      [this](arena::OsFile socket, const Acceptor::MustStop& must_stop) {
-                        serve(socket, must_stop);
-                      });
+  // An idle connection must not hold the accepting thread, or a task that the host is short of.
+  const auto serve_once = [this](const std::function<void()>& serve_connection) {
+    idle_.dismiss();
+    serve_connection();
+    idle_.resume();
+  };
+  auto acceptor = Acceptor::begin(
+      std::move(*listener),
+      {.connections_max = kSearchesMax + idle_.count_max(), .serve_without_thread = serve_once},
+      [this](arena::OsFile socket, const Acceptor::MustStop& must_stop) {
+        serve(socket, must_stop);
+      });
   if (!acceptor) return acceptor.error();
   acceptor_ = std::move(*acceptor);
   return {};

@@ -17,7 +17,7 @@ constexpr int kIdleConnectionMs = 60'000;
 }  // namespace
 
 IdleConnections::IdleConnections()
-    : dismissal_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+    : dismissal_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE)),
       count_max_(dismissal_.is_open() ? arena::count_spare_descriptors(kIdleConnectionsMax) : 0) {}
 
 bool IdleConnections::await_request(const arena::OsFile& socket) {

@@ -16,7 +16,7 @@ class IdleConnections {
   // Waits until the socket is readable. Returns false if the connection is to be closed instead:
   // too many wait already, it has been idle for a minute, or dismiss() is in effect.
   bool await_request(const arena::OsFile& socket);
-  // Ends all waits, also later ones, until resume().
+  // Ends all waits, also later ones, until each call has had its resume().
   void dismiss() const;
   void resume() const;
 

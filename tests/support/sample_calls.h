@@ -13,6 +13,18 @@ struct SampleHandles {
   arena::HolderName holder{arena::kHostHolderMark << 48 | 5, 6};
 };
 
+inline api::Bytes encode_sample_batch(const SampleHandles& of) {
+  const auto transfer = [&](std::string_view id) {
+    return Payment(payment_id(id)).debit(of.payer, 25).credit(of.payee, 25);
+  };
+  const Payment mixed[] = {transfer("a"), Payment(payment_id("b")).debit(of.payer, 25),
+                           transfer("c"), transfer("d")};
+  return api::encode_call(
+      api::RequestsCall{{mixed},
+                        {{1, {.kind = PaymentKind::hold, .ttl = std::chrono::minutes(1)}},
+                         {2, {.kind = PaymentKind::capture, .related = payment_id("b")}}}});
+}
+
 // Returns them encoded, in the order of api::AnyCall. Several kinds have more than one.
 inline std::vector<api::Bytes> encode_sample_calls(const SampleHandles& of) {
   using std::chrono::milliseconds;
@@ -53,11 +65,7 @@ inline std::vector<api::Bytes> encode_sample_calls(const SampleHandles& of) {
   add_request(PaymentRequest::refund({payment_id(1), 5}, refunded[0]));
   add_request(PaymentRequest::refund({payment_id(1), 5, original}, refunded[0]));
   add_request(PaymentRequest::sweep_and_close(transfer("sweep")));
-  const Payment mixed[] = {transfer("a"), Payment(payment_id("b")).debit(of.payer, 25),
-                           transfer("c"), transfer("d")};
-  add(api::RequestsCall{{mixed},
-                        {{1, {.kind = PaymentKind::hold, .ttl = milliseconds(60'000)}},
-                         {2, {.kind = PaymentKind::capture, .related = payment_id("b")}}}});
+  calls.push_back(encode_sample_batch(of));
   add(api::VoidCall{payment_id("hold")});
   add(api::ExpireHoldsCall{});
   add(api::ForgetRefundsCall{{2}});

@@ -191,8 +191,8 @@ class Traffic : SmallBook {
 
 std::vector<std::string> run_traffic(uint64_t seed, bool has_short_path) {
   const auto traffic = std::make_unique<Traffic>(seed, has_short_path);
-  std::vector<std::string> seen;
-  for (int i = 0; i < 2500; ++i) seen.push_back(traffic->send_next());
+  std::vector<std::string> seen(2500);
+  for (std::string& answer : seen) answer = traffic->send_next();
   seen.push_back(traffic->describe_book());
   using enum PaymentKind;
   for (const PaymentKind kind : {hold, capture, refund, hold_change, hold_void})

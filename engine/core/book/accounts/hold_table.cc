@@ -47,8 +47,8 @@ HoldKey HoldKey::of_id_text(const PaymentId& id, uint32_t part) {
 
 HoldKey HoldKey::of(const HoldCell& cell) {
   const uint64_t* const words = cell.image.value + kHoldKey;
-  const auto with_all_words = [words](uint64_t kind) {
-    return HoldKey{{words[0], words[1], words[2], words[3], words[4]}, kind};
+  const auto with_all_words = [words](uint64_t of_kind) {
+    return HoldKey{{words[0], words[1], words[2], words[3], words[4]}, of_kind};
   };
   if (cell.state() >= kIdTextState && cell.state() < kFileBlockState)
     return with_all_words(cell.state());

@@ -1,6 +1,9 @@
 // The real daemon, alone and in a cluster, under random requests, commands, damage and faults.
 #include <gtest/gtest.h>
 
+#include "machine/support/checks.h"
+#include "machine/support/damage.h"
+#include "machine/support/operator.h"
 #include "machine/support/random_life.h"
 #include "support/mutant_seeds.h"
 #include "support/run_settings.h"
@@ -49,6 +52,33 @@ TEST(RandomLife, IsTheSameForTheSameSeed) {
   }
 }
 
+// Fewer than one random life in a hundred loses its runs after its table of IDs has shrunk.
+std::string lose_runs_after_resize(uint64_t seed, base::Mutant mutant) {
+  const Outcome outcome = simulate(seed, [mutant](const std::string& directory) {
+    base::probes.mutant = mutant;
+    Site site(directory, {});
+    Operator commands(site);
+    for (const uint64_t payments : {800, 50}) {
+      site.send_requests(100);
+      commands.resize(payments);
+    }
+    site.send_requests(300);
+    lose_runs(site);
+    site.send_requests(100);
+    check_book(site);
+  });
+  return outcome.violation;
+}
+
+TEST(RebuiltRuns, HaveTheIdsOfAnEarlierTable) {
+  const auto exposes = [](uint64_t seed) {
+    return !lose_runs_after_resize(seed, base::Mutant::rebuilt_run_forgets).empty();
+  };
+  const auto seed = test_support::find_mutant_seed("machine/rebuilt_run_forgets", 200, exposes);
+  ASSERT_TRUE(seed) << "no seed finds the mutant";
+  EXPECT_EQ(lose_runs_after_resize(*seed, base::Mutant::none), "");
+}
+
 class MutantInRandomLife : public testing::TestWithParam<base::Mutant> {};
 
 TEST_P(MutantInRandomLife, IsFound) {
@@ -66,8 +96,7 @@ TEST_P(MutantInRandomLife, IsFound) {
 }
 
 INSTANTIATE_TEST_SUITE_P(Of, MutantInRandomLife,
-                         testing::Values(base::Mutant::rebuilt_run_forgets,
-                                         base::Mutant::filter_unverified,
+                         testing::Values(base::Mutant::filter_unverified,
                                          base::Mutant::handle_unchecked),
                          [](const auto& each) { return base::mutant_name(each.param); });
 

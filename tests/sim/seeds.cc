@@ -12,6 +12,7 @@
 #include "base/random_word.h"
 #include "sim/support/sim_cluster.h"
 #include "sim/support/sim_events.h"
+#include "support/mutant_seeds.h"
 #include "support/run_settings.h"
 
 namespace casbook::test::seeds_test {
@@ -89,11 +90,15 @@ TEST(LedgerCalls, OfEveryKindBecomeDurableLocallyAndForwarded) {
           "try_acquire",    "renew",        "release",        "replay",        "payment_conflict",
           "account_missing"})
       unseen.insert(route + kind);
-  for (uint64_t seed = 1; seed <= 40 && !unseen.empty(); ++seed) {
+  const auto run = [&](uint64_t seed) {
     const SimReport report = simulate({.seed = seed});
     EXPECT_EQ(report.violation, "") << describe(report);
     for (const auto& [what, count] : report.ledger) unseen.erase(what);
-  }
+    return !unseen.contains("forwarded account_missing");
+  };
+  // That answer needs an opening which a failover has undone, so few seeds have it.
+  EXPECT_TRUE(test_support::find_mutant_seed("sim/forwarded_account_missing", 200, run));
+  for (uint64_t seed = 1; seed <= 40 && !unseen.empty(); ++seed) run(seed);
   EXPECT_EQ(unseen, std::set<std::string>());
 }
 

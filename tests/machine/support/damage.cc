@@ -103,8 +103,10 @@ void damage_file(Site& site) {
   };
   const std::string damaged = read_block();
   // An entry that no other host has in its journal stays until checkpoints remove its segment.
+  // A young book refuses most requests, so it may need many to fill that segment.
+  uint32_t attempts = 0;
   site.await("the repair", [&]() -> Result<void> {
-    site.send_requests(3);
+    site.send_requests(++attempts < 30 ? 3 : 100);
     const bool remains =
         is_bad_block ? host.disk().has_bad_block(file, bit / 8, 1) : read_block() == damaged;
     const bool is_replaced = host.disk().look_up(path) != file;

@@ -7,6 +7,7 @@
 
 #include "arena/local_socket.h"
 #include "base/assert.h"
+#include "base/error.h"
 #include "history/catalog_calls.h"
 #include "history/requests.h"
 #include "maintenance/host/troubles.h"

@@ -5,8 +5,8 @@ pkg_check_modules(gateway_libraries REQUIRED IMPORTED_TARGET GLOBAL libuv openss
 casbook_list_files(sources ${programs} cc gateway)
 
 # What needs neither book nor socket; the command and the unit tests link it too.
-set(core_sources commands/answer_queue.cc protocol/passwords.cc protocol/reply.cc protocol/request_reader.cc
-  protocol/users.cc)
+set(core_sources commands/answer_queue.cc commands/thread_pool.cc protocol/passwords.cc protocol/reply.cc
+  protocol/request_reader.cc protocol/users.cc)
 list(TRANSFORM core_sources PREPEND gateway/)
 add_library(casbook_gateway_core STATIC)
 casbook_add_sources(casbook_gateway_core ${programs} ${core_sources})

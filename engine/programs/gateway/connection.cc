@@ -29,6 +29,9 @@ bool has_unread_input(const Channel& channel) {
 
 }  // namespace
 
+RequestBuffers::RequestBuffers(const RequestLimits& limits)
+    : readers(kPrefetchedRequestsMax, RequestReader(limits)) {}
+
 Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel, Client client)
     : service_(service),
       buffers_(buffers),
@@ -60,16 +63,56 @@ uint64_t Connection::resume_ms() const {
   return std::min(resume_ms_.value_or(UINT64_MAX), tagged_.resume_ms().value_or(UINT64_MAX));
 }
 
+bool Connection::can_read_in_parallel() const {
+  return service_.config.threads > 1 && state_ == State::serving && has_spoken_ && client_.user &&
+         !client_.is_dismissed;
+}
+
+bool Connection::try_begin_parallel_slice() {
+  const bool is_read_due = std::exchange(is_read_due_, false) && !resume_ms_;
+  const bool is_run_due = resume_ms_ && service_.loop.now_ms() >= *resume_ms_;
+  if (!(is_read_due || is_run_due) || !can_read_in_parallel()) return false;
+  const bool may_run =
+      client_.can_run_in_parallel() && repeats_began_ms_.empty() && !answers_.has_void_answer();
+  if (!is_read_due && !may_run) return false;
+  measure_turn();
+  parallel_slice_ = {.may_run_requests = may_run};
+  if (is_read_due) parallel_slice_->received.emplace();
+  return true;
+}
+
+void Connection::run_parallel_slice(RequestBuffers& buffers, Worker& worker) {
+  CASBOOK_ASSERT(parallel_slice_ && is_pending_);
+  ParallelSlice& slice = *parallel_slice_;
+  if (slice.received) {
+    slice.received = channel_.read(buffers.received);
+    input_.append(buffers.received.data(), slice.received->bytes);
+  }
+  if (!slice.may_run_requests || !worker.file) return;
+  slice.needs_loop = false;
+  worker.turn_ms = measure_turn();
+  input_.erase(0, run_slice(input_, buffers, &worker));
+}
+
+void Connection::end_parallel_slice(const ParallelSlice& slice) {
+  if (state_ != State::serving) return;
+  if (slice.received) try_accept_input(*slice.received);
+  if (slice.needs_loop) input_.erase(0, run_requests(input_));
+  end_slice();
+}
+
 void Connection::resume() {
-  if (resume_ms_ && (service_.loop.now_ms() >= *resume_ms_ || client_.has_news())) {
+  if (const auto slice = std::exchange(parallel_slice_, std::nullopt)) {
+    end_parallel_slice(*slice);
+  } else if (resume_ms_ && (service_.loop.now_ms() >= *resume_ms_ || client_.has_news())) {
     input_.erase(0, run_requests(input_));
     end_slice();
   }
-  tagged_.resume(buffers_.reply);
+  tagged_.resume(buffers_.of_loop.reply);
 }
 
-void Connection::send(const Watermarks& watermarks) {
-  if (state_ != State::serving) return;
+bool Connection::settle(const Watermarks& watermarks) {
+  if (state_ != State::serving) return false;
   if (client_.is_dismissed || client_.has_left) tagged_.drop_postponed();
   tagged_.settle(watermarks, answers_);
   if (client_.is_dismissed || client_.has_left || !client_.can_restart_request())
@@ -77,7 +120,24 @@ void Connection::send(const Watermarks& watermarks) {
   if (!answers_.settle(watermarks, service_.loop.now_ms(), service_.wait_recorder()))
     client_.is_dismissed = true;
   repeat_void_requests();
-  if (!try_write_answers()) return close();
+  return !answers_.sendable().empty();
+}
+
+// Writes until the socket takes less than it is offered.
+void Connection::write_answers() {
+  for (std::string_view piece; !(piece = answers_.sendable()).empty();) {
+    const auto sent = channel_.write(piece);
+    has_write_failed_ = sent.has_ended;
+    if (sent.has_ended) return;
+    if (sent.bytes != 0) active_ms_ = service_.loop.now_ms();
+    answers_.note_sent(sent.bytes);
+    if (sent.bytes < piece.size()) return;
+  }
+}
+
+void Connection::finish_sending() {
+  if (state_ != State::serving) return;
+  if (has_write_failed_) return close();
   if (client_.is_dismissed) {
     input_.clear();
     resume_ms_.reset();
@@ -157,23 +217,13 @@ void Connection::check_certificate(SSL_CTX* tls) {
                     {{"from", client_.there.text()}, {"reason", reason}});
 }
 
-// Writes until the socket takes less than it is offered. Returns false if the connection has ended.
-bool Connection::try_write_answers() {
-  for (std::string_view piece; !(piece = answers_.sendable()).empty();) {
-    const auto sent = channel_.write(piece);
-    if (sent.has_ended) return false;
-    if (sent.bytes != 0) active_ms_ = service_.loop.now_ms();
-    answers_.note_sent(sent.bytes);
-    if (sent.bytes < piece.size()) break;
-  }
-  return true;
-}
-
 void Connection::handle_readiness(int status, int events) {
   if (status != 0) return close();
   join_agenda();
   if ((events & UV_DISCONNECT) != 0) note_hang_up();
-  if (((events & UV_READABLE) != 0 || channel_.must_write_to_read()) && !resume_ms_) receive();
+  if (((events & UV_READABLE) == 0 && !channel_.must_write_to_read()) || resume_ms_) return;
+  is_read_due_ = can_read_in_parallel();
+  if (!is_read_due_) receive();
 }
 
 // The client may have closed only its sending side, so its requests still get replies.
@@ -185,15 +235,22 @@ void Connection::note_hang_up() {
   wake();
 }
 
-void Connection::receive() {
-  const auto got = channel_.read(buffers_.received);
-  if (got.has_ended && state_ == State::draining) return close();
+// Returns whether there is input to run.
+bool Connection::try_accept_input(const Channel::Transfer& got) {
   if (got.handshake_failure && !has_hung_up_) report_refused_handshake(got.handshake_failure);
   if (got.has_ended) has_hung_up_ = client_.is_dismissed = true;
-  if (got.bytes == 0 || client_.is_dismissed) return;
+  if (got.bytes == 0 || client_.is_dismissed) return false;
   if (!std::exchange(has_spoken_, true)) log_in_implicitly();
   client_.read_since_input.reset();
-  const std::string_view bytes(buffers_.received.data(), got.bytes);
+  return true;
+}
+
+void Connection::receive() {
+  std::vector<char>& received = buffers_.of_loop.received;
+  const auto got = channel_.read(received);
+  if (got.has_ended && state_ == State::draining) return close();
+  if (!try_accept_input(got)) return;
+  const std::string_view bytes(received.data(), got.bytes);
   if (input_.empty()) {
     input_ = bytes.substr(run_requests(bytes));
   } else {
@@ -230,6 +287,17 @@ std::shared_ptr<const User> Connection::find_implicit_user() const {
 
 // Returns how many bytes it has consumed.
 size_t Connection::run_requests(std::string_view input) {
+  if (answers_.has_void_answer()) {
+    client_.awaited.reset();
+    pause_request(service_.loop.now_ms());
+    return 0;
+  }
+  service_.turn_ms = measure_turn();
+  return run_slice(input, buffers_.of_loop, nullptr);
+}
+
+size_t Connection::run_slice(std::string_view input, RequestBuffers& buffers, Worker* worker) {
+  BookFile* const file = worker ? worker->file : service_.file();
   std::span<const RequestReader> ahead;
   const uint64_t now_ms = service_.loop.now_ms();
   const int64_t began_ms =
@@ -237,12 +305,6 @@ size_t Connection::run_requests(std::string_view input) {
   size_t consumed = 0, answer_bytes = 0;
   client_.waits_began_ns = 0;
   resume_ms_.reset();
-  if (answers_.has_void_answer()) {
-    client_.awaited.reset();
-    pause_request(now_ms);
-    return 0;
-  }
-  measure_turn();
   while (consumed < input.size() && !client_.is_dismissed) {
     if (answer_bytes > kSliceAnswerBytes ||
         (consumed != 0 && static_cast<uint64_t>(base::wall_clock_ms() - began_ms) > kSliceMs)) {
@@ -253,14 +315,15 @@ size_t Connection::run_requests(std::string_view input) {
       refuse("NOAUTH too many requests before authentication");
       break;
     }
-    if (ahead.empty()) ahead = read_ahead(input.substr(consumed));
+    if (ahead.empty()) ahead = read_ahead(input.substr(consumed), buffers, file);
     if (ahead.empty()) break;
     const RequestReader& reader = ahead.front();
     ahead = ahead.subspan(1);
     if (!reader.words().empty()) {
       running_input_ = input.substr(consumed);
-      if (!try_run_request(reader.words(), running_input_.substr(0, reader.bytes()))) break;
-      answer_bytes += buffers_.reply.bytes().size();
+      const std::string_view bytes = running_input_.substr(0, reader.bytes());
+      if (!try_run_request(reader.words(), bytes, buffers.reply, worker)) break;
+      answer_bytes += buffers.reply.bytes().size();
       active_ms_ = now_ms;
     }
     consumed += reader.bytes();
@@ -268,22 +331,26 @@ size_t Connection::run_requests(std::string_view input) {
   return consumed;
 }
 
-void Connection::measure_turn() {
+// Returns for how many milliseconds this turn has run requests. The loop's thread calls it first.
+uint64_t Connection::measure_turn() {
   const int64_t now_ns = base::monotonic_ns();
   if (buffers_.turn_began_ns == 0) buffers_.turn_began_ns = now_ns;
-  service_.turn_ms = static_cast<uint64_t>((now_ns - buffers_.turn_began_ns) / base::kNsPerMs);
+  return static_cast<uint64_t>((now_ns - buffers_.turn_began_ns) / base::kNsPerMs);
 }
 
 // Returns false if the request is postponed, and then arranges to resume.
-bool Connection::try_run_request(Words words, std::string_view bytes) {
+bool Connection::try_run_request(Words words, std::string_view bytes, Reply& reply,
+                                 Worker* worker) {
   if (!repeats_began_ms_.empty() && !client_.is_admitted) {
     client_.is_admitted = true;
     client_.postponed_ms = repeats_began_ms_.back();
     repeats_began_ms_.pop_back();
   }
-  const auto condition = dispatch(service_, client_, words, buffers_.reply);
+  const auto condition = dispatch(service_, client_, words, reply, worker);
   if (condition)
-    answers_.push(buffers_.reply.bytes(), *condition, bytes);
+    answers_.push(reply.bytes(), *condition, bytes);
+  else if (worker)
+    parallel_slice_->needs_loop = true;
   else if (client_.retry_ms)
     resume_ms_ = client_.retry_ms;
   else
@@ -297,21 +364,22 @@ void Connection::pause_request(uint64_t began_ms) {
 
 // Returns the next complete requests, and prefetches for them. A malformed request is refused only
 // when it is the first, so that those before it are run.
-std::span<const RequestReader> Connection::read_ahead(std::string_view input) {
+std::span<const RequestReader> Connection::read_ahead(std::string_view input,
+                                                      RequestBuffers& buffers, BookFile* file) {
   // A postponed request is likely to be postponed again.
   const bool is_postponed = client_.postponed_ms || client_.is_asleep;
-  const size_t count_max = client_.user && !is_postponed ? buffers_.readers.size() : 1;
+  const size_t count_max = client_.user && !is_postponed ? buffers.readers.size() : 1;
   size_t count = 0;
   for (; count < count_max && !input.empty(); ++count) {
-    RequestReader& reader = buffers_.readers[count];
+    RequestReader& reader = buffers.readers[count];
     const auto status = reader.read(input);
     if (status == RequestReader::Status::malformed && count == 0)
       refuse("ERR Protocol error: " + reader.fault());
     if (status != RequestReader::Status::complete) break;
     input.remove_prefix(reader.bytes());
   }
-  const auto requests = std::span(buffers_.readers).first(count);
-  if (count > 1 && service_.file()) prefetch_payments(*service_.file(), requests);
+  const auto requests = std::span(buffers.readers).first(count);
+  if (count > 1 && file) prefetch_payments(*file, requests);
   return requests;
 }
 
@@ -323,14 +391,15 @@ std::vector<PaymentId> Connection::look_far_ahead() {
   const size_t budget =
       std::min(kAheadBytesMax, (limit - std::min(limit, service_.client_bytes)) / 16);
   // The shared buffer may hold the running requests.
-  std::vector<char> received(buffers_.received.size());
+  std::vector<char> received(buffers_.of_loop.received.size());
   while (running_input_.size() + early_input_.size() + received.size() <= budget) {
     // If the input has ended, the next receive() finds that again.
     const size_t bytes = channel_.read(received).bytes;
     if (bytes == 0) break;
     early_input_.append(received.data(), bytes);
   }
-  return list_sought_ids(buffers_.readers.front(), std::string(running_input_) + early_input_,
+  return list_sought_ids(buffers_.of_loop.readers.front(),
+                         std::string(running_input_) + early_input_,
                          budget / api::FetchedPayments::kBytesOfPayment);
 }
 

@@ -15,12 +15,19 @@ namespace casbook::gateway {
 
 class Connection;
 
-// The buffers of all connections. One set is enough, because only one connection runs at a time.
-struct SharedBuffers {
+// What a thread needs to run requests. It serves one connection at a time.
+struct RequestBuffers {
+  explicit RequestBuffers(const RequestLimits& limits);
+
   std::vector<RequestReader> readers;  // one for each request that is read before the first is run
-  std::function<void()> shed_memory;
   Reply reply{};
   std::vector<char> received = std::vector<char>(32 << 10);
+};
+
+// What all connections share.
+struct SharedBuffers {
+  RequestBuffers of_loop;
+  std::function<void()> shed_memory;
   std::vector<Connection*> pending{};  // the connections to process at the end of this turn
   int64_t turn_began_ns = 0;           // when this turn ran its first request, or 0
 };
@@ -38,8 +45,18 @@ class Connection {
   // Returns when resume() should run, or UINT64_MAX.
   uint64_t resume_ms() const;
 
+  // Returns whether it has work for run_parallel_slice(), after which resume() must be called.
+  bool try_begin_parallel_slice();
+  // Reads its socket, and runs requests until one needs the loop. Any thread may call it.
+  void run_parallel_slice(RequestBuffers& buffers, Worker& worker);
   void resume();
-  void send(const Watermarks& watermarks);
+
+  // These three send its answers. settle() returns whether write_answers() has work, which any
+  // thread may do.
+  bool settle(const Watermarks& watermarks);
+  void write_answers();
+  void finish_sending();
+
   // Returns whether it is no longer pending, because only its socket, its timer or Client::wake()
   // can give it work again.
   bool try_leave_agenda();
@@ -53,20 +70,30 @@ class Connection {
  private:
   enum class State { serving, draining, closed };
 
-  bool try_write_answers();
+  struct ParallelSlice {
+    bool may_run_requests = false;
+    bool needs_loop = true;  // for the first request that is left
+    std::optional<Channel::Transfer> received{};
+  };
+
+  bool can_read_in_parallel() const;
+  void end_parallel_slice(const ParallelSlice& slice);
   void handle_readiness(int status, int events);
   void receive();
+  bool try_accept_input(const Channel::Transfer& got);
   void report_refused_handshake(const char* reason);
   void log_in_implicitly();
   std::shared_ptr<const User> find_implicit_user() const;
   size_t run_requests(std::string_view input);
-  void measure_turn();
-  bool try_run_request(Words words, std::string_view bytes);
+  size_t run_slice(std::string_view input, RequestBuffers& buffers, Worker* worker);
+  uint64_t measure_turn();
+  bool try_run_request(Words words, std::string_view bytes, Reply& reply, Worker* worker);
   void pause_request(uint64_t began_ms);
   void repeat_void_requests();
   void note_hang_up();
   void wake();
-  std::span<const RequestReader> read_ahead(std::string_view input);
+  std::span<const RequestReader> read_ahead(std::string_view input, RequestBuffers& buffers,
+                                            BookFile* file);
   std::vector<PaymentId> look_far_ahead();
   void end_slice();
   void deliver(std::string_view message);
@@ -98,6 +125,9 @@ class Connection {
   size_t memory_bytes_ = 0;
   int polled_events_ = 0;
   bool has_spoken_ = false, has_hung_up_ = false, is_pending_ = false;
+  bool is_read_due_ = false;  // in this turn's parallel phase
+  bool has_write_failed_ = false;
+  std::optional<ParallelSlice> parallel_slice_;
 };
 
 }  // namespace casbook::gateway

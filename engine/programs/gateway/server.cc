@@ -15,7 +15,7 @@
 #include "gateway/limits/outage.h"
 #include "gateway/listener.h"
 #include "gateway/locks/wait_watch.h"
-#include "gateway/payments/prefetch.h"
+#include "gateway/parallel_turn.h"
 #include "gateway/peers/peer_threads.h"
 #include "gateway/protocol/certificate_dates.h"
 #include "support/event_log.h"
@@ -75,8 +75,8 @@ class GatewayServer {
   Handle<uv_async_t> wake_{loop_, this, uv_async_init, nullptr};
   Service service_;
   api::RunKeeper run_keeper_;
-  SharedBuffers buffers_{std::vector(kPrefetchedRequestsMax, RequestReader(config().request)),
-                         [this] { shed_memory(); }};
+  SharedBuffers buffers_{RequestBuffers(config().request), [this] { shed_memory(); }};
+  ParallelTurn parallel_turn_{service_, buffers_};
   WaitWatch wait_watch_{service_};
   TlsContext tls_;
   TlsDates tls_dates_;
@@ -100,6 +100,7 @@ Result<void> GatewayServer::start() {
         [](uv_signal_t* handle, int got) { owner_of<GatewayServer>(handle).handle_signal(got); },
         number);
   if (auto loaded = load_access(); !loaded) return loaded;
+  if (auto started = parallel_turn_.start(); !started) return started;
   attach();
   if (!service_.attached) return service_.attached.error();
   if (service_.topology.is_group() && !service_.topology.knows_peers())
@@ -189,7 +190,7 @@ void GatewayServer::admit(arena::OsFile socket, ListenerKind listener_kind) {
     ++service_.counters.connections_refused;
     Channel refused(std::move(socket), nullptr);
     if (!tls) refused.write("-ERR max number of clients reached\r\n");
-    refused.read(buffers_.received);  // unread input would turn the close into a reset
+    refused.read(buffers_.of_loop.received);  // unread input would turn the close into a reset
     return;
   }
   const uint64_t id = ++service_.counters.connections;
@@ -206,6 +207,10 @@ void GatewayServer::attach() {
   attach_ms_ = loop_.now_ms() + kAttachPauseMs;
   service_.attached = BookFile::open(config().directory, config().book, wake_.get());
   if (!service_.attached) return;
+  if (auto added = service_.file()->add_threads(config().threads - 1); !added)
+    log_event(Severity::warn, "threads_without_session",
+              {{"error", added.error().message()},
+               {"advice", "lower gateway.threads, or raise arena.sessions"}});
   ++service_.file_number;
   service_.peer_state.with([&](auto& state) { state.core = service_.file()->share_core(); });
   service_.peer_state.wake_all();
@@ -232,8 +237,7 @@ void GatewayServer::end_turn() {
   service_.forwarder.advance(service_.file());
   wait_watch_.advance();
   service_.turns.advance(service_.file());
-  // By index: an eviction or a wake-up adds a pending connection.
-  for (size_t i = 0; i < buffers_.pending.size(); ++i) buffers_.pending[i]->resume();
+  parallel_turn_.run_requests();
   service_.forwarder.advance(service_.file());
   const Watermarks seen = send_answers(false);
   // A request that this wakes is run in the next turn, which begins at once.
@@ -247,14 +251,13 @@ void GatewayServer::end_turn() {
   if (has_finished()) uv_stop(loop_.get());
 }
 
-// Sends to the last client first, as Redis does. The opposite order wakes clients while the gateway
-// still needs their processor. Returns the watermarks that it used.
+// Returns the watermarks that it used.
 Watermarks GatewayServer::send_answers(bool is_leaving_file) {
   if (buffers_.pending.empty()) return {};
   Watermarks watermarks = service_.file() ? service_.file()->read_watermarks() : Watermarks{};
   watermarks.are_final |= is_leaving_file;  // A3 of answer_queue.h
   watermarks.is_file_left = is_leaving_file;
-  for (size_t i = buffers_.pending.size(); i-- > 0;) buffers_.pending[i]->send(watermarks);
+  parallel_turn_.send_answers(watermarks);
   return watermarks;
 }
 

@@ -111,7 +111,7 @@ api::CallOptions options_of_lock(const Call& call) {
 
 api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t payments,
                               std::optional<Position> unchanged_since) {
-  CASBOOK_ASSERT(call.is_forwarded);
+  CASBOOK_ASSERT(call.is_forwarded && !call.worker);
   // A refusal or a repeated answer is a read, as it is on the leader.
   auto sent =
       call.service.forwarder.caller().submit(request, {.deadline_ns = deadline_ns_of(call),

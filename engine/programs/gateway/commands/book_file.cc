@@ -13,12 +13,17 @@ Result<std::unique_ptr<BookFile>> BookFile::open(const std::string& directory,
                                                  std::string_view name, uv_async_t* wake) {
   auto core = api::open_core(directory, name, arena::Access::read_write);
   if (!core) return core.error();
-  Book book = BookAccess::wrap(*core);
+  return open_session(*core, wake);
+}
+
+Result<std::unique_ptr<BookFile>> BookFile::open_session(const std::shared_ptr<api::Core>& core,
+                                                         uv_async_t* wake) {
+  Book book = BookAccess::wrap(core);
   auto session = book.open_session();
   if (!session) return session.error();
   // As for a forwarded call, an owner then finds its share whichever host or file has granted it.
   SessionAccess::impl_of(*session).holder = arena::HolderName{};
-  return std::unique_ptr<BookFile>(new BookFile(*core, std::move(book), std::move(*session), wake));
+  return std::unique_ptr<BookFile>(new BookFile(core, std::move(book), std::move(*session), wake));
 }
 
 BookFile::BookFile(std::shared_ptr<api::Core> core, Book book, Session session, uv_async_t* wake)
@@ -29,6 +34,20 @@ BookFile::BookFile(std::shared_ptr<api::Core> core, Book book, Session session, 
       wake_(wake),
       first_incarnation_(log::current_incarnation(core_->store)),
       opened_ns_(base::monotonic_ns()) {}
+
+Result<void> BookFile::add_threads(size_t count) {
+  for (size_t i = 0; i < count; ++i) {
+    auto opened = open_session(core_, wake_);
+    if (!opened) return opened.error();
+    of_threads_.push_back(std::move(*opened));
+  }
+  return {};
+}
+
+BookFile* BookFile::find_for_thread(size_t thread) {
+  if (thread == 0) return this;
+  return thread <= of_threads_.size() ? of_threads_[thread - 1].get() : nullptr;
+}
 
 int64_t BookFile::served_ms() const {
   if (log::current_incarnation(core_->store) != first_incarnation_) return 0;
@@ -95,6 +114,8 @@ uint64_t BookFile::reserve_round() {
 }
 
 bool BookFile::request_reserved_round() {
+  for (const auto& other : of_threads_)
+    reserved_round_ = std::max(reserved_round_, std::exchange(other->reserved_round_, 0));
   arena::ReplicationLines& lines = core_->store.replication();
   const uint64_t previous = reserved_round_ - 1;
   if (reserved_round_ == 0 || lines.confirmed.load_acquire() < previous) return false;  // [confirm]

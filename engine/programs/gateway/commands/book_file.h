@@ -25,6 +25,12 @@ class BookFile {
   static Result<std::unique_ptr<BookFile>> open(const std::string& directory, std::string_view name,
                                                 uv_async_t* wake);
 
+  // Opens a session for each further thread, and stops at the first error of open_session().
+  Result<void> add_threads(size_t count);
+  // Returns this for thread 0, and null for a thread without a session. The others have the same
+  // core, and their own session and caches.
+  BookFile* find_for_thread(size_t thread);
+
   const api::Core& core() const { return *core_; }
   const Book& book() const { return *book_; }
   std::shared_ptr<const Book> share_book() const { return book_; }
@@ -71,6 +77,8 @@ class BookFile {
 
  private:
   BookFile(std::shared_ptr<api::Core> core, Book book, Session session, uv_async_t* wake);
+  static Result<std::unique_ptr<BookFile>> open_session(const std::shared_ptr<api::Core>& core,
+                                                        uv_async_t* wake);
   template <class IsReached>
   void await(Level level, const IsReached& is_reached);
 
@@ -87,6 +95,7 @@ class BookFile {
   std::deque<LedgerInfo> ledgers_;  // a cache, which is safe because ledgers never change
   uint64_t reserved_round_ = 0;
   std::optional<EventRelay> quorum_relay_, durable_relay_;
+  std::vector<std::unique_ptr<BookFile>> of_threads_;
 };
 
 }  // namespace casbook::gateway

@@ -47,10 +47,19 @@ Error Call::sleep_until(uint64_t time_ms) {
   return {.code = Code::wait_timeout};
 }
 
+Error Call::leave_to_loop() {
+  CASBOOK_ASSERT(worker);
+  file = nullptr;
+  is_postponed = true;
+  is_left_to_loop = true;
+  return {.code = Code::wait_timeout};
+}
+
 Result<void> Call::enter(Effect effect, bool needs_leader) {
+  if (worker && slot) return leave_to_loop();
   if (!client.is_admitted && !try_admit_at_once(*this))
     if (auto admitted = admit(*this); !admitted) return admitted;
-  BookFile* const current = service.file();
+  BookFile* const current = worker ? worker->file : service.file();
   if (!current || current->has_moved()) {
     if (needs_leader && service.topology.is_group()) return Code::not_leader;
     return base::error_of(Code::book_moved,
@@ -64,6 +73,7 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
     if (auto member = check_membership(*this, effect == Effect::reads); !member) return member;
   if (auto own = check_route(*this); !own) return own;
   is_forwarded = needs_leader && (client.step || !current->leads());
+  if (is_forwarded && worker) return leave_to_loop();
   if (is_forwarded && !client.step && !may_forward(*this)) return Code::not_leader;
   if (auto done = await_forwarded_payments(*this, is_forwarded && effect == Effect::pays); !done)
     return done;

@@ -16,6 +16,7 @@ struct Call {
   Client& client;
   Words words;
   Reply& reply;
+  Worker* worker = nullptr;        // in a parallel phase
   std::string_view routing_key{};  // whose slot MOVED names
   WaitPolicy wait_policy = client.wait_policy;
   // In a sharded deployment, set the request's slot, or else its group, before entering the book.
@@ -32,6 +33,7 @@ struct Call {
   std::vector<std::string> free_leases{};
   Condition condition{};  // a command that shows only older state may set its LSN
   bool is_postponed = false;
+  bool is_left_to_loop = false;
   // Set on entering a cluster's leader. A command clears it if its answer reports its own commit. A
   // deposed leader's commit reaches no majority, so the level already gives the proof.
   bool needs_confirmation = false;
@@ -43,6 +45,8 @@ struct Call {
   std::optional<uint64_t> lsn_before{};
 
   const User& user() const { return *client.user; }
+  Counters& counters() const { return worker ? worker->counters : service.counters; }
+  uint64_t turn_ms() const { return worker ? worker->turn_ms : service.turn_ms; }
   uint64_t deadline_ms() const;
   uint64_t half_time_ms() const { return deadline_ms() - wait_policy.timeout.count() / 2; }
   // Returns the error `line`, or dismisses a client that lacks a user only because of a quota.
@@ -58,11 +62,15 @@ struct Call {
   // Postpones the request until that time or Client::wake(). It costs the loop nothing meanwhile,
   // and has its whole timeout afterwards.
   Error sleep_until(uint64_t time_ms);
+  // Has the loop's thread run the request again in this turn. As with postpone(), this attempt must
+  // have changed nothing. Precondition: a worker runs it.
+  Error leave_to_loop();
 
   // Returns the Result of `work`, which runs in another thread while the request is postponed. It
   // runs anew if a later try has another `key`.
   template <class Work>
   auto offload(JobQueue& queue, std::string key, Work work) -> decltype(work()) {
+    if (worker) return leave_to_loop();
     if (!client.job || client.job->key != key) {
       client.job = std::make_shared<Job>(Job{std::move(key), std::move(work)});
       client.job->stale_ms = half_time_ms();

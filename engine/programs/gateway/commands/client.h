@@ -122,6 +122,12 @@ struct Client {
 
   bool has_news() const { return (job && job->is_done) || (awaited && awaited->is_done()); }
   bool has_rate() const { return user && user->quotas.requests_per_second != 0; }
+  // Returns whether its next payments need nothing that it shares with other clients.
+  bool can_run_in_parallel() const {
+    const bool has_begun_request = postponed_ms || is_admitted || is_asleep;
+    return user && !has_rate() && user->quotas.holds == 0 && !has_begun_request &&
+           !transaction.is_open && forwarded.empty();
+  }
   // Returns whether forget_request() would lose nothing but time.
   bool can_restart_request() const {
     return !step && !share_call && !split_script && !wait && batch_commits.empty();

@@ -19,6 +19,7 @@ enum Trait : uint32_t {
   kWrites = 1 << 7,           // for COMMAND: clients send it to the leader
   kAsks = 1 << 8,             // the next request has followed an ASK
   kWhileSubscribed = 1 << 9,  // in RESP2, a subscriber may send only these
+  kParallel = 1 << 10,        // a worker may run it (parallel_turn.h)
 };
 
 // The indexes of the keys, as COMMAND reports them. A `last` of -1 means the final word.

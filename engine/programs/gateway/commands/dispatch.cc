@@ -38,13 +38,18 @@ Result<void> run_command(Call& call, const Command& command) {
   return outcome;
 }
 
+bool needs_other_route(const Error& error) {
+  return error.code == Code::not_leader || book::is_slot_refusal(error);
+}
+
 // Postpones or redirects a request that has failed, or returns the error for its client.
 Error handle_failure(Call& call, const Error& failure) {
   if (call.client.has_rate() && !call.client.is_admitted)
     if (auto admitted = admit(call); !admitted) return admitted.error();
+  if (call.worker && needs_other_route(failure)) return call.leave_to_loop();
   Error error = wait_out(call, failure);
   if (call.is_postponed) return error;
-  if (error.code == Code::not_leader || book::is_slot_refusal(error)) error = reroute(call, error);
+  if (needs_other_route(error)) error = reroute(call, error);
   return call.client.batch_commits.empty() ? error : interrupted_batch();
 }
 
@@ -92,21 +97,25 @@ bool is_wait_measured(const Command& command, const Condition& condition) {
 void write_refusal(Call& call, const Error& error) {
   call.reply.clear();
   call.reply.error(error_line(error));
-  ++call.service.counters.errors;
+  ++call.counters().errors;
 }
 
 }  // namespace
 
-std::optional<Condition> dispatch(Service& service, Client& client, Words words, Reply& reply) {
+std::optional<Condition> dispatch(Service& service, Client& client, Words words, Reply& reply,
+                                  Worker* worker) {
+  CASBOOK_ASSERT(worker ? worker->file != nullptr : !service.is_in_parallel_phase);
   reply.clear();
   reply.set_protocol(client.protocol);
   client.awaited.reset();
   client.retry_ms.reset();
   client.is_asleep = false;
-  Call call{service, client, words, reply};
+  Call call{service, client, words, reply, worker};
   const auto command = resolve_command(words);
+  if (worker && !(command && (*command)->is(kParallel))) return std::nullopt;
   auto outcome = command ? run_command(call, **command) : command.error();
   if (!outcome && !call.is_postponed) outcome = handle_failure(call, outcome.error());
+  if (call.is_left_to_loop) return std::nullopt;
   if (call.is_postponed) {
     if (!client.postponed_ms && !client.is_asleep) client.postponed_ms = service.loop.now_ms();
     return std::nullopt;
@@ -116,7 +125,7 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
                              call.deadline_ms()};
   client.forget_request();
   client.is_asking = command && (*command)->is(kAsks);
-  service.counters.requests += !client.is_tagged;  // Its CASBOOK.ASYNC has been counted.
+  call.counters().requests += !client.is_tagged;  // Its CASBOOK.ASYNC has been counted.
   if (!outcome) write_refusal(call, outcome.error());
   if (Transaction& transaction = client.transaction; transaction.is_open) {
     transaction.is_spoilt |= !outcome;

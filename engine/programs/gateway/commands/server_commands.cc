@@ -41,6 +41,7 @@ std::string describe_server(Service& service) {
   field("casbook_refused_handshakes", counters.handshakes_refused);
   field("casbook_delayed_requests", counters.requests_delayed);
   field("casbook_shed_requests", counters.requests_shed);
+  field("casbook_parallel_requests", counters.parallel_requests);
   field("casbook_wait_attempts", counters.wait_attempts);
   section("Replication");
   field("role", topology.leads() || serves_as_any_host(service) ? "master" : "slave");

@@ -1,4 +1,4 @@
-// The state that all commands share. Only the loop's thread uses it.
+// The state that all commands share. Only the loop's thread changes it.
 #pragma once
 
 #include <algorithm>
@@ -28,6 +28,14 @@ struct Counters {
   uint64_t requests_shed = 0;
   uint64_t wait_attempts = 0;
   uint64_t confirmation_rounds = 0;
+  uint64_t parallel_requests = 0;
+};
+
+// What a thread uses in place of the Service's members in a parallel phase (parallel_turn.h).
+struct Worker {
+  BookFile* file = nullptr;  // null if the book has no session for this thread
+  uint64_t turn_ms = 0;
+  Counters counters{};
 };
 
 struct Service {
@@ -68,6 +76,7 @@ struct Service {
   Channels channels{};
   size_t client_bytes = 0;
   Counters counters{};
+  bool is_in_parallel_phase = false;
 
   BookFile* file() const { return attached ? attached->get() : nullptr; }
   // main() gives libuv's pool a thread for each of these queues.
@@ -83,6 +92,7 @@ struct Service {
     };
   }
   Topology& observe_topology() {
+    CASBOOK_ASSERT(!is_in_parallel_phase);
     topology.observe(file(), loop.now_ms());
     if (file()) does_host_forward = file()->core().forwards();
     return topology;

@@ -10,7 +10,7 @@ constexpr uint64_t kRatePauseMsMax = 1000;  // so that a change of the user's ra
 constexpr uint64_t kTurnsInTimeout = 8;
 
 Error shed_request(Call& call, std::string_view reason) {
-  ++call.service.counters.requests_shed;
+  ++call.counters().requests_shed;
   call.client.is_admitted = true;
   return error_to_retry(Code::backpressure, reason);
 }
@@ -44,7 +44,7 @@ Result<void> admit(Call& call) {
   // A message of another group completes work that has been admitted there.
   if (call.is_between_groups) return admit_without_refusal(call);
   const auto timeout_ms = static_cast<uint64_t>(call.wait_policy.timeout.count());
-  if (call.service.turn_ms > std::max(timeout_ms / kTurnsInTimeout, kOverloadedTurnMsMin))
+  if (call.turn_ms() > std::max(timeout_ms / kTurnsInTimeout, kOverloadedTurnMsMin))
     return shed_request(call, "the gateway is overloaded, and did not run the request");
   return await_rate(call, timeout_ms);
 }

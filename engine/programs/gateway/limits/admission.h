@@ -13,8 +13,7 @@ constexpr uint64_t kOverloadedTurnMsMin = 50;  // A shorter turn may be due to t
 // Does the work of admit() in the usual case, in which nothing limits the request.
 inline bool try_admit_at_once(Call& call) {
   Client& client = call.client;
-  client.is_admitted =
-      !client.has_rate() && !client.turn && call.service.turn_ms <= kOverloadedTurnMsMin;
+  client.is_admitted = !client.has_rate() && !client.turn && call.turn_ms() <= kOverloadedTurnMsMin;
   return client.is_admitted;
 }
 

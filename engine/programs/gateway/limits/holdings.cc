@@ -19,6 +19,7 @@ struct HoldingCount {
 };
 
 HoldingEstimate& estimate_of(Call& call, Holding kind) {
+  CASBOOK_ASSERT(!call.worker);
   return call.service.holdings[{call.user().name, kind}];
 }
 

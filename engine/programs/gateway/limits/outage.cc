@@ -30,7 +30,7 @@ bool is_passing(Call& call, Code code) {
     case Code::not_served:
       return lacks_only_daemon(call);
     case Code::not_leader:
-      return will_forward(call);
+      return call.worker || will_forward(call);  // The loop will decide for a worker.
     default:
       return false;
   }

@@ -51,7 +51,7 @@ Result<void> run_end_attempts(Call& call) {
 }
 
 constexpr Command kAttemptCommands[] = {
-    {"casbook.async", -3, run_async, kWrites},
+    {"casbook.async", -3, run_async, kWrites | kParallel},
     {"casbook.endattempts", -2, run_end_attempts, kWrites, {3, 3, 1}},
 };
 

@@ -322,7 +322,8 @@ Result<void> Batch::forward_all() {
 Result<void> run_pay_batch(Call& call) { return Batch(call).run(); }
 
 // The key is the account that the first payment debits.
-constexpr Command kBatchCommands[] = {{"casbook.paybatch", -7, run_pay_batch, kWrites, {4, 4, 1}}};
+constexpr Command kBatchCommands[] = {
+    {"casbook.paybatch", -7, run_pay_batch, kWrites | kParallel, {4, 4, 1}}};
 
 }  // namespace
 

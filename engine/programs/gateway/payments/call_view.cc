@@ -104,6 +104,7 @@ Result<service::FoundGuard> CallView::find_guard(const service::NamedGuard& guar
 }
 
 Result<service::FoundGuard> CallView::find_counter_guard(const service::NamedGuard& guard) {
+  if (call_.worker) return call_.leave_to_loop();  // The gateway remembers the counter as a fence.
   const CounterFence fence = find_counter_fence(call_, guard.lease, guard.counter);
   const Lease lease = fence.lock.value_or(fence.counter);
   if (fence.is_current) {

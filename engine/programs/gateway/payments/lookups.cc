@@ -29,6 +29,7 @@ Result<const PaymentInfo*> fetch_with_pipeline(Call& call, const PaymentInfo& kn
   const bool is_of_file = client.fetched && client.fetched_file_number == number;
   const PaymentInfo* const found = is_of_file ? client.fetched->find(known) : nullptr;
   if (found || client.has_fetched || guess_sought_id(call.words).empty()) return found;
+  if (call.worker) return call.leave_to_loop();
   const std::string key = "pipeline " + std::to_string(number);
   std::vector<PaymentId> ids;
   if (!client.job || client.job->key != key) {
@@ -123,7 +124,7 @@ Result<api::FoundPayment> find_payment(Call& call, const api::PaymentSelector& s
     return result;
   };
   found = call.offload(call.service.journal_jobs, key, search);
-  if (call.client.job->is_done) searched.emplace(key, found);
+  if (!call.worker && call.client.job->is_done) searched.emplace(key, found);
   return found;
 }
 

@@ -172,13 +172,13 @@ Result<void> run_pay_linked(Call& call) {
 
 // The routing key is the payer, if the postings begin with its debit.
 constexpr Command kPaymentCommands[] = {
-    {"casbook.pay", -3, run_kind<PaymentKind::payment>, kWrites, {4, 4, 1}},
-    {"casbook.hold", -3, run_kind<PaymentKind::hold>, kWrites, {4, 4, 1}},
-    {"casbook.capture", -3, run_kind<PaymentKind::capture>, kWrites, {6, 6, 1}},
-    {"casbook.changehold", -3, run_kind<PaymentKind::hold_change>, kWrites, kOneKey},
-    {"casbook.refund", -3, run_kind<PaymentKind::refund>, kWrites, kOneKey},
-    {"casbook.void", -2, run_kind<PaymentKind::hold_void>, kWrites, kOneKey},
-    {"casbook.paylinked", -4, run_pay_linked, kWrites, {5, 5, 1}},
+    {"casbook.pay", -3, run_kind<PaymentKind::payment>, kWrites | kParallel, {4, 4, 1}},
+    {"casbook.hold", -3, run_kind<PaymentKind::hold>, kWrites | kParallel, {4, 4, 1}},
+    {"casbook.capture", -3, run_kind<PaymentKind::capture>, kWrites | kParallel, {6, 6, 1}},
+    {"casbook.changehold", -3, run_kind<PaymentKind::hold_change>, kWrites | kParallel, kOneKey},
+    {"casbook.refund", -3, run_kind<PaymentKind::refund>, kWrites | kParallel, kOneKey},
+    {"casbook.void", -2, run_kind<PaymentKind::hold_void>, kWrites | kParallel, kOneKey},
+    {"casbook.paylinked", -4, run_pay_linked, kWrites | kParallel, {5, 5, 1}},
 };
 
 }  // namespace

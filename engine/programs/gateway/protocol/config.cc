@@ -80,6 +80,7 @@ Result<void> apply_key(std::string_view key, const std::string& text, GatewayCon
   if (key == "max_clients") return parse_within(key, text, 1, 1'000'000, to.clients_max);
   if (key == "max_idle") return set_time(key, text, std::chrono::days(365), to.idle_max);
   if (key == "max_memory") return set_size(key, text, 1 << 20, 1ull << 40, to.memory_bytes_max);
+  if (key == "threads") return parse_within(key, text, 1, 32, to.threads);
   if (key == "etcd") return add_etcd(text, to);
   if (key == "etcd_key") return set_path(key, text, to.etcd_key);
   if (key == "etcd_user") return set_path(key, text, to.etcd_user);

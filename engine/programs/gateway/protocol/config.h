@@ -35,6 +35,7 @@ struct GatewayConfig {
   TlsFiles tls;
   std::chrono::milliseconds timeout{5000}, idle_max = std::chrono::hours(1);
   RequestLimits request;
+  size_t threads = 1;
   size_t clients_max = 10'000, memory_bytes_max = 256 << 20;
   // These apply to a sharded deployment.
   std::vector<std::string> etcd;

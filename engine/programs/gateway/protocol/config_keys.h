@@ -34,6 +34,7 @@ constexpr ConfigKey kConfigKeys[] = {
     {"max_idle", "TIME", "Close a connection that has been idle for this long (default: 1h)"},
     {"max_memory", "SIZE",
      "Memory for the buffered requests and replies of all clients (default: 256MiB)"},
+    {"threads", "N", "Threads that serve the connections and run their payments (default: 1)"},
     {"etcd", "URL", "URL of an etcd member that stores the layout of the sharded deployment", true,
      true},
     {"etcd_key", "KEY", "Key under which etcd stores the layout (default: /casbook/layout)", false,

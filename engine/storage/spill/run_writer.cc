@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <cstring>
 
+#include <fcntl.h>
+
 #include "base/assert.h"
 #include "base/probe.h"
 
@@ -11,6 +13,19 @@ namespace casbook::spill {
 namespace {
 
 constexpr size_t kPagesInWrite = 256;
+// A larger run would displace more of the page cache than its lookups are worth.
+constexpr uint64_t kPreloadedRunBytesMax = 1ull << 30;
+// The kernel shortens each request to the disk's read-ahead, which is seldom less than this.
+constexpr uint64_t kPreloadBytes = 128 << 10;
+
+// A run is written past the page cache, but payers read it through that. Without this step, each
+// merge would make their next lookups wait for the disk.
+void preload(const journal::File& file) {
+  if (file.descriptor() < 0 || file.bytes() > kPreloadedRunBytesMax) return;
+  for (uint64_t offset = 0; offset < file.bytes(); offset += kPreloadBytes)
+    (void)posix_fadvise(file.descriptor(), static_cast<off_t>(offset), kPreloadBytes,
+                        POSIX_FADV_WILLNEED);
+}
 
 }  // namespace
 
@@ -34,6 +49,7 @@ Result<void> UnfinishedRun::write(uint64_t first_page, std::span<const book::Run
 Result<void> UnfinishedRun::take_name(book::SpillRange range) {
   CASBOOK_ASSERT(file_ != nullptr);
   if (auto synced = file_->sync(); !synced) return synced;
+  preload(*file_);
   base::fault_point(base::FaultPoint::spill_before_rename);
   if (auto renamed = storage_.rename(name_, range.name()); !renamed) return renamed;
   file_.reset();

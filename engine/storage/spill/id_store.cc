@@ -4,6 +4,7 @@
 
 #include "arena/beside_book.h"
 #include "base/assert.h"
+#include "base/clock.h"
 #include "base/error.h"
 #include "history/index/run_merge.h"
 #include "spill/run_builder.h"
@@ -209,6 +210,7 @@ Result<void> IdStore::publish_locked(const MustStop& must_stop) {
   for (const SpillRange& range : files) {
     reach = std::max(reach, range.until);
     if (std::ranges::count(sound, range) != 0 || !is_covered(range, sound)) continue;
+    removed_.keep(files_, range.name(), base::monotonic_ns());
     (void)!files_.remove(range.name());  // else the next call does
     unmark_suspect(directory(), range);
     damaged_.erase(range.name());
@@ -340,6 +342,7 @@ IdStore::MustStop IdStore::tidy_meanwhile(std::span<const RunHeader> busy, const
                                           const MustStop& must_stop, uint32_t depth) {
   CASBOOK_ASSERT(!busy.empty());
   return [=, this, may_grow = true, may_nest = true]() mutable {
+    removed_.close_due(base::monotonic_ns());
     if (may_grow && needs_new_filter()) may_grow = static_cast<bool>(replace_filter(must_stop));
     const std::vector<RunHeader> newer = choose_inputs(expiry, busy.back().summary.range.until);
     if (may_nest && !newer.empty() &&
@@ -353,7 +356,10 @@ Result<void> IdStore::merge(std::span<const RunHeader> runs, const Expiry& expir
                             const MustStop& must_stop, uint32_t depth) {
   uint64_t bytes = 0;
   for (const RunHeader& run : runs) bytes += run.file_bytes();
-  if (auto room = past::expect_room_to_merge(directory(), bytes); !room) return room;
+  if (!past::expect_room_to_merge(directory(), bytes)) {
+    removed_.close_all();
+    if (auto room = past::expect_room_to_merge(directory(), bytes); !room) return room;
+  }
   const auto storage = journal::DirectoryStorage::open(directory());
   if (!storage) return storage.error();
   std::vector<book::RunReader> inputs;
@@ -387,6 +393,7 @@ Result<void> IdStore::merge(std::span<const RunHeader> runs, const Expiry& expir
 }
 
 Result<void> IdStore::check(const MustStop& must_stop) {
+  removed_.close_due(base::monotonic_ns());
   if (auto verified = verify_suspects(must_stop); !verified) return verified;
   std::unique_lock lock(changing_);
   if (auto published = publish_locked(must_stop); !published) return published;

@@ -13,6 +13,7 @@
 #include "commit/store.h"
 #include "journal/directory_storage.h"
 #include "spill/id_merge.h"
+#include "spill/removed_runs.h"
 #include "spill/run_directory.h"
 
 namespace casbook::spill {
@@ -102,6 +103,7 @@ class IdStore {
   const std::string journal_directory_;
   const book::FilterOwner owner_;
   journal::DirectoryStorage files_ = journal::DirectoryStorage::at(directory());
+  RemovedRuns removed_;
   std::mutex changing_;  // of the next six
   uint64_t set_aside_ = 0;
   uint64_t mended_ = 0;

@@ -1,5 +1,7 @@
 #include "client/wire/resp.h"
 
+#include <algorithm>
+
 #include "base/error.h"
 #include "support/words.h"
 
@@ -8,6 +10,8 @@ namespace casbook::client {
 namespace {
 
 constexpr size_t kRespDepthMax = 8;
+// The length of a list is input, so only a short list gets its room before its items arrive.
+constexpr size_t kReservedItemsMax = 16;
 // A statement's page of 1,000 linked lists needs about a third of this.
 constexpr size_t kRespReplyBytesMax = 384 << 20;
 
@@ -61,6 +65,7 @@ Result<bool> RespParser::take_next(std::string_view& rest, std::vector<RespValue
     size += length + 2;
   } else if (*number >= 0) {
     value.type = RespValue::Type::list;
+    value.items.reserve(std::min(static_cast<size_t>(*number), kReservedItemsMax));
   }
   rest.remove_prefix(size);
   reply_bytes_ += size + sizeof value;

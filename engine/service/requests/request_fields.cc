@@ -9,7 +9,7 @@ namespace casbook::service {
 
 namespace {
 
-using Written = std::optional<WordList>;
+using Written = std::optional<FieldValues>;
 using Kind = PaymentKind;
 
 template <Kind... kKinds>
@@ -94,7 +94,7 @@ Result<void> parse_user_data(NamedRequest& into, std::string_view text) {
 
 Written write_user_data(const NamedRequest& of) {
   const auto [low, high] = of.payment.user_data();
-  return (low | high) != 0 ? WordList{std::to_string(low), std::to_string(high)} : Written();
+  return (low | high) != 0 ? FieldValues{std::to_string(low), std::to_string(high)} : Written();
 }
 
 // The time of an order is the first word of its user data, in milliseconds since 1970.
@@ -129,11 +129,20 @@ Result<void> take_balancing(NamedRequest& into, Words values) {
   return {};
 }
 
-Written text_if_any(std::string_view text) {
-  return text.empty() ? Written() : WordList{std::string(text)};
+Written one_value(std::string text) {
+  Written values(std::in_place);
+  values->push_back(std::move(text));
+  return values;
 }
-Written number_if_any(uint64_t number) { return text_if_any(number ? std::to_string(number) : ""); }
-Written id_if_any(const ExternalId& id) { return text_if_any(id.size() != 0 ? id.text() : ""); }
+Written text_if_any(std::string_view text) {
+  return text.empty() ? Written() : one_value(std::string(text));
+}
+Written number_if_any(uint64_t number) {
+  return number ? one_value(std::to_string(number)) : Written();
+}
+Written id_if_any(const ExternalId& id) {
+  return id.size() != 0 ? one_value(id.text()) : Written();
+}
 
 // Completes the row of a flag, which gives a member of the terms that value.
 template <auto kMember, auto kValue = true>
@@ -145,7 +154,7 @@ constexpr RequestField flag(RequestField row) {
   row.take = kSet;
   row.parse = kSet;
   row.is_set = [](const PaymentTerms& terms) { return terms.*kMember == kValue; };
-  row.write = [](auto& of) { return of.terms.*kMember == kValue ? WordList() : Written(); };
+  row.write = [](auto& of) { return of.terms.*kMember == kValue ? FieldValues() : Written(); };
   return row;
 }
 
@@ -165,7 +174,7 @@ constexpr RequestField kRequestFields[] = {
     {.keyword = "counter", .value_count = 2, .may_repeat = true, .take = take_counter},
     {.kinds = kOf<Kind::refund, Kind::hold_change>, .keyword = "amount", .value_count = 1,
      .take = take_text<&NamedRequest::amount>,
-     .write = [](auto& of) { return of.amount ? WordList{decimal_of(*of.amount)} : Written(); }},
+     .write = [](auto& of) { return of.amount ? FieldValues{decimal_of(*of.amount)} : Written(); }},
     {.kinds = kWithoutDebit, .keyword = "account", .value_count = 1,
      .take = [](auto& into, Words id) { return parse_id("ACCOUNT", id[0], into.account.emplace()); },
      .write = [](auto& of) { return of.account ? id_if_any(of.account->value) : Written(); }},
@@ -227,10 +236,11 @@ static_assert(std::size(kRequestFields) <= 32);
 void write_fields(std::span<const RequestField> fields, const NamedRequest& request,
                   WordList& words) {
   for (const RequestField& field : fields) {
-    const Written values = field.write && !field.keyword.empty() ? field.write(request) : Written();
+    if (!field.write || field.keyword.empty()) continue;
+    Written values = field.write(request);
     if (!values) continue;
     words.push_back(in_capitals(field.keyword));
-    words.insert(words.end(), values->begin(), values->end());
+    std::ranges::move(*values, std::back_inserter(words));
   }
 }
 
@@ -262,12 +272,15 @@ std::optional<PaymentKind> find_member_kind(std::string_view keyword) {
 }
 
 WordList write_command(std::span<const NamedRequest> requests) {
+  constexpr size_t kUsualWordsMax = 20;  // of a capture with a fee, a reference and a stamp
   CASBOOK_ASSERT(!requests.empty());
   const NamedRequest& first = requests.front();
   std::string ledger = first.postings.empty() ? first.ledger : first.postings[0].ledger;
   WordList words;
-  words.reserve(16);
-  const auto add = [&](auto&&... more) { (words.emplace_back(more), ...); };
+  words.reserve(kUsualWordsMax);
+  const auto add = [&](auto&&... more) {
+    (words.emplace_back(std::forward<decltype(more)>(more)), ...);
+  };
   const auto use_ledger = [&](const std::string& next) {
     if (next != ledger) add("LEDGER", ledger = next);
   };

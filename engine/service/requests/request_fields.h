@@ -2,12 +2,15 @@
 // a file come from it, for reading and for writing.
 #pragma once
 
+#include <boost/container/static_vector.hpp>
+
 #include "service/requests/named_request.h"
 
 namespace casbook::service {
 
 using Words = std::span<const std::string_view>;
 using WordList = std::vector<std::string>;
+using FieldValues = boost::container::static_vector<std::string, 2>;
 
 // The fields as a file or the command has them. An empty text is not given.
 struct RequestText {
@@ -23,7 +26,7 @@ struct RequestField {
   size_t value_count = 0;
   bool may_repeat = false;
   Result<void> (*take)(NamedRequest&, Words values) = nullptr;
-  std::optional<WordList> (*write)(const NamedRequest&) = nullptr;
+  std::optional<FieldValues> (*write)(const NamedRequest&) = nullptr;
 
   // In the command and in a file. A flag has `is_set` and no `cell`, and `column` is its name.
   const char* option = nullptr;

@@ -4,9 +4,13 @@ import signal
 
 import access
 import counters
+import group_retries
+import group_sales
+import groups
 import holding_quotas
 import outages
 import overload
+import quotas
 from cases import BookCase, Case, Host, payment
 from forwarding import ForwardingCase, ForwardingHost
 from harness.wire import Refusal, encode, fields
@@ -16,14 +20,15 @@ CONNECTIONS = 12
 
 
 class ThreadedHost(Host):
-    arena_limits = {**Host.arena_limits, "holds": 4000}  # A wait for a spill would leave a pipeline to the loop.
+    # A wait for a spill would leave a pipeline to the loop.
+    arena_limits = {**Host.arena_limits, "holds": 4000, "sessions": 24}
 
     def start_gateway(self, *options, **named):
         return super().start_gateway("--threads", 3, *options, **named)
 
 
 class ThreadedSmallRingHost(outages.SmallRingHost, ThreadedHost):
-    pass
+    arena_limits = {**outages.SmallRingHost.arena_limits, "sessions": 24}
 
 
 class ThreadedForwardingHost(ThreadedHost, ForwardingHost):
@@ -123,6 +128,14 @@ class OneHost(BookCase):
                 self.assertEqual(fields(wires[1].read())["replayed"], 0)
         until(lambda: self.redis.info("connected_clients") == 1 + CONNECTIONS // 2)
 
+    def test_a_transaction_treats_a_payment_as_it_does_with_one_thread(self):
+        def transaction(number):
+            return [payment(f"before-{number}"), "MULTI", payment(f"inside-{number}"), "DISCARD", payment(number)]
+
+        for answers in ask_together(self.gateway, connect_many(self.gateway), transaction):
+            self.assertEqual([answers[1], answers[3], fields(answers[4])["replayed"]], ["OK", "OK", 0])
+        self.assertEqual(self.available("alice"), f"{2 * CONNECTIONS}.00")
+
     def test_the_threads_follow_the_book_to_its_next_file(self):
         wires = connect_many(self.gateway)
         self.host.casbook("resize b --accounts 5000")
@@ -142,6 +155,16 @@ class TooFewSessions(Case):
         wires = connect_many(gateway)
         for answers in ask_together(gateway, wires, lambda number: [payment(f"{number}-{n}") for n in range(100)]):
             self.assertEqual([fields(answer)["replayed"] for answer in answers], [0] * 100)
+
+    def test_threads_leave_sessions_to_the_daemon(self):
+        host = Host(self)
+        host.start()
+        host.open_accounts()
+        gateway = host.start_gateway("--threads", 32)
+        gateway.expect("threads_without_session")
+        wire = gateway.connect()
+        self.assertEqual(fields(wire("CASBOOK.HOLD h EUR DEBIT bank 3 TTL 100"))["replayed"], 0)
+        until(lambda: fields(wire("CASBOOK.BALANCE bank"))["held"] == "0.00")
 
     def test_a_bad_count_is_refused(self):
         host = Host(self)
@@ -194,6 +217,8 @@ class Cluster(ForwardingCase):
 
 TlsCase, FencesCase, QuotasCase = access.Tls, counters.RepeatedNumbers, holding_quotas.OneHost
 BatchCase, OverloadCase = outages.InterruptedBatch, overload.Overload
+RatesCase, AcrossCase = quotas.Quotas, groups.Across
+SalesCase, AfterMoveCase = group_sales.Sales, group_retries.AfterMove
 
 
 class Tls(TlsCase):
@@ -219,4 +244,20 @@ class InterruptedBatch(BatchCase):
 
 
 class Overload(OverloadCase):
+    host_class = ThreadedHost
+
+
+class Rates(RatesCase):
+    host_class = ThreadedHost
+
+
+class Across(AcrossCase):
+    host_class = ThreadedHost
+
+
+class Sales(SalesCase):
+    host_class = ThreadedHost
+
+
+class AfterMove(AfterMoveCase):
     host_class = ThreadedHost

@@ -76,6 +76,7 @@ void Spilling::stop() {
   if (std::exchange(is_stopped_, true)) return;
   tidier_.stop();
   writer_.stop();
+  ids_.close_removed_runs();
   for (const char* name : {"ids_not_spilled", "ids_not_merged", "ids_unreadable"})
     clear_trouble(name);
 }

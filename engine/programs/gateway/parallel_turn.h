@@ -4,8 +4,8 @@
 //
 //  P1  A connection is used by one thread in a phase, so its requests keep their order.
 //  P2  A worker changes only its connection, its own Worker and the book. It may read the Service.
-//  P3  A request that needs more changes nothing, and is run again by the loop
-//  (Call::leave_to_loop). P4  Only the loop closes a connection, wakes another, or calls libuv.
+//  P3  A request that needs more changes nothing, and the loop runs it again (Call::leave_to_loop).
+//  P4  Only the loop closes a connection, wakes another, or calls libuv.
 #pragma once
 
 #include "gateway/commands/thread_pool.h"

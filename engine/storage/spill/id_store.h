@@ -54,6 +54,8 @@ class IdStore {
   Result<bool> tidy(const Expiry& expiry, const MustStop& must_stop);
   // Returns what no sound run covers, up to `spilled` or the end of the last run.
   std::vector<SpillRange> list_gaps(uint64_t spilled);
+  // Frees the room of the runs that were removed a moment ago. Otherwise the next check() does.
+  void close_removed_runs() { removed_.close_all(); }
 
  private:
   struct Filter {

@@ -8,7 +8,7 @@
 #include <mutex>
 #include <string>
 
-#include "journal/storage.h"
+#include "journal/directory_storage.h"
 
 namespace casbook::spill {
 
@@ -19,8 +19,9 @@ class RemovedRuns {
   static constexpr int64_t kKeptNs = 3'000'000'000;
   static constexpr uint64_t kKeptBytesMin = 1 << 20;
 
-  // Call it before the removal. It does nothing for a small file, or if descriptors are scarce.
-  void keep(const journal::Storage& storage, const std::string& name, int64_t now_ns);
+  // Call it before the removal. It does nothing for a small file, or if descriptors or room on the
+  // disk are scarce.
+  void keep(const journal::DirectoryStorage& storage, const std::string& name, int64_t now_ns);
   // Closes the files that have been kept for long enough, and so frees their room on the disk.
   void close_due(int64_t now_ns);
   void close_all() { close_due(INT64_MAX); }

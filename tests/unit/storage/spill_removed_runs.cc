@@ -50,6 +50,11 @@ TEST_F(RemovedIdRuns, StayOpenForAWhileIfTheyAreLarge) {
   EXPECT_TRUE(list_open().empty());
 }
 
+TEST_F(RemovedIdRuns, AreClosedAtOnceIfTheDiskNeedsTheirRoom) {
+  remove_run("sparse", storage_.find_free_bytes().value() / 2, 0);
+  EXPECT_TRUE(list_open().empty());
+}
+
 TEST_F(RemovedIdRuns, TakeFewDescriptors) {
   for (int i = 0; i < 100; ++i) remove_run(std::to_string(i), RemovedRuns::kKeptBytesMin, 0);
   EXPECT_LE(list_open().size(), 24U);

@@ -36,7 +36,10 @@ BookFile::BookFile(std::shared_ptr<api::Core> core, Book book, Session session, 
       opened_ns_(base::monotonic_ns()) {}
 
 Result<void> BookFile::add_threads(size_t count) {
+  if (count != 0) core_->attachment->take_over_the_dead();
   for (size_t i = 0; i < count; ++i) {
+    if (2 * api::read_activity(*core_).sessions >= core_->store.sessions())
+      return base::error_of(Code::sessions_full, "half of the book's sessions are in use");
     auto opened = open_session(core_, wake_);
     if (!opened) return opened.error();
     of_threads_.push_back(std::move(*opened));

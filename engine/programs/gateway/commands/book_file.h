@@ -25,7 +25,8 @@ class BookFile {
   static Result<std::unique_ptr<BookFile>> open(const std::string& directory, std::string_view name,
                                                 uv_async_t* wake);
 
-  // Opens a session for each further thread, and stops at the first error of open_session().
+  // Opens a session for each further thread, and stops at the first error. The threads can do
+  // without, so they leave half of the book's sessions to the daemon and the clients, which cannot.
   Result<void> add_threads(size_t count);
   // Returns this for thread 0, and null for a thread without a session. The others have the same
   // core, and their own session and caches.

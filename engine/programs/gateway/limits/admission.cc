@@ -18,6 +18,7 @@ Error shed_request(Call& call, std::string_view reason) {
 // `wait_ms_max` counts from the request's first attempt.
 Result<void> await_rate(Call& call, uint64_t wait_ms_max) {
   Client& client = call.client;
+  CASBOOK_ASSERT(!call.worker || !client.has_rate());
   RateLimiter& rates = call.service.rates;
   const uint64_t now_ms = call.service.loop.now_ms();
   if (!client.has_rate() || rates.try_start(client, call.words, now_ms)) {

@@ -38,6 +38,7 @@ Result<void> send_single(Submission& sent) {
 // The slot map may change between the check and the commit, which then has no effect.
 Result<void> send_in_slot(Submission& sent) {
   Call& call = sent.call;
+  CASBOOK_ASSERT(!call.worker);
   NamedRequest& request = sent.members[0];
   const bool is_refund = request.terms.kind == PaymentKind::refund;
   const bool is_refund_across = is_refund && !is_refund_within_group(call, request);

@@ -22,6 +22,7 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path += [str(ROOT), str(ROOT / "scripts")]
 from bench.speed.builds import find_obstacle
+from bench.speed.calm_disk import await_calm_disk
 from bench.speed.draw import draw_chart
 from bench.speed.init_book import InitBook
 from bench.speed.report import format_report
@@ -124,7 +125,9 @@ def measure_subject(subject: Subject, program: Path, build: Path, scale: Scale) 
         with Workspace(os.environ.get("CASBOOK_BENCH_DIR") or build / "bench") as workspace:
             arguments = (workspace, program, build / "bench/bench_load", row, scale)
             ledger = TigerBeetle(*arguments) if subject.system == TIGERBEETLE else InitBook(*arguments)
-            return measure_turn(ledger, row, scale)
+            if scale is TINY:
+                return measure_turn(ledger, row, scale)
+            return measure_turn(ledger, row, scale, on_start=lambda: await_calm_disk(workspace.folder))
     except (Failure, subprocess.TimeoutExpired) as failure:
         print(f"scripts/bench: {failure}", file=sys.stderr)
         return {}

@@ -120,7 +120,7 @@ def measure_instructions(ledger: Ledger, scale: Scale) -> Sample:
 
 
 def measure_turn(ledger: Ledger, row: Row, scale: Scale, on_start: Callable[[], None] = lambda: None) -> Sample:
-    """Calls `on_start` when the callers are ready, so that a profiler can attach to them."""
+    """Calls `on_start` when the callers are ready, and before the clock starts."""
     assert scale.seconds > 0 and not ledger.callers
     if row.measure is Measure.READS:
         return measure_reads(ledger, scale, on_start)

@@ -3,6 +3,7 @@
 #include "api/book_impl.h"
 #include "api/session_impl.h"
 #include "base/clock.h"
+#include "base/error.h"
 #include "log/durable.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"

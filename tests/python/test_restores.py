@@ -69,7 +69,9 @@ class Incarnations(Scene):
                 with Book.attach("till", self.host.shm) as book:
                     book.refund(original, Payment(id), 10, timeout=60)
             except casbook.Error as error:
-                return None if "payment_window_full" in str(error) else [str(error)]
+                # evict() has filled the table. It has room again once IDs have expired or moved to disk.
+                is_full = error.code == "payment_window_full" or "has yet to move old payment IDs" in str(error)
+                return None if is_full else [str(error)]
             return [None]
         return until(send)[0]
 

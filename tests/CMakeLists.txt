@@ -47,6 +47,10 @@ casbook_add_precompiled(test_bodies ${test_headers} LEVEL -Og -g1 $<$<CXX_COMPIL
 add_library(casbook_test_support STATIC ${places})
 casbook_add_sources(casbook_test_support ${tests} ${support_sources})
 target_include_directories(casbook_test_support PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
+if(CASBOOK_SANITIZE MATCHES "thread")
+  # Of the gateway, ThreadSanitizer needs only the thread pool.
+  target_sources(casbook_test_support PRIVATE ${PROJECT_SOURCE_DIR}/engine/programs/gateway/commands/thread_pool.cc)
+endif()
 target_link_libraries(casbook_test_support
   PUBLIC casbook_workload ${tested_libraries} nlohmann_json::nlohmann_json GTest::gmock GTest::gtest Threads::Threads)
 casbook_use_precompiled(casbook_test_support test_support)

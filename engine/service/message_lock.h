@@ -20,8 +20,4 @@ constexpr const char* kWaitingForMessage =
 // Returns whether such a run on this host has locked any message. Errors: io_error, no_permission.
 Result<bool> is_any_message_locked(const std::string& book_path);
 
-// Series of the record of files that the gateway also knows: see files/README.md.
-constexpr uint64_t kOlderFilesSeries = 2;
-constexpr uint64_t kUnrecordedSeries = 3;
-
 }  // namespace casbook::service

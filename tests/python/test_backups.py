@@ -3,10 +3,9 @@ import fcntl
 import itertools
 import shutil
 import struct
-import time
-from datetime import datetime, timezone
 from pathlib import Path
 
+from mishaps import note_time
 from scene import BUILD, Group, Host, Scene, flip_bit_at, main, need, open_accounts, payment, run, until
 from small_table import TABLE, SmallHost, patiently, sale
 
@@ -36,10 +35,7 @@ class Backups(Scene):
 
     def note_moment(self) -> tuple[str, int]:
         """Returns the option that restores the present, and the number of payments so far."""
-        time.sleep(0.03)
-        moment = datetime.now(timezone.utc).isoformat(timespec="milliseconds")
-        time.sleep(0.03)
-        return f"--until {moment}", self.paid
+        return f"--until {note_time()}", self.paid
 
     def expect_payments(self, host: Host, count: int) -> None:
         """The book must remember the IDs of exactly the first `count` payments."""
@@ -77,13 +73,14 @@ class Backups(Scene):
         self.pay(host, 5)
         host.run(f"backup till {self.backup}")
         files = [path for path in self.backup.rglob("*") if path.is_file() and path.stat().st_size]
-        self.assertEqual({path.name[:4] for path in files} - {"0001"}, {"chec", "mani", "reco", "resi", "0000"})
+        self.assertEqual({path.name[:4] for path in files} - {"0001"}, {"chec", "conf", "mani", "reco", "resi", "0000"})
         for path in files:
             content = path.read_bytes()
             for harm in path.unlink, lambda: path.write_bytes(content[:-4096]), lambda: flip_bit_at(path, 4000):
                 harm()
                 self.assertIn(path.name, host.run(f"backup --verify {self.backup}", 3).stderr)
-                if not path.name.startswith("resize"):  # It holds its content twice.
+                # A note holds its content twice, and a restore does not read the configuration.
+                if not path.name.startswith(("resize", "config")):
                     done = host.run(f"restore {self.backup} --dir {self.folder}/new", None)
                     self.assertIn(path.name, done.stderr)
                     self.assertTrue(done.returncode == 3 or path.name[:4] not in ("mani", "reco"), path)
@@ -202,7 +199,10 @@ class Backups(Scene):
             self.assertGreater(len(list(self.backup.glob("archive/*"))), 25)
         self.pay(host, 2 * TABLE)
         self.assertEqual(following.stop(), 0, following.said())
-        self.assertLess(len(list(self.backup.glob("archive/*"))), 25)
+        self.assertLess((self.backup / "manifest").read_bytes().count(b"archive/"), 25)
+        shutil.copytree(self.backup, self.folder / "continued")
+        host.run(f"backup till {self.folder}/continued")  # This removes the replaced files at once.
+        self.assertLess(len(list(self.folder.glob("continued/archive/*"))), 25)
         host.daemon.end()
         shutil.rmtree(host.journal)
         self.assertIsNone(host.ask(f"restore {self.backup} --replace {host.config}")[0]["old_journal"])

@@ -237,22 +237,34 @@ class TableGrowth(Scene):
             self.assertEqual((status(host)["format"], host.daemon.count("book_resized")), (10, 1))
             self.assertIn("before", host.run("history till alice").stdout)
 
-    def test_the_book_keeps_its_size_while_a_follower_lacks_memory(self):
+    def test_a_table_grows_although_one_follower_lacks_memory(self):
         if self.ran_in_namespaces():
             return
         group = self.growing_cluster(has_own_memory=True)
         leader, follower = group.leader(), group.follower()
         take_memory(follower)
+        self.assertIn(f"node {follower.node} lacks memory", leader.run("resize till --accounts 99", None).stderr)
+        hold_many(leader, 2000)
+        follower.daemon.await_words("event=no_room_for_book")
+        (follower.shm / "other").unlink()
+        until(lambda: follower.ask("balance till bank", None)[0].get("held") == "20.00", follower.daemon.said)
+
+    def test_the_book_keeps_its_size_while_a_majority_lacks_memory(self):
+        if self.ran_in_namespaces():
+            return
+        group = self.growing_cluster(has_own_memory=True)
+        leader = group.leader()
+        followers = [host for host in group if host is not leader]
+        for follower in followers:
+            take_memory(follower)
         with self.assertRaises(Error) as refused:
             hold_many(leader, 2000)
         self.assertEqual(refused.exception.code, "book_full")
-        lack = f"node {follower.node} lacks memory"
-        until(lambda: lack in leader.run("health till", None).stdout)
-        self.assertIn(lack, leader.run("resize till --accounts 99", None).stderr)
-        follower.run(payment("p"))
+        until(lambda: "lacks memory" in leader.run("health till", None).stdout)
+        followers[0].run(payment("p"))
         self.assertEqual([status(host)["holds_max"] for host in group], [1000] * 3)
-        (follower.shm / "other").unlink()
-        until(lambda: status(follower)["holds_max"] == 2000)
+        (followers[0].shm / "other").unlink()
+        until(lambda: status(followers[0])["holds_max"] == 2000)
 
     def test_a_host_that_has_missed_a_growth_or_a_resize_waits_for_memory(self):
         if self.ran_in_namespaces():

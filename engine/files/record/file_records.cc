@@ -192,6 +192,8 @@ Result<FileEntry> FileRecords::read_entry(const EntryLink& link) {
   if (!bytes) return bytes.error();
   FileEntry entry;
   if (!try_unpack(*bytes, entry) || entry.kind > FileKind::message) return damaged_record();
+  // An entry that was carried over from another history has an LSN of that history.
+  entry.seen_lsn = std::min(entry.seen_lsn, link.lsn);
   return entry;
 }
 
@@ -235,7 +237,7 @@ Result<void> FileRecords::append(const FileEntry& entry, std::optional<uint64_t>
 }
 
 Result<OlderFiles> FileRecords::find_older_files(bool must_scan) {
-  const auto links = read_links(service::kOlderFilesSeries, 0, 1);
+  const auto links = read_links(book::kOlderFilesSeries, 0, 1);
   if (!links && !is_without_records(links.error())) return links.error();
   if (must_scan || !links || links->empty()) {
     const auto tags = book_.open_known_ids()->list_files();
@@ -254,17 +256,17 @@ Result<void> FileRecords::store_older_files(const OlderFiles& older) {
   std::string bytes;
   for (const auto& [tag, lsn] : older.tags) Packer{bytes}(tag, lsn);
   const auto blob = write_blob(bytes);
-  return blob ? write_link(service::kOlderFilesSeries, 0, {.entry = *blob}) : blob.error();
+  return blob ? write_link(book::kOlderFilesSeries, 0, {.entry = *blob}) : blob.error();
 }
 
 Result<bool> FileRecords::is_marked_unrecorded(uint64_t tag) {
-  auto marks = book_.read_file_blocks({service::kUnrecordedSeries, service::kAnyFile}, 1);
-  if (marks && marks->empty()) marks = book_.read_file_blocks({service::kUnrecordedSeries, tag}, 1);
+  auto marks = book_.read_file_blocks({book::kUnrecordedSeries, service::kAnyFile}, 1);
+  if (marks && marks->empty()) marks = book_.read_file_blocks({book::kUnrecordedSeries, tag}, 1);
   return marks ? Result(!marks->empty()) : marks.error();
 }
 
 Result<void> FileRecords::mark_unrecorded(uint64_t tag) {
-  const auto marked = book_.write_file_blocks({service::kUnrecordedSeries, tag},
+  const auto marked = book_.write_file_blocks({book::kUnrecordedSeries, tag},
                                               std::string(book::kFileBlockBytes, '\0'));
   return marked || is_without_records(marked.error()) ? Result<void>() : marked;
 }

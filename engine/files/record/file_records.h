@@ -2,6 +2,7 @@
 // for blocks do, or with `damaged`.
 #pragma once
 
+#include "book/file_series.h"
 #include "files/record/recorded_file.h"
 
 namespace casbook::files {
@@ -39,7 +40,8 @@ struct OlderFiles {
 
 class FileRecords {
  public:
-  static constexpr uint64_t kCatalog = 1;  // in place of a tag: the entries of all files
+  static constexpr uint64_t kCatalog =
+      book::kCatalogSeries;  // in place of a tag: the entries of all files
 
   // `stored` are blobs that need not be written again.
   explicit FileRecords(service::LedgerService& book, std::span<const Blob> stored = {})

@@ -5,15 +5,15 @@
 
 #include "base/assert.h"
 
+#include "book/file_series.h"
+
 namespace casbook::files {
 
 namespace {
 
 // Several series let a small file read little, and a large file make few calls.
 uint64_t choose_series(uint64_t key) {
-  constexpr uint64_t kFirstSeries = 256;
-  constexpr uint64_t kSeriesCount = 64;
-  return kFirstSeries + key % kSeriesCount;
+  return book::kFirstWithdrawalSeries + key % book::kWithdrawalSeriesCount;
 }
 
 struct WithdrawalBlock {

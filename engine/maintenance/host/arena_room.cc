@@ -34,15 +34,21 @@ bool has_room(const std::string& directory, uint64_t bytes) {
   return static_cast<bool>(arena::expect_memory(directory, bytes, arena::MemoryLimit::max));
 }
 
-void report_room_for_second(const arena::Mapping& mapping, const std::string& directory) {
-  const uint64_t bytes = arena::count_used_bytes(mapping);
-  if (has_room(directory, bytes)) return clear_troubles("room_for_one_book");
+void report_room_for_second(const arena::Mapping& mapping, const std::string& directory,
+                            std::optional<arena::Doublings> foreseen) {
+  const uint64_t own_bytes = arena::count_used_bytes(mapping);
+  const uint64_t bytes =
+      foreseen ? arena::count_used_bytes(mapping.header(), *foreseen) : own_bytes;
+  if (has_room(directory, 2 * std::max(bytes, own_bytes) - own_bytes))
+    return clear_troubles("room_for_one_book");
   raise_trouble(
       {.name = "room_for_one_book",
        .severity = Severity::warn,
        .text = text_of_lack(directory, bytes) +
-               ". This host cannot resize the book, and after it loses the leadership it cannot "
-               "serve reads until it has rebuilt the book. Provide enough memory for two copies"});
+               (bytes > own_bytes ? " once its tables have grown" : "") +
+               ". Without that room this host cannot resize the book, a restore has to work on "
+               "the disk, and a former leader serves no reads until it has rebuilt the book. "
+               "Provide enough memory for two copies"});
 }
 
 Result<arena::CreateRequest> plan_stand_in(const arena::CreateRequest& book) {

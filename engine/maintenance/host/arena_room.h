@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <optional>
 
 #include "arena/arena.h"
 
@@ -12,7 +13,9 @@ uint64_t count_book_bytes(const arena::CreateRequest& book, arena::Doublings dou
 // Returns true if in doubt, since the allocation itself is the final check.
 bool has_room(const std::string& directory, uint64_t bytes);
 // Raises the trouble `room_for_one_book` if a second file of this size would not fit, or clears it.
-void report_room_for_second(const arena::Mapping& mapping, const std::string& directory);
+// With `foreseen`, both files have the size that the book will have after those doublings.
+void report_room_for_second(const arena::Mapping& mapping, const std::string& directory,
+                            std::optional<arena::Doublings> foreseen = {});
 // Plans the smallest book with the name, permissions and number of sessions of `book`.
 Result<arena::CreateRequest> plan_stand_in(const arena::CreateRequest& book);
 // Waits until the book would fit, and raises the trouble `no_room_for_book` after a second. Returns

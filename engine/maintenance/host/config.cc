@@ -4,6 +4,7 @@
 #include <cctype>
 #include <cerrno>
 #include <initializer_list>
+#include <sstream>
 
 #include <fcntl.h>
 #include <unistd.h>
@@ -276,6 +277,7 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   config.omits_archive = !journal.has("archive");
   journal.text("cold_directory", config.journal.cold_directory);
   journal.duration("cold_after", config.journal.cold_after);
+  journal.text("marker_file", config.journal.marker_file);
   journal.refuse_others();
   Section checkpoint(file, "checkpoint", fault);
   checkpoint.bytes("every_bytes", config.checkpoint.every_bytes);
@@ -463,6 +465,8 @@ MaybeFault find_fault(const Config& config) {
     return Fault{"journal.directory", "this key is required. Set it to a directory on a disk"};
   if (const std::string& cold = config.journal.cold_directory; !cold.empty() && cold[0] != '/')
     return Fault{"journal.cold_directory", "expected an absolute path, got " + base::quoted(cold)};
+  if (const std::string& file = config.journal.marker_file; !file.empty() && file[0] != '/')
+    return Fault{"journal.marker_file", "expected an absolute path, got " + base::quoted(file)};
   if (!config.journal.cold_directory.empty() && !config.journal.archive)
     return Fault{"journal.cold_directory", "expected journal.archive = true with this key"};
   if (auto fault = find_out_of_range(config)) return fault;
@@ -524,6 +528,9 @@ Result<Config> read_config(const std::string& path) {
     Config config = read_tables(file, fault);
     if (!fault) fault = find_fault(config);
     if (fault) return fault_in(path, file, *fault);
+    std::ostringstream text;
+    text << toml::toml_formatter(file, toml::format_flags::indent_array_elements) << '\n';
+    config.text = text.str();
     return config;
   } catch (const toml::parse_error& error) {
     return bad_argument(path + ":" + std::to_string(error.source().begin.line) + ": " +

@@ -30,6 +30,7 @@ struct JournalConfig {
   bool archive = false;    // keeps an archive; an active one is kept up in any case
   std::string cold_directory{};  // for archive files that are older than `cold_after`
   std::chrono::milliseconds cold_after{std::chrono::days(90)};
+  std::string marker_file{};  // see journal_marker.h
 };
 
 struct CheckpointConfig {
@@ -96,6 +97,8 @@ struct Config {
   MetricsConfig metrics{};
   ClusterConfig cluster{};
   std::string log_level = "info";  // debug, info, warn, error
+  // The file's keys without its comments. Secrets are in other files, which these keys name.
+  std::string text{};
 };
 
 // bad_argument: names the file, the line, the key and what was expected, also for a key that is

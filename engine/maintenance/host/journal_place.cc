@@ -1,93 +1,30 @@
 #include "maintenance/host/journal_place.h"
 
 #include <filesystem>
-#include <fstream>
-#include <optional>
-#include <sstream>
 
-#include <linux/magic.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
-#include <sys/sysmacros.h>
-#include <sys/vfs.h>
 
 #include "base/error.h"
 #include "history/archive.h"
+#include "maintenance/host/mounts.h"
 #include "maintenance/host/troubles.h"
 
 namespace casbook::daemon {
 
 namespace {
 
-constexpr int kOverlaysMax = 8;  // the deepest nesting that is followed
 constexpr rlim_t kDescriptorsMin = 64;
-
-struct Mount {
-  std::string type, source, options;
-};
-
-// proc(5): ID PARENT MAJOR:MINOR ROOT POINT OPTIONS FIELDS... - TYPE SOURCE SUPER-OPTIONS
-std::optional<Mount> mount_of(const struct stat& status) {
-  const std::string device =
-      std::to_string(major(status.st_dev)) + ":" + std::to_string(minor(status.st_dev));
-  std::ifstream mounts("/proc/self/mountinfo");
-  for (std::string line; std::getline(mounts, line);) {
-    std::istringstream words(line);
-    std::string word, found;
-    words >> word >> word >> found;
-    if (found != device) continue;
-    while (words >> word && word != "-") continue;
-    Mount mount;
-    words >> mount.type >> mount.source >> mount.options;
-    return mount;
-  }
-  return std::nullopt;
-}
-
-std::string upper_directory(const std::string& options) {
-  constexpr std::string_view kKey = "upperdir=";
-  const size_t at = options.find(kKey);
-  if (at == std::string::npos) return {};
-  const size_t begin = at + kKey.size();
-  return options.substr(begin, options.find(',', begin) - begin);
-}
-
-bool is_ram_disk(const std::string& source) {
-  return source.starts_with("/dev/ram") || source.starts_with("/dev/zram");
-}
-
-// Describes the memory-backed storage under `path`, or returns "" if none is detected.
-std::string memory_under(std::string path) {
-  for (int i = 0; i < kOverlaysMax; ++i) {
-    struct statfs system;
-    struct stat status;
-    if (statfs(path.c_str(), &system) != 0 || stat(path.c_str(), &status) != 0) return {};
-    const auto type = static_cast<unsigned long>(system.f_type);
-    if (type == TMPFS_MAGIC) return "a tmpfs";
-    if (type == RAMFS_MAGIC) return "a ramfs";
-    const auto mount = mount_of(status);
-    if (!mount) return {};
-    if (is_ram_disk(mount->source)) return "the RAM disk " + mount->source;
-    if (mount->type != "overlay") return {};
-    path = upper_directory(mount->options);
-    if (path.empty()) return {};
-  }
-  return {};
-}
 
 // On a remote file system, this host cannot tell whether a sync reaches a disk.
 void warn_of_remote_disk(const std::string& directory) {
-  struct stat status;
-  const auto mount = stat(directory.c_str(), &status) == 0 ? mount_of(status) : std::nullopt;
-  for (const char* type : {"nfs", "cifs", "smb", "9p", "fuse", "virtiofs"})
-    if (mount && mount->type.starts_with(type))
-      raise_trouble(
-          {.name = "journal_not_local",
-           .severity = Severity::warn,
-           .text =
-               "the journal " + directory + " is on " + mount->type +
-               ", so payments are durable only if the file server honours syncs and locks. Prefer "
-               "a local disk. With NFS, export with sync, and mount with hard and without nolock"});
+  if (const auto mount = find_mount(directory); mount && is_remote(*mount))
+    raise_trouble(
+        {.name = "journal_not_local",
+         .severity = Severity::warn,
+         .text =
+             "the journal " + directory + " is on " + mount->type +
+             ", so payments are durable only if the file server honours syncs and locks. Prefer "
+             "a local disk. With NFS, export with sync, and mount with hard and without nolock"});
 }
 
 }  // namespace

@@ -8,11 +8,9 @@
 #include "journal/prefixed_storage.h"
 #include "journal/record_replay.h"
 #include "journal/resize_order.h"
-#include "journal/segment_records.h"
 #include "maintenance/rebuild/next_file.h"
 #include "maintenance/rebuild/point_in_time.h"
 #include "maintenance/upkeep/spilling.h"
-#include "support/time_text.h"
 
 namespace casbook::daemon {
 
@@ -21,14 +19,13 @@ namespace {
 class HistoryReplay {
  public:
   HistoryReplay(const backup::RestoreSource& from, const backup::Start& start, ReplayLimit limit,
-                journal::Storage& to, std::string shm_directory)
+                journal::Storage& to, ReplayOptions options)
       : from_(from),
         limit_(limit),
         to_(to),
-        shm_directory_(std::move(shm_directory)),
+        options_(std::move(options)),
         book_{start},
         last_(start.position()),
-        start_ms_(static_cast<int64_t>(start.header.created_ms)),
         notes_(
             std::span(from.notes).subspan(journal::count_notes_before(from.notes, start.header))) {}
 
@@ -48,7 +45,7 @@ class HistoryReplay {
   bool has_stopped() const { return book_.is_cut || resize_ || !applied_; }
 
   Result<void> with_book(const std::function<Result<void>(arena::Mapping&)>& use) {
-    const auto request = plan_scratch_book(header().shape, shm_directory_);
+    const auto request = plan_scratch_book(header().shape, options_.shm_directory);
     return request ? arena::create_unnamed(*request, use) : request.error();
   }
 
@@ -58,17 +55,20 @@ class HistoryReplay {
     const auto read_spilled = [&] {
       return book::read_spill_state(store, book::Tables(store)).spilled;
     };
-    const journal::Storage& source = *from_.storage;
+    const journal::Storage& source = *book_.checkpoint.storage;
     if (!book_.checkpoint.name.empty())
       if (auto loaded =
               journal::load_checkpoint(is_first ? source : scratch_, book_.checkpoint.name, store);
           !loaded)
         return loaded.error();
-    if (is_first)
-      book_.runs = backup::restore_runs(from_, book_.checkpoint, read_spilled(), to_.describe());
+    if (is_first && options_.runs == IdRuns::written) {
+      book_.runs = backup::restore_runs(book_.checkpoint, read_spilled(), to_.describe());
+      if (book_.runs && last_.lsn() == book_.checkpoint.part->retention.dropped_lsn)
+        book_.runs = backup::adopt_last_run(store, to_.describe());
+    }
     if (auto replayed = replay_records(journal::RebuiltCells(store)); !replayed) return replayed;
-    if (last_.value == 0 || (book_.is_cut && start_ms_ == 0 && book_.last_time_ms == 0))
-      return base::bad_argument("--until: expected a time after the book's first record");
+    if (last_.value == 0)
+      return base::error_of(Code::damaged, directory_ + " lacks the book's first record");
     book_.spilled = read_spilled();
     commit::Store::format_log(mapping, false, Position::of(last_.term(), last_.lsn() + 1));
     for (uint32_t i = 0; i < kTermStarts; ++i)
@@ -96,48 +96,38 @@ class HistoryReplay {
 
   // Stops at the limit, at the next resize, or at the end of the source.
   Result<void> replay_records(const journal::RebuiltCells& cells) {
-    Result<void> read;
-    while (read && !has_stopped() && last_.lsn() < from_.last.lsn()) {
-      read = replay_stretch(cells);
-      if (!read && from_.history->should_retry(read.error())) read = {};
-    }
+    backup::RecordCursor cursor{{last_.lsn() + 1, std::min(limit_.lsn, from_.last.lsn())}};
+    auto read = from_.read(cursor, [&](auto record, const arena::FixedHeader* layout) {
+      note_layout(layout);
+      applied_ = take(record, cells);
+      return !has_stopped();
+    });
     if (!has_stopped() && is_at_note() && notes_.front().written_ms <= limit_.time_ms) take_note();
     if (has_stopped()) return applied_;
-    if (read) read = from_.end;
-    return read ? read : from_.tolerate(read.error());
+    book_.is_cut = cursor.rest.is_empty() && last_.lsn() < from_.last.lsn();
+    if (!cursor.rest.is_empty()) return from_.tolerate(describe_loss(cursor.rest, read));
+    if (from_.end || limit_.lsn <= from_.last.lsn()) return {};
+    const Error& damage = from_.end.error();
+    return from_.tolerate(base::reword(damage, damage.detail + ". Any records after LSN " +
+                                                   std::to_string(last_.lsn()) + " are lost"));
   }
 
-  // Makes progress, stops or fails.
-  Result<void> replay_stretch(const journal::RebuiltCells& cells) {
-    const past::Range rest{last_.lsn() + 1, from_.last.lsn()};
-    const auto found = from_.history->find(rest.first);
-    if (!found) return found.error();
-    const past::Stretch* const stretch =
-        *found && (*found)->range.has(rest.first) ? *found : nullptr;
-    layout_ = stretch && !stretch->fault ? &stretch->layout : nullptr;
-    fits_layout_ = !layout_ || backup::digest_unnamed_layout(*layout_) ==
-                                   backup::digest_unnamed_layout(header().shape.header);
-    const auto sink = [&](std::span<const uint64_t> record) {
-      if (!has_stopped()) applied_ = take(record, cells);
-      return !has_stopped();
-    };
-    auto read = stretch ? from_.history->read(*stretch, rest, sink) : Result<void>();
-    // Damage to the archive or to an older segment may have spared the segments that are needed.
-    if (from_.is_journal && !has_stopped() && last_.lsn() < rest.first) {
-      layout_ = nullptr;
-      (void)!journal::read_records(*from_.storage, 0, rest.first, rest.last + 1, sink);
-    }
-    if (has_stopped() || last_.lsn() >= rest.first) return {};
-    return read ? describe_gap() : read;
+  void note_layout(const arena::FixedHeader* layout) {
+    layout_ = layout;
+    const std::pair compared(layout ? layout->checksum : 0, header().shape.header.checksum);
+    if (std::exchange(compared_layouts_, compared) != compared)
+      fits_layout_ = !layout || backup::digest_unnamed_layout(*layout) ==
+                                    backup::digest_unnamed_layout(header().shape.header);
   }
 
-  Error describe_gap() const {
-    const std::string lack =
-        directory_ + " lacks the records after LSN " + std::to_string(last_.lsn());
-    if (limit_.time_ms == INT64_MAX) return base::error_of(Code::damaged, lack);
-    return base::bad_argument("--until: expected a time that the history covers, but " + lack +
-                              ", which the book reached at " +
-                              format_time(std::max(start_ms_, book_.last_time_ms)));
+  Error describe_loss(past::Range rest, const Result<void>& read) const {
+    const std::string cause =
+        read ? directory_ + " lacks the records after LSN " + std::to_string(last_.lsn())
+             : read.error().detail;
+    const std::string text = cause + ". The restore cannot reach " + backup::describe_records(rest);
+    if (!read) return base::reword(read.error(), text);
+    if (limit_.time_ms == INT64_MAX) return base::error_of(Code::damaged, text);
+    return base::bad_argument("--until: expected a time that the history covers, but " + text);
   }
 
   bool is_at_note() const { return !notes_.empty() && notes_.front().after == last_; }
@@ -154,11 +144,8 @@ class HistoryReplay {
 
   Result<void> take(std::span<const uint64_t> record, const journal::RebuiltCells& cells) {
     const Position position = past::position_in(record);
-    const bool is_beyond = position.lsn() > limit_.lsn || past::date_in(record) > limit_.time_ms;
-    if (is_at_note() && notes_.front().written_ms <= limit_.time_ms) {
+    if (is_at_note()) {
       take_note();
-    } else if (is_beyond || is_at_note()) {
-      book_.is_cut = true;
     } else if (const auto order = journal::decode_resize_order(std::as_bytes(record))) {
       if (!layout_ || journal::digest_cell_layout(*layout_) != order->layout_digest)
         return describe_unknown_resize();
@@ -178,14 +165,15 @@ class HistoryReplay {
     if (checked.fault)
       return base::error_of(Code::damaged, directory_ + ": " + checked.fault + ", at lsn " +
                                                std::to_string(checked.lsn));
-    if (static_cast<log::Kind>(record[1] >> 32 & 0xff) == log::Kind::move_horizon)
+    if (options_.runs == IdRuns::written &&
+        static_cast<log::Kind>(record[1] >> 32 & 0xff) == log::Kind::move_horizon)
       if (auto spilled = runs_.before_entry(cells.store(), std::as_bytes(record)); !spilled)
         return spilled;
     if (auto applied = journal::apply_run(run, cells, directory_); !applied) return applied;
     for (const Position& start : checked.terms)
       header().term_starts[start.term() % kTermStarts] = start.value;
     last_ = past::position_in(record);
-    book_.last_time_ms = std::max(book_.last_time_ms, past::date_in(record));
+    if (past::date_in(record) != 0) book_.last_time_ms = past::date_in(record);
     return {};
   }
 
@@ -195,13 +183,13 @@ class HistoryReplay {
   journal::Storage& to_;
   journal::PrefixedStorage scratch_{to_, journal::kReceivedPrefix};
   const BuiltBookRuns runs_{to_.describe(), 0};
-  const std::string shm_directory_;
+  const ReplayOptions options_;
   ReplayedBook book_;
   Position last_;
-  const int64_t start_ms_;
   std::span<const journal::ResizeNote> notes_;  // These resizes are still ahead.
   std::optional<journal::ResizeNote> resize_;
   const arena::FixedHeader* layout_ = nullptr;  // of the records being read, if it is known
+  std::pair<uint64_t, uint64_t> compared_layouts_;  // the checksums for `fits_layout_`
   bool fits_layout_ = true;
   Result<void> applied_;
 };
@@ -210,9 +198,9 @@ class HistoryReplay {
 
 Result<ReplayedBook> replay_history(const backup::RestoreSource& from, const backup::Start& start,
                                     ReplayLimit limit, journal::Storage& to,
-                                    const std::string& shm_directory) {
+                                    const ReplayOptions& options) {
   CASBOOK_ASSERT(start.position().lsn() <= limit.lsn && start.position() <= from.last);
-  return HistoryReplay(from, start, limit, to, shm_directory).run();
+  return HistoryReplay(from, start, limit, to, options).run();
 }
 
 }  // namespace casbook::daemon

@@ -8,10 +8,15 @@
 
 namespace casbook::daemon {
 
-// A replay keeps the records before the first one that is beyond either limit.
 struct ReplayLimit {
-  int64_t time_ms = INT64_MAX;
-  uint64_t lsn = UINT64_MAX;
+  int64_t time_ms = INT64_MAX;  // A resize right after the last record is repeated up to this time.
+  uint64_t lsn = UINT64_MAX;    // of the last record
+};
+
+enum class IdRuns { written, omitted };
+struct ReplayOptions {
+  std::string shm_directory;
+  IdRuns runs = IdRuns::written;
 };
 
 struct ReplayedBook {
@@ -26,6 +31,6 @@ struct ReplayedBook {
 // own names. Errors: bad_argument if the history does not reach the limit; damaged; no_memory.
 Result<ReplayedBook> replay_history(const backup::RestoreSource& from, const backup::Start& start,
                                     ReplayLimit limit, journal::Storage& to,
-                                    const std::string& shm_directory);
+                                    const ReplayOptions& options);
 
 }  // namespace casbook::daemon

@@ -1,59 +1,80 @@
 #include "maintenance/rebuild/named_records.h"
 
-#include <algorithm>
-
 #include "api/log_impl.h"
-#include "journal/resize_order.h"
-#include "journal/segment_records.h"
+#include "backup/restore_source.h"
+#include "history/timeline.h"
 
 namespace casbook::daemon {
 
 namespace {
 
-// Returns the first LSN of the segments that follows all resizes up to `last_lsn`.
-Result<uint64_t> find_first_named_lsn(const journal::Storage& from, uint64_t journal_id,
-                                      uint64_t last_lsn) {
-  auto segments = journal::list_segments(from, journal_id);
-  if (!segments) return segments.error();
-  journal::EntryReader reader(from, std::move(*segments));
-  std::optional<uint64_t> first_lsn;
-  // Bounded by the entries.
-  for (;;) {
-    const auto entry = reader.next();
-    if (!entry) return entry.error();
-    if (!*entry || (*entry)->header.first_lsn > last_lsn) return first_lsn.value_or(last_lsn + 1);
-    const journal::EntryHeader& header = (*entry)->header;
-    if (header.count == 0) continue;
-    if (!first_lsn) first_lsn = header.first_lsn;
-    if (journal::decode_resize_order((*entry)->body)) first_lsn = header.first_lsn + header.count;
+class NamedRecordReader {
+ public:
+  using Sink = std::function<void(const LogRecord&, const FindAccount&)>;
+
+  NamedRecordReader(const commit::Store& store, Position loaded, const Sink& sink)
+      : store_(store), loaded_(loaded), sink_(sink) {}
+
+  Result<std::vector<past::Range>> read(const backup::RestoreSource& source, uint64_t from_lsn) {
+    std::vector<past::Range> gaps;
+    // A backup's last records are not in its checkpoint, and may open accounts.
+    const uint64_t first_lsn = std::min(from_lsn, loaded_.lsn() + 1);
+    from_lsn_ = from_lsn;
+    for (backup::RecordCursor cursor{{first_lsn, source.last.lsn()}}; !cursor.rest.is_empty();) {
+      const auto read = source.read(cursor, std::bind_front(&NamedRecordReader::take, this));
+      if (!read || !applied_) return read ? applied_.error() : read.error();
+      if (cursor.rest.is_empty()) break;
+      const uint64_t next = source.find_record_after(cursor.rest.first).value_or(UINT64_MAX);
+      gaps.push_back(past::intersect(cursor.rest, {0, next - 1}));
+      cursor.rest.first = next;
+    }
+    return gaps;
   }
-}
+
+ private:
+  bool take(std::span<const uint64_t> words, const arena::FixedHeader* layout) {
+    const arena::FixedHeader& own = store_.mapping().header();
+    const bool is_moved =
+        layout && backup::digest_unnamed_layout(*layout) != backup::digest_unnamed_layout(own);
+    log::unpack(words, *record_);
+    const bool names_account =
+        record_->kind == commit::Kind::open_account || record_->kind == commit::Kind::open_ledger;
+    if (record_->position > loaded_ && !is_moved &&
+        (names_account || record_->kind == commit::Kind::move_horizon))
+      applied_ = journal::apply_record(store_, words);
+    if (is_moved) past::move_changes(*record_, *layout, own);
+    if (applied_ && record_->position.lsn() >= from_lsn_)
+      sink_(api::translate(store_, tables_, *record_), find_account_);
+    return static_cast<bool>(applied_);
+  }
+
+  const commit::Store& store_;
+  const Position loaded_;
+  const Sink& sink_;
+  const book::Tables tables_{store_};
+  const book::Accounts accounts_{store_, tables_};
+  const FindAccount find_account_ = [this](Account account) { return accounts_.info(account); };
+  const std::unique_ptr<log::Record> record_ = std::make_unique<log::Record>();
+  uint64_t from_lsn_ = 0;
+  Result<void> applied_;
+};
 
 }  // namespace
 
-Result<uint64_t> read_named_records(
+Result<std::vector<past::Range>> read_named_records(
     const journal::Storage& from, const std::string& shm_directory, uint64_t from_lsn,
     const std::function<void(const LogRecord&, const FindAccount&)>& sink) {
-  Result<uint64_t> first_lsn = Code::book_missing;
-  const auto read = [&](const ArenaSource& source, const commit::Store& store,
-                        const journal::Replayed& loaded) -> Result<void> {
-    first_lsn = find_first_named_lsn(from, source.journal_id, loaded.last.lsn());
-    if (!first_lsn) return first_lsn.error();
-    const book::Tables tables(store);
-    const book::Accounts accounts(store, tables);
-    const FindAccount find_account = [&](Account account) { return accounts.info(account); };
-    const auto record = std::make_unique<log::Record>();
-    const auto take = [&](std::span<const uint64_t> words) {
-      log::unpack(words, *record);
-      // A running daemon may have added records whose accounts this copy lacks.
-      if (record->position <= loaded.last)
-        sink(api::translate(store, tables, *record), find_account);
-      return Result<void>();
-    };
-    return read_records_after(from, source.journal_id, std::max(*first_lsn, from_lsn) - 1, take);
+  const auto source = backup::open_restore_source(from.describe(), false, [](const auto&) {});
+  if (!source) return source.error();
+  if (from_lsn == 0) from_lsn = (*source)->retention.dropped_lsn + 1;
+  Result<std::vector<past::Range>> gaps = Code::book_missing;
+  const auto read = [&](const ArenaSource&, const commit::Store& store,
+                        const journal::Replayed& loaded) {
+    gaps = NamedRecordReader(store, loaded.last, sink).read(**source, from_lsn);
+    return Result<void>();
   };
   if (auto done = with_scratch_book(from, shm_directory, read); !done) return done.error();
-  return first_lsn;
+  return gaps;
 }
 
 }  // namespace casbook::daemon

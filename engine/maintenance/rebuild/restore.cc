@@ -4,29 +4,30 @@
 #include <cstring>
 
 #include "backup/book_restore.h"
+#include "backup/source_parts.h"
 #include "base/error.h"
 #include "journal/backup.h"
 #include "journal/installation.h"
 #include "journal/prefixed_storage.h"
 #include "maintenance/host/lock_file.h"
+#include "maintenance/rebuild/one_history.h"
+#include "maintenance/rebuild/restore_limit.h"
 #include "spill/run_directory.h"
-#include "support/time_text.h"
 
 namespace casbook::daemon {
 
 namespace {
 
-Result<std::vector<backup::Start>> list_usable_starts(const backup::RestoreSource& from,
-                                                      const RestoreOptions& options) {
-  std::vector<backup::Start> starts = from.starts;
-  std::erase_if(starts, [&](const backup::Start& start) {
-    return static_cast<int64_t>(start.header.created_ms) > options.limit.time_ms ||
-           start.position() > options.start_max;
-  });
-  if (!starts.empty()) return starts;
-  const auto earliest_ms = static_cast<int64_t>(from.starts.back().header.created_ms);
-  return base::bad_argument("--until: expected " + format_time(earliest_ms) +
-                            " or later, because " + from.directory() + " has no earlier state");
+// Lost runs need not be rebuilt if a replay from an earlier start writes them.
+Result<void> expect_runs_unless_last(const backup::RestoreSource& from,
+                                     std::span<const backup::Start> starts, uint64_t spilled) {
+  const backup::Start& start = starts.front();
+  const auto backup_start = std::ranges::find(starts, &from, &backup::Start::part);
+  if (start.part == &from || backup_start == starts.end()) return {};
+  const auto gaps = backup::list_source_gaps(from, start.position().lsn());
+  if (!gaps || (!gaps->empty() && gaps->back().last > backup_start->position().lsn())) return {};
+  const auto runs = spill::verify_runs(book::id_runs_path(start.part->directory()), spilled);
+  return runs ? Result<void>() : runs.error();
 }
 
 // Returns the newest of `starts` that is intact, as a book to which nothing has been applied yet.
@@ -35,9 +36,12 @@ Result<ReplayedBook> choose_start(const backup::RestoreSource& from,
   for (;; starts = starts.subspan(1)) {
     const backup::Start& start = starts.front();
     if (start.name.empty()) return ReplayedBook{start};
-    const auto listed = from.check(start.name);
-    const auto spilled =
-        listed ? spill::read_spilled_position(*from.storage, start.name) : listed.error();
+    const auto listed = start.part->check(start.name);
+    auto spilled =
+        listed ? spill::read_spilled_position(*start.storage, start.name) : listed.error();
+    if (spilled)
+      if (auto runs = expect_runs_unless_last(from, starts, *spilled); !runs)
+        spilled = runs.error();
     if (spilled) return ReplayedBook{start, *spilled};
     if (starts.size() == 1) return spilled.error();
     from.warn(spilled.error().message() + ". The restore begins at an earlier state instead");
@@ -58,9 +62,9 @@ Result<void> expect_old_ids(const backup::RestoreSource& from, const ReplayedBoo
   if (!runs) return runs.error();
   const auto gaps = spill::find_gaps(*runs, book.spilled);
   if (gaps.empty() && book.runs) return {};
-  const std::string lack =
-      book.runs ? book::id_runs_path(from.directory()) + "/" + gaps.front().name() + " is missing"
-                : book.runs.error().detail;
+  const std::string lack = book.runs ? book::id_runs_path(book.checkpoint.part->directory()) + "/" +
+                                           gaps.front().name() + " is missing"
+                                     : book.runs.error().detail;
   if (!history_gaps.empty() && history_gaps.front().first <= Position{book.spilled}.lsn())
     return from.tolerate(base::error_of(
         Code::damaged,
@@ -72,20 +76,21 @@ Result<void> expect_old_ids(const backup::RestoreSource& from, const ReplayedBoo
 }
 
 Result<RestoredBook> fill_restored_journal(const backup::RestoreSource& from,
-                                           std::span<const backup::Start> starts,
-                                           const RestoreOptions& options, journal::Storage& to) {
-  auto book = choose_start(from, starts);
+                                           const RestorePlan& plan, const RestoreOptions& options,
+                                           journal::Storage& to) {
+  auto book = choose_start(from, plan.starts);
   if (!book) return book.error();
   const backup::Start start = book->checkpoint;
   // Members that each restore their own journal to one time must all take the same path.
   const bool is_replayed =
-      !is_last_state(from, start) || (from.is_journal && options.limit.time_ms != INT64_MAX);
+      !is_last_state(from, start) ||
+      (from.is_journal && (options.limit.time_ms != INT64_MAX || options.until));
   if (is_replayed)
-    book = replay_history(from, start, options.limit, to, options.shm_directory);
+    book = replay_history(from, start, plan.limit, to, {options.shm_directory});
   else
-    book->runs = backup::restore_runs(from, start, start.position().value, to.describe());
+    book->runs = backup::restore_runs(start, start.position().value, to.describe());
   if (!book) return book.error();
-  const auto gaps = backup::restore_history(from, book->checkpoint.header, to);
+  const auto gaps = backup::restore_history(from, book->checkpoint.header, options.places, to);
   if (!gaps) return gaps.error();
   if (auto whole = expect_old_ids(from, *book, *gaps, to.describe()); !whole) return whole.error();
   const auto warn_of_note = [&](const Error& error) {
@@ -95,7 +100,7 @@ Result<RestoredBook> fill_restored_journal(const backup::RestoreSource& from,
         error.message());
   };
   const journal::PrefixedStorage scratch(to, journal::kReceivedPrefix);
-  const journal::Storage& source = *from.storage;
+  const journal::Storage& source = *start.storage;
   const auto restored =
       journal::restore(is_replayed ? scratch : source, to,
                        {.book = options.book.empty() ? book_name_in(from) : options.book,
@@ -104,7 +109,8 @@ Result<RestoredBook> fill_restored_journal(const backup::RestoreSource& from,
                         .on_note_failure = warn_of_note});
   if (!restored) return restored.error();
   // The checkpoint of a journal may have been written by a restore, long after its last record.
-  const auto backup_ms = from.manifest ? static_cast<int64_t>(start.header.created_ms) : 0;
+  if (book->last_time_ms == 0) book->last_time_ms = plan.last_time_ms;
+  const auto backup_ms = start.part->manifest ? static_cast<int64_t>(start.header.created_ms) : 0;
   const int64_t as_of_ms = book->last_time_ms != 0 ? book->last_time_ms : backup_ms;
   return RestoredBook{*restored, book->last_time_ms, book->is_cut, as_of_ms};
 }
@@ -121,14 +127,16 @@ Result<RestoredBook> restore_book(const backup::RestoreSource& from,
                                   const RestoreOptions& options) {
   if (!options.book.empty())
     if (const auto path = arena::book_path("/", options.book); !path) return path.error();
-  const auto starts = list_usable_starts(from, options);
-  if (!starts) return starts.error();
+  const auto plan = plan_restore(from, options);
+  if (!plan) return plan.error();
+  if (const auto one = expect_one_history(from, plan->limit.lsn, options.shm_directory); !one)
+    return one.error();
   const auto to = backup::begin_restore(options.directory, options.owner);
   if (!to) return to.error();
   const auto lock = LockFile::hold(options.directory);
   if (!lock) return lock.error();
   if (auto cleared = backup::clear_earlier_restore(**to); !cleared) return cleared.error();
-  auto restored = fill_restored_journal(from, *starts, options, **to);
+  auto restored = fill_restored_journal(from, *plan, options, **to);
   (void)!journal::discard_copy(**to);  // Otherwise the first daemon or the next restore does it.
   if (restored) backup::end_restore(**to);
   return restored;

@@ -1,7 +1,7 @@
 // Creates a journal from a backup or from another journal, as of its end or of an earlier moment.
 #pragma once
 
-#include "journal/ownership.h"
+#include "backup/book_restore.h"
 #include "maintenance/rebuild/history_replay.h"
 
 namespace casbook::daemon {
@@ -11,13 +11,15 @@ struct RestoreOptions {
   std::string shm_directory{};
   std::string book{};  // If it is empty, the book keeps its name.
   std::optional<journal::Owner> owner{};
-  ReplayLimit limit{};
+  ReplayLimit limit{};  // A time keeps what history/calendar.h places up to it.
+  std::optional<Position> until{};
+  backup::HistoryPlaces places{};
   Position start_max{UINT64_MAX};  // Later checkpoints are not trusted.
 };
 
 struct RestoredBook {
   journal::CheckpointInfo checkpoint;
-  int64_t last_time_ms = 0;  // It is 0 if no dated record follows the checkpoint that was used.
+  int64_t last_time_ms = 0;  // of the last dated record, or 0 if it was not read
   bool is_cut = false;
   int64_t as_of_ms = 0;  // of the last record, or else of a backup's checkpoint; 0 if unknown
 };

@@ -27,6 +27,7 @@ void ArchiveUpkeep::begin_if_due() {
   const arena::JournalLines& lines = catalog_->core()->mapping->journal();
   // Relaxed: a stale value only delays the work.
   const std::array checkpoint{lines.checkpoint_ms.load_relaxed(),
+                              lines.checkpoint_asked.load_relaxed(),
                               lines.checkpoint_answered.load_relaxed()};
   // Without the key there is seldom an archive, so the start takes no thread for one.
   if (due_ns_ == 0 && !config_.archive) {
@@ -62,12 +63,17 @@ Result<void> ArchiveUpkeep::tidy() {
   if (!listing) return listing.error();
   const past::Stored& stored = (*listing)->stored();
   if (cold) cold = stored.cold_state();
-  auto spared = stored.dropped_lsn() == 0
-                    ? Result<void>()
-                    : spill::keep_spare_runs(catalog_->core()->store, directory,
-                                             stored.dropped_lsn(), plan.must_stop);
-  if (spared) plan.dropped_lsn = stored.dropped_lsn();
+  const auto keep_spare_runs = [&] {
+    return spill::keep_spare_runs(catalog_->core()->store, directory, stored.dropped_lsn(),
+                                  plan.must_stop);
+  };
+  auto spared = stored.dropped_lsn() == 0 ? Result<void>() : keep_spare_runs();
+  // The drop may be what frees a full disk. The spare runs are copied from the others, and can
+  // wait.
+  const bool lacks_space = !spared && spared.error().code == Code::no_space;
+  if (spared || lacks_space) plan.dropped_lsn = stored.dropped_lsn();
   auto tidied = past::tidy_archive(*catalog_, plan);
+  if (lacks_space) spared = keep_spare_runs();
   if (!cold) return cold;
   return spared ? tidied : spared;
 }

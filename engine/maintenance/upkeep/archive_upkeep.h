@@ -16,7 +16,7 @@ class ArchiveUpkeep {
   ArchiveUpkeep(const ArchiveUpkeep&) = delete;
   ArchiveUpkeep& operator=(const ArchiveUpkeep&) = delete;
 
-  // Begins after each checkpoint, and once a minute. May be called at any rate, and never blocks.
+  // Begins when a checkpoint is requested or taken, and once a minute. It never blocks.
   void begin_if_due();
   std::optional<uint64_t> take_damaged_lsn() { return catalog_->take_damaged_lsn(); }
 
@@ -28,7 +28,7 @@ class ArchiveUpkeep {
   const std::shared_ptr<past::Catalog> catalog_;
   const JournalConfig config_;
   // The thread owns these while it runs.
-  std::array<uint64_t, 2> checkpoint_{};
+  std::array<uint64_t, 3> checkpoint_{};
   int64_t due_ns_ = 0;
   BackgroundJob job_{"archivist"};
 };

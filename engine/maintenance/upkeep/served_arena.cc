@@ -1,6 +1,7 @@
 #include "maintenance/upkeep/served_arena.h"
 
 #include "arena/boot_stamp.h"
+#include "backup/file_copy.h"
 #include "base/trace.h"
 #include "commit/executor.h"
 #include "log/durable.h"
@@ -54,6 +55,9 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
                                 const std::function<void(Checkpoints&)>& equip) {
   tell_kept_limits(config_, mapping());
   offer_configured_growth(config_, store());
+  // Backups copy it from there. A full disk leaves the former copy.
+  if (!config_.text.empty())
+    (void)!backup::update_text_file(storage, backup::kConfigCopyName, config_.text);
   introduce_daemon(mapping().journal(), storage.describe());
   store().control().spin_ns.store_relaxed(1000 * config_.journal.spin_us);
   checkpoints_ = std::make_unique<Checkpoints>(store(), storage, journal_id, shape_, config_);

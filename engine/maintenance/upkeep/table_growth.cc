@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "arena/sparse_file.h"
 #include "base/assert.h"
 #include "log/growth.h"
 #include "log/log_reader.h"
@@ -105,6 +106,22 @@ bool TableGrowth::is_due(const api::Core& core, GrowingTable table) {
           now_ns + std::max(kMeasureRestNs, kRestPerMeasureTime * (base::monotonic_ns() - now_ns));
   }
   return is_filled() || log::is_growth_urged(core.store, table);
+}
+
+arena::Doublings TableGrowth::foresee_doublings(const arena::Mapping& file,
+                                                const std::optional<GrowthPlan>& plan) const {
+  arena::Doublings foreseen = file.doublings();
+  for (const GrowingTable table : arena::kGrowingTables) {
+    const Watch& watch = watches_[static_cast<uint32_t>(table)];
+    const arena::Doublings next = foreseen.with(table, foreseen.of(table) + 1);
+    const bool is_near =
+        (plan && plan->table == table) ||
+        (watch.capacity == file.capacity(table) && 2 * watch.used >= watch.capacity);
+    if (is_near && file.reserved_doublings().covers(next) &&
+        arena::count_used_bytes(file.header(), next) <= config_.memory_bytes_max)
+      foreseen = next;
+  }
+  return foreseen;
 }
 
 void TableGrowth::note_outcome(const GrowthPlan& plan, const Result<void>& grown) {

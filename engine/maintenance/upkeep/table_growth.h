@@ -29,6 +29,9 @@ class TableGrowth {
 
   // Returns the growth that should be carried out now, if any. It must be called often.
   std::optional<GrowthPlan> look(const api::Core& core, bool may_convert = true);
+  // Returns the doublings after `plan`, and after one more of each table that is half full.
+  arena::Doublings foresee_doublings(const arena::Mapping& file,
+                                     const std::optional<GrowthPlan>& plan) const;
   // Takes the outcome of that growth. wait_timeout means that a host has not answered.
   void note_outcome(const GrowthPlan& plan, const Result<void>& grown);
   // Ends the troubles of a host that does not lead any more.

@@ -1,5 +1,6 @@
 #include "cli/book_options.h"
 
+#include "shared/output.h"
 #include "support/time_text.h"
 #include "support/words.h"
 
@@ -44,10 +45,19 @@ CLI::Option* add_time(CLI::App& command, const char* name,
       ->check(check_time, "", "");
 }
 
-void add_period(CLI::App& command, service::AskedPeriod& period) {
-  const auto from = [&period](const std::string& text) { period.from_ms = parse_time(text); };
-  const auto to = [&period](const std::string& text) {
+void explain_day(const char* option, const std::string& text, int64_t time_ms) {
+  if (is_whole_day(text))
+    print_error(std::string(option) + " " + text + " means " + format_time(time_ms));
+}
+
+void add_period(CLI::App& command, service::AskedPeriod& period, PeriodText shown) {
+  const auto from = [&period, shown](const std::string& text) {
+    period.from_ms = parse_time(text);
+    if (shown == PeriodText::explained) explain_day("--from", text, *period.from_ms);
+  };
+  const auto to = [&period, shown](const std::string& text) {
     period.to_ms = *parse_time(text) + (is_whole_day(text) ? kDayMs : 0);
+    if (shown == PeriodText::explained) explain_day("--to", text, *period.to_ms - 1);
   };
   add_time(command, "--from", from, "First day or time to include (UTC unless it has an offset)");
   add_time(command, "--to", to, "Last day to include, or first time to exclude");
@@ -55,10 +65,12 @@ void add_period(CLI::App& command, service::AskedPeriod& period) {
 
 CLI::Option* add_moment(CLI::App& command, service::AskedMoment& moment) {
   const auto store = [&moment](const std::string& text) {
-    if (const auto position = parse_integer<uint64_t>(text))
+    if (const auto position = parse_integer<uint64_t>(text)) {
       moment.position = {*position};
-    else
-      moment.before_ms = *parse_time(text) + (is_whole_day(text) ? kDayMs : 1);
+      return;
+    }
+    moment.before_ms = *parse_time(text) + (is_whole_day(text) ? kDayMs : 1);
+    explain_day("--at", text, *moment.before_ms - 1);
   };
   const auto check = [](const std::string& text) -> std::string {
     if (parse_integer<uint64_t>(text) || parse_time(text)) return "";

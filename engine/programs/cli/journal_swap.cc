@@ -7,11 +7,14 @@
 #include <fcntl.h>
 #include <sys/stat.h>
 
+#include "backup/book_restore.h"
 #include "base/clock.h"
 #include "base/error.h"
+#include "history/retention.h"
 #include "journal/backup.h"
 #include "journal/directory_storage.h"
 #include "maintenance/host/lock_file.h"
+#include "maintenance/host/mounts.h"
 
 namespace casbook::cli {
 
@@ -43,12 +46,50 @@ Result<void> expect_movable(const std::string& directory) {
     return {};
   return base::bad_argument("--replace: expected a journal directory that can be renamed, but " +
                             directory +
-                            " is a mount point. Move its files away, and run the command again");
+                            " is a mount point. Move its files into a directory elsewhere, and run "
+                            "the command again with that directory as --journal");
 }
 
 Result<void> remove_from_memory(const daemon::Config& config) {
   auto destroyed = Book::destroy(config.book, config.create.directory);
   return destroyed || destroyed.error().code != Code::book_missing ? destroyed : Result<void>();
+}
+
+constexpr const char* kLinkedFolders[] = {"archive", "ids"};
+
+// If a folder of the old journal is a link to another disk, the new one goes there too. It is put
+// inside the old one, which is the place that the service is known to be allowed to write.
+Result<void> link_like_old(const std::string& staged, const std::string& live) {
+  namespace fs = std::filesystem;
+  for (const char* const name : kLinkedFolders) {
+    std::error_code failure;
+    if (!fs::is_symlink(fs::path(live) / name, failure)) continue;
+    fs::path place = fs::canonical(fs::path(live) / name, failure);
+    if (failure || daemon::is_within(place, live)) continue;
+    const auto owner = geteuid() == 0 ? journal::find_owner(place) : std::nullopt;
+    if (place.filename().string().starts_with(backup::kRestoredPrefix)) place = place.parent_path();
+    place /= backup::kRestoredPrefix + std::to_string(base::wall_clock_ms());
+    auto made = journal::make_directory_for(place, owner);
+    if (made) made = journal::make_directory_for(staged, owner);
+    if (!made) return made;
+    fs::create_directory_symlink(place, fs::path(staged) / name, failure);
+    if (failure) return journal::disk_error(failure.value(), "link", place);
+  }
+  return {};
+}
+
+// Also removes the directories that the restore has created on other disks.
+void discard_staged(const std::string& staged) {
+  namespace fs = std::filesystem;
+  std::error_code ignored;
+  std::vector<fs::path> places;
+  if (const auto cold = past::read_cold_path(staged)) places.emplace_back(*cold);
+  for (const char* const name : kLinkedFolders)
+    places.push_back(fs::read_symlink(fs::path(staged) / name, ignored));
+  for (const fs::path& place : places)
+    if (place.filename().string().starts_with(backup::kRestoredPrefix))
+      fs::remove_all(place, ignored);
+  fs::remove_all(staged, ignored);
 }
 
 // The old journal never has the name `staged`, which the next attempt would clear.
@@ -87,10 +128,11 @@ Result<std::string> swap_journal(const daemon::Config& config,
   if (!lock) return lock.error();
   const std::string staged = live + ".casbook-restoring";
   const std::string aside = live + ".before-" + std::to_string(base::wall_clock_ms());
-  std::filesystem::remove_all(staged, failure);
-  auto done = restore(staged);
+  discard_staged(staged);
+  auto done = link_like_old(staged, live);
+  if (done) done = restore(staged);
   if (done) done = remove_from_memory(config);
-  if (!done) std::filesystem::remove_all(staged, failure);
+  if (!done) discard_staged(staged);
   if (done) done = exchange_directories(staged, live, aside);
   if (!done) return done.error();
   return aside;

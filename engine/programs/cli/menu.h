@@ -89,6 +89,8 @@ void add_groups_commands(Menu& menu);
 void add_backup_commands(Menu& menu);
 void add_journal_commands(Menu& menu);
 void add_drop_history_command(Menu& menu, CLI::App& group);
+void add_carry_over_command(Menu& menu, CLI::App& group);
+void add_restore_command(Menu& menu);
 void add_renumber_command(Menu& menu, CLI::App& group);
 void add_cluster_commands(Menu& menu);
 

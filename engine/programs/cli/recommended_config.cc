@@ -7,6 +7,9 @@
 
 #include "arena/available_memory.h"
 #include "base/assert.h"
+#include "base/byte_size.h"
+#include "maintenance/host/arena_room.h"
+#include "maintenance/host/book_rights.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -16,27 +19,62 @@ namespace {
 // A JSON string is a TOML string too.
 std::string toml_string(const std::string& text) { return Json(text).dump(); }
 
-void format_arena(const HostPlan& plan, std::ostream& out) {
+// After an error, the capacity is the largest number.
+uint64_t find_capacity(const std::string& directory) {
+  std::error_code ignored;
+  const uint64_t capacity = std::filesystem::space(directory, ignored).capacity;
+  return capacity == 0 ? UINT64_MAX : capacity;
+}
+
+// Two copies of the book must fit into its directory, for resizes and restores.
+uint64_t choose_memory_max(const HostPlan& plan) {
+  constexpr uint64_t kMib = 1 << 20;
+  constexpr uint64_t kGib = 1 << 30;
+  const uint64_t usual = std::max(plan.book_memory_bytes / 2, 2 * kGib) / kGib * kGib;
+  return std::clamp(find_capacity(plan.arena_directory) / 2 / kMib * kMib, kMib, usual);
+}
+
+CreateOptions choose_limits(const HostPlan& plan, uint64_t memory_bytes_max) {
   // Each step adds about 15 MB for 400 MiB of memory. Larger tables would slow down every start.
   constexpr uint64_t kMibPerStep = 400;
   constexpr uint64_t kStepsMax = 16;
-  constexpr uint64_t kMemoryMibMin = 2048;
-  const uint64_t memory_mib = plan.book_memory_bytes >> 20;
-  const uint64_t steps =
-      std::bit_floor(std::clamp<uint64_t>(memory_mib / kMibPerStep, 1, kStepsMax));
+  constexpr uint64_t kPaymentsMin = 4000;
+  const uint64_t steps = std::bit_floor(
+      std::clamp<uint64_t>((plan.book_memory_bytes >> 20) / kMibPerStep, 1, kStepsMax));
+  daemon::Config config{.book = plan.book, .memory_bytes_max = memory_bytes_max};
+  CreateOptions& limits = config.create;
+  limits.accounts = 16'000 * steps;
+  limits.holds = 16'000 * steps;
+  limits.leases = 1'000 * steps;
+  limits.sessions = static_cast<uint32_t>(std::max<uint64_t>(32 * steps, 64));
+  limits.payments = 500'000;
+  for (; limits.payments / 2 >= kPaymentsMin; limits.payments /= 2) {
+    const auto book = daemon::plan_book(config);
+    if (!book || daemon::count_book_bytes(*book) <= memory_bytes_max) break;
+    for (uint64_t* const limit : {&limits.accounts, &limits.holds, &limits.records}) *limit /= 2;
+    limits.sessions = std::max(limits.sessions * 3 / 4, 16U);
+  }
+  return limits;
+}
+
+void format_arena(const HostPlan& plan, std::ostream& out) {
+  const uint64_t memory_bytes_max = choose_memory_max(plan);
+  const CreateOptions limits = choose_limits(plan, memory_bytes_max);
   out << R"(
 # The book in shared memory. These limits apply when the book is created.
 # To change them later, use casbook resize.
 [arena]
 directory = )"
-      << toml_string(plan.arena_directory) << "\naccounts = " << 16'000 * steps
-      << "\nholds = " << 16'000 * steps << "\nleases = " << 1'000 * steps
-      << "\nsessions = " << std::max<uint64_t>(32 * steps, 64) << R"(
-payments = 500000          # payment IDs in memory, at 191 bytes each; older ones move to disk
+      << toml_string(plan.arena_directory) << "\naccounts = " << limits.accounts
+      << "\nholds = " << limits.holds << "\nleases = " << limits.leases
+      << "\nsessions = " << limits.sessions;
+  if (limits.records != CreateOptions{}.records) out << "\nrecords = " << limits.records;
+  out << "\npayments = " << limits.payments
+      << R"(          # payment IDs in memory, at 191 bytes each; older ones move to disk
 window = "forever"         # how long a payment ID, the idempotency key, is remembered
 memory_max = ")"
-      << std::max(memory_mib / 2, kMemoryMibMin) / 1024
-      << R"(GiB"        # accounts, ledgers, leases and holds grow while the book fits in this
+      << base::format_bytes(memory_bytes_max)
+      << R"("        # accounts, ledgers, leases and holds grow while the book fits in this
 )";
   if (!plan.is_for_service) return;
   out << R"(owner = "casbook"
@@ -65,9 +103,7 @@ mode = "unicast"           # works on every network, while "multicast" sends eac
 }  // namespace
 
 uint64_t find_book_memory(const std::string& arena_directory) {
-  std::error_code ignored;  // After an error, the capacity is the largest number.
-  const uint64_t capacity = std::filesystem::space(arena_directory, ignored).capacity;
-  return std::min(arena::total_memory_bytes() / 2, capacity == 0 ? UINT64_MAX : capacity);
+  return std::min(arena::total_memory_bytes() / 2, find_capacity(arena_directory));
 }
 
 std::string format_config(const HostPlan& plan) {
@@ -82,7 +118,11 @@ directory = )"
       << toml_string(plan.journal_directory) << R"(
 archive = true             # keeps all records, compressed, for statements and late refunds
 )";
-  if (!plan.nodes.empty()) format_cluster(plan, out);
+  if (plan.nodes.empty())
+    out << "# Once this file says that the book was served, a missing journal is an error.\n"
+        << "marker_file = " << toml_string(plan.files + kMarkerEnding) << '\n';
+  else
+    format_cluster(plan, out);
   out << R"(
 # Serves the status page /ui, /metrics, /healthz and /readyz, without a password.
 # To open the page under another name than this host's, list that name in "hosts".

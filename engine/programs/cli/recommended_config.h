@@ -11,6 +11,7 @@ namespace casbook::cli {
 // The files with the passwords of the gateway's two users end in these.
 constexpr const char* kPayerEnding = ".password";
 constexpr const char* kAdminEnding = ".admin-password";
+constexpr const char* kMarkerEnding = ".served";  // for journal.marker_file
 
 struct HostPlan {
   std::string book;

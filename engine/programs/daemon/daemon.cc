@@ -9,6 +9,7 @@
 #include "daemon/serving/history_service.h"
 #include "journal/entry_mending.h"
 #include "maintenance/host/book_rights.h"
+#include "maintenance/host/journal_marker.h"
 #include "maintenance/host/journal_place.h"
 #include "maintenance/host/troubles.h"
 #include "raft/libraft.h"
@@ -81,6 +82,7 @@ Result<void> serve(const Config& at_start) {
   if (auto opened = open_event_log(config.log_level); !opened) return opened;
   if (auto tried = try_rights(config); !tried) return tried;
   if (auto checked = check_address_space(config); !checked) return checked;
+  if (auto present = expect_marked_journal(config); !present) return present;
   const auto storage = open_journal_directory(config.journal);
   if (!storage) return storage.error();
   const auto lock = LockFile::hold((*storage)->describe());

@@ -18,6 +18,7 @@
 #include "maintenance/host/arena_room.h"
 #include "maintenance/host/bind_address.h"
 #include "maintenance/host/book_rights.h"
+#include "maintenance/host/journal_marker.h"
 #include "maintenance/host/journal_place.h"
 #include "maintenance/host/lock_file.h"
 #include "maintenance/rebuild/opening.h"
@@ -143,6 +144,7 @@ std::vector<Error> check_host(const Config& config) {
   if (problems.empty()) note(check_memory(config));
   note(check_file_limits(config.journal));
   note(check_address_space(config));
+  note(expect_marked_journal(config));
   note(check_journal(config));
   note(check_cold_disk(config.journal));
   if (config.cluster.is_set()) note(transport::read_keys(config.cluster.key_file));

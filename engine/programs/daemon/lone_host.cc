@@ -13,6 +13,7 @@
 #include "maintenance/host/arena_room.h"
 #include "maintenance/host/background_job.h"
 #include "maintenance/host/introduction.h"
+#include "maintenance/host/journal_marker.h"
 #include "maintenance/rebuild/build_arena.h"
 #include "support/event_log.h"
 #include "support/service_manager.h"
@@ -22,6 +23,7 @@ namespace casbook::daemon {
 namespace {
 
 constexpr long kLookNs = 20'000'000;
+constexpr uint64_t kLooksBetweenRoomLooks = 50;
 
 class LoneHost {
  public:
@@ -29,6 +31,7 @@ class LoneHost {
       : config_(config), storage_(storage), opened_(std::move(opened)), legacy_(legacy) {}
 
   Result<Left> run(const StopSignal& stop) {
+    write_journal_marker(config_);
     begin_service();
     open_control();
     keeper_.emplace(arena_, *opened_.appender, config_.journal);
@@ -139,8 +142,12 @@ class LoneHost {
     if (auto request = resizes_.take()) {
       request->limits.grows_in_place = config_.memory_bytes_max != 0;
       resizes_.answer(resize(*request));
-    } else if (const auto plan = legacy_.table_growth.look(*arena_.core())) {
-      grow_table(*plan);
+    } else {
+      const auto plan = legacy_.table_growth.look(*arena_.core());
+      if (config_.memory_bytes_max != 0 && (plan || room_looks_++ % kLooksBetweenRoomLooks == 0))
+        report_room_for_second(store_.mapping(), config_.create.directory,
+                               legacy_.table_growth.foresee_doublings(store_.mapping(), plan));
+      if (plan) grow_table(*plan);
     }
     if (arena_.core()->has_retired()) return true;
     if (!arena_.checkpoints()) {
@@ -329,6 +336,7 @@ class LoneHost {
   std::optional<ClusterConfig> growth_;
   std::promise<Result<void>> founded_;
   ResizeMailbox resizes_;
+  uint64_t room_looks_ = 0;
   BackgroundJob growing_{"table-growth", Haste::work};
   std::unique_ptr<ControlSocket> control_;  // last, because its threads use the other members
 };

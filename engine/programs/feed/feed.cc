@@ -129,6 +129,7 @@ Result<void> Feed::take_from_journal(uint64_t last_lsn) {
   if (auto opened = timeline.open(); !opened) return opened;
   const past::Range run = *std::ranges::find_if(
       timeline.runs(), [&](const past::Range& each) { return each.last >= next_lsn(); });
+  dropped_lsn_ = timeline.contents().dropped_lsn;
   if (run.first >= log::log_end(core_->store)) {  // a book that was just built from a checkpoint
     const auto last = log::position_of(core_->store, run.first - 1);
     if (auto bridged = last ? bridge_gap(run.first) : last.error(); !bridged) return bridged;
@@ -152,7 +153,10 @@ Result<void> Feed::bridge_gap(uint64_t next_kept_lsn) {
   const std::string lack = "this host no longer has the records from LSN " +
                            std::to_string(next_lsn()) + " to " + std::to_string(next_kept_lsn - 1);
   const bool may_be_elsewhere = core_->store.is_replicated() && sent_ != Position{};
-  if (gaps_ == cli::Gaps::by_book ? may_be_elsewhere : gaps_ == cli::Gaps::refused)
+  // A new feed misses nothing if it begins where the history does.
+  const bool is_beginning = next_lsn() == commit::kFirstLsn && next_kept_lsn <= dropped_lsn_ + 1;
+  if (!is_beginning &&
+      (gaps_ == cli::Gaps::by_book ? may_be_elsewhere : gaps_ == cli::Gaps::refused))
     return base::error_of(
         Code::past_missing,
         lack +

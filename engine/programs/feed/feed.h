@@ -55,6 +55,7 @@ class Feed {
   Position shown_;  // the newest that a row has shown, which a snapshot puts ahead of the cursor
   bool is_in_batch_ = false;
   int64_t committed_ns_ = 0;
+  uint64_t dropped_lsn_ = 0;  // as of the last read of the history
 };
 
 }  // namespace casbook::feed

@@ -4,6 +4,7 @@
 #include "book/ids/retry_id.h"
 #include "book/posting_sums.h"
 #include "history/account_stays.h"
+#include "history/calendar.h"
 #include "support/notices.h"
 
 namespace casbook::service {
@@ -12,6 +13,11 @@ namespace {
 
 Position find_omitted_tail(const past::Past& past, uint64_t last_lsn) {
   return past.has_undurable_tail() && last_lsn >= past.end().lsn() ? past.end() : Position{};
+}
+
+void warn_of_wrong_dates(const past::Past& past) {
+  for (const uint64_t lsn : past.doubtful_lsns())
+    notify_user("warning: " + past::describe_doubtful_cut(lsn));
 }
 
 Result<uint64_t> find_lsn(past::Past& past, const AskedMoment& at) {
@@ -46,6 +52,7 @@ Result<PeriodBounds> find_period(past::Past& past, const AskedPeriod& asked) {
   PeriodBounds bounds{*period, is_behind_gap ? describe_gaps(past) : "",
                       find_omitted_tail(past, period->until)};
   warn_of_omissions(bounds.gaps, bounds.durable_end);
+  warn_of_wrong_dates(past);
   return bounds;
 }
 
@@ -97,6 +104,7 @@ Result<BookSnapshot> read_past_balances(const std::string& book, const std::stri
     if (auto here = past->check_served(accounts.front(), *lsn); !here)
       return explain_past(*past, here.error());
   if (lsn && at.before_ms) warn_of_omissions("", find_omitted_tail(*past, *lsn));
+  warn_of_wrong_dates(*past);
   auto balances = lsn ? past->read_balances(accounts, *lsn) : lsn.error();
   if (balances) return balances;
   Error error = explain_past(*past, balances.error());

@@ -1,4 +1,5 @@
-// The file `last-backup` of a journal says when a backup last had all of its durable payments.
+// The file `last-backup` of a journal says when a backup last had all durable payments of its book,
+// and `last-backup-place` says where that backup is.
 #pragma once
 
 #include <optional>
@@ -8,8 +9,11 @@
 
 namespace casbook::backup {
 
-Result<void> write_backup_time(const std::string& journal_directory, int64_t time_ms);
-// Returns nothing if the file is missing or unreadable.
+// `backup` is an absolute path. It is empty for a file system that may hang, which readers must not
+// touch.
+Result<void> write_backup_time(const std::string& journal_directory, int64_t time_ms,
+                               const std::string& backup);
+// Returns nothing if the note is missing or unreadable, or if the backup has lost a file since.
 std::optional<int64_t> read_backup_time(const std::string& journal_directory);
 
 }  // namespace casbook::backup

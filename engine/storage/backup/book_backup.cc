@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstring>
+#include <filesystem>
 
 #include <unistd.h>
 
@@ -15,7 +16,9 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/sleep.h"
+#include "book/ids/age.h"
 #include "book/spill/spill_state.h"
+#include "history/beginning.h"
 #include "history/retention.h"
 #include "journal/backup.h"
 #include "journal/ownership.h"
@@ -24,6 +27,7 @@
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
+#include "spill/run_directory.h"
 
 namespace casbook::backup {
 
@@ -31,9 +35,14 @@ namespace {
 
 // This empty file exists until the first manifest does. It permits clearing the directory.
 constexpr const char* kFirstBackupMark = "unfinished.backup";
+constexpr const char* kHasOtherRecords =
+    "has records that the book lacks, as happens when a disk is rolled back. To keep their "
+    "payments, see 'A disk that was rolled back' in runbook.md";
 constexpr int64_t kBackupRetryNs = 50'000'000;
 constexpr uint32_t kBackupTriesMax = 40;
 constexpr int64_t kNoteIntervalMs = 5000;
+// The search for lost files opens all of them, which must remain a small share of the time.
+constexpr int64_t kSearchRestPerSearchTime = 100;
 
 Position find_newest_checkpoint(const FileList& files) {
   const std::vector<Position> checkpoints = checkpoints_in(files);
@@ -53,6 +62,7 @@ Result<void> expect_backup_or_empty(const journal::Storage& target) {
   auto names = target.list();
   if (!names) return names.error();
   std::erase(*names, kLockName);
+  std::erase(*names, "lost+found");
   if (names->empty() || std::ranges::count(*names, kManifestName) != 0 ||
       std::ranges::count(*names, kFirstBackupMark) != 0)
     return {};
@@ -71,7 +81,8 @@ Result<journal::BookShape> read_stored_shape(const journal::Storage& journal) {
   return segments->front().header.shape;
 }
 
-Result<void> describe_original(const Original& original, Archive archive, ManifestHead& head) {
+Result<void> describe_original(const Original& original, Archive archive, Manifest& next) {
+  ManifestHead& head = next.head;
   const auto retention = past::read_retention(original.directory);
   if (!retention) return retention.error();
   // The book's file has no name if it was built for this backup, or for a moment in a resize.
@@ -83,16 +94,40 @@ Result<void> describe_original(const Original& original, Archive archive, Manife
     head.shape = *stored;
   }
   head.dropped_lsn = retention->dropped_lsn;
+  next.tail.begins_ms = retention->begins_ms;
   head.incarnation = log::Ancestry(original.book).incarnation_of(original.last);
   if (archive == Archive::included) head.archive = read_archive_state(original.directory);
   return {};
 }
 
+Result<void> save_config(const std::string& journal_directory, journal::Storage& backup,
+                         FileList& files, const Warn& warn) {
+  const auto text =
+      read_text_file(journal::DirectoryStorage::at(journal_directory), kConfigCopyName);
+  if (!text && text.error().code != Code::book_missing)
+    warn("the backup lacks the present configuration: " + text.error().message());
+  if (!text) return {};
+  const std::string name =
+      kSavedConfigPrefix + std::to_string(base::hash_bytes(text->data(), text->size())) + ".toml";
+  if (files.contains(name)) return {};
+  const auto written = write_file(backup, name, *text);
+  if (!written) return written.error();
+  std::erase_if(files, [](const auto& file) { return file.first.starts_with(kSavedConfigPrefix); });
+  files[name] = *written;
+  return {};
+}
+
+// The daemon does not say why a checkpoint has failed.
+bool may_lack_space(const Book& book) {
+  const BookStatus status = book.status();
+  const auto free_bytes = journal::DirectoryStorage::at(status.journal.directory).find_free_bytes();
+  return status.journal.state == "no_space" || (free_bytes && *free_bytes < 2 * status.bytes);
+}
+
 }  // namespace
 
 void BackupWriter::attach(const std::string& name, std::string text) {
-  text.resize(journal::round_up_to_block(text.size() + 1) - 1, ' ');
-  attachments_[name] = text + '\n';
+  attachments_[name] = pad_text(std::move(text));
 }
 
 Result<void> BackupWriter::open_target(const std::string& journal_directory) {
@@ -142,25 +177,61 @@ Result<void> BackupWriter::forget_lost_files(Manifest& next) const {
   return {};
 }
 
+Error BackupWriter::refuse_target(const std::string& what) const {
+  return base::bad_argument("TARGET: expected a backup of this book's history, but " + path_ + " " +
+                            what + ". Choose a new directory");
+}
+
+Result<void> BackupWriter::compare_last_record(const Original& original) {
+  may_reuse_runs_ = true;
+  if (manifest_.head.incarnation == 0) return {};
+  std::optional witness = manifest_.tail.witness;
+  if (witness->time_ms == 0) {
+    HistoryReader saved(path_, manifest_.head.last, &manifest_.files);
+    witness = find_dated_mark(std::bind_front(&HistoryReader::read_mark, &saved),
+                              manifest_.head.last.lsn());
+  }
+  HistoryReader own(original.directory, original.last, nullptr);
+  auto found = witness ? own.read_mark(witness->position.lsn()) : std::nullopt;
+  // A follower's disk can still have entries that its log has replaced.
+  if (found && original.book.is_replicated() && found->position != witness->position) found.reset();
+  if (found) return found == witness ? Result<void>() : refuse_target(kHasOtherRecords);
+  const auto runs = compare_runs(original.directory, path_, manifest_.files);
+  if (!runs) return runs.error();
+  may_reuse_runs_ = *runs == Likeness::same;
+  const book::Tables tables(original.book);
+  const bool has_forgotten = book::Age(original.book, tables).peek_forgotten_horizon() != 0;
+  if (*runs == Likeness::different && !has_forgotten) return refuse_target(kHasOtherRecords);
+  return {};
+}
+
+// Returns true if another process has replaced the manifest, or if a file is lost.
+bool BackupWriter::has_target_changed() {
+  if (const auto stamp = target_->read_stamp(kManifestName); !stamp || *stamp != manifest_stamp_)
+    return true;
+  const int64_t now_ns = base::monotonic_ns();
+  if (now_ns < search_due_ns_) return false;
+  const bool is_whole = static_cast<bool>(check_sizes(*target_, manifest_.files));
+  search_due_ns_ = now_ns + std::max(kNoteIntervalMs * base::kNsPerMs,
+                                     kSearchRestPerSearchTime * (base::monotonic_ns() - now_ns));
+  return !is_whole;
+}
+
 Result<void> BackupWriter::expect_continuation(const Original& original) const {
   const ManifestHead& head = manifest_.head;
   if (head.incarnation == 0) return {};
-  const auto refuse = [&](const std::string& what) {
-    return base::bad_argument("TARGET: expected a backup of this book's history, but " + path_ +
-                              " " + what + ". Choose a new directory");
-  };
   if (head.shape.header.geometry.hash_seed != original.book.mapping().geometry().hash_seed)
-    return refuse("has another book");
+    return refuse_target("has another book");
   const bool is_behind = original.last.lsn() < head.last.lsn();
   const log::Ancestry ancestry(original.book);
   if (is_behind && original.book.is_replicated() && !ancestry.has_dropped(head.last))
     return base::error_of(Code::wait_timeout,
                           "this host has not yet reached the position of the backup in " + path_);
   if (head.incarnation != ancestry.incarnation_of(original.last))
-    return refuse("is separated from it by a restore or a recovery");
+    return refuse_target("is separated from it by a restore or a recovery");
   if (is_behind ||
       (head.last.value != 0 && log::standing_of(original.book, head.last) == log::Standing::undone))
-    return refuse("has records that the book lacks");
+    return refuse_target(kHasOtherRecords);
   return {};
 }
 
@@ -180,21 +251,45 @@ Result<void> BackupWriter::add_checkpoint(const Original& original, Manifest& ne
     checkpoint_ = *verified;
     return {};
   }
-  // An open file stays readable when the daemon removes it.
-  const auto file = from.open(*name, journal::Storage::Access::read);
-  if (!file) return file.error();
   const uint64_t spilled =
       book::read_spill_state(original.book, book::Tables(original.book)).spilled;
-  if (auto saved = save_runs(original.directory, path_, position, spilled, next.files); !saved)
+  return save_checkpoint(original, from, *name, spilled, next);
+}
+
+Result<void> BackupWriter::save_checkpoint(const Original& original, const journal::Storage& from,
+                                           const std::string& name, uint64_t spilled,
+                                           Manifest& next) {
+  const Position position = *journal::any_checkpoint_position(name);
+  // An open file stays readable when the daemon removes it.
+  const auto file = from.open(name, journal::Storage::Access::read);
+  if (!file) return file.error();
+  if (auto saved =
+          save_runs(original.directory, path_, position, spilled, next.files, may_reuse_runs_);
+      !saved)
     return base::reword(
         saved.error(),
         "the backup would be incomplete without its old payment IDs: " + saved.error().detail);
   const auto copied = copy_checkpoint(**file, position, *target_, checkpoint_);
   if (!copied)
-    return base::reword(copied.error(), "cannot copy " + original.directory + "/" + *name + ": " +
+    return base::reword(copied.error(), "cannot copy " + from.describe() + "/" + name + ": " +
                                             copied.error().detail);
   next.files[checkpoint_.name] = *copied;
   thin_checkpoints(next.files);
+  return {};
+}
+
+// Without it, the backup would reach no time between a drop and its own next checkpoint.
+Result<void> BackupWriter::add_beginning(const Original& original, Manifest& next) {
+  if (archive_ == Archive::omitted ||
+      next.head.dropped_lsn <= std::max(find_reach(next.files), manifest_.head.last).lsn())
+    return {};
+  const auto names = past::list_beginnings(original.directory);
+  if (!names) return names.error();
+  if (names->empty() || *journal::checkpoint_position(names->back()) > original.last) return {};
+  const auto archive = journal::DirectoryStorage::at(past::archive_path(original.directory));
+  const auto spilled = spill::read_spilled_position(archive, names->back());
+  if (spilled) return save_checkpoint(original, archive, names->back(), *spilled, next);
+  warn_(spilled.error().message() + ". A restore from this backup reaches no earlier time");
   return {};
 }
 
@@ -214,7 +309,10 @@ Result<void> BackupWriter::add_small_files(const Original& original, Manifest& n
     if (!written) return written.error();
     next.files[name] = *written;
   }
-  return {};
+  if (is_current_ && cached_arena_ == original.book.mapping().header().incarnation &&
+      find_newest_checkpoint(next.files) == find_newest_checkpoint(manifest_.files))
+    return {};
+  return save_config(original.directory, *target_, next.files, warn_);
 }
 
 Result<void> BackupWriter::add_records(const Original& original, Manifest& next) {
@@ -236,6 +334,10 @@ Result<void> BackupWriter::add_records(const Original& original, Manifest& next)
     return base::error_of(Code::book_missing,
                           original.directory + " lacks " +
                               describe_records({next.head.last.lsn() + 1, original.last.lsn()}));
+  if (next.head.last != manifest_.head.last || next.tail.witness.time_ms == 0)
+    next.tail.witness =
+        find_dated_mark(std::bind_front(&HistoryReader::read_mark, &reader), next.head.last.lsn())
+            .value_or(RecordMark{});
   if (is_current_ && checkpoint == find_newest_checkpoint(manifest_.files)) return {};
   const bool wants_all = archive_ == Archive::included && next.head.archive != ArchiveState::none;
   const uint64_t since = (is_first ? checkpoint : manifest_.head.last).lsn();
@@ -251,32 +353,43 @@ Result<void> BackupWriter::add_records(const Original& original, Manifest& next)
 
 Result<void> BackupWriter::commit(Manifest next) {
   if (is_current_ && next.files == manifest_.files &&
-      next.head.dropped_lsn == manifest_.head.dropped_lsn) {
-    const auto stamp = target_->read_stamp(kManifestName);
-    return stamp ? Result<void>() : stamp.error();
-  }
+      next.head.dropped_lsn == manifest_.head.dropped_lsn)
+    return {};
+  if (manifest_.head.incarnation == 0 || is_trusted_) next.tail.is_one_history = 1;
   next.head.written_ms = base::wall_clock_ms();
   if (auto synced = target_->sync_directory(); !synced) return synced;
   if (auto written = write_manifest(*target_, next); !written) return written;
   manifest_ = std::move(next);
+  if (const auto stamp = target_->read_stamp(kManifestName)) manifest_stamp_ = *stamp;
   // The next update removes what this one cannot.
-  if (!has_readers(*lock_)) (void)!remove_unlisted(*target_, manifest_.files);
+  if (replaced_)
+    replaced_->tidy(*target_, manifest_, !has_readers(*lock_));
+  else if (!has_readers(*lock_))
+    (void)!remove_unlisted(*target_, manifest_.files);
   return {};
 }
 
 Result<BackupReport> BackupWriter::try_update(const Original& original) {
   auto done = journal::expect_no_installation(journal::DirectoryStorage::at(original.directory));
+  if (is_current_ && has_target_changed()) is_current_ = false;
   if (done && !is_current_) done = open_target(original.directory);
+  // New records matter more than the files that were kept for a copy.
+  if (done && lacks_space_ && manifest_.head.incarnation != 0 && !has_readers(*lock_))
+    (void)!remove_unlisted(*target_, manifest_.files);
   if (done) done = expect_continuation(original);
+  if (done && (!is_current_ || cached_arena_ != original.book.mapping().header().incarnation))
+    done = compare_last_record(original);
   Manifest next = manifest_;
   if (done && !is_current_) done = forget_lost_files(next);
   const FileList former = next.files;
-  if (done) done = describe_original(original, archive_, next.head);
+  if (done) done = describe_original(original, archive_, next);
+  if (done) done = add_beginning(original, next);
   if (done) done = add_checkpoint(original, next);
   if (done) done = add_small_files(original, next);
   if (done) done = add_records(original, next);
   if (done) done = commit(std::move(next));
   is_current_ = static_cast<bool>(done);
+  lacks_space_ = !done && done.error().code == Code::no_space;
   if (!done) return done.error();
   const ManifestHead& head = manifest_.head;
   BackupReport report{.checkpoint = checkpoint_, .last = head.last};
@@ -290,7 +403,9 @@ Result<BackupReport> BackupWriter::try_update(const Original& original) {
 
 void BackupWriter::note_time(const std::string& journal_directory, int64_t time_ms) {
   if (time_ms >= noted_ms_ && time_ms < noted_ms_ + kNoteIntervalMs) return;
-  const auto noted = write_backup_time(journal_directory, time_ms);
+  const std::string place =
+      keeping_ == Keeping::local ? std::filesystem::absolute(path_).string() : "";
+  const auto noted = write_backup_time(journal_directory, time_ms, place);
   if (std::exchange(noted_ms_, time_ms) == 0 && !noted)
     warn_("the metric casbook_backup_age_seconds will not show this backup: " +
           noted.error().message());
@@ -310,7 +425,8 @@ Result<BackupReport> BackupWriter::update(const Original& original) {
     return base::reword(history_damage_.error(),
                         "the book was copied completely to " + path_ +
                             ", but its archive was not: " + history_damage_.error().detail);
-  if (report->last == original.last) note_time(original.directory, begun_ms);
+  if (report->last == original.last && keeping_ != Keeping::unsafe)
+    note_time(original.directory, original.current_ms.value_or(begun_ms));
   return report;
 }
 
@@ -319,7 +435,9 @@ Result<BackupReport> BackupWriter::update(const Book& book, std::optional<Positi
   const commit::Store& store = core->store;
   if (!log::is_journaled(store)) return Code::not_served;
   if (!last) last = std::min(log::durable_position(store), log::last_position(store));
-  return update({api::read_journal_status(*core, {}).directory, store, *last});
+  Original original{api::read_journal_status(*core, {}).directory, store, *last};
+  if (const auto lag = book.staleness()) original.current_ms = base::wall_clock_ms() - lag->count();
+  return update(original);
 }
 
 Result<std::optional<Position>> checkpoint_if_served(const std::string& book,
@@ -329,9 +447,13 @@ Result<std::optional<Position>> checkpoint_if_served(const std::string& book,
   for (;; base::sleep_ns(kBackupRetryNs)) {
     auto attached = Book::attach(book, shm_directory);
     if (!attached) return attached.error();
+    // The checkpoint would wait for the journal, which waits for space.
+    if (attached->status().journal.state == "no_space") return std::optional<Position>();
     const auto position = attached->request_checkpoint(timeout);
     if (position) return std::optional(*position);
     const Code code = position.error().code;
+    if ((code == Code::io_error || code == Code::wait_timeout) && may_lack_space(*attached))
+      return std::optional<Position>();
     if (code != Code::not_served && code != Code::book_moved) return position.error();
     const auto is_served = arena::is_served(shm_directory, book);
     const bool may_answer = is_served && *is_served && attached->status().journal.state != "failed";

@@ -2,7 +2,8 @@
 //
 // 1. A file that the manifest names never changes.
 // 2. The newest checkpoint, its ID runs and the records after it give the book at `last`.
-// 3. All files belong to one incarnation of the book and its ancestors.
+// 3. All files belong to one history. An addition compares the backup's last dated record with the
+//    book's. If the book no longer has that record, it compares the newest saved payment ID.
 //
 // Crash windows:
 //   B1 The first manifest is missing. A restore refuses the directory, and a backup clears it.
@@ -12,6 +13,7 @@
 #include <casbook/book.h>
 
 #include "backup/history_reader.h"
+#include "backup/replaced_files.h"
 #include "journal/directory_storage.h"
 
 namespace casbook::backup {
@@ -23,6 +25,15 @@ struct Original {
   std::string directory;
   const commit::Store& book;
   Position last;
+  // If the host is behind its cluster, this is the time at which it last had all durable records.
+  std::optional<int64_t> current_ms{};
+};
+
+// How far the target can be trusted to keep a backup.
+enum class Keeping {
+  local,   // The backup's age is shown for as long as its files exist.
+  remote,  // Only the writer looks for the files.
+  unsafe,  // It would not outlast the journal, so it does not count as a backup of the book.
 };
 
 struct BackupReport {
@@ -39,6 +50,11 @@ class BackupWriter {
 
   // Makes the next update add a text file, padded with blanks.
   void attach(const std::string& name, std::string text);
+  void set_keeping(Keeping keeping) { keeping_ = keeping; }
+  // Makes the updates keep the files that they replace (replaced_files.h).
+  void keep_replaced_files() { replaced_.emplace(); }
+  // Says that the caller has found the backup of release 0.4 in the target to be one history.
+  void trust_history() { is_trusted_ = true; }
   // Brings the backup up to `original.last`. In a cluster, a later call stops earlier if this
   // host's disk lags. The first call locks the target for the life of the writer. Errors:
   // bad_argument if the target is in use, or holds anything but a backup of this book; damaged;
@@ -56,6 +72,12 @@ class BackupWriter {
   Result<void> load_manifest();
   Result<void> forget_lost_files(Manifest& next) const;
   Result<void> expect_continuation(const Original& original) const;
+  Error refuse_target(const std::string& what) const;
+  Result<void> compare_last_record(const Original& original);
+  bool has_target_changed();
+  Result<void> save_checkpoint(const Original& original, const journal::Storage& from,
+                               const std::string& name, uint64_t spilled, Manifest& next);
+  Result<void> add_beginning(const Original& original, Manifest& next);
   Result<void> add_checkpoint(const Original& original, Manifest& next);
   Result<void> add_small_files(const Original& original, Manifest& next);
   Result<void> add_records(const Original& original, Manifest& next);
@@ -75,11 +97,19 @@ class BackupWriter {
   Result<void> history_damage_;
   past::ListingCache cache_;
   uint64_t cached_arena_ = 0;
+  Keeping keeping_ = Keeping::remote;
+  std::optional<ReplacedFiles> replaced_;
+  bool is_trusted_ = false;
+  bool may_reuse_runs_ = true;
+  bool lacks_space_ = false;
+  journal::FileStamp manifest_stamp_{};
+  int64_t search_due_ns_ = 0;  // for lost files
   int64_t noted_ms_ = 0;
 };
 
 // Asks the daemon for a checkpoint, and waits for a resize that is under way. Returns nothing if no
-// daemon serves the book. Errors: any error of Book::attach() or Book::request_checkpoint().
+// daemon serves the book, or if its disk has no room for a checkpoint.
+// Errors: any error of Book::attach() or Book::request_checkpoint().
 Result<std::optional<Position>> checkpoint_if_served(const std::string& book,
                                                      const std::string& shm_directory,
                                                      std::chrono::milliseconds timeout);

@@ -7,10 +7,15 @@
 #include "backup/file_copy.h"
 #include "backup/history_copy.h"
 #include "base/error.h"
+#include "base/incarnation_text.h"
+#include "base/random_word.h"
 #include "history/archive.h"
 #include "history/retention.h"
 #include "journal/backup.h"
+#include "journal/entry_mending.h"
 #include "journal/installation.h"
+#include "log/incarnations.h"
+#include "spill/id_merge.h"
 #include "spill/run_directory.h"
 
 namespace casbook::backup {
@@ -83,14 +88,62 @@ Result<spill::OpenChain> open_runs_of(const RestoreSource& from, const Start& st
   return chain;
 }
 
-Result<void> restore_records(const RestoreSource& from, past::Range wanted, const std::string& to,
-                             FileList& files) {
+// Returns null if the history has no other place.
+Result<std::unique_ptr<journal::DirectoryStorage>> make_cold_directory(const RestoreSource& from,
+                                                                       const HistoryPlaces& places,
+                                                                       const std::string& to) {
+  if (places.cold_directory.empty()) return std::unique_ptr<journal::DirectoryStorage>();
+  if (!journal::DirectoryStorage::at(places.cold_directory).has(".")) {
+    from.warn("journal.cold_directory is missing, so all history goes to the journal's disk");
+    return std::unique_ptr<journal::DirectoryStorage>();
+  }
+  const std::string path = (std::filesystem::path(places.cold_directory) /
+                            (kRestoredPrefix + base::format_incarnation(base::random_word())))
+                               .lexically_normal();
+  auto done = past::write_cold_path(to, path);
+  if (done)
+    done =
+        journal::make_directory_for(path, geteuid() == 0 ? journal::find_owner(to) : std::nullopt);
+  if (!done) return done.error();
+  return journal::DirectoryStorage::open(path);
+}
+
+Result<void> restore_beginning(const RestoreSource& from, const std::string& to) {
+  for (const Start& start : from.starts) {
+    if (start.position().lsn() != from.retention.dropped_lsn) continue;
+    auto archive = journal::DirectoryStorage::at(past::archive_path(to));
+    const auto file = start.storage->open(start.name, journal::Storage::Access::read);
+    journal::CheckpointInfo info;
+    const auto copied =
+        file ? copy_checkpoint(**file, start.position(), archive, info) : file.error();
+    if (copied) return archive.sync_directory();
+    if (!journal::is_damage(copied.error().code)) return copied.error();
+    from.warn(copied.error().detail + ". A later restore will not reach back to that checkpoint");
+  }
+  return {};
+}
+
+Result<void> restore_records(const RestoreSource& from, past::Range wanted,
+                             const HistoryPlaces& places, const std::string& to, FileList& files) {
+  const auto cold = make_cold_directory(from, places, to);
+  if (!cold) return cold.error();
   HistoryCopy copy(to, files);
-  if (auto filled = copy.fill(*from.history, wanted); !filled) return filled;
-  for (const auto& [path, file] : files)
-    if (auto same = expect_as_listed(from, path, file); !same)
-      if (auto accepted = from.tolerate(same.error()); !accepted) return accepted;
-  if (copy.damage()) return {};
+  for (const RestoreSource* const part : from.parts()) {
+    const FileList former = files;
+    std::error_code unknown;
+    const bool is_replaced =
+        std::filesystem::equivalent(part->directory(), places.replaced_journal, unknown);
+    copy.place_files({cold->get(), places.cold_before_ms, is_replaced});
+    if (auto filled = copy.fill(*part->history, wanted); !filled) return filled;
+    for (const auto& [path, file] : files)
+      if (auto same = former.contains(path) ? Result<void>() : expect_as_listed(*part, path, file);
+          !same)
+        if (auto accepted = from.tolerate(same.error()); !accepted) return accepted;
+  }
+  for (const auto& journal : from.journals)
+    if (auto saved = copy.salvage(*journal->history, wanted); !saved) return saved;
+  if (copy.damage() || (!from.journals.empty() && find_missing_records(files, wanted).empty()))
+    return {};
   if (from.archive != ArchiveState::none || from.manifest)
     return from.tolerate(copy.damage().error());
   from.warn("the history in " + from.directory() +
@@ -148,10 +201,9 @@ void end_restore(journal::Storage& journal) {
   (void)!journal.remove(kSharedMark);
 }
 
-Result<void> restore_runs(const RestoreSource& from, const Start& start, uint64_t spilled,
-                          const std::string& to) {
+Result<void> restore_runs(const Start& start, uint64_t spilled, const std::string& to) {
   if (spilled == 0) return {};
-  const auto chain = open_runs_of(from, start);
+  const auto chain = open_runs_of(*start.part, start);
   if (!chain) return chain.error();
   Result<void> sound = chain->first_error;
   if (chain->runs.empty()) return sound;
@@ -167,26 +219,49 @@ Result<void> restore_runs(const RestoreSource& from, const Start& start, uint64_
   return trimmed ? sound : trimmed;
 }
 
+Result<void> adopt_last_run(const commit::Store& book, const std::string& directory) {
+  const auto chain = spill::open_chain(book::id_runs_path(directory));
+  if (!chain) return chain.error();
+  if (chain->runs.empty()) return {};
+  const book::RunReader& run = chain->runs.back();
+  const log::Ancestry ancestry(book);
+  if (std::ranges::count(ancestry.list(), run.header().incarnation, &Incarnation::id) != 0)
+    return {};
+  auto storage = journal::DirectoryStorage::at(book::id_runs_path(directory));
+  const spill::MergeTarget target{storage, "part", base::random_word(), run.range(),
+                                  ancestry.incarnation_of({run.range().until})};
+  const auto written = spill::merge_id_runs({&run, 1}, target, {}, [] { return false; });
+  return written ? Result<void>() : written.error();
+}
+
 Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
                                                  const journal::CheckpointHeader& checkpoint,
+                                                 const HistoryPlaces& places,
                                                  journal::Storage& to) {
   const std::string directory = to.describe();
   const uint64_t last_lsn = Position{checkpoint.position}.lsn();
-  const uint64_t dropped_lsn = std::min(from.dropped_lsn, last_lsn);
-  if (from.manifest && from.manifest->head.is_partial != 0) {
+  const uint64_t dropped_lsn = std::min(from.retention.dropped_lsn, last_lsn);
+  if (from.manifest && from.manifest->head.is_partial != 0 && from.journals.empty()) {
     const auto accepted = from.tolerate(base::error_of(
         Code::damaged, from.directory() + " lacks history that the backup could not read"));
     if (!accepted) return accepted.error();
   }
-  const auto first = from.history->find(commit::kFirstLsn);
-  if (!first) return first.error();
+  bool has_records = false;
+  for (const RestoreSource* const part : from.parts()) {
+    const auto first = part->history->find(commit::kFirstLsn);
+    if (!first) return first.error();
+    has_records |= *first && (*first)->range.first <= last_lsn;
+  }
   FileList files;
-  if (from.archive != ArchiveState::none || dropped_lsn != 0 ||
-      (*first && (*first)->range.first <= last_lsn)) {
+  if (from.archive != ArchiveState::none || dropped_lsn != 0 || has_records) {
     auto done = from.archive == ArchiveState::active ? past::activate_archive(directory)
                                                      : past::ensure_archive(directory);
-    if (done && dropped_lsn != 0) done = past::mark_dropped(directory, dropped_lsn);
-    if (done) done = restore_records(from, {dropped_lsn + 1, last_lsn}, directory, files);
+    const bool has_beginning = dropped_lsn != 0 && dropped_lsn == from.retention.dropped_lsn;
+    if (done && dropped_lsn != 0)
+      done = past::mark_dropped(directory,
+                                {dropped_lsn, has_beginning ? from.retention.begins_ms : 0});
+    if (done && has_beginning) done = restore_beginning(from, directory);
+    if (done) done = restore_records(from, {dropped_lsn + 1, last_lsn}, places, directory, files);
     const size_t notes = journal::count_notes_before(from.notes, checkpoint);
     for (size_t i = 0; done && i < notes; ++i) done = journal::write_resize_note(to, from.notes[i]);
     if (!done) return done.error();

@@ -21,14 +21,24 @@ Result<void> clear_earlier_restore(journal::DirectoryStorage& journal);
 // Removes the mark. Precondition: `state` is synced.
 void end_restore(journal::Storage& journal);
 
+struct HistoryPlaces {
+  std::string cold_directory{};  // as configured. The restore creates a directory in it.
+  int64_t cold_before_ms = 0;
+  std::string replaced_journal{};  // It is given up, so the restored journal may share its files.
+};
+// Begins the names of the directories that a restore creates on other disks.
+constexpr const char* kRestoredPrefix = "restored-";
+
 // Copies the ID runs for `start`, up to the position `spilled`. It reports a damaged run only
 // after it has copied the others. Errors: damaged, any disk error.
-Result<void> restore_runs(const RestoreSource& from, const Start& start, uint64_t spilled,
-                          const std::string& to);
+Result<void> restore_runs(const Start& start, uint64_t spilled, const std::string& to);
+// The last run for a beginning (history/beginning.h) may have been merged by a later incarnation,
+// which `book` does not know. This gives it to the incarnation of its last position.
+Result<void> adopt_last_run(const commit::Store& book, const std::string& directory);
 // Copies the history up to a checkpoint, and returns the records that are missing or dropped.
 Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
                                                  const journal::CheckpointHeader& checkpoint,
-                                                 journal::Storage& to);
+                                                 const HistoryPlaces& places, journal::Storage& to);
 
 // Warns if a source whose history should be complete lacks a part of it.
 void warn_of_gaps(const RestoreSource& source, std::span<const past::Range> gaps);

@@ -104,7 +104,9 @@ Result<void> mark_checkpoint(std::span<std::byte> first_piece) {
 bool is_own_file(const std::string& folder, const std::string& name) {
   if (name.starts_with(kUnfinishedPrefix)) return true;
   if (folder.empty())
-    return journal::checkpoint_position(name) || name.starts_with(journal::kResizeNotePrefix);
+    return journal::checkpoint_position(name) || name.starts_with(journal::kResizeNotePrefix) ||
+           name.starts_with(kEarlierManifestPrefix) ||
+           (name.starts_with(kSavedConfigPrefix) && name.ends_with(".toml"));
   return records_in(folder + name) || run_in(folder + name) ||
          name.ends_with(spill::kUnfinishedSuffix);
 }
@@ -120,6 +122,30 @@ Result<ListedFile> write_file(journal::Storage& to, const std::string& name,
   NewFile file(to, name);
   if (auto written = file.append({buffer.get(), bytes.size()}); !written) return written.error();
   return file.finish();
+}
+
+std::string pad_text(std::string text) {
+  if (text.ends_with('\n') && text.size() % journal::kBlockBytes == 0) return text;
+  text.resize(journal::round_up_to_block(text.size() + 1) - 1, ' ');
+  return text + '\n';
+}
+
+Result<void> update_text_file(journal::Storage& to, const std::string& name, std::string text) {
+  text = pad_text(std::move(text));
+  if (const auto present = read_text_file(to, name); present && *present == text) return {};
+  const auto written = write_file(to, name, text);
+  return written ? to.sync_directory() : written.error();
+}
+
+Result<std::string> read_text_file(const journal::Storage& from, const std::string& name) {
+  const auto file = from.open(name, journal::Storage::Access::read);
+  if (!file) return file.error();
+  std::string text;
+  const auto read = read_pieces(**file, [&](std::span<std::byte> piece) {
+    text.append(reinterpret_cast<const char*>(piece.data()), piece.size());
+    return Result<void>();
+  });
+  return read ? Result(text) : read.error();
 }
 
 Result<ListedFile> copy_archive_file(const journal::Storage& from,
@@ -185,6 +211,12 @@ Result<void> check_size(const journal::Storage& backup, const std::string& path,
                                            " bytes instead of " + std::to_string(listed.bytes));
 }
 
+Result<void> check_sizes(const journal::Storage& backup, const FileList& files) {
+  for (const auto& [path, file] : files)
+    if (auto whole = check_size(backup, path, file); !whole) return whole;
+  return {};
+}
+
 Result<void> check_content(const journal::Storage& backup, const std::string& path,
                            const ListedFile& listed) {
   if (auto whole = check_size(backup, path, listed); !whole) return whole;
@@ -195,7 +227,8 @@ Result<void> check_content(const journal::Storage& backup, const std::string& pa
                                            " does not match its checksum in the manifest");
 }
 
-Result<void> remove_unlisted(journal::DirectoryStorage& directory, const FileList& kept) {
+Result<void> remove_unlisted(journal::DirectoryStorage& directory, const FileList& kept,
+                             const std::function<bool(const std::string&)>& must_keep) {
   for (const std::string folder : {"", kArchiveFolder, kRunsFolder}) {
     if (directory.lacks(folder)) continue;
     std::string path = directory.describe() + "/" + folder;
@@ -204,7 +237,8 @@ Result<void> remove_unlisted(journal::DirectoryStorage& directory, const FileLis
     auto names = storage.list();
     if (!names) return names.error();
     std::erase_if(*names, [&](const std::string& name) {
-      return kept.contains(folder + name) || !is_own_file(folder, name);
+      if (kept.contains(folder + name) || !is_own_file(folder, name)) return true;
+      return must_keep && !name.starts_with(kUnfinishedPrefix) && must_keep(folder + name);
     });
     if (names->empty()) continue;
     for (const std::string& name : *names)

@@ -16,6 +16,11 @@ constexpr const char* kUnfinishedPrefix = "unfinished.";
 // Precondition: `bytes` are whole blocks.
 Result<ListedFile> write_file(journal::Storage& to, const std::string& name,
                               std::string_view bytes);
+// Returns the text with blanks and a line break that fill its last block.
+std::string pad_text(std::string text);
+// Gives the file that content, unless it has it, and syncs the directory.
+Result<void> update_text_file(journal::Storage& to, const std::string& name, std::string text);
+Result<std::string> read_text_file(const journal::Storage& from, const std::string& name);
 // These copy byte for byte, and fail with `damaged` unless the copy's own checksums match.
 Result<ListedFile> copy_archive_file(const journal::Storage& from,
                                      const past::ArchiveHeader& header, journal::Storage& to);
@@ -29,11 +34,14 @@ Result<ListedFile> measure_file(const journal::Storage& storage, const std::stri
 // These compare a file with its entry in a manifest. Errors: damaged, also for a missing file.
 Result<void> check_size(const journal::Storage& backup, const std::string& path,
                         const ListedFile& listed);
+Result<void> check_sizes(const journal::Storage& backup, const FileList& files);
 Result<void> check_content(const journal::Storage& backup, const std::string& path,
                            const ListedFile& listed);
 
 // Removes those files of a directory and of its folders `archive` and `ids` that a backup or a
-// restore may have written, unless they are in `kept`.
-Result<void> remove_unlisted(journal::DirectoryStorage& directory, const FileList& kept);
+// restore may have written, unless they are in `kept`. `must_keep` is asked about each finished
+// one.
+Result<void> remove_unlisted(journal::DirectoryStorage& directory, const FileList& kept,
+                             const std::function<bool(const std::string&)>& must_keep = {});
 
 }  // namespace casbook::backup

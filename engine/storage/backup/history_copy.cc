@@ -40,7 +40,53 @@ Result<void> HistoryCopy::open_archive() {
 Result<void> HistoryCopy::fill(HistoryReader& from, past::Range wanted) {
   for (const past::Range& gap : find_missing_records(files_, wanted))
     if (auto filled = fill_gap(from, gap); !filled) return filled;
+  if (places_.cold)
+    if (auto synced = places_.cold->sync_directory(); !synced) return synced;
   return archive_ ? archive_->sync_directory() : Result<void>();
+}
+
+Result<void> HistoryCopy::salvage(HistoryReader& from, past::Range wanted) {
+  for (const past::Range& gap : find_missing_records(files_, wanted)) {
+    for (RecordCursor cursor{gap}; !cursor.rest.is_empty();) {
+      const uint64_t lsn = cursor.rest.first;
+      if (auto written = salvage_run(from, cursor); !written) return written;
+      if (cursor.rest.first == lsn)
+        cursor.rest.first = from.find_record_after(lsn).value_or(gap.last + 1);
+    }
+  }
+  return archive_ ? archive_->sync_directory() : Result<void>();
+}
+
+// Writes the next records, for as long as they can be read and have one layout.
+Result<void> HistoryCopy::salvage_run(HistoryReader& from, RecordCursor& cursor) {
+  std::optional<arena::FixedHeader> layout;
+  (void)!from.read_on(cursor, [&](auto, const arena::FixedHeader* first) {
+    if (first) layout = *first;
+    return false;
+  });
+  cursor.is_stopped = false;
+  if (!layout) return {};
+  if (auto opened = open_archive(); !opened) return opened;
+  auto written = write(*layout, [&](const past::WordSink& sink) {
+    (void)!from.read_on(cursor, [&](auto record, const arena::FixedHeader* own) {
+      return own && own->checksum == layout->checksum && sink(record);
+    });
+    return Result<void>();
+  });
+  cursor.is_stopped = false;
+  if (!written) return written.error();
+  files_.merge(*written);
+  return {};
+}
+
+Result<ListedFile> HistoryCopy::copy_whole(const past::Stretch& stretch) {
+  const bool is_cold = places_.cold && stretch.file->dates.max_ms < places_.cold_before_ms;
+  journal::Storage& to = is_cold ? *places_.cold : *archive_;
+  const std::string path = stretch.storage->describe() + "/" + stretch.name;
+  if (places_.may_link && past::check_archive_file(*stretch.storage, *stretch.file) &&
+      journal::DirectoryStorage::at("").link(path, to.describe() + "/" + stretch.name))
+    return ListedFile{.bytes = stretch.file->file_bytes};
+  return copy_archive_file(*stretch.storage, *stretch.file, to);
 }
 
 Result<void> HistoryCopy::fill_gap(HistoryReader& from, past::Range gap) {
@@ -70,7 +116,7 @@ Result<void> HistoryCopy::copy(const HistoryReader& from, const past::Stretch& s
   if (stretch.file && stretch.range == range) {
     if (book_ && log::Ancestry(*book_).excludes(stretch.file->incarnation, stretch.file->last))
       return base::error_of(Code::damaged, stretch.name + " is not part of this book's history");
-    const auto copied = copy_archive_file(*stretch.storage, *stretch.file, *archive_);
+    const auto copied = copy_whole(stretch);
     if (!copied) return copied.error();
     files_[kArchiveFolder + stretch.name] = describe_for_merge(*copied, *stretch.file);
     return {};

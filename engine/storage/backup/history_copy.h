@@ -5,6 +5,13 @@
 
 namespace casbook::backup {
 
+// Where a restore puts whole archive files.
+struct FilePlaces {
+  journal::Storage* cold = nullptr;  // for the files whose records are all before that time
+  int64_t cold_before_ms = 0;
+  bool may_link = false;  // A file on the same disk gets a second name, and takes no more space.
+};
+
 class HistoryCopy {
  public:
   // The archive is in `directory`, and has `files`, which this keeps up to date. If there is a
@@ -15,6 +22,9 @@ class HistoryCopy {
   // Adds the wanted records that `from` has and the archive lacks. It copies whole files unchanged,
   // and passes over damaged ones. Errors: foreign_journal, any disk error.
   Result<void> fill(HistoryReader& from, past::Range wanted);
+  // Adds the wanted records that can still be read in damaged files.
+  Result<void> salvage(HistoryReader& from, past::Range wanted);
+  void place_files(FilePlaces places) { places_ = places; }
   // Returns the first damage that fill() has passed over.
   const Result<void>& damage() const { return damage_; }
   // Merges small neighbours by tiers. The inputs leave the list, but stay on the disk.
@@ -26,6 +36,8 @@ class HistoryCopy {
   Result<void> open_archive();
   Result<void> fill_gap(HistoryReader& from, past::Range gap);
   Result<void> copy(const HistoryReader& from, const past::Stretch& stretch, past::Range range);
+  Result<ListedFile> copy_whole(const past::Stretch& stretch);
+  Result<void> salvage_run(HistoryReader& from, RecordCursor& cursor);
   Result<FileList> write(const arena::FixedHeader& layout, const ReadRecords& read);
   Result<FileList> name_written_files(const journal::Storage& unfinished);
   Result<void> merge(std::span<const std::string> names);
@@ -34,6 +46,7 @@ class HistoryCopy {
   FileList& files_;
   const commit::Store* const book_;
   std::unique_ptr<journal::Storage> archive_;
+  FilePlaces places_;
   Result<void> damage_;
 };
 

@@ -7,6 +7,14 @@
 
 namespace casbook::backup {
 
+struct RecordCursor {
+  past::Range rest;
+  bool is_stopped = false;  // The sink has declined the first of these records.
+};
+// Takes a record with the layout of its cells, which is null if it is not known. Returns whether it
+// has taken the record and wants more.
+using LaidOutSink = std::function<bool(std::span<const uint64_t>, const arena::FixedHeader*)>;
+
 class HistoryReader {
  public:
   // `listed` and `cache` may be null, and must outlive the reader.
@@ -22,7 +30,16 @@ class HistoryReader {
   // Returns true if `error` only says that a file has gone. The caller then calls find() again.
   bool should_retry(const Error& error);
 
+  // Passes on the next records for as long as any file has them. If it ends at one that it cannot
+  // read, the error says why. It is no error if the record is not there.
+  Result<void> read_on(RecordCursor& cursor, const LaidOutSink& sink);
+  // Returns the next record that read_on() may find after it has ended at `lsn`.
+  std::optional<uint64_t> find_record_after(uint64_t lsn);
+  std::optional<RecordMark> read_mark(uint64_t lsn);
+
  private:
+  Result<void> read_surviving(RecordCursor& cursor, const LaidOutSink& sink, Error damage) const;
+
   const std::string directory_;
   const Position last_;
   const FileList* const listed_;

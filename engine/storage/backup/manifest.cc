@@ -36,10 +36,10 @@ ArchiveState read_archive_state(const std::string& journal_directory) {
   return past::is_archive_active(journal_directory) ? ArchiveState::active : ArchiveState::paused;
 }
 
-Result<Manifest> read_manifest(const journal::Storage& backup) {
-  const auto file = backup.open(kManifestName, journal::Storage::Access::read);
+Result<Manifest> read_manifest(const journal::Storage& backup, const std::string& name) {
+  const auto file = backup.open(name, journal::Storage::Access::read);
   if (!file) return file.error();
-  const std::string where = backup.describe() + "/" + kManifestName;
+  const std::string where = backup.describe() + "/" + name;
   const Error damaged = base::error_of(Code::damaged, where + " is damaged");
   if ((*file)->bytes() < journal::kBlockBytes || (*file)->bytes() > kManifestBytesMax)
     return damaged;
@@ -61,10 +61,14 @@ Result<Manifest> read_manifest(const journal::Storage& backup) {
     if (!stays_within_backup(path) || !manifest.files.emplace(path, entry.file).second)
       return damaged;
   }
+  const size_t tail_offset = sizeof head + head.file_count * sizeof(ManifestEntry);
+  if (tail_offset + sizeof manifest.tail + sizeof checksum <= bytes.size())
+    std::memcpy(&manifest.tail, &bytes[tail_offset], sizeof manifest.tail);
   return manifest;
 }
 
-Result<void> write_manifest(journal::Storage& backup, const Manifest& manifest) {
+Result<void> write_manifest(journal::Storage& backup, const Manifest& manifest,
+                            const std::string& name) {
   ManifestHead head = manifest.head;
   head.file_count = manifest.files.size();
   std::string bytes(reinterpret_cast<const char*>(&head), sizeof head);
@@ -74,11 +78,11 @@ Result<void> write_manifest(journal::Storage& backup, const Manifest& manifest) 
     path.copy(entry.path, sizeof entry.path);
     bytes.append(reinterpret_cast<const char*>(&entry), sizeof entry);
   }
+  bytes.append(reinterpret_cast<const char*>(&manifest.tail), sizeof manifest.tail);
   bytes.resize(journal::round_up_to_block(bytes.size() + sizeof(uint64_t)));
   const uint64_t checksum = sum_manifest(bytes);
   std::memcpy(&bytes[bytes.size() - sizeof checksum], &checksum, sizeof checksum);
-  if (const auto written = write_file(backup, kManifestName, bytes); !written)
-    return written.error();
+  if (const auto written = write_file(backup, name, bytes); !written) return written.error();
   return backup.sync_directory();
 }
 

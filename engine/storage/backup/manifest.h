@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 
+#include "backup/fork_point.h"
 #include "book/spill/run_format.h"
 #include "history/selection.h"
 #include "journal/checkpoint.h"
@@ -14,6 +15,10 @@ namespace casbook::backup {
 using Warn = std::function<void(const std::string&)>;
 
 constexpr const char* kManifestName = "manifest";
+constexpr const char* kEarlierManifestPrefix = "manifest-";
+// The daemon keeps a copy of its configuration in the journal. A backup names it by its checksum.
+constexpr const char* kConfigCopyName = "config.toml";
+constexpr const char* kSavedConfigPrefix = "config-";
 // A backup's checkpoints have this number in `reserved_time`, so a backup that lacks its manifest
 // cannot pass for one of an earlier release.
 constexpr uint64_t kManifestMagic = 0x464d4b4f4f4243;  // "CBOOKMF"
@@ -57,14 +62,28 @@ struct ManifestHead {
 static_assert(offsetof(ManifestHead, shape) == 64 && sizeof(ManifestHead) == 576);
 static_assert(std::has_unique_object_representations_v<ManifestHead>);
 
+// Follows the entries. Release 0.4 ignores it, and writes zeros there.
+struct ManifestTail {
+  RecordMark witness{};   // the last dated record up to `last`, if it is known
+  int64_t begins_ms = 0;  // as in past::Retention
+  // It is 1 if each addition was compared with the backup, so that it cannot join two histories.
+  uint64_t is_one_history = 0;
+
+  bool operator==(const ManifestTail&) const = default;
+};
+static_assert(sizeof(ManifestTail) == 40 && std::has_unique_object_representations_v<ManifestTail>);
+
 struct Manifest {
   ManifestHead head;
   FileList files;
+  ManifestTail tail{};
 };
 
 // Errors: book_missing, damaged, format_newer, any disk error.
-Result<Manifest> read_manifest(const journal::Storage& backup);
-Result<void> write_manifest(journal::Storage& backup, const Manifest& manifest);
+Result<Manifest> read_manifest(const journal::Storage& backup,
+                               const std::string& name = kManifestName);
+Result<void> write_manifest(journal::Storage& backup, const Manifest& manifest,
+                            const std::string& name = kManifestName);
 
 // Each returns nothing for the path of another kind of file.
 std::optional<past::Range> records_in(const std::string& path);

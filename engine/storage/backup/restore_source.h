@@ -1,5 +1,5 @@
 // The directory that a restore reads: a backup with a manifest, a backup of an earlier release, or
-// a journal, whose daemon may be running.
+// a journal, whose daemon may be running. source_parts.h adds further journals to it.
 #pragma once
 
 #include "backup/history_reader.h"
@@ -8,25 +8,33 @@
 
 namespace casbook::backup {
 
+struct RestoreSource;
+
 // A state from which a replay can begin. The empty book has no name.
 struct Start {
   std::string name;
   journal::CheckpointHeader header{};
+  const RestoreSource* part = nullptr;        // that has its ID runs
+  const journal::Storage* storage = nullptr;  // that has the checkpoint
 
   Position position() const { return {header.position}; }
 };
 
 struct RestoreSource {
   std::unique_ptr<journal::DirectoryStorage> storage;
+  std::unique_ptr<journal::DirectoryStorage> archive_storage;
   std::unique_ptr<journal::File> lock;
   std::optional<Manifest> manifest;
   std::unique_ptr<HistoryReader> history;
-  std::vector<Start> starts;  // There is at least one, and the newest comes first.
+  Position own_last;
+  std::vector<std::unique_ptr<RestoreSource>> journals;
+  // The rest describes this directory and those journals together.
+  std::vector<Start> starts;  // The newest comes first.
   std::vector<journal::ResizeNote> notes;
   Position last;
   Result<void> end;            // An error says why there may be unreadable records after `last`.
   uint64_t promised_term = 0;  // The original may have used the terms up to this one.
-  uint64_t dropped_lsn = 0;
+  past::Retention retention;
   ArchiveState archive = ArchiveState::none;
   bool is_journal = false;
   bool accepts_gaps = false;
@@ -37,11 +45,23 @@ struct RestoreSource {
   Result<void> check(const std::string& path) const;
   // Returns the error with a hint, or turns it into a warning if the operator accepts gaps.
   Result<void> tolerate(const Error& error) const;
+
+  // Returns the journals, and then this directory.
+  std::vector<const RestoreSource*> parts() const;
+  // These three work as those of HistoryReader do, on all parts.
+  Result<void> read(RecordCursor& cursor, const LaidOutSink& sink) const;
+  std::optional<uint64_t> find_record_after(uint64_t lsn) const;
+  ReadMark marks() const;
+  // Returns what identifies the book, unless there is neither a checkpoint nor a record.
+  std::optional<uint64_t> find_hash_seed() const;
 };
 
-// Reads only names and headers. If `path` is a checkpoint, the source ends there.
+// Reads only names and headers. If `path` is a checkpoint, the source ends there. It has a start.
 // Errors: book_missing if it is not a finished backup or a journal; damaged; any disk error.
 Result<std::unique_ptr<RestoreSource>> open_restore_source(const std::string& path,
                                                            bool accepts_gaps, const Warn& warn);
+// Does the same for a directory that may have lost any of its files, and so may have no start.
+Result<std::unique_ptr<RestoreSource>> open_remains(const std::string& path, bool accepts_gaps,
+                                                    const Warn& warn);
 
 }  // namespace casbook::backup

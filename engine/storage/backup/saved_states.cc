@@ -43,7 +43,7 @@ std::vector<book::SpillRange> choose_reused_runs(const FileList& files,
 }  // namespace
 
 Result<void> save_runs(const std::string& from, const std::string& to, Position checkpoint,
-                       uint64_t spilled, FileList& files) {
+                       uint64_t spilled, FileList& files, bool may_reuse) {
   CASBOOK_ASSERT(!files.contains(journal::checkpoint_name(checkpoint)));
   const auto chain = spill::open_chain(book::id_runs_path(from));
   if (!chain) return chain.error();
@@ -51,7 +51,8 @@ Result<void> save_runs(const std::string& from, const std::string& to, Position 
   if (needed == 0) return {};
   const auto storage = journal::DirectoryStorage::open(book::id_runs_path(to));
   if (!storage) return storage.error();
-  std::vector<book::SpillRange> ranges = choose_reused_runs(files, *chain);
+  std::vector<book::SpillRange> ranges;
+  if (may_reuse) ranges = choose_reused_runs(files, *chain);
   for (const book::RunReader& run : chain->runs) {
     const book::SpillRange range{ranges.empty() ? 0 : ranges.back().until, run.range().until};
     if (range.after >= needed || !run.range().has(range.after + 1)) continue;
@@ -77,6 +78,36 @@ Result<void> save_runs(const std::string& from, const std::string& to, Position 
     file.last_checkpoint = checkpoint;
   }
   return {};
+}
+
+Result<Likeness> compare_runs(const std::string& from, const std::string& to,
+                              const FileList& files) {
+  const std::vector<Position> checkpoints = checkpoints_in(files);
+  const auto ranges =
+      checkpoints.empty() ? std::vector<book::SpillRange>() : runs_of(files, checkpoints.back());
+  std::vector<uint64_t> words;
+  for (auto range = ranges.rbegin(); range != ranges.rend() && words.empty(); ++range) {
+    const auto saved = book::RunReader::open(book::id_runs_path(to), *range);
+    const auto keep_newest = [&](const book::SpillEntry& entry) {
+      if (entry.is_id() &&
+          (words.empty() || entry.position() > book::SpillEntry(words.data()).position()))
+        words.assign(entry.words().begin(), entry.words().end());
+    };
+    if (!saved || !saved->scan(keep_newest)) return Likeness::unknown;
+  }
+  if (words.empty()) return Likeness::unknown;
+  const book::SpillEntry newest(words.data());
+  const auto chain = spill::open_chain(book::id_runs_path(from));
+  if (!chain) return chain.error();
+  for (const book::RunReader& run : chain->runs) {
+    if (!run.range().has(newest.position())) continue;
+    bool is_found = false;
+    const auto read = run.find(newest.hash(run.header().hash_seed), [&](const auto& entry) {
+      is_found |= entry.position() == newest.position() && entry.time_ms() == newest.time_ms();
+    });
+    if (read) return is_found ? Likeness::same : Likeness::different;
+  }
+  return Likeness::unknown;
 }
 
 void thin_checkpoints(FileList& files) {

@@ -9,10 +9,16 @@
 namespace casbook::backup {
 
 // Gives the backup in `to` the runs for a new checkpoint of the journal in `from`, whose book has
-// spilled up to `spilled`. Precondition: all checkpoints in `files` are older.
+// spilled up to `spilled`. With `may_reuse`, it builds on the runs of the newest checkpoint.
+// Precondition: all checkpoints in `files` are older.
 // Errors: damaged, also if the runs have a gap; any disk error.
 Result<void> save_runs(const std::string& from, const std::string& to, Position checkpoint,
-                       uint64_t spilled, FileList& files);
+                       uint64_t spilled, FileList& files, bool may_reuse);
+
+// Compares the newest entry in the runs of the backup's newest checkpoint with the journal's runs.
+// An entry that has left a finite window counts as different. Errors: any disk error.
+Result<Likeness> compare_runs(const std::string& from, const std::string& to,
+                              const FileList& files);
 
 // Takes checkpoints off the list, so that their distance grows with their age, and then the runs
 // that no checkpoint needs. The oldest and the newest two stay, and so does one that is the only

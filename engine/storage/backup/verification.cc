@@ -18,8 +18,8 @@ Result<void> verify_listed_files(const RestoreSource& source) {
     else if (!checked)
       source.warn(checked.error().detail);
   }
-  warn_of_gaps(source,
-               find_missing_records(manifest.files, {source.dropped_lsn + 1, source.last.lsn()}));
+  warn_of_gaps(source, find_missing_records(manifest.files,
+                                            {source.retention.dropped_lsn + 1, source.last.lsn()}));
   if (!sound || manifest.head.is_partial == 0) return sound;
   return base::error_of(Code::damaged, source.directory() +
                                            " has the complete book, but lacks history that could "
@@ -48,10 +48,7 @@ Result<void> verify_unlisted_files(const RestoreSource& source) {
 
 }  // namespace
 
-Result<VerifiedBackup> verify_backup(const std::string& directory, const Warn& warn) {
-  const auto opened = open_restore_source(directory, false, warn);
-  if (!opened) return opened.error();
-  const RestoreSource& source = **opened;
+Result<VerifiedBackup> verify_backup(const RestoreSource& source) {
   const auto sound = source.manifest ? verify_listed_files(source) : verify_unlisted_files(source);
   if (!sound) return sound.error();
   VerifiedBackup verified{
@@ -60,8 +57,10 @@ Result<VerifiedBackup> verify_backup(const std::string& directory, const Warn& w
                             ? source.manifest->head.written_ms
                             : static_cast<int64_t>(source.starts.front().header.created_ms);
   for (const Start& start : source.starts)
-    if (!start.name.empty())
+    if (!start.name.empty() && start.storage == source.storage.get())
       verified.checkpoints.insert(verified.checkpoints.begin(), start.header);
+  for (const auto& [path, file] : source.manifest ? source.manifest->files : FileList())
+    if (path.starts_with(kSavedConfigPrefix)) verified.config = source.directory() + "/" + path;
   return verified;
 }
 

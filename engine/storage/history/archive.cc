@@ -4,6 +4,7 @@
 #include <set>
 
 #include "base/error.h"
+#include "history/beginning.h"
 #include "history/retention.h"
 #include "journal/directory_storage.h"
 #include "log/incarnations.h"
@@ -197,11 +198,16 @@ Result<void> rewrite_history(const std::string& from, const std::string& to, Pos
     return made;
   const auto archive = journal::DirectoryStorage::open(archive_path(to));
   if (!archive) return archive.error();
-  if (auto marked = mark_dropped(to, (*stored)->dropped_lsn()); !marked) return marked;
+  if (auto marked = mark_dropped(to, (*stored)->retention()); !marked) return marked;
   return ArchiveFiller(**stored, **archive, nullptr, {}, rewrite).fill(last.lsn());
 }
 
 Result<ArchiveReport> verify_archive(const std::string& journal_directory, Position last) {
+  const auto beginnings = list_beginnings(journal_directory);
+  if (!beginnings) return beginnings.error();
+  const auto archive = journal::DirectoryStorage::at(archive_path(journal_directory));
+  for (const std::string& name : *beginnings)
+    if (const auto sound = journal::verify_checkpoint(archive, name); !sound) return sound.error();
   std::set<std::string> verified;
   // Each further round follows a merge or a move by the daemon.
   for (ListingCache cache;;) {

@@ -34,7 +34,7 @@ journal::FileStamp read_directory_stamp(const std::string& path) {
 Listing::Listing(std::shared_ptr<const Stored> stored, IndexFiles index, bool is_archive_active)
     : stored_(std::move(stored)),
       index_(std::move(index)),
-      contents_{stored_->dropped_lsn(), is_archive_active} {
+      contents_{stored_->dropped_lsn(), is_archive_active, stored_->retention().begins_ms} {
   for (const RunFile& run : index_.runs)
     contents_.index_runs.push_back({run.records(), run.header().dates});
   for (const Stretch& stretch : stored_->stretches()) {

@@ -12,7 +12,7 @@ namespace casbook::past {
 
 namespace {
 
-enum class CatalogCall : uint64_t { contents = 1, read, find, chunks };
+enum class CatalogCall : uint64_t { contents = 1, read, find, chunks, beginning };
 
 // Replies start small and grow, so that both a short read and a long scan are cheap.
 constexpr uint64_t kRecordsInFirstRead = 128;
@@ -85,6 +85,13 @@ class DaemonSource final : public Source {
                       contents_.index_runs, contents_.unindexed_files, contents_.unreadable))
       return malformed_reply();
     contents_.is_archive_active = is_active != 0;
+    if (contents_.dropped_lsn == 0) return {};
+    // A daemon of release 0.4 refuses this call.
+    const auto beginning = call(CatalogCall::beginning, {}, timeout);
+    if (!beginning && beginning.error().code != Code::bad_argument) return beginning.error();
+    if (Retention retention; beginning && decode_words(*beginning, retention) &&
+                             retention.dropped_lsn == contents_.dropped_lsn)
+      contents_.begins_ms = retention.begins_ms;
     return {};
   }
 
@@ -223,6 +230,7 @@ Result<Words> answer_catalog_call(Catalog& catalog, std::span<const uint64_t> ca
   if (kind == CatalogCall::read) return answer_read(**listing, call);
   if (kind == CatalogCall::find) return answer_find(**listing, call);
   if (kind == CatalogCall::chunks) return answer_chunks(**listing, call);
+  if (kind == CatalogCall::beginning) return encode_words((*listing)->stored().retention());
   return malformed_call();
 }
 

@@ -81,7 +81,8 @@ Result<Holdings> read_holdings(const std::string& journal_directory, Position co
   if (!stored) return stored.error();
   Holdings holdings{.is_archiving = is_archive_active(journal_directory),
                     .committed_lsn = committed.lsn(),
-                    .dropped_lsn = (*stored)->dropped_lsn()};
+                    .dropped_lsn = (*stored)->dropped_lsn(),
+                    .begins_ms = (*stored)->retention().begins_ms};
   for (const Stretch& stretch : (*stored)->stretches()) {
     const Range kept = intersect(stretch.range, {holdings.dropped_lsn + 1, UINT64_MAX});
     if (kept.is_empty()) continue;
@@ -108,6 +109,7 @@ std::vector<uint64_t> encode_holdings(const Holdings& holdings) {
     words.push_back(ranges->size());
     for (const Range& range : *ranges) words.insert(words.end(), {range.first, range.last});
   }
+  if (holdings.begins_ms != 0) words.push_back(static_cast<uint64_t>(holdings.begins_ms));
   return words;
 }
 
@@ -129,6 +131,7 @@ std::optional<Holdings> decode_holdings(std::span<const std::byte> message) {
     if (!is_whole || !is_range_set(*ranges)) return std::nullopt;
   }
   if (Position{holdings.committed_lsn | holdings.dropped_lsn}.term() != 0) return std::nullopt;
+  holdings.begins_ms = std::max<int64_t>(static_cast<int64_t>(take()), 0);
   return holdings;
 }
 

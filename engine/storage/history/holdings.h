@@ -20,6 +20,7 @@ struct Holdings {
   RangeSet held{};     // in the archive or the journal, whose range has no end
   RangeSet damaged{};  // held in a file that is known to be unreadable in part
   RangeSet absent{};   // lacked by every member when all of them last answered
+  int64_t begins_ms = 0;  // as in Retention
 
   // Returns the committed records that are neither held nor dropped.
   RangeSet list_gaps() const;

@@ -7,6 +7,7 @@
 #include "api/lookup.h"
 #include "api/payment_uses.h"
 #include "base/error.h"
+#include "book/accounts/reading.h"
 #include "book/accounts/shown_payments.h"
 #include "book/accounts/slot_table.h"
 #include "book/ids/retry_id.h"
@@ -81,19 +82,27 @@ std::vector<Gap> Past::list_gaps() {
   return gaps;
 }
 
+Result<uint64_t> Past::find_cut(CutSearch& search, int64_t time_ms) {
+  const auto cut = search.find(time_ms);
+  if (!cut) return cut.error();
+  if (cut->is_doubtful) doubtful_lsns_.push_back(cut->next_lsn);
+  return cut->lsn;
+}
+
 Result<uint64_t> Past::find_cut(int64_t time_ms) {
-  CutSearch search(time_ms);
-  if (auto read = search_cuts(*timeline_, {&search, 1}); !read) return read.error();
-  return search.finish(*timeline_);
+  CutSearch search(*timeline_, {&time_ms, 1});
+  if (auto opened = search.open(); !opened) return opened.error();
+  return find_cut(search, time_ms);
 }
 
 Result<Period> Past::find_period(std::optional<int64_t> from_ms, std::optional<int64_t> to_ms) {
   if (!from_ms && !to_ms) return unbroken();
-  CutSearch searches[] = {CutSearch(from_ms.value_or(0)), CutSearch(to_ms.value_or(0))};
-  if (auto read = search_cuts(*timeline_, searches); !read) return read.error();
-  const auto until = to_ms ? searches[1].finish(*timeline_) : end().lsn();
+  const int64_t times[] = {from_ms.value_or(0), to_ms.value_or(0)};
+  CutSearch search(*timeline_, times);
+  if (auto opened = search.open(); !opened) return opened.error();
+  const auto until = to_ms ? find_cut(search, *to_ms) : end().lsn();
   if (!until) return until.error();
-  Result<uint64_t> after = from_ms ? searches[0].finish(*timeline_) : *until;
+  Result<uint64_t> after = from_ms ? find_cut(search, *from_ms) : *until;
   for (const Range& run : timeline_->runs())
     if (!from_ms && run.has(*until)) after = run.first - 1;
   if (!after) return after.error();
@@ -195,6 +204,19 @@ Result<void> Past::read_movements(const AccountBalance& opening, Period period,
                                            " does not start from the account's previous balance");
 }
 
+// The book itself knows that an ID is unused, unless it has forgotten IDs from before a gap's end.
+// In a sharded deployment an ID may have moved away instead.
+bool Past::may_be_in_gap(const PaymentId& id) const {
+  if (unbroken().after == 0) return false;
+  const api::Core& core = timeline_->core();
+  if (book::SlotTable(core.store).head().is_member()) return true;
+  const auto known = book::look_up(core.store, core.tables, core.ids, id);
+  const Position forgotten{core.ids.age().peek_forgotten_horizon()};
+  return known || known.error().code != Code::payment_missing ||
+         commit::peek_word(core.store, core.tables.book(), book::kFormerHorizon).value != 0 ||
+         !timeline_->has({commit::kFirstLsn, forgotten.lsn()});
+}
+
 Result<std::optional<LogRecord>> Past::find_last(
     const PaymentId& id, const std::function<bool(const LogRecord&)>& is_wanted,
     const std::function<bool()>& must_stop) {
@@ -215,7 +237,7 @@ Result<std::optional<LogRecord>> Past::find_last(
                                                     base::quoted(id.value.text()) +
                                                     " did not finish. Retry with a longer timeout");
   }
-  if (!found && unbroken().after != 0)
+  if (!found && may_be_in_gap(id))
     return base::error_of(Code::past_missing,
                           "payment " + base::quoted(id.value.text()) + " may be in a gap");
   return found;

@@ -13,6 +13,7 @@
 
 namespace casbook::past {
 
+class CutSearch;
 class Timeline;
 
 // The records after the LSN `after`, up to and including `until`.
@@ -52,10 +53,10 @@ class Past {
   // Returns the period after the last gap.
   Period unbroken() const;
 
-  // Returns the LSN of the last record before that time. Dates do not always increase along the
-  // log, so the cut is placed where the fewest records are on the wrong side. Adjacent periods thus
-  // have each record once, and a briefly wrong clock displaces no other record.
+  // Returns the LSN of the last record before that time, by the rule of calendar.h.
   Result<uint64_t> find_cut(int64_t time_ms);
+  // Returns the first record after each cut so far that has a wrong date.
+  const std::vector<uint64_t>& doubtful_lsns() const { return doubtful_lsns_; }
   // Returns the period [from_ms, to_ms). An omitted bound extends as far as there is no gap.
   Result<Period> find_period(std::optional<int64_t> from_ms, std::optional<int64_t> to_ms);
 
@@ -76,7 +77,7 @@ class Past {
   Result<void> read_movements(const AccountBalance& opening, Period period,
                               const std::function<bool(const Movement&)>& sink);
   // Returns the newest record that `is_wanted`, among those that name the ID and possibly others.
-  // Returns nothing only if the history has no gap. Errors also: wait_timeout if it must stop.
+  // Returns nothing only if no gap can hide one. Errors also: wait_timeout if it must stop.
   Result<std::optional<LogRecord>> find_last(const PaymentId& id,
                                              const std::function<bool(const LogRecord&)>& is_wanted,
                                              const std::function<bool()>& must_stop = {});
@@ -87,10 +88,13 @@ class Past {
                                          book::PayerSlot slot = {});
 
  private:
+  Result<uint64_t> find_cut(CutSearch& search, int64_t time_ms);
+  bool may_be_in_gap(const PaymentId& id) const;
   Result<void> read_listed(std::span<const uint64_t> keys, Period period, const RecordSink& sink);
 
   Book book_;
   std::unique_ptr<Timeline> timeline_;
+  std::vector<uint64_t> doubtful_lsns_;
 };
 
 }  // namespace casbook::past

@@ -48,6 +48,12 @@ Result<Range> find_page_records(Past& past, const HistoryRequest& request) {
     records.first = std::max(records.first, cursor.lsn() + 1);
   else if (cursor.lsn() != 0)
     records.last = std::min(records.last, cursor.lsn() - 1);
+  // Without a start, a statement begins where the history does.
+  if (request.from_ms == HistoryRequest::kNoTime &&
+      (request.kind != HistoryKind::oldest_first || cursor.lsn() == 0)) {
+    const uint64_t dropped_lsn = past.timeline().contents().dropped_lsn;
+    if (records.last >= dropped_lsn) records.first = dropped_lsn + 1;
+  }
   if (request.from_ms != HistoryRequest::kNoTime) {
     const auto cut = past.find_cut(request.from_ms);
     if (!cut) return cut.error();

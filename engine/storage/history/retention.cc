@@ -14,6 +14,7 @@ namespace casbook::past {
 namespace {
 
 constexpr std::string_view kDroppedPrefix = "dropped-";
+constexpr std::string_view kBeginsPrefix = "begins-";
 
 constexpr journal::BlockFile kColdFile{.name = "cold",
                                        .magic = 0x44434b4f4f4243,  // "CBOOKCD"
@@ -41,33 +42,68 @@ uint64_t parse_dropped_mark(const std::string& name) {
   return name == name_dropped_mark(Position{lsn}.lsn()) ? lsn : 0;
 }
 
+std::string name_begins_mark(Retention retention) {
+  return std::string(kBeginsPrefix) + std::to_string(retention.dropped_lsn) + "-" +
+         std::to_string(retention.begins_ms);
+}
+
+// Returns zeros for any other name.
+Retention parse_begins_mark(const std::string& name) {
+  if (!name.starts_with(kBeginsPrefix)) return {};
+  Retention retention;
+  const char* const end = name.data() + name.size();
+  const char* const dash =
+      std::from_chars(name.data() + kBeginsPrefix.size(), end, retention.dropped_lsn).ptr;
+  if (dash != end) std::from_chars(dash + 1, end, retention.begins_ms);
+  return retention.begins_ms > 0 && name == name_begins_mark(retention) ? retention : Retention{};
+}
+
+Result<void> create_mark(journal::Storage& archive, const std::string& name) {
+  const auto mark = archive.create(name);
+  return mark || mark.error().code == Code::book_exists ? Result<void>() : mark.error();
+}
+
 }  // namespace
 
-uint64_t find_dropped_lsn(std::span<const std::string> names) {
-  uint64_t lsn = 0;
-  for (const std::string& name : names) lsn = std::max(lsn, parse_dropped_mark(name));
-  return lsn;
+Retention find_retention(std::span<const std::string> names) {
+  Retention retention;
+  for (const std::string& name : names)
+    retention.dropped_lsn = std::max(retention.dropped_lsn, parse_dropped_mark(name));
+  for (const std::string& name : names)
+    if (const Retention mark = parse_begins_mark(name);
+        mark.dropped_lsn == retention.dropped_lsn &&
+        (retention.begins_ms == 0 || mark.begins_ms < retention.begins_ms) && mark.begins_ms != 0)
+      retention = mark;
+  return retention;
 }
 
 Result<Retention> read_retention(const std::string& journal_directory) {
   if (!has_archive(journal_directory)) return Retention{};
   const auto names = journal::DirectoryStorage::at(archive_path(journal_directory)).list();
   if (!names) return names.error();
-  return Retention{find_dropped_lsn(*names)};
+  return find_retention(*names);
 }
 
-Result<void> mark_dropped(const std::string& journal_directory, uint64_t lsn) {
-  CASBOOK_ASSERT(Position{lsn}.lsn() == lsn);
+Result<void> mark_dropped(const std::string& journal_directory, Retention retention) {
+  const uint64_t lsn = retention.dropped_lsn;
+  CASBOOK_ASSERT(Position{lsn}.lsn() == lsn && retention.begins_ms >= 0);
   auto archive = journal::DirectoryStorage::at(archive_path(journal_directory));
   const auto names = archive.list();
   if (!names) return names.error();
-  const uint64_t former_lsn = find_dropped_lsn(*names);
-  if (lsn > former_lsn)
-    if (const auto mark = archive.create(name_dropped_mark(lsn)); !mark) return mark.error();
+  const uint64_t former_lsn = find_retention(*names).dropped_lsn;
+  Result<void> done;
+  // A date without its drop means nothing, so it comes first.
+  if (lsn != 0 && lsn >= former_lsn && retention.begins_ms != 0) {
+    done = create_mark(archive, name_begins_mark(retention));
+    if (done) done = archive.sync_directory();
+  }
+  if (done && lsn > former_lsn) done = create_mark(archive, name_dropped_mark(lsn));
+  if (!done) return done;
   // The former mark stays, because a concurrent listing may miss the new one.
-  for (const std::string& name : *names)
-    if (const uint64_t marked = parse_dropped_mark(name); marked != 0 && marked < former_lsn)
-      (void)!archive.remove(name);
+  for (const std::string& name : *names) {
+    const uint64_t marked = std::max(parse_dropped_mark(name), parse_begins_mark(name).dropped_lsn);
+    if (marked != 0 && marked < former_lsn) (void)!archive.remove(name);
+  }
   return archive.sync_directory();
 }
 

@@ -11,15 +11,19 @@ namespace casbook::past {
 
 struct Retention {
   uint64_t dropped_lsn = 0;  // The records up to here are given up on purpose.
+  // The history is complete from this time on. It is 0 if release 0.4 has made the drop.
+  int64_t begins_ms = 0;
+
+  bool operator==(const Retention&) const = default;
 };
 
 // A journal without an archive has dropped nothing. Errors: any disk error.
 Result<Retention> read_retention(const std::string& journal_directory);
-// Returns the LSN that the marks among the names of an archive's files state.
-uint64_t find_dropped_lsn(std::span<const std::string> names);
-// Durably gives up the records up to `lsn`. The daemon then deletes them. The mark only moves
+// Returns what the marks among the names of an archive's files state.
+Retention find_retention(std::span<const std::string> names);
+// Durably gives up the records up to that LSN. The daemon then deletes them. The mark only moves
 // forward, so several processes may call this at once. Precondition: the journal has an archive.
-Result<void> mark_dropped(const std::string& journal_directory, uint64_t lsn);
+Result<void> mark_dropped(const std::string& journal_directory, Retention retention);
 
 // Returns the directory with this journal's old archive files, or "" if it has no such directory.
 // Errors: damaged, any disk error.

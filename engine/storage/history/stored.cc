@@ -3,7 +3,6 @@
 #include <algorithm>
 
 #include "base/error.h"
-#include "history/retention.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
 #include "journal/state_file.h"
@@ -84,7 +83,7 @@ Result<std::unique_ptr<Stored>> Stored::open(const std::string& journal_director
 Result<void> Stored::list_files(const journal::Storage& storage, const ListingCache& cache) {
   const auto names = list_steady_names(storage);
   if (!names) return names.error();
-  if (&storage == archive_.get()) dropped_lsn_ = find_dropped_lsn(*names);
+  if (&storage == archive_.get()) retention_ = find_retention(*names);
   bool is_outdated = false;
   for (const std::string& name : *names) {
     const auto bounds = parse_archive_name(name);
@@ -229,7 +228,7 @@ std::vector<Range> Stored::list_gaps(uint64_t last_lsn) const {
   std::vector<Range> ranges{{last_lsn + 1, UINT64_MAX}};
   for (const Stretch& stretch : stretches_) ranges.push_back(stretch.range);
   std::vector<Range> gaps;
-  uint64_t reach = dropped_lsn_;
+  uint64_t reach = dropped_lsn();
   for (const Range& run : join_ranges(std::move(ranges))) {
     if (run.first > reach + 1) gaps.push_back({reach + 1, run.first - 1});
     reach = std::max(reach, run.last);

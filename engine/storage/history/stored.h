@@ -7,6 +7,7 @@
 #include "commit/store.h"
 #include "history/archive_file.h"
 #include "history/journal_layouts.h"
+#include "history/retention.h"
 
 namespace casbook::past {
 
@@ -59,7 +60,8 @@ class Stored {
   // Returns why that directory could not be listed.
   const Result<void>& cold_state() const { return cold_state_; }
   uint64_t journal_id() const { return segments_.empty() ? 0 : segments_[0].header.journal_id; }
-  uint64_t dropped_lsn() const { return dropped_lsn_; }
+  const Retention& retention() const { return retention_; }
+  uint64_t dropped_lsn() const { return retention_.dropped_lsn; }
   // Returns whether the layouts may be wrong for records after those that were asked for.
   bool is_provisional() const { return is_provisional_; }
   // Returns the stretches that have a `file`, in the order of their first records.
@@ -83,7 +85,7 @@ class Stored {
   std::unique_ptr<journal::Storage> archive_;
   std::unique_ptr<journal::Storage> cold_;
   Result<void> cold_state_;
-  uint64_t dropped_lsn_ = 0;
+  Retention retention_;
   bool is_provisional_ = false;
   std::vector<journal::Segment> segments_;
   std::map<std::string, ArchiveHeader> headers_;  // by path

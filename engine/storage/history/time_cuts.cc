@@ -6,85 +6,68 @@
 
 namespace casbook::past {
 
-namespace {
-
-class CutWalk {
- public:
-  CutWalk(Timeline& timeline, std::span<CutSearch> searches)
-      : timeline_(timeline), searches_(searches) {}
-
-  Result<void> add(const IndexPart& piece) {
-    if (piece.dates && try_add(*piece.dates)) return {};
-    if (piece.is_indexed) return add_indexed(piece.records);
-    const auto has_piece = [&](const Range& range) { return range.has(piece.records); };
-    const bool is_undated = std::ranges::any_of(timeline_.contents().unreadable, has_piece);
-    auto scanned = scan(piece.records);
-    if (scanned || !is_undated) return scanned;
-    for (CutSearch& search : searches_) search.skip(piece.records, scanned.error());
-    return {};
-  }
-
- private:
-  // The run may list records that this host no longer has, so `range` can be a part of it.
-  Result<void> add_indexed(Range range) {
-    const auto chunks = timeline_.source().read_chunks(range);
-    if (!chunks) return scan(range);
-    for (const Dates& chunk : *chunks) {
-      const Range lsns{chunk.first_lsn, chunk.last_lsn};
-      const Range inside = intersect(lsns, range);
-      if (inside.is_empty() || (inside == lsns && try_add(chunk))) continue;
-      if (auto read = scan(inside); !read) return read;
-    }
-    return {};
-  }
-
-  bool try_add(const Dates& dates) {
-    const auto takes_whole = [&](const CutSearch& cut) { return cut.is_on_one_side(dates); };
-    if (!std::ranges::all_of(searches_, takes_whole)) return false;
-    for (CutSearch& search : searches_) search.add(dates);
+Result<void> CutSearch::scan(Range range, std::vector<DateSpan>& spans) {
+  EvenSpans even(times_, spans);
+  return timeline_.read(range, [&](const log::Record& record) {
+    even.add(record.position.lsn(), record.time_ms);
     return true;
-  }
-
-  Result<void> scan(Range range) {
-    return timeline_.read(range, [&](const log::Record& record) {
-      Dates dates;
-      dates.add(record.position.lsn(), record.time_ms);
-      for (CutSearch& search : searches_) search.add(dates);
-      return true;
-    });
-  }
-
-  Timeline& timeline_;
-  const std::span<CutSearch> searches_;
-};
-
-}  // namespace
-
-void CutSearch::add(const Dates& dates) {
-  CASBOOK_ASSERT(is_on_one_side(dates));
-  if (dates.count == 0) return;
-  if (next_lsn_ == 0) next_lsn_ = dates.first_lsn;
-  const auto count = static_cast<int64_t>(dates.count);
-  lead_ += dates.max_ms < time_ms_ ? count : -count;
-  if (lead_ < 0) return;
-  lead_ = 0;
-  lsn_ = dates.last_lsn;
-  next_lsn_ = 0;
+  });
 }
 
-Result<uint64_t> CutSearch::finish(const Timeline& timeline) const {
-  const Range undated{lsn_ + 1, next_lsn_ ? next_lsn_ - 1 : timeline.end().lsn()};
-  if (!timeline.has(undated)) return Code::past_missing;
-  for (const auto& [records, error] : skipped_)
-    if (!intersect(records, undated).is_empty()) return error;
-  return lsn_;
-}
-
-Result<void> search_cuts(Timeline& timeline, std::span<CutSearch> searches) {
-  CutWalk walk(timeline, searches);
-  for (const IndexPart& piece : Index(timeline).list_pieces())
-    if (auto added = walk.add(piece); !added) return added;
+// Adds the finest summaries of the piece that need no reading, or else its records.
+Result<void> CutSearch::add(const IndexPart& piece, std::vector<DateSpan>& spans) {
+  const auto chunks =
+      piece.is_indexed ? timeline_.source().read_chunks(piece.records) : Code::past_missing;
+  if (!chunks) return scan(piece.records, spans);
+  // The run may list records that this host no longer has.
+  for (const Dates& chunk : *chunks) {
+    const Range lsns{chunk.first_lsn, chunk.last_lsn};
+    const Range inside = intersect(lsns, piece.records);
+    if (inside.is_empty() || chunk.count == 0) continue;
+    if (inside == lsns)
+      spans.push_back({chunk});
+    else if (auto read = scan(inside, spans); !read)
+      return read;
+  }
   return {};
+}
+
+Result<void> CutSearch::open() {
+  for (const IndexPart& piece : Index(timeline_).list_pieces()) {
+    if (piece.dates) {
+      if (piece.dates->count != 0) spans_.push_back({*piece.dates, false, piece.is_indexed});
+      continue;
+    }
+    const auto has_piece = [&](const Range& range) { return range.has(piece.records); };
+    const bool is_unreadable = std::ranges::any_of(timeline_.contents().unreadable, has_piece);
+    auto added = add(piece, spans_);
+    if (!added && !is_unreadable) return added;
+    if (!added) unreadable_.emplace_back(piece.records, added.error());
+  }
+  const Contents& contents = timeline_.contents();
+  if (contents.begins_ms != 0 && !timeline_.has({contents.dropped_lsn, contents.dropped_lsn}))
+    add_landmark(spans_, contents.dropped_lsn, contents.begins_ms - 1);
+  return {};
+}
+
+Result<Cut> CutSearch::find(int64_t time_ms) {
+  CASBOOK_ASSERT(std::ranges::count(times_, time_ms) != 0);
+  auto cut = find_cut_among(spans_, time_ms, [&](const DateSpan& span, auto& parts) {
+    return add({{span.dates.first_lsn, span.dates.last_lsn}, span.is_indexed}, parts);
+  });
+  if (!cut) return cut;
+  const Range undated{cut->lsn + 1, cut->next_lsn ? cut->next_lsn - 1 : timeline_.end().lsn()};
+  if (!timeline_.has(undated)) return Code::past_missing;
+  for (const auto& [records, error] : unreadable_)
+    if (!intersect(records, undated).is_empty()) return error;
+  return cut;
+}
+
+void add_landmark(std::vector<DateSpan>& spans, uint64_t lsn, int64_t time_ms) {
+  DateSpan landmark{.dates = {}, .is_even = true};
+  landmark.dates.add(lsn, time_ms);
+  const auto is_later = [lsn](const DateSpan& span) { return span.dates.first_lsn > lsn; };
+  if (time_ms != 0) spans.insert(std::ranges::find_if(spans, is_later), landmark);
 }
 
 }  // namespace casbook::past

@@ -116,6 +116,43 @@ Result<std::optional<FoundEntry>> find_intact_entry(const Storage& storage, uint
   return std::optional<FoundEntry>();
 }
 
+Result<uint64_t> find_entry_after(const Storage& storage, uint64_t lsn) {
+  const auto numbers = list_newest_first(storage);
+  if (!numbers) return numbers.error();
+  uint64_t found = 0;
+  for (const uint64_t number : *numbers) {
+    const auto file = storage.open(segment_name(number), Storage::Access::read);
+    if (!file) return file.error();
+    const auto segment = read_intact_header(**file);
+    if (!segment) continue;
+    const auto note = [&](const EntryHeader& header, uint64_t /*offset*/) {
+      if (header.count == 0 || header.first_lsn <= lsn) return true;
+      if (found == 0 || header.first_lsn < found) found = header.first_lsn;
+      return false;
+    };
+    if (auto scanned = scan_headers(**file, seed_of(segment->journal_id, number), note); !scanned)
+      return scanned.error();
+    if (segment->next_lsn <= lsn) break;
+  }
+  return found;
+}
+
+Result<std::vector<Segment>> list_surviving_segments(const Storage& storage, uint64_t lsn) {
+  const auto numbers = list_newest_first(storage);
+  if (!numbers) return numbers.error();
+  std::vector<Segment> segments;
+  for (const uint64_t number : *numbers) {
+    const auto file = storage.open(segment_name(number), Storage::Access::read);
+    if (!file) return file.error();
+    const auto header = read_intact_header(**file);
+    if (!header) continue;
+    if (!segments.empty() && segments.front().number != number + 1) segments.clear();
+    segments.insert(segments.begin(), {number, *header, lsn});
+    if (header->next_lsn <= lsn) return segments;
+  }
+  return std::vector<Segment>();
+}
+
 Result<bool> is_entry_compacted(const Storage& storage, uint64_t index) {
   const auto numbers = list_newest_first(storage);
   if (!numbers) return numbers.error();

@@ -5,7 +5,7 @@
 #include <optional>
 #include <vector>
 
-#include "journal/format.h"
+#include "journal/entry_reader.h"
 
 namespace casbook::journal {
 
@@ -32,6 +32,12 @@ struct LogRemains {
 
 // Errors: those of the storage.
 Result<LogRemains> survey_remains(const Storage& storage, uint64_t journal_id);
+
+// Returns the lowest LSN above `lsn` at which an entry with an intact header begins, or 0.
+Result<uint64_t> find_entry_after(const Storage& storage, uint64_t lsn);
+// Returns the consecutive segments with intact headers from which a reader can reach that record,
+// whichever others are damaged or missing. Errors: those of the storage.
+Result<std::vector<Segment>> list_surviving_segments(const Storage& storage, uint64_t lsn);
 
 // Returns the header of a segment, or nothing if it is not intact or the file has another size.
 std::optional<SegmentHeader> read_intact_header(const File& segment);

@@ -119,9 +119,9 @@ Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, const M
     numbers.add(run.header().numbers);
     forgotten_ms = std::max(forgotten_ms, run.header().forgotten_ms);
   }
-  IdRunWriter writer(
-      target.storage, target.purpose,
-      {range, hash_seed, inputs.back().header().incarnation, target.salt, expiry.horizon});
+  const uint64_t incarnation = target.incarnation.value_or(inputs.back().header().incarnation);
+  IdRunWriter writer(target.storage, target.purpose,
+                     {range, hash_seed, incarnation, target.salt, expiry.horizon});
   for (uint64_t count = 0; !open.empty(); ++count) {
     if (count % kMergedBetweenLooks == 0 && must_stop()) return Code::wait_cancelled;
     const auto least = std::ranges::min_element(open, {}, &IdMergeInput::hash);

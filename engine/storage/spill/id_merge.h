@@ -25,6 +25,7 @@ struct MergeTarget {
   std::string purpose;  // as for UnfinishedRun
   uint64_t salt;
   book::SpillRange within{0, UINT64_MAX};  // Other entries are left out.
+  std::optional<uint64_t> incarnation{};   // in place of that of the last input
 };
 // Leaves the inputs in place, unless the result has the name of one.
 // Precondition: they leave no gap. Errors: damaged, wait_cancelled, those of the storage.

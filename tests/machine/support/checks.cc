@@ -92,8 +92,9 @@ Result<void> verify_files(const std::string& directory) {
 }
 
 void check_backup(const std::string& directory, bool is_acknowledged, Position acknowledged) {
-  const auto verified =
-      backup::verify_backup(directory, [](const std::string& text) { fail(text); });
+  const auto source =
+      backup::open_restore_source(directory, false, [](const std::string& text) { fail(text); });
+  const auto verified = source ? backup::verify_backup(**source) : source.error();
   if (!verified && !is_acknowledged && verified.error().code != Code::damaged) return;
   const Position last = must(verified, "the backup").last;
   require(last >= acknowledged, "the backup has lost what it had");

@@ -67,7 +67,7 @@ struct SweptSite {
     const uint64_t lsn = Position{list_runs().front().until}.lsn() - 5;
     for (int i = 0; i < 3; ++i) admin.restart();
     site.await_jobs();
-    must(past::mark_dropped(host.journal(), lsn), "mark_dropped");
+    must(past::mark_dropped(host.journal(), {lsn, 1}), "mark_dropped");
   }
   void lose_run_after_drop() {
     prepare_drop();

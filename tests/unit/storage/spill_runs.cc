@@ -333,7 +333,7 @@ TEST(IdRuns, AreCopiedOnlyAsFarAsTheyAreSound) {
   const uint64_t reach = b.ids.state().reach;
   const auto save = [&](uint64_t spilled) {
     backup::FileList files;
-    return backup::save_runs(b.directory.path(), whole.path(), {spilled}, spilled, files);
+    return backup::save_runs(b.directory.path(), whole.path(), {spilled}, spilled, files, true);
   };
   must(save(reach));
   EXPECT_EQ(must(spill::verify_runs(book::id_runs_path(whole.path()))).ids,
@@ -343,7 +343,8 @@ TEST(IdRuns, AreCopiedOnlyAsFarAsTheyAreSound) {
   EXPECT_EQ(code_of(save(reach)), Code::damaged);
   backup::RestoreSource source;
   source.storage = must(journal::DirectoryStorage::observe(b.directory.path()));
-  EXPECT_EQ(code_of(backup::restore_runs(source, {}, reach, part.path())), Code::damaged);
+  EXPECT_EQ(code_of(backup::restore_runs({.name = "", .part = &source}, reach, part.path())),
+            Code::damaged);
   EXPECT_EQ(spill::find_gaps(must(spill::list_runs(book::id_runs_path(part.path()))), reach),
             Ranges{b.ids.state().sound[3]});
 }

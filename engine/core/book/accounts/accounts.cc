@@ -6,6 +6,7 @@
 #include "base/hash.h"
 #include "base/older_ids.h"
 #include "base/quote.h"
+#include "book/accounts/account_cells.h"
 #include "book/accounts/slot_check.h"
 #include "book/ids/long_ids.h"
 #include "commit/table_parts.h"
@@ -123,6 +124,26 @@ Result<uint64_t> admit_new(const SlotCheck& slots, const AccountId& id) {
 
 }  // namespace
 
+AccountInfo decode_account(uint64_t traits, const CellImage& profile) {
+  AccountInfo info;
+  info.id = {id_of(profile)};
+  info.account.ledger = static_cast<uint32_t>(traits & kLedgerMask);
+  info.limits = limits_of(traits, profile);
+  info.code = static_cast<uint32_t>(profile.value[kIdInfo] >> 32);
+  info.user_data = {profile.value[kUserData], profile.value[kUserData + 1]};
+  info.opened_ms = static_cast<int64_t>(profile.value[kOpenedMs]);
+  info.closed = traits & kClosed;
+  info.frozen = static_cast<Frozen>((traits & kFrozenMask) / kDebitsFrozen);
+  return info;
+}
+
+LedgerInfo decode_ledger(uint32_t index, const CellImage& cell) {
+  char name[kLedgerNameBytesMax + 1] = {};
+  std::memcpy(name, &cell.value[kLedgerName], kLedgerNameBytesMax);
+  const auto scale = static_cast<uint32_t>((cell.value[kLedgerInfo] >> 8) & 0xff);
+  return LedgerInfo{index, name, scale, {cell.version}};
+}
+
 Error failure_of(const commit::Store& store, Outcome outcome) {
   const Code code = outcome == Outcome::sealed ? store.closed_code() : Code::backpressure;
   return {code, false, 0, 0, {}};
@@ -159,11 +180,8 @@ Result<LedgerInfo> Accounts::ledger_at(uint32_t index) const {
   if (index >= tables_.ledger_count()) return Code::ledger_missing;
   CellImage image;
   commit::peek_cell(store_, tables_.ledger(index), 3, image);
-  const uint64_t info = image.value[kLedgerInfo];
-  if (info == 0) return Code::ledger_missing;
-  char name[kLedgerNameBytesMax + 1] = {};
-  std::memcpy(name, &image.value[kLedgerName], kLedgerNameBytesMax);
-  return LedgerInfo{index, name, static_cast<uint32_t>((info >> 8) & 0xff), {image.version}};
+  if (image.value[kLedgerInfo] == 0) return Code::ledger_missing;
+  return decode_ledger(index, image);
 }
 
 Result<LedgerInfo> Accounts::find_ledger(std::string_view name) const {
@@ -336,17 +354,10 @@ Result<AccountInfo> Accounts::info(Account account) const {
   if (!(traits & kOpened)) return Code::account_missing;
   auto ledger = ledger_at(static_cast<uint32_t>(traits & kLedgerMask));
   if (!ledger) return Code::damaged;
-  AccountInfo info;
-  info.id = {id_of(profile)};
+  AccountInfo info = decode_account(traits, profile);
   info.account = {account.index, ledger->index};
   info.ledger = ledger->name;
   info.scale = ledger->scale;
-  info.limits = limits_of(traits, profile);
-  info.code = static_cast<uint32_t>(profile.value[kIdInfo] >> 32);
-  info.user_data = {profile.value[kUserData], profile.value[kUserData + 1]};
-  info.opened_ms = static_cast<int64_t>(profile.value[kOpenedMs]);
-  info.closed = traits & kClosed;
-  info.frozen = static_cast<Frozen>((traits & kFrozenMask) / kDebitsFrozen);
   info.position = {std::max(profile.version, flags.version)};
   return info;
 }

@@ -1,6 +1,8 @@
 #include "book/pay/file_blocks.h"
 
+#include <algorithm>
 #include <cstring>
+#include <map>
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -81,6 +83,20 @@ Result<std::vector<FileBlock>> read_file_blocks(const commit::Store& store, cons
     if (cell->index == 0) break;
     blocks.push_back({{cell->last_change()}, bytes_of_block(*cell)});
   }
+  return blocks;
+}
+
+std::vector<std::pair<FileBlockKey, std::string>> file_blocks_in(const log::Record& record) {
+  CASBOOK_ASSERT(record.kind == commit::Kind::file_record);
+  std::map<Unit, HoldCell> cells;
+  for (const log::Change& change : std::span(record.changes, record.change_count))
+    if (change.writes() && change.word() < kHoldWords)
+      cells[change.unit()].image.value[change.word()] = change.new_value;
+  std::vector<std::pair<FileBlockKey, std::string>> blocks;
+  for (const auto& [unit, cell] : cells)
+    if (const uint64_t* const words = cell.image.value; words[kHoldInfo] == kFileBlockState)
+      blocks.push_back({{words[kHoldKey], words[kHoldKey + 1]}, bytes_of_block(cell)});
+  std::ranges::sort(blocks, {}, [](const auto& block) { return block.first.index; });
   return blocks;
 }
 

@@ -19,6 +19,9 @@ namespace casbook::book {
 Result<std::vector<FileBlock>> read_file_blocks(const commit::Store& store, const Tables& tables,
                                                 FileBlockKey first, size_t count_max);
 
+// Returns the blocks that a record of the kind file_record has written, in their order.
+std::vector<std::pair<FileBlockKey, std::string>> file_blocks_in(const log::Record& record);
+
 // Writes consecutive blocks, and skips any that already has these bytes. Returns a position that
 // covers all of them. Further errors: payment_conflict if a block has other bytes; backpressure;
 // book_full; bad_argument unless `bytes` are 1 to kFileBlocksInCallMax whole blocks.

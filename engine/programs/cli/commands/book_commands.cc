@@ -9,6 +9,7 @@
 #include "cli/arguments.h"
 #include "cli/book_size.h"
 #include "daemon/metrics/gateway_status.h"
+#include "maintenance/host/journal_marker.h"
 
 namespace casbook::cli {
 
@@ -41,8 +42,9 @@ constexpr CommandText kCreateText{
 constexpr CommandText kDestroyText{
     "destroy", "Remove a book from shared memory",
     "Unless the book has a journal, its accounts and payments are lost. A journal is\n"
-    "not deleted, and casbook serve can rebuild the book from it. Calls from\n"
-    "processes that are still attached fail with book_moved.\n"
+    "not deleted, and casbook serve can rebuild the book from it. If you delete the\n"
+    "journal too, the daemon begins a new book. Calls from processes that are still\n"
+    "attached fail with book_moved.\n"
     "\n"
     "The command refuses a book whose daemon is running, so stop the daemon first. On\n"
     "a terminal, it asks for confirmation unless you pass --yes.\n"
@@ -117,7 +119,11 @@ ExitCode destroy(const DestroyArguments& arguments, const Common& common) {
     print_error("nothing was destroyed");
     return ExitCode::refused;
   }
+  const auto marker = daemon::find_journal_marker(common.directory, book);
   const auto destroyed = Book::destroy(book, common.directory);
+  if (destroyed && marker)
+    if (const auto cleared = daemon::clear_journal_marker(common.directory, book, *marker); !cleared)
+      print_error("warning: the daemon will not begin a new book: " + cleared.error().detail);
   if (destroyed || destroyed.error().code == Code::book_missing)
     daemon::remove_stale_gateway_statuses(common.directory, book);
   if (!destroyed) return refuse(common, destroyed.error());

@@ -2,12 +2,14 @@
 #include <thread>
 
 #include "api/book_impl.h"
+#include "backup/book_backup.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/answers.h"
 #include "cli/book_options.h"
-#include "history/retention.h"
+#include "history/calendar.h"
 #include "history/timeline.h"
+#include "maintenance/rebuild/history_beginning.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -19,8 +21,10 @@ constexpr CommandText kDropText{
     "Without --yes, the command only reports what would be lost. Balances do not\n"
     "change, and a retry of an old payment still gets its first answer.\n"
     "\n"
-    "The daemon must be running. In a cluster, run the command on each host. It does\n"
-    "not change backups.\n"
+    "The command replays the dropped records into a checkpoint, from which a restore\n"
+    "reaches any kept time. That needs memory for a second book. It works on a full\n"
+    "disk. The daemon must be running. In a cluster, run the command on each host. It\n"
+    "does not change backups.\n"
     "\n"
     "Examples:\n"
     "  casbook journal drop-history demo --before 2020-01-01\n"
@@ -38,6 +42,7 @@ struct DropArguments {
 struct HistoryLoss {
   std::string directory;
   uint64_t last_lsn = 0;
+  int64_t begins_ms = 0;  // It is 0 if an earlier drop has gone further.
   uint64_t records = 0;
   bool weakens_apply = false;
 };
@@ -67,6 +72,9 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
         "records by itself");
   const uint64_t dropped_lsn = timeline.contents().dropped_lsn;
   auto cut = past->find_cut(arguments.before_ms);
+  for (const uint64_t lsn : past->doubtful_lsns())
+    print_error("warning: " + past::describe_doubtful_cut(lsn));
+  const bool is_new_beginning = cut && *cut >= dropped_lsn;
   // The time may be within history that was dropped earlier, as when the command is repeated.
   if (!cut && cut.error().code == Code::past_missing &&
       std::ranges::all_of(past->list_gaps(), &past::Gap::is_dropped))
@@ -74,6 +82,7 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
   if (!cut) return service::explain_past(*past, cut.error());
   HistoryLoss loss{.directory = timeline.directory(),
                    .last_lsn = std::max(*cut, dropped_lsn),
+                   .begins_ms = is_new_beginning ? arguments.before_ms : 0,
                    .weakens_apply = timeline.core().ids.age().peek_forgotten_horizon() != 0};
   if (auto ended = expect_no_open_hold(past->book(), loss.last_lsn); !ended) return ended.error();
   for (const past::Range& run : timeline.runs())
@@ -81,9 +90,11 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
   return loss;
 }
 
-Result<void> await_deletion(const Book& book, const HistoryLoss& loss) {
+// The file that has both dropped and kept records is written again, which a full disk may prevent.
+Result<void> await_deletion(const Book& book, const HistoryLoss& loss, bool is_disk_full) {
   const auto is_left = [&](const past::Stretch& file) {
-    return !file.name.empty() && file.range.first <= loss.last_lsn;
+    return !file.name.empty() &&
+           (is_disk_full ? file.range.last : file.range.first) <= loss.last_lsn;
   };
   past::ListingCache cache;
   for (auto left = kDropPatience / kDropPause; left > 0; --left) {
@@ -97,20 +108,40 @@ Result<void> await_deletion(const Book& book, const HistoryLoss& loss) {
   return base::error_of(Code::wait_timeout, "see casbook health");
 }
 
-Result<void> drop_history(const HistoryLoss& loss, const DropArguments& arguments,
-                          const Common& common) {
-  auto book = Book::attach(arguments.book, common.directory);
-  if (!book) return book.error();
-  // This checkpoint archives the records, and the next one wakes the daemon's upkeep.
-  if (const auto taken = book->request_checkpoint(kDropPatience); !taken) return taken.error();
-  if (auto marked = past::mark_dropped(loss.directory, loss.last_lsn); !marked) return marked;
-  const auto woken = book->request_checkpoint(kDropPatience);
-  const auto deleted = woken ? await_deletion(*book, loss) : woken.error();
+Result<void> mark_and_await(Book& book, const HistoryLoss& loss, bool is_disk_full) {
+  if (auto marked = past::mark_dropped(loss.directory, {loss.last_lsn, loss.begins_ms}); !marked)
+    return marked;
+  // The request wakes the daemon's upkeep, even if the checkpoint fails.
+  const bool has_failed = !book.request_checkpoint(is_disk_full ? kDropPause : kDropPatience);
+  const auto deleted = await_deletion(book, loss, is_disk_full || has_failed);
   if (deleted) return {};
   return base::reword(deleted.error(),
                       "the records are marked as dropped, but the daemon has not deleted them "
                       "yet: " +
                           deleted.error().detail);
+}
+
+void warn_of_lost_reach(const Result<void>& beginning) {
+  if (!beginning)
+    print_error(
+        "warning: after the drop, `casbook restore --until` reaches back only to the journal's "
+        "oldest checkpoint, or through an earlier backup: " +
+        base::cause_of(beginning.error()));
+}
+
+Result<void> drop_history(const HistoryLoss& loss, const DropArguments& arguments,
+                          const Common& common) {
+  // This checkpoint archives the records.
+  const auto taken = backup::checkpoint_if_served(arguments.book, common.directory, kDropPatience);
+  auto book = taken ? Book::attach(arguments.book, common.directory) : taken.error();
+  if (!book) return book.error();
+  if (!api::is_daemon_alive(*BookAccess::core_of(*book))) return Code::not_served;
+  const auto drop = [&] { return mark_and_await(*book, loss, !*taken); };
+  if (loss.begins_ms == 0) return drop();
+  const daemon::DropOutcome outcome = daemon::drop_with_beginning(
+      loss.directory, {loss.last_lsn, loss.begins_ms}, common.directory, drop);
+  if (loss.records != 0) warn_of_lost_reach(outcome.beginning);
+  return outcome.dropped;
 }
 
 ExitCode run_drop(const DropArguments& arguments, const Common& common) {
@@ -132,8 +163,9 @@ ExitCode run_drop(const DropArguments& arguments, const Common& common) {
     print_error(
         "this book has forgotten IDs after a window, so casbook apply cannot recognise a file that "
         "was paid before that date either");
-  if (!arguments.is_sure)
-    print_error("nothing was changed. To delete the records, repeat this command with --yes");
+  if (arguments.is_sure) return ExitCode::done;
+  warn_of_lost_reach(daemon::expect_reachable(loss->directory, loss->last_lsn));
+  print_error("nothing was changed. To delete the records, repeat this command with --yes");
   return ExitCode::done;
 }
 

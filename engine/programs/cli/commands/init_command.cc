@@ -168,6 +168,10 @@ Result<void> write_single_host(const HostPlan& plan) {
       !added)
     return added;
   if (auto added = logins->add_password_files(files, plan.files); !added) return added;
+  // The marker of an earlier book keeps protecting it.
+  if (auto added = files.add(plan.files + kMarkerEnding, "", 0644, service);
+      !added && added.error().code != Code::file_exists)
+    return added;
   if (const auto config = daemon::read_config(plan.files + ".toml"); !config) return config.error();
   if (service)
     if (auto made = journal::make_directory_for(kServiceJournals, service); !made) return made;

@@ -2,6 +2,7 @@
 #include <filesystem>
 #include <map>
 
+#include "backup/history_reader.h"
 #include "base/error.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
@@ -9,6 +10,7 @@
 #include "cli/payment_export.h"
 #include "cli/record_json.h"
 #include "history/archive.h"
+#include "history/holdings.h"
 #include "history/index/index.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
@@ -45,14 +47,17 @@ constexpr CommandText kVerifyText{
     "Example:\n"
     "  casbook journal verify /var/lib/casbook/demo"};
 
-constexpr CommandText kDumpText{"dump", "Print the entries and records of a journal",
-                                "With --names or --csv, the command prints the records since the last resize as\n"
-                                "casbook log does, with the properties that each changed account has in the end.\n"
-                                "It then needs enough memory for the book.\n"
-                                "\n"
-                                "Examples:\n"
-                                "  casbook journal dump /var/lib/casbook/demo --names\n"
-                                "  casbook journal dump /var/lib/casbook/demo --from 1000 --json"};
+constexpr CommandText kDumpText{
+    "dump", "Print the entries and records of a journal",
+    "Records that have left the segments come from the archive, and have no entries.\n"
+    "With --names or --csv, the command prints the records as casbook log does, with\n"
+    "the properties that each changed account has in the end. It then needs enough\n"
+    "memory for the book. To send the records to a book again, use casbook journal\n"
+    "carry-over, because the CSV has only the executed payments.\n"
+    "\n"
+    "Examples:\n"
+    "  casbook journal dump /var/lib/casbook/demo --names\n"
+    "  casbook journal dump /var/lib/casbook/demo --from 1000 --json"};
 
 constexpr CommandText kCutText{
     "cut-tail", "Truncate a damaged journal after its last good entry",
@@ -75,12 +80,12 @@ constexpr CommandText kDivergenceText{
     "that casbook restore --before-divergence drops. If the journal is consistent, it\n"
     "lists no records.\n"
     "\n"
-    "With --csv, it prints the executed payments and holds in the format that\n"
-    "casbook apply reads. The command changes nothing, but needs enough memory for\n"
-    "the book.\n"
+    "The command changes nothing, but needs enough memory for the book. To repeat the\n"
+    "listed work after the restore, use casbook journal carry-over. --csv prints only\n"
+    "the executed payments and holds, in the format that casbook apply reads.\n"
     "\n"
     "Example:\n"
-    "  casbook journal divergence /var/lib/casbook/demo --csv >resend.csv"};
+    "  casbook journal divergence /var/lib/casbook/demo"};
 
 struct JournalArguments {
   std::string directory, shm;
@@ -274,16 +279,51 @@ class NamedRecords {
   std::optional<PaymentExport> csv_;
 };
 
+bool is_omitted_from_csv(RecordKind kind) {
+  return kind == RecordKind::refusal || kind == RecordKind::linked_refusal ||
+         kind == RecordKind::file_record;
+}
+
 ExitCode dump_with_names(const Storage& storage, const JournalArguments& arguments, const Common& common) {
   NamedRecords records(common.json, arguments.as_csv);
-  const auto first_lsn = daemon::read_named_records(storage, common.directory, arguments.from,
-      [&](const LogRecord& record, const daemon::FindAccount& find_account) { records.show(record, find_account); });
-  if (!first_lsn) return refuse(common, first_lsn.error());
-  if (*first_lsn <= std::max<uint64_t>(arguments.from, 1)) return ExitCode::done;
-  const std::string lack = "the list begins at LSN " + std::to_string(*first_lsn) + ", because earlier records have left the segments or precede a resize";
+  bool has_omitted = false;
+  const auto gaps = daemon::read_named_records(storage, common.directory, arguments.from,
+      [&](const LogRecord& record, const daemon::FindAccount& find_account) {
+        has_omitted |= arguments.as_csv && is_omitted_from_csv(record.kind);
+        records.show(record, find_account);
+      });
+  if (!gaps) return refuse(common, gaps.error());
+  if (has_omitted)
+    print_error(
+        "warning: the list omits refusals and the record of payment files, so a book that applies "
+        "it can pay a rejected order later. Use `casbook journal carry-over` for that");
+  if (gaps->empty()) return ExitCode::done;
+  const std::string lack = "the list lacks the records " + past::describe_ranges(*gaps) +
+                           ", which are neither in the segments nor in the archive";
   if (arguments.from != 0) return refuse(common, base::error_of(Code::past_missing, lack));
   print_error("warning: " + lack);
   return ExitCode::done;
+}
+
+// Prints the records before the oldest segment, and returns the LSN from which to read the segments.
+Result<uint64_t> dump_archived(const Storage& storage, uint64_t from_lsn, bool as_json) {
+  const auto segments = journal::list_segments(storage, 0);
+  if (!segments || segments->empty() || !past::has_archive(storage.describe())) return from_lsn;
+  const uint64_t end_lsn = segments->front().header.next_lsn;
+  backup::HistoryReader reader(storage.describe(), Position::of(segments->front().header.term, end_lsn), nullptr);
+  backup::RecordCursor cursor{{std::max<uint64_t>(from_lsn, 1), end_lsn - 1}};
+  const auto record = std::make_unique<log::Record>();
+  while (!cursor.rest.is_empty() && !cursor.is_stopped) {
+    const auto read = reader.read_on(cursor, [&](auto words, const auto*) {
+      log::unpack(words, *record);
+      return print_dumped(record_json(*record), as_json);
+    });
+    if (!read) return read.error();
+    if (cursor.rest.is_empty() || cursor.is_stopped) break;
+    if (from_lsn != 0) return cursor.rest.first;
+    cursor.rest.first = reader.find_record_after(cursor.rest.first).value_or(end_lsn);
+  }
+  return from_lsn == 0 ? 0 : std::max(from_lsn, end_lsn);
 }
 
 ExitCode dump(JournalArguments arguments, const Common& common) {
@@ -291,8 +331,10 @@ ExitCode dump(JournalArguments arguments, const Common& common) {
   auto storage = DirectoryStorage::observe(arguments.directory);
   if (!storage) return refuse(common, storage.error());
   if (arguments.has_names || arguments.as_csv) return dump_with_names(**storage, arguments, common);
-  const auto walked = walk(**storage, arguments.from, [&](const journal::Entry& entry) {
-    return dump_entry(entry, arguments.from, common.json);
+  const auto from_lsn = dump_archived(**storage, arguments.from, common.json);
+  if (!from_lsn) return refuse(common, from_lsn.error());
+  const auto walked = walk(**storage, *from_lsn, [&](const journal::Entry& entry) {
+    return dump_entry(entry, *from_lsn, common.json);
   });
   return walked ? ExitCode::done : refuse(common, walked.error());
 }
@@ -394,6 +436,7 @@ void add_journal_commands(Menu& menu) {
       ->default_str("/dev/shm");
   add_renumber_command(menu, group);
   add_drop_history_command(menu, group);
+  add_carry_over_command(menu, group);
 }
 
 }  // namespace casbook::cli

@@ -193,7 +193,7 @@ add_payer_option(show, arguments->account);
   add_payment_id(search, "--id", arguments->id,
                  "List only this payment or hold, with its refunds or later steps");
   add_whole_number(search, "--code", arguments->code, "List only payments with this code");
-  add_period(search, arguments->period);
+  add_period(search, arguments->period, PeriodText::explained);
   add_csv(search, arguments->as_csv);
   add_pay_commands(menu, group);
   CLI::App& forget = add_with_book(menu, group, kForgetText, arguments, forget_refunds);

@@ -169,7 +169,7 @@ void add_statement_command(Menu& menu) {
   auto arguments = std::make_shared<StatementArguments>();
   CLI::App& command = add_with_book(menu, menu.root(), kStatementText, arguments, print_statement);
   add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
-  add_period(command, arguments->period);
+  add_period(command, arguments->period, PeriodText::printed);
   add_csv(command, arguments->as_csv);
 }
 

@@ -163,8 +163,12 @@ Result<void> ClusterHistory::complete(const past::Holdings& own, const past::Lin
   const past::RangeSet absent = find_absent_records(own, others);
   warn_unless_absent(absent);
   journal::Storage& journal = *catch_up_.node().storage;
-  if (const uint64_t lsn = find_dropped_lsn(own, others); lsn > own.dropped_lsn)
-    if (auto marked = past::mark_dropped(journal.describe(), lsn); !marked) return marked;
+  if (past::Retention drop{find_dropped_lsn(own, others)}; drop.dropped_lsn > own.dropped_lsn) {
+    for (const auto& other : others)
+      if (other && other->dropped_lsn == drop.dropped_lsn)
+        drop.begins_ms = std::max(drop.begins_ms, other->begins_ms);
+    if (auto marked = past::mark_dropped(journal.describe(), drop); !marked) return marked;
+  }
   if (absent != own.absent) {
     if (auto written = past::write_absent_records(journal, absent); !written) return written;
     if (!absent.empty())

@@ -113,8 +113,8 @@ class ClusterNode {
   Result<Json> handle_resize_request(const Json& request);
   void grow_tables_if_due(TableGrowth& table_growth);
   Result<void> grow_table(const api::Core& core, const GrowthPlan& plan);
-  Result<void> reserve_on_peers(const MemoryRequest& request);
-  Result<Position> order_resize(NewLimits limits);
+  Result<void> reserve_on_peers(const MemoryRequest& request, Reservation needed);
+  Result<Position> order_resize(NewLimits limits, Reservation needed);
   bool may_grow_in_place() const;
   bool is_leading() const;
   Result<void> expect_able_to_resize() const;

@@ -15,7 +15,7 @@ namespace casbook::daemon {
 Result<Json> ClusterNode::handle_resize_request(const Json& request) {
   const auto limits = read_group_resize(request);
   if (!limits) return limits.error();
-  const auto position = order_resize(*limits);
+  const auto position = order_resize(*limits, Reservation::of_all);
   if (!position) return position.error();
   return Json{{"position", position->value}};
 }
@@ -40,18 +40,19 @@ void ClusterNode::grow_tables_if_due(TableGrowth& table_growth) {
 
 Result<void> ClusterNode::grow_table(const api::Core& core, const GrowthPlan& plan) {
   if (plan.resize) {
-    const auto ordered = order_resize(*plan.resize);
+    const auto ordered = order_resize(*plan.resize, Reservation::of_majority);
     return ordered ? Result<void>() : ordered.error();
   }
   return grow_in_place(core, plan.doublings, [&] {
     return reserve_on_peers({.layout_digest = journal::digest_cell_layout(core.mapping->header()),
-                             .doublings = plan.doublings});
+                             .doublings = plan.doublings},
+                            Reservation::of_majority);
   });
 }
 
 // A host that is down must not stop the growth. It waits for the memory when it returns.
 // A host of release 0.3 cannot be asked.
-Result<void> ClusterNode::reserve_on_peers(const MemoryRequest& request) {
+Result<void> ClusterNode::reserve_on_peers(const MemoryRequest& request, Reservation needed) {
   const auto is_running = [this](uint64_t id) {
     const std::lock_guard lock(mutex_);
     const std::chrono::nanoseconds silence(base::monotonic_ns() - node_->transport().heard_ns(id));
@@ -62,18 +63,23 @@ Result<void> ClusterNode::reserve_on_peers(const MemoryRequest& request) {
   const std::vector<raft::Server> members = node_->rules().configuration().servers;
   lock.unlock();
   Result<void> outcome;
+  Result<void> lack;
+  size_t voters = 0;
+  size_t ready_voters = 1;
   for (const raft::Server& member : members) {
+    voters += member.is_voter();
     if (member.id == config_.cluster.node || !is_running(member.id)) continue;
     const auto question = catch_up_->address_peer(member, [&] { return !is_running(member.id); });
     auto reserved = ask_for_memory(catch_up_->keys(), question, request);
-    if (!reserved && reserved.error().code == Code::no_memory) return reserved;
-    if (!reserved) outcome = reserved;
+    if (!reserved) (reserved.error().code == Code::no_memory ? lack : outcome) = reserved;
+    ready_voters += reserved && member.is_voter();
   }
+  if (!lack && (needed == Reservation::of_all || 2 * ready_voters <= voters)) return lack;
   lock.lock();
   return is_leading() && !growing_.must_stop() ? outcome : replicate::not_leader(node_->leader());
 }
 
-Result<Position> ClusterNode::order_resize(NewLimits limits) {
+Result<Position> ClusterNode::order_resize(NewLimits limits, Reservation needed) {
   const std::unique_lock resizing(resizing_, std::try_to_lock);
   if (!resizing) return base::error_of(Code::backpressure, "another resize is in progress");
   std::unique_lock lock(mutex_);
@@ -84,7 +90,7 @@ Result<Position> ClusterNode::order_resize(NewLimits limits) {
   const auto next = plan_next_file(*core->mapping, config_.create.directory, config_.book, limits);
   if (!next) return next.error();
   // A host that does not answer is treated as one that is down.
-  if (auto room = reserve_on_peers({.copy_bytes = count_book_bytes(*next)});
+  if (auto room = reserve_on_peers({.copy_bytes = count_book_bytes(*next)}, needed);
       !room && room.error().code == Code::no_memory)
     return room.error();
   // Try it while payments continue, because a failure after the SEAL costs an election.

@@ -185,8 +185,8 @@ void Diagnosis::explain_disk(uint64_t node, const transport::DiskNotice& notice)
             ", that the leader lacks, because a node with an older copy of its disk voted for that "
             "leader. To preserve these records, " +
             name +
-            " does not follow the leader. List its payments with `casbook journal dump`, and "
-            "resend them to the leader with the same IDs. Then remove the node, " +
+            " does not follow the leader. Pass a copy of its journal to `casbook journal "
+            "carry-over` on the leader. Then remove the node, " +
             kHowToEmpty + ", and add it with join = true");
 }
 

@@ -20,6 +20,10 @@ struct MemoryRequest {
   uint64_t copy_bytes = 0;  // If it is not 0, the host only checks that a second file would fit.
 };
 
+// Says which hosts must have the memory. A growth keeps payments going, so a minority that lacks it
+// has to wait. An operator's resize can wait for them instead.
+enum class Reservation { of_majority, of_all };
+
 std::optional<MemoryRequest> decode_memory_request(std::span<const std::byte> frame);
 
 // Carries out a request on this host. Errors: no_memory; backpressure if its book is being

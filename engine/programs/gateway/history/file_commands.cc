@@ -1,5 +1,6 @@
 // CASBOOK.FILEREAD, .FILEWRITE, .FILETAGS and .APPLYING: how the command keeps the record of files.
 #include "api/session_impl.h"
+#include "book/file_series.h"
 #include "book/pay/file_blocks.h"
 #include "gateway/cluster/forwarding.h"
 #include "gateway/commands/query.h"
@@ -70,7 +71,7 @@ Result<void> run_file_write(Call& call) {
     return parsed;
   if (call.words[3].size() > book::kFileBlocksInCallMax * book::kFileBlockBytes)
     return base::bad_argument("blocks: expected at most 512");
-  const bool is_mark = first->series == service::kUnrecordedSeries &&
+  const bool is_mark = first->series == book::kUnrecordedSeries &&
                        call.words[3] == std::string(book::kFileBlockBytes, '\0');
   const auto allowed =
       is_mark ? expect_right(call.user(), Right::pay) : expect_keeper_of_files(call.user());
@@ -90,10 +91,10 @@ Result<void> run_applying(Call& call) {
   if (!query.is_recorded && expect_keeper_of_files(call.user())) {
     const api::Core& core = call.file->core();
     const auto scanned =
-        book::read_file_blocks(core.store, core.tables, {service::kOlderFilesSeries}, 1);
+        book::read_file_blocks(core.store, core.tables, {book::kOlderFilesSeries}, 1);
     if (!scanned && scanned.error().code != Code::format_older) return scanned.error();
     if (scanned && !scanned->empty())
-      return write_blocks(call, {service::kUnrecordedSeries, service::kAnyFile},
+      return write_blocks(call, {book::kUnrecordedSeries, service::kAnyFile},
                           std::string(book::kFileBlockBytes, '\0'));
   }
   // There, every run takes the lease, and may hold the file's lock while it waits for that.

@@ -3,6 +3,7 @@
 #include <filesystem>
 
 #include "backup/book_backup.h"
+#include "maintenance/host/backup_place.h"
 
 namespace casbook::gateway {
 
@@ -47,8 +48,10 @@ Result<sharding::BackupState> copy_backup(const GatewayConfig& config, uint32_t 
   if (!path) return path.error();
   const auto book = Book::observe(config.book, config.directory);
   if (!book) return book.error();
-  // The only warning for a new directory is that the gateway may not write into the journal.
+  // The warnings for a new directory concern only the age of the last backup.
   backup::BackupWriter writer(*path, backup::Archive::included, [](const std::string&) {});
+  writer.set_keeping(daemon::judge_backup_place(*path, book->status().journal.directory,
+                                                [](const std::string&) {}));
   writer.attach("cut.json", request.cut);
   const auto copied = writer.update(*book, Position{request.position});
   if (!copied) return copied.error();

@@ -1,0 +1,19 @@
+// The series of the record of payment files that have fixed numbers. files/README.md has their
+// content.
+#pragma once
+
+#include <cstdint>
+
+namespace casbook::book {
+
+constexpr uint64_t kCatalogSeries = 1;
+constexpr uint64_t kOlderFilesSeries = 2;
+constexpr uint64_t kUnrecordedSeries = 3;
+constexpr uint64_t kFirstWithdrawalSeries = 256;
+constexpr uint64_t kWithdrawalSeriesCount = 64;
+
+constexpr bool is_withdrawal_series(uint64_t series) {
+  return series - kFirstWithdrawalSeries < kWithdrawalSeriesCount;
+}
+
+}  // namespace casbook::book

@@ -1,0 +1,179 @@
+#include "maintenance/carry/carried_payments.h"
+
+#include <algorithm>
+
+#include "api/session_impl.h"
+#include "book/ids/retry_id.h"
+#include "book/posting_sums.h"
+#include "maintenance/carry/recorded_refusal.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+std::string key_of_id(const PaymentId& id) { return id.value.canonical().text(); }
+
+Payment make_payment(const PaymentInfo& info, std::span<const Posting> postings) {
+  Payment payment(info.id);
+  for (const Posting& posting : postings) payment.add(posting);
+  payment.code(info.code).user_data(info.user_data[0], info.user_data[1]);
+  return payment.reference(info.reference()).user(info.user());
+}
+
+// A record has the postings that were booked. A retry is recognised by what was sent, whose hash
+// the record has written under the ID.
+PaymentRequest recover_request(const log::Record& record, const PaymentInfo& info) {
+  PaymentRequest request(make_payment(info, {}), book::terms_of(info));
+  const auto booked = book::postings_of(info);
+  std::vector<Posting> postings(booked.begin(), booked.end());
+  if (info.kind == PaymentKind::hold_change || info.kind == PaymentKind::hold_void) return request;
+  if (info.balanced != BalancedSide::none)
+    for (Posting& posting : postings) posting.amount = info.asked;
+  const auto was_sent = [&](const PaymentRequest& form) {
+    const uint64_t content = book::content_of(book::Compound::of_one(form.payment, form.terms), 0);
+    return std::ranges::count(std::span(record.changes, record.change_count), content,
+                              &log::Change::new_value) != 0;
+  };
+  if (info.kind == PaymentKind::refund) {
+    if (was_sent(request)) return request;
+    PaymentRequest part = request;
+    part.terms.amount = 0;
+    for (const Posting& posting : booked)
+      if (posting.side == Side::debit) *part.terms.amount += posting.amount;
+    if (was_sent(part)) return part;
+  }
+  request.payment = make_payment(info, postings);
+  return request;
+}
+
+std::string describe_answer(const PaymentInfo& payment) {
+  return payment.executed ? "executed" : code_name(payment.refusal);
+}
+
+}  // namespace
+
+void CarriedPayments::report(const PaymentInfo& payment, const std::string& now) {
+  target_.report({payment.position, payment_kind_name(payment.kind), payment.id.value.text(),
+                  describe_answer(payment), now});
+}
+
+Result<void> CarriedPayments::report_refusal(std::span<const PaymentInfo> payments,
+                                             const Error& refusal) {
+  if (!is_answer(refusal)) return refusal;
+  for (const PaymentInfo& payment : payments) {
+    const auto is_retried = refusal.replayed ? is_paid(book::make_retry_id(payment.id)) : false;
+    if (!is_retried) return is_retried.error();
+    const size_t index = static_cast<size_t>(&payment - payments.data());
+    const Code code =
+        refusal.payment.value_or(index) == index ? refusal.code : Code::linked_refused;
+    report(payment, *is_retried ? "paid under its retry ID" : code_name(code));
+  }
+  return {};
+}
+
+Result<bool> CarriedPayments::is_paid(const PaymentId& id) const {
+  const auto known = call_patiently([&] { return target_.book.lookup(id); });
+  if (!known && known.error().code != Code::payment_missing) return known.error();
+  return known && known->executed;
+}
+
+Result<Payment> CarriedPayments::translate(const Payment& payment) {
+  std::vector<Posting> postings(payment.postings().begin(),
+                                payment.postings().begin() + payment.posting_count());
+  for (Posting& posting : postings) {
+    const auto account = accounts_.translate(posting.account.index);
+    if (!account) return account.error();
+    posting.account = *account;
+  }
+  return book::with_postings(payment, postings);
+}
+
+Result<CarriedPayments::Requests> CarriedPayments::rebuild(const log::Record& record,
+                                                           std::span<const PaymentInfo> payments) {
+  Requests requests{{}, {}, {}, payments.front().linked};
+  for (const PaymentInfo& info : payments) {
+    const PaymentRequest request = recover_request(record, info);
+    const auto sent = translate(request.payment);
+    const auto booked = sent ? translate(make_payment(info, book::postings_of(info))) : sent;
+    if (!booked) return booked.error();
+    requests.sent.push_back(*sent);
+    requests.booked.push_back(*booked);
+    requests.terms.push_back(request.terms);
+  }
+  return requests;
+}
+
+Result<void> CarriedPayments::send(const Requests& requests,
+                                   std::span<const PaymentInfo> payments) {
+  if (needless_retries_.contains(key_of_id(payments.front().id))) {
+    for (const PaymentInfo& payment : payments) report(payment, "paid under its first ID");
+    return {};
+  }
+  std::vector<Receipt> receipts(payments.size());
+  const auto sent = call_patiently([&]() -> Result<void> {
+    if (requests.is_list || !book::is_plain(requests.terms[0]))
+      return SessionAccess::impl_of(target_.session)
+          .submit(requests.compound(), kCarriedUntil, receipts);
+    const auto receipt = target_.session.pay(requests.sent[0]);
+    if (receipt) receipts[0] = *receipt;
+    return receipt ? Result<void>() : receipt.error();
+  });
+  if (!sent) return report_refusal(payments, sent.error());
+  (receipts[0].replayed ? target_.totals.replayed : target_.totals.executed) += payments.size();
+  for (size_t i = 0; i < payments.size(); ++i) {
+    const PaymentInfo& old = payments[i];
+    if (old.kind == PaymentKind::hold && !receipts[i].replayed)
+      placed_holds_.insert(key_of_id(old.id));
+    // The book chooses these amounts.
+    if (old.kind != PaymentKind::refund && old.balanced == BalancedSide::none) continue;
+    const auto now = target_.book.find_payment(old.id, receipts[i].position, kCarryPatience);
+    if (now && now->record_held &&
+        !std::ranges::equal(book::postings_of(*now), book::postings_of(old), {}, &Posting::amount,
+                            &Posting::amount))
+      report(old, "executed with another amount");
+  }
+  return {};
+}
+
+Result<void> CarriedPayments::refuse_again(const Requests& requests,
+                                           std::span<const PaymentInfo> payments) {
+  std::vector<Code> codes;
+  for (const PaymentInfo& payment : payments) codes.push_back(payment.refusal);
+  const auto is_recorded = call_patiently(
+      [&] { return record_refusal(target_.session, requests.compound(), requests.booked, codes); });
+  if (!is_recorded) return report_refusal(payments, is_recorded.error());
+  target_.totals.refusals += *is_recorded ? payments.size() : 0;
+  for (const PaymentInfo& payment : *is_recorded ? payments.first(0) : payments) {
+    const auto was_paid = is_paid(payment.id);
+    if (!was_paid) return was_paid.error();
+    if (!*was_paid) continue;
+    needless_retries_.insert(key_of_id(book::make_retry_id(payment.id)));
+    report(payment, "executed");
+  }
+  return {};
+}
+
+// The book lets its own holds expire. One that was placed again would keep its money much longer.
+Result<void> CarriedPayments::end_hold(const PaymentInfo& step) {
+  if (step.kind != PaymentKind::hold_void && !placed_holds_.contains(key_of_id(step.id))) return {};
+  const auto ended = call_patiently(
+      [&] { return target_.session.void_hold(step.id, kCarriedUntil, step.user()); });
+  return ended ? Result<void>() : report_refusal({&step, 1}, ended.error());
+}
+
+Result<void> CarriedPayments::carry(const log::Record& record) {
+  const std::vector<PaymentInfo> payments = book::read_payments(target_.core()->tables, record);
+  if (payments.empty()) {
+    // It names an account whose index the book does not have.
+    target_.report({record.position, "payment", "",
+                    record_kind_name(static_cast<RecordKind>(record.kind)),
+                    code_name(Code::account_missing)});
+    return {};
+  }
+  if (!book::has_own_id(payments.front())) return end_hold(payments.front());
+  const auto requests = rebuild(record, payments);
+  if (!requests) return report_refusal(payments, requests.error());
+  return payments.front().executed ? send(*requests, payments) : refuse_again(*requests, payments);
+}
+
+}  // namespace casbook::daemon

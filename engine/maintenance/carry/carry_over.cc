@@ -1,0 +1,197 @@
+#include "maintenance/carry/carry_over.h"
+
+#include <algorithm>
+
+#include "api/refusal.h"
+#include "base/error.h"
+#include "book/accounts/settings.h"
+#include "book/accounts/slot_table.h"
+#include "history/timeline.h"
+#include "log/incarnations.h"
+#include "maintenance/carry/carried_files.h"
+#include "maintenance/carry/carried_payments.h"
+
+namespace casbook::daemon {
+
+namespace {
+
+// Returns the last record that the book shares with the source.
+Result<uint64_t> find_common_lsn(const backup::RestoreSource& from,
+                                 const std::shared_ptr<api::Core>& core) {
+  past::Timeline timeline(core);
+  if (auto opened = timeline.open(); !opened) return opened.error();
+  const backup::ReadMark own = [&](uint64_t lsn) {
+    std::optional<backup::RecordMark> mark;
+    const auto take = [&](const log::Record& record, const auto&) {
+      log::EncodedRecord encoded;
+      log::encode(log::image_of(record), encoded);
+      mark = backup::mark_record(encoded.span());
+      return true;
+    };
+    if (timeline.has({lsn, lsn})) (void)!timeline.read_unmoved(past::Selection({lsn, lsn}), take);
+    return mark;
+  };
+  const uint64_t lsn =
+      backup::find_fork(from.marks(), own, std::min(from.last.lsn(), timeline.end().lsn()));
+  if (backup::compare_histories(from.marks(), own, lsn) == backup::Likeness::same) return lsn;
+  // Without those records, only a restore says where the book has left its parent.
+  const log::Ancestry ancestry(core->store);
+  const std::vector<Incarnation> all = ancestry.list();
+  // Each restore skips the terms that its parent may have used.
+  const auto child = std::find_if(all.rbegin(), all.rend(), [&](const Incarnation& one) {
+    return one.after.term() <= from.last.term();
+  });
+  if (ancestry.has_dropped(from.last) && child->after.lsn() <= lsn) return child->after.lsn();
+  return base::error_of(Code::past_missing,
+                        "the book and " + from.directory() +
+                            " no longer both have the record at which their histories part");
+}
+
+class CarryOver {
+ public:
+  CarryOver(const backup::RestoreSource& from, uint64_t from_lsn, CarryTarget& target)
+      : from_(from), from_lsn_(from_lsn), target_(target) {}
+
+  Result<void> run() {
+    backup::RecordCursor cursor{{target_.totals.fork_lsn + 1, from_.last.lsn()}};
+    while (!cursor.rest.is_empty()) {
+      (void)!from_.read(cursor, std::bind_front(&CarryOver::take, this));
+      if (!carried_) return carried_;
+      if (cursor.rest.is_empty()) break;
+      const uint64_t next = from_.find_record_after(cursor.rest.first).value_or(UINT64_MAX);
+      const past::Range lost = past::intersect(cursor.rest, {0, next - 1});
+      if (lost.last >= from_lsn_)
+        target_.report({{}, "records", backup::describe_records(lost), "committed", "unreadable"});
+      cursor.rest.first = next;
+    }
+    if (!from_.end)
+      target_.report({{},
+                      "records",
+                      "any records after LSN " + std::to_string(from_.last.lsn()),
+                      "committed",
+                      "unreadable"});
+    accounts_.report_differences();
+    return carry_settings();
+  }
+
+ private:
+  bool take(std::span<const uint64_t> words, const arena::FixedHeader* known_layout) {
+    log::unpack(words, *record_);
+    const auto core = target_.core();
+    const arena::FixedHeader& own = core->mapping->header();
+    const arena::FixedHeader& layout = known_layout ? *known_layout : own;
+    accounts_.learn(*record_, layout);
+    if (record_->position.lsn() < from_lsn_) return true;
+    ++target_.totals.records;
+    carried_ = carry(layout, own);
+    return static_cast<bool>(carried_);
+  }
+
+  Result<void> carry(const arena::FixedHeader& layout, const arena::FixedHeader& own) {
+    switch (static_cast<RecordKind>(record_->kind)) {
+      case RecordKind::open_ledger:
+      case RecordKind::open_account:
+      case RecordKind::set_limits:
+      case RecordKind::change_account:
+      case RecordKind::close_account:
+        return accounts_.carry(*record_, layout);
+      case RecordKind::payment:
+      case RecordKind::refusal:
+      case RecordKind::hold:
+      case RecordKind::hold_void:
+      case RecordKind::hold_expiry:
+      case RecordKind::hold_change:
+      case RecordKind::linked_payments:
+      case RecordKind::linked_refusal:
+        if (layout.checksum != own.checksum) past::move_changes(*record_, layout, own);
+        return payments_.carry(*record_);
+      case RecordKind::file_record:
+        return files_.carry(*record_);
+      case RecordKind::configure:
+        note_settings();
+        return {};
+      default:
+        return {};
+    }
+  }
+
+  void note_settings() {
+    LogRecord shown;
+    shown.position = record_->position;
+    shown.kind = RecordKind::configure;
+    for (const log::Change& change : std::span(record_->changes, record_->change_count))
+      shown.changes.push_back({change.unit(), change.word(), change.old_value, change.new_value});
+    for (const Setting& setting : book::settings_in(shown)) settings_[setting.key] = setting;
+  }
+
+  // Only the last value of each key counts. One that the book has set since the fork stays.
+  Result<void> carry_settings() {
+    for (const auto& [key, old] : settings_) {
+      const auto own = target_.book.settings();
+      if (!own) return own.error();
+      const auto last =
+          std::ranges::find(own->history.rbegin(), own->history.rend(), key, &Setting::key);
+      const Setting now = last == own->history.rend() ? Setting{} : *last;
+      if (now.value == old.value) continue;
+      const SettingChange change{key, old.value};
+      const auto set = [&] { return target_.session.configure({&change, 1}, kCarriedUntil); };
+      const auto changed =
+          now.position.lsn() > target_.totals.fork_lsn ? Code::bad_argument : call_patiently(set);
+      if (changed) continue;
+      if (!is_answer(changed.error())) return changed.error();
+      target_.report(
+          {old.position, "setting", key, old.value.value_or(""), now.value.value_or("")});
+    }
+    return {};
+  }
+
+  const backup::RestoreSource& from_;
+  const uint64_t from_lsn_;
+  CarryTarget& target_;
+  CarriedAccounts accounts_{target_};
+  CarriedPayments payments_{target_, accounts_};
+  CarriedFiles files_{target_};
+  std::map<std::string, Setting> settings_;
+  const std::unique_ptr<log::Record> record_ = std::make_unique<log::Record>();
+  Result<void> carried_;
+};
+
+}  // namespace
+
+bool is_answer(const Error& error) {
+  // After these, the same request may still succeed, so the run must stop and be repeated.
+  constexpr Code kFailures[] = {
+      Code::book_full, Code::payment_window_full, Code::quarantined, Code::io_error,
+      Code::damaged,   Code::no_memory,           Code::no_space,    Code::outcome_unknown,
+      Code::undone,    Code::format_older};
+  return error.recorded ||
+         (!code_is_transient(error.code) && std::ranges::count(kFailures, error.code) == 0);
+}
+
+Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_lsn, Book& book,
+                               const ReportChange& report) {
+  const auto core = BookAccess::core_of(book);
+  if (from.find_hash_seed() != core->mapping->geometry().hash_seed)
+    return base::bad_argument("SOURCE: expected a history of this book, but " + from.directory() +
+                              " has another book or none");
+  if (book::SlotTable(core->store).head().is_member())
+    return base::bad_argument(
+        "BOOK: expected a book that is not sharded. See `casbook groups admit` instead");
+  if (auto leading = api::check_leading(*core); !leading) return leading.error();
+  const auto fork_lsn = find_common_lsn(from, core);
+  if (!fork_lsn) return fork_lsn.error();
+  if (*fork_lsn < from.last.lsn() &&
+      Position{core->ids.age().peek_forgotten_horizon()}.lsn() > *fork_lsn)
+    return base::bad_argument(
+        "BOOK: expected a book that remembers all payment IDs since the histories parted, but its "
+        "window has passed, so payments could be made twice");
+  auto session = book.open_session();
+  if (!session) return session.error();
+  CarryTarget target{book, *session, report, {.fork_lsn = *fork_lsn}};
+  const auto carried = CarryOver(from, from_lsn, target).run();
+  const auto safe = book.wait(book.position(), book.best_level(), kCarryPatience);
+  if (!carried || !safe) return carried ? safe.error() : carried.error();
+  return target.totals;
+}
+
+}  // namespace casbook::daemon

@@ -1,0 +1,13 @@
+// Judges whether a directory would keep a backup when the journal or its host is lost.
+#pragma once
+
+#include "backup/book_backup.h"
+
+namespace casbook::daemon {
+
+// Warns of a target that is in memory, inside the journal, below a mount point whose disk is not
+// mounted, or on a mount that may not sync. The target need not exist.
+backup::Keeping judge_backup_place(const std::string& target, const std::string& journal_directory,
+                                   const backup::Warn& warn);
+
+}  // namespace casbook::daemon

@@ -1,0 +1,92 @@
+#include "cli/former_history.h"
+
+#include <filesystem>
+
+#include "api/book_impl.h"
+#include "backup/source_parts.h"
+#include "base/clock.h"
+#include "history/archive.h"
+#include "journal/ownership.h"
+#include "maintenance/host/mounts.h"
+
+namespace casbook::cli {
+
+namespace {
+
+std::unique_ptr<backup::RestoreSource> try_open_remains(const std::string& directory) {
+  auto opened = backup::open_remains(directory, true, [](const std::string&) {});
+  return opened ? std::move(*opened) : nullptr;
+}
+
+bool is_housekeeping(std::span<const uint64_t> words) {
+  const auto record = std::make_unique<log::Record>();
+  log::unpack(words, *record);
+  const auto kind = static_cast<RecordKind>(record->kind);
+  return record->time_ms == 0 || kind == RecordKind::move_horizon ||
+         kind == RecordKind::begin_incarnation ||
+         (kind >= RecordKind::lease_acquire && kind <= RecordKind::lease_change);
+}
+
+// Returns the records of `former` that the restored book lacks, unless none is a change by a user.
+std::optional<past::Range> find_left_out(const backup::RestoreSource* former,
+                                         const backup::RestoreSource& from, Position restored) {
+  if (!former) return std::nullopt;
+  // A renumbering keeps every record, in a lower term.
+  if (restored.lsn() >= former->last.lsn() && restored.term() < former->last.term())
+    return std::nullopt;
+  const uint64_t fork = backup::find_fork(from.marks(), former->marks(),
+                                          std::min(restored.lsn(), former->last.lsn()));
+  const past::Range later{fork + 1, former->last.lsn()};
+  backup::RecordCursor cursor{later};
+  (void)!former->read(cursor, [](auto record, const auto*) { return is_housekeeping(record); });
+  return cursor.rest.is_empty() ? std::nullopt : std::optional(later);
+}
+
+}  // namespace
+
+FormerHistory::~FormerHistory() {
+  std::error_code ignored;
+  if (!saved_memory_.empty()) std::filesystem::remove_all(saved_memory_, ignored);
+}
+
+Result<void> FormerHistory::save_memory(backup::RestoreSource& from, bool must_replay) {
+  journal_ = try_open_remains(config_.journal.directory);
+  const auto book = Book::observe(config_.book, config_.create.directory);
+  if (!book) return {};
+  const auto core = BookAccess::core_of(*book);
+  const uint64_t lsn = book->position().lsn();
+  const bool is_saved =
+      lsn <= from.last.lsn() || (journal_ && journal_->end && lsn <= journal_->last.lsn());
+  // A cluster's other hosts have the records of this one.
+  if (is_saved || config_.cluster.is_set() || book->status().quarantined ||
+      from.find_hash_seed() != core->mapping->geometry().hash_seed)
+    return {};
+  saved_memory_ = daemon::resolve_path(config_.journal.directory) + ".memory-" +
+                  std::to_string(base::wall_clock_ms());
+  auto done = journal::make_directory_for(saved_memory_, std::nullopt);
+  if (done) done = past::archive_ring(saved_memory_, core->store, lsn + 1);
+  return done && must_replay ? backup::add_journal(from, saved_memory_) : done;
+}
+
+void FormerHistory::compare(const backup::RestoreSource& from, Position restored) {
+  in_journal_ = find_left_out(journal_.get(), from, restored);
+  if (!saved_memory_.empty())
+    in_memory_ = find_left_out(try_open_remains(saved_memory_).get(), from, restored);
+}
+
+void FormerHistory::report(const std::string& old_journal, Json& said) {
+  if (!in_journal_ && !in_memory_) return;
+  past::Range lost = in_journal_.value_or(past::Range{UINT64_MAX, 0});
+  std::string places = in_journal_ ? old_journal : "";
+  if (in_memory_) {
+    lost = {std::min(lost.first, in_memory_->first), std::max(lost.last, in_memory_->last)};
+    places += (places.empty() ? "" : " and ") + saved_memory_;
+    said["old_memory"] = std::exchange(saved_memory_, {});
+  }
+  said["left_out"] = {{"first_lsn", lost.first}, {"last_lsn", lost.last}};
+  print_error("warning: the restored book lacks " + backup::describe_records(lost) +
+              ", even if they were acknowledged as durable. What is left of them is in " + places +
+              ". See 'Restore' in runbook.md before you start the programs that pay");
+}
+
+}  // namespace casbook::cli

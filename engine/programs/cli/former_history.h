@@ -1,0 +1,37 @@
+// The history that `restore --replace` sets aside: the old journal, and the book in memory.
+//
+// If the journal's disk has failed, the record ring has the only copy of the latest records. They
+// are saved beside the journal before the book is removed from memory.
+#pragma once
+
+#include "backup/restore_source.h"
+#include "maintenance/host/config.h"
+#include "shared/output.h"
+
+namespace casbook::cli {
+
+class FormerHistory {
+ public:
+  explicit FormerHistory(const daemon::Config& config) : config_(config) {}
+  // Removes the saved records, unless report() has named them.
+  ~FormerHistory();
+  FormerHistory(const FormerHistory&) = delete;
+  FormerHistory& operator=(const FormerHistory&) = delete;
+
+  // Saves the ring if it has records that neither the source nor the old journal has. With
+  // `must_replay`, it adds them to the source. Precondition: no daemon serves the book.
+  Result<void> save_memory(backup::RestoreSource& from, bool must_replay);
+  // Finds the changes that a book restored up to that position lacks.
+  void compare(const backup::RestoreSource& from, Position restored);
+  // Warns of them, and adds their range to the command's answer.
+  void report(const std::string& old_journal, Json& said);
+
+ private:
+  const daemon::Config& config_;
+  std::unique_ptr<backup::RestoreSource> journal_;
+  std::string saved_memory_;
+  std::optional<past::Range> in_journal_;
+  std::optional<past::Range> in_memory_;
+};
+
+}  // namespace casbook::cli

@@ -1,0 +1,27 @@
+// Lets a backup be copied while it follows its book.
+//
+// A copy takes the files at different moments, so its manifest may name files that it lacks. The
+// writer therefore leaves an earlier manifest every few seconds, which never changes, and removes a
+// file only some minutes after the manifest has stopped naming it. A copy that takes less time has
+// all files of some earlier manifest.
+#pragma once
+
+#include "backup/manifest.h"
+#include "journal/directory_storage.h"
+
+namespace casbook::backup {
+
+class ReplacedFiles {
+ public:
+  // Call it after `manifest` was written. What it cannot do now, the next call does.
+  void tidy(journal::DirectoryStorage& backup, const Manifest& manifest, bool may_remove);
+
+ private:
+  int64_t copy_due_ns_ = 0;
+  std::map<std::string, int64_t> unlisted_since_ns_;
+};
+
+// Returns the newest earlier manifest whose files are all there.
+std::optional<Manifest> find_whole_manifest(const journal::Storage& backup);
+
+}  // namespace casbook::backup

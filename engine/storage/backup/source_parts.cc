@@ -1,0 +1,86 @@
+#include "backup/source_parts.h"
+
+#include <algorithm>
+
+#include "base/error.h"
+#include "history/holdings.h"
+
+namespace casbook::backup {
+
+namespace {
+
+Result<void> expect_same_history(const RestoreSource& source, const RestoreSource& journal) {
+  const auto refuse = [&](const std::string& what) {
+    return base::bad_argument("--journal: expected the history of " + source.directory() +
+                              ", but " + journal.directory() + " " + what);
+  };
+  if (const auto seed = journal.find_hash_seed(); seed && seed != source.find_hash_seed())
+    return refuse("has another book");
+  const uint64_t common_lsn = std::min(source.last.lsn(), journal.last.lsn());
+  const uint64_t fork = find_fork(source.marks(), journal.marks(), common_lsn);
+  // A backup without an archive may have only the mark of its last record.
+  const RecordMark witness = source.manifest ? source.manifest->tail.witness : RecordMark{};
+  const auto found = witness.time_ms == 0 ? std::nullopt : journal.marks()(witness.position.lsn());
+  if (fork == common_lsn && (!found || found == witness)) return {};
+  return refuse("has other records after LSN " +
+                std::to_string(found && fork == common_lsn ? witness.position.lsn() - 1 : fork) +
+                ", as happens after a restore or when a disk is rolled back. Restore one of the "
+                "two, and bring the other in with `casbook journal carry-over`");
+}
+
+void merge_notes(std::vector<journal::ResizeNote>& notes,
+                 std::span<const journal::ResizeNote> more) {
+  notes.insert(notes.end(), more.begin(), more.end());
+  std::ranges::sort(notes, {}, &journal::ResizeNote::name);
+  const auto repeated = std::ranges::unique(notes, {}, &journal::ResizeNote::name);
+  notes.erase(repeated.begin(), repeated.end());
+}
+
+}  // namespace
+
+Result<std::vector<past::Range>> list_source_gaps(const RestoreSource& source, uint64_t last_lsn) {
+  past::RangeSet held;
+  for (const RestoreSource* const part : source.parts()) {
+    // Each turn passes a stretch.
+    for (uint64_t lsn = commit::kFirstLsn; lsn <= std::min(last_lsn, part->own_last.lsn());) {
+      const auto stretch = part->history->find(lsn);
+      if (!stretch) return stretch.error();
+      if (!*stretch) break;
+      const past::Range range = past::intersect((*stretch)->range, {lsn, part->own_last.lsn()});
+      if (range.is_empty()) break;
+      held.push_back(range);
+      lsn = range.last + 1;
+    }
+  }
+  if (last_lsn == 0) return past::RangeSet{};
+  return past::subtract_ranges({{commit::kFirstLsn, last_lsn}}, past::join_ranges(std::move(held)));
+}
+
+Result<void> add_journal(RestoreSource& source, const std::string& path) {
+  auto opened = open_remains(path, source.accepts_gaps, source.warn);
+  if (!opened) return opened.error();
+  if (auto same = expect_same_history(source, **opened); !same) return same;
+  const RestoreSource& journal = *source.journals.emplace_back(std::move(*opened));
+  // Of two checkpoints at one position, the journal's may follow a resize.
+  source.starts.insert(source.starts.begin(), journal.starts.begin(), journal.starts.end());
+  std::ranges::stable_sort(source.starts, std::greater(), &Start::position);
+  merge_notes(source.notes, journal.notes);
+  if (journal.last > source.last || (journal.last == source.last && source.end))
+    source.end = journal.end;
+  source.last = std::max(source.last, journal.last);
+  source.promised_term = std::max(source.promised_term, journal.promised_term);
+  source.archive = std::max(source.archive, journal.archive);
+  source.is_journal |= journal.is_journal;
+  const past::Retention drop = journal.retention.dropped_lsn > source.retention.dropped_lsn
+                                   ? journal.retention
+                                   : source.retention;
+  const auto dropped = list_source_gaps(source, drop.dropped_lsn);
+  if (!dropped) return dropped.error();
+  // What a backup had copied before a drop is restored too.
+  const uint64_t dropped_lsn = dropped->empty() ? 0 : dropped->back().last;
+  if (dropped_lsn != source.retention.dropped_lsn)
+    source.retention = {dropped_lsn, dropped_lsn == drop.dropped_lsn ? drop.begins_ms : 0};
+  return {};
+}
+
+}  // namespace casbook::backup

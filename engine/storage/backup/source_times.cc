@@ -1,0 +1,94 @@
+#include "backup/source_times.h"
+
+#include <algorithm>
+
+#include "base/error.h"
+#include "history/time_cuts.h"
+
+namespace casbook::backup {
+
+namespace {
+
+class SourceDates {
+ public:
+  SourceDates(const RestoreSource& source, int64_t time_ms) : source_(source), time_ms_(time_ms) {}
+
+  Result<SourceCut> find_cut() {
+    for (uint64_t lsn = commit::kFirstLsn; lsn <= source_.last.lsn();) {
+      const auto next = add_records_from(lsn);
+      if (!next) return next.error();
+      lsn = *next;
+    }
+    add_landmarks();
+    const auto cut =
+        past::find_cut_among(spans_, time_ms_, std::bind_front(&SourceDates::split, this));
+    if (!cut) return cut.error();
+    const past::Range undated{cut->lsn + 1, cut->next_lsn ? cut->next_lsn - 1 : source_.last.lsn()};
+    for (const past::Range& gap : gaps_)
+      if (const past::Range lack = past::intersect(gap, undated); !lack.is_empty())
+        return SourceCut{*cut, lack};
+    return SourceCut{*cut};
+  }
+
+ private:
+  Result<void> scan(RecordCursor& cursor, std::vector<past::DateSpan>& spans) const {
+    past::EvenSpans even({&time_ms_, 1}, spans);
+    return source_.read(cursor, [&](std::span<const uint64_t> record, const auto*) {
+      even.add(past::position_in(record).lsn(), past::date_in(record));
+      return true;
+    });
+  }
+
+  Result<void> split(const past::DateSpan& span, std::vector<past::DateSpan>& parts) const {
+    RecordCursor cursor{{span.dates.first_lsn, span.dates.last_lsn}};
+    auto read = scan(cursor, parts);
+    if (!read || cursor.rest.is_empty()) return read;
+    return base::error_of(Code::damaged,
+                          source_.directory() + " lacks " + describe_records(cursor.rest));
+  }
+
+  // Adds one archive file, some records or a gap. Returns the LSN after them.
+  Result<uint64_t> add_records_from(uint64_t lsn) {
+    RecordCursor cursor{{lsn, source_.last.lsn()}};
+    for (const RestoreSource* const part : source_.parts()) {
+      const auto found = part->history->find(lsn);
+      if (!found) return found.error();
+      const past::Stretch* const stretch = *found;
+      if (!stretch || !stretch->file || !stretch->range.has(lsn)) continue;
+      if (stretch->range.first == lsn && stretch->range.last <= source_.last.lsn()) {
+        if (stretch->file->dates.count != 0) spans_.push_back({stretch->file->dates});
+        return stretch->range.last + 1;
+      }
+      cursor.rest.last = std::min(cursor.rest.last, stretch->range.last);
+    }
+    (void)!scan(cursor, spans_);  // What cannot be read is a gap.
+    if (cursor.rest.first != lsn) return cursor.rest.first;
+    const uint64_t next = source_.find_record_after(lsn).value_or(source_.last.lsn() + 1);
+    gaps_.push_back({lsn, next - 1});
+    return next;
+  }
+
+  void add_landmarks() {
+    std::map<uint64_t, int64_t> landmarks;
+    for (const Start& start : source_.starts)
+      landmarks[start.position().lsn()] = static_cast<int64_t>(start.header.created_ms);
+    if (source_.retention.begins_ms != 0)
+      landmarks[source_.retention.dropped_lsn] = source_.retention.begins_ms - 1;
+    for (const auto& landmark : landmarks)
+      if (std::ranges::any_of(gaps_, [&](past::Range gap) { return gap.has(landmark.first); }))
+        past::add_landmark(spans_, landmark.first, landmark.second);
+  }
+
+  const RestoreSource& source_;
+  const int64_t time_ms_;
+  std::vector<past::DateSpan> spans_;
+  std::vector<past::Range> gaps_;
+};
+
+}  // namespace
+
+Result<SourceCut> find_source_cut(const RestoreSource& source, int64_t time_ms) {
+  return SourceDates(source, time_ms).find_cut();
+}
+
+}  // namespace casbook::backup

@@ -26,7 +26,7 @@ install_output(share/zsh/site-functions/_casbook completion zsh)
 install_output(share/fish/vendor_completions.d/casbook.fish completion fish)
 
 set(command_path ${prefix}/${binary_directory}/casbook)
-foreach(unit casbook@.service casbook-gateway@.service casbook-feed@.service)
+foreach(unit casbook@.service casbook-gateway@.service casbook-feed@.service casbook-backup@.service)
   configure_file(${templates}/${unit}.in $ENV{DESTDIR}${prefix}/lib/systemd/system/${unit} @ONLY)
   finish(lib/systemd/system/${unit})
 endforeach()

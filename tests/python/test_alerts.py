@@ -2,6 +2,7 @@
 import contextlib
 import itertools
 import re
+import shutil
 from pathlib import Path
 
 from recorded_metrics import RULES, Recording, read_metric
@@ -215,6 +216,17 @@ class Cluster(AlertScene):
         recording = self.record_loss_of_majority(*groups)
         recording.expect_alert("CasbookNoLeader", cluster_id="till", group_id="2")
         recording.expect_nothing('ALERTS{alertname="CasbookNoLeader",group_id!="2"}')
+
+    def test_the_only_backup_of_a_cluster_is_deleted(self):
+        running, _ = self.start_majority()
+        open_accounts(running)
+        running[0].run(f"backup till {self.folder}/backup")
+        recording = Recording(self, *running)
+        recording.record(62, when=lambda: recording.read("casbook_backup_age_seconds"))
+        recording.expect_nothing('ALERTS{alertname="CasbookBackupOld"}')
+        shutil.rmtree(self.folder / "backup")
+        recording.record(62, when=lambda: not recording.read("casbook_backup_age_seconds"))
+        recording.expect_alert("CasbookBackupOld", cluster_id="till")
 
     def test_a_follower_that_has_stopped(self):
         group = self.served_group()

@@ -186,6 +186,20 @@ groups:
           action: "Run casbook groups show for the cause. Remove it, or run casbook groups cancel."
           runbook: /usr/share/casbook/RUNBOOK.md#trouble-between-groups
 
+      - alert: CasbookBackupOld
+        # One host's backup is enough for its cluster. A book without any backup has no age.
+        expr: |
+          group by (job, book, cluster_id, group_id) (casbook_group_info) unless
+          group by (job, book, cluster_id, group_id) (
+            casbook_group_info and on (job, instance, book) casbook_backup_age_seconds < 26 * 3600
+          )
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Book {{ $labels.book }} has no backup from the last 26 hours"
+          action: "Take a backup, and read its warnings. If casbook-backup@BOOK is enabled, find out from its log why it has stopped or fallen behind."
+          runbook: /usr/share/casbook/RUNBOOK.md#back-up
+
       - alert: CasbookSlowDisk
         expr: histogram_quantile(0.99, rate(casbook_journal_sync_seconds_bucket[5m])) > 0.25
         for: 10m

@@ -2,71 +2,18 @@
 import contextlib
 import re
 import shutil
-import signal
-import socket
 from pathlib import Path
 from typing import Iterator
 
 from manual import RUNBOOK
-from scene import (BUILD, LARGE_PAYMENT, PATIENCE, Group, Host, Process, Scene, flip_bit, main, open_accounts,
-                   pay_from_flipped_balance, payment, run, until)
+from runbook_scene import RunbookScene
+from scene import (BUILD, LARGE_PAYMENT, Group, Host, flip_bit, main, open_accounts, pay_from_flipped_balance, payment,
+                   run, until)
 
 from casbook import Book, Level, Payment, Refused
 
-# What needs systemd is asked of the test, over the shell's standard input.
-STAND_INS = """
-systemctl() {
-  [[ ${*: -1} != casbook-gateway@till ]] || return 0  # these hosts have no gateway
-  [[ ${*: -1} == casbook@till ]]
-  echo "$1" >&0
-  read -r
-}
-timedatectl() { echo "$1" >&0; read -r; }
-runuser() { "${@:4}"; }
-"""
 
-
-def manage(host: Host, verb: str) -> None:
-    if verb == "set-ntp":  # the injected clock is read at the start
-        del host.env["CASBOOK_CLOCK_AHEAD"]
-    if verb not in ("start", "enable"):
-        host.daemon.end(signal.SIGTERM)
-    if verb not in ("stop", "disable"):
-        host.start()
-
-
-class Runbook(Scene):
-    def type_on(self, host: Host, block: str, variables: dict[str, object]) -> Process:
-        variables = {"BOOK": "till", "CONFIG": host.config, "JOURNAL": host.journal, **variables}
-        ours, theirs = socket.socketpair()
-        ours.settimeout(2 * PATIENCE)
-        with ours, ours.makefile() as verbs:
-            with theirs:
-                shell = Process(self, "bash", "-euxc", STAND_INS + block, stdin=theirs,
-                                env={**host.env, **{name: str(value) for name, value in variables.items()}})
-            for verb in verbs:
-                manage(host, verb.strip())
-                ours.send(b"\n")
-        shell.wait(PATIENCE)
-        return shell
-
-    def follow(self, section: str, places: dict[str, list[Host]], **variables: object) -> None:
-        for place, block in RUNBOOK[section]:
-            hosts = places[place]
-            # A busy machine may have an election at any time. An operator would type it again too.
-            may_retry = place == "the leader" or section in ("First look", "Back up")
-            for host in hosts[:1] if place == "the leader" else hosts:
-                outputs: list[str] = []
-
-                def succeeds() -> bool:
-                    leader = Group(hosts).leader() if may_retry and len(hosts) > 1 else host
-                    shell = self.type_on(leader if place == "the leader" else host, block, variables)
-                    outputs.append(shell.said())
-                    # A removal whose answer was lost may have been done.
-                    return shell.returncode == 0 or (len(outputs) > 1 and "expected a member" in outputs[-1])
-
-                self.assertTrue(until(succeeds, outputs.pop) if may_retry else succeeds(), outputs[-1])
-
+class Runbook(RunbookScene):
     def expect_paid(self, group: Group, count: int) -> None:
         """Makes the payment of that number, and finds it with those before it on each host."""
         group.run(payment(count))
@@ -131,7 +78,7 @@ class Runbook(Scene):
             for host in group:
                 until(lambda: host.ask("balance till alice", None)[0].get("available") == amount, host.daemon.said)
 
-        group, backup, resend = self.served_group(), self.folder / "backup", self.folder / "resend.csv"
+        group, backup = self.served_group(), self.folder / "backup"
         group.run(LARGE_PAYMENT)
         flip_bit(odd := group.follower(), "balance till alice")
         odd.daemon.await_words("A diverged book")
@@ -139,14 +86,23 @@ class Runbook(Scene):
         expect_balance("76543219.87")
 
         leader = pay_from_flipped_balance(group)
-        nowhere = {"each host": [], "the chosen host": [], "the leader": []}
-        self.follow("A diverged journal", {**nowhere, "each host": sorted(group, key=lambda host: host is leader),
-                                           "the chosen host": [leader]}, BACKUP=backup, RESEND=resend)
-        self.assertEqual([row.split(",")[0] for row in resend.read_text().splitlines()], ["payment_id", "wrong"])
+        self.follow("A diverged journal", {"each host": group, "the chosen host": [leader]}, BACKUP=backup)
         self.follow("Restore", {"each host": group, "the leader": group}, BACKUP=backup)
         expect_balance("76543219.87")
-        self.follow("A diverged journal", {**nowhere, "the leader": group}, RESEND=resend)
+        old_journal, = leader.folder.glob("journal.before-*")
+        self.follow("Carry over lost work", {"the leader": group}, SOURCE=old_journal, FROM=0)
         expect_balance("76543220.87")
+
+    def test_a_single_host_loses_its_checkpoints(self) -> None:
+        host, backup = self.served_host(), self.folder / "backup"
+        self.follow("Back up", {"any host": [host]}, BACKUP=backup)
+        host.run(payment(1))
+        host.daemon.end()
+        host.clear_shm()
+        for checkpoint in host.journal.glob("checkpoint-*"):
+            checkpoint.write_bytes(b"")
+        self.follow("Recover a single host", {"that host": [host]}, BACKUP=backup)
+        self.assertTrue(host.ask(payment(1))[0]["replayed"])
 
     def test_a_full_disk(self) -> None:
         if self.ran_in_namespaces():

@@ -1,0 +1,269 @@
+"""A restore brings back what survives, a backup holds one history, and a lost journal is noticed."""
+import os
+import shutil
+from pathlib import Path
+
+from mishaps import cut_power, roll_back, ruin_checkpoints, take_snapshot
+from payment_files import Transfer as Order
+from payment_files import batch, message
+from scene import BUILD, Scene, flip_bit_at, main, open_accounts, payment
+from small_table import TABLE, SmallHost, patiently, sale
+
+from casbook import Book, Level
+
+
+class RecoveryScene(Scene):
+    def setUp(self):
+        super().setUp()
+        self.backup = self.folder / "backup"
+        self.host = SmallHost(self)
+        self.marker = self.folder / "till.served"
+        self.host.configure_table("journal", marker_file=str(self.marker))
+
+    def serve(self):
+        open_accounts(self.host.start())
+        self.host.run(f"backup till {self.backup}")
+        return self.host
+
+    def sell(self, numbers):
+        """Returns how many of the sales were executed now."""
+        with Book.attach("till", self.host.shm) as book:
+            receipts = [patiently(lambda n=n: book.pay(sale(n), level=Level.MEMORY)) for n in numbers]
+            patiently(lambda: book.pay(sale(numbers[-1]), timeout=30))
+        return sum(not receipt.replayed for receipt in receipts)
+
+    def restore(self, options="", code=0):
+        return self.host.run(f"restore {self.backup} --replace {self.host.config} {options}", code)
+
+    def available(self, account):
+        return self.host.ask(f"balance till {account}")[0]["available"]
+
+    def apply(self, name, *orders, options=""):
+        file = self.folder / f"{name}.xml"
+        if orders:
+            file.write_text(message(name, batch(list(orders), payer="bob")))
+        return self.host.run(f"apply till {file} --durable {options}", None)
+
+    def do_some_work(self):
+        """Pays an invoice that was rejected at first, and captures a hold from an account that is frozen later."""
+        self.host.run("account open till supplier --ledger EUR")
+        self.assertEqual(self.apply("A", Order("supplier", 500, "INV-7")).returncode, 1)
+        self.host.run("pay till --id top-up --debit bank --credit bob --amount 2000")
+        self.assertEqual(self.apply("B", Order("supplier", 500, "INV-7"), Order("alice", 1, "INV-8")).returncode, 0)
+        self.host.run("account set till alice --min-available -100")
+        self.host.run("hold place till --id auth --debit alice --amount 50 --ttl 1h")
+        self.host.run("hold capture till auth --id sale --credit bank --amount 40")
+        self.host.run("account freeze till alice")
+        self.host.run("config set till app.fee=3")
+
+    def describe_book(self):
+        accounts = [{**each, "position": None, "opened": None} for each in self.host.ask("account list till")]
+        files = [self.host.run(f"file show till {name}").stdout.count("rejected") for name in "AB"]
+        return accounts, files, self.host.run("config get till app.fee").stdout
+
+    def expect_work_as(self, before):
+        self.assertEqual(self.describe_book(), before)
+        self.assertEqual([self.apply(name).returncode for name in "AB"], [1, 0])
+        self.assertEqual(self.available("supplier"), "500.00")
+        self.assertTrue(self.host.ask("hold capture till auth --id sale --credit bank --amount 40")[0]["replayed"])
+
+
+class WhatSurvives(RecoveryScene):
+    def test_the_journal_continues_the_backup_although_it_has_no_checkpoint(self):
+        host = self.serve()
+        self.sell(range(2 * TABLE))
+        host.run("resize till --accounts 3000")
+        self.do_some_work()
+        before, sale_before = self.describe_book(), host.ask("payment show till sale")
+        cut_power(host)
+        ruin_checkpoints(host)
+        shutil.rmtree(host.runs)
+        self.assertNotIn("lacks", self.restore(f"--journal {host.journal}").stderr)
+        host.start()
+        self.expect_work_as(before)
+        self.assertEqual(host.ask("payment show till sale"), sale_before)
+        self.assertEqual(self.sell(range(2 * TABLE)), 0)
+
+    def test_the_memory_continues_the_backup_if_the_disk_is_gone(self):
+        host = self.serve()
+        self.sell(range(100))
+        host.daemon.end()
+        shutil.rmtree(host.journal)
+        self.restore(f"--journal {host.journal}")
+        host.start()
+        self.assertEqual(self.sell(range(100)), 0)
+
+    def test_a_gap_is_named_and_the_records_after_it_are_carried_over(self):
+        host = self.serve()
+        lsns = []
+        for first in 0, 100, 200, 300:
+            self.sell(range(first, first + 100))
+            lsns.append(int(host.ask("checkpoint till")[0]["position"]) % 2**48)
+        host.run("resize till --accounts 3000")  # The earlier segments go.
+        host.run(f"backup till {self.folder}/later")
+        self.sell(range(400, 500))
+        cut_power(host)
+        ruin_checkpoints(host)
+        for file in host.journal.glob("archive/records-*"):
+            file.unlink()
+        self.assertRegex(self.restore(f"--journal {host.journal}", 3).stderr, r"LSN \d+ to \d+")
+        self.assertEqual(list(host.folder.glob("journal.*")), [])
+
+        whole = SmallHost(self)
+        whole.run(f"restore {self.backup} --journal {self.folder}/later --journal {host.journal} --dir {whole.journal}")
+        self.assertEqual(whole.start().ask("balance till alice")[0]["available"], "5.00")
+
+        answer, = host.ask(f"restore {self.backup} --replace {host.config} --journal {host.journal} --accept-gaps")
+        self.assertGreater(answer["left_out"]["last_lsn"], lsns[-1])
+        *changes, totals = host.start().ask(f"journal carry-over till {answer['old_journal']}", 1)
+        self.assertEqual([each["now"] for each in changes], ["unreadable"])
+        # The resize has saved the checkpoint after 300 sales, so only the fourth hundred is lost.
+        self.assertEqual((totals["executed"], self.available("alice")), (100, "4.00"))
+        self.assertEqual(self.sell(range(300, 400)), 100)
+
+    def test_a_damaged_entry_is_reported(self):
+        host = self.serve()
+        for n in range(20):
+            host.run(payment(n))
+        cut_power(host)
+        segment = max(host.journal.glob("segment-*"))
+        flip_bit_at(segment, len(segment.read_bytes().rstrip(b"\0")) // 4096 * 4096 - 10 * 4096 + 100)
+        self.restore(f"--journal {host.journal}", 3)
+        self.assertRegex(self.restore(f"--journal {host.journal} --accept-gaps").stderr, r"LSN \d+")
+        host.start()
+        self.assertLess(5, float(self.available("alice")))
+
+    def test_the_journal_of_another_book_or_history_is_refused(self):
+        host = self.serve()
+        snapshot = take_snapshot(host)
+        self.sell(range(10))
+        host.run(f"backup till {self.backup}")
+        roll_back(host, snapshot)
+        self.sell(range(10, 30))
+        host.daemon.stop()
+        self.assertIn("carry-over", self.restore(f"--journal {host.journal}", 2).stderr)
+        other = self.served_host()
+        self.assertIn("another book", self.restore(f"--journal {other.journal}", 2).stderr)
+        self.assertIn("another book", other.run(f"journal carry-over till {self.backup}", 2).stderr)
+
+    def test_a_dump_reads_the_archive(self):
+        host = self.serve()
+        host.run(payment("early"))
+        host.run("resize till --accounts 3000")
+        host.run(payment("late"))
+        rows = host.run(f"journal dump {host.journal} --from 1 --csv").stdout.splitlines()
+        self.assertEqual([row.split(",")[0] for row in rows], ["payment_id", "early", "late"])
+        self.assertEqual(sum(each.get("kind") == "payment" for each in host.ask(f"journal dump {host.journal}")), 2)
+
+
+class CarryingOver(RecoveryScene):
+    def go_back(self):
+        """Returns the old journal."""
+        self.host.daemon.stop()
+        answer, = self.host.ask(f"restore {self.backup} --replace {self.host.config}")
+        self.assertIn("left_out", answer)
+        self.host.start()
+        return answer["old_journal"]
+
+    def test_all_work_returns_and_a_second_run_changes_nothing(self):
+        host = self.serve()
+        self.do_some_work()
+        before = self.describe_book()
+        old_journal = self.go_back()
+        for executed, refusals in (5, 1), (0, 0):
+            totals, = host.ask(f"journal carry-over till {old_journal}")
+            self.assertEqual((totals["executed"], totals["refusals"], totals["changed"]), (executed, refusals, 0))
+            self.expect_work_as(before)
+
+    def test_each_answer_that_depended_on_a_dropped_mistake_is_listed(self):
+        host = self.serve()
+        mistake, = host.ask("pay till --id mistake --debit bank --credit alice --amount 100")
+        host.run("pay till --id spent --debit alice --credit bob --amount 60")
+        host.run(payment("unrelated"))
+        *changes, totals = host.ask(f"journal carry-over till {self.go_back()} --from {int(mistake['position']) + 1}", 1)
+        self.assertEqual([(each["subject"], each["before"], each["now"]) for each in changes],
+                         [("spent", "executed", "insufficient_available")])
+        self.assertEqual((totals["executed"], self.available("alice"), self.available("bob")), (1, "1.00", "0.00"))
+
+    def test_an_order_that_both_histories_have_paid_under_different_ids_is_paid_once(self):
+        host = self.serve()
+        top_up = "pay till --id top-up --debit bank --credit bob --amount 2000"
+        self.assertEqual(self.apply("A", Order("alice", 500, "INV-7")).returncode, 1)
+        host.run(top_up)
+        self.assertEqual(self.apply("A", options="--retry-refused").returncode, 0)
+        old_journal = self.go_back()
+        host.run(top_up)
+        self.assertEqual(self.apply("A").returncode, 0)
+        self.assertIn("paid under its first ID", host.run(f"journal carry-over till {old_journal}", 1).stdout)
+        self.apply("A", options="--retry-refused")
+        self.assertEqual(self.available("alice"), "500.00")
+
+
+class OneHistory(RecoveryScene):
+    def fork(self):
+        """The backup has the sales 0 to 49, and the book 50 to 149."""
+        snapshot = take_snapshot(self.serve())
+        self.sell(range(50))
+        self.host.run(f"backup till {self.backup}")
+        roll_back(self.host, snapshot)
+        self.sell(range(50, 150))
+
+    def test_a_backup_refuses_a_disk_that_was_rolled_back_and_gives_it_the_lost_payments(self):
+        self.fork()
+        manifest = (self.backup / "manifest").read_bytes()
+        for options in "", "--follow", "--without-archive":
+            self.assertIn("rolled back", self.host.run(f"backup till {self.backup} {options}", 2).stderr)
+        self.assertEqual((self.backup / "manifest").read_bytes(), manifest)
+        self.assertEqual(self.host.ask(f"journal carry-over till {self.backup}")[0]["executed"], 50)
+        self.assertEqual(self.sell(range(150)), 0)
+
+    def test_a_joined_backup_of_release_0_4_is_detected(self):
+        if "CASBOOK_RELEASE_04" not in os.environ:
+            self.skipTest("scripts/test-upgrade builds release 0.4")
+        self.host = host = SmallHost(self)
+        present = host.program, host.env
+        host.program = Path(os.environ["CASBOOK_RELEASE_04"])
+        host.env = {**host.env, "PATH": f"{host.program.parent}:{host.env['PATH']}"}
+        self.fork()
+        shutil.copytree(self.backup, self.folder / "sound")
+        for line in f"backup till {self.backup}", f"backup --verify {self.backup}":
+            host.run(line)
+        host.program, host.env = present
+        self.assertEqual(host.run(f"backup --verify {self.folder}/sound").stderr, "")
+        for line in "backup --verify {}", "backup till {}", f"restore {{}} --dir {self.folder}/new":
+            self.assertIn("joins two histories", host.run(line.format(self.backup), 3).stderr)
+
+
+class LostJournal(RecoveryScene):
+    def expect_refused_start(self):
+        said = self.host.run(f"serve {self.host.config}", 3).stderr
+        self.assertIn("casbook restore", said)
+        self.assertIn(f"truncate --size 0 {self.marker}", said)
+
+    def test_the_daemon_waits_for_a_restore_or_for_the_decision_to_begin_anew(self):
+        host = self.serve()
+        for remedy in self.restore, lambda: self.marker.write_text(""):
+            cut_power(host)
+            shutil.rmtree(host.journal)
+            self.expect_refused_start()
+            host.journal.mkdir()  # the mount point of a disk that is not mounted
+            self.expect_refused_start()
+            remedy()
+            host.start()
+            self.assertEqual(len(host.ask("account list till")), 3 if remedy == self.restore else 0)
+
+    def test_a_destroyed_book_begins_anew(self):
+        host = self.serve()
+        host.daemon.stop()
+        host.run("destroy till --yes")
+        shutil.rmtree(host.journal)
+        self.assertEqual(host.start().ask("account list till"), [])
+
+    def test_init_configures_the_marker(self):
+        self.folder = self.make_folder(BUILD)
+        self.host.run(f"init shop --dir {self.folder}")
+        self.assertIn(f'marker_file = "{self.folder}/shop.served"', (self.folder / "shop.toml").read_text())
+        self.assertEqual((self.folder / "shop.served").read_text(), "")
+
+
+main()

@@ -7,13 +7,13 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 
 #include "arena/os_file.h"
+#include "book/file_series.h"
 
 namespace casbook::service {
 
-constexpr std::string_view kMessageLease = "casbook.apply.pain.001";
+using book::kMessageLease;
 constexpr const char* kWaitingForMessage =
     "waiting for another casbook apply, which may be paying the same message";
 

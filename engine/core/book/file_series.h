@@ -1,10 +1,14 @@
-// The series of the record of payment files that have fixed numbers. files/README.md has their
-// content.
+// The fixed names of the record of payment files: its lease, and the series that have fixed
+// numbers. files/README.md has their content.
 #pragma once
 
 #include <cstdint>
+#include <string_view>
 
 namespace casbook::book {
+
+// A run that gives its orders their IDs holds this lease, whose token guards its payments.
+constexpr std::string_view kMessageLease = "casbook.apply.pain.001";
 
 constexpr uint64_t kCatalogSeries = 1;
 constexpr uint64_t kOlderFilesSeries = 2;

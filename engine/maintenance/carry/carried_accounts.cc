@@ -1,81 +1,14 @@
 #include "maintenance/carry/carried_accounts.h"
 
-#include "base/assert.h"
 #include "book/accounts/account_cells.h"
 
 namespace casbook::daemon {
 
-namespace {
-
-using arena::CellTable;
-
-// The words of one cell that a record writes. The others are 0.
-struct WrittenCell {
-  uint32_t index = 0;
-  uint32_t words = 0;  // a bit for each
-  commit::CellImage before{};
-  commit::CellImage after{};
-
-  bool has(uint32_t word) const { return words >> word & 1; }
-};
-
-// These records write at most one cell of each table.
-WrittenCell read_written_cell(const log::Record& record, const arena::FixedHeader& layout,
-                              CellTable table) {
-  const arena::CellTableExtent extent = arena::extent_of(layout, table);
-  const uint64_t units =
-      commit::units_of(commit::table_words(layout.geometry, static_cast<uint32_t>(table)));
-  WrittenCell cell;
-  for (const log::Change& change : std::span(record.changes, record.change_count)) {
-    const uint64_t index = (change.unit() - extent.first_unit) / units;
-    if (!change.writes() || change.unit() < extent.first_unit || index >= extent.count) continue;
-    cell.index = static_cast<uint32_t>(index);
-    cell.words |= 1U << change.word();
-    cell.before.value[change.word()] = change.old_value;
-    cell.after.value[change.word()] = change.new_value;
-  }
-  return cell;
-}
-
-std::string describe_account(const AccountInfo& info) {
-  constexpr const char* kFrozen[] = {"no", "debits", "credits", "both"};
-  const auto limit = [](std::optional<Amount> amount) {
-    return amount ? std::to_string(*amount) : "none";
-  };
-  return "min_available=" + limit(info.limits.min_available) +
-         " max_available=" + limit(info.limits.max_available) +
-         " code=" + std::to_string(info.code) +
-         " frozen=" + kFrozen[static_cast<size_t>(info.frozen)] +
-         " closed=" + (info.closed ? "yes" : "no");
-}
-
-}  // namespace
-
-bool CarriedAccounts::Properties::fits(const AccountInfo& info) const {
-  return change.limits.value_or(info.limits) == info.limits &&
-         change.code.value_or(info.code) == info.code &&
-         change.frozen.value_or(info.frozen) == info.frozen &&
-         is_closed.value_or(info.closed) == info.closed;
-}
-
-void CarriedAccounts::Properties::add(const Properties& later) {
-  if (later.change.limits) change.limits = later.change.limits;
-  if (later.change.code) change.code = later.change.code;
-  if (later.change.frozen) change.frozen = later.change.frozen;
-  if (later.is_closed) is_closed = later.is_closed;
-  position = later.position;
-}
-
 void CarriedAccounts::learn(const log::Record& record, const arena::FixedHeader& layout) {
-  if (record.kind == commit::Kind::open_ledger) {
-    const WrittenCell ledger = read_written_cell(record, layout, CellTable::ledgers);
-    ledgers_[ledger.index] = book::decode_ledger(ledger.index, ledger.after);
-  } else if (record.kind == commit::Kind::open_account) {
-    const WrittenCell hot = read_written_cell(record, layout, CellTable::accounts);
-    accounts_[hot.index] =
-        book::decode_account(hot.after.value[book::kTraits],
-                             read_written_cell(record, layout, CellTable::profiles).after);
-  }
+  if (record.kind == commit::Kind::open_ledger)
+    ledgers_.insert(read_opened_ledger(record, layout));
+  else if (record.kind == commit::Kind::open_account)
+    accounts_.insert(read_opened_account(record, layout));
 }
 
 Result<LedgerInfo> CarriedAccounts::find_old_ledger(uint32_t index) const {
@@ -126,14 +59,14 @@ Result<void> CarriedAccounts::open_account(Position position, uint32_t index) {
   const auto opened = ledger ? call_patiently(open) : ledger.error();
   if (!opened && !is_answer(opened.error())) return opened.error();
   if (translate(index))
-    wanted_[index] = {{old.limits, old.code}, {}, position};
+    wanted_[index] = {{{old.limits, old.code}}, position};
   else
     target_.report({position, "account", old.id.value.text(), "opened",
                     code_name(opened ? Code::ledger_exists : opened.error().code)});
   return {};
 }
 
-Result<void> CarriedAccounts::apply(Account account, const Properties& after) {
+Result<void> CarriedAccounts::apply(Account account, const AccountProperties& after) {
   Session& session = target_.session;
   const auto done = call_patiently([&] {
     if (!after.is_closed) return session.change_account(account, after.change, kCarriedChange);
@@ -143,38 +76,24 @@ Result<void> CarriedAccounts::apply(Account account, const Properties& after) {
   return done || !is_answer(done.error()) ? done : Result<void>();
 }
 
-Result<void> CarriedAccounts::change_account(const log::Record& record,
-                                             const arena::FixedHeader& layout) {
-  const WrittenCell hot = read_written_cell(record, layout, CellTable::accounts);
-  const WrittenCell profile = read_written_cell(record, layout, CellTable::profiles);
-  if (!hot.has(book::kTraits)) return {};
-  const AccountInfo was = book::decode_account(hot.before.value[book::kTraits], profile.before);
-  const AccountInfo is = book::decode_account(hot.after.value[book::kTraits], profile.after);
-  const auto select = [&](const AccountInfo& info) {
-    Properties properties{.position = record.position};
-    if (profile.has(book::kMinAvailable) && was.limits != is.limits)
-      properties.change.limits = info.limits;
-    if (was.code != is.code) properties.change.code = info.code;
-    if (was.frozen != is.frozen) properties.change.frozen = info.frozen;
-    if (was.closed != is.closed) properties.is_closed = info.closed;
-    return properties;
-  };
-  const Properties after = select(is);
-  wanted_[hot.index].add(after);
-  const auto account = translate(hot.index);
+Result<void> CarriedAccounts::change_account(Position position, const ChangedAccount& change) {
+  WantedState& wanted = wanted_[change.index];
+  wanted.properties.add(change.after);
+  wanted.position = position;
+  const auto account = translate(change.index);
   const auto info = account ? target_.book.account_info(*account) : account.error();
-  if (!info || after.fits(*info) || !select(was).fits(*info)) return {};
-  return apply(*account, after);
+  if (!info || target_.later.take_change(account->index, change)) return {};
+  if (change.after.fits(*info) || !change.before.fits(*info)) return {};
+  return apply(*account, change.after);
 }
 
 Result<void> CarriedAccounts::carry(const log::Record& record, const arena::FixedHeader& layout) {
   if (record.kind == commit::Kind::open_ledger)
-    return open_ledger(record.position,
-                       ledgers_.at(read_written_cell(record, layout, CellTable::ledgers).index));
+    return open_ledger(record.position, read_opened_ledger(record, layout).second);
   if (record.kind == commit::Kind::open_account)
-    return open_account(record.position,
-                        read_written_cell(record, layout, CellTable::accounts).index);
-  return change_account(record, layout);
+    return open_account(record.position, read_opened_account(record, layout).first);
+  const auto change = read_changed_account(record, layout);
+  return change ? change_account(record.position, *change) : Result<void>();
 }
 
 void CarriedAccounts::report_differences() {
@@ -187,12 +106,9 @@ void CarriedAccounts::report_differences() {
                         code_name(Code::account_missing)});
       continue;
     }
-    if (wanted.fits(*info)) continue;
+    if (wanted.properties.fits(*info)) continue;
     AccountInfo old = *info;
-    old.limits = wanted.change.limits.value_or(old.limits);
-    old.code = wanted.change.code.value_or(old.code);
-    old.frozen = wanted.change.frozen.value_or(old.frozen);
-    old.closed = wanted.is_closed.value_or(old.closed);
+    wanted.properties.apply_to(old);
     target_.report({wanted.position, "account", info->id.value.text(), describe_account(old),
                     describe_account(*info)});
   }

@@ -1,8 +1,8 @@
 // Carries over ledgers, accounts and their changes, and translates the handles of the abandoned
 // history. An account that was opened after the fork can have another index in the book.
 //
-// A change is made only if the account has the state that the change found. Whatever was decided in
-// the book since the fork therefore stays, and a second run changes nothing in the end.
+// A change is made only if the account has the state that the change found, and if the book has not
+// made it since the fork. Whatever was decided in the book therefore stays, also in a second run.
 #pragma once
 
 #include <map>
@@ -26,28 +26,23 @@ class CarriedAccounts {
   Result<Account> translate(uint32_t index);
 
  private:
-  // Only the properties that a record has changed are set.
-  struct Properties {
-    AccountChange change{};
-    std::optional<bool> is_closed{};
-    Position position{};
-
-    bool fits(const AccountInfo& info) const;
-    void add(const Properties& later);
+  struct WantedState {
+    AccountProperties properties;
+    Position position{};  // of the last change
   };
 
   Result<LedgerInfo> find_old_ledger(uint32_t index) const;
   Result<void> open_ledger(Position position, const LedgerInfo& ledger);
   Result<void> open_account(Position position, uint32_t index);
-  Result<void> change_account(const log::Record& record, const arena::FixedHeader& layout);
-  Result<void> apply(Account account, const Properties& after);
+  Result<void> change_account(Position position, const ChangedAccount& change);
+  Result<void> apply(Account account, const AccountProperties& after);
 
   CarryTarget& target_;
-  // These three are by the indexes of the abandoned history.
+  // These are by the indexes of the abandoned history.
   std::map<uint32_t, LedgerInfo> ledgers_;
   std::map<uint32_t, AccountInfo> accounts_;
   std::map<uint32_t, Account> handles_;
-  std::map<uint32_t, Properties> wanted_;
+  std::map<uint32_t, WantedState> wanted_;
 };
 
 }  // namespace casbook::daemon

@@ -1,5 +1,8 @@
 #include "maintenance/carry/carried_files.h"
 
+#include <algorithm>
+
+#include "api/log_impl.h"
 #include "api/session_impl.h"
 #include "book/file_series.h"
 #include "book/pay/file_blocks.h"
@@ -57,15 +60,39 @@ Result<void> CarriedFiles::carry(const log::Record& record) {
       if (auto appended = append(key.series, bytes); !appended) return appended;
       continue;
     }
-    if (parted_series_.contains(key.series)) continue;
-    const auto fits = place(key, bytes);
+    const auto fits = parted_series_.contains(key.series) ? false : place(key, bytes);
     if (!fits) return fits.error();
     if (*fits) continue;
-    parted_series_.insert(key.series);
-    target_.report({record.position, "file_record", std::to_string(key.series), "recorded",
-                    "the book has its own record of that file"});
+    note_omission(record.position.lsn());
+    if (parted_series_.insert(key.series).second)
+      target_.report({record.position, "file_record", std::to_string(key.series), "recorded",
+                      "the book has its own record of that file"});
   }
   return {};
+}
+
+// A token is the position of the record that granted its lease. If that is lost, it may be a run's.
+bool CarriedFiles::is_token_of_run(Position token) {
+  const auto [known, is_new] = tokens_of_runs_.try_emplace(token.value, true);
+  if (!is_new) return known->second;
+  const auto record = std::make_unique<log::Record>();
+  bool is_of_run = true;
+  backup::RecordCursor cursor{{token.lsn(), token.lsn()}};
+  (void)!from_.read(cursor, [&](std::span<const uint64_t> words, const auto*) {
+    log::unpack(words, *record);
+    record->change_count = 0;  // They may name the cells of another layout.
+    is_of_run = api::translate(*target_.core(), *record).name == book::kMessageLease;
+    return true;
+  });
+  return known->second = is_of_run;
+}
+
+bool CarriedFiles::is_of_doubtful_run(const log::Record& record) {
+  if (!target_.later.may_have_recorded_files()) return false;
+  const auto is_doubtful = [&](const Lease& guard) {
+    return guard.token.lsn() <= doubtful_lsn_ && is_token_of_run(guard.token);
+  };
+  return std::ranges::any_of(api::translate(*target_.core(), record).guards, is_doubtful);
 }
 
 }  // namespace casbook::daemon

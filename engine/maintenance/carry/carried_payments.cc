@@ -71,10 +71,30 @@ Result<void> CarriedPayments::report_refusal(std::span<const PaymentInfo> paymen
   return {};
 }
 
-Result<bool> CarriedPayments::is_paid(const PaymentId& id) const {
+Result<std::optional<PaymentInfo>> CarriedPayments::find_answer(const PaymentId& id) const {
   const auto known = call_patiently([&] { return target_.book.lookup(id); });
-  if (!known && known.error().code != Code::payment_missing) return known.error();
-  return known && known->executed;
+  if (known) return std::optional(*known);
+  if (known.error().code != Code::payment_missing) return known.error();
+  return std::optional<PaymentInfo>();
+}
+
+Result<bool> CarriedPayments::is_paid(const PaymentId& id) const {
+  const auto known = find_answer(id);
+  if (!known) return known.error();
+  return *known && (*known)->executed;
+}
+
+Result<const char*> CarriedPayments::find_obstacle(const log::Record& record, const PaymentId& id) {
+  const char* obstacle = nullptr;
+  if (needless_retries_.contains(key_of_id(id)) || target_.later.has_paid_order_of(id))
+    obstacle = "paid under its first ID";
+  else if (files_.is_of_doubtful_run(record))
+    obstacle = "not sent: apply the latest version of its file again";
+  if (!obstacle) return obstacle;
+  // A request that the book has answered moves no money.
+  const auto known = find_answer(id);
+  if (!known) return known.error();
+  return *known ? nullptr : obstacle;
 }
 
 Result<Payment> CarriedPayments::translate(const Payment& payment) {
@@ -105,10 +125,6 @@ Result<CarriedPayments::Requests> CarriedPayments::rebuild(const log::Record& re
 
 Result<void> CarriedPayments::send(const Requests& requests,
                                    std::span<const PaymentInfo> payments) {
-  if (needless_retries_.contains(key_of_id(payments.front().id))) {
-    for (const PaymentInfo& payment : payments) report(payment, "paid under its first ID");
-    return {};
-  }
   std::vector<Receipt> receipts(payments.size());
   const auto sent = call_patiently([&]() -> Result<void> {
     if (requests.is_list || !book::is_plain(requests.terms[0]))
@@ -122,8 +138,6 @@ Result<void> CarriedPayments::send(const Requests& requests,
   (receipts[0].replayed ? target_.totals.replayed : target_.totals.executed) += payments.size();
   for (size_t i = 0; i < payments.size(); ++i) {
     const PaymentInfo& old = payments[i];
-    if (old.kind == PaymentKind::hold && !receipts[i].replayed)
-      placed_holds_.insert(key_of_id(old.id));
     // The book chooses these amounts.
     if (old.kind != PaymentKind::refund && old.balanced == BalancedSide::none) continue;
     const auto now = target_.book.find_payment(old.id, receipts[i].position, kCarryPatience);
@@ -144,18 +158,22 @@ Result<void> CarriedPayments::refuse_again(const Requests& requests,
   if (!is_recorded) return report_refusal(payments, is_recorded.error());
   target_.totals.refusals += *is_recorded ? payments.size() : 0;
   for (const PaymentInfo& payment : *is_recorded ? payments.first(0) : payments) {
-    const auto was_paid = is_paid(payment.id);
-    if (!was_paid) return was_paid.error();
-    if (!*was_paid) continue;
-    needless_retries_.insert(key_of_id(book::make_retry_id(payment.id)));
-    report(payment, "executed");
+    const auto known = find_answer(payment.id);
+    if (!known) return known.error();
+    if (*known && (*known)->executed)
+      needless_retries_.insert(key_of_id(book::make_retry_id(payment.id)));
+    const std::string now = *known ? describe_answer(**known) : "unused";
+    if (now != describe_answer(payment)) report(payment, now);
   }
   return {};
 }
 
-// The book lets its own holds expire. One that was placed again would keep its money much longer.
+// A hold that had expired must not keep its money from the later payments.
 Result<void> CarriedPayments::end_hold(const PaymentInfo& step) {
-  if (step.kind != PaymentKind::hold_void && !placed_holds_.contains(key_of_id(step.id))) return {};
+  if (step.kind != PaymentKind::hold_void) {
+    const auto hold = target_.book.hold(step.id);
+    if (!hold || !hold->remaining || hold->remaining->count() <= 1) return {};
+  }
   const auto ended = call_patiently(
       [&] { return target_.session.void_hold(step.id, kCarriedUntil, step.user()); });
   return ended ? Result<void>() : report_refusal({&step, 1}, ended.error());
@@ -171,6 +189,12 @@ Result<void> CarriedPayments::carry(const log::Record& record) {
     return {};
   }
   if (!book::has_own_id(payments.front())) return end_hold(payments.front());
+  const auto obstacle = find_obstacle(record, payments.front().id);
+  if (!obstacle) return obstacle.error();
+  if (*obstacle) {
+    for (const PaymentInfo& payment : payments) report(payment, *obstacle);
+    return {};
+  }
   const auto requests = rebuild(record, payments);
   if (!requests) return report_refusal(payments, requests.error());
   return payments.front().executed ? send(*requests, payments) : refuse_again(*requests, payments);

@@ -4,13 +4,14 @@
 #include <set>
 
 #include "maintenance/carry/carried_accounts.h"
+#include "maintenance/carry/carried_files.h"
 
 namespace casbook::daemon {
 
 class CarriedPayments {
  public:
-  CarriedPayments(CarryTarget& target, CarriedAccounts& accounts)
-      : target_(target), accounts_(accounts) {}
+  CarriedPayments(CarryTarget& target, CarriedAccounts& accounts, CarriedFiles& files)
+      : target_(target), accounts_(accounts), files_(files) {}
 
   // Precondition: the record's changes name the cells that the book has now.
   Result<void> carry(const log::Record& record);
@@ -31,15 +32,18 @@ class CarriedPayments {
   Result<void> send(const Requests& requests, std::span<const PaymentInfo> payments);
   Result<void> refuse_again(const Requests& requests, std::span<const PaymentInfo> payments);
   Result<void> end_hold(const PaymentInfo& step);
+  // Returns why a request must not be sent, or null.
+  Result<const char*> find_obstacle(const log::Record& record, const PaymentId& id);
+  Result<std::optional<PaymentInfo>> find_answer(const PaymentId& id) const;
   Result<bool> is_paid(const PaymentId& id) const;
   Result<void> report_refusal(std::span<const PaymentInfo> payments, const Error& refusal);
   void report(const PaymentInfo& payment, const std::string& now);
 
   CarryTarget& target_;
   CarriedAccounts& accounts_;
-  // These are canonical texts.
-  std::set<std::string> placed_holds_;      // that this run has placed
-  std::set<std::string> needless_retries_;  // The book has paid the orders that they repeat.
+  CarriedFiles& files_;
+  // The book has paid the orders that these repeat, whose refusals this run has met.
+  std::set<std::string> needless_retries_;
 };
 
 }  // namespace casbook::daemon

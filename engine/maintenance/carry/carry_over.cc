@@ -16,10 +16,7 @@ namespace casbook::daemon {
 namespace {
 
 // Returns the last record that the book shares with the source.
-Result<uint64_t> find_common_lsn(const backup::RestoreSource& from,
-                                 const std::shared_ptr<api::Core>& core) {
-  past::Timeline timeline(core);
-  if (auto opened = timeline.open(); !opened) return opened.error();
+Result<uint64_t> find_common_lsn(const backup::RestoreSource& from, past::Timeline& timeline) {
   const backup::ReadMark own = [&](uint64_t lsn) {
     std::optional<backup::RecordMark> mark;
     const auto take = [&](const log::Record& record, const auto&) {
@@ -35,7 +32,7 @@ Result<uint64_t> find_common_lsn(const backup::RestoreSource& from,
       backup::find_fork(from.marks(), own, std::min(from.last.lsn(), timeline.end().lsn()));
   if (backup::compare_histories(from.marks(), own, lsn) == backup::Likeness::same) return lsn;
   // Without those records, only a restore says where the book has left its parent.
-  const log::Ancestry ancestry(core->store);
+  const log::Ancestry ancestry(timeline.core().store);
   const std::vector<Incarnation> all = ancestry.list();
   // Each restore skips the terms that its parent may have used.
   const auto child = std::find_if(all.rbegin(), all.rend(), [&](const Incarnation& one) {
@@ -60,6 +57,7 @@ class CarryOver {
       if (cursor.rest.is_empty()) break;
       const uint64_t next = from_.find_record_after(cursor.rest.first).value_or(UINT64_MAX);
       const past::Range lost = past::intersect(cursor.rest, {0, next - 1});
+      if (auto omitted = omit(lost.last); !omitted) return omitted;
       if (lost.last >= from_lsn_)
         target_.report({{}, "records", backup::describe_records(lost), "committed", "unreadable"});
       cursor.rest.first = next;
@@ -81,10 +79,19 @@ class CarryOver {
     const arena::FixedHeader& own = core->mapping->header();
     const arena::FixedHeader& layout = known_layout ? *known_layout : own;
     accounts_.learn(*record_, layout);
-    if (record_->position.lsn() < from_lsn_) return true;
-    ++target_.totals.records;
-    carried_ = carry(layout, own);
+    const uint64_t lsn = record_->position.lsn();
+    target_.totals.records += lsn >= from_lsn_;
+    carried_ = lsn >= from_lsn_ ? carry(layout, own) : omit(lsn);
     return static_cast<bool>(carried_);
+  }
+
+  // Without a refusal's record, only the book's own history shows that its retry is needless.
+  Result<void> omit(uint64_t lsn) {
+    files_.note_omission(lsn);
+    if (target_.later.is_complete()) return {};
+    return base::error_of(Code::past_missing,
+                          "records of the source are left out, and the book lacks a part of its "
+                          "own history since the two parted, so an order could be paid twice");
   }
 
   Result<void> carry(const arena::FixedHeader& layout, const arena::FixedHeader& own) {
@@ -149,8 +156,8 @@ class CarryOver {
   const uint64_t from_lsn_;
   CarryTarget& target_;
   CarriedAccounts accounts_{target_};
-  CarriedPayments payments_{target_, accounts_};
-  CarriedFiles files_{target_};
+  CarriedFiles files_{target_, from_};
+  CarriedPayments payments_{target_, accounts_, files_};
   std::map<std::string, Setting> settings_;
   const std::unique_ptr<log::Record> record_ = std::make_unique<log::Record>();
   Result<void> carried_;
@@ -178,7 +185,12 @@ Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_
     return base::bad_argument(
         "BOOK: expected a book that is not sharded. See `casbook groups admit` instead");
   if (auto leading = api::check_leading(*core); !leading) return leading.error();
-  const auto fork_lsn = find_common_lsn(from, core);
+  // The timeline shows only what is durable.
+  if (auto safe = book.wait(book.position(), book.best_level(), kCarryPatience); !safe)
+    return safe.error();
+  past::Timeline timeline(core);
+  if (auto opened = timeline.open(); !opened) return opened.error();
+  const auto fork_lsn = find_common_lsn(from, timeline);
   if (!fork_lsn) return fork_lsn.error();
   if (*fork_lsn < from.last.lsn() &&
       Position{core->ids.age().peek_forgotten_horizon()}.lsn() > *fork_lsn)
@@ -187,7 +199,9 @@ Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_
         "window has passed, so payments could be made twice");
   auto session = book.open_session();
   if (!session) return session.error();
-  CarryTarget target{book, *session, report, {.fork_lsn = *fork_lsn}};
+  auto later = LaterWork::read(timeline, *fork_lsn);
+  if (!later) return later.error();
+  CarryTarget target{book, *session, report, std::move(*later), {.fork_lsn = *fork_lsn}};
   const auto carried = CarryOver(from, from_lsn, target).run();
   const auto safe = book.wait(book.position(), book.best_level(), kCarryPatience);
   if (!carried || !safe) return carried ? safe.error() : carried.error();

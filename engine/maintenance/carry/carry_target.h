@@ -8,6 +8,7 @@
 #include "api/book_impl.h"
 #include "base/clock.h"
 #include "maintenance/carry/carry_over.h"
+#include "maintenance/carry/later_work.h"
 
 namespace casbook::daemon {
 
@@ -34,6 +35,7 @@ struct CarryTarget {
   Book& book;
   Session& session;
   const ReportChange& report_change;
+  LaterWork later;
   CarryTotals totals{};
 
   std::shared_ptr<api::Core> core() const { return BookAccess::core_of(book); }

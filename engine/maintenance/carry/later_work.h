@@ -1,0 +1,34 @@
+// What the book has done since the fork, as far as a carry-over could repeat or undo it. That
+// includes the work of an earlier carry-over.
+#pragma once
+
+#include <set>
+#include <unordered_set>
+
+#include "history/timeline.h"
+#include "maintenance/carry/account_record.h"
+
+namespace casbook::daemon {
+
+class LaterWork {
+ public:
+  // Errors: damaged, any disk error. Records that the host no longer has are no error.
+  static Result<LaterWork> read(past::Timeline& timeline, uint64_t fork_lsn);
+
+  bool is_complete() const { return is_complete_; }
+  bool may_have_recorded_files() const { return has_recorded_files_ || !is_complete_; }
+  // Returns whether the book has paid the order that this ID would retry.
+  bool has_paid_order_of(const PaymentId& retry_id) const;
+  // Returns whether the book has made this change of the account. Each change counts only once.
+  bool take_change(uint32_t account, const ChangedAccount& change);
+
+ private:
+  void add(const book::Tables& tables, const log::Record& record);
+
+  bool is_complete_ = true;
+  bool has_recorded_files_ = false;
+  std::unordered_set<uint64_t> retry_hashes_;
+  std::multiset<std::pair<uint32_t, std::string>> changes_;
+};
+
+}  // namespace casbook::daemon

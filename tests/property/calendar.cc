@@ -109,6 +109,16 @@ TEST(Calendar, ASlowClockAfterADowntimeEmptiesNoPeriod) {
   EXPECT_EQ(log.find_cut(month_end.time_ms).lsn, month_end.lsn);
 }
 
+TEST(Calendar, ASlowRecordWithinADowntimeDoesNotMakeTheRestartLookFast) {
+  DatedLog log;
+  log.write(600);
+  const Moment yesterday{log.now_ms() + kDayMs, log.last_lsn()};
+  log.stay_down(2 * kDayMs);
+  log.write(1);
+  log.write(1, -36 * kHourMs);
+  EXPECT_EQ(log.find_cut(yesterday.time_ms).lsn, yesterday.lsn);
+}
+
 TEST(Calendar, AClockThatWasFastForLongIsOutlasted) {
   DatedLog log;
   log.write(600, 365 * kDayMs);

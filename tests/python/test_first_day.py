@@ -171,7 +171,7 @@ class Cluster(Scene):
         self.assertIn("daemon is not running (dead)", host.run("cluster status till").stderr)
         self.assertIn("start it", host.run("health till", 1).stdout)
 
-    def test_a_named_dump_refuses_to_reach_across_a_resize(self):
+    def test_a_named_dump_reaches_across_a_resize(self):
         group = self.served_group()
         group.run(payment("before"))
         group.run("resize till --accounts 9000")
@@ -182,9 +182,9 @@ class Cluster(Scene):
         listed = until(lambda: host.run(f"{dump} {position}").stdout)
         self.assertEqual([posting["account"] for posting in json.loads(listed.splitlines()[0])["payment"]["postings"]],
                          ["bank", "bob"])
-        refused = host.run(f"{dump} 1", 1)
-        self.assertIn("past_missing", refused.stderr)
-        self.assertNotIn('"before"', refused.stdout)
+        records = map(json.loads, host.run(f"{dump} 1").stdout.splitlines())
+        self.assertEqual([record["payment"]["postings"][1]["account"] for record in records if "payment" in record],
+                         ["alice", "bob"])
 
 
 class Mistakes(Scene):

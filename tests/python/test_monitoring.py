@@ -31,7 +31,8 @@ class Monitoring(Scene):
 
     def test_a_sound_group_raises_no_alert_and_fills_the_dashboard(self) -> None:
         group = self.served_group()
-        group.run("checkpoint till")
+        for host in group:
+            until(lambda host=host: host.run(f"backup till {host.folder}/backup", None).returncode == 0)
         for host in group:
             host.start_gateway("--listen", host.gateway_endpoint)
 

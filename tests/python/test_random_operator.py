@@ -9,6 +9,7 @@ import os
 import random
 import re
 import shutil
+import sys
 import threading
 from dataclasses import dataclass, field
 
@@ -66,7 +67,7 @@ class Invoice:
 
 class RandomOperator(RunbookScene):
     def begin(self):
-        print("seed", SEED)
+        print(f"CASBOOK_SEED={SEED}", file=sys.stderr)
         self.chance = random.Random(SEED)
         self.numbers = itertools.count()
         self.host = host = SmallHost(self)
@@ -257,13 +258,15 @@ class RandomOperator(RunbookScene):
     def roll_disk_back(self):
         snapshot = take_snapshot(self.host)
         self.work()
-        lost = self.requests[-20:]
+        lost = [request for request in self.requests if request.answer][-20:]
         self.host.daemon.stop()
         self.back_up()
         roll_back(self.host, snapshot)
         self.send_requests(self.chance.randint(0, 10), ["pay"])
         for request in self.chance.sample(lost, 10):  # Late retries can get other answers here.
             Request(request.transfers).send(self.client)
+        if self.chance.random() < 0.5:  # The sender's last file comes again, although the book lacks its past.
+            self.do_step(self.invoices[-1], self.invoices[-1].steps_done - 1)
         self.await_steady_payment()
         code, said = self.type_block(RUNBOOK["Back up"][0][1])
         self.assertEqual(code, 2, said)
@@ -287,8 +290,8 @@ class RandomOperator(RunbookScene):
         self.check()
 
     def set_clock_wrong(self):
+        ahead_ms = self.chance.choice([-40, -1, 1, 400]) * DAY_MS
         for _ in range(self.chance.randint(1, 3)):
-            ahead_ms = self.chance.choice([-40, -1, 1, 400]) * DAY_MS
             self.requests.append(request := make_payment(f"r{next(self.numbers)}", "bank", "ann", 100))
             self.client.change_account("ann", frozen="no")
             run_with_wrong_clock(self.host, ahead_ms, f"pay till --id {request.transfers[0].id} --debit bank "
@@ -319,7 +322,7 @@ class RandomOperator(RunbookScene):
             return
         self.begin()
         for mishap in self.chance.sample(MISHAPS * ROUNDS, len(MISHAPS) * ROUNDS):
-            print(mishap, flush=True)
+            print(mishap, file=sys.stderr)
             for _ in range(2):
                 self.work()
                 if self.chance.random() < 0.4:

@@ -3,10 +3,10 @@ import os
 import shutil
 from pathlib import Path
 
-from mishaps import cut_power, roll_back, ruin_checkpoints, take_snapshot
+from mishaps import cut_power, note_time, roll_back, ruin_checkpoints, take_snapshot
 from payment_files import Transfer as Order
-from payment_files import batch, message
-from scene import BUILD, Scene, flip_bit_at, main, open_accounts, payment
+from payment_files import HEADER, batch, message
+from scene import BUILD, Scene, flip_bit_at, main, open_accounts, payment, until
 from small_table import TABLE, SmallHost, patiently, sale
 
 from casbook import Book, Level
@@ -133,6 +133,29 @@ class WhatSurvives(RecoveryScene):
         host.start()
         self.assertLess(5, float(self.available("alice")))
 
+    def test_a_journal_without_its_segments_is_neither_served_nor_taken_for_whole(self):
+        host = self.serve()
+        host.run(payment("lost"))
+        cut_power(host)
+        for segment in host.journal.glob("segment-*"):
+            segment.unlink()
+        self.assertIn("lost its segments", host.run(f"serve {host.config}", 3).stderr)
+        self.assertIn("lost its segments", self.restore(f"--journal {host.journal}", 3).stderr)
+        self.restore(f"--journal {host.journal} --accept-gaps")
+        host.start().daemon.stop()
+        host.run("resize till --accounts 3000")
+        host.reboot()
+
+    def test_a_second_restore_names_the_work_since_the_first(self):
+        host = self.serve()
+        self.sell(range(50))
+        host.run(f"backup till {self.folder}/later")
+        host.daemon.stop()
+        self.restore()
+        host.start().run(payment("new"))
+        host.daemon.stop()
+        self.assertIn("left_out", host.ask(f"restore {self.folder}/later --replace {host.config}")[0])
+
     def test_the_journal_of_another_book_or_history_is_refused(self):
         host = self.serve()
         snapshot = take_snapshot(host)
@@ -198,6 +221,62 @@ class CarryingOver(RecoveryScene):
         self.apply("A", options="--retry-refused")
         self.assertEqual(self.available("alice"), "500.00")
 
+    def test_a_retry_is_needless_although_its_refusal_is_left_out(self):
+        host, table = self.serve(), self.folder / "orders.csv"
+        table.write_text(f"{HEADER}\n{'x' * 60},bob,alice,500,EUR\n")
+        top_up = "pay till --id top-up --debit bank --credit bob --amount 2000"
+        host.run(f"apply till {table} --durable", 1)
+        position = host.ask(top_up)[0]["position"]
+        host.run(f"apply till {table} --durable --retry-refused")
+        old_journal = self.go_back()
+        host.run(top_up)
+        host.run(f"apply till {table} --durable")
+        self.assertIn("its first ID", host.run(f"journal carry-over till {old_journal} --from {position}", 1).stdout)
+        self.assertEqual(self.available("alice"), "500.00")
+
+    def test_an_order_that_the_book_has_paid_from_a_later_version_is_listed_and_not_sent(self):
+        host = self.serve()
+        host.run("pay till --id top-up --debit bank --credit bob --amount 2000")
+        host.run(f"backup till {self.backup}")
+        self.apply("M", Order("nobody", 7, "INV-6"), Order("alice", 500, "INV-7"))
+        self.apply("M", Order("alice", 500, "INV-7"))
+        self.apply("other", Order("alice", 1, "INV-8"))
+        old_journal = self.go_back()
+        self.apply("M")
+        for _ in range(2):
+            changes = host.ask(f"journal carry-over till {old_journal}", 1)
+            self.assertEqual([each["subject"] for each in changes if each.get("kind") == "payment"], ["M/B/2"])
+            self.assertEqual(self.available("alice"), "501.00")
+
+    def test_a_second_run_keeps_what_was_decided_after_the_first(self):
+        host = self.serve()
+        host.run("account set till alice --min-available -1000")
+        old_journal = self.go_back()
+        host.run(f"journal carry-over till {old_journal}")
+        host.run("account set till alice --min-available 0")
+        self.assertEqual(host.ask(f"journal carry-over till {old_journal}", 1)[0]["subject"], "alice")
+        self.assertEqual(host.ask("account show till alice")[0]["min_available"], "0.00")
+
+    def test_a_hold_that_had_expired_keeps_no_money_from_a_later_payment(self):
+        host = self.serve()
+        host.run(payment("funds"))
+        host.run("hold place till --id auth --debit alice --amount 1 --ttl 2s")
+        until(lambda: host.ask("hold show till auth")[0]["state"] == "expired")
+        host.run("pay till --id spent --debit alice --credit bob --amount 1")
+        old_journal = self.go_back()
+        host.run(payment("funds"))  # as an interrupted run leaves them
+        host.run("hold place till --id auth --debit alice --amount 1 --ttl 2s")
+        host.run(f"journal carry-over till {old_journal}")
+        self.assertEqual(self.available("bob"), "1.00")
+
+    def test_a_refusal_with_another_reason_is_listed(self):
+        host, uncovered = self.serve(), "pay till --id no --debit bob --credit alice --amount 1"
+        host.run(uncovered, 1)
+        old_journal = self.go_back()
+        host.run("account freeze till bob")
+        host.run(uncovered, 1)
+        self.assertEqual(host.ask(f"journal carry-over till {old_journal}", 1)[0]["now"], "account_frozen")
+
 
 class OneHistory(RecoveryScene):
     def fork(self):
@@ -216,6 +295,15 @@ class OneHistory(RecoveryScene):
         self.assertEqual((self.backup / "manifest").read_bytes(), manifest)
         self.assertEqual(self.host.ask(f"journal carry-over till {self.backup}")[0]["executed"], 50)
         self.assertEqual(self.sell(range(150)), 0)
+
+    def test_a_drop_does_not_hide_that_a_disk_was_rolled_back(self):
+        self.fork()
+        cut = note_time()
+        self.host.run("resize till --accounts 3000")
+        self.host.run(f"journal drop-history till --before {cut} --yes")
+        self.assertIn("rolled back", self.host.run(f"backup till {self.backup}", 2).stderr)
+        self.host.daemon.stop()
+        self.assertIn("rolled back", self.restore(f"--journal {self.host.journal}").stderr)
 
     def test_a_joined_backup_of_release_0_4_is_detected(self):
         if "CASBOOK_RELEASE_04" not in os.environ:

@@ -13,6 +13,7 @@
 #include "base/error.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
+#include "journal/lost_segments.h"
 #include "support/event_log.h"
 
 namespace casbook::daemon {
@@ -66,7 +67,13 @@ bool uses_marker(const Config& config) {
 }  // namespace
 
 Result<void> expect_marked_journal(const Config& config) {
-  if (!uses_marker(config) || has_journal_files(config.journal.directory)) return {};
+  if (!uses_marker(config)) return {};
+  const auto whole =
+      journal::expect_segments(journal::DirectoryStorage::at(config.journal.directory));
+  if (!whole)
+    return base::reword(whole.error(),
+                        whole.error().detail + ". See 'Recover a single host' in runbook.md");
+  if (has_journal_files(config.journal.directory)) return {};
   const auto marker = read_marker(config.journal.marker_file);
   if (!marker) return marker.error();
   if (*marker != format_marker(config.book)) return {};

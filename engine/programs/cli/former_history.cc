@@ -32,7 +32,10 @@ std::optional<past::Range> find_left_out(const backup::RestoreSource* former,
                                          const backup::RestoreSource& from, Position restored) {
   if (!former) return std::nullopt;
   // A renumbering keeps every record, in a lower term.
-  if (restored.lsn() >= former->last.lsn() && restored.term() < former->last.term())
+  const auto last = backup::find_dated_mark(former->marks(), former->last.lsn());
+  const auto kept = last ? from.marks()(last->position.lsn()) : std::nullopt;
+  if (restored.lsn() >= former->last.lsn() && restored.term() < former->last.term() &&
+      (!kept || kept->time_ms == last->time_ms))
     return std::nullopt;
   const uint64_t fork = backup::find_fork(from.marks(), former->marks(),
                                           std::min(restored.lsn(), former->last.lsn()));

@@ -16,10 +16,14 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/sleep.h"
+#include "book/accounts/payment_record.h"
+#include "book/accounts/slot_table.h"
 #include "book/ids/age.h"
+#include "book/ids/payment_ids.h"
 #include "book/spill/spill_state.h"
 #include "history/beginning.h"
 #include "history/retention.h"
+#include "history/timeline.h"
 #include "journal/backup.h"
 #include "journal/ownership.h"
 #include "journal/resize_note.h"
@@ -117,6 +121,28 @@ Result<void> save_config(const std::string& journal_directory, journal::Storage&
   return {};
 }
 
+// Precondition: the book has forgotten no ID. In a sharded book, an ID may have moved away.
+bool lacks_last_payment(const commit::Store& store, HistoryReader& saved, Position last) {
+  constexpr uint64_t kSearchedRecords = 4096;
+  if (book::SlotTable(store).head().is_member()) return false;
+  const book::Tables tables(store);
+  const auto record = std::make_unique<log::Record>();
+  std::optional<PaymentInfo> newest;
+  RecordCursor cursor{{last.lsn() - std::min(last.lsn() - 1, kSearchedRecords), last.lsn()}};
+  if (!saved.read_mark(cursor.rest.first))
+    cursor.rest.first = saved.find_record_after(cursor.rest.first).value_or(last.lsn());
+  (void)!saved.read_on(cursor, [&](auto words, const arena::FixedHeader* layout) {
+    log::unpack(words, *record);
+    if (layout) past::move_changes(*record, *layout, store.mapping().header());
+    for (const PaymentInfo& payment : book::read_payments(tables, *record))
+      if (payment.executed && book::has_own_id(payment)) newest = payment;
+    return true;
+  });
+  if (!newest) return false;
+  const auto known = book::PaymentIds(store, tables).find(newest->id);
+  return !known || (!book::is_unreadable(known) && known->position != newest->position.value);
+}
+
 // The daemon does not say why a checkpoint has failed.
 bool may_lack_space(const Book& book) {
   const BookStatus status = book.status();
@@ -201,7 +227,10 @@ Result<void> BackupWriter::compare_last_record(const Original& original) {
   may_reuse_runs_ = *runs == Likeness::same;
   const book::Tables tables(original.book);
   const bool has_forgotten = book::Age(original.book, tables).peek_forgotten_horizon() != 0;
-  if (*runs == Likeness::different && !has_forgotten) return refuse_target(kHasOtherRecords);
+  if (has_forgotten) return {};
+  HistoryReader saved(path_, manifest_.head.last, &manifest_.files);
+  if (*runs == Likeness::different || lacks_last_payment(original.book, saved, manifest_.head.last))
+    return refuse_target(kHasOtherRecords);
   return {};
 }
 

@@ -108,9 +108,9 @@ Result<std::unique_ptr<journal::DirectoryStorage>> make_cold_directory(const Res
   return journal::DirectoryStorage::open(path);
 }
 
-Result<void> restore_beginning(const RestoreSource& from, const std::string& to) {
+Result<void> restore_beginning(const RestoreSource& from, uint64_t lsn, const std::string& to) {
   for (const Start& start : from.starts) {
-    if (start.position().lsn() != from.retention.dropped_lsn) continue;
+    if (start.name.empty() || start.position().lsn() != lsn) continue;
     auto archive = journal::DirectoryStorage::at(past::archive_path(to));
     const auto file = start.storage->open(start.name, journal::Storage::Access::read);
     journal::CheckpointInfo info;
@@ -121,6 +121,24 @@ Result<void> restore_beginning(const RestoreSource& from, const std::string& to)
     from.warn(copied.error().detail + ". A later restore will not reach back to that checkpoint");
   }
   return {};
+}
+
+// Precondition: the restored journal has an archive.
+Result<void> restore_drop(const RestoreSource& from, past::Retention drop, const std::string& to) {
+  auto marked = past::mark_dropped(to, drop);
+  return marked ? restore_beginning(from, drop.dropped_lsn, to) : marked;
+}
+
+past::Retention find_last_drop(const RestoreSource& from) {
+  past::Retention last = from.retention;
+  for (const RestoreSource* const part : from.parts()) {
+    const auto& manifest = part->manifest;
+    const past::Retention drop =
+        manifest ? past::Retention{manifest->head.dropped_lsn, manifest->tail.begins_ms}
+                 : part->retention;
+    if (drop.dropped_lsn > last.dropped_lsn) last = drop;
+  }
+  return last;
 }
 
 Result<void> restore_records(const RestoreSource& from, past::Range wanted,
@@ -253,20 +271,23 @@ Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
     has_records |= *first && (*first)->range.first <= last_lsn;
   }
   FileList files;
+  past::Retention drop =
+      from.retention.dropped_lsn <= last_lsn ? from.retention : past::Retention{last_lsn};
   if (from.archive != ArchiveState::none || dropped_lsn != 0 || has_records) {
     auto done = from.archive == ArchiveState::active ? past::activate_archive(directory)
                                                      : past::ensure_archive(directory);
-    const bool has_beginning = dropped_lsn != 0 && dropped_lsn == from.retention.dropped_lsn;
-    if (done && dropped_lsn != 0)
-      done = past::mark_dropped(directory,
-                                {dropped_lsn, has_beginning ? from.retention.begins_ms : 0});
-    if (done && has_beginning) done = restore_beginning(from, directory);
     if (done) done = restore_records(from, {dropped_lsn + 1, last_lsn}, places, directory, files);
+    // A backup may have older records than the book had kept. Damage to those must leave no gap.
+    const past::Retention last_drop = find_last_drop(from);
+    if (last_drop.dropped_lsn <= last_lsn &&
+        !find_missing_records(files, {dropped_lsn + 1, last_drop.dropped_lsn}).empty())
+      drop = last_drop;
+    if (done && drop.dropped_lsn != 0) done = restore_drop(from, drop, directory);
     const size_t notes = journal::count_notes_before(from.notes, checkpoint);
     for (size_t i = 0; done && i < notes; ++i) done = journal::write_resize_note(to, from.notes[i]);
     if (!done) return done.error();
   }
-  warn_of_gaps(from, find_missing_records(files, {dropped_lsn + 1, last_lsn}));
+  warn_of_gaps(from, find_missing_records(files, {drop.dropped_lsn + 1, last_lsn}));
   return find_missing_records(files, {commit::kFirstLsn, last_lsn});
 }
 

@@ -13,6 +13,7 @@
 #include "journal/backup.h"
 #include "journal/entry_mending.h"
 #include "journal/entry_reader.h"
+#include "journal/lost_segments.h"
 #include "journal/state_file.h"
 
 namespace casbook::backup {
@@ -146,7 +147,11 @@ Result<void> inspect_without_manifest(RestoreSource& source, SourceKind kind) {
     // A reader that overtakes a running daemon can take the entry being written for damage.
     if (!source.end) source.end = find_journal_end(source);
     const bool is_damaged = !source.end && journal::is_damage(source.end.error().code);
-    return is_damaged || kind == SourceKind::remains ? find_surviving_end(source) : Result<void>();
+    if (kind != SourceKind::remains)
+      return is_damaged ? find_surviving_end(source) : Result<void>();
+    auto found = find_surviving_end(source);
+    if (source.end) source.end = journal::expect_segments(*source.storage);
+    return found;
   }
   // Scripts for release 0.1 ship only the checkpoint, and name it.
   if (kind == SourceKind::one_file && source.storage->lacks(kLockName)) {

@@ -21,7 +21,14 @@ Result<void> expect_same_history(const RestoreSource& source, const RestoreSourc
   // A backup without an archive may have only the mark of its last record.
   const RecordMark witness = source.manifest ? source.manifest->tail.witness : RecordMark{};
   const auto found = witness.time_ms == 0 ? std::nullopt : journal.marks()(witness.position.lsn());
-  if (fork == common_lsn && (!found || found == witness)) return {};
+  if (fork == common_lsn && (!found || found == witness)) {
+    const uint64_t next = source.last.lsn() + 1;
+    if (!found && next <= journal.last.lsn() && !journal.marks()(next))
+      source.warn(journal.directory() + " no longer has the records at the end of " +
+                  source.directory() + ". If its disk was rolled back, the restored book lacks " +
+                  "payments that the backup has");
+    return {};
+  }
   return refuse("has other records after LSN " +
                 std::to_string(found && fork == common_lsn ? witness.position.lsn() - 1 : fork) +
                 ", as happens after a restore or when a disk is rolled back. Restore one of the "
@@ -79,7 +86,8 @@ Result<void> add_journal(RestoreSource& source, const std::string& path) {
   // What a backup had copied before a drop is restored too.
   const uint64_t dropped_lsn = dropped->empty() ? 0 : dropped->back().last;
   if (dropped_lsn != source.retention.dropped_lsn)
-    source.retention = {dropped_lsn, dropped_lsn == drop.dropped_lsn ? drop.begins_ms : 0};
+    source.retention =
+        dropped_lsn < source.retention.dropped_lsn ? past::Retention{dropped_lsn} : drop;
   return {};
 }
 

@@ -116,7 +116,9 @@ class DateJudge {
     }
     if (!last_run_.follows_jump) return false;
     const int64_t expected_ms = highs_[last_run_.begin - 1] + last_run_.lasted_ms;
+    // The steps into the jump and out of it have each taken some time.
     return dates.max_ms >= expected_ms - kDateStepMsMax &&
+           dates.min_ms <= expected_ms + 2 * kDateStepMsMax &&
            dates.min_ms < dates_of(believed_[last_run_.begin]).min_ms - kDateJitterMs;
   }
 

@@ -11,7 +11,7 @@
 // 2. The records that are behind have run on for an hour longer than the believed dates above them.
 //
 // In a served book the daemon writes a dated record every minute, so only a downtime looks like a
-// jump. Once the book has run for as long as it was down, case 1 cannot apply to it any more.
+// jump. Case 1 takes that back only for a clock that is slow by as much as the book was down.
 #pragma once
 
 #include <functional>

@@ -204,10 +204,11 @@ Result<void> Past::read_movements(const AccountBalance& opening, Period period,
                                            " does not start from the account's previous balance");
 }
 
-// The book itself knows that an ID is unused, unless it has forgotten IDs from before a gap's end.
+// After a drop the book itself knows that an ID is unused, unless it has forgotten dropped ones.
 // In a sharded deployment an ID may have moved away instead.
 bool Past::may_be_in_gap(const PaymentId& id) const {
   if (unbroken().after == 0) return false;
+  if (unbroken().after > timeline_->contents().dropped_lsn) return true;
   const api::Core& core = timeline_->core();
   if (book::SlotTable(core.store).head().is_member()) return true;
   const auto known = book::look_up(core.store, core.tables, core.ids, id);

@@ -25,9 +25,9 @@ constexpr CommandText kRestoreText{
     "restore", "Create a journal from a backup",
     "With --journal, the command replays the records that are left of the book's own\n"
     "journal after the backup, so every answer that survives returns as it was.\n"
-    "Without it, the restored book has the state of the backup. Every later payment and\n"
-    "change is then missing from it, even if it was acknowledged as durable. The book\n"
-    "begins a new incarnation, in which the positions of lost commits are invalid.\n"
+    "Without it, the restored book has the state of the backup. It then lacks all later\n"
+    "payments, openings, freezes and other changes, even durable ones. The book begins\n"
+    "a new incarnation, in which the positions of lost commits are invalid.\n"
     "\n"
     "BACKUP can also be a journal directory or a copy of one. The command keeps all\n"
     "of its records, unless you name a checkpoint file, or pass --until or\n"

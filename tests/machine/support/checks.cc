@@ -2,6 +2,7 @@
 
 #include "backup/verification.h"
 #include "history/archive.h"
+#include "history/beginning.h"
 #include "history/index/index.h"
 #include "history/past.h"
 #include "journal/checkpoint.h"
@@ -84,6 +85,12 @@ Result<void> verify_files(const std::string& directory) {
   if (!checkpoints) return checkpoints.error();
   for (const std::string& name : *checkpoints)
     if (auto verified = journal::verify_checkpoint(storage, name); !verified)
+      return verified.error();
+  const auto beginnings = past::list_beginnings(directory);
+  if (!beginnings) return beginnings.error();
+  const auto archive_storage = journal::DirectoryStorage::at(past::archive_path(directory));
+  for (const std::string& name : *beginnings)
+    if (auto verified = journal::verify_checkpoint(archive_storage, name); !verified)
       return verified.error();
   if (auto runs = spill::verify_runs(book::id_runs_path(directory)); !runs) return runs.error();
   if (auto index = past::verify_index(directory); !index) return index.error();

@@ -6,6 +6,7 @@
 #include "journal/directory_storage.h"
 #include "machine/support/checks.h"
 #include "machine/support/simulation.h"
+#include "maintenance/rebuild/history_beginning.h"
 #include "maintenance/rebuild/opening.h"
 #include "maintenance/rebuild/renumbering.h"
 #include "maintenance/rebuild/restore.h"
@@ -84,6 +85,13 @@ void Operator::resize(uint64_t payments) {
     const auto resized =
         daemon::resize(host.shared_memory(), host.config().book, {.payments = payments});
     return resized ? Result<void>() : resized.error();
+  });
+}
+
+void Operator::drop_history(Host& host, past::Retention drop) {
+  (void)!run_beside_client(host, "drop", [&host, drop] {
+    const auto mark = [&] { return past::mark_dropped(host.journal(), drop); };
+    return daemon::drop_with_beginning(host.journal(), drop, host.shared_memory(), mark).beginning;
   });
 }
 

@@ -4,6 +4,7 @@
 #include "history/retention.h"
 #include "machine/support/checks.h"
 #include "machine/support/operator.h"
+#include "maintenance/rebuild/history_beginning.h"
 #include "spill/run_directory.h"
 
 namespace casbook::machine {
@@ -14,6 +15,7 @@ struct SweptSite {
   Site site;
   Operator admin{site};
   Host& host = site.hosts().front();
+  past::Retention drop{};
 
   std::string runs_directory() const { return book::id_runs_path(host.journal()); }
   std::vector<book::SpillRange> list_runs() const {
@@ -63,12 +65,16 @@ struct SweptSite {
     site.await_jobs();
     scheduler().skip(100 * kDay);
   }
-  void prepare_drop() {
-    const uint64_t lsn = Position{list_runs().front().until}.lsn() - 5;
+  void choose_drop() {
+    drop = {Position{list_runs().front().until}.lsn() - 5, base::wall_clock_ms()};
     for (int i = 0; i < 3; ++i) admin.restart();
     site.await_jobs();
-    must(past::mark_dropped(host.journal(), {lsn, 1}), "mark_dropped");
   }
+  void prepare_drop() {
+    choose_drop();
+    must(past::mark_dropped(host.journal(), drop), "mark_dropped");
+  }
+  void drop_with_beginning() { admin.drop_history(host, drop); }
   void lose_run_after_drop() {
     prepare_drop();
     take_checkpoint();
@@ -110,6 +116,7 @@ const std::vector<SweptActivity> kSweptActivities = {
     {"archive_merge", &SweptSite::prepare_small_files, &SweptSite::merge_small_files, "/archive"},
     {"cold_move", &SweptSite::age_files, &SweptSite::await_tidying},
     {"drop", &SweptSite::prepare_drop, &SweptSite::take_checkpoint, "/archive"},
+    {"beginning", &SweptSite::choose_drop, &SweptSite::drop_with_beginning, "/archive"},
     {"repair_after_drop", &SweptSite::lose_run_after_drop, &SweptSite::await_tidying, "/ids"},
     {"resize", &SweptSite::send_a_few, &SweptSite::resize},
     {"backup", &SweptSite::send_a_few, &SweptSite::back_up, "/backup"},
@@ -142,6 +149,8 @@ void cut_power_at(const PowerCut& cut, const SweptActivity& activity,
     must(verify_files(host.journal()), "the files");
   }
   swept.admin.check_last_backup();
+  if (activity.act == &SweptSite::drop_with_beginning)
+    must(daemon::expect_reachable(swept.host.journal(), swept.drop.dropped_lsn), "the beginning");
   if (activity.act == &SweptSite::back_up || activity.act == &SweptSite::follow) {
     if (cut.nth % 2 == 0) swept.back_up();
     swept.restore();

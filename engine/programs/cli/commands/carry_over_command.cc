@@ -15,7 +15,7 @@ constexpr CommandText kCarryOverText{
     "refunds and settings again, in their order and under their own IDs. Refusals and\n"
     "the record of payment files return too, so no order is paid twice. Leases do not.\n"
     "\n"
-    "The book judges each request anew. The command lists each answer that changes, and\n"
+    "The book judges each request again. The command lists each answer that changes, and\n"
     "then exits with status 1. It can be repeated. In a cluster, run it on the leader.\n"
     "\n"
     "Example:\n"

@@ -28,7 +28,7 @@ Result<void> limit_by_time(const backup::RestoreSource& from, RestorePlan& plan)
     return base::bad_argument("--until: expected a time after the book's first record");
   if (cut.lsn == 0) return describe_no_earlier_state(from);
   if (found->gap) {
-    const auto accepted = from.tolerate(
+    auto accepted = from.tolerate(
         base::bad_argument("--until: expected a time that the history covers, but " +
                            from.directory() + " lacks " + backup::describe_records(*found->gap) +
                            ", which the book reached at " + format_time(cut.time_ms)));

@@ -40,7 +40,7 @@ Result<Manifest> read_manifest(const journal::Storage& backup, const std::string
   const auto file = backup.open(name, journal::Storage::Access::read);
   if (!file) return file.error();
   const std::string where = backup.describe() + "/" + name;
-  const Error damaged = base::error_of(Code::damaged, where + " is damaged");
+  Error damaged = base::error_of(Code::damaged, where + " is damaged");
   if ((*file)->bytes() < journal::kBlockBytes || (*file)->bytes() > kManifestBytesMax)
     return damaged;
   std::string bytes((*file)->bytes(), '\0');

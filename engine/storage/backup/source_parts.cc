@@ -39,8 +39,10 @@ void merge_notes(std::vector<journal::ResizeNote>& notes,
                  std::span<const journal::ResizeNote> more) {
   notes.insert(notes.end(), more.begin(), more.end());
   std::ranges::sort(notes, {}, &journal::ResizeNote::name);
-  const auto repeated = std::ranges::unique(notes, {}, &journal::ResizeNote::name);
-  notes.erase(repeated.begin(), repeated.end());
+  const auto is_same = [](const auto& one, const auto& other) {
+    return one.name() == other.name();
+  };
+  notes.erase(std::unique(notes.begin(), notes.end(), is_same), notes.end());
 }
 
 }  // namespace

@@ -83,14 +83,15 @@ TEST(Calendar, ShortSpellsOfWrongClocksMoveNoTime) {
   }
 }
 
-TEST(Calendar, TheAnswerDoesNotDependOnHowTheRecordsAreFiled) {
+TEST(Calendar, WithOneWrongClockTheAnswerDoesNotDependOnHowTheRecordsAreFiled) {
   test::Random random(test_support::seed_of_run());
   const auto draw = [&](uint64_t count) { return static_cast<int64_t>(random.below(count)); };
   for (uint64_t run = 0; run < test_support::scaled_count(300); ++run) {
     DatedLog log;
+    const int64_t error_ms = (draw(100) - 50) * kHourMs;
     for (int spell = 0; spell < 8; ++spell) {
       log.stay_down(draw(4) == 0 ? draw(50) * kHourMs : 0);
-      log.write(1 + draw(150), draw(2) == 0 ? 0 : (draw(100) - 50) * kHourMs);
+      log.write(1 + draw(150), draw(2) == 0 ? 0 : error_ms);
     }
     const int64_t time_ms = kStartMs + draw(static_cast<uint64_t>(log.now_ms() - kStartMs));
     const uint64_t lsn = log.find_cut(time_ms, 1).lsn;

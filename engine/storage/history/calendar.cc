@@ -79,6 +79,9 @@ class DateJudge {
       }
       behind_.push_back(span);
       if (!catches_up) return span + 1;
+    } else if (!behind_.empty() &&
+               dates.min_ms - dates_of(behind_.back()).max_ms <= kDateStepMsMax) {
+      behind_.push_back(span);  // The step with which they catch up counts too.
     }
     if (size_t again = 0; try_outlast(again)) return again;
     believe(span);
@@ -97,11 +100,11 @@ class DateJudge {
       run.lasted_ms += bound(dates.max_ms) - bound(dates.min_ms);
       if (run.begin == 0 || dates.min_ms <= bounds.low_ms) return run;
       const Dates& before = dates_of(list[run.begin - 1]);
-      // The highest date of a span that is not even may be one that was taken back.
-      if (dates.min_ms - before.min_ms > run.lasted_ms + kDateStepMsMax &&
-          !is_clear(list[run.begin - 1]))
-        return run;
       run.follows_jump = std::abs(dates.min_ms - before.max_ms) > run.lasted_ms + kDateStepMsMax;
+      // The highest date of a span that is not even need not be its last.
+      const bool may_follow_jump =
+          run.follows_jump || dates.min_ms - before.min_ms > run.lasted_ms + kDateStepMsMax;
+      if (may_follow_jump && !is_clear(list[run.begin - 1])) return {run.begin, run.lasted_ms};
       if (run.follows_jump) return run;
       run.lasted_ms += bound(dates.min_ms) - bound(before.max_ms);
     }

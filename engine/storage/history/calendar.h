@@ -12,6 +12,9 @@
 //
 // In a served book the daemon writes a dated record every minute, so only a downtime looks like a
 // jump. Case 1 takes that back only for a clock that is slow by as much as the book was down.
+//
+// The search reads only the spans that it must. If clocks with several different errors have each
+// run for over an hour, case 2 can therefore depend on where the spans begin, in rare near ties.
 #pragma once
 
 #include <functional>

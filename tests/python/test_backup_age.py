@@ -53,7 +53,7 @@ class BackupAge(Scene):
         host = self.served_host()
         host.run(f"backup till {self.backup}")
         until(lambda: read_age(host) is not None)
-        max(self.backup.glob("checkpoint-*")).unlink()
+        max(self.backup.glob("checkpoint-*")).write_bytes(b"")
         until(lambda: read_age(host) is None)
         host.spawn(f"backup till {self.backup} --follow").await_words("position")
         max(self.backup.glob("checkpoint-*")).unlink()

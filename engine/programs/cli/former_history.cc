@@ -1,5 +1,6 @@
 #include "cli/former_history.h"
 
+#include <cstdio>
 #include <filesystem>
 
 #include "api/book_impl.h"
@@ -49,13 +50,24 @@ std::optional<past::Range> find_left_out(const backup::RestoreSource* former,
 
 FormerHistory::~FormerHistory() {
   std::error_code ignored;
-  if (!saved_memory_.empty()) std::filesystem::remove_all(saved_memory_, ignored);
+  const bool is_only_copy = !is_reported_ && !Book::observe(config_.book, config_.create.directory);
+  if (!saved_memory_.empty() && !is_only_copy) std::filesystem::remove_all(saved_memory_, ignored);
 }
 
 Result<void> FormerHistory::save_memory(backup::RestoreSource& from, bool must_replay) {
   journal_ = try_open_remains(config_.journal.directory);
+  const std::string place = daemon::resolve_path(config_.journal.directory) + ".memory";
   const auto book = Book::observe(config_.book, config_.create.directory);
-  if (!book) return {};
+  if (!book) {
+    const auto earlier = try_open_remains(place);
+    if (!earlier || earlier->find_hash_seed() != from.find_hash_seed()) return {};
+    saved_memory_ = place;
+    // If it is of another history, compare() finds that.
+    if (must_replay) (void)!backup::add_journal(from, place);
+    return {};
+  }
+  std::error_code ignored;
+  std::filesystem::remove_all(place, ignored);
   const auto core = BookAccess::core_of(*book);
   const uint64_t lsn = book->position().lsn();
   const bool is_saved =
@@ -64,8 +76,7 @@ Result<void> FormerHistory::save_memory(backup::RestoreSource& from, bool must_r
   if (is_saved || config_.cluster.is_set() || book->status().quarantined ||
       from.find_hash_seed() != core->mapping->geometry().hash_seed)
     return {};
-  saved_memory_ = daemon::resolve_path(config_.journal.directory) + ".memory-" +
-                  std::to_string(base::wall_clock_ms());
+  saved_memory_ = place;
   auto done = journal::make_directory_for(saved_memory_, std::nullopt);
   if (done) done = past::archive_ring(saved_memory_, core->store, lsn + 1);
   return done && must_replay ? backup::add_journal(from, saved_memory_) : done;
@@ -78,13 +89,17 @@ void FormerHistory::compare(const backup::RestoreSource& from, Position restored
 }
 
 void FormerHistory::report(const std::string& old_journal, Json& said) {
+  is_reported_ = true;
   if (!in_journal_ && !in_memory_) return;
   past::Range lost = in_journal_.value_or(past::Range{UINT64_MAX, 0});
   std::string places = in_journal_ ? old_journal : "";
   if (in_memory_) {
     lost = {std::min(lost.first, in_memory_->first), std::max(lost.last, in_memory_->last)};
-    places += (places.empty() ? "" : " and ") + saved_memory_;
-    said["old_memory"] = std::exchange(saved_memory_, {});
+    const std::string pending = std::exchange(saved_memory_, {});
+    std::string kept = pending + "-" + std::to_string(base::wall_clock_ms());
+    if (std::rename(pending.c_str(), kept.c_str()) != 0) kept = pending;
+    places += (places.empty() ? "" : " and ") + kept;
+    said["old_memory"] = kept;
   }
   said["left_out"] = {{"first_lsn", lost.first}, {"last_lsn", lost.last}};
   print_error("warning: the restored book lacks " + backup::describe_records(lost) +

@@ -1,7 +1,8 @@
 // The history that `restore --replace` sets aside: the old journal, and the book in memory.
 //
 // If the journal's disk has failed, the record ring has the only copy of the latest records. They
-// are saved beside the journal before the book is removed from memory.
+// are saved beside the journal before the book is removed from memory. If the restore is then
+// interrupted, the next attempt finds them there.
 #pragma once
 
 #include "backup/restore_source.h"
@@ -13,7 +14,7 @@ namespace casbook::cli {
 class FormerHistory {
  public:
   explicit FormerHistory(const daemon::Config& config) : config_(config) {}
-  // Removes the saved records, unless report() has named them.
+  // Removes the saved records, unless report() has named them or the next attempt needs them.
   ~FormerHistory();
   FormerHistory(const FormerHistory&) = delete;
   FormerHistory& operator=(const FormerHistory&) = delete;
@@ -30,6 +31,7 @@ class FormerHistory {
   const daemon::Config& config_;
   std::unique_ptr<backup::RestoreSource> journal_;
   std::string saved_memory_;
+  bool is_reported_ = false;
   std::optional<past::Range> in_journal_;
   std::optional<past::Range> in_memory_;
 };

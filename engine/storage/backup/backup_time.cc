@@ -1,11 +1,11 @@
 #include "backup/backup_time.h"
 
-#include <algorithm>
 #include <cstring>
 #include <filesystem>
 
 #include <sys/stat.h>
 
+#include "backup/file_copy.h"
 #include "backup/manifest.h"
 #include "journal/block_file.h"
 #include "journal/directory_storage.h"
@@ -63,8 +63,8 @@ bool has_lost_files(const BackupPlaceBlock& place) {
   const auto manifest = stamp ? read_manifest(backup) : stamp.error();
   if (!manifest)
     return manifest.error().code == Code::book_missing || manifest.error().code == Code::damaged;
-  const auto is_lost = [&](const auto& file) { return backup.lacks(file.first); };
-  if (std::ranges::none_of(manifest->files, is_lost)) return false;
+  const auto whole = check_sizes(backup, manifest->files);
+  if (whole || whole.error().code != Code::damaged) return false;
   // The writer may have replaced the manifest meanwhile.
   const auto again = backup.read_stamp(kManifestName);
   return !again || *again == *stamp;

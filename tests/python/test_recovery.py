@@ -6,7 +6,7 @@ from pathlib import Path
 from mishaps import cut_power, note_time, roll_back, ruin_checkpoints, take_snapshot
 from payment_files import Transfer as Order
 from payment_files import HEADER, batch, message
-from scene import BUILD, Scene, flip_bit_at, main, open_accounts, payment, until
+from scene import BUILD, Scene, flip_bit_at, main, need, open_accounts, payment, run, until
 from small_table import TABLE, SmallHost, patiently, sale
 
 from casbook import Book, Level
@@ -92,6 +92,20 @@ class WhatSurvives(RecoveryScene):
         self.restore(f"--journal {host.journal}")
         host.start()
         self.assertEqual(self.sell(range(100)), 0)
+
+    def test_a_restore_that_is_killed_and_repeated_keeps_what_only_the_memory_had(self):
+        host = self.serve()
+        segment = max(host.journal.glob("segment-*"))
+        earlier = segment.read_bytes()
+        self.sell(range(10))
+        host.daemon.end()
+        segment.write_bytes(earlier)
+        run(need("strace"), "-o", "/dev/null", "-e", "inject=renameat2:signal=KILL", "casbook", "restore", self.backup,
+            "--journal", host.journal, "--replace", host.config, env=host.env, code=-9)
+        self.restore(f"--journal {host.journal}")
+        host.start()
+        self.assertEqual(self.sell(range(10)), 0)
+        self.assertEqual(list(host.folder.glob("journal.memory*")), [])
 
     def test_a_gap_is_named_and_the_records_after_it_are_carried_over(self):
         host = self.serve()
@@ -240,6 +254,7 @@ class CarryingOver(RecoveryScene):
         host.run(f"backup till {self.backup}")
         self.apply("M", Order("nobody", 7, "INV-6"), Order("alice", 500, "INV-7"))
         self.apply("M", Order("alice", 500, "INV-7"))
+        host.run(f"journal carry-over till {self.go_back()}")
         self.apply("other", Order("alice", 1, "INV-8"))
         old_journal = self.go_back()
         self.apply("M")
@@ -247,6 +262,42 @@ class CarryingOver(RecoveryScene):
             changes = host.ask(f"journal carry-over till {old_journal}", 1)
             self.assertEqual([each["subject"] for each in changes if each.get("kind") == "payment"], ["M/B/2"])
             self.assertEqual(self.available("alice"), "501.00")
+
+    def test_a_payment_whose_file_is_left_out_waits_for_the_corrected_file(self):
+        host = self.serve()
+        host.run("pay till --id top-up --debit bank --credit bob --amount 2000")
+        self.apply("earlier", Order("bank", 1, "INV-1"))
+        host.run(f"backup till {self.backup}")
+        self.apply("M", Order("bank", 9, "MISTAKE"), Order("alice", 500, "INV-7"))
+        position = host.ask("payment show till M/B/2")[0]["position"]
+        self.assertIn("M/B/2", host.run(f"journal carry-over till {self.go_back()} --from {position}", 1).stdout)
+        self.apply("M", Order("alice", 500, "INV-7"))
+        self.assertEqual(self.available("alice"), "500.00")
+
+    def test_a_row_that_one_history_has_paid_and_the_other_has_withdrawn_is_paid_once(self):
+        host, table = self.serve(), self.folder / "orders.csv"
+
+        def apply_table(row, code):
+            table.unlink(missing_ok=True)
+            table.write_text(f"{HEADER}\nkept,bank,bob,1,EUR\n{row}\n")
+            host.run(f"apply till {table} --durable", code)
+
+        apply_table("wrong,bank,carol,500,EUR", 1)
+        shutil.copy(f"{table}.rejects.csv", self.folder / "rejects.csv")
+        host.run(f"backup till {self.backup}")
+        pay_rejects = f"apply till {self.folder}/rejects.csv --durable --open-accounts"
+        host.run(pay_rejects)
+        paying = self.go_back()
+        apply_table("right,bank,alice,500,EUR", 0)
+        self.assertRegex(host.run(f"journal carry-over till {paying}", 1).stdout, "wrong .* has withdrawn it")
+        self.assertEqual(self.available("carol"), "0.00")
+        correcting = self.go_back()
+        host.run(pay_rejects)
+        self.assertIn("Refund that payment", host.run(f"journal carry-over till {correcting}", 1).stderr)
+        self.assertEqual(self.available("alice"), "0.00")
+        host.run("refund till wrong --id back")
+        self.assertEqual(host.ask(f"journal carry-over till {correcting}", 1)[-1]["executed"], 1)
+        self.assertEqual([self.available("alice"), self.available("carol")], ["500.00", "0.00"])
 
     def test_a_second_run_keeps_what_was_decided_after_the_first(self):
         host = self.serve()

@@ -1,10 +1,8 @@
 #include "files/record/withdrawals.h"
 
-#include <cstring>
 #include <map>
 
 #include "base/assert.h"
-
 #include "book/file_series.h"
 
 namespace casbook::files {
@@ -16,15 +14,9 @@ uint64_t choose_series(uint64_t key) {
   return book::kFirstWithdrawalSeries + key % book::kWithdrawalSeriesCount;
 }
 
-struct WithdrawalBlock {
-  Withdrawal by;
-  std::array<uint64_t, 9> keys{};  // The last key is repeated to fill the block.
-};
-static_assert(sizeof(WithdrawalBlock) == book::kFileBlockBytes);
-
 std::string encode_withdrawals(std::span<const uint64_t> keys, Withdrawal by) {
   std::string bytes;
-  WithdrawalBlock block{by};
+  book::WithdrawalBlock block{by};
   for (size_t next = 0; next < keys.size();) {
     for (uint64_t& key : block.keys) key = keys[std::min(next++, keys.size() - 1)];
     bytes.append(reinterpret_cast<const char*>(&block), sizeof block);
@@ -41,9 +33,7 @@ Result<void> Withdrawals::read_new_blocks(uint64_t series) {
   if (!blocks) return blocks.error();
   block_counts_[series] = first + blocks->size();
   for (const book::FileBlock& stored : *blocks) {
-    WithdrawalBlock block;
-    CASBOOK_ASSERT(stored.bytes.size() == sizeof block);
-    std::memcpy(&block, stored.bytes.data(), sizeof block);
+    const book::WithdrawalBlock block = book::decode_withdrawals(stored.bytes);
     for (const uint64_t key : block.keys) latest_[key] = block.by;
   }
   return {};

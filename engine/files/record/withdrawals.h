@@ -2,15 +2,12 @@
 // it comes from, so these orders are found by keys that are computed from a row.
 #pragma once
 
+#include "book/withdrawal_block.h"
 #include "files/record/recorded_file.h"
 
 namespace casbook::files {
 
-// Names the table that has withdrawn a key. Version 0 means that the key is in force.
-struct Withdrawal {
-  uint64_t tag = 0;
-  uint64_t version = 0;
-};
+using book::Withdrawal;
 
 // Each call may fail as the service's calls for blocks do.
 class Withdrawals {

@@ -144,7 +144,7 @@ Result<Withdrawal> find_withdrawal(Withdrawals& withdrawals, const FileHeader& h
 }  // namespace
 
 RowKeys::RowKeys(const FileHeader& header, const PlannedRow& row)
-    : id(hash_texts({key_of(row.own_id(header))})), movement(id + 1), form(id + 2) {
+    : id(book::hash_row_id(key_of(row.own_id(header)))), movement(id + 1), form(id + 2) {
   const OrderText text = header.text_of(row.fields);
   const size_t end = std::min(row.fields.size(), header.columns.size());
   for (size_t i = header.is_of_rejects ? std::size(kRejectColumns) : 0; i < end; ++i) {

@@ -1,13 +1,22 @@
 #include "maintenance/carry/carried_files.h"
 
-#include <algorithm>
-
 #include "api/log_impl.h"
 #include "api/session_impl.h"
+#include "base/error.h"
 #include "book/file_series.h"
 #include "book/pay/file_blocks.h"
+#include "lease/leases.h"
 
 namespace casbook::daemon {
+
+namespace {
+
+bool names_lease_of_runs(const log::Record& record) {
+  return record.kind >= commit::Kind::lease_acquire && record.kind <= commit::Kind::lease_change &&
+         lease::noted_text({record.notes, record.note_count}, 0) == book::kMessageLease;
+}
+
+}  // namespace
 
 Result<std::vector<book::FileBlock>> CarriedFiles::read(book::FileBlockKey first,
                                                         size_t count_max) const {
@@ -54,8 +63,23 @@ Result<bool> CarriedFiles::place(book::FileBlockKey key, const std::string& byte
   return written || key.series == book::kOlderFilesSeries;
 }
 
+// The row that replaces it has another ID, and cannot be told from a new order.
+Result<void> CarriedFiles::expect_unpaid_rows(const book::WithdrawalBlock& block) const {
+  for (const uint64_t key : block.keys)
+    if (const auto paid = block.by.version != 0 ? target_.later.find_paid_row(key) : std::nullopt)
+      return base::error_of(
+          Code::payment_conflict,
+          "a corrected table in the source replaces the row that the book has paid at position " +
+              std::to_string(paid->value) +
+              ". Refund that payment and run this command again, or pass --from with a position "
+              "after the table's payments");
+  return {};
+}
+
 Result<void> CarriedFiles::carry(const log::Record& record) {
   for (const auto& [key, bytes] : book::file_blocks_in(record)) {
+    if (book::is_withdrawal_series(key.series))
+      if (auto unpaid = expect_unpaid_rows(book::decode_withdrawals(bytes)); !unpaid) return unpaid;
     if (key.series == book::kCatalogSeries || book::is_withdrawal_series(key.series)) {
       if (auto appended = append(key.series, bytes); !appended) return appended;
       continue;
@@ -66,33 +90,40 @@ Result<void> CarriedFiles::carry(const log::Record& record) {
     note_omission(record.position.lsn());
     if (parted_series_.insert(key.series).second)
       target_.report({record.position, "file_record", std::to_string(key.series), "recorded",
-                      "the book has its own record of that file"});
+                      "not carried over: the book's record of that file differs"});
   }
   return {};
 }
 
+void CarriedFiles::learn(const log::Record& record) {
+  if (names_lease_of_runs(record)) tokens_of_runs_[record.position.value] = true;
+}
+
 // A token is the position of the record that granted its lease. If that is lost, it may be a run's.
 bool CarriedFiles::is_token_of_run(Position token) {
-  const auto [known, is_new] = tokens_of_runs_.try_emplace(token.value, true);
-  if (!is_new) return known->second;
+  if (const auto known = tokens_of_runs_.find(token.value); known != tokens_of_runs_.end())
+    return known->second;
+  if (token.lsn() > unseen_lsn_) return false;
   const auto record = std::make_unique<log::Record>();
   bool is_of_run = true;
   backup::RecordCursor cursor{{token.lsn(), token.lsn()}};
   (void)!from_.read(cursor, [&](std::span<const uint64_t> words, const auto*) {
     log::unpack(words, *record);
-    record->change_count = 0;  // They may name the cells of another layout.
-    is_of_run = api::translate(*target_.core(), *record).name == book::kMessageLease;
+    is_of_run = names_lease_of_runs(*record);
     return true;
   });
-  return known->second = is_of_run;
+  return tokens_of_runs_[token.value] = is_of_run;
 }
 
-bool CarriedFiles::is_of_doubtful_run(const log::Record& record) {
-  if (!target_.later.may_have_recorded_files()) return false;
-  const auto is_doubtful = [&](const Lease& guard) {
-    return guard.token.lsn() <= doubtful_lsn_ && is_token_of_run(guard.token);
-  };
-  return std::ranges::any_of(api::translate(*target_.core(), record).guards, is_doubtful);
+std::optional<Position> CarriedFiles::find_run(const log::Record& record) {
+  for (const Lease& guard : api::translate(*target_.core(), record).guards)
+    if (is_token_of_run(guard.token)) return guard.token;
+  return std::nullopt;
+}
+
+bool CarriedFiles::is_doubtful(Position run) const {
+  return run.lsn() <= doubtful_lsn_ ||
+         (run.lsn() <= target_.totals.fork_lsn && target_.later.may_have_recorded_files());
 }
 
 }  // namespace casbook::daemon

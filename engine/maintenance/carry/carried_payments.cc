@@ -84,11 +84,14 @@ Result<bool> CarriedPayments::is_paid(const PaymentId& id) const {
   return *known && (*known)->executed;
 }
 
-Result<const char*> CarriedPayments::find_obstacle(const log::Record& record, const PaymentId& id) {
+Result<const char*> CarriedPayments::find_obstacle(const PaymentId& id,
+                                                   std::optional<Position> run) {
   const char* obstacle = nullptr;
   if (needless_retries_.contains(key_of_id(id)) || target_.later.has_paid_order_of(id))
     obstacle = "paid under its first ID";
-  else if (files_.is_of_doubtful_run(record))
+  else if (target_.later.has_withdrawn(id))
+    obstacle = "not sent: a corrected table has withdrawn it";
+  else if (run && files_.is_doubtful(*run))
     obstacle = "not sent: apply the latest version of its file again";
   if (!obstacle) return obstacle;
   // A request that the book has answered moves no money.
@@ -189,14 +192,16 @@ Result<void> CarriedPayments::carry(const log::Record& record) {
     return {};
   }
   if (!book::has_own_id(payments.front())) return end_hold(payments.front());
-  const auto obstacle = find_obstacle(record, payments.front().id);
+  const auto run = files_.find_run(record);
+  const auto obstacle = find_obstacle(payments.front().id, run);
   if (!obstacle) return obstacle.error();
   if (*obstacle) {
     for (const PaymentInfo& payment : payments) report(payment, *obstacle);
     return {};
   }
-  const auto requests = rebuild(record, payments);
+  auto requests = rebuild(record, payments);
   if (!requests) return report_refusal(payments, requests.error());
+  if (run && payments.front().executed) requests->sent.front().guard(target_.lease_of_runs);
   return payments.front().executed ? send(*requests, payments) : refuse_again(*requests, payments);
 }
 

@@ -33,7 +33,7 @@ class CarriedPayments {
   Result<void> refuse_again(const Requests& requests, std::span<const PaymentInfo> payments);
   Result<void> end_hold(const PaymentInfo& step);
   // Returns why a request must not be sent, or null.
-  Result<const char*> find_obstacle(const log::Record& record, const PaymentId& id);
+  Result<const char*> find_obstacle(const PaymentId& id, std::optional<Position> run);
   Result<std::optional<PaymentInfo>> find_answer(const PaymentId& id) const;
   Result<bool> is_paid(const PaymentId& id) const;
   Result<void> report_refusal(std::span<const PaymentInfo> payments, const Error& refusal);

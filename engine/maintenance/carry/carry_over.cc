@@ -6,6 +6,7 @@
 #include "base/error.h"
 #include "book/accounts/settings.h"
 #include "book/accounts/slot_table.h"
+#include "book/file_series.h"
 #include "history/timeline.h"
 #include "log/incarnations.h"
 #include "maintenance/carry/carried_files.h"
@@ -57,6 +58,7 @@ class CarryOver {
       if (cursor.rest.is_empty()) break;
       const uint64_t next = from_.find_record_after(cursor.rest.first).value_or(UINT64_MAX);
       const past::Range lost = past::intersect(cursor.rest, {0, next - 1});
+      files_.note_gap(lost.last);
       if (auto omitted = omit(lost.last); !omitted) return omitted;
       if (lost.last >= from_lsn_)
         target_.report({{}, "records", backup::describe_records(lost), "committed", "unreadable"});
@@ -79,6 +81,7 @@ class CarryOver {
     const arena::FixedHeader& own = core->mapping->header();
     const arena::FixedHeader& layout = known_layout ? *known_layout : own;
     accounts_.learn(*record_, layout);
+    files_.learn(*record_);
     const uint64_t lsn = record_->position.lsn();
     target_.totals.records += lsn >= from_lsn_;
     carried_ = lsn >= from_lsn_ ? carry(layout, own) : omit(lsn);
@@ -168,9 +171,10 @@ class CarryOver {
 bool is_answer(const Error& error) {
   // After these, the same request may still succeed, so the run must stop and be repeated.
   constexpr Code kFailures[] = {
-      Code::book_full, Code::payment_window_full, Code::quarantined, Code::io_error,
-      Code::damaged,   Code::no_memory,           Code::no_space,    Code::outcome_unknown,
-      Code::undone,    Code::format_older};
+      Code::book_full,    Code::payment_window_full, Code::quarantined,      Code::io_error,
+      Code::damaged,      Code::no_memory,           Code::no_space,         Code::outcome_unknown,
+      Code::undone,       Code::format_older,        Code::lease_superseded, Code::lease_expired,
+      Code::lease_missing};
   return error.recorded ||
          (!code_is_transient(error.code) && std::ranges::count(kFailures, error.code) == 0);
 }
@@ -185,6 +189,12 @@ Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_
     return base::bad_argument(
         "BOOK: expected a book that is not sharded. See `casbook groups admit` instead");
   if (auto leading = api::check_leading(*core); !leading) return leading.error();
+  auto session = book.open_session();
+  if (!session) return session.error();
+  // It is free again when this process ends.
+  const auto grant =
+      session->wait_acquire(book::kMessageLease, {.ttl = kLeaseTtlMax}, kCarryPatience);
+  if (!grant) return grant.error();
   // The timeline shows only what is durable.
   if (auto safe = book.wait(book.position(), book.best_level(), kCarryPatience); !safe)
     return safe.error();
@@ -197,12 +207,12 @@ Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_
     return base::bad_argument(
         "BOOK: expected a book that remembers all payment IDs since the histories parted, but its "
         "window has passed, so payments could be made twice");
-  auto session = book.open_session();
-  if (!session) return session.error();
   auto later = LaterWork::read(timeline, *fork_lsn);
   if (!later) return later.error();
-  CarryTarget target{book, *session, report, std::move(*later), {.fork_lsn = *fork_lsn}};
+  CarryTarget target{book,         *session,          report,
+                     grant->lease, std::move(*later), {.fork_lsn = *fork_lsn}};
   const auto carried = CarryOver(from, from_lsn, target).run();
+  (void)!session->release(grant->lease);
   const auto safe = book.wait(book.position(), book.best_level(), kCarryPatience);
   if (!carried || !safe) return carried ? safe.error() : carried.error();
   return target.totals;

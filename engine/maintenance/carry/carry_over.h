@@ -35,7 +35,8 @@ struct CarryTotals {
 
 // Carries over the records from `from_lsn` on that the book lacks, and waits until that is durable.
 // Errors: bad_argument for another book, a sharded book, or one that may have forgotten the IDs;
-// past_missing if the fork cannot be found; not_leader; any error that does not pass in a minute.
+// past_missing if the fork cannot be found; payment_conflict if the source replaces a row of a
+// table that the book has paid; not_leader; any error that does not pass in a minute.
 Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_lsn, Book& book,
                                const ReportChange& report);
 

@@ -35,6 +35,7 @@ struct CarryTarget {
   Book& book;
   Session& session;
   const ReportChange& report_change;
+  Lease lease_of_runs;
   LaterWork later;
   CarryTotals totals{};
 

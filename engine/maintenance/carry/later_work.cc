@@ -2,7 +2,9 @@
 
 #include "base/hash.h"
 #include "book/accounts/payment_record.h"
+#include "book/file_series.h"
 #include "book/ids/retry_id.h"
+#include "book/pay/file_blocks.h"
 
 namespace casbook::daemon {
 
@@ -12,6 +14,13 @@ namespace {
 uint64_t hash_payment_id(const PaymentId& id) {
   const std::string text = id.value.canonical().text();
   return base::hash_bytes(text.data(), text.size());
+}
+
+// A retry ID that is a hash does not show its row.
+uint64_t find_row_key(const PaymentId& id) {
+  std::string text = id.value.canonical().text();
+  if (text.ends_with(book::kRetrySuffix)) text.resize(text.size() - book::kRetrySuffix.size());
+  return book::hash_row_id(text);
 }
 
 }  // namespace
@@ -34,10 +43,36 @@ Result<LaterWork> LaterWork::read(past::Timeline& timeline, uint64_t fork_lsn) {
 }
 
 void LaterWork::add(const book::Tables& tables, const log::Record& record) {
-  has_recorded_files_ |= record.kind == commit::Kind::file_record;
-  for (const PaymentInfo& payment : book::read_payments(tables, record))
-    if (payment.executed && payment.kind == PaymentKind::payment)
-      retry_hashes_.insert(hash_payment_id(book::make_retry_id(payment.id)));
+  for (const PaymentInfo& payment : book::read_payments(tables, record)) {
+    if (payment.executed && payment.kind == PaymentKind::refund)
+      paid_rows_.erase(find_row_key(payment.related));
+    if (!payment.executed || payment.kind != PaymentKind::payment) continue;
+    retry_hashes_.insert(hash_payment_id(book::make_retry_id(payment.id)));
+    paid_rows_[find_row_key(payment.id)] = payment.position;
+  }
+  if (record.kind != commit::Kind::file_record) return;
+  has_recorded_files_ = true;
+  for (const auto& [key, bytes] : book::file_blocks_in(record))
+    if (book::is_withdrawal_series(key.series)) add_withdrawals(book::decode_withdrawals(bytes));
+}
+
+void LaterWork::add_withdrawals(const book::WithdrawalBlock& block) {
+  for (const uint64_t key : block.keys) {
+    if (block.by.version != 0)
+      withdrawn_keys_.insert(key);
+    else
+      withdrawn_keys_.erase(key);
+  }
+}
+
+bool LaterWork::has_withdrawn(const PaymentId& id) const {
+  return !withdrawn_keys_.empty() && withdrawn_keys_.contains(find_row_key(id));
+}
+
+std::optional<Position> LaterWork::find_paid_row(uint64_t key) const {
+  const auto paid = paid_rows_.find(key);
+  if (paid == paid_rows_.end() || withdrawn_keys_.contains(key)) return std::nullopt;
+  return paid->second;
 }
 
 bool LaterWork::has_paid_order_of(const PaymentId& retry_id) const {

@@ -3,8 +3,10 @@
 #pragma once
 
 #include <set>
+#include <unordered_map>
 #include <unordered_set>
 
+#include "book/withdrawal_block.h"
 #include "history/timeline.h"
 #include "maintenance/carry/account_record.h"
 
@@ -19,15 +21,22 @@ class LaterWork {
   bool may_have_recorded_files() const { return has_recorded_files_ || !is_complete_; }
   // Returns whether the book has paid the order that this ID would retry.
   bool has_paid_order_of(const PaymentId& retry_id) const;
+  // Returns whether a corrected table has withdrawn the row with this ID.
+  bool has_withdrawn(const PaymentId& id) const;
+  // Returns where the book has paid the row with this key, unless it has refunded or withdrawn it.
+  std::optional<Position> find_paid_row(uint64_t key) const;
   // Returns whether the book has made this change of the account. Each change counts only once.
   bool take_change(uint32_t account, const ChangedAccount& change);
 
  private:
   void add(const book::Tables& tables, const log::Record& record);
+  void add_withdrawals(const book::WithdrawalBlock& block);
 
   bool is_complete_ = true;
   bool has_recorded_files_ = false;
   std::unordered_set<uint64_t> retry_hashes_;
+  std::unordered_set<uint64_t> withdrawn_keys_;
+  std::unordered_map<uint64_t, Position> paid_rows_;
   std::multiset<std::pair<uint32_t, std::string>> changes_;
 };
 

@@ -188,7 +188,7 @@ class HistoryReplay {
   Position last_;
   std::span<const journal::ResizeNote> notes_;  // These resizes are still ahead.
   std::optional<journal::ResizeNote> resize_;
-  const arena::FixedHeader* layout_ = nullptr;  // of the records being read, if it is known
+  const arena::FixedHeader* layout_ = nullptr;      // of the records being read, if it is known
   std::pair<uint64_t, uint64_t> compared_layouts_;  // the checksums for `fits_layout_`
   bool fits_layout_ = true;
   Result<void> applied_;

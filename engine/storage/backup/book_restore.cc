@@ -108,7 +108,8 @@ Result<std::unique_ptr<journal::DirectoryStorage>> make_cold_directory(const Res
   return journal::DirectoryStorage::open(path);
 }
 
-Result<void> restore_beginning(const RestoreSource& from, uint64_t lsn, const std::string& to) {
+// Returns false if no checkpoint at that record is intact.
+Result<bool> restore_beginning(const RestoreSource& from, uint64_t lsn, const std::string& to) {
   for (const Start& start : from.starts) {
     if (start.name.empty() || start.position().lsn() != lsn) continue;
     auto archive = journal::DirectoryStorage::at(past::archive_path(to));
@@ -116,17 +117,14 @@ Result<void> restore_beginning(const RestoreSource& from, uint64_t lsn, const st
     journal::CheckpointInfo info;
     const auto copied =
         file ? copy_checkpoint(**file, start.position(), archive, info) : file.error();
-    if (copied) return archive.sync_directory();
+    if (copied) {
+      const auto synced = archive.sync_directory();
+      return synced ? Result(true) : synced.error();
+    }
     if (!journal::is_damage(copied.error().code)) return copied.error();
     from.warn(copied.error().detail + ". A later restore will not reach back to that checkpoint");
   }
-  return {};
-}
-
-// Precondition: the restored journal has an archive.
-Result<void> restore_drop(const RestoreSource& from, past::Retention drop, const std::string& to) {
-  auto marked = past::mark_dropped(to, drop);
-  return marked ? restore_beginning(from, drop.dropped_lsn, to) : marked;
+  return false;
 }
 
 past::Retention find_last_drop(const RestoreSource& from) {
@@ -139,6 +137,26 @@ past::Retention find_last_drop(const RestoreSource& from) {
     if (drop.dropped_lsn > last.dropped_lsn) last = drop;
   }
   return last;
+}
+
+// A backup may reach further back than the book did. If that part is damaged, the restored history
+// begins where the book's did. Returns that place. Precondition: `to` has an archive with `files`.
+Result<past::Retention> restore_drop(const RestoreSource& from, const FileList& files,
+                                     uint64_t last_lsn, const std::string& to) {
+  past::Retention drop =
+      from.retention.dropped_lsn <= last_lsn ? from.retention : past::Retention{last_lsn};
+  const past::Retention last = find_last_drop(from);
+  auto has_start = drop.dropped_lsn == 0 ? true : restore_beginning(from, drop.dropped_lsn, to);
+  if (has_start && drop.dropped_lsn < last.dropped_lsn && last.dropped_lsn <= last_lsn &&
+      (!*has_start ||
+       !find_missing_records(files, {drop.dropped_lsn + 1, last.dropped_lsn}).empty())) {
+    drop = last;
+    has_start = restore_beginning(from, drop.dropped_lsn, to);
+  }
+  if (!has_start) return has_start.error();
+  if (drop.dropped_lsn != 0)
+    if (auto marked = past::mark_dropped(to, drop); !marked) return marked.error();
+  return drop;
 }
 
 Result<void> restore_records(const RestoreSource& from, past::Range wanted,
@@ -271,23 +289,19 @@ Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
     has_records |= *first && (*first)->range.first <= last_lsn;
   }
   FileList files;
-  past::Retention drop =
-      from.retention.dropped_lsn <= last_lsn ? from.retention : past::Retention{last_lsn};
+  uint64_t kept_after = dropped_lsn;
   if (from.archive != ArchiveState::none || dropped_lsn != 0 || has_records) {
     auto done = from.archive == ArchiveState::active ? past::activate_archive(directory)
                                                      : past::ensure_archive(directory);
     if (done) done = restore_records(from, {dropped_lsn + 1, last_lsn}, places, directory, files);
-    // A backup may have older records than the book had kept. Damage to those must leave no gap.
-    const past::Retention last_drop = find_last_drop(from);
-    if (last_drop.dropped_lsn <= last_lsn &&
-        !find_missing_records(files, {dropped_lsn + 1, last_drop.dropped_lsn}).empty())
-      drop = last_drop;
-    if (done && drop.dropped_lsn != 0) done = restore_drop(from, drop, directory);
+    const auto drop = done ? restore_drop(from, files, last_lsn, directory) : done.error();
+    if (!drop) return drop.error();
+    kept_after = drop->dropped_lsn;
     const size_t notes = journal::count_notes_before(from.notes, checkpoint);
     for (size_t i = 0; done && i < notes; ++i) done = journal::write_resize_note(to, from.notes[i]);
     if (!done) return done.error();
   }
-  warn_of_gaps(from, find_missing_records(files, {drop.dropped_lsn + 1, last_lsn}));
+  warn_of_gaps(from, find_missing_records(files, {kept_after + 1, last_lsn}));
   return find_missing_records(files, {commit::kFirstLsn, last_lsn});
 }
 

@@ -17,9 +17,9 @@ struct Holdings {
   bool is_archiving = false;
   uint64_t committed_lsn = 0;
   uint64_t dropped_lsn = 0;
-  RangeSet held{};     // in the archive or the journal, whose range has no end
-  RangeSet damaged{};  // held in a file that is known to be unreadable in part
-  RangeSet absent{};   // lacked by every member when all of them last answered
+  RangeSet held{};        // in the archive or the journal, whose range has no end
+  RangeSet damaged{};     // held in a file that is known to be unreadable in part
+  RangeSet absent{};      // lacked by every member when all of them last answered
   int64_t begins_ms = 0;  // as in Retention
 
   // Returns the committed records that are neither held nor dropped.

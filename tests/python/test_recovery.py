@@ -118,7 +118,7 @@ class WhatSurvives(RecoveryScene):
         self.sell(range(400, 500))
         cut_power(host)
         ruin_checkpoints(host)
-        for file in host.journal.glob("archive/records-*"):
+        for file in *host.journal.glob("archive/records-*"), *host.journal.glob("saved.*"):
             file.unlink()
         self.assertRegex(self.restore(f"--journal {host.journal}", 3).stderr, r"LSN \d+ to \d+")
         self.assertEqual(list(host.folder.glob("journal.*")), [])
@@ -131,9 +131,8 @@ class WhatSurvives(RecoveryScene):
         self.assertGreater(answer["left_out"]["last_lsn"], lsns[-1])
         *changes, totals = host.start().ask(f"journal carry-over till {answer['old_journal']}", 1)
         self.assertEqual([each["now"] for each in changes], ["unreadable"])
-        # The resize has saved the checkpoint after 300 sales, so only the fourth hundred is lost.
-        self.assertEqual((totals["executed"], self.available("alice")), (100, "4.00"))
-        self.assertEqual(self.sell(range(300, 400)), 100)
+        self.assertEqual((totals["executed"], self.available("alice")), (100, "1.00"))
+        self.assertEqual(self.sell(range(500)), 400)
 
     def test_a_damaged_entry_is_reported(self):
         host = self.serve()

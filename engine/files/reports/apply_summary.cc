@@ -15,6 +15,14 @@ Error why_left(const ApplyBoard& board, const std::string& leader) {
   return {.code = board.flags().has_sent.load_relaxed() ? Code::outcome_unknown : Code::not_leader, .detail = leader};
 }
 
+// With these codes the book has not looked at the row, which an earlier run may have paid.
+bool is_unanswered(Code code) {
+  constexpr Code kCodes[] = {Code::outcome_unknown, Code::quarantined,  Code::book_closed,
+                             Code::slot_moving,     Code::not_admitted, Code::group_unavailable,
+                             Code::backpressure};
+  return std::ranges::count(kCodes, code) > 0;
+}
+
 }  // namespace
 
 bool is_verdict_on_row(Code code) {
@@ -37,9 +45,7 @@ void ApplySummary::add_unpaid(const Plan& plan, const Step& step, const Error& w
                               RejectsFile& rejects) {
   constexpr size_t kReasonsShown = 5;
   const bool is_reject = step.is_rejected();
-  (is_reject                           ? rejected
-   : why.code == Code::outcome_unknown ? unanswered
-                                       : refused) += step.rows.size();
+  (is_reject ? rejected : is_unanswered(why.code) ? unanswered : refused) += step.rows.size();
   has_unknown_rows |= !is_reject && !is_verdict_on_row(why.code);
   for (const PlannedRow& row : step.rows) {
     const Error error = why_unpaid(row, why);

@@ -245,7 +245,7 @@ class Messages(ApplyCase):
                                 ("pay lease", "FILEWRITE 9 0 x"), ("pay lease", "FILEREAD 1 0 1"), ("pay", "FILETAGS")):
             wire = start_with_users(self.host, f"default nopass {rights}\n", "--socket", "none").connect()
             self.assert_refused(wire(f"CASBOOK.{request}"), "NOPERM|no_permission")
-        self.assert_refused(self.redis("CASBOOK.FILEWRITE 1 0 " + "x" * 88), "payment_conflict")
+        self.assert_refused(self.redis("CASBOOK.FILEWRITE 1 0 " + "x" * 88), "expected one link")
         self.assert_refused(self.redis("CASBOOK.FILEWRITE 9 0 x"), "blocks of 88 bytes")
 
 

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "api/session_impl.h"
+#include "book/file_series.h"
 #include "machine/support/checks.h"
 #include "machine/support/operator.h"
 #include "machine/support/simulation.h"
@@ -20,7 +21,7 @@ std::string make_bytes(uint64_t series) {
   std::string bytes(kBlocks * book::kFileBlockBytes, '\0');
   for (size_t i = 0; i < bytes.size(); i += random.below(30))
     bytes[i] = static_cast<char>(random.below(256));
-  return bytes;
+  return bytes.replace(0, book::kBlobMagic.size(), book::kBlobMagic);
 }
 
 Result<void> run_on(Site& site, Host& host, const std::function<Result<void>(Book&)>& work) {
@@ -36,13 +37,14 @@ Result<void> run_on(Site& site, Host& host, const std::function<Result<void>(Boo
 Result<void> write_series(Book& book, uint64_t series) {
   auto session = book.open_session();
   if (!session) return session.error();
-  return SessionAccess::impl_of(*session).write_file_blocks({series}, make_bytes(series),
-                                                            {Level::durable});
+  return SessionAccess::impl_of(*session).write_file_blocks({book::kFirstHashedSeries + series},
+                                                            make_bytes(series), {Level::durable});
 }
 
 Result<void> compare_series(Book& book, uint64_t series) {
   const auto core = BookAccess::core_of(book);
-  const auto blocks = book::read_file_blocks(core->store, core->tables, {series}, SIZE_MAX);
+  const auto blocks = book::read_file_blocks(core->store, core->tables,
+                                             {book::kFirstHashedSeries + series}, SIZE_MAX);
   if (!blocks) return blocks.error();
   std::string bytes;
   for (const book::FileBlock& block : *blocks) bytes += block.bytes;

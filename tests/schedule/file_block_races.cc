@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "api/session_impl.h"
+#include "book/file_series.h"
 #include "book/pay/file_blocks.h"
 #include "schedule/support/commit_exploration.h"
 #include "support/run_settings.h"
@@ -13,19 +14,28 @@ namespace {
 
 using namespace test_support;
 
+std::string make_block(int writer) {
+  std::string block(book::kBlobMagic);
+  block.resize(book::kFileBlockBytes, static_cast<char>(writer));
+  return block;
+}
+
 std::string race(uint64_t seed, base::Mutant mutant) {
   const int64_t count = seed % 2 == 0 ? 1 : 7;
   SpilledBook small;
   Session sessions[] = {must(small.book.open_session()), must(small.book.open_session())};
   base::tuning.spins_before_helping = 0;
   base::probes.mutant = mutant;
+  const uint64_t series = book::kFirstHashedSeries + seed;
   Random random(seed);
   Code codes[2];
   Schedule schedule;
   for (int i = 0; i < 2; ++i)
     schedule.spawn(i, [&, i] {
-      const std::string bytes(count * book::kFileBlockBytes, static_cast<char>(i));
-      codes[i] = code_of(SessionAccess::impl_of(sessions[i]).write_file_blocks({seed}, bytes, {}));
+      std::string bytes;
+      for (int64_t block = 0; block < count; ++block) bytes += make_block(i);
+      codes[i] =
+          code_of(SessionAccess::impl_of(sessions[i]).write_file_blocks({series}, bytes, {}));
     });
   schedule.spawn(2, [&] { small.spill(); });
   const auto& processes = schedule.processes();
@@ -41,9 +51,8 @@ std::string race(uint64_t seed, base::Mutant mutant) {
   if (codes[winner] != kDone || codes[1 - winner] != Code::payment_conflict)
     return "violated: not exactly one writer wins";
   const auto blocks =
-      must(book::read_file_blocks(small.core->store, small.core->tables, {seed}, SIZE_MAX));
-  const std::string expected(book::kFileBlockBytes, static_cast<char>(winner));
-  return std::ranges::count(blocks, expected, &book::FileBlock::bytes) == count
+      must(book::read_file_blocks(small.core->store, small.core->tables, {series}, SIZE_MAX));
+  return std::ranges::count(blocks, make_block(winner), &book::FileBlock::bytes) == count
              ? ""
              : "violated: the blocks are mixed";
 }

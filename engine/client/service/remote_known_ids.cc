@@ -181,8 +181,10 @@ Result<std::vector<book::FileBlock>> RemoteService::read_file_blocks(book::FileB
 
 Result<void> RemoteService::write_file_blocks(book::FileBlockKey first, std::string_view bytes) {
   if (!has_file_commands() || is_sharded()) return Code::format_older;
-  const size_t count =
-      std::min(book::kFileBlocksInCallMax, facts_.request_bytes_max / 2 / book::kFileBlockBytes);
+  // Under a quota, the next request waits until this many commits are paid off.
+  constexpr size_t kCommitsInRequest = 32;
+  const size_t count = std::min(kCommitsInRequest * book::kFileBlocksInCommit,
+                                facts_.request_bytes_max / 2 / book::kFileBlockBytes);
   std::vector<GatewayRequest> requests;
   for (size_t done = 0; done * book::kFileBlockBytes < bytes.size(); done += count)
     requests.push_back({.words = {"CASBOOK.FILEWRITE", std::to_string(first.series),

@@ -8,6 +8,7 @@
 namespace casbook::book {
 
 constexpr size_t kFileBlockBytes = 88;
+constexpr size_t kFileBlocksInCommit = 3;  // So many fit into a descriptor.
 constexpr size_t kFileBlocksInCallMax = 512;
 
 // The blocks of a series are numbered from 0.

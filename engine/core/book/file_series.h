@@ -15,6 +15,9 @@ constexpr uint64_t kOlderFilesSeries = 2;
 constexpr uint64_t kUnrecordedSeries = 3;
 constexpr uint64_t kFirstWithdrawalSeries = 256;
 constexpr uint64_t kWithdrawalSeriesCount = 64;
+// Any other series is named by a hash. It is a blob if it begins as a zstd frame does.
+constexpr uint64_t kFirstHashedSeries = kFirstWithdrawalSeries + kWithdrawalSeriesCount;
+constexpr std::string_view kBlobMagic = "\x28\xb5\x2f\xfd";
 
 constexpr bool is_withdrawal_series(uint64_t series) {
   return series - kFirstWithdrawalSeries < kWithdrawalSeriesCount;

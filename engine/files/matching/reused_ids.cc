@@ -78,20 +78,21 @@ Result<PaidOrders> find_paid_ids(const Plan& plan, service::LedgerService& book)
 Result<void> add_run(FileRecords& records, const EntryLink& last, uint64_t begun, uint64_t ended,
                      PaidOrders& paid) {
   const auto entry = records.read_entry(last);
-  const auto file = entry ? records.read_file(*entry) : entry.error();
+  if (entry && !*entry) return {};
+  const auto file = entry ? records.read_file(**entry) : entry.error();
   if (!file) return file.error();
-  const auto shared = std::make_shared<const FileEntry>(*entry);
+  const auto shared = std::make_shared<const FileEntry>(**entry);
   for (const Order& order : file->orders) {
     const Code reason = order.state.reason;
     const bool has_no_answer = reason != Code{} && reason != Code::outcome_unknown &&
                                std::ranges::count(kRecordedRefusals, reason) == 0;
     if (order.state.status == Status::superseded || has_no_answer) continue;
     const PlannedRow row = std::move(order.step().rows[0]);
-    const auto found = paid.find(key_of(row.own_id(entry->header)));
+    const auto found = paid.find(key_of(row.own_id(shared->header)));
     if (found == paid.end() || found->second.lsn < begun || found->second.lsn > ended) continue;
     found->second = {
-        found->second.lsn, found->second.time_ms,         found->second.is_refused, shared,
-        row.due_days,      hash_cells(entry->header, row)};
+        found->second.lsn, found->second.time_ms,          found->second.is_refused, shared,
+        row.due_days,      hash_cells(shared->header, row)};
   }
   return {};
 }

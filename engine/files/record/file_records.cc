@@ -17,14 +17,13 @@ namespace casbook::files {
 namespace {
 
 constexpr uint64_t kBlobPieceBytes = 1 << 20;
-constexpr uint64_t kBlobBytesMax = 64 << 20;
 
 Error damaged_record() {
   return base::error_of(Code::damaged, "the book's record of payment files is malformed");
 }
 
-uint64_t count_blocks(uint64_t bytes) {
-  return (bytes + book::kFileBlockBytes - 1) / book::kFileBlockBytes;
+bool belongs_to(uint64_t tag, const FileEntry& entry) {
+  return tag == book::kCatalogSeries || tag == entry.tag || tag == entry.content;
 }
 
 }  // namespace
@@ -45,30 +44,34 @@ Error refuse_superseded(const std::string& name, uint64_t version, const char* r
 }
 
 Result<Blob> FileRecords::write_blob(std::string_view bytes) {
-  if (bytes.size() > kBlobBytesMax) return base::bad_argument("FILE: expected fewer payers");
+  constexpr std::string_view kSkippableFrame{"\x50\x2a\x4d\x18\0\0\0\0", 8};
+  if (bytes.size() > book::kBlobBytesMax) return base::bad_argument("FILE: expected fewer payers");
   std::string small(ZSTD_compressBound(bytes.size()), '\0');
   const size_t size = ZSTD_compress(small.data(), small.size(), bytes.data(), bytes.size(), 1);
   CASBOOK_ASSERT(!ZSTD_isError(size));
-  const Blob blob{base::hash_bytes(small.data(), size), size};
-  if (std::ranges::count(stored_, blob.series, &Blob::series) > 0) return blob;
   small.resize(size);
-  small.resize(count_blocks(size) * book::kFileBlockBytes);
-  const auto written = book_.write_file_blocks({blob.series}, small);
-  return written ? Result(blob) : written.error();
+  // Progress: a conflict means that the series has a stray block, and the padding gives another.
+  for (;; small += kSkippableFrame) {
+    const Blob blob{base::hash_bytes(small.data(), small.size()), small.size()};
+    if (std::ranges::count(stored_, blob.series, &Blob::series) > 0) return blob;
+    std::string blocks = small;
+    blocks.resize(book::count_blocks(blob.bytes) * book::kFileBlockBytes);
+    const auto written = book_.write_file_blocks({blob.series}, blocks);
+    if (written) return blob;
+    if (written.error().code != Code::payment_conflict) return written.error();
+  }
 }
 
-Result<std::string> FileRecords::read_blob(const Blob& blob) {
-  const auto blocks = book_.read_file_blocks({blob.series}, count_blocks(blob.bytes));
+Result<std::optional<std::string>> FileRecords::read_blob(const Blob& blob) {
+  const auto blocks = book_.read_file_blocks({blob.series}, book::count_blocks(blob.bytes));
   if (!blocks) return blocks.error();
-  std::string small;
-  for (const book::FileBlock& block : *blocks) small += block.bytes;
-  if (small.size() < blob.bytes || base::hash_bytes(small.data(), blob.bytes) != blob.series)
-    return damaged_record();
-  const uint64_t size = ZSTD_getFrameContentSize(small.data(), blob.bytes);
-  if (size > kBlobBytesMax) return damaged_record();
-  std::string bytes(size, '\0');
-  if (ZSTD_decompress(bytes.data(), size, small.data(), blob.bytes) != size)
-    return damaged_record();
+  auto small = book::join_blob(*blocks, blob.series, blob.bytes);
+  if (!small) return small;
+  const uint64_t size = ZSTD_getFrameContentSize(small->data(), small->size());
+  std::optional<std::string> bytes;
+  if (size > book::kBlobBytesMax) return bytes;
+  bytes.emplace(size, '\0');
+  if (ZSTD_decompress(bytes->data(), size, small->data(), small->size()) != size) bytes.reset();
   return bytes;
 }
 
@@ -106,7 +109,8 @@ Result<void> FileRecords::visit_items(std::span<const Blob> blobs,
     show_progress("reading the record", &blob - blobs.data(), blobs.size());
     const auto piece = read_blob(blob);
     if (!piece) return piece.error();
-    std::string_view rest = bytes += *piece;
+    if (!*piece) return damaged_record();
+    std::string_view rest = bytes += **piece;
     for (uint32_t size = 0; rest.size() >= sizeof size; rest.remove_prefix(sizeof size + size)) {
       std::memcpy(&size, rest.data(), sizeof size);
       if (rest.size() < sizeof size + size) break;
@@ -163,13 +167,26 @@ Result<std::vector<EntryLink>> FileRecords::read_links(uint64_t tag, uint64_t fi
   const auto blocks = book_.read_file_blocks({tag, first}, count_max);
   if (!blocks) return blocks.error();
   std::vector<EntryLink> links;
-  for (const book::FileBlock& block : *blocks) {
-    EntryLink& link = links.emplace_back(EntryLink{.lsn = block.position.lsn()});
-    if (!try_unpack(block.bytes, link)) return damaged_record();
-    if (link.format != EntryLink{}.format)
-      return base::error_of(Code::format_newer, "a later release has recorded this payment file");
-  }
+  for (const book::FileBlock& block : *blocks)
+    if (const auto link = book::decode_link(block.bytes))
+      links.push_back({{link->blob_series, link->blob_bytes},
+                       link->run,
+                       link->is_end != 0,
+                       block.position.lsn(),
+                       link->format});
   return links;
+}
+
+// A stray block may stand behind a gap, so the link before it answers in its place.
+Result<bool> FileRecords::is_written_before(uint64_t tag, uint64_t index, uint64_t lsn) {
+  for (;; --index) {
+    const auto blocks = book_.read_file_blocks({tag, index}, 1);
+    if (!blocks) return blocks.error();
+    if (blocks->empty()) return false;
+    const auto link = book::decode_link(blocks->front().bytes);
+    if (index == 0 || (link && book::encode_link(*link) == blocks->front().bytes))
+      return blocks->front().position.lsn() < lsn;
+  }
 }
 
 Result<uint64_t> FileRecords::count_entries(uint64_t tag, uint64_t before_lsn) {
@@ -177,9 +194,9 @@ Result<uint64_t> FileRecords::count_entries(uint64_t tag, uint64_t before_lsn) {
   bool is_bounded = false;
   // The stride doubles until it overshoots, and halves from then on.
   for (uint64_t stride = 1; stride != 0; stride = is_bounded ? stride / 2 : stride * 2) {
-    const auto link = read_links(tag, count + stride - 1, 1);
-    if (!link) return link.error();
-    if (!link->empty() && link->front().lsn < before_lsn)
+    const auto is_counted = is_written_before(tag, count + stride - 1, before_lsn);
+    if (!is_counted) return is_counted.error();
+    if (*is_counted)
       count += stride;
     else
       is_bounded = true;
@@ -187,14 +204,17 @@ Result<uint64_t> FileRecords::count_entries(uint64_t tag, uint64_t before_lsn) {
   return count;
 }
 
-Result<FileEntry> FileRecords::read_entry(const EntryLink& link) {
+Result<std::optional<FileEntry>> FileRecords::read_entry(const EntryLink& link) {
   const auto bytes = read_blob(link.entry);
   if (!bytes) return bytes.error();
+  if (*bytes && link.format != book::kLinkFormat)
+    return base::error_of(Code::format_newer, "a later release has recorded this payment file");
   FileEntry entry;
-  if (!try_unpack(*bytes, entry) || entry.kind > FileKind::message) return damaged_record();
+  if (!*bytes || !try_unpack(**bytes, entry) || entry.kind > FileKind::message || entry.tag == 0)
+    return std::optional<FileEntry>();
   // An entry that was carried over from another history has an LSN of that history.
   entry.seen_lsn = std::min(entry.seen_lsn, link.lsn);
-  return entry;
+  return std::optional(std::move(entry));
 }
 
 Result<std::vector<FileEntry>> FileRecords::read_entries(uint64_t tag, uint64_t first,
@@ -205,50 +225,69 @@ Result<std::vector<FileEntry>> FileRecords::read_entries(uint64_t tag, uint64_t 
   for (const EntryLink& link : *links) {
     auto entry = read_entry(link);
     if (!entry) return entry.error();
-    entries.push_back(std::move(*entry));
+    if (*entry && belongs_to(tag, **entry)) entries.push_back(std::move(**entry));
   }
   return entries;
 }
 
-Result<void> FileRecords::write_link(uint64_t tag, std::optional<uint64_t> index,
-                                     const EntryLink& link) {
-  std::string block = pack(link);
-  CASBOOK_ASSERT(block.size() <= book::kFileBlockBytes);
-  block.resize(book::kFileBlockBytes);
+Result<FileEntry> FileRecords::find_last_entry(
+    uint64_t tag, const std::function<bool(const FileEntry&)>& is_wanted) {
+  const auto count = count_entries(tag);
+  if (!count) return count.error();
+  for (uint64_t index = *count; index-- > 0;) {
+    const auto entries = read_entries(tag, index, 1);
+    if (!entries) return entries.error();
+    if (!entries->empty() && is_wanted(entries->front())) return entries->front();
+  }
+  return FileEntry{};
+}
+
+Result<uint64_t> FileRecords::write_link(uint64_t tag, std::optional<uint64_t> index,
+                                         const EntryLink& link) {
+  const std::string block =
+      book::encode_link({link.format, link.entry.series, link.entry.bytes, link.run, link.is_end});
   const auto count = index ? Result(*index) : count_entries(tag);
   if (!count) return count.error();
-  // Progress: a conflict means that another run has appended its link.
+  // Progress: a conflict means that the place has another run's link, or a stray block.
   for (uint64_t next = *count;; ++next) {
-    auto written = book_.write_file_blocks({tag, next}, block);
-    if (written || index || written.error().code != Code::payment_conflict) return written;
+    const auto written = book_.write_file_blocks({tag, next}, block);
+    if (written) return next + 1;
+    if (written.error().code != Code::payment_conflict) return written.error();
+    if (!index) continue;
+    const auto rival = read_entries(tag, next, 1);
+    if (!rival || !rival->empty()) return rival ? written.error() : rival.error();
   }
 }
 
-Result<void> FileRecords::append(const FileEntry& entry, std::optional<uint64_t> index,
-                                 EntryLink link) {
+Result<uint64_t> FileRecords::append(const FileEntry& entry, std::optional<uint64_t> count,
+                                     EntryLink link) {
   const auto blob = write_blob(pack(entry));
   if (!blob) return blob.error();
   link.entry = *blob;
-  auto written = write_link(entry.tag, index, link);
-  if (written) written = write_link(kCatalog, {}, link);
-  if (!written || link.is_end || entry.header.is_of_rejects) return written;
+  auto new_count = write_link(entry.tag, count, link);
+  auto written = new_count ? write_link(kCatalog, {}, link) : new_count;
+  if (!written) return written;
+  if (link.is_end || entry.header.is_of_rejects) return new_count;
   written = write_link(entry.content, 0, link);
-  return written || written.error().code != Code::payment_conflict ? written : Result<void>();
+  return written || written.error().code == Code::payment_conflict ? new_count : written;
 }
 
 Result<OlderFiles> FileRecords::find_older_files(bool must_scan) {
-  const auto links = read_links(book::kOlderFilesSeries, 0, 1);
+  const auto links = read_links(book::kOlderFilesSeries, 0, UINT64_MAX);
   if (!links && !is_without_records(links.error())) return links.error();
-  if (must_scan || !links || links->empty()) {
-    const auto tags = book_.open_known_ids()->list_files();
-    return tags ? Result(OlderFiles{*tags, UINT64_MAX, links && !links->empty()}) : tags.error();
+  OlderFiles older;
+  for (size_t i = 0; links && i < links->size() && !older.is_stored; ++i) {
+    const auto bytes = read_blob((*links)[i].entry);
+    if (!bytes) return bytes.error();
+    if (!*bytes) continue;
+    older = {{}, (*links)[i].lsn};
+    Unpacker read{**bytes};
+    while (read.is_sound && !read.rest.empty()) read(older.tags[read.take_number()]);
+    older.is_stored = read.is_sound;
   }
-  const auto bytes = read_blob(links->front().entry);
-  if (!bytes) return bytes.error();
-  OlderFiles older{{}, links->front().lsn, true};
-  Unpacker read{*bytes};
-  while (read.is_sound && !read.rest.empty()) read(older.tags[read.take_number()]);
-  return read.is_sound ? Result(older) : damaged_record();
+  if (older.is_stored && !must_scan) return older;
+  const auto tags = book_.open_known_ids()->list_files();
+  return tags ? Result(OlderFiles{*tags, UINT64_MAX, older.is_stored}) : tags.error();
 }
 
 Result<void> FileRecords::store_older_files(const OlderFiles& older) {
@@ -256,7 +295,8 @@ Result<void> FileRecords::store_older_files(const OlderFiles& older) {
   std::string bytes;
   for (const auto& [tag, lsn] : older.tags) Packer{bytes}(tag, lsn);
   const auto blob = write_blob(bytes);
-  return blob ? write_link(book::kOlderFilesSeries, 0, {.entry = *blob}) : blob.error();
+  const auto written = blob ? write_link(book::kOlderFilesSeries, {}, {*blob}) : blob.error();
+  return written ? Result<void>() : written.error();
 }
 
 Result<bool> FileRecords::is_marked_unrecorded(uint64_t tag) {
@@ -268,7 +308,9 @@ Result<bool> FileRecords::is_marked_unrecorded(uint64_t tag) {
 Result<void> FileRecords::mark_unrecorded(uint64_t tag) {
   const auto marked = book_.write_file_blocks({book::kUnrecordedSeries, tag},
                                               std::string(book::kFileBlockBytes, '\0'));
-  return marked || is_without_records(marked.error()) ? Result<void>() : marked;
+  // Any block in that place is a mark.
+  const bool is_marked = marked || marked.error().code == Code::payment_conflict;
+  return is_marked || is_without_records(marked.error()) ? Result<void>() : marked;
 }
 
 }  // namespace casbook::files

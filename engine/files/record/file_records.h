@@ -1,8 +1,12 @@
 // Reads and extends a book's record of payment files. Every call may fail as the service's calls
 // for blocks do, or with `damaged`.
+//
+// Release 0.4 let a gateway's user write any block anywhere, and a blob can still begin in a series
+// that a file will need. So a series of links may have stray blocks, which all calls pass over.
 #pragma once
 
 #include "book/file_series.h"
+#include "book/link_block.h"
 #include "files/record/recorded_file.h"
 
 namespace casbook::files {
@@ -23,12 +27,11 @@ Error refuse_superseded(const std::string& name, uint64_t version, const char* r
 
 // A block that refers to an entry.
 struct EntryLink {
-  uint64_t format = 1;
   Blob entry{};
   uint64_t run = 0;  // random, and the same when the run begins and ends
   bool is_end = false;
   uint64_t lsn = 0;  // of the block itself
-  static void members(auto& io, auto& of) { io(of.format, of.entry, of.run, of.is_end); }
+  uint64_t format = book::kLinkFormat;
 };
 
 // The files whose payments were made before the book recorded any message or batch.
@@ -47,12 +50,17 @@ class FileRecords {
   explicit FileRecords(service::LedgerService& book, std::span<const Blob> stored = {})
       : book_(book), stored_(stored) {}
 
-  // Returns how many entries were written before the LSN. It takes a logarithmic number of reads.
+  // Returns how many blocks the tag had before the LSN. It takes a logarithmic number of reads.
   Result<uint64_t> count_entries(uint64_t tag, uint64_t before_lsn = UINT64_MAX);
   Result<std::vector<EntryLink>> read_links(uint64_t tag, uint64_t first, uint64_t count_max);
-  Result<FileEntry> read_entry(const EntryLink& link);
+  // Returns nothing if the link leads to no entry.
+  Result<std::optional<FileEntry>> read_entry(const EntryLink& link);
   Result<std::vector<FileEntry>> read_entries(uint64_t tag, uint64_t first = 0,
                                               uint64_t count_max = UINT64_MAX);
+  // Returns the latest entry with this tag that is wanted, or an entry with the tag 0.
+  Result<FileEntry> find_last_entry(
+      uint64_t tag,
+      const std::function<bool(const FileEntry&)>& is_wanted = [](const auto&) { return true; });
   Result<RecordedFile> read_file(const FileEntry& entry);
   // These two read a file without keeping it in memory. `count` is the number of its states, and
   // the steps end early if `visit` returns false.
@@ -72,15 +80,18 @@ class FileRecords {
   Result<void> store(const Spool& items, std::vector<Blob>& into);
   // Stores the states of the file, and its steps unless the entry already refers to them.
   Result<void> store_orders(RecordedFile& file);
-  // With an index, it fails with payment_conflict unless the tag has exactly that many entries.
-  Result<void> append(const FileEntry& entry, std::optional<uint64_t> index, EntryLink link);
+  // `count` is from count_entries(). With it, the call fails with payment_conflict if the tag has
+  // got another entry since. It returns the new count.
+  Result<uint64_t> append(const FileEntry& entry, std::optional<uint64_t> count, EntryLink link);
 
  private:
   Result<Blob> write_blob(std::string_view bytes);
-  Result<std::string> read_blob(const Blob& blob);
+  // Returns nothing if the book has no such blob.
+  Result<std::optional<std::string>> read_blob(const Blob& blob);
+  Result<bool> is_written_before(uint64_t tag, uint64_t index, uint64_t lsn);
   Result<void> visit_items(std::span<const Blob> blobs,
                            const std::function<bool(std::string_view)>& visit);
-  Result<void> write_link(uint64_t tag, std::optional<uint64_t> index, const EntryLink& link);
+  Result<uint64_t> write_link(uint64_t tag, std::optional<uint64_t> index, const EntryLink& link);
 
   service::LedgerService& book_;
   const std::span<const Blob> stored_;

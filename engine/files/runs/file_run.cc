@@ -141,9 +141,12 @@ Result<void> FileRun::find_version(service::LedgerService& book, Part& part, boo
   const auto count = records.count_entries(entry.tag);
   if (!count) return count.error();
   const bool is_by_sender = entry.kind == FileKind::message;
-  const auto entries =
-      records.read_entries(entry.tag, is_by_sender || *count == 0 ? 0 : *count - 1);
+  auto entries = records.read_entries(entry.tag, is_by_sender || *count == 0 ? 0 : *count - 1);
+  if (entries && entries->empty() && *count > 0) entries = records.read_entries(entry.tag);
   if (!entries) return entries.error();
+  // What looks like a stray block may have been an entry, so the book's payments are consulted.
+  part.may_be_unrecorded |=
+      entries->size() < (is_by_sender ? *count : std::min<uint64_t>(*count, 1));
   if (!is_table_) part.index = *count;
   std::map<uint64_t, const FileEntry*> latest;
   for (const FileEntry& other : *entries) latest[other.number] = &other;
@@ -316,10 +319,11 @@ Result<void> FileRun::append(service::LedgerService& book, bool is_end) {
     if (done)
       done =
           is_table_ ? records.store(table_states_, entry.states) : records.store_orders(part.file);
-    if (done)
-      done = records.append(entry, part.index, {.run = number_ + entry.tag, .is_end = is_end});
     if (!done) return done;
-    if (part.index) ++*part.index;
+    const auto count =
+        records.append(entry, part.index, {.run = number_ + entry.tag, .is_end = is_end});
+    if (!count) return count.error();
+    if (part.index) part.index = *count;
   }
   return {};
 }

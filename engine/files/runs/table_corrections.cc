@@ -25,18 +25,6 @@ uint64_t hash_stable_cell(OrderPart part, std::string_view cell, const OrderText
                     is_debit ? 2 : 3);
 }
 
-// Returns an entry without orders if the name has had only rejects files.
-Result<FileEntry> find_last_table(FileRecords& records, uint64_t tag) {
-  const auto count = records.count_entries(tag);
-  if (!count) return count.error();
-  for (uint64_t index = *count; index-- > 0;) {
-    const auto entries = records.read_entries(tag, index, 1);
-    if (!entries) return entries.error();
-    if (!entries->empty() && !entries->front().header.is_of_rejects) return entries->front();
-  }
-  return FileEntry{};
-}
-
 Result<std::vector<uint64_t>> list_sorted_keys(const Plan& plan) {
   std::vector<uint64_t> all;
   const auto read = read_steps(plan, [&](const Step& step) {
@@ -163,7 +151,8 @@ Result<std::vector<uint64_t>> find_withdrawn_keys(Plan& plan, service::LedgerSer
                                                   const FileEntry& table) {
   CASBOOK_ASSERT(table.kind == FileKind::table && !table.header.is_of_rejects);
   FileRecords records(book);
-  const auto last = find_last_table(records, table.tag);
+  const auto last = records.find_last_entry(
+      table.tag, [](const FileEntry& entry) { return !entry.header.is_of_rejects; });
   if (!last) return last.error();
   std::vector<Status> statuses;
   auto read =
@@ -201,9 +190,9 @@ Result<void> reject_withdrawn_rows(Plan& plan, service::LedgerService& book) {
     if (!uses) return uses.error();
     if (std::ranges::count(*uses, IdUse::taken) > 0) return {};
     if (named.tag != by->tag) {
-      const auto entries = FileRecords(book).read_entries(by->tag, 0, 1);
-      if (!entries) return entries.error();
-      if (!entries->empty()) named = entries->front();
+      const auto entry = FileRecords(book).find_last_entry(by->tag);
+      if (!entry) return entry.error();
+      named = *entry;
     }
     step.reject(refuse_superseded(named.name, by->version,
                                   "If it is still due, apply a table that has it"));

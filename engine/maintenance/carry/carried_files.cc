@@ -47,6 +47,8 @@ Result<void> CarriedFiles::append(uint64_t series, const std::string& bytes) {
     }
     auto written = write({series, list.count}, bytes);
     if (written) ++list.count;
+    // The block is malformed, or links an entry that was left out.
+    if (!written && written.error().code == Code::bad_argument) return {};
     if (written || written.error().code != Code::payment_conflict) return written;
   }
 }
@@ -58,7 +60,9 @@ Result<bool> CarriedFiles::place(book::FileBlockKey key, const std::string& byte
     if (previous->empty()) return false;
   }
   const auto written = write(key, bytes);
-  if (!written && written.error().code != Code::payment_conflict) return written.error();
+  if (!written && written.error().code != Code::payment_conflict &&
+      written.error().code != Code::bad_argument)
+    return written.error();
   // Both histories may have scanned the book for older files.
   return written || key.series == book::kOlderFilesSeries;
 }

@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "book/accounts/accounts.h"
 #include "book/ids/long_ids.h"
+#include "book/pay/file_block_check.h"
 #include "book/pay/hold_reading.h"
 #include "book/spill/spill_state.h"
 #include "log/durable.h"
@@ -18,7 +19,6 @@ namespace casbook::book {
 namespace {
 
 constexpr LaterFeature kFileRecords{"records of payment files", 10};
-constexpr size_t kFileBlocksInCommit = 3;  // So many fit into a descriptor.
 constexpr size_t kFewFileBlocks = 16;
 constexpr uint32_t kFileDataWords[] = {1, 2, 3, 4, 5, 6, 7, 8, 11, 12, 13};
 static_assert(std::size(kFileDataWords) * sizeof(uint64_t) == kFileBlockBytes && kHoldKey == 9);
@@ -107,6 +107,7 @@ Result<Position> write_file_blocks(log::LogWriter& writer, const Tables& tables,
   if (count == 0 || count > kFileBlocksInCallMax || bytes.size() % kFileBlockBytes != 0)
     return base::bad_argument("blocks: expected 1 to 512 blocks of 88 bytes");
   if (auto possible = expect_file_records(store); !possible) return possible.error();
+  if (auto sound = check_file_blocks(store, tables, first, bytes); !sound) return sound.error();
   if (auto admitted = admit_long_ids(writer, tables, kFileRecords); !admitted)
     return admitted.error();
   if (count > kFewFileBlocks && is_crowded_by_blocks(store, tables) && urge_spill(writer, tables))

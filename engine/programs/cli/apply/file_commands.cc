@@ -79,7 +79,9 @@ Result<files::RecordedFile> read_named_file(const FileArguments& arguments,
   std::map<std::pair<uint64_t, uint64_t>, files::FileEntry> found;
   for (const uint64_t tag : {files::tag_of_table(name_table(name)), files::tag_of_batch(name),
                              service::tag_of_file(name)}) {
-    const auto entries = files::FileRecords(book).read_entries(tag);
+    const auto count = files::FileRecords(book).count_entries(tag);
+    const auto entries =
+        count ? files::FileRecords(book).read_entries(tag, 0, *count) : count.error();
     if (!entries) return entries.error();
     for (const files::FileEntry& file : *entries) {
       // The payment IDs of a superseded message may belong to other orders by now.
@@ -92,7 +94,7 @@ Result<files::RecordedFile> read_named_file(const FileArguments& arguments,
         continue;
       if (files::FileEntry& latest = found[{tag, file.number}]; file.version >= latest.version)
         latest = file;
-      entry_count = entries->size();
+      entry_count = *count;
     }
   }
   if (found.size() == 1) return files::read_current_file(book, found.begin()->second);
@@ -160,9 +162,12 @@ Result<files::RecordedFile> finalise_rejections(const FileArguments& arguments,
   if (!file) return file;
   files::mark_rejections(*file);
   files::FileRecords records(**book);
-  auto done = records.store_orders(*file);
-  if (done) done = records.append(file->entry, entry_count++, {.is_end = true});
-  return done ? std::move(file) : done.error();
+  const auto stored = records.store_orders(*file);
+  const auto count =
+      stored ? records.append(file->entry, entry_count, {.is_end = true}) : stored.error();
+  if (!count) return count.error();
+  entry_count = *count;
+  return file;
 }
 
 Result<void> write_unpaid_orders(const files::RecordedFile& file, files::RejectsFile& rejects) {

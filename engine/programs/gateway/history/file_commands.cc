@@ -47,6 +47,20 @@ Result<void> expect_keeper_of_files(const User& user) {
   return user.has(Right::pay) ? expect_unrestricted_read(user) : user.lacks(Right::pay);
 }
 
+// A mark takes a cell in the table of holds until the daemon moves it to disk.
+Result<void> charge_mark(Call& call) {
+  constexpr uint64_t kMinuteMs = 60'000;
+  const User& user = call.user();
+  if (user.quotas.holds == 0) return {};
+  MarkCount& marks = call.service.marks[user.name];
+  if (const uint64_t now_ms = call.service.loop.now_ms(); now_ms >= marks.until_ms)
+    marks = {.until_ms = now_ms + kMinuteMs};
+  if (++marks.count <= user.quotas.holds) return {};
+  return base::error_of(Code::quota_exceeded, "user " + user.name + " may mark " +
+                                                  std::to_string(user.quotas.holds) +
+                                                  " files a minute as unrecorded");
+}
+
 // Replies with 0.
 Result<void> write_blocks(Call& call, book::FileBlockKey first, std::string_view bytes) {
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
@@ -71,10 +85,9 @@ Result<void> run_file_write(Call& call) {
     return parsed;
   if (call.words[3].size() > book::kFileBlocksInCallMax * book::kFileBlockBytes)
     return base::bad_argument("blocks: expected at most 512");
-  const bool is_mark = first->series == book::kUnrecordedSeries &&
-                       call.words[3] == std::string(book::kFileBlockBytes, '\0');
-  const auto allowed =
-      is_mark ? expect_right(call.user(), Right::pay) : expect_keeper_of_files(call.user());
+  auto allowed = expect_keeper_of_files(call.user());
+  if (!allowed && first->series == book::kUnrecordedSeries && first->index != service::kAnyFile)
+    allowed = call.user().has(Right::pay) ? charge_mark(call) : call.user().lacks(Right::pay);
   return allowed ? write_blocks(call, *first, call.words[3]) : allowed;
 }
 

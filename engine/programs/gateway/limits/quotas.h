@@ -53,6 +53,12 @@ struct HoldingEstimate {
   uint64_t valid_until_ms = 0;
 };
 
+// How many files a user has marked as unrecorded in the present minute.
+struct MarkCount {
+  uint64_t count = 0;
+  uint64_t until_ms = 0;
+};
+
 // Returns whether `user` has all the connections that it may have, not counting `newcomer`.
 bool lacks_connection(const std::map<uint64_t, Client*>& clients, const User& user,
                       const Client& newcomer);

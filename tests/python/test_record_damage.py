@@ -1,0 +1,111 @@
+"""No request damages the record of files, and a record with stray blocks still works."""
+import csv
+import os
+import unittest
+
+from payment_files import HEADER, FileScene, Transfer, batch, message
+from scene import BUILD, main
+from small_table import SmallHost
+
+from harness.wire import Wire
+
+ZEROS, JUNK, BLOB = bytes(88), b"x" * 88, b"\x28\xb5\x2f\xfd" + b"x" * 84
+LINK_TO_NOTHING = bytes([1, 99, 10]).ljust(88, b"\0")
+ALICE, BOB = Transfer("alice", 1, "E1"), Transfer("bob", 2, "E2")
+
+
+def pain(*transfers, part="B"):
+    return message("M", batch(list(transfers), part))
+
+
+class Recorded(FileScene):
+    def start_book(self):
+        self.host = SmallHost(self).start()
+
+    def connect(self, rights="read lease pay"):
+        (users := self.folder / "users").write_text(f"default nopass {rights}\n")
+        wire = Wire(self.host.start_gateway("--users", users, "--listen", "127.0.0.1:0", "--socket", "none").address)
+        self.addCleanup(wire.close)
+        return lambda series, index, block: wire("CASBOOK.FILEWRITE", series, index, block.decode("latin-1"), "TIMEOUT", 100)
+
+    def find_tag(self):
+        self.apply(pain(Transfer("late", 1)), "--check", "--rejects", "tags")
+        with (self.folder / "tags").open() as file:
+            return next(csv.DictReader(file))["transfer_key"].split("_")[0]
+
+    def expect_files_to_work(self):
+        for number in range(6):
+            self.assertEqual(self.apply(f"{HEADER}\nrow-{number},bank,bob,1{number},EUR\n").code, 0)
+            self.assertEqual(self.apply(pain(BOB, ALICE, part=f"C{number}")).code, 0)
+        self.expect_refused(pain(ALICE, BOB._replace(amount=3)), "changed or missing")
+        self.assertEqual(self.received(), {"alice": 1, "bob": 77})
+        self.assertEqual([order["state"] for order in self.host.ask("file show till M")], ["paid", "paid"])
+        self.assertEqual(sum(file["name"] == "orders" for file in self.host.ask("file list till")), 6)
+
+
+class Requests(Recorded):
+    def test_malformed_blocks_are_refused(self):
+        write, tag = self.connect(), self.find_tag()
+        self.apply(pain(ALICE))
+        for series, index in (1, 2), (2, 1), (tag, 2), (9, 0), (12345, 0):
+            for block in ZEROS, JUNK, LINK_TO_NOTHING:
+                self.assertIn("bad_argument", write(series, index, block).lower(), (series, block))
+        for series, index, block in (1, 2, BLOB), (tag, 2, BLOB), (3, 7, JUNK), (3, 7, ZEROS * 2), (256, 0, JUNK):
+            self.assertIn("bad_argument", write(series, index, block).lower(), (series, block))
+        self.assertIn("lacks the block before", write(1, 6, JUNK))
+        self.expect_files_to_work()
+
+    def test_a_blob_in_the_place_of_a_file_is_passed_over(self):
+        write, tag = self.connect(), self.find_tag()
+        self.assertEqual([write(tag, 0, BLOB), write(tag, 1, LINK_TO_NOTHING + JUNK)], [0, 0])
+        self.apply(pain(ALICE))
+        self.assertEqual(write(tag, 5, JUNK), 0)
+        self.expect_files_to_work()
+
+    def test_marks_keep_to_the_users_rights_and_quota(self):
+        write = self.connect("pay:EUR:till- holds=5")
+        self.assertIn("NOPERM", write(3, 0, ZEROS))
+        self.assertEqual([write(3, tag, ZEROS) for tag in range(1, 6)], [0] * 5)
+        self.assertIn("quota_exceeded", write(3, 6, ZEROS).lower())
+
+    def test_blocks_count_towards_the_rate(self):
+        write = self.connect("read lease pay rate=2")
+        self.assertEqual(write(12345, 0, BLOB * 300), 0)
+        self.assertIn("backpressure", write(12345, 300, BLOB).lower())
+
+
+class StoppedBook(Recorded):
+    def test_its_rows_are_unanswered(self):
+        self.apply(content := f"{HEADER}\na,bank,alice,1,EUR\n")
+        self.host.daemon.stop()
+        applied = self.apply(content + "b,bank,alice,2,EUR\n")
+        self.assertEqual((applied.code, applied.counts("refused unanswered")), (4, (0, 2)), applied)
+        self.host.start()
+        self.assertEqual(self.apply_path(self.rejects).counts(), (1, 1))
+
+
+@unittest.skipUnless(os.environ.get("CASBOOK_RELEASE_04"), "CASBOOK_RELEASE_04 names no command")
+class DamagedUnderRelease04(Recorded):
+    def start_book(self):
+        self.host = SmallHost(self)
+        self.path = self.host.env["PATH"]
+        self.host.program = os.environ["CASBOOK_RELEASE_04"]
+        self.host.env["PATH"] = f"{os.path.dirname(self.host.program)}:{self.path}"
+        self.host.start()
+
+    def test_its_files_work_after_the_upgrade(self):
+        write, tag = self.connect(), self.find_tag()
+        self.apply(pain(ALICE))
+        for series in 1, 2, tag:
+            for index, block in (2, JUNK), (3, LINK_TO_NOTHING), (6, JUNK), (9, ZEROS), (14, b"\xff" * 88):
+                self.assertEqual(write(series, index, block), 0)
+        self.assertNotEqual(self.apply(pain(ALICE, BOB)).code, 0)
+        self.host.gateway.end()
+        self.host.daemon.stop()
+        self.host.program, self.host.env["PATH"] = BUILD / "casbook", self.path
+        self.host.start()
+        self.expect_files_to_work()
+
+
+if __name__ == "__main__":
+    main()

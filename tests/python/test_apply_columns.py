@@ -1,11 +1,12 @@
 """Columns that are not read are judged by their values, and a mapping can be saved."""
+import datetime
 import os
 import pty
 import select
 import subprocess
 
 from payment_files import HEADER, FileScene
-from scene import PATIENCE, main, run
+from scene import BUILD, PATIENCE, main, run
 
 
 class UnreadColumns(FileScene):
@@ -20,6 +21,45 @@ class UnreadColumns(FileScene):
         self.assertEqual(self.apply(content, "--ignore-column", "scheduled for").counts(), (1, 1))
         self.assertEqual(self.apply(content).counts(), (0, 2))
         self.expect_refused(content, 'has no column "Other"', "--ignore-column", "Other")
+
+    def expect_doubt(self, content, text, *options):
+        self.expect_refused(content, text, "--strict", *options)
+        applied = self.apply(content, *options)
+        self.assertEqual((applied.code, text in applied.errors, applied.counts("doubts")), (0, True, (1,)), applied)
+
+    def test_a_column_of_dates_is_judged_as_a_whole(self):
+        soon = datetime.date.today() + datetime.timedelta(40)
+        self.expect_refused(self.rows("Ausführungsdatum", f"{soon:%Y%m%d}"), "--column execution_date=")
+        for number, form in enumerate(("%Y-%m-%d", "%Y%m%d", "%d-%b-%y", "%d.%m.%y")):
+            self.expect_doubt(self.rows(f"Period end {number}", soon.strftime(form)), "the future date")
+        for column in (("Date of birth", "12-Mar-85", "03-Jul-91"), ("Cost centre", "1.10.45", "1.20.45"),
+                       ("Contract ends", "2099-01-31"), ("Note", f"{soon}", "one", "two")):
+            applied = self.apply(self.rows(*column))
+            self.assertEqual((applied.code, applied.errors), (0, ""))
+
+    def test_one_date_settles_the_order_of_day_and_month_for_all(self):
+        year = datetime.date.today().year + 1
+        ahead = datetime.datetime(year, 3, 15, 12) - datetime.datetime.now()
+        self.program = BUILD / "tests/casbook-instrumented"
+        self.host.env["CASBOOK_CLOCK_AHEAD"] = str(int(ahead.total_seconds() * 1000))
+        self.assertEqual(self.apply(self.rows("Scheduled", f"05/02/{year}", f"28/01/{year}"), "--strict").code, 0)
+        self.expect_refused(self.rows("Due on", f"05/02/{year}", f"01/28/{year}"), "--column execution_date=")
+        self.expect_doubt(self.rows("Execute on", f"05/02/{year}"), "the future date")
+
+    def test_numbers_that_may_be_banks_are_a_doubt(self):
+        self.expect_doubt(self.rows("Clearing", "200000", "204784", payee="1234"), "credit_bank=", "--open-accounts")
+        self.expect_doubt(self.rows("x", "20-00-00", "40-47-84", payee="1234"), 'the account "1234"')
+        self.assertEqual(self.apply(self.rows("Invoice", "483920", "771204", payee="1234"), "--strict").code, 0)
+
+    def test_a_new_payment_whose_status_says_paid_is_a_doubt(self):
+        self.expect_doubt(self.rows("Status", "Pending", "Paid"), 'line 3: column "Status" has "Paid"')
+        self.assertEqual(self.apply(self.rows("Status", "Settled"), "--strict", "--pay-status", "settled").code, 0)
+
+    def test_a_template_can_be_strict(self):
+        content = self.rows("Status", "Paid")
+        self.apply(content, "--strict", "--save-template", "saved")
+        self.expect_refused(content, "--strict=false", "--template", "saved")
+        self.assertEqual(self.apply(content, "--template", "saved", "--strict=false").counts(), (1, 0))
 
     def test_two_banks_for_one_new_account_need_a_decision(self):
         for heading, *codes in (("x", "HDFC0001234", "ICIC0004321"), ("x", "021000021", "121000248"),
@@ -50,7 +90,8 @@ class Templates(FileScene):
 
     def test_a_wrong_template_names_its_fault(self):
         for text, reason in (("[1]", "a JSON object"), ('{"batch": "a"}', '"batch"'), ('{"dates": "ymd"}', "dmy or mdy"),
-                             ('{"column": "a=b"}', "a list of texts"), ('{"debit": 1}', "a text")):
+                             ('{"column": "a=b"}', "a list of texts"), ('{"debit": 1}', "a text"),
+                             ('{"strict": "yes"}', "true or false")):
             (self.folder / "saved").write_text(text)
             self.expect_refused(HEADER + "\n", reason, "--template", "saved")
 

@@ -2,9 +2,12 @@
 
 The model knows each order by its payee, and sees only balances. No order may be paid twice, in a form that its sender
 has withdrawn, or against a report. Each payable order of a finished run must be paid, and each answer must be true.
+
+A second model has careless senders, who reuse IDs next month and export a file again under new ones.
 """
 import collections
 import csv
+import datetime
 import itertools
 import json
 import os
@@ -13,7 +16,7 @@ import re
 from pathlib import Path
 from typing import NamedTuple
 
-from payment_files import Transfer, batch, message
+from payment_files import FileScene, Transfer, batch, message
 from scene import BUILD, Group, Process, Scene, main, until
 from small_table import SmallHost
 
@@ -217,6 +220,80 @@ class Model(Scene):
             host.configure("forward = true\n")
             host.start()
         self.play(group)
+
+
+class Payroll:
+    """Pays each of its staff the same salary every month. An order is a payee and a month."""
+
+    def __init__(self, kind, number, chance):
+        self.kind, self.name, self.chance = kind, f"s{number}", chance
+        self.staff = [f"{self.name}-{letter}" for letter in "abc"]
+        self.month, self.generation, self.file_number = 1, 0, 0
+        self.generations = itertools.count(1)
+        self.columns = chance.sample([("Date of birth", "12-Mar-85"), ("Cost centre", "1.10.95"), ("Name", "Ann"),
+                                      ("Hired", "20190401"), ("Period end", None)], 2)
+        self.is_dated = kind == "pain.001" or chance.random() < 0.3
+
+    def write(self, staff):
+        """Returns the name, the text and the options of the file."""
+        day, name = str(datetime.date(2015, 1, 25) + datetime.timedelta(30 * self.month)), f"{self.name}g{self.generation}"
+        if self.kind == "pain.001":
+            return name, message(name, batch([Transfer(payee, 1, f"E{payee}") for payee in staff], day=day)), ()
+        end = datetime.date.today() + datetime.timedelta(9)
+        text = f"ID,Payee,Amount,{'Value date' if self.is_dated else 'Month'},{','.join(each for each, _ in self.columns)}\n"
+        for payee in staff:
+            number = int(self.name[1:]) * 10**6 + self.generation * 1000 + self.staff.index(payee) * 37
+            cells = [day if self.is_dated else f"M{self.month}", *(value or str(end) for _, value in self.columns)]
+            text += f"{number},{payee},1,{','.join(cells)}\n"
+        options = ["--debit", "bank", "--ledger", "EUR"]
+        options += ["--column", "payment_id=", "--batch", name] if self.kind == "batch" else []
+        options += ["--ignore-column", "Period end"] if "Period end" in text else []
+        return f"{self.name}-{self.file_number}.csv", text, options
+
+
+class CarelessSenders(FileScene):
+    def start_book(self):
+        self.host = SmallHost(self).start()
+
+    def test_no_order_is_paid_twice_or_skipped_in_silence(self):
+        seed = int(os.environ.get("CASBOOK_SEED", "92"))
+        print("seed", seed)
+        chance, seen, paid = random.Random(seed), collections.Counter(), set()
+        senders = [Payroll(kind, number + 1, chance) for number, kind in enumerate(["table", "batch", "pain.001"] * 3)]
+        for _ in range(200 * int(os.environ.get("CASBOOK_SCALE", "1"))):
+            sender = chance.choice(senders)
+            before = sender.month, sender.generation, sender.file_number
+            is_next_month, has_new_ids, is_renamed = (chance.random() < 0.5 for _ in range(3))
+            sender.month += is_next_month
+            sender.generation = next(sender.generations) if has_new_ids else sender.generation
+            sender.file_number += is_renamed and (is_next_month or has_new_ids)
+            if chance.random() < 0.2:
+                sender.staff.append(f"{sender.name}-new{len(sender.staff)}")
+            staff = chance.sample(sender.staff, len(sender.staff))
+            name, text, options = sender.write(staff)
+            self.file, is_strict, balances = self.folder / name, chance.random() < 0.5, self.received()
+            applied = self.apply(text, *options, "--open-accounts", *["--strict"] * is_strict)
+            moved = {payee for payee, amount in self.received().items() if amount != balances.get(payee)}
+            due = {payee for payee in staff if (payee, sender.month) not in paid}
+            paid |= {(payee, sender.month) for payee in moved}
+            if applied.code == 2:
+                seen["refused"] += 1
+                self.assertEqual(moved, set(), applied)
+                # Next month's orders under new IDs are beyond doubt.
+                self.assertFalse(is_next_month and has_new_ids, (text, applied))
+                sender.month, sender.generation, sender.file_number = before
+                continue
+            reported = {int(line) for line in re.findall(r"(?m)^casbook: (?:warning: )?line (\d+):", applied.errors)}
+            for payee in moved ^ due:
+                seen["twice" if payee in moved else "skipped"] += 1
+                self.assertIn(staff.index(payee) + 2, reported, (text, applied))
+                self.assertFalse(is_strict and (payee in moved or applied.code == 0), (text, applied))
+            if sender.kind != "pain.001":
+                shown = self.host.ask(f"file show till {options[7] if sender.kind == 'batch' else name}")
+                states = {order["credit_account"]: order["state"] for order in shown[:len(staff)]}
+                self.assertEqual([payee for payee in due - moved if states[payee] == "paid"], [], (text, shown))
+        print(dict(seen))
+        self.assertLessEqual({"refused", "twice", "skipped"}, set(seen))
 
 
 def has_stopped_child(pid):

@@ -339,6 +339,72 @@ class OtherOrders(Served):
                 self.assertEqual('the same orders as "one"' in errors, is_same)
 
 
+class Doubts(Served):
+    NOVEMBER = "ID,Payee,Amount,Month\n1041,alice,10,November\n2277,late,20,November\n"
+
+    def test_rows_that_another_file_has_paid_are_reported_as_that(self):
+        self.apply(self.NOVEMBER, *PAYOUT)
+        self.assertEqual(self.apply_path(self.rejects, "--open-accounts", "--strict").code, 0)
+        self.assertEqual(self.apply(self.NOVEMBER, *PAYOUT, "--strict").errors, "")
+        self.file = self.folder / "december"
+        december = self.NOVEMBER.replace("November", "December") + "3090,bob,5,December\n"
+        self.expect_refused(december, "2 doubts", *PAYOUT, "--strict")
+        for options in ("--check",), ("--memory",), ():
+            self.assertRegex(self.apply(december, *PAYOUT, *options).errors,
+                             'line 2: .* the file "orders" at .*, where Month is "November" instead of "December"')
+            if options != ("--check",):
+                self.assertEqual(self.states("december"), ["paid_elsewhere", "paid_elsewhere", "paid"])
+        self.assertIn('"orders"', self.host.ask("file show till december")[0]["paid_by"])
+        self.assertEqual(self.states("orders"), ["paid", "paid"])
+        self.file = self.folder / "without-a-month"
+        self.expect_refused(self.NOVEMBER, "2 doubts", *PAYOUT, "--strict")
+
+    def test_a_reused_batch_name_is_reported_each_time(self):
+        options = *PAYOUT, "--column", "payment_id=", "--batch", "pay", "--open-accounts"
+        self.apply(self.NOVEMBER, *options)
+        for month, doubts, state in ("December", 2, "paid_elsewhere"), ("December", 2, "paid_elsewhere"), ("November", None, "paid"):
+            self.assertEqual(self.apply(self.NOVEMBER.replace("November", month), *options).counts("replayed doubts"), (2, doubts))
+            self.assertEqual(self.states("pay"), [state] * 2)
+
+    def test_an_id_that_is_repeated_or_paid_without_a_file_is_reported(self):
+        self.host.run("pay till --id a --debit bank=1 --credit alice=1")
+        self.expect_refused(f"{HEADER}\na,bank,alice,1,EUR\n", "no recorded file", "--strict")
+        self.expect_refused(HEADER + "\nb,bank,alice,1,EUR" * 2 + "\n", "line 3: line 2 has the same", "--strict")
+
+    def test_a_regenerated_message_names_each_transfer_that_it_pays_again(self):
+        self.apply(pain(ALICE, BOB, LATE), "--memory")
+        self.apply(pain(Transfer("bob", 7, "E9"), name="between"))
+        corrected = pain(ALICE, BOB, LATE._replace(payee="bob"), name="N")
+        self.expect_refused(corrected, "2 doubts", "--strict")
+        self.assertRegex(self.apply(corrected, "--check").errors, 'line 2: .*"M/B/1".*\n.*line 3: .*"M/B/2"')
+        self.assertEqual(self.apply(pain(ALICE, BOB, name="N", day="2020-02-06"), "--strict").counts(), (2, 0))
+
+    def test_equal_orders_of_one_file_are_no_doubt(self):
+        self.limit_firm(-1)
+        content = f"{HEADER}\na,firm,bob,1,EUR\nb,firm,bob,1,EUR\n"
+        self.assertEqual(self.apply(content, "--strict").counts("executed refused"), (1, 1))
+        self.limit_firm(-9)
+        self.assertEqual(self.apply_path(self.rejects, "--strict", RETRY).counts(), (1, 0))
+        self.expect_refused(content + "c,firm,bob,1,EUR\n", "line 4: this order equals", "--strict")
+
+    def test_only_a_check_lists_all_rows(self):
+        rows = "Payee,Amount\n" + "".join(f"bob,{amount}\n" for amount in range(1, 131))
+        self.apply(rows, *PAYOUT, "--batch", "a")
+        for options, listed in (("--check",), 130), ((), 100):
+            applied = self.apply(rows, *PAYOUT, "--batch", "b", *options)
+            self.assertEqual((applied.errors.count("equals line"), applied.counts("doubts")), (listed, (130,)))
+        self.assertIn("and 30 more", applied.errors)
+
+    def test_a_strict_table_waits_for_its_turn(self):
+        self.host.run("lease acquire till casbook.apply.pain.001 --ttl 1h")
+        self.file.write_text(self.NOVEMBER)
+        waiting = self.host.spawn(f"apply till {self.file} --strict --open-accounts {' '.join(PAYOUT)}")
+        waiting.await_words("waiting for another")
+        self.assertEqual(self.received(), {})
+        self.host.run("lease revoke till casbook.apply.pain.001 --grace 0s")
+        self.assertEqual(waiting.wait(PATIENCE), 0)
+
+
 @unittest.skipUnless(os.environ.get("CASBOOK_RELEASE_03"), "CASBOOK_RELEASE_03 names no command")
 class PaidByRelease03(Served):
     def start_book(self):

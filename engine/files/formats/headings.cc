@@ -26,6 +26,8 @@ constexpr std::string_view kPaymentDateWords[] = {
     "payment",     "pay",        "value",      "due",      "requested", "requestedexecution",
     "scheduled",   "schedule",   "effective",  "transfer", "payout",    "send",
     "transaction", "settlement", "processing", "booking",  "posting"};
+constexpr std::string_view kDueWords[] = {"due",    "execut",  "schedul", "payon",
+                                          "fällig", "faellig", "ausführ", "ausfuehr"};
 constexpr std::string_view kPayoutPayeeHeadings[] = {"emailphone", "recipientemail", "recipientid",
                                                      "recipient", "destination"};
 constexpr std::string_view kPayoutTextHeadings[] = {"paymentreference", "notetorecipient"};
@@ -112,10 +114,20 @@ bool is_state_heading(std::string_view heading) {
          simple.ends_with("status");
 }
 
-bool mentions_bank_code(std::string_view heading) {
+bool is_due_heading(std::string_view heading) {
   const std::string simple = simplify_heading(heading);
-  return simple.ends_with("bank") || std::ranges::any_of(kBankWords, [&](std::string_view word) {
-           return simple.find(word) != simple.npos;
+  return std::ranges::any_of(kDueWords,
+                             [&](std::string_view word) { return simple.starts_with(word); });
+}
+
+bool mentions_bank(std::string_view heading) {
+  const std::string simple = simplify_heading(heading);
+  return simple.ends_with("bank") || simple.ends_with("bankname") ||
+         std::ranges::any_of(kBankWords, [&](std::string_view word) {
+           // A word of three letters may be a part of any other.
+           return word.size() > 3 ? simple.find(word) != simple.npos
+                                  : simple.starts_with(word) || simple.ends_with(word) ||
+                                        simple.ends_with(std::string(word) + "code");
          });
 }
 

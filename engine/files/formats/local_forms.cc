@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <ctime>
 
 #include "base/error.h"
 #include "base/quote.h"
@@ -60,6 +61,22 @@ std::string to_iso_clock(std::string_view text) {
   return "T" + hours.append(text);
 }
 
+// Returns "" unless the text is a date with the English name of its month.
+std::string read_named_month(std::string_view text) {
+  if (text.size() > std::size("September 30, 2027")) return "";
+  const std::string date(text);
+  for (const char* form : {"%d %b %Y", "%d-%b-%Y", "%b %d, %Y", "%b %d %Y"}) {
+    tm day{};
+    const char* const end = strptime(date.c_str(), form, &day);
+    if (!end || *end != '\0') continue;
+    const int year = day.tm_year + 1900;
+    return std::to_string(year < 100 ? year + 2000 : year) + "-" +
+           two_digits(std::to_string(day.tm_mon + 1)) + "-" +
+           two_digits(std::to_string(day.tm_mday));
+  }
+  return "";
+}
+
 }  // namespace
 
 bool has_two_readings(std::string_view amount) {
@@ -98,7 +115,9 @@ std::string to_plain_amount(std::string_view amount, char mark, uint32_t scale) 
   return plain;
 }
 
-Result<std::string> to_iso_time(std::string_view time, std::string_view order) {
+Result<std::string> to_iso_time(std::string_view time, std::string_view order, DateForms forms) {
+  if (forms == DateForms::all)
+    if (std::string named = read_named_month(time); !named.empty()) return named;
   std::string_view rest = time;
   const auto date = [](std::string_view year, std::string_view month, std::string_view day) {
     return std::string(year) + "-" + two_digits(month) + "-" + two_digits(day);
@@ -110,9 +129,11 @@ Result<std::string> to_iso_time(std::string_view time, std::string_view order) {
   const std::string_view second = try_take_prefix(rest, gap) ? take_number(rest) : "";
   const std::string_view third = try_take_prefix(rest, gap) ? take_number(rest) : "";
   if (first.size() == 4) return date(first, second, third) + to_iso_clock(rest);
-  if (third.size() != 4) return std::string(time);
-  const std::string day_first = date(third, second, first),
-                    month_first = date(third, first, second);
+  const bool is_short = forms == DateForms::all && third.size() == 2 && gap != "-";
+  if (third.size() != 4 && !is_short) return std::string(time);
+  const std::string year = (is_short ? "20" : "") + std::string(third);
+  const std::string day_first = date(year, second, first);
+  const std::string month_first = date(year, first, second);
   if (order.empty() && (gap == "." || two_digits(first) > "12" || day_first == month_first))
     order = "dmy";
   if (order.empty() && two_digits(second) <= "12")

@@ -19,6 +19,7 @@ struct FileOptions {
   std::string debit_account, ledger, batch;  // for a table that lacks them: supplied_columns.h
   std::string header;                        // names the columns of a table that has no header
   std::vector<std::string> ignored_columns;
+  std::optional<bool> is_strict;  // A doubt refuses the file.
 };
 
 // A PmtInf element of a pain.001 that has transfers.

@@ -35,7 +35,7 @@ Result<void> check_objection(Plan& plan, service::LedgerService& book) {
   const auto is_begun = has_paid_row(plan, book);
   if (!is_begun) return is_begun.error();
   if (!*is_begun) return base::bad_argument(objection + ". This run paid nothing");
-  plan.warnings.push_back(objection + ". The file is not refused, because a part of it is paid");
+  plan.doubt(objection + ". The file is not refused, because a part of it is paid");
   return {};
 }
 

@@ -1,14 +1,12 @@
 #include "files/matching/reused_ids.h"
 
-#include <set>
-
 #include "base/clock.h"
 #include "base/error.h"
-#include "base/hash.h"
 #include "base/quote.h"
-#include "files/plan/batch_ids.h"
+#include "files/matching/order_cells.h"
 #include "files/plan/due_rows.h"
 #include "files/plan/id_uses.h"
+#include "files/plan/repeated_ids.h"
 #include "files/record/file_records.h"
 #include "support/time_text.h"
 
@@ -16,180 +14,234 @@ namespace casbook::files {
 
 namespace {
 
-// A payment under the ID of a row, and the recorded order for which it was made.
-struct PaidOrder {
+struct PayingFile {
+  explicit PayingFile(FileEntry read) : entry(std::move(read)) {}
+
+  const FileEntry entry;
+  const OrderCells cells{entry.header};
+};
+
+// The answer under the ID of a row, and the recorded order for which it was given.
+struct UsedId {
   uint64_t lsn = 0;
   int64_t time_ms = 0;
-  bool is_refused = false;  // That counts only for row numbers, whose retries would collide.
-  std::shared_ptr<const FileEntry> file{};
-  std::vector<std::string> due_days{};
-  uint64_t cells = 0;
+  bool is_refused = false;
+  uint64_t cells = 0;  // of the row
+  std::shared_ptr<const PayingFile> file{};
+  std::string order{};  // It is packed, and is kept only if its cells differ.
 };
-using PaidOrders = std::unordered_map<std::string, PaidOrder>;  // by the row's own ID
 
-// The result ignores the order of the columns, the form of the amount and the status.
-uint64_t hash_cells(const FileHeader& header, const PlannedRow& row) {
-  uint64_t sum = 0;
-  for (size_t i = header.is_of_rejects ? std::size(kRejectColumns) : 0;
-       i < std::min(row.fields.size(), header.columns.size()); ++i) {
-    const OrderPart part = header.columns[i].part;
-    const std::string_view cell =
-        part == &OrderText::amount ? row.shortest_amount() : trim_blanks(row.fields[i]);
-    if (part != &OrderText::status && part != &OrderText::payment_id && !cell.empty())
-      sum += base::hash_bytes(cell.data(), cell.size());
+class PaidRows {
+ public:
+  PaidRows(Plan& plan, service::LedgerService& book, const std::set<uint64_t>& own_tags)
+      : plan_(plan), header_(plan.form.header), book_(book), own_tags_(own_tags) {}
+
+  Result<std::vector<bool>> compare() {
+    auto done = find_used_ids();
+    if (done && !used_.empty()) done = add_recorded_orders();
+    if (!done) return done.error();
+    if (!used_.empty())
+      done = rewrite_steps(plan_, [this](Step& step) {
+        if (failure_ && has_own_answer(step)) failure_ = judge(step);
+      });
+    if (done) done = failure_;
+    return done ? Result(std::move(is_new_)) : done.error();
   }
-  return sum;
-}
 
-// A transfer key and the ID of a batch's row already cover the due date.
-bool may_reuse_id(const Plan& plan, const Step& step) {
-  const PlannedRow& row = step.rows[0];
-  const FileHeader& header = plan.form.header;
-  const bool is_keyed = header.has_transfer_keys() && !row.omits_key;
-  return !step.is_rejected() && (plan.has_numbered_rows || (!row.due_days.empty() && !is_keyed)) &&
-         row.text(header).payment_kind != payment_kind_name(PaymentKind::hold_void);
-}
-
-Result<PaidOrders> find_paid_ids(const Plan& plan, service::LedgerService& book) {
-  PaidOrders paid;
-  std::vector<PaymentId> ids;
-  std::vector<std::string> own_ids;
-  const auto look_up = [&]() -> Result<void> {
-    const auto answers = book.find_answers(std::exchange(ids, {}));
-    if (!answers) return answers.error();
-    for (size_t i = 0; i < answers->size(); ++i)
-      if (const auto& answer = (*answers)[i];
-          answer && (answer->executed || plan.has_numbered_rows))
-        paid[key_of(own_ids[i])] = {answer->position.lsn(), answer->time_ms, !answer->executed};
-    own_ids.clear();
-    return {};
-  };
-  auto read = read_steps(plan, [&](const Step& step) -> Result<void> {
-    if (!may_reuse_id(plan, step)) return {};
-    ids.push_back(*PaymentId::parse(step.rows[0].text(plan.form.header).payment_id));
-    own_ids.emplace_back(step.rows[0].own_id(plan.form.header));
-    return ids.size() < kIdsInQuery ? Result<void>() : look_up();
-  });
-  if (read) read = look_up();
-  return read ? Result(std::move(paid)) : read.error();
-}
-
-// Takes the orders that a run may have paid between two LSNs.
-Result<void> add_run(FileRecords& records, const EntryLink& last, uint64_t begun, uint64_t ended,
-                     PaidOrders& paid) {
-  const auto entry = records.read_entry(last);
-  if (entry && !*entry) return {};
-  const auto file = entry ? records.read_file(**entry) : entry.error();
-  if (!file) return file.error();
-  const auto shared = std::make_shared<const FileEntry>(**entry);
-  for (const Order& order : file->orders) {
-    const Code reason = order.state.reason;
-    const bool has_no_answer = reason != Code{} && reason != Code::outcome_unknown &&
-                               std::ranges::count(kRecordedRefusals, reason) == 0;
-    if (order.state.status == Status::superseded || has_no_answer) continue;
-    const PlannedRow row = std::move(order.step().rows[0]);
-    const auto found = paid.find(key_of(row.own_id(shared->header)));
-    if (found == paid.end() || found->second.lsn < begun || found->second.lsn > ended) continue;
-    found->second = {
-        found->second.lsn, found->second.time_ms,          found->second.is_refused, shared,
-        row.due_days,      hash_cells(shared->header, row)};
+ private:
+  static uint64_t hash_id(const FileHeader& header, const PlannedRow& row) {
+    return hash_texts({key_of(row.own_id(header))});
   }
-  return {};
-}
 
-// A run is in the catalog before its first payment, and again after its last.
-Result<void> add_recorded_orders(service::LedgerService& book, PaidOrders& paid) {
-  constexpr uint64_t kOverlappingEntries = 256;
-  std::set<uint64_t> lsns;
-  for (const auto& [id, order] : paid) lsns.insert(order.lsn);
-  FileRecords records(book);
-  const auto before = records.count_entries(FileRecords::kCatalog, *lsns.begin());
-  const auto until = before ? records.count_entries(FileRecords::kCatalog, *lsns.rbegin()) : before;
-  if (!until) return is_without_records(until.error()) ? Result<void>() : until.error();
-  const uint64_t first = *before - std::min(*before, kOverlappingEntries);
-  const auto links =
-      records.read_links(FileRecords::kCatalog, first, *until - first + kOverlappingEntries);
-  if (!links) return links.error();
-  std::unordered_map<uint64_t, const EntryLink*> ends;
-  for (const EntryLink& link : *links)
-    if (link.is_end) ends[link.run] = &link;
-  for (const EntryLink& link : *links) {
-    const EntryLink* const end = ends[link.run];
-    const uint64_t ended = end ? end->lsn : UINT64_MAX;
-    const auto next = lsns.upper_bound(link.lsn);
-    if (link.is_end || next == lsns.end() || *next > ended) continue;
-    if (auto added = add_run(records, end ? *end : link, link.lsn, ended, paid); !added)
-      return added;
+  bool has_own_answer(const Step& step) const {
+    return !step.is_rejected() &&
+           (!header_.has(&OrderText::payment_kind) ||
+            step.rows[0].text(header_).payment_kind != payment_kind_name(PaymentKind::hold_void));
   }
-  return {};
-}
 
-bool is_of_other_file(const std::string& name, const PaidOrder& paid) {
-  return paid.file && !paid.file->header.is_of_rejects && paid.file->name != name;
-}
-
-bool is_other_order(const Plan& plan, const std::string& name, const PlannedRow& row,
-                    const PaidOrder& paid) {
-  if (paid.is_refused && !is_of_other_file(name, paid)) return false;  // It may be corrected.
-  if (!paid.file) return is_due_after(row, paid.time_ms);
-  // Other options may read more or fewer of the same dates.
-  if (!std::ranges::includes(row.due_days, paid.due_days) &&
-      !std::ranges::includes(paid.due_days, row.due_days))
-    return true;
-  // Higher numbers may be from a database whose exports overlap.
-  return (plan.is_numbered_from_one && is_of_other_file(name, paid)) ||
-         (plan.has_numbered_rows && paid.cells != hash_cells(plan.form.header, row));
-}
-
-std::string describe_use(std::string_view id, const PaidOrder& paid) {
-  return "the ID " + base::quoted(id) + (paid.is_refused ? " was used by " : " has paid ") +
-         (paid.file ? "an order of the file " + base::quoted(paid.file->name) : "an order") +
-         " at " + format_time(paid.time_ms);
-}
-
-}  // namespace
-
-Result<void> reject_reused_ids(Plan& plan, service::LedgerService& book, const std::string& name) {
-  const FileHeader& header = plan.form.header;
-  if (has_batch_ids(header) || !(plan.has_numbered_rows || plan.has_due_days)) return {};
-  auto paid = find_paid_ids(plan, book);
-  if (!paid || paid->empty()) return paid ? Result<void>() : paid.error();
-  if (auto added = add_recorded_orders(book, *paid); !added) return added;
-  const std::string numbering =
-      "The IDs seem only to number the rows. If these are new orders, pass --column payment_id= "
-      "and "
-      "--batch with a new name. ";
-  const auto doubtful = std::ranges::find_if(*paid, [&](const auto& one) {
-    return !one.second.is_refused && (!one.second.file || is_of_other_file(name, one.second));
-  });
-  if (plan.has_numbered_rows && doubtful != paid->end())
-    plan.warnings.push_back(describe_use(doubtful->first, doubtful->second) + ". " + numbering +
-                            "Leave out the rows that this run pays");
-  std::string first;
-  auto marked = rewrite_steps(plan, [&](Step& step) {
-    const PlannedRow& row = step.rows[0];
-    const auto found =
-        may_reuse_id(plan, step) ? paid->find(key_of(row.own_id(header))) : paid->end();
-    if (found == paid->end() || !is_other_order(plan, name, row, found->second)) return;
-    const std::string use = describe_use(found->first, found->second);
-    const std::string line = "line " + std::to_string(row.line) + ": " + use;
-    if (first.empty()) first = line;
-    // It may have been paid early. From a rejects file, it could be paid again after the window.
-    if (!found->second.file && is_due_after(row, base::wall_clock_ms())) {
-      if (first == line)
-        plan.warnings.push_back(line + ". The row is not due yet, but counts as that order");
-      return;
+  Result<void> find_used_ids() {
+    struct Asked {
+      size_t place = 0;
+      uint64_t id = 0;
+      uint64_t cells = 0;
+      size_t rows = 0;
+    };
+    std::vector<PaymentId> ids;
+    std::vector<Asked> asked;
+    const auto look_up = [&]() -> Result<void> {
+      const auto answers = book_.find_answers(ids);
+      if (!answers) return answers.error();
+      for (size_t i = 0; i < answers->size(); ++i) {
+        const auto& answer = (*answers)[i];
+        const bool is_refused = answer && use_of_answer(*answer) == IdUse::refused;
+        is_new_[asked[i].place] = !answer || is_refused;
+        plan_.replays_max -= is_new_[asked[i].place] ? asked[i].rows : 0;
+        if (answer && (!is_refused || plan_.has_numbered_rows))
+          used_.try_emplace(asked[i].id, UsedId{answer->position.lsn(), answer->time_ms, is_refused,
+                                                asked[i].cells});
+      }
+      ids.clear();
+      asked.clear();
+      return {};
+    };
+    RepeatedIds repeated;
+    auto read = read_steps(plan_, [&](const Step& step) -> Result<void> {
+      is_new_.push_back(false);
+      plan_.replays_max += step.is_rejected() ? 0 : step.rows.size();
+      if (!has_own_answer(step)) return {};
+      const PlannedRow& row = step.rows[0];
+      repeated.add(header_, step);
+      ids.push_back(*PaymentId::parse(row.retry_id.empty() ? row.own_id(header_) : row.retry_id));
+      asked.push_back(
+          {is_new_.size() - 1, hash_id(header_, row), cells_.hash(row), step.rows.size()});
+      return ids.size() < kIdsInQuery ? Result<void>() : look_up();
+    });
+    for (const auto& [earlier, later] : repeated.list()) {
+      ++plan_.replays_max;
+      plan_.doubt_row(later, "line " + std::to_string(earlier) +
+                                 " has the same payment ID, so this row moves no money");
     }
+    return read ? look_up() : read;
+  }
+
+  // Takes the orders that a run may have paid between two LSNs.
+  Result<void> add_run(const EntryLink& last, uint64_t begun, uint64_t ended) {
+    auto entry = records_.read_entry(last);
+    if (!entry || !*entry) return entry ? Result<void>() : entry.error();
+    const auto file = std::make_shared<const PayingFile>(std::move(**entry));
+    return records_.visit_orders(file->entry, [&](const Step& step, const OrderState& state) {
+      const bool has_no_answer = state.reason != Code{} && state.reason != Code::outcome_unknown &&
+                                 std::ranges::count(kRecordedRefusals, state.reason) == 0;
+      if (state.status == Status::superseded || has_no_answer) return;
+      const PlannedRow& row = step.rows[0];
+      const auto found = used_.find(hash_id(file->entry.header, row));
+      if (found == used_.end() || found->second.lsn < begun || found->second.lsn > ended) return;
+      found->second.file = file;
+      found->second.order = file->cells.hash(row) == found->second.cells ? "" : pack(row);
+    });
+  }
+
+  // A run is in the catalog before its first payment, and again after its last.
+  Result<void> add_recorded_orders() {
+    constexpr uint64_t kOverlappingEntries = 256;
+    constexpr uint64_t kCatalog = FileRecords::kCatalog;
+    std::vector<uint64_t> lsns;
+    for (const auto& [id, use] : used_) lsns.push_back(use.lsn);
+    std::ranges::sort(lsns);
+    const auto before = records_.count_entries(kCatalog, lsns.front());
+    const auto until = before ? records_.count_entries(kCatalog, lsns.back()) : before;
+    if (!until) return is_without_records(until.error()) ? Result<void>() : until.error();
+    const uint64_t first = *before - std::min(*before, kOverlappingEntries);
+    const auto links = records_.read_links(kCatalog, first, *until - first + kOverlappingEntries);
+    if (!links) return links.error();
+    std::unordered_map<uint64_t, const EntryLink*> ends;
+    for (const EntryLink& link : *links)
+      if (link.is_end) ends[link.run] = &link;
+    for (const EntryLink& link : *links) {
+      const EntryLink* const end = ends[link.run];
+      const uint64_t ended = end ? end->lsn : UINT64_MAX;
+      const auto next = std::ranges::upper_bound(lsns, link.lsn);
+      if (link.is_end || next == lsns.end() || *next > ended) continue;
+      if (auto added = add_run(end ? *end : link, link.lsn, ended); !added) return added;
+    }
+    return {};
+  }
+
+  // The rejects of a table do not name it. They may be this table's if it was applied before them.
+  Result<bool> is_own_file(const UsedId& use) {
+    const FileEntry& file = use.file->entry;
+    if (own_tags_.contains(file.tag)) return true;
+    if (file.kind != FileKind::table) return false;
+    if (header_.is_of_rejects || !file.header.is_of_rejects) return header_.is_of_rejects;
+    if (!first_lsn_) {
+      const auto first = records_.read_links(own_tags_.empty() ? 0 : *own_tags_.begin(), 0, 1);
+      if (!first) return first.error();
+      first_lsn_ = first->empty() ? UINT64_MAX : first->front().lsn;
+    }
+    return *first_lsn_ < use.lsn;
+  }
+
+  void reject_as_other_day(Step& step, const std::string& use) const {
     step.reject(base::error_of(
         Code::payment_conflict,
         use + ", which was due on another day. If this is a new order, " +
-            (header.has_transfer_keys() ? "apply the message without --column payment_id"
-                                        : "give it a new ID")));
-  });
-  if (!marked || first.empty() || !plan.has_numbered_rows) return marked;
-  return base::error_of(Code::payment_conflict,
-                        first + ". This run paid nothing. " + numbering +
-                            "If they are the same orders, pass --column payment_id=ID");
+            (header_.has_transfer_keys() ? "apply the message without --column payment_id"
+                                         : "give it a new ID")));
+  }
+
+  void judge_unrecorded(Step& step, const UsedId& use) {
+    const PlannedRow& row = step.rows[0];
+    if (use.is_refused || (header_.has_transfer_keys() && !row.omits_key)) return;
+    const std::string paid = "the ID " + base::quoted(row.own_id(header_)) + " has paid an order" +
+                             (use.time_ms == 0 ? "" : " at " + format_time(use.time_ms));
+    // One that is still not due may have been paid early. From a rejects file, it could be paid
+    // again after the window.
+    if (use.time_ms != 0 && is_due_after(row, use.time_ms) &&
+        !is_due_after(row, base::wall_clock_ms()))
+      return reject_as_other_day(step, paid);
+    plan_.doubt_row(row.line, paid + ", and no recorded file shows which. This row moves no money");
+  }
+
+  Result<void> judge(Step& step) {
+    PlannedRow& row = step.rows[0];
+    const auto found = used_.find(hash_id(header_, row));
+    if (found == used_.end()) return {};
+    const UsedId& use = found->second;
+    if (!use.file) {
+      judge_unrecorded(step, use);
+      return {};
+    }
+    const auto is_own = is_own_file(use);
+    if (!is_own) return is_own.error();
+    // The versions of a message have been matched by the whole content of their transfers.
+    if (*is_own && use.file->entry.kind == FileKind::message) return {};
+    PlannedRow paid;
+    const bool is_same = use.order.empty() || !try_unpack(use.order, paid);
+    const std::string differences =
+        is_same ? "" : cells_.describe_differences(row, use.file->cells, paid);
+    // Other options may read more or fewer of the same dates.
+    const bool is_other_day = !is_same && !std::ranges::includes(row.due_days, paid.due_days) &&
+                              !std::ranges::includes(paid.due_days, row.due_days);
+    if (*is_own && (use.is_refused || (differences.empty() && !is_other_day))) return {};
+    const std::string file =
+        "the file " + base::quoted(use.file->entry.name) + " at " + format_time(use.time_ms);
+    const std::string used = "the ID " + base::quoted(row.own_id(header_)) +
+                             (use.is_refused ? " was used by " : " has paid an order of ") + file;
+    const std::string where = differences.empty() ? "" : ", where " + differences;
+    if (plan_.has_numbered_rows && (is_other_day || !where.empty() || plan_.is_numbered_from_one))
+      return base::error_of(
+          Code::payment_conflict,
+          "line " + std::to_string(row.line) + ": " + used + where +
+              ". This run paid nothing. The IDs seem only to number the rows. If these are new "
+              "orders, pass --column payment_id= and --batch with a new name. If they are the same "
+              "orders, pass --column payment_id=ID");
+    if (use.is_refused) return {};
+    if (is_other_day) {
+      reject_as_other_day(step, used);
+    } else {
+      row.detail = file + where;
+      plan_.doubt_row(row.line, used + where + ". This row moves no money");
+    }
+    return {};
+  }
+
+  Plan& plan_;
+  const FileHeader& header_;
+  service::LedgerService& book_;
+  const std::set<uint64_t>& own_tags_;
+  const OrderCells cells_{header_};
+  FileRecords records_{book_};
+  std::unordered_map<uint64_t, UsedId> used_;  // by the hash of the row's own ID
+  std::vector<bool> is_new_;
+  std::optional<uint64_t> first_lsn_;  // of the plan's table in the record
+  Result<void> failure_;
+};
+
+}  // namespace
+
+Result<std::vector<bool>> compare_paid_rows(Plan& plan, service::LedgerService& book,
+                                            const std::set<uint64_t>& own_tags) {
+  return PaidRows(plan, book, own_tags).compare();
 }
 
 }  // namespace casbook::files

@@ -1,13 +1,19 @@
-// Finds rows whose own payment ID has paid another order, such as last month's salary. The book
-// would replay them, because neither a due date nor a file's name is part of a payment.
+// Compares each row whose payment ID has paid with the recorded order that was paid under it. The
+// book would replay last month's salary, because neither a due date nor a file's name nor an unread
+// column is part of a payment.
 #pragma once
+
+#include <set>
 
 #include "files/plan/apply_plan.h"
 
 namespace casbook::files {
 
-// Rejects each such row with payment_conflict. If the IDs only number the rows, it fails with that
-// code instead, because the remedy gives new IDs to all rows. `name` is the file's.
-Result<void> reject_reused_ids(Plan& plan, service::LedgerService& book, const std::string& name);
+// Rejects a row that is due on another day with payment_conflict. It doubts any other row that is
+// not evidently its own file's order, and puts the file that has paid it into the row's detail.
+// `own_tags` are those of the plan's files. Returns for each step whether it would move money.
+// Errors: payment_conflict for a table with Plan::has_numbered_rows, as release 0.4 has promised.
+Result<std::vector<bool>> compare_paid_rows(Plan& plan, service::LedgerService& book,
+                                            const std::set<uint64_t>& own_tags);
 
 }  // namespace casbook::files

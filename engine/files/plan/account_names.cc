@@ -69,6 +69,24 @@ bool is_valid_iban(std::string_view text) {
   return has_iban_shape(compact) && has_iban_checksum(compact);
 }
 
+Likeness compare_with_bank_codes(std::string_view text) {
+  if (text.size() < 3 || text.size() > 11) return Likeness::none;
+  std::string shape;
+  for (const unsigned char c : text)
+    shape += std::isdigit(c) ? '9' : std::isupper(c) ? 'A' : static_cast<char>(c);
+  int sum = 0;
+  for (size_t i = 0; i < text.size(); ++i) sum += (text[i] - '0') * std::array{3, 7, 1}[i % 3];
+  if (shape == "99-99-99" || shape == "999-999" || (shape == "999999999" && sum % 10 == 0))
+    return Likeness::certain;
+  if (shape.find_first_not_of("9- ") == shape.npos) return Likeness::possible;
+  if (shape.find_first_not_of("A9") != shape.npos) return Likeness::none;
+  if (shape.size() == 11 && shape.starts_with("AAAA") && text[4] == '0') return Likeness::certain;
+  if ((shape.size() != 8 && shape.size() != 11) || !shape.starts_with("AAAAAA"))
+    return Likeness::none;
+  return shape.find('9') != shape.npos || text.ends_with("XXX") ? Likeness::certain
+                                                                : Likeness::possible;
+}
+
 bool AccountNames::is_open(std::string_view account) const {
   const auto id = AccountId::parse(account);
   return id && book_.find_account(*id);
@@ -117,9 +135,8 @@ Result<std::string> AccountNames::resolve_number(const std::string& written,
         std::to_string(first->second.line) +
         ", and the book has only one account with that number. This run paid nothing. " + choices);
   if (is_new && banks_.size() == 1)
-    plan_.warnings.push_back("line " + std::to_string(line) + ": the book has account " +
-                             base::quoted(number) +
-                             " without a bank, so its bank is not checked. " + choices);
+    plan_.doubt("line " + std::to_string(line) + ": the book has account " + base::quoted(number) +
+                " without a bank, so its bank is not checked. " + choices);
   return written;
 }
 

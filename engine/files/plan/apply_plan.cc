@@ -10,7 +10,6 @@
 #include "files/plan/apply_rows.h"
 #include "files/plan/changed_ids.h"
 #include "files/plan/totals_rows.h"
-#include "files/plan/unread_columns.h"
 #include "files/formats/headings.h"
 
 namespace casbook::files {
@@ -31,10 +30,7 @@ class Planner {
 
   Result<void> take(const CsvRecord& record) {
     show_progress("reading", plan_.rows, 0);
-    if (!unread_columns_) {
-      has_steps_ = header_.has_steps();
-      unread_columns_.emplace(plan_, options_, judge_.due_rows(), book_);
-    }
+    if (plan_.rows == 0) has_steps_ = header_.has_steps();
     const auto is_total = has_steps_ ? Result(false) : totals_rows_.take(record);
     if (is_total && *is_total) return {};
     ++plan_.rows;
@@ -75,8 +71,6 @@ class Planner {
     if (auto put = put_step(); !put) return put;
     if (auto answered = book_.check_answered(); !answered) return answered;
     for (const std::string& warning : plan_.form.warnings) plan_.warnings.push_back(warning);
-    if (unread_columns_)
-      if (auto harmless = unread_columns_->check(); !harmless) return harmless;
     // Deleted rows leave gaps. Any other heading says that the numbers are meant as IDs.
     plan_.has_numbered_rows = greatest_id_ != UINT64_MAX && greatest_id_ - least_id_ <= 2 * plan_.rows + 10 && header_.has(&OrderText::payment_id) &&
         simplify_heading(header_.columns[header_.find(&OrderText::payment_id)].name) == "id";
@@ -158,8 +152,6 @@ class Planner {
   }
 
   void note(const service::NamedRequest& order, const PlannedRow& row) {
-    plan_.has_due_days |= !row.due_days.empty();
-    unread_columns_->add(row, order);
     const uint64_t number = parse_integer<uint64_t>(trim_blanks(row.own_id(header_))).value_or(UINT64_MAX);
     least_id_ = std::min(least_id_, number);
     greatest_id_ = std::max(greatest_id_, number);
@@ -217,7 +209,6 @@ class Planner {
   AccountNames account_names_;
   ChangedIds changed_ids_;
   TotalsRows totals_rows_;
-  std::optional<UnreadColumns> unread_columns_;
   uint64_t least_id_ = UINT64_MAX;
   uint64_t greatest_id_ = 0;
   SpoolMap lists_, exported_ids_;
@@ -245,6 +236,17 @@ size_t HashOfId::operator()(const ExternalId& id) const {
                           static_cast<uint64_t>(form.kind()));
 }
 
+void Plan::doubt(std::string warning) {
+  ++doubts;
+  warnings.push_back(std::move(warning));
+}
+
+void Plan::doubt_row(uint64_t line, const std::string& warning) {
+  ++doubts;
+  if (++row_doubts <= row_doubts_shown_max)
+    warnings.push_back("line " + std::to_string(line) + ": " + warning);
+}
+
 std::optional<uint32_t> Plan::find_ledger(std::string_view name) const {
   auto found = std::ranges::find(ledgers, name, &LedgerInfo::name);
   const auto is_alike = [&](const LedgerInfo& ledger) { return is_same_code(ledger.name, name); };
@@ -255,7 +257,9 @@ std::optional<uint32_t> Plan::find_ledger(std::string_view name) const {
 }
 
 Result<Plan> make_plan(const std::string& path, const PlanOptions& options, service::LedgerService& book) {
+  constexpr uint64_t kRowDoubtsShown = 100;
   Plan plan;
+  plan.row_doubts_shown_max = options.only_checks ? UINT64_MAX : kRowDoubtsShown;
   plan.ledgers = book.ledgers();
   plan.in_ledger.resize(plan.ledgers.size());
   Planner planner(plan, options, book);

@@ -47,13 +47,19 @@ struct Plan {
   uint64_t cut_line = 0;                      // of the last row, where the file breaks off in it
   bool has_numbered_rows = false;  // The payment IDs may only number the rows.
   bool is_numbered_from_one = false;
-  bool has_due_days = false;
   bool lacks_history = false;
+  uint64_t replays_max = 0;  // the rows that were paid when the file was compared with the book
   uint64_t rows_paid_before = 0;  // see matching/paid_before.h
   std::string first_paid_before;
   std::vector<std::string> warnings;          // a few, for stderr
   std::optional<DoubtfulEnd> doubtful_end;
+  // The warnings that an order may be paid twice, early, to another payee or not at all.
+  uint64_t doubts = 0;
+  uint64_t row_doubts = 0;
+  uint64_t row_doubts_shown_max = 0;
 
+  void doubt(std::string warning);
+  void doubt_row(uint64_t line, const std::string& warning);
   // Returns the ledger's place in `ledgers`. The letter case matters only if two ledgers differ in
   // nothing else.
   std::optional<uint32_t> find_ledger(std::string_view name) const;

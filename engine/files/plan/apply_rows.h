@@ -31,7 +31,6 @@ class RowJudge {
   // Refuses the whole file with bad_argument if an amount is ambiguous and the decimal mark is
   // unknown or contradicted by another amount.
   Result<void> check_file() const;
-  const DueRows& due_rows() const { return due_rows_; }
 
  private:
   char find_known_mark() const;

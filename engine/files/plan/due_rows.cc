@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <ctime>
 
+#include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "files/formats/headings.h"
@@ -13,12 +14,13 @@ namespace casbook::files {
 
 namespace {
 
-// Orders that wait to be paid, and another system's finished payments that are to be booked here.
-constexpr std::string_view kPayableStatuses[] = {
-    "new",       "open",     "pending",    "unpaid",     "due",        "ready",     "ok",
-    "active",    "approved", "accepted",   "authorised", "authorized", "confirmed", "released",
-    "completed", "complete", "successful", "succeeded",  "success",    "executed",  "processed",
-    "settled",   "booked",   "posted",     "paid",       "sent",       "done"};
+constexpr std::string_view kWaitingStatuses[] = {
+    "new",    "open",     "pending",  "unpaid",     "due",        "ready",     "ok",
+    "active", "approved", "accepted", "authorised", "authorized", "confirmed", "released"};
+// These are payable too, because another system's finished payments may be booked here.
+constexpr std::string_view kPaidStatuses[] = {
+    "completed", "complete", "successful", "succeeded", "success", "executed", "processed",
+    "settled",   "booked",   "posted",     "paid",      "sent",    "done"};
 // For a column that may hold something other than a status.
 constexpr std::string_view kUnpayableStatuses[] = {
     "failed",   "failure", "error",   "cancelled", "canceled", "rejected", "declined",
@@ -29,11 +31,9 @@ bool is_among(std::span<const std::string_view> statuses, std::string_view statu
   return std::ranges::find(statuses, simplify_heading(status)) != statuses.end();
 }
 
-int64_t utc_now_ms() { return std::time(nullptr) * 1000; }
-
 // Returns whether the text has a year, and it is an earlier one than the present year.
 bool has_past_year(std::string_view text) {
-  const std::string this_year = format_time(utc_now_ms()).substr(0, 4);
+  const std::string this_year = format_time(base::wall_clock_ms()).substr(0, 4);
   for (size_t at = text.find_first_of("0123456789"); at != text.npos;) {
     const size_t end = std::min(text.find_first_not_of("0123456789", at), text.size());
     if (end - at == 4) return text.substr(at, 4) < this_year;
@@ -54,7 +54,7 @@ DueRows::DueRows(Plan& plan, const FileOptions& options) : plan_(plan), options_
 // Returns the present on the scale on which parse_time() reads `time`.
 int64_t DueRows::local_now_ms(std::string_view time) const {
   const bool has_zone = time.find_first_of("Zz+-UG", std::size("2026-03-")) != time.npos;
-  return utc_now_ms() + (has_zone ? 0 : zone_ms_);
+  return base::wall_clock_ms() + (has_zone ? 0 : zone_ms_);
 }
 
 // A time of day without a zone may be in UTC, and its clock may be a little ahead of this host's.
@@ -62,8 +62,8 @@ bool DueRows::is_later_day(const std::string& time) const {
   constexpr int64_t kClockToleranceMs = 120'000;
   const auto time_ms = parse_time(time);
   if (!time_ms) return false;
-  if (!is_whole_day(time) && *time_ms <= utc_now_ms() + kClockToleranceMs) return false;
-  const int64_t left_of_today_ms = kDayMs - (utc_now_ms() + zone_ms_) % kDayMs;
+  if (!is_whole_day(time) && *time_ms <= base::wall_clock_ms() + kClockToleranceMs) return false;
+  const int64_t left_of_today_ms = kDayMs - (base::wall_clock_ms() + zone_ms_) % kDayMs;
   return *time_ms >= local_now_ms(time) + left_of_today_ms;
 }
 
@@ -122,7 +122,8 @@ Result<void> DueRows::check_status(const PlannedRow& row) const {
     if (std::ranges::any_of(options_.payable_statuses, is_same)) return {};
     const bool is_payable = is_status_column
                                 ? options_.payable_statuses.empty() &&
-                                      (status.empty() || is_among(kPayableStatuses, status))
+                                      (status.empty() || is_among(kWaitingStatuses, status) ||
+                                       is_among(kPaidStatuses, status))
                                 : !is_among(kUnpayableStatuses, status);
     if (is_payable) return {};
     return base::bad_argument("column " + base::quoted(header.columns[place].name) + " has " +
@@ -138,6 +139,19 @@ Result<void> DueRows::check_status(const PlannedRow& row) const {
   for (const size_t place : header.possible_statuses)
     if (auto checked = check(place, false); !checked) return checked;
   return {};
+}
+
+void DueRows::doubt_paid_status(const PlannedRow& row) const {
+  const FileHeader& header = plan_.form.header;
+  if (!options_.payable_statuses.empty()) return;
+  std::vector<size_t> places = header.possible_statuses;
+  if (header.has(&OrderText::status)) places.push_back(header.find(&OrderText::status));
+  for (const size_t place : places)
+    if (is_among(kPaidStatuses, row.fields[place]))
+      return plan_.doubt_row(
+          row.line, "column " + base::quoted(header.columns[place].name) + " has " +
+                        base::quoted(trim_blanks(row.fields[place])) +
+                        ", but the row is a new payment. Pass --pay-status for each status to pay");
 }
 
 Result<void> DueRows::check(PlannedRow& row, const std::string& execution_date) {
@@ -157,7 +171,7 @@ Result<void> DueRows::check(PlannedRow& row, const std::string& execution_date) 
       return due;
   if (!has_warned_of_time_ && !row.time.empty() && is_later_day(row.time)) {
     has_warned_of_time_ = true;
-    plan_.warnings.push_back(
+    plan_.doubt(
         "line " + std::to_string(row.line) + ": the time " + row.time +
         " is on a later day, but the time column does not delay a payment. To reject rows that are "
         "not due yet, pass --column execution_date=HEADING");

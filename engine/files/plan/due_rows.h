@@ -17,11 +17,13 @@ class DueRows {
   // cannot be read. Each names the option that overrides it.
   // It also fills in the row's due days.
   Result<void> check(PlannedRow& row, const std::string& execution_date);
-  // Returns in ISO 8601 what a date can mean. 03/04/2026 has two readings without --dates.
-  std::vector<std::string> list_readings(std::string_view date) const;
+  // Precondition: check() has accepted the row, and the book has not paid it.
+  void doubt_paid_status(const PlannedRow& row) const;
   bool is_later_day(const std::string& time) const;
 
  private:
+  // Returns in ISO 8601 what a date can mean. 03/04/2026 has two readings without --dates.
+  std::vector<std::string> list_readings(std::string_view date) const;
   int64_t local_now_ms(std::string_view time) const;
   Result<void> check_execution_date(const std::string& date) const;
   Result<void> check_payment_date(const std::string& heading, std::string_view date) const;

@@ -4,14 +4,10 @@
 
 namespace casbook::files {
 
-namespace {
-
 IdUse use_of_answer(const service::StoredAnswer& answer) {
   const bool is_refused = !answer.executed && std::ranges::count(kRecordedRefusals, answer.refusal);
   return is_refused ? IdUse::refused : IdUse::taken;
 }
-
-}  // namespace
 
 Result<std::vector<IdUse>> find_id_uses(service::LedgerService& book,
                                         std::span<const PaymentId> ids) {

@@ -19,6 +19,7 @@ constexpr Code kRecordedRefusals[] = {Code::account_closed,         Code::accoun
                                       Code::insufficient_available, Code::ceiling_exceeded,
                                       Code::payee_missing,          Code::linked_refused};
 
+IdUse use_of_answer(const service::StoredAnswer& answer);
 // Returns the uses in the order of the IDs.
 Result<std::vector<IdUse>> find_id_uses(service::LedgerService& book,
                                         std::span<const PaymentId> ids);

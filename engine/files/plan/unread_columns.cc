@@ -1,149 +1,178 @@
 #include "files/plan/unread_columns.h"
 
-#include <ctime>
-
+#include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
-#include "book/ids/retry_id.h"
 #include "files/formats/headings.h"
+#include "files/formats/local_forms.h"
 #include "files/plan/account_names.h"
-#include "files/plan/id_uses.h"
+#include "files/plan/due_rows.h"
 #include "support/time_text.h"
 
 namespace casbook::files {
 
 namespace {
 
-// Returns the text with 9 for each digit, A for each capital and a for each other letter.
-std::string shape_of(std::string_view text) {
-  std::string shape;
-  for (const unsigned char c : text)
-    shape += std::isdigit(c)   ? '9'
-             : std::isupper(c) ? 'A'
-             : std::isalpha(c) ? 'a'
-                               : static_cast<char>(c);
-  return shape;
+struct Finding {
+  std::string text;  // empty if the column is harmless
+  bool is_clear = false;
+};
+
+std::string cite(std::string_view cell, uint64_t line) {
+  return base::quoted(cell) + " in line " + std::to_string(line);
 }
 
-// Rewrites the forms of a date that no column is paid by, such as 5 March 2027 and 5.3.27.
-std::string to_numeric_date(const std::string& text) {
-  const std::string shape = shape_of(text);
-  if ((shape.ends_with("9.99") || shape.ends_with("9/99")) && !shape.starts_with("999") &&
-      text[text.size() - 2] < '5')
-    return std::string(text).insert(text.size() - 2, "20");
-  for (const char* form : {"%d %b %Y", "%d-%b-%Y", "%b %d, %Y", "%b %d %Y"}) {
-    tm day{};
-    const char* const end = strptime(text.c_str(), form, &day);
-    if (day.tm_year < 100 - 1900) day.tm_year += 2000;
-    if (end && *end == '\0') return format_time(timegm(&day) * 1000).substr(0, 10);
+class DateColumn {
+ public:
+  DateColumn(const std::string& heading, const std::string& order)
+      : says_due_(is_due_heading(heading)), order_(order) {}
+
+  void add(std::string_view cell, uint64_t line, bool is_new, const DueRows& dates) {
+    ++values_;
+    for (Form& form : forms_) {
+      const bool is_dotted = cell.substr(0, 3).find('.') != cell.npos;
+      const std::string_view order = !order_.empty() ? order_ : is_dotted ? "dmy" : form.order;
+      const auto time = to_iso_time(cell, order, DateForms::all);
+      const auto time_ms = parse_time(*time);
+      form.dates += time_ms.has_value();
+      // A later day is more likely a birth date, an expiry or no date at all.
+      if (time_ms && is_new && form.future.empty() && (says_due_ || *time_ms < in_a_year_ms_) &&
+          dates.is_later_day(*time))
+        form.future = cite(cell, line);
+    }
   }
-  return text;
+
+  // The order of day and month that reads more of the values counts. In a tie, both do.
+  Finding judge() const {
+    const Form& first = forms_[forms_[1].dates > forms_[0].dates ? 1 : 0];
+    const Form& second = forms_[forms_[1].dates >= forms_[0].dates ? 1 : 0];
+    const std::string& future = first.future.empty() ? second.future : first.future;
+    if (future.empty() || !has_dates()) return {};
+    return {"the future date " + future,
+            says_due_ && !first.future.empty() && !second.future.empty()};
+  }
+
+  bool has_dates() const { return 2 * std::max(forms_[0].dates, forms_[1].dates) >= values_; }
+
+ private:
+  struct Form {
+    std::string_view order;
+    uint64_t dates = 0;
+    std::string future{};
+  };
+
+  bool says_due_;
+  std::string_view order_;
+  int64_t in_a_year_ms_ = base::wall_clock_ms() + 366 * kDayMs;
+  uint64_t values_ = 0;
+  std::array<Form, 2> forms_{{{"dmy"}, {"mdy"}}};
+};
+
+// Two payees with one account number differ in the codes of their banks.
+class BankColumn {
+ public:
+  explicit BankColumn(const std::string& heading) : says_bank_(mentions_bank(heading)) {}
+
+  // `account` is empty if it needs no bank.
+  void add(std::string_view cell, uint64_t line, const std::string& account, bool is_opened) {
+    likeness_ = std::min(likeness_, compare_with_bank_codes(cell));
+    if (account.empty() || (likeness_ == Likeness::none && !says_bank_)) return;
+    const auto& [code, first_line] = firsts_.try_emplace(account, cell, line).first->second;
+    std::string& clash = is_opened ? clash_in_new_ : clash_in_open_;
+    if (code == cell || !clash.empty()) return;
+    // Two numbers of one series begin alike, and the codes of two banks mostly do not.
+    if (code.starts_with(cell.substr(0, 2))) likeness_ = std::min(likeness_, Likeness::possible);
+    clash = cite(code, first_line) + " and " + cite(cell, line) +
+            ", but both rows pay the account " + base::quoted(account);
+  }
+
+  Finding judge() const {
+    const bool is_clear = says_bank_ || likeness_ == Likeness::certain;
+    if (!is_clear && likeness_ == Likeness::none) return {};
+    if (!clash_in_new_.empty()) return {clash_in_new_, is_clear};
+    return {is_clear ? clash_in_open_ : ""};
+  }
+
+ private:
+  bool says_bank_;
+  Likeness likeness_ = Likeness::certain;
+  std::unordered_map<std::string, std::pair<std::string, uint64_t>> firsts_;  // by account
+  std::string clash_in_new_;
+  std::string clash_in_open_;
+};
+
+struct UnreadColumn {
+  size_t place = 0;
+  DateColumn dates;
+  BankColumn banks;
+};
+
+std::vector<UnreadColumn> list_unread_columns(const Plan& plan, const FileOptions& options) {
+  const FileHeader& header = plan.form.header;
+  std::vector<UnreadColumn> columns;
+  if (plan.form.separator == 0 || header.is_export) return columns;
+  for (size_t i = header.is_of_rejects ? std::size(kRejectColumns) : header.supplied;
+       i < header.columns.size(); ++i) {
+    const FileColumn& column = header.columns[i];
+    if (!column.part && !column.name.ends_with(kNotRead) && column.name != kBatchColumn &&
+        std::ranges::count(header.possible_due_dates, i) == 0)
+      columns.push_back({i, {column.name, options.dates}, BankColumn(column.name)});
+  }
+  return columns;
 }
 
-// Returns whether the value has a form that only the codes of banks have: a sort code, a BSB, an
-// IFSC, a routing number with its check digit, or a BIC that cannot be a name.
-bool is_bank_code(std::string_view text) {
-  const std::string shape = shape_of(text);
-  if (shape == "999999999") {
-    int sum = 0;
-    for (size_t i = 0; i < text.size(); ++i) sum += (text[i] - '0') * std::array{3, 7, 1}[i % 3];
-    return sum % 10 == 0;
-  }
-  if (shape.find_first_not_of("A9") != shape.npos) return shape == "99-99-99" || shape == "999-999";
-  if (shape.size() == 11 && shape.starts_with("AAAA") && text[4] == '0') return true;
-  return (shape.size() == 8 || shape.size() == 11) && shape.starts_with("AAAAAA") &&
-         (shape.find('9') != shape.npos || text.ends_with("XXX"));
+Result<void> report(Plan& plan, size_t place, const Finding& finding, const char* meaning) {
+  if (finding.text.empty()) return {};
+  const std::string heading = base::quoted(plan.form.header.columns[place].name);
+  const std::string text = "the column " + heading + " is not read. It has " + finding.text +
+                           (finding.is_clear ? ". This run paid nothing" : "") + ". If it says " +
+                           meaning + heading + ". Otherwise pass --ignore-column " + heading;
+  if (finding.is_clear) return base::bad_argument(text);
+  plan.doubt(text);
+  return {};
 }
 
 }  // namespace
 
-UnreadColumns::UnreadColumns(const Plan& plan, const PlanOptions& options, const DueRows& dates,
-                             service::LedgerService& book)
-    : header_(plan.form.header),
-      dates_(dates),
-      book_(book),
-      judges_dates_(!header_.has(&OrderText::execution_date) &&
-                    std::ranges::count(options.file.columns, "execution_date=") == 0),
-      judges_banks_(options.opens_accounts && options.file.bank_codes != "ignore" &&
-                    !header_.has(&OrderText::credit_bank)) {
-  if (plan.form.separator == 0 || header_.is_export) return;
-  for (size_t i = header_.is_of_rejects ? std::size(kRejectColumns) : header_.supplied;
-       i < header_.columns.size(); ++i) {
-    const FileColumn& column = header_.columns[i];
-    if (!column.part && !column.name.ends_with(kNotRead) && column.name != kBatchColumn &&
-        std::ranges::count(header_.possible_due_dates, i) == 0)
-      columns_.push_back({i});
-  }
-}
-
-// A plain number may as well be an invoice's. It counts as a bank's if two payees share it, or if
-// the heading says so. Two numbers of one series begin alike, and two banks' codes mostly do not.
-void UnreadColumns::add_code(Column& column, const Cell& cell,
-                             const service::NamedPosting& posting) {
-  const std::string account = posting.account.value.text();
-  const std::string& heading = header_.columns[column.place].name;
-  const std::string shape = shape_of(cell.text);
-  const bool is_code =
-      shape.size() >= 4 && shape.size() <= 11 && shape.find_first_not_of("A9- ") == shape.npos;
-  if (!is_code && !simplify_heading(heading).ends_with("bank") &&
-      !simplify_heading(heading).ends_with("bankname"))
-    return;
-  const Cell& first = column.first_codes.try_emplace(account, cell).first->second;
-  const bool is_shared = column.payees.try_emplace(cell.text, account).first->second != account;
-  if (first.text == cell.text || !column.first_clash.empty()) return;
-  const bool begins_alike = first.text.substr(0, 2) == cell.text.substr(0, 2);
-  const bool is_number = shape.size() >= 6 && shape.find_first_not_of('9') == shape.npos &&
-                         shape == shape_of(first.text);
-  if (is_code && !mentions_bank_code(heading) &&
-      (begins_alike ||
-       !((is_bank_code(first.text) && is_bank_code(cell.text)) || (is_number && is_shared))))
-    return;
-  column.first_clash = base::quoted(first.text) + " in line " + std::to_string(first.line) +
-                       " and " + base::quoted(cell.text) + " in line " + std::to_string(cell.line) +
-                       ", but both rows would pay one new account, " + base::quoted(account);
-}
-
-void UnreadColumns::add(const PlannedRow& row, const service::NamedRequest& order) {
-  if (columns_.empty() || order.postings.empty()) return;
-  const service::NamedPosting& payee = order.postings.back();
-  const bool is_new =
-      judges_banks_ && needs_bank(payee.spelling) && !book_.find_account(payee.account);
-  for (Column& column : columns_) {
-    if (column.place >= row.fields.size()) break;
-    const Cell cell{row.line, std::string(trim_blanks(row.fields[column.place]))};
-    if (cell.text.empty()) continue;
-    if (is_new) add_code(column, cell, payee);
-    if (!judges_dates_ || cell.text.size() < std::size("1.1.2")) continue;
-    // Eight digits alone are more often a number than a date.
-    const bool is_number = cell.text.find_first_not_of("0123456789") >= 8;
-    const auto days =
-        is_number ? std::vector<std::string>() : dates_.list_readings(to_numeric_date(cell.text));
-    column.surplus_of_dates += days.empty() ? -1 : 1;
-    const auto is_later = [this](const std::string& day) { return dates_.is_later_day(day); };
-    if (!column.first_future.empty() || std::ranges::none_of(days, is_later)) continue;
-    // An earlier release may have paid the row, and its file must remain usable.
-    const auto uses = find_id_uses(book_, std::array{order.id(), book::make_retry_id(order.id())});
-    if (!uses || std::ranges::count(*uses, IdUse::taken) == 0)
-      column.first_future = base::quoted(cell.text) + " in line " + std::to_string(row.line);
-  }
-}
-
-Result<void> UnreadColumns::check() const {
-  const auto refuse = [this](const Column& column, const std::string& found, const char* meaning) {
-    const std::string heading = base::quoted(header_.columns[column.place].name);
-    return base::bad_argument("the column " + heading + " is not read. It has " + found +
-                              ". This run paid nothing. If it says " + meaning + heading +
-                              ". Otherwise pass --ignore-column " + heading);
-  };
-  for (const Column& column : columns_) {
-    if (!column.first_future.empty() && column.surplus_of_dates >= 0)
-      return refuse(column, "the future date " + column.first_future,
+Result<void> judge_columns(Plan& plan, const PlanOptions& options,
+                           const std::vector<bool>& is_new) {
+  const FileHeader& header = plan.form.header;
+  const DueRows dates(plan, options.file);
+  std::vector<UnreadColumn> columns = list_unread_columns(plan, options.file);
+  if (columns.empty() && !header.has(&OrderText::status)) return {};
+  const bool judges_dates = !header.has(&OrderText::execution_date) &&
+                            std::ranges::count(options.file.columns, "execution_date=") == 0;
+  const bool judges_banks =
+      options.file.bank_codes != "ignore" && !header.has(&OrderText::credit_bank);
+  size_t place = 0;
+  auto done = read_steps(plan, [&](const Step& step) {
+    const bool is_new_step = is_new.at(place++);
+    for (const PlannedRow& row :
+         std::span(step.rows).first(step.is_rejected() ? 0 : step.rows.size())) {
+      if (is_new_step) dates.doubt_paid_status(row);
+      const std::string_view payee = header.text_of(row.fields).credit_account;
+      const std::string account = judges_banks && needs_bank(payee) ? key_of(payee) : "";
+      const bool is_opened = options.opens_accounts && !account.empty() &&
+                             plan.new_account_places.contains(AccountId::parse(payee)->value);
+      for (UnreadColumn& column : columns) {
+        const std::string_view cell =
+            column.place < row.fields.size() ? trim_blanks(row.fields[column.place]) : "";
+        if (cell.empty()) continue;
+        column.dates.add(cell, row.line, is_new_step && judges_dates, dates);
+        column.banks.add(cell, row.line, account, is_opened);
+      }
+    }
+    return Result<void>();
+  });
+  for (const UnreadColumn& column : columns) {
+    if (done)
+      done = report(plan, column.place, column.dates.judge(),
                     "when a row is due, pass --column execution_date=");
-    if (!column.first_clash.empty())
-      return refuse(column, column.first_clash,
+    if (done && !column.dates.has_dates())
+      done = report(plan, column.place, column.banks.judge(),
                     "at which bank an account is, pass --column credit_bank=");
   }
-  return {};
+  return done;
 }
 
 }  // namespace casbook::files

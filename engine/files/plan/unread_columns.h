@@ -1,42 +1,14 @@
-// Judges the columns that a table has and `apply` does not read, by their values.
+// Judges the columns that a table has and `apply` does not read. Each is judged as a whole, by its
+// heading and all its values.
 #pragma once
 
-#include "files/plan/due_rows.h"
+#include "files/plan/apply_plan.h"
 
 namespace casbook::files {
 
-class UnreadColumns {
- public:
-  UnreadColumns(const Plan& plan, const PlanOptions& options, const DueRows& dates,
-                service::LedgerService& book);
-
-  // Takes a row that would be sent.
-  void add(const PlannedRow& row, const service::NamedRequest& order);
-  // Returns bad_argument for a column that may change when a row is to be paid, or to whom.
-  Result<void> check() const;
-
- private:
-  struct Cell {
-    uint64_t line = 0;
-    std::string text;
-  };
-  struct Column {
-    size_t place = 0;
-    int64_t surplus_of_dates = 0;  // over its other values
-    std::string first_future{};
-    std::unordered_map<std::string, Cell> first_codes{};    // by new account
-    std::unordered_map<std::string, std::string> payees{};  // the first of each code
-    std::string first_clash{};
-  };
-
-  void add_code(Column& column, const Cell& cell, const service::NamedPosting& posting);
-
-  const FileHeader& header_;
-  const DueRows& dates_;
-  service::LedgerService& book_;
-  const bool judges_dates_;
-  const bool judges_banks_;
-  std::vector<Column> columns_;
-};
+// Doubts a column that may change when a new order is to be paid, or to whom, and each new order
+// whose status says that it is paid. `is_new` has a flag for each step.
+// Errors: bad_argument if the column clearly does change that.
+Result<void> judge_columns(Plan& plan, const PlanOptions& options, const std::vector<bool>& is_new);
 
 }  // namespace casbook::files

@@ -4,6 +4,7 @@
 #include <optional>
 
 #include "base/quote.h"
+#include "files/plan/repeated_ids.h"
 
 namespace casbook::files {
 
@@ -87,26 +88,16 @@ class Totals {
 
 // A row that repeats an ID counts towards the total, but is not paid.
 Result<void> expect_distinct_ids(const Plan& plan) {
-  std::vector<std::array<uint64_t, 3>> ids;  // two hashes, and the first line of the step
-  auto read = read_steps(plan, [&](const Step& step) -> Result<void> {
-    for (const PlannedRow& row : step.rows) {
-      const OrderText text = row.text(plan.form.header);
-      const bool ends_hold = text.related_id.empty() && text.payment_kind.starts_with("hold_");
-      // The rows of a rejected payment with several postings are separate steps.
-      if (ends_hold || (step.is_rejected() && !text.postings.empty())) continue;
-      if (const std::string id = key_of(text.payment_id); !id.empty())
-        ids.push_back({hash_texts({id}), hash_texts({id}, 1), step.rows[0].line});
-    }
-    return {};
+  RepeatedIds ids;
+  auto read = read_steps(plan, [&](const Step& step) {
+    ids.add(plan.form.header, step);
+    return Result<void>();
   });
-  std::ranges::sort(ids);
-  const auto same = std::ranges::adjacent_find(ids, [](const auto& one, const auto& next) {
-    return one[0] == next[0] && one[1] == next[1] && one[2] != next[2];
-  });
-  if (!read || same == ids.end()) return read;
+  const auto repeated = ids.list();
+  if (!read || repeated.empty()) return read;
   return bad_expectation(
       "--expect-total",
-      "lines " + std::to_string(same[0][2]) + " and " + std::to_string(same[1][2]) +
+      "lines " + std::to_string(repeated[0].earlier) + " and " + std::to_string(repeated[0].later) +
           " have the same payment ID, so only one of them would be paid. This run paid nothing");
 }
 

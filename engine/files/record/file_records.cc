@@ -149,15 +149,21 @@ Result<void> FileRecords::visit_steps(const FileEntry& entry, size_t count,
   return read;
 }
 
+Result<void> FileRecords::visit_orders(
+    const FileEntry& entry, const std::function<void(const Step&, const OrderState&)>& visit) {
+  std::vector<OrderState> states;
+  auto read = visit_states(entry, [&](OrderState& state) { states.push_back(std::move(state)); });
+  if (!read) return read;
+  return visit_steps(entry, states.size(), [&](size_t place, const Step& step) {
+    visit(step, states[place]);
+    return true;
+  });
+}
+
 Result<RecordedFile> FileRecords::read_file(const FileEntry& entry) {
   RecordedFile file{entry};
-  auto read = visit_states(entry, [&](OrderState& state) {
-    file.orders.push_back({"", std::move(state)});
-  });
-  if (!read) return read.error();
-  read = visit_steps(entry, file.orders.size(), [&](size_t place, const Step& step) {
-    file.orders[place].packed = pack(step);
-    return true;
+  const auto read = visit_orders(entry, [&](const Step& step, const OrderState& state) {
+    file.orders.push_back({pack(step), state});
   });
   return read ? Result(std::move(file)) : read.error();
 }

@@ -62,11 +62,13 @@ class FileRecords {
       uint64_t tag,
       const std::function<bool(const FileEntry&)>& is_wanted = [](const auto&) { return true; });
   Result<RecordedFile> read_file(const FileEntry& entry);
-  // These two read a file without keeping it in memory. `count` is the number of its states, and
+  // These three read a file without keeping it in memory. `count` is the number of its states, and
   // the steps end early if `visit` returns false.
   Result<void> visit_states(const FileEntry& entry, const std::function<void(OrderState&)>& visit);
   Result<void> visit_steps(const FileEntry& entry, size_t count,
                            const std::function<bool(size_t, const Step&)>& visit);
+  Result<void> visit_orders(const FileEntry& entry,
+                            const std::function<void(const Step&, const OrderState&)>& visit);
   // Returns the first file with this content, if there is one.
   Result<std::vector<FileEntry>> find_content(uint64_t content) { return read_entries(content); }
   // Scans the book, unless store_older_files() has been called for it and that result will do.

@@ -1,6 +1,8 @@
 // A payment file as the book records it. The members are a stored format: see files/README.md.
 #pragma once
 
+#include <algorithm>
+
 #include "files/plan/apply_plan.h"
 
 namespace casbook::files {
@@ -31,6 +33,17 @@ struct FileEntry {
   std::vector<Blob> steps{};
   std::vector<Blob> states{};
 
+  // Only a message is identified by its senders, so other files keep no more than this many.
+  static constexpr size_t kShownSendersMax = 4;
+  bool has_all_senders() const {
+    return kind == FileKind::message || senders.size() < kShownSendersMax;
+  }
+  bool shares_sender(const FileEntry& other) const {
+    return std::ranges::any_of(senders, [&](const std::string& sender) {
+      return std::ranges::binary_search(other.senders, sender);
+    });
+  }
+
   static void members(auto& io, auto& of) {
     io(of.kind, of.tag, of.name, of.number, of.senders, of.version, of.content, of.rows);
     io(of.time_ms, of.seen_lsn, of.message_version, of.header, of.steps, of.states);
@@ -42,10 +55,11 @@ enum class Status : uint8_t { waiting, rejected, superseded, paid };
 struct OrderState {
   Status status = Status::waiting;
   Code reason{};
-  std::string detail{};
+  std::string detail{};      // Of a paid order, it names the other file that has paid the ID.
   bool is_retried = false;   // It was paid under its retry ID.
   bool is_reported = false;  // A pain.002 has called it rejected.
 
+  bool is_paid_elsewhere() const { return status == Status::paid && !detail.empty(); }
   bool is_open() const { return status == Status::waiting || status == Status::rejected; }
   static void members(auto& io, auto& of) {
     io(of.status, of.reason, of.detail, of.is_retried, of.is_reported);

@@ -7,7 +7,9 @@
 #include "base/quote.h"
 #include "base/random_word.h"
 #include "files/formats/pain.h"
+#include "files/matching/equal_orders.h"
 #include "files/matching/paid_before.h"
+#include "files/matching/reused_ids.h"
 #include "files/plan/account_names.h"
 #include "files/plan/batch_ids.h"
 #include "files/reports/status_report.h"
@@ -36,25 +38,18 @@ void add_sender(FileEntry& entry, const std::string& sender) {
 }
 
 void add_row(FileEntry& entry, const PlannedRow& row) {
-  constexpr size_t kShownSendersMax = 4;  // Only a message is identified by its senders.
   const FileHeader& header = entry.header;
   ++entry.rows;
   uint64_t content = hash_texts({entry.kind == FileKind::table ? row.own_id(header) : ""},
                                 row.hash_payment(header));
   for (const std::string& day : row.due_days) content = hash_texts({day}, content);
   entry.content += content;
-  if (entry.kind != FileKind::message && entry.senders.size() >= kShownSendersMax) return;
+  if (!entry.has_all_senders()) return;
   const std::string_view payer = header.text_of(row.fields).debit_account;
   if (std::ranges::binary_search(entry.senders, payer, std::less<std::string_view>())) return;
   const auto id = AccountId::parse(payer);
   if (id || entry.kind == FileKind::message)
     add_sender(entry, id ? strip_account_form(*id) : std::string(payer));
-}
-
-bool has_common_sender(const FileEntry& one, const FileEntry& other) {
-  return std::ranges::any_of(one.senders, [&](const std::string& sender) {
-    return std::ranges::binary_search(other.senders, sender);
-  });
 }
 
 // Returns the message of another debtor account that `input` may be a correction of, or null. That
@@ -152,7 +147,7 @@ Result<void> FileRun::find_version(service::LedgerService& book, Part& part, boo
   for (const FileEntry& other : *entries) latest[other.number] = &other;
   std::vector<const FileEntry*> own;
   for (const auto& [number, other] : latest)
-    if (!is_by_sender || has_common_sender(entry, *other)) own.push_back(other);
+    if (!is_by_sender || entry.shares_sender(*other)) own.push_back(other);
   const bool is_partial = entry.header.is_of_rejects && !is_table_;
   if (is_partial && own.empty() && latest.size() == 1) own = {latest.begin()->second};
   if (own.size() > 1 || (is_partial && own.empty() && !latest.empty()))
@@ -166,7 +161,7 @@ Result<void> FileRun::find_version(service::LedgerService& book, Part& part, boo
   }
   // The IDs of a batch do not tell its payer, so all payers share the names.
   if (entry.kind == FileKind::batch && !is_partial && !own.empty() &&
-      !has_common_sender(entry, *own[0])) {
+      !entry.shares_sender(*own[0])) {
     const auto same = find_same_transfers(book, part.input, latest);
     if (!same) return same.error();
     if (!*same)
@@ -264,6 +259,27 @@ Result<void> FileRun::check_table(service::LedgerService& book) {
   // The hash of the content does not cover all cells.
   if (!withdrawn_keys_.empty()) parts_[0].file.entry.version = parts_[0].previous.version + 1;
   return {};
+}
+
+Result<std::vector<bool>> FileRun::compare_orders(service::LedgerService& book, bool is_strict) {
+  std::set<uint64_t> tags;
+  std::vector<const FileEntry*> files;
+  if (is_table_) tags.insert(tag_of_table(name_));
+  for (const Part& part : parts_) {
+    tags.insert(part.input.entry.tag);
+    files.push_back(&part.input.entry);
+  }
+  auto is_new = compare_paid_rows(plan_, book, tags);
+  if (!is_new) return is_new;
+  if (is_strict && !is_recorded_ && plan_.rows > 0) {
+    const std::string why =
+        "without the record of files, new orders cannot be compared with paid ones";
+    // The sender of a table vouches for its IDs.
+    is_table_ ? plan_.warnings.push_back(why) : plan_.doubt(why);
+  }
+  if (!is_recorded_) return is_new;
+  const auto compared = find_equal_orders(plan_, book, {files, *is_new, is_strict});
+  return compared ? is_new : compared.error();
 }
 
 // Takes the place of a missing history, for the rows that the last table of this name has paid.

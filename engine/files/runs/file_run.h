@@ -21,6 +21,9 @@ class FileRun {
   Result<void> match(service::LedgerService& book, const std::optional<MatchOptions>& options);
   // Rejects the rows of a table that the record has as withdrawn, or as paid before the window.
   Result<void> check_table(service::LedgerService& book);
+  // Doubts the rows that may be skipped or paid twice. Returns which steps would move money.
+  // Precondition: the steps have their retry IDs.
+  Result<std::vector<bool>> compare_orders(service::LedgerService& book, bool is_strict);
   // Records the orders before any of them is sent.
   Result<void> begin(const Result<std::shared_ptr<service::LedgerService>>& book);
   // Returns the sink for what became of the steps.

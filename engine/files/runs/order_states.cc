@@ -18,6 +18,7 @@ bool try_reopen(const Plan& plan, Step& step) {
   for (PlannedRow& row : step.rows) {
     if (plan.find_ledger(row.text(plan.form.header).ledger) != row.ledger) return false;
     row.reject = {};
+    row.detail.clear();
     row.retry_id.clear();
   }
   std::vector<service::NamedRequest> requests;
@@ -39,11 +40,10 @@ Result<void> supersede_if_used(service::LedgerService& book, const FileEntry& en
 }  // namespace
 
 void note_answer(OrderState& state, const Step& step, const Error* why) {
-  if (!state.is_open()) return;
-  if (!why || is_paid_before(step)) {
+  if (state.is_open() && (!why || is_paid_before(step)))
     state = {.status = Status::paid, .is_retried = !step.rows[0].retry_id.empty()};
-    return;
-  }
+  if (state.status == Status::paid && !step.is_rejected()) state.detail = step.rows[0].detail;
+  if (!state.is_open()) return;
   const bool is_verdict = is_verdict_on_row(why->code);
   state.status =
       is_verdict || (state.is_reported && step.is_rejected()) ? Status::rejected : Status::waiting;
@@ -57,7 +57,6 @@ Result<RecordedFile> read_current_file(service::LedgerService& book, const FileE
   if (!file) return file;
   Plan plan;
   plan.form.header = entry.header;
-  plan.has_due_days = true;
   plan.ledgers = book.ledgers();
   std::vector<Order*> planned;
   std::vector<Order*> unmatched;
@@ -73,7 +72,7 @@ Result<RecordedFile> read_current_file(service::LedgerService& book, const FileE
   if (done) done = reject_paid_before(plan, book, entry.seen_lsn);
   if (!done) return done.error();
   if (auto assigned = assign_retry_ids(plan, book, false); !assigned) return assigned.error();
-  if (auto marked = reject_reused_ids(plan, book, entry.name); !marked) return marked.error();
+  if (auto marked = compare_paid_rows(plan, book, {entry.tag}); !marked) return marked.error();
   done = recall_answers(plan, book, [&](uint64_t place, const Step& step, const Error* why) {
     if (why && why->code == Code::payment_conflict)
       unmatched.push_back(planned[place]);

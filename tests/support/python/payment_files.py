@@ -49,6 +49,8 @@ class Applied(NamedTuple):
 class FileScene(Scene):
     """Has the book "till" without a daemon, with the accounts bank, alice and bob."""
 
+    program: object = "casbook"
+
     def setUp(self) -> None:
         super().setUp()
         self.host = Host(self)
@@ -66,7 +68,7 @@ class FileScene(Scene):
             self.host.run(f"account open till '{account}' --ledger EUR")
 
     def command(self, *words: object, **options: Any) -> "subprocess.CompletedProcess[str]":
-        return run("casbook", *words, code=None, env=self.host.env, cwd=self.folder, **options)
+        return run(self.program, *words, code=None, env=self.host.env, cwd=self.folder, **options)
 
     def apply_path(self, path: object, *words: str, **options: Any) -> Applied:
         done = self.command("apply", "till", path, "--json", *words, **options)

@@ -19,10 +19,10 @@
 #include "files/matching/objection.h"
 #include "files/matching/other_payers.h"
 #include "files/matching/paid_before.h"
-#include "files/matching/reused_ids.h"
 #include "files/plan/batch_ids.h"
 #include "files/plan/hold_rows.h"
 #include "files/plan/retry_ids.h"
+#include "files/plan/unread_columns.h"
 #include "files/plan/whole_file.h"
 #include "files/reports/apply_summary.h"
 #include "files/reports/earlier_rejects.h"
@@ -61,6 +61,13 @@ Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const Appl
     if (!whole) turn = whole.error();
     if (whole && !arguments.plan.only_checks) turn = take_file_turn(target);
   }
+  // Two strict runs must not both find an order unpaid. A table's payments need no guard.
+  if (!files::has_generated_ids(plan) && arguments.is_strict() && !arguments.plan.only_checks &&
+      (!target.remote() || expect_whole_view(*target.remote(), ""))) {
+    const auto taken = take_file_turn(target);
+    if (!taken && taken.error().code != Code::no_permission) return taken;
+    if (taken) turn->lease = taken->lease;
+  }
   std::optional<files::MatchOptions> options;
   if (turn)
     options = {arguments.retries_refused, arguments.is_new_message, arguments.paid_before == "pay"};
@@ -88,7 +95,9 @@ Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& tar
   if (auto checked = files::reject_ids_of_other_payers(plan, **book); !checked) return checked;
   const auto retries = files::assign_retry_ids(plan, **book, arguments.retries_refused);
   if (!retries) return retries.error();
-  if (auto checked = files::reject_reused_ids(plan, **book, name_table(arguments.file)); !checked) return checked;
+  const auto is_new = run.compare_orders(**book, arguments.is_strict());
+  if (!is_new) return is_new.error();
+  if (auto judged = files::judge_columns(plan, arguments.plan, *is_new); !judged) return judged;
   if (auto checked = files::check_objection(plan, **book); !checked) return checked;
   if (auto held = hold_back_failing_retries(arguments, target, plan, *retries); !held) return held;
   return arguments.checks_first ? expect_all_payable(arguments, target, plan) : Result<void>();
@@ -99,8 +108,6 @@ Result<files::Plan> make_checked_plan(const ApplyArguments& arguments, const App
   const auto book = target.observe();
   if (!book) return book.error();
   files::PlanOptions options = arguments.plan;
-  if (!arguments.template_path.empty())
-    if (auto loaded = load_template(arguments.template_path, options.file); !loaded) return loaded.error();
   if (const Book* const local = (*book)->local()) {
     // A host that does not lead may have an empty book for now. The file is not to blame.
     if (auto leading = expect_leading(*local, target); !leading && local->ledgers().empty()) return leading.error();
@@ -153,6 +160,7 @@ bool report_rows(const files::Plan& plan, const files::ApplySummary& summary, Js
   for (const files::FileColumn& column : std::span(header.columns).subspan(header.supplied))
     if (!column.part && !column.name.empty() && !header.is_escaped && plan.form.separator != 0)
       object["columns_not_read"].push_back(column.name);
+  if (plan.doubts > 0) object["doubts"] = plan.doubts;
   const auto written = rejects.finish();
   std::vector<std::string> kept = written ? *written : std::vector<std::string>();
   const std::string listed_only = object.contains("check") ? rejects.path() : "";
@@ -346,15 +354,35 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   if (!reported) print_error(reported.error().detail + ". Get it with casbook file report");
   const bool is_listed = report_rows(plan, *summary, object, rejects, common);
   report_worker(worker, *summary, leader);
+  if (summary->replayed > plan.replays_max && worker.killed == 0)
+    print_error("warning: " + std::to_string(summary->replayed - plan.replays_max) +
+                " of the replayed rows were unpaid when this run began. They were sent twice, or "
+                "another run has used their IDs. --check compares them with the record");
   if (!level)
     print_error("a recovery or failover undid some of these payments: apply the same file again");
   if (worker.failure != Code{} || !is_listed || !reported) return ExitCode::environment;
   return level ? exit_code_after(*summary) : ExitCode::outcome_unknown;
 }
 
-ExitCode apply(const ApplyArguments& arguments, const Common& common) {
+Result<void> report_warnings(const files::Plan& plan, bool is_strict) {
+  for (const std::string& warning : plan.warnings) print_error("warning: " + warning);
+  if (plan.row_doubts > plan.row_doubts_shown_max)
+    print_error("warning: and " + std::to_string(plan.row_doubts - plan.row_doubts_shown_max) +
+                " more about single rows, which --check lists");
+  if (!is_strict || plan.doubts == 0) return {};
+  return base::bad_argument("--strict: the file has " + std::to_string(plan.doubts) +
+                            (plan.doubts == 1 ? " doubt" : " doubts") +
+                            ", so this run paid nothing. Correct the file or the options. To pay "
+                            "it as it is, pass --strict=false");
+}
+
+ExitCode apply(const ApplyArguments& given, const Common& common) {
+  ApplyArguments arguments = given;
   if (auto sound = check_apply_arguments(arguments); !sound)
     return refuse_usage(common, sound.error().detail);
+  if (!arguments.template_path.empty())
+    if (auto loaded = load_template(arguments.template_path, arguments.plan.file); !loaded)
+      return refuse(common, loaded.error());
   files::RejectsFile rejects(find_rejects_path(arguments));
   if (!rejects.path().empty())
     if (auto opened = rejects.open(); !opened) return refuse(common, opened.error());
@@ -373,7 +401,8 @@ ExitCode apply(const ApplyArguments& arguments, const Common& common) {
     const ExitCode code = refuse(common, settled.error());
     return settled.error().code == Code::payment_conflict ? ExitCode::usage : code;
   }
-  for (const std::string& warning : plan->warnings) print_error("warning: " + warning);
+  if (auto sound = report_warnings(*plan, arguments.is_strict()); !sound)
+    return refuse(common, sound.error());
   if (arguments.plan.only_checks) return check_plan(arguments, *target, *plan, rejects, common);
   return send_plan(arguments, *target, *plan, run, turn->token, rejects, common);
 }

@@ -24,7 +24,7 @@ constexpr const char* kApplyRules =
     "\n"
     "Examples:\n"
     "  casbook apply demo payments.csv --check\n"
-    "  casbook apply demo payments.csv --expect-rows 5 --expect-total 7166.40\n"
+    "  casbook apply demo payments.csv --strict --expect-rows 5 --expect-total 7166.40\n"
     "  casbook apply demo payouts.csv --debit bank --ledger EUR --batch 2026-03";
 
 // Moves these options of the help under a heading of their own.
@@ -114,6 +114,9 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
       .add_flag("--check-first", arguments.checks_first,
                 "Pay nothing if --check would find a row that is not paid")
       ->excludes("--check");
+  command.add_flag_function(
+      "--strict", [&arguments](int64_t count) { arguments.plan.file.is_strict = count > 0; },
+      "Pay nothing if an order may be skipped, or be paid twice, early or to another payee");
   command.add_flag("--retry-refused", arguments.retries_refused,
                    "Try again the rows that the book has refused, or has reported as rejected");
   add_form_options(command, arguments.plan.file);

@@ -20,6 +20,8 @@ struct ApplyArguments {
   bool is_new_message = false;
   bool skips_message_check = false;
   std::string paid_before = "refuse";
+
+  bool is_strict() const { return plan.file.is_strict.value_or(false); }
 };
 
 // Returns the text that the help has after the options.

@@ -23,15 +23,21 @@ namespace {
 
 constexpr CommandText kListFilesText{"list", "List each version of the files that were applied",
                                      "Example:\n  casbook file list demo"};
-constexpr CommandText kShowFileText{"show", "Show the state of each order of a file",
-                                    "An order is waiting, rejected, superseded or "
-                                    "paid.\n\nExample:\n  casbook file show demo payments.csv"};
+constexpr CommandText kShowFileText{
+    "show", "Show the state of each order of a file",
+    "An order is waiting, rejected, superseded, paid or "
+    "paid_elsewhere.\n\nExample:\n  casbook file show demo payments.csv"};
 constexpr CommandText kReportFileText{
     "report", "Write a current pain.002 or rejects file, and pay nothing",
     "A transfer that a pain.002 calls rejected is paid afterwards only with --retry-refused.\n\n"
     "Example:\n  casbook file report demo payments.csv --rejects unpaid.csv"};
 constexpr const char* kFileKindNames[] = {"table", "batch", "pain.001"};
-constexpr const char* kOrderStatusNames[] = {"waiting", "rejected", "superseded", "paid"};
+constexpr const char* kOrderStatusNames[] = {"waiting", "rejected", "superseded", "paid",
+                                             "paid_elsewhere"};
+
+size_t index_of_state(const files::OrderState& state) {
+  return static_cast<size_t>(state.status) + (state.is_paid_elsewhere() ? 1 : 0);
+}
 
 struct FileArguments {
   std::string book, name, sender, kind, rejects, status_report;
@@ -116,7 +122,7 @@ Json describe_order(const files::FileHeader& header, const files::PlannedRow& ro
   const files::OrderText text = header.text_of(row.fields);
   const bool has_reason = state.reason != Code{};
   return {{"line", row.line},
-          {"state", kOrderStatusNames[static_cast<size_t>(state.status)]},
+          {"state", kOrderStatusNames[index_of_state(state)]},
           {"payment_id", files::find_payment_id(header, row, state)},
           {"end_to_end_id", row.names.end_to_end},
           {"debit_account", text.debit_account},
@@ -126,7 +132,8 @@ Json describe_order(const files::FileHeader& header, const files::PlannedRow& ro
           {"reference", text.reference},
           {"reason", has_reason ? code_name(state.reason) : ""},
           {"detail", state.detail},
-          {"reported", state.is_reported}};
+          {"reported", state.is_reported},
+          {"paid_by", state.is_paid_elsewhere() ? state.detail : ""}};
 }
 
 ExitCode show_file(const FileArguments& arguments, const Common& common) {
@@ -144,7 +151,8 @@ ExitCode show_file(const FileArguments& arguments, const Common& common) {
                {"amount", Align::right},
                {"ledger"},
                {"reason", Align::left, ""},
-               {"reported", Align::left, "no"}},
+               {"reported", Align::left, "no"},
+               {"paid_by", Align::left, ""}},
               common.json, arguments.as_csv);
   for (const files::Order& order : file->orders)
     for (const files::PlannedRow& row : order.step().rows)
@@ -232,8 +240,7 @@ ExitCode report_file(const FileArguments& arguments, const Common& common) {
   Json object = {{"name", file->entry.name}, {"version", file->entry.version}};
   for (size_t i = 0; i < std::size(kOrderStatusNames); ++i)
     object[kOrderStatusNames[i]] = std::ranges::count(
-        file->orders, i,
-        [](const files::Order& order) { return static_cast<size_t>(order.state.status); });
+        file->orders, i, [](const files::Order& order) { return index_of_state(order.state); });
   print_object(object, common.json);
   return ExitCode::done;
 }

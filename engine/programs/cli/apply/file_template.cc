@@ -34,10 +34,17 @@ constexpr TemplateKey kTemplateKeys[] = {
     {"ledger", &FileOptions::ledger},
 };
 
+constexpr const char* kStrictKey = "strict";
+
 Result<void> take_template_value(const std::string& name, const Json& value, FileOptions& options) {
   const auto expected = [&](const std::string& what) {
     return base::bad_argument("--template: " + base::quoted(name) + ": expected " + what);
   };
+  if (name == kStrictKey) {
+    if (!value.is_boolean()) return expected("true or false");
+    if (!options.is_strict) options.is_strict = value.get<bool>();
+    return {};
+  }
   const auto* const key = std::ranges::find(kTemplateKeys, name, &TemplateKey::name);
   if (key == std::end(kTemplateKeys)) return expected("an option that --save-template saves");
   if (key->text) {
@@ -82,6 +89,7 @@ Result<void> save_template(const std::string& path, const FileOptions& options) 
     if (key.text && !(options.*key.text).empty()) object[std::string(key.name)] = options.*key.text;
     if (key.list && !(options.*key.list).empty()) object[std::string(key.name)] = options.*key.list;
   }
+  if (options.is_strict.value_or(false)) object[kStrictKey] = true;
   files::NewFile file("--save-template", path);
   const auto opened = file.open(object.dump(2, ' ', false, Json::error_handler_t::replace) + "\n");
   const auto published = opened ? file.publish(true) : opened.error();

@@ -4,7 +4,6 @@
 
 #include "base/error.h"
 #include "base/quote.h"
-#include "files/formats/currency_signs.h"
 #include "files/formats/local_forms.h"
 #include "support/time_text.h"
 
@@ -22,18 +21,6 @@ constexpr std::string_view kOlderCutRow =
     "the rejects file: empty this cell)";
 constexpr size_t kDetailColumn = 3;
 
-// Returns the decimal mark that an amount with one reading implies, as 1,50 and 1.250.000 imply a
-// comma. Returns 0 if it implies none, or is not an amount.
-char find_implied_mark(std::string_view amount) {
-  const char found = find_decimal_mark(amount);
-  const size_t last = amount.find_last_of(".,");
-  const std::string plain = to_plain_amount(amount, found, 0);
-  if (last == amount.npos || plain.find_first_not_of(".0123456789") != plain.npos ||
-      std::ranges::count(plain, '.') > 1)
-    return 0;
-  return found ? found : amount[last] == '.' ? ',' : '.';
-}
-
 std::string explain_missing_ledger(std::string_view name) {
   if (name.empty()) return "the row names no ledger (currency). If it is a totals row, delete it";
   return "the book has no ledger " + base::quoted(name);
@@ -46,19 +33,12 @@ bool is_free_text(const FileHeader& header, size_t place) {
 
 }  // namespace
 
-// Returns the decimal mark that an option or the amounts so far show, or 0.
-char RowJudge::find_known_mark() const {
-  if (plan_.form.decimal_mark) return plan_.form.decimal_mark;
-  if (!first_with_comma_.empty()) return first_with_point_.empty() ? ',' : '\0';
-  return plan_.form.separator == ',' || !first_with_point_.empty() ? '.' : '\0';
-}
-
 RowEnd RowJudge::judge_end(const CsvRecord& record) {
   if (record.has_line_end) {
     last_row_.learn(record);
     return record.fields.size() < header_.count_named() ? RowEnd::cut : RowEnd::complete;
   }
-  const RowEnd end = last_row_.judge(record, find_known_mark());
+  const RowEnd end = last_row_.judge(record, marks_.find_known_mark());
   if (end == RowEnd::doubtful) plan_.doubtful_end = last_row_.describe(record);
   return end;
 }
@@ -130,63 +110,21 @@ void RowJudge::take_stored_readings(PlannedRow& row) {
 }
 
 void RowJudge::settle_amount(PlannedRow& row) {
-  const size_t place = header_.find(&OrderText::amount);
-  if (place >= row.fields.size()) return;
-  if (const auto [number, currency] = split_currency(row.fields[place]);
-      !currency.empty() && is_currency_of(currency, header_.text_of(row.fields).ledger))
-    row.fields[place] = std::string(number);
-  const std::string_view amount = trim_blanks(row.fields[place]);
-  const char said = plan_.form.decimal_mark, found = find_decimal_mark(amount);
-  const auto note_first = [&](std::string& first) {
-    if (first.empty()) first = base::quoted(amount) + " in line " + std::to_string(row.line);
-  };
-  if (!has_two_readings(amount)) {
-    if (const char implied = find_implied_mark(amount))
-      note_first(implied == ',' ? first_with_comma_ : first_with_point_);
-  } else if (said) {
-    if (!options_.decimal.empty() && plan_.form.separator != 0) note_first(first_decided_);
-    row.fields[place] =
-        found == said ? std::string(amount) + "0" : to_plain_amount(amount, said, 0);
-  } else if (first_ambiguous_.empty() && (found == '.' || plan_.form.separator != ',')) {
-    first_ambiguous_ = "line " + std::to_string(row.line) + ": " + explain_two_readings(amount);
-  }
-}
-
-// A comma-separated file is assumed to use decimal points, unless an amount contradicts that.
-Result<void> RowJudge::check_file() const {
-  if (!lookups_) return lookups_;
-  const bool is_point = plan_.form.decimal_mark == '.';
-  const std::string& contrary = is_point ? first_with_comma_ : first_with_point_;
-  if (!first_decided_.empty() && !contrary.empty())
-    return base::bad_argument(
-        "--decimal " + options_.decimal + " decides the ambiguous amount " + first_decided_ +
-        ", but the amount " + contrary + " implies a decimal " + (is_point ? "comma" : "point") +
-        ". The ambiguous amount could be wrong by a factor of 1000. Correct the option or the "
-        "file. This run paid nothing");
-  if (first_ambiguous_.empty()) return {};
-  if (plan_.form.separator != ',')
-    return base::bad_argument(first_ambiguous_ + ". This run paid nothing");
-  if (first_with_comma_.empty()) return {};
-  return base::bad_argument(first_ambiguous_ + ". The amount " + first_with_comma_ +
-                            " implies a decimal comma. This run paid nothing");
+  if (const size_t place = header_.find(&OrderText::amount); place < row.fields.size())
+    marks_.settle(row.fields[place], header_.text_of(row.fields).ledger, row.line);
 }
 
 Result<void> RowJudge::read_amount(const OrderText& text, PlannedRow& row) {
   LedgerRows& sums = plan_.in_ledger[row.ledger];
   const uint32_t scale = plan_.ledgers[row.ledger].scale;
-  const char mark = find_decimal_mark(text.amount);
   ++sums.rows;
   if (!text.payment_options.empty() && text.amount == "all") {
     row.amount = text.amount;
     return {};
   }
-  if (const std::string_view currency = split_currency(text.amount).currency; !currency.empty())
-    return base::bad_argument("amount " + base::quoted(text.amount) + " has the currency " +
-                              base::quoted(currency) + ", but the row's ledger is " +
-                              base::quoted(text.ledger));
-  if ((mark == ',' || scale == 0) && has_two_readings(text.amount))
-    return base::bad_argument(explain_two_readings(text.amount));
-  row.amount = to_plain_amount(text.amount, mark, scale);
+  auto plain = read_settled_amount(text.amount, text.ledger, scale);
+  if (!plain) return plain.error();
+  row.amount = std::move(*plain);
   const auto amount = parse_amount(row.amount, scale);
   const bool is_other_side = !text.postings.empty() && text.debit_account.empty();
   if (amount && !is_other_side && __builtin_add_overflow(sums.total, *amount, &sums.total))

@@ -1,6 +1,7 @@
 // Parses the rows of a file and decides whether each can be sent.
 #pragma once
 
+#include "files/formats/decimal_marks.h"
 #include "files/plan/apply_plan.h"
 #include "files/plan/batch_ids.h"
 #include "files/plan/due_rows.h"
@@ -28,12 +29,10 @@ class RowJudge {
   Result<uint32_t> read(PlannedRow& row, service::NamedRequest& order);
   // Rewrites the row's amount if it would be parsed differently in a rejects file.
   void settle_amount(PlannedRow& row);
-  // Refuses the whole file with bad_argument if an amount is ambiguous and the decimal mark is
-  // unknown or contradicted by another amount.
-  Result<void> check_file() const;
+  // Returns what refuses the whole file.
+  Result<void> check_file() const { return lookups_ ? marks_.check() : lookups_; }
 
  private:
-  char find_known_mark() const;
   RowEnd judge_end(const CsvRecord& record);
   bool has_right_width(const CsvRecord& record);
   // Returns nothing for an unused ID, and after a failure, which check_file() then returns.
@@ -52,10 +51,7 @@ class RowJudge {
   Result<void> lookups_;
   bool has_seen_row_ = false;
   size_t first_width_ = 0;
-  // Each of these describes the first such amount with its line, or is empty.
-  std::string first_with_comma_, first_with_point_;  // shows that this is the decimal mark
-  std::string first_decided_;                        // has two readings, and --decimal chose one
-  std::string first_ambiguous_;
+  DecimalMarks marks_{plan_.form, options_};
 };
 
 }  // namespace casbook::files

@@ -280,11 +280,27 @@ uint64_t Accounts::hash_of(const ExternalId& text) const {
                           seed + static_cast<uint64_t>(text.kind()));
 }
 
+// A new account is looked for in each form and each part, and all those cache misses can overlap.
+void Accounts::prefetch_buckets(const ExternalId& text) const {
+  const uint64_t hash = hash_of(text);
+  const uint64_t count = store_.mapping().first_cells(arena::CellTable::directory).count;
+  const uint32_t newest = store_.mapping().count_doublings(GrowingTable::accounts);
+  for (uint32_t part = 0; part <= newest; ++part) {
+    const auto [first, buckets] = commit::find_part(count, part);
+    const Unit home = tables_.directory(first + base::reduce(hash, buckets));
+    const auto* const bytes = reinterpret_cast<const std::byte*>(&store_.cell(home));
+    for (uint64_t line = 0; line < commit::units_of(2 * kDirectoryEntries); ++line)
+      base::prefetch(bytes + line * commit::kUnitBytes);
+  }
+}
+
 uint64_t Accounts::index_of(const AccountId& id, commit::Executor* executor) const {
   // Most often it is there as it was sent, and the other forms are not made.
   const ExternalId sent = base::OlderIds::sent(id.value);
   if (const Place place = locate(sent, executor); place.index != UINT64_MAX) return place.index;
-  for (const ExternalId& text : base::OlderIds(id.value)) {
+  const base::OlderIds forms(id.value);
+  for (const ExternalId& text : forms) prefetch_buckets(text);
+  for (const ExternalId& text : forms) {
     if (base::is_same_text(text, sent) || sent.has_digest()) continue;
     if (const Place place = locate(text, executor); place.index != UINT64_MAX) return place.index;
   }

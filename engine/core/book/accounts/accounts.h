@@ -56,6 +56,7 @@ class Accounts {
   // Finds `text` as it is in the directory, or where it goes.
   Place locate(const ExternalId& text, commit::Executor* executor) const;
   Place locate_in_part(const ExternalId& text, uint32_t part, commit::Executor* executor) const;
+  void prefetch_buckets(const ExternalId& text) const;
   uint64_t hash_of(const ExternalId& text) const;
   void read(Unit unit, uint32_t words, commit::Executor* executor, commit::CellImage& image) const;
   Result<Account> confirm_same(uint64_t index, const AccountOptions& options,

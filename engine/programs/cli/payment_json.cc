@@ -13,6 +13,14 @@ Json user_data_json(const std::array<uint64_t, 2>& user_data) {
   return Json::array({std::to_string(user_data[0]), std::to_string(user_data[1])});
 }
 
+// The user data may as well be a number of the payer's own, so only a plausible time counts.
+bool has_order_time(const PaymentInfo& payment) {
+  constexpr uint64_t kYear1990Ms = 631'152'000'000;
+  const auto [time_ms, high] = payment.user_data;
+  return high == 0 && time_ms >= kYear1990Ms &&
+         time_ms <= static_cast<uint64_t>(payment.time_ms + kDayMs);
+}
+
 }  // namespace
 
 void add_particulars(const PaymentInfo& payment, Json& object) {
@@ -25,6 +33,8 @@ void add_particulars(const PaymentInfo& payment, Json& object) {
   }
   if (!payment.reference().empty()) object["reference"] = payment.reference();
   if (!payment.user().empty()) object["user"] = payment.user();
+  if (has_order_time(payment))
+    object["ordered_at"] = format_time(static_cast<int64_t>(payment.user_data[0]));
 }
 
 void add_terms(const PaymentInfo& payment, service::Names& names, Json& object) {

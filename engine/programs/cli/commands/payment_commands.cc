@@ -141,7 +141,7 @@ ExitCode search_payments(const SearchArguments& arguments, const Common& common)
     if (arguments.as_csv)
       csv.emplace(names, is_filtered ? PaymentExport::Rows::chosen : PaymentExport::Rows::all);
   };
-  Table table({{"position", Align::right}, {"time"}, {"id"}, {"kind"}, {"postings"}, {"reference"}, {"user", Align::left, ""}},
+  Table table({{"position", Align::right}, {"time"}, {"id"}, {"kind"}, {"postings"}, {"reference"}, {"user", Align::left, ""}, {"ordered_at", Align::left, ""}},
               common.json);
   const auto put = [&](const PaymentInfo& payment) {
     if (arguments.code.value_or(payment.code) != payment.code) return true;

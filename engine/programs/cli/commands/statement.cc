@@ -40,7 +40,7 @@ std::vector<Column> statement_columns(bool as_csv) {
                               {"reference"}};
   if (as_csv)
     columns.insert(columns.end(), {{"related"}, {"code"}, {"position"}, {"account"}, {"ledger"}});
-  columns.push_back({"user", Align::left, ""});
+  columns.insert(columns.end(), {{"user", Align::left, ""}, {"ordered_at", Align::left, ""}});
   return columns;
 }
 

@@ -1,9 +1,11 @@
 // account list: all accounts at one position, or their sums.
 #include <map>
 
+#include "base/clock.h"
 #include "cli/answers.h"
 #include "cli/balance_json.h"
 #include "cli/book_options.h"
+#include "cli/commands/trial_balance.h"
 #include "cli/open_book.h"
 #include "shared/output.h"
 
@@ -20,15 +22,20 @@ constexpr CommandText kListAccountsText{
     "closed or frozen accounts are not marked. With --json, an open account whose\n"
     "code is 0 has only the fields that casbook balance prints.\n"
     "\n"
+    "With --from or --to, it prints a trial balance: the opening balance, debits,\n"
+    "credits and closing balance of each account, and their totals for each ledger.\n"
+    "\n"
     "Examples:\n"
     "  casbook account list demo\n"
     "  casbook account list demo --ledger CZK --prefix shop- --sum\n"
-    "  casbook account list demo --at 2026-12-31 --csv"};
+    "  casbook account list demo --at 2026-12-31 --csv\n"
+    "  casbook account list demo --from 2026-12-01 --to 2026-12-31"};
 
 struct AccountListArguments {
   std::string book, ledger, prefix;
   std::optional<uint64_t> code;
   service::AskedMoment at;
+  service::AskedPeriod period;
   bool as_sums = false, as_csv = false;
 
   bool takes(const AccountInfo& info) const {
@@ -53,6 +60,10 @@ std::vector<Column> account_columns(const AccountListArguments& arguments) {
     columns[0] = {"ledger"}, columns[1] = {"accounts", Align::right};
   else if (arguments.at.is_now())
     columns.insert(columns.end(), {{"code", Align::right, "0"}, {"state", Align::left, "open"}});
+  // casbook account import needs them.
+  if (arguments.as_csv && !arguments.as_sums && arguments.at.is_now())
+    columns.insert(columns.end(),
+                   {{"min_available", Align::right}, {"max_available", Align::right}});
   return columns;
 }
 
@@ -61,8 +72,17 @@ Json listed_account_json(const service::AccountReading& account, bool is_now, bo
   Json object = balance_json({info.id.value.text(), info.ledger, info.scale}, account.balance);
   const bool is_marked = info.closed || info.frozen != Frozen::no || info.code != 0;
   if (is_now && (is_marked || !as_json)) add_state(info, object);
+  if (!as_json && info.limits.min_available)
+    object["min_available"] = format_amount(*info.limits.min_available, info.scale);
+  if (!as_json && info.limits.max_available)
+    object["max_available"] = format_amount(*info.limits.max_available, info.scale);
   if (is_now && account.has_moved) object["state"] = "moved";
   return object;
+}
+
+void warn_if_not_ended(int64_t end_ms, const std::string& fact) {
+  if (end_ms - 1 > base::wall_clock_ms())
+    print_error("warning: " + fact + ", so later payments can still change these figures");
 }
 
 ExitCode list_accounts(const AccountListArguments& arguments, const Common& common) {
@@ -71,6 +91,15 @@ ExitCode list_accounts(const AccountListArguments& arguments, const Common& comm
   if (!arguments.ledger.empty())
     if (const auto ledger = (*book)->find_ledger(arguments.ledger); !ledger)
       return refuse(common, ledger.error());
+  const auto takes = [&](const AccountInfo& info) { return arguments.takes(info); };
+  const service::AskedPeriod& period = arguments.period;
+  if (period.from_ms || period.to_ms) {
+    warn_if_not_ended(period.to_ms.value_or(INT64_MAX), "the period has not ended");
+    const auto printed = print_trial_balance(
+        **book, {period, takes, arguments.as_sums, common.json, arguments.as_csv});
+    return printed ? ExitCode::done : refuse(common, printed.error());
+  }
+  warn_if_not_ended(arguments.at.before_ms.value_or(0), "--at is in the future");
   struct Totals {
     Sum available = 0, held = 0;
     uint64_t accounts = 0;
@@ -90,7 +119,6 @@ ExitCode list_accounts(const AccountListArguments& arguments, const Common& comm
            sum.accounts + 1, account.info.scale, account.balance.position};
     return true;
   };
-  const auto takes = [&](const AccountInfo& info) { return arguments.takes(info); };
   if (auto listed = (*book)->list_accounts({arguments.at, takes}, {begin, add}); !listed)
     return refuse(common, listed.error());
   for (const auto& [ledger, sum] : ledgers)
@@ -109,7 +137,9 @@ void add_account_list(Menu& menu, CLI::App& account_group) {
   auto arguments = std::make_shared<AccountListArguments>();
   CLI::App& command =
       add_with_book(menu, account_group, kListAccountsText, arguments, list_accounts);
-  add_moment(command, arguments->at);
+  CLI::Option* const at = add_moment(command, arguments->at);
+  add_period(command, arguments->period, PeriodText::explained);
+  at->excludes("--from")->excludes("--to");
   command.add_option("--ledger", arguments->ledger, "List only accounts in this ledger")
       ->type_name("LEDGER");
   add_whole_number(command, "--code", arguments->code, "List only accounts with this code");

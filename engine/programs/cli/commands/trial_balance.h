@@ -1,0 +1,21 @@
+// The balances of accounts before and after a period, and their turnover in it.
+#pragma once
+
+#include "service/ledger_service.h"
+
+namespace casbook::cli {
+
+struct TrialBalanceQuery {
+  service::AskedPeriod period;
+  std::function<bool(const AccountInfo&)> takes;
+  bool only_totals = false;
+  bool as_json = false;
+  bool as_csv = false;
+};
+
+// Prints a line for each account that `takes` and that was open at the period's end, unless
+// `only_totals`, and then one for each ledger. Errors: those of reading the history; bad_argument
+// for a sharded book; damaged if the turnover does not lead to a closing balance.
+Result<void> print_trial_balance(service::LedgerService& book, const TrialBalanceQuery& query);
+
+}  // namespace casbook::cli

@@ -16,7 +16,7 @@ import re
 from pathlib import Path
 from typing import NamedTuple
 
-from payment_files import FileScene, Transfer, batch, message
+from payment_files import FileScene, Transfer, batch, has_stopped_child, message
 from scene import BUILD, Group, Process, Scene, main, until
 from small_table import SmallHost
 
@@ -294,14 +294,6 @@ class CarelessSenders(FileScene):
                 self.assertEqual([payee for payee in due - moved if states[payee] == "paid"], [], (text, shown))
         print(dict(seen))
         self.assertLessEqual({"refused", "twice", "skipped"}, set(seen))
-
-
-def has_stopped_child(pid):
-    try:
-        children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
-        return any(") T " in Path(f"/proc/{child}/stat").read_text() for child in children)
-    except OSError:
-        return False
 
 
 if __name__ == "__main__":

@@ -142,7 +142,7 @@ Result<std::string> AccountNames::resolve_number(const std::string& written,
 
 Result<void> AccountNames::resolve(PlannedRow& row) {
   const FileHeader& header = plan_.form.header;
-  if (header.is_export) return {};  // it has the ids of a book
+  if (header.is_export || options_.keeps_account_names) return {};  // it has the ids of a book
   const OrderText text = header.text_of(row.fields);
   const std::pair<OrderPart, std::string_view> sides[] = {
       {&OrderText::debit_account, text.debit_bank}, {&OrderText::credit_account, text.credit_bank}};

@@ -160,19 +160,12 @@ class Planner {
     for (const service::NamedPosting& posting : order.postings) named_.push_back({posting.account, row.ledger});
   }
 
-  // A gateway does not tell the size of its book, so there only the opening finds it full.
-  uint64_t count_account_room() const {
-    if (!book_.local()) return kAccountsMax;
-    const BookStatus status = book_.local()->status();
-    return (options_.may_book_grow ? kAccountsMax : status.accounts_max) - status.accounts;
-  }
-
   void note_new_accounts() {
     for (const PlannedAccount& account : named_) {
       if (plan_.new_account_places.contains(account.id.value) || book_.find_account(account.id))
         continue;
       if (!room_) {
-        room_ = count_account_room();
+        room_ = count_account_room(book_, options_.may_book_grow);
         if (book_.find_account(account.id)) continue;  // by another run, and counted in the status
       }
       is_book_full_ |= plan_.new_accounts.size() == *room_;
@@ -247,7 +240,17 @@ void Plan::doubt_row(uint64_t line, const std::string& warning) {
     warnings.push_back("line " + std::to_string(line) + ": " + warning);
 }
 
+uint64_t count_account_room(const service::LedgerService& book, bool may_book_grow) {
+  if (!book.local()) return kAccountsMax;
+  const BookStatus status = book.local()->status();
+  return (may_book_grow ? kAccountsMax : status.accounts_max) - status.accounts;
+}
+
 std::optional<uint32_t> Plan::find_ledger(std::string_view name) const {
+  return files::find_ledger(ledgers, name);
+}
+
+std::optional<uint32_t> find_ledger(std::span<const LedgerInfo> ledgers, std::string_view name) {
   auto found = std::ranges::find(ledgers, name, &LedgerInfo::name);
   const auto is_alike = [&](const LedgerInfo& ledger) { return is_same_code(ledger.name, name); };
   if (found == ledgers.end() && std::ranges::count_if(ledgers, is_alike) == 1)

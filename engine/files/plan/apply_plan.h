@@ -60,14 +60,18 @@ struct Plan {
 
   void doubt(std::string warning);
   void doubt_row(uint64_t line, const std::string& warning);
-  // Returns the ledger's place in `ledgers`. The letter case matters only if two ledgers differ in
-  // nothing else.
   std::optional<uint32_t> find_ledger(std::string_view name) const;
 };
+
+// Returns the ledger's place. The letter case matters only if two ledgers differ in nothing else.
+std::optional<uint32_t> find_ledger(std::span<const LedgerInfo> ledgers, std::string_view name);
+// A gateway does not tell the size of its book, so there only the opening finds it full.
+uint64_t count_account_room(const service::LedgerService& book, bool may_book_grow);
 
 struct PlanOptions {
   FileOptions file;
   bool opens_accounts = false, only_checks = false, ids_as_written = false;
+  bool keeps_account_names = false;  // An IBAN or a number means the account as it is written.
   bool may_book_grow = false;  // an opening waits for a full table of accounts to grow
 };
 

@@ -154,14 +154,15 @@ ChangedIds::~ChangedIds() = default;
 
 void ChangedIds::add(uint64_t line, const service::NamedRequest& order) {
   payments_->add(line, "payment_id", order.id().value, look_at(order.id().value));
-  for (const service::NamedPosting& posting : order.postings) {
-    const AccountId& id = posting.account;
-    const Look look = look_at(id.value);
-    if (look <= Look::cut_to_zeros && (accounts_->has_counted(id.value) || book_.find_account(id)))
-      continue;
-    accounts_->add(line, posting.side == Side::debit ? "debit_account" : "credit_account", id.value,
-                   look);
-  }
+  for (const service::NamedPosting& posting : order.postings)
+    add_account(line, posting.side == Side::debit ? "debit_account" : "credit_account",
+                posting.account);
+}
+
+void ChangedIds::add_account(uint64_t line, const char* column, const AccountId& id) {
+  const Look look = look_at(id.value);
+  if (look > Look::cut_to_zeros || (!accounts_->has_counted(id.value) && !book_.find_account(id)))
+    accounts_->add(line, column, id.value, look);
 }
 
 Result<void> ChangedIds::check() const {

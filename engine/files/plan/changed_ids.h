@@ -20,6 +20,7 @@ class ChangedIds {
   explicit ChangedIds(service::LedgerService& book);
   ~ChangedIds();
   void add(uint64_t line, const service::NamedRequest& order);
+  void add_account(uint64_t line, const char* column, const AccountId& id);
   Result<void> check() const;
 
  private:

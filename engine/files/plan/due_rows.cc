@@ -42,7 +42,19 @@ bool has_past_year(std::string_view text) {
   return false;
 }
 
+std::vector<size_t> list_status_places(const FileHeader& header) {
+  std::vector<size_t> places = header.possible_statuses;
+  if (header.has(&OrderText::status)) places.push_back(header.find(&OrderText::status));
+  return places;
+}
+
 }  // namespace
+
+std::string_view find_waiting_status(const FileHeader& header, const PlannedRow& row) {
+  for (const size_t place : list_status_places(header))
+    if (is_among(kWaitingStatuses, row.fields[place])) return row.fields[place];
+  return {};
+}
 
 DueRows::DueRows(Plan& plan, const FileOptions& options) : plan_(plan), options_(options) {
   const time_t now = std::time(nullptr);
@@ -144,9 +156,7 @@ Result<void> DueRows::check_status(const PlannedRow& row) const {
 void DueRows::doubt_paid_status(const PlannedRow& row) const {
   const FileHeader& header = plan_.form.header;
   if (!options_.payable_statuses.empty()) return;
-  std::vector<size_t> places = header.possible_statuses;
-  if (header.has(&OrderText::status)) places.push_back(header.find(&OrderText::status));
-  for (const size_t place : places)
+  for (const size_t place : list_status_places(header))
     if (is_among(kPaidStatuses, row.fields[place]))
       return plan_.doubt_row(
           row.line, "column " + base::quoted(header.columns[place].name) + " has " +

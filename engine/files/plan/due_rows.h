@@ -8,6 +8,9 @@ namespace casbook::files {
 // Returns whether the row was not due at that time, in any zone.
 bool is_due_after(const PlannedRow& row, int64_t time_ms);
 
+// Returns the row's status if that says that it is still to be paid, and otherwise "".
+std::string_view find_waiting_status(const FileHeader& header, const PlannedRow& row);
+
 class DueRows {
  public:
   DueRows(Plan& plan, const FileOptions& options);

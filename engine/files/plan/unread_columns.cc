@@ -139,7 +139,8 @@ Result<void> judge_columns(Plan& plan, const PlanOptions& options,
   const FileHeader& header = plan.form.header;
   const DueRows dates(plan, options.file);
   std::vector<UnreadColumn> columns = list_unread_columns(plan, options.file);
-  if (columns.empty() && !header.has(&OrderText::status)) return {};
+  if (columns.empty() && !header.has(&OrderText::status) && header.possible_statuses.empty())
+    return {};
   const bool judges_dates = !header.has(&OrderText::execution_date) &&
                             std::ranges::count(options.file.columns, "execution_date=") == 0;
   const bool judges_banks =

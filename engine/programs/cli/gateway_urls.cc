@@ -16,7 +16,7 @@ constexpr std::string_view kUrlCommands[] = {
     "file list", "file show", "file report",
     "payment link", "payment show", "payment search",
     "hold place", "hold capture", "hold change", "hold void", "hold show", "hold list",
-    "account open", "account show", "account list", "account set",
+    "account open", "account import", "account show", "account list", "account set",
     "account freeze", "account unfreeze", "account close", "account reopen",
     "ledger open", "ledger list", "lease list", "config show", "config get", "config history"};
 // clang-format on

@@ -70,6 +70,7 @@ void add_balance_command(Menu& menu);
 void add_payment_commands(Menu& menu);
 void add_pay_commands(Menu& menu, CLI::App& payment_group);
 void add_account_list(Menu& menu, CLI::App& account_group);
+void add_account_import(Menu& menu, CLI::App& account_group);
 void add_ledger_commands(Menu& menu);
 void add_config_commands(Menu& menu);
 void add_feed_command(Menu& menu);

@@ -3,6 +3,7 @@ import csv
 import io
 import json
 import subprocess
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from scene import Host, Scene, run
@@ -35,6 +36,15 @@ def batch(transfers: list[Transfer], name: str = "B", day: str = "2020-01-06", p
 def message(name: str, *batches: str) -> str:
     return (f"<Document><CstmrCdtTrfInitn><GrpHdr><MsgId>{name}</MsgId></GrpHdr>{''.join(batches)}"
             "</CstmrCdtTrfInitn></Document>\n")
+
+
+def has_stopped_child(pid: int) -> bool:
+    """Returns whether the command's worker has stopped at a fault point."""
+    try:
+        children = Path(f"/proc/{pid}/task/{pid}/children").read_text().split()
+        return any(") T " in Path(f"/proc/{child}/stat").read_text() for child in children)
+    except OSError:
+        return False
 
 
 class Applied(NamedTuple):

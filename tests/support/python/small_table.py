@@ -15,8 +15,8 @@ TABLE = 1000
 class SmallHost(Host):
     arena_limits = {**Host.arena_limits, "payments": TABLE, "window": "forever"}
 
-    def __init__(self, scene, node=0, archive=True):
-        super().__init__(scene, node)
+    def __init__(self, scene, node=0, archive=True, book="till"):
+        super().__init__(scene, node, book)
         self.configure_table("journal", archive=archive)
         self.runs = self.journal / "ids"
 

@@ -2,7 +2,6 @@
 #include <cmath>
 
 #include "api/book_impl.h"
-#include "api/live_resize.h"
 #include "base/error.h"
 #include "book/spill/spill_state.h"
 #include "cli/answers.h"
@@ -36,19 +35,10 @@ namespace casbook::cli {
 
 namespace {
 
-// Returns bad_argument unless the gateway can show this user all IDs and accounts of one book.
-Result<void> expect_whole_view(const client::RemoteService& book, const std::string& what) {
-  if (book.is_sharded())
-    return base::bad_argument(what + " does not work with the URL of a sharded deployment");
-  if (book.reads_all()) return {};
-  return base::bad_argument(what + " needs a gateway user with the permission read for everything");
-}
-
 Result<void> expect_dry_run_possible(const ApplyArguments& arguments, const ApplyTarget& target) {
-  if (!target.remote()) return {};
-  if (arguments.plan.only_checks) return expect_whole_view(*target.remote(), "--check");
-  if (arguments.checks_first) return expect_whole_view(*target.remote(), "--check-first");
-  if (arguments.retries_refused) return expect_whole_view(*target.remote(), "--retry-refused");
+  if (arguments.plan.only_checks) return target.expect_whole_view("--check");
+  if (arguments.checks_first) return target.expect_whole_view("--check-first");
+  if (arguments.retries_refused) return target.expect_whole_view("--retry-refused");
   return {};
 }
 
@@ -57,13 +47,13 @@ Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const Appl
   Result<FileTurn> turn = FileTurn{};
   if (files::has_generated_ids(plan)) {
     const std::string what = files::has_batch_ids(plan.form.header) ? "a --batch" : "a pain.001";
-    const auto whole = target.remote() ? expect_whole_view(*target.remote(), "comparing " + what + " with earlier files") : Result<void>();
+    const auto whole = target.expect_whole_view("comparing " + what + " with earlier files");
     if (!whole) turn = whole.error();
     if (whole && !arguments.plan.only_checks) turn = take_file_turn(target);
   }
   // Two strict runs must not both find an order unpaid. A table's payments need no guard.
   if (!files::has_generated_ids(plan) && arguments.is_strict() && !arguments.plan.only_checks &&
-      (!target.remote() || expect_whole_view(*target.remote(), ""))) {
+      target.expect_whole_view("--strict")) {
     const auto taken = take_file_turn(target);
     if (!taken && taken.error().code != Code::no_permission) return taken;
     if (taken) turn->lease = taken->lease;
@@ -111,9 +101,8 @@ Result<files::Plan> make_checked_plan(const ApplyArguments& arguments, const App
   if (const Book* const local = (*book)->local()) {
     // A host that does not lead may have an empty book for now. The file is not to blame.
     if (auto leading = expect_leading(*local, target); !leading && local->ledgers().empty()) return leading.error();
-    const auto core = BookAccess::core_of(*local);
-    options.may_book_grow = api::can_accounts_grow(*core) || api::is_being_resized(*core);
   }
+  options.may_book_grow = may_book_grow(**book);
   auto plan = files::make_plan(arguments.file, options, **book);
   if (!plan) return plan;
   if (!arguments.saved_template.empty())
@@ -123,10 +112,7 @@ Result<files::Plan> make_checked_plan(const ApplyArguments& arguments, const App
   if (auto checked = files::check_hold_rows(*plan, **book); !checked) return checked.error();
   if (!arguments.status_report.empty())
     if (auto reportable = files::expect_reportable(*plan); !reportable) return reportable.error();
-  if (!plan->form.first_decoded.empty())
-    print_error("the file is not valid UTF-8, so it is read as " + plan->form.code_page->name() +
-                ", which gives \"" + plan->form.first_decoded +
-                "\". If that is wrong, pass --encoding");
+  warn_of_code_page(plan->form);
   return plan;
 }
 

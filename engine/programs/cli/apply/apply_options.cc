@@ -5,6 +5,7 @@
 #include <unistd.h>
 #include "base/error.h"
 #include "cli/gateway_urls.h"
+#include "shared/output.h"
 
 namespace casbook::cli {
 
@@ -35,11 +36,6 @@ void group_options(CLI::App& command, const char* heading,
 
 void add_form_options(CLI::App& command, files::FileOptions& file) {
   command
-      .add_option("--column", file.columns,
-                  "Read the file's column HEADING as COLUMN. With an empty HEADING, ignore COLUMN")
-      ->type_name("COLUMN=HEADING")
-      ->allow_extra_args(false);
-  command
       .add_option("--ignore-column", file.ignored_columns,
                   "Neither read nor judge the column HEADING")
       ->type_name("HEADING")
@@ -48,16 +44,6 @@ void add_form_options(CLI::App& command, files::FileOptions& file) {
       .add_option("--header", file.header,
                   "For a file without a header, its headings in order, such as payee,,amount")
       ->type_name("LIST");
-  command
-      .add_option("--decimal", file.decimal,
-                  "Decimal separator, for amounts such as 1.234 or 1,234")
-      ->check(CLI::IsMember({"point", "comma"}));
-  command.add_option("--dates", file.dates, "Order of day and month, for dates such as 03/04/2026")
-      ->check(CLI::IsMember({"dmy", "mdy"}));
-  command
-      .add_option("--encoding", file.encoding,
-                  "Encoding of FILE, such as windows-1250 (default: detected)")
-      ->type_name("NAME");
   command
       .add_option("--bank-codes", file.bank_codes,
                   "Identify accounts as BANK/NUMBER (use), or by NUMBER alone (ignore)")
@@ -69,22 +55,21 @@ void add_form_options(CLI::App& command, files::FileOptions& file) {
       ->allow_extra_args(false);
 }
 
+CLI::Validator expect_name() {
+  return {[](const std::string& name) {
+            return files::trim_blanks(name).empty() ? "expected a name" : "";
+          },
+          ""};
+}
+
 void add_payout_options(CLI::App& command, files::FileOptions& file) {
-  const CLI::Validator is_named(
-      [](const std::string& name) {
-        return files::trim_blanks(name).empty() ? "expected a name" : "";
-      },
-      "");
   add_id(command, "--debit", file.debit_account,
          "Payer of all rows, for a file without that column");
-  command.add_option("--ledger", file.ledger, "Ledger of the rows that name none")
-      ->type_name("NAME")
-      ->check(is_named);
   command
       .add_option("--batch", file.batch,
                   "For a file without payment IDs, make them from this name and each row's content")
       ->type_name("NAME")
-      ->check(is_named);
+      ->check(expect_name());
 }
 
 bool is_stream(const std::string& path) {
@@ -104,6 +89,36 @@ bool is_same_path(const std::string& one, const std::string& other) {
 
 std::string describe_apply() { return kApplyForms + files::describe_columns() + kApplyRules; }
 
+void add_table_options(CLI::App& command, files::PlanOptions& options) {
+  files::FileOptions& file = options.file;
+  command
+      .add_option("--column", file.columns,
+                  "Read the file's column HEADING as COLUMN. With an empty HEADING, ignore COLUMN")
+      ->type_name("COLUMN=HEADING")
+      ->allow_extra_args(false);
+  command
+      .add_option("--decimal", file.decimal,
+                  "Decimal separator, for amounts such as 1.234 or 1,234")
+      ->check(CLI::IsMember({"point", "comma"}));
+  command.add_option("--dates", file.dates, "Order of day and month, for dates such as 03/04/2026")
+      ->check(CLI::IsMember({"dmy", "mdy"}));
+  command
+      .add_option("--encoding", file.encoding,
+                  "Encoding of FILE, such as windows-1250 (default: detected)")
+      ->type_name("NAME");
+  command.add_option("--ledger", file.ledger, "Ledger of the rows that name none")
+      ->type_name("NAME")
+      ->check(expect_name());
+  command.add_flag("--ids-as-written", options.ids_as_written,
+                   "Accept IDs that look as if a spreadsheet had damaged them");
+}
+
+void warn_of_code_page(const files::FileForm& form) {
+  if (!form.first_decoded.empty())
+    print_error("the file is not valid UTF-8, so it is read as " + form.code_page->name() +
+                ", which gives \"" + form.first_decoded + "\". If that is wrong, pass --encoding");
+}
+
 void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
   command.add_option("FILE", arguments.file, "Table with a header row, or pain.001 message")
       ->required()
@@ -119,6 +134,7 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
       "Pay nothing if an order may be skipped, or be paid twice, early or to another payee");
   command.add_flag("--retry-refused", arguments.retries_refused,
                    "Try again the rows that the book has refused, or has reported as rejected");
+  add_table_options(command, arguments.plan);
   add_form_options(command, arguments.plan.file);
   add_payout_options(command, arguments.plan.file);
   command
@@ -172,8 +188,6 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
                   "What to do if rows were paid so long ago that the book has forgotten their IDs")
       ->check(CLI::IsMember({"refuse", "skip", "pay"}))
       ->default_str("refuse");
-  command.add_flag("--ids-as-written", arguments.plan.ids_as_written,
-                   "Accept IDs that look as if a spreadsheet had damaged them");
   group_options(command, "Options for files in other forms",
                 {"--column", "--ignore-column", "--header", "--decimal", "--dates", "--encoding",
                  "--bank-codes", "--pay-status", "--debit", "--ledger", "--batch", "--template",

@@ -26,6 +26,10 @@ struct ApplyArguments {
 
 // Returns the text that the help has after the options.
 std::string describe_apply();
+// Adds the options that say how any table is read.
+void add_table_options(CLI::App& command, files::PlanOptions& options);
+// Says which code page was guessed, if any.
+void warn_of_code_page(const files::FileForm& form);
 // `arguments` must outlive `command`.
 void add_apply_options(CLI::App& command, ApplyArguments& arguments);
 // Returns the name under which the book records the table at this path.

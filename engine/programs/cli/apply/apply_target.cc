@@ -1,5 +1,8 @@
 #include "cli/apply/apply_target.h"
 
+#include "api/book_impl.h"
+#include "api/live_resize.h"
+#include "base/error.h"
 #include "cli/gateway_urls.h"
 #include "cli/open_book.h"
 #include "files/record/file_records.h"
@@ -31,6 +34,19 @@ Result<std::shared_ptr<service::LedgerService>> ApplyTarget::open_again(
   if (!own) return own.error();
   (*own)->require_all_groups();
   return {*own};
+}
+
+Result<void> ApplyTarget::expect_whole_view(const std::string& what) const {
+  if (remote_ && remote_->is_sharded())
+    return base::bad_argument(what + " does not work with the URL of a sharded deployment");
+  if (!remote_ || remote_->reads_all()) return {};
+  return base::bad_argument(what + " needs a gateway user with the permission read for everything");
+}
+
+bool may_book_grow(const service::LedgerService& book) {
+  if (!book.local()) return false;
+  const auto core = BookAccess::core_of(*book.local());
+  return api::can_accounts_grow(*core) || api::is_being_resized(*core);
 }
 
 Result<void> ApplyTarget::await_best_level() const {

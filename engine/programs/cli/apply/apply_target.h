@@ -24,19 +24,24 @@ class ApplyTarget {
   // Opens the same book for a worker, which needs its own connection.
   Result<std::shared_ptr<service::LedgerService>> open_again(
       const service::LevelOptions& level) const;
-  // Waits until no crash can undo what the book has now, which must include this many entries.
+  // Returns bad_argument unless this user sees all IDs and accounts of one book.
+  Result<void> expect_whole_view(const std::string& what) const;
+  // Waits until no crash can undo what the book has now.
+  Result<void> await_best_level() const;
+  // Does that, and fails with undone unless the book then has this many entries.
   Result<void> await_entries(uint64_t tag, uint64_t count) const;
 
  private:
   ApplyTarget(std::string book, Common common)
       : book_(std::move(book)), common_(std::move(common)) {}
 
-  Result<void> await_best_level() const;
-
   std::string book_;
   Common common_;
   std::chrono::milliseconds timeout_{};
   std::shared_ptr<client::RemoteService> remote_;
 };
+
+// Returns whether an opening waits for a full table of accounts to grow.
+bool may_book_grow(const service::LedgerService& book);
 
 }  // namespace casbook::cli

@@ -58,6 +58,7 @@ WorkerReport run_worker_process(const files::ApplySetting& setting) {
     fruitless_deaths = setting.board.progress().steps == answered ? fruitless_deaths + 1 : 0;
     report.is_given_up = fruitless_deaths == kFruitlessDeathsMax;
   }
+  report.progress = setting.board.progress();
   report.failure = static_cast<Code>(flags.failure.load_relaxed());
   report.has_lost_leader = flags.lost_leader.load_relaxed() != 0;
   report.duration = std::chrono::steady_clock::now() - start;

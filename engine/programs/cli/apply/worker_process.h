@@ -6,6 +6,7 @@
 namespace casbook::cli {
 
 struct WorkerReport {
+  files::SendingProgress progress{};
   uint64_t killed = 0;
   Code failure{};            // of the environment, which ended the worker
   bool is_given_up = false;  // It died again and again without an answer.

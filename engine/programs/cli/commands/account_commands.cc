@@ -313,8 +313,9 @@ void add_changes(Menu& menu, CLI::App& group) {
 }  // namespace
 
 void add_account_commands(Menu& menu) {
-  CLI::App& group = menu.group("account", "Open, list, change, freeze and close accounts");
+  CLI::App& group = menu.group("account", "Open, import, list, change, freeze and close accounts");
   add_open(menu, group);
+  add_account_import(menu, group);
   add_on_account(menu, group, kShowText, show_account, service::Access::read);
   add_account_list(menu, group);
   add_changes(menu, group);

@@ -1,0 +1,227 @@
+"""`account import` gives a book the accounts, balances and old payments of another ledger, or changes nothing."""
+import csv
+import gzip
+import io
+import json
+import signal
+
+from mishaps import note_time
+from payment_files import HEADER, FileScene, has_stopped_child
+from scene import BUILD, Group, Process, main, until
+from small_table import SmallHost
+
+LONG = "x" * 64
+ACCOUNTS = f"""account,ledger,available,held,min_available,max_available,code,state
+bank,EUR,-2600.50,0.00,,,0,open
+Zoë,EUR,1480.25,20.00,0.00,1490.00,7,frozen:debits
+"late, overdrawn",EUR,-50.00,0.00,-20.00,,0,open
+{LONG},EUR,1150.25,0.00,,1000.00,0,frozen
+empty,EUR,0.00,0.00,0.00,,0,open
+gone,EUR,0.00,0.00,0.00,,0,closed
+"""
+PAYMENTS = f"""{HEADER},time
+t1,gone,Zoë,30,EUR,2025-11-05
+t2,empty,bank,5,EUR,2025-11-06T10:00:00Z
+t3,bank,empty,5,EUR,2025-11-07
+"""
+
+
+def read_table(text):
+    rows = csv.DictReader(io.StringIO(text))
+    return {row["account"]: {**row, "position": ""} for row in rows if not row["account"].startswith("opening-")}
+
+
+class ImportScene(FileScene):
+    def setUp(self):
+        super().setUp()
+        self.payments = self.folder / "payments"
+        self.payments.write_text(PAYMENTS)
+
+    def start_book(self):
+        self.host = SmallHost(self).start()
+
+    def open(self, *accounts):
+        """The book begins without accounts."""
+
+    def take(self, content, options="", code=0, book="till"):
+        self.file.unlink(missing_ok=True)
+        self.file.write_bytes(content.encode() if isinstance(content, str) else content)
+        self.done = self.host.run(f"account import {book} {self.file} --json {options}", code)
+        return json.loads(self.done.stdout)
+
+    def listed(self):
+        return self.host.run("account list till --csv").stdout
+
+    def expect_nothing_changes(self, content, reason, options=""):
+        before = self.listed()
+        for more in "--check", "":
+            self.take(content, f"{options} {more}", 2)
+            self.assertIn(reason, self.done.stderr)
+        self.assertEqual(read_table(self.listed()), read_table(before))
+        self.assertEqual(len(self.listed().splitlines()), len(before.splitlines()))
+
+
+class Imports(ImportScene):
+    def test_the_list_of_one_book_makes_another_like_it(self):
+        self.assertEqual(self.take(ACCOUNTS, "--check")["new_accounts"], 7)
+        self.assertEqual(read_table(self.listed()), {})
+        self.assertEqual(self.take(ACCOUNTS)["executed"], 5)
+        self.assertEqual(read_table(self.listed()), read_table(ACCOUNTS))
+        self.host.run("account open till =SUM --ledger EUR")
+        self.host.run("account close till opening-balances/EUR")
+        listed = self.listed()
+        self.start_book()
+        self.host.run("ledger open till EUR --scale 2")
+        for executed in 5, 0:
+            self.assertEqual(self.take(listed)["executed"], executed)
+            self.assertEqual(read_table(self.listed()), read_table(listed))
+        self.assertTrue(self.host.ask("account show till opening-balances/EUR")[0]["closed"])
+        self.host.run("audit till")
+
+    def test_old_payments_keep_their_ids_and_dates(self):
+        self.take(ACCOUNTS, f"--payments {self.payments}")
+        self.assertEqual(read_table(self.listed()), read_table(ACCOUNTS))
+        self.assertEqual([(line.get("payment"), line.get("ordered_at")) for line in self.host.ask("statement till gone")[1:-1]],
+                         [("opening/gone", None), ("t1", "2025-11-05T00:00:00.000Z")])
+        self.assertIn("2025-11-06T10:00", self.host.run("payment search till --id t2").stdout)
+        retry = "pay till --id t3 --debit bank=5 --credit empty=5"
+        self.assertEqual(self.host.ask(retry, 1)[0]["outcome"], "payment_conflict")
+        self.assertTrue(self.host.ask(retry + " --time 2025-11-07")[0]["replayed"])
+        self.assertEqual(read_table(self.listed()), read_table(ACCOUNTS))
+        self.host.run("refund till t2 --id back")
+        self.host.run("pay till --id number --debit bank=5 --credit empty=5 --user-data 7_0")
+        self.assertNotIn("ordered_at", self.host.ask("payment show till number")[0])
+
+    def test_a_repetition_leaves_later_work_alone(self):
+        self.take(ACCOUNTS)
+        self.host.run("account unfreeze till Zoë")
+        self.host.run("pay till --id later --debit Zoë=5 --credit empty=5")
+        self.host.run("hold void till opening-hold/Zoë")
+        before = read_table(self.listed())
+        self.assertEqual([self.take(ACCOUNTS).get(key) for key in ("executed", "balances_that_differ")], [0, 2])
+        self.assertEqual(read_table(self.listed()), before)
+
+    def test_an_interrupted_import_is_finished_by_the_next(self):
+        self.file.write_text(ACCOUNTS)
+        for count in 1, 2, 2, 1:
+            run = Process(self, BUILD / "tests/casbook-instrumented", "account", "import", "till", self.file, "--payments",
+                          self.payments, env={**self.host.env, "CASBOOK_FAULT": f"payment_committed:{count}:stop"})
+            until(lambda: has_stopped_child(run.pid), run.said)
+            run.end(signal.SIGKILL)
+        self.host.reboot()
+        until(lambda: self.host.run("health till", None).returncode == 0)
+        self.assertGreater(self.take(ACCOUNTS, f"--payments {self.payments}")["executed"], 0)
+        self.assertEqual(read_table(self.listed()), read_table(ACCOUNTS))
+
+    def test_saved_variants_read_like_the_clean_file(self):
+        self.take(ACCOUNTS)
+        rows = list(csv.reader(io.StringIO(ACCOUNTS)))
+
+        def write(separator=",", amount=str, order=slice(None), **options):
+            text = io.StringIO()
+            csv.writer(text, delimiter=separator, **options).writerows(
+                [amount(cell) if "." in cell else cell for cell in row[order]] for row in rows)
+            return text.getvalue()
+
+        def in_brackets(cell):
+            return f"(€{-float(cell):,.2f})" if cell[0] == "-" else f"€{float(cell):,.2f}"
+
+        for variant in ("\ufeff" + write(), write().encode("utf-16"), write().encode("cp1252"), write("\t"),
+                        gzip.compress(ACCOUNTS.encode()), ACCOUNTS.rstrip(), ACCOUNTS.replace("\n", "\r"),
+                        write(quoting=csv.QUOTE_ALL), write(order=slice(None, None, -1)), write(amount=in_brackets),
+                        "sep=;\n" + write(";", lambda cell: f"{float(cell):_.2f}".replace(".", ",").replace("_", ".")),
+                        write(amount=lambda cell: cell[1:] + "-" if cell[0] == "-" else f"{float(cell):g}"),
+                        "Balances of December\n\n" + ACCOUNTS.replace("\n", ",\n") + ",,,,,,,,\n",
+                        ACCOUNTS.replace("account,ledger", "Account ID,Currency").replace("EUR", "eur")):
+            said = self.take(variant)
+            self.assertEqual([said[key] for key in ("accounts", "new_accounts", "executed", "balances_that_differ")],
+                             [7, 0, 0, 0], variant)
+
+    def test_bad_input_names_its_line_and_changes_nothing(self):
+        for old, new, reason in (("-50.00", "-50.001", "line 4: available"), ("-50.00", "-5O", "line 4: available"),
+                                 ("-50.00", "-51", "add up to -1.00"), ("empty,EUR", "empty,USD", "line 6: ledger"),
+                                 ("empty,", "bank,", "also in line 2"), ("empty,", ",", "line 6: account"),
+                                 ("empty,", "7.30048E+14,", "line 6, column account"), (",7,", ",-7,", "line 3: code"),
+                                 ("1490.00", "-1", "line 3: max_available"), (",20.00", ",-20.00", "line 3: held"),
+                                 ("0,frozen\n", "0,closed\n", "line 5: state"), (",closed", ",clo", "line 7: state"),
+                                 (",0,closed", "", "line 7: expected 8 fields"), ("account,", "name,", "--column account="),
+                                 ("account,", "a,EUR,1,0,,,0,open\naccount,", "line 1: this account is above")):
+            self.expect_nothing_changes(ACCOUNTS.replace(old, new), reason)
+        self.expect_nothing_changes("account;balance\na;1.000\n", "ambiguous", "--ledger EUR --partial")
+        self.expect_nothing_changes("account,balance\na,1.00\nb,12", "may be truncated", "--ledger EUR --partial")
+        for old, new, reason in (("t3,bank", "t3,other", 'line 4: debit account "other"'), ("t3,", "t1,", "line 4: line 2"),
+                                 (",30,", ",x,", "line 2: "), (",time", ",time,status", "line 2: expected 7")):
+            self.payments.write_text(PAYMENTS.replace(old, new))
+            self.expect_nothing_changes(ACCOUNTS, f"--payments: {reason}", f"--payments {self.payments}")
+        self.payments.write_text(f"{HEADER},status\nt,bank,empty,1,EUR,pending\n")
+        self.expect_nothing_changes(ACCOUNTS, '"pending"', f"--payments {self.payments}")
+
+    def test_a_book_that_contradicts_the_file_is_left_as_it_is(self):
+        self.assertEqual(self.take("account,balance\na,5\nb,0\n", "--ledger EUR --partial")["remainders"], {"EUR": "-5.00"})
+        self.host.run("account open till used --ledger EUR")
+        self.host.run("pay till --id t1 --debit a=5 --credit used=5")
+        self.payments.write_text(f"{HEADER}\nt1,new,b,1,EUR\n")
+        for rows, reason, options in (("a,6,,", "another answer", ""), ("a,0,,", "another balance", ""),
+                                      ("b,0,0,", "min_available none", ""), ("b,0,,1", "the code 0", ""),
+                                      ("used,5,,", "not from this import", ""),
+                                      ("b,0,,", "--payments: line 2", f"--payments {self.payments}")):
+            self.expect_nothing_changes(f"account,balance,min_available,code\nnew,1,,\n{rows}\n", reason,
+                                        f"--ledger EUR --partial {options}")
+
+    def test_it_works_by_url(self):
+        (users := self.folder / "users").write_text("default nopass read pay manage\n")
+        url = f"redis://{self.host.start_gateway('--users', users, '--listen', '127.0.0.1:0').endpoint}"
+        for executed in 9, 0:
+            self.assertEqual(self.take(ACCOUNTS, f"--payments {self.payments}", book=url)["executed"], executed)
+        self.assertEqual(read_table(self.host.run(f"account list {url} --csv").stdout), read_table(ACCOUNTS))
+
+    def test_it_works_on_a_follower(self):
+        group = Group(SmallHost(self, node) for node in (1, 2, 3))
+        group.configure(election_timeout="2s")
+        for host in group:
+            host.configure("forward = true\n")
+            host.start()
+        group.run("ledger open till EUR --scale 2")
+        self.host = next(host for host in group if host is not group.leader())
+        until(lambda: self.host.ask("ledger list till"))
+        self.take(ACCOUNTS, f"--payments {self.payments} --timeout 30s")
+        self.assertEqual(read_table(group.leader().run("account list till --csv").stdout), read_table(ACCOUNTS))
+
+
+class TrialBalances(ImportScene):
+    def test_they_agree_with_statements_and_with_each_other(self):
+        self.take(ACCOUNTS)
+        times = [note_time()]
+        for lines in (["pay till --id a --debit bank=9 --credit empty=9", "hold place till --id h --debit empty --amount 5 --ttl 1h"],
+                      ["hold capture till h --id c --credit bank=3", "refund till a --id r --amount 1",
+                       "account open till new --ledger EUR", "pay till --id b --debit bank=3 --credit new=2 --credit bank=1"]):
+            for line in lines:
+                self.host.run(line + " --durable")
+            times.append(note_time())
+        url = f"redis://{self.host.start_gateway('--listen', '127.0.0.1:0').endpoint}"
+        closing = None
+        for period in f"--to {times[0]}", f"--from {times[0]} --to {times[1]}", f"--from {times[1]} --to {times[2]}":
+            done = self.host.run(f"account list till {period} --json")
+            self.assertEqual((done.stderr, done.stdout), ("", self.host.run(f"account list {url} {period} --json").stdout))
+            *lines, total = map(json.loads, done.stdout.splitlines())
+            for line in lines:
+                first, *_, last = self.host.ask(f"statement till '{line['account']}' {period}")
+                self.assertEqual([line[key] for key in ("opening", "debits", "credits", "closing")],
+                                 [first["balance"], last["debits"], last["credits"], last["balance"]], line)
+                self.assertEqual(line["opening"], (closing or {}).get(line["account"], "0.00"))
+            closing = {line["account"]: line["closing"] for line in lines}
+            self.assertEqual((total["kind"], total["closing"], total["debits"]), ("total", "0.00", total["credits"]))
+            self.assertEqual([total], self.host.ask(f"account list till {period} --sum"))
+            at_position = self.host.ask(f"account list till --at {total['position']} --prefix bank")
+            self.assertEqual(at_position[0]["available"], closing["bank"])
+        self.assertEqual(total["debits"], "6.00")
+
+    def test_a_period_that_has_not_ended_gets_a_warning(self):
+        self.take(ACCOUNTS)
+        for options in "--from 2020-01-01", "--from 2020-01-01 --to 2999-01-01", "--at 2999-01-01":
+            self.assertIn("can still change", self.host.run(f"account list till {options}").stderr)
+        self.assertIn("later time", self.host.run("account list till --from 2021-01-01 --to 2020-01-01", 2).stderr)
+
+
+if __name__ == "__main__":
+    main()

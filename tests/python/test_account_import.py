@@ -7,7 +7,7 @@ import signal
 
 from mishaps import note_time
 from payment_files import HEADER, FileScene, has_stopped_child
-from scene import BUILD, Group, Process, main, until
+from scene import BUILD, Group, Host, Process, main, until
 from small_table import SmallHost
 
 LONG = "x" * 64
@@ -100,6 +100,7 @@ class Imports(ImportScene):
         before = read_table(self.listed())
         self.assertEqual([self.take(ACCOUNTS).get(key) for key in ("executed", "balances_that_differ")], [0, 2])
         self.assertEqual(read_table(self.listed()), before)
+        self.assertIn("is not frozen", self.done.stderr)
 
     def test_an_interrupted_import_is_finished_by_the_next(self):
         self.file.write_text(ACCOUNTS)
@@ -163,10 +164,34 @@ class Imports(ImportScene):
         self.payments.write_text(f"{HEADER}\nt1,new,b,1,EUR\n")
         for rows, reason, options in (("a,6,,", "another answer", ""), ("a,0,,", "another balance", ""),
                                       ("b,0,0,", "min_available none", ""), ("b,0,,1", "the code 0", ""),
-                                      ("used,5,,", "not from this import", ""),
+                                      ("used,5,,", "would have 10.00", ""),
                                       ("b,0,,", "--payments: line 2", f"--payments {self.payments}")):
             self.expect_nothing_changes(f"account,balance,min_available,code\nnew,1,,\n{rows}\n", reason,
                                         f"--ledger EUR --partial {options}")
+
+    def test_a_corrected_file_does_not_repeat_what_was_imported(self):
+        options = f"--payments {self.payments}"
+        self.take(ACCOUNTS, options)
+        self.expect_nothing_changes(ACCOUNTS.replace("late, overdrawn", "late"), '"opening-balances/EUR" would have 50.00', options)
+        self.payments.write_text(PAYMENTS + "t4,bank,empty,5,EUR,\nt5,empty,bank,5,EUR,\n")
+        self.assertEqual(self.take(ACCOUNTS, options)["executed"], 2)
+        self.payments.write_text(PAYMENTS.replace("t3", "renamed"))
+        self.expect_nothing_changes(ACCOUNTS, "would have -2605.50 instead of -2600.50", options)
+
+    def test_a_column_that_may_have_the_balances_needs_a_decision(self):
+        for headings in "amount,x", "opening balance,closing balance":
+            self.expect_nothing_changes(f"account,{headings}\na,0,1\n", "--column balance=", "--ledger EUR")
+        self.take("account,name\na,Ann\n", "--ledger EUR --column balance=")
+        self.assertIn("overdrawn without limit", self.done.stderr)
+
+    def test_a_finite_window_must_have_room_for_the_ids(self):
+        self.host = Host(self)
+        self.host.run("create till --accounts 9000 --payments 1000")
+        self.host.run("ledger open till EUR --scale 2")
+        self.payments.write_text(PAYMENTS.replace("t2", "01700000-0000-7000-8000-000000000000"))
+        self.expect_nothing_changes(ACCOUNTS, "line 3: the time in the ID", f"--payments {self.payments}")
+        said = self.take("account,balance\n" + "".join(f"a{n},1\n" for n in range(8000)), "--ledger EUR --partial", 1)
+        self.assertEqual((said["outcome"], read_table(self.listed())), ("payment_window_full", {}))
 
     def test_it_works_by_url(self):
         (users := self.folder / "users").write_text("default nopass read pay manage\n")
@@ -215,6 +240,9 @@ class TrialBalances(ImportScene):
             at_position = self.host.ask(f"account list till --at {total['position']} --prefix bank")
             self.assertEqual(at_position[0]["available"], closing["bank"])
         self.assertEqual(total["debits"], "6.00")
+        # Once a period has long begun, its opening balances are read too, and must fit.
+        self.program, self.host.env["CASBOOK_CLOCK_AHEAD"] = BUILD / "tests/casbook-instrumented", "3600000"
+        self.assertEqual(self.command("account", "list", "till", "--json", *period.split()).stdout, done.stdout)
 
     def test_a_period_that_has_not_ended_gets_a_warning(self):
         self.take(ACCOUNTS)

@@ -14,7 +14,7 @@ CREATE TABLE public.accounts (id text PRIMARY KEY, currency char(3), balance num
 CREATE TABLE public.transfers (id text PRIMARY KEY, payer text, payee text, amount numeric(19, 4), currency char(3),
                                created_at timestamptz);
 INSERT INTO public.accounts VALUES ('bank', 'EUR', -1180.25, NULL, 'active'), ('alice', 'EUR', 1230.25, 0, 'active'),
-    ('bob', 'EUR', -50, 20, 'frozen'), ('gone', 'EUR', 0, 0, 'closed');
+    ('bob', 'EUR', -50, 20, 'frozen'), ('gone', 'EUR', 0, 0, 'closed'), ('+420, "J"', 'EUR', 0, 0, 'active');
 INSERT INTO public.transfers VALUES ('t1', 'gone', 'alice', 30, 'EUR', '2025-11-05 10:00:00.123456+01'),
     ('t2', 'bob', 'alice', 70, 'EUR', '2025-11-06 10:00:00+00');
 """

@@ -100,6 +100,12 @@ class AccountsReader {
     return places;
   }
 
+  bool is_balance_chosen() const {
+    return std::ranges::any_of(options_.file.columns, [](const std::string& choice) {
+      return choice.starts_with("balance=") || choice.starts_with("available=");
+    });
+  }
+
   Result<void> take_header(const std::vector<std::string>& headings) {
     size_t chosen = 0;
     std::vector<std::string> unread = headings;
@@ -129,7 +135,15 @@ class AccountsReader {
       return base::bad_argument("header: expected a column ledger, or else --ledger NAME");
     is_escaped_ = places_[kAvailable] && places_[kHeld] && std::erase(unread, "position") > 0;
     std::erase(unread, "");
+    const bool has_balance = places_[kBalance] || places_[kAvailable];
+    for (const std::string& heading : unread)
+      if (!is_balance_chosen() && (!has_balance || simplify_heading(heading).ends_with("balance")))
+        return base::bad_argument(
+            "header: the column " + base::quoted(heading) +
+            " may have the balances. Choose them with --column balance=HEADING, or none with "
+            "--column balance=");
     file_.unread_headings = std::move(unread);
+    file_.has_minimum = places_[kMin].has_value();
     for (width_ = headings.size(); trim_blanks(headings[width_ - 1]).empty();) --width_;
     return {};
   }

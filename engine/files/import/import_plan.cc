@@ -83,7 +83,8 @@ class ImportPlanner {
     const FileHeader& header = payments.form.header;
     for (const PlannedRow& row : step.rows) {
       if (row.reject != Code{}) return base::bad_argument(row.detail);
-      if (const std::string_view status = find_waiting_status(header, row); !status.empty())
+      if (const std::string_view status = find_waiting_status(header, row);
+          !status.empty() && !payments.has_chosen_statuses)
         return base::bad_argument("expected a payment that was made, but its status is " +
                                   base::quoted(status));
     }
@@ -206,6 +207,10 @@ class ImportPlanner {
 
 }  // namespace
 
+bool is_counter_account(const ImportedAccount& account) {
+  return account.id.starts_with(kCounterPrefix);
+}
+
 std::string make_opening_id(const ImportedAccount& account) {
   return make_id(kOpeningPrefix, account);
 }
@@ -217,6 +222,7 @@ Error refuse_step(size_t stage, uint64_t line, const std::string& why) {
 
 Result<ImportPlan> make_import_plan(AccountsFile file, Plan payments, bool is_partial) {
   ImportPlan plan{std::move(file)};
+  plan.is_partial = is_partial;
   plan.stages[ImportPlan::kPayments] = std::move(payments);
   const auto planned = ImportPlanner(plan).run(is_partial);
   return planned ? Result(std::move(plan)) : planned.error();

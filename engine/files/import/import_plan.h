@@ -19,8 +19,10 @@ struct ImportPlan {
   std::vector<AccountLimits> interim_limits{};
   std::vector<bool> has_opening{};
   std::vector<Sum> remainders{};  // that the counter accounts keep, by ledger
+  bool is_partial = false;
 };
 
+bool is_counter_account(const ImportedAccount& account);
 std::string make_opening_id(const ImportedAccount& account);
 
 // `payments` may have no rows. Unless `is_partial`, the balances of each ledger must add up to

@@ -6,6 +6,7 @@
 #include "files/formats/table_reader.h"
 #include "files/matching/paid_before.h"
 #include "files/plan/id_uses.h"
+#include "support/notices.h"
 
 namespace casbook::files {
 
@@ -50,6 +51,7 @@ Result<void> ImportRun::take_account(size_t place, const service::AccountReading
   const bool is_added = account.line == 0;
   Progress& progress = progress_[place];
   progress.exists = true;
+  progress.expected = Sum{reading.balance.available} + reading.balance.held;
   progress.has_final_limits = is_added || info.limits == account.limits;
   progress.has_final_state = is_added || (account.is_closed ? info.closed
                                                             : account.frozen == Frozen::no ||
@@ -87,6 +89,7 @@ Result<void> ImportRun::compare_stage(service::LedgerService& book, size_t stage
     if (auto checked = reject_paid_before(plan, book); !checked) return checked;
   const auto is_answered = find_answered_steps(plan, book);
   if (!is_answered) return is_answered.error();
+  unpaid_steps_ += std::ranges::count(*is_answered, false);
   Result<void> sound;
   const auto note = [&](uint64_t place, const Step& step, const Error* why) {
     const bool is_paid = (*is_answered)[place];
@@ -97,10 +100,15 @@ Result<void> ImportRun::compare_stage(service::LedgerService& book, size_t stage
                               why->message() + ")");
     for (const PlannedRow& row : step.rows) {
       const OrderText text = plan.form.header.text_of(row.fields);
-      for (const std::string_view id : {text.debit_account, text.credit_account}) {
+      const bool moves_money = !is_paid && stage != ImportPlan::kHolds;
+      const Sum amount =
+          moves_money ? *parse_posted_amount(row.amount, plan.ledgers[row.ledger].scale) : 0;
+      for (const auto& [id, change] :
+           {std::pair(text.debit_account, -amount), std::pair(text.credit_account, amount)}) {
         if (id.empty()) continue;
         Progress& progress = progress_[plan_.file.places.at(key_of(id))];
         (is_paid ? progress.has_paid_step : progress.has_unpaid_step) = true;
+        progress.expected += change;
       }
     }
   };
@@ -127,6 +135,20 @@ Result<void> ImportRun::expect_no_other_openings(service::LedgerService& book) c
   return {};
 }
 
+// This also refuses a corrected file whose new IDs would repeat what its earlier form has paid.
+Result<void> ImportRun::expect_right_outcome(size_t place) const {
+  const ImportedAccount& account = accounts_[place];
+  const Progress& progress = progress_[place];
+  const Sum wanted = Sum{account.available} + account.held;
+  const uint32_t scale = plan_.file.ledgers[account.ledger].scale;
+  const bool is_free = plan_.is_partial && is_counter_account(account);
+  if (!progress.has_unpaid_step || is_free || progress.expected == wanted) return {};
+  return refuse_account(account, "would have " + format_sum(progress.expected, scale) +
+                                     " instead of " + format_sum(wanted, scale) +
+                                     ". Another form of these files was imported, or other "
+                                     "payments have changed its balance");
+}
+
 Result<uint64_t> ImportRun::compare(service::LedgerService& book) {
   auto done = read_accounts(book);
   const auto missing =
@@ -142,8 +164,8 @@ Result<uint64_t> ImportRun::compare(service::LedgerService& book) {
     if (!progress.exists) continue;
     if (progress.has_unpaid_step && progress.is_blocked)
       return refuse_account(accounts_[i], "exists, and is closed or frozen");
-    if (progress.has_money && !progress.has_paid_step &&
-        (progress.has_unpaid_step || (!is_repeated && !progress.has_final_balance)))
+    if (auto right = expect_right_outcome(i); !right) return right.error();
+    if (progress.has_money && !is_repeated && !progress.has_final_balance)
       return refuse_account(accounts_[i], "exists, and has money that is not from this import");
     if (progress.has_unpaid_step && may_have_forgotten && accounts_[i].line != 0)
       return refuse_account(accounts_[i], "exists, and the book may have forgotten its import");
@@ -188,10 +210,14 @@ Result<void> ImportRun::finish_accounts(service::LedgerService& book) {
     client::ChangeAccount change{account.id};
     if (progress.exists ? !progress.has_final_limits : plan_.interim_limits[i] != account.limits)
       change.bounds = service::bounds_of(account.limits);
-    // An account that has been used since its import may have been unfrozen or reopened for that.
+    // After a complete import, an account may have been unfrozen or reopened in order to use it.
     const bool needs_state =
         !progress.has_final_state &&
-        (!progress.exists || progress.has_unpaid_step || progress.has_final_balance);
+        (!progress.exists || progress.has_unpaid_step || progress.has_final_balance ||
+         (unpaid_steps_ > 0 && !account.is_closed));
+    if (!progress.has_final_state && !needs_state)
+      notify_user("warning: the account " + base::quoted(account.id) +
+                  " has been used, and is not " + (account.is_closed ? "closed" : "frozen"));
     if (needs_state && account.frozen != Frozen::no) change.frozen = account.frozen;
     auto done = change.bounds || change.frozen ? book.change(change, nullptr) : Result<void>();
     if (done && needs_state && account.is_closed)

@@ -16,8 +16,9 @@ class ImportRun {
   // Changes nothing. Returns how many accounts are new. Errors: bad_argument if an account or a
   // payment ID of the book contradicts the import.
   Result<uint64_t> compare(service::LedgerService& book);
+  uint64_t count_unpaid_steps() const { return unpaid_steps_; }
   Result<void> open_accounts(service::LedgerService& book);
-  // Gives the accounts their limits and states.
+  // Gives the accounts their limits and states, and warns of a state that it leaves.
   Result<void> finish_accounts(service::LedgerService& book);
   // Returns how many accounts have another balance than in the file. Errors: undone if the book
   // lacks a part of the import.
@@ -33,15 +34,18 @@ class ImportRun {
     bool has_money = false;
     bool has_paid_step = false;
     bool has_unpaid_step = false;
+    Sum expected = 0;  // the balance once the unpaid steps are paid
   };
 
   Result<void> read_accounts(service::LedgerService& book);
   Result<void> take_account(size_t place, const service::AccountReading& reading);
   Result<void> compare_stage(service::LedgerService& book, size_t stage, bool has_begun);
+  Result<void> expect_right_outcome(size_t place) const;
   Result<void> expect_no_other_openings(service::LedgerService& book) const;
 
   ImportPlan& plan_;
   const std::vector<ImportedAccount>& accounts_;
+  uint64_t unpaid_steps_ = 0;
   std::vector<Progress> progress_;  // for each account
 };
 

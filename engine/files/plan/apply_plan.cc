@@ -263,6 +263,7 @@ Result<Plan> make_plan(const std::string& path, const PlanOptions& options, serv
   constexpr uint64_t kRowDoubtsShown = 100;
   Plan plan;
   plan.row_doubts_shown_max = options.only_checks ? UINT64_MAX : kRowDoubtsShown;
+  plan.has_chosen_statuses = !options.file.payable_statuses.empty();
   plan.ledgers = book.ledgers();
   plan.in_ledger.resize(plan.ledgers.size());
   Planner planner(plan, options, book);

@@ -47,6 +47,7 @@ struct Plan {
   uint64_t cut_line = 0;                      // of the last row, where the file breaks off in it
   bool has_numbered_rows = false;  // The payment IDs may only number the rows.
   bool is_numbered_from_one = false;
+  bool has_chosen_statuses = false;  // by --pay-status
   bool lacks_history = false;
   uint64_t replays_max = 0;  // the rows that were paid when the file was compared with the book
   uint64_t rows_paid_before = 0;  // see matching/paid_before.h

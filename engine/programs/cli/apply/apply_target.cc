@@ -3,6 +3,7 @@
 #include "api/book_impl.h"
 #include "api/live_resize.h"
 #include "base/error.h"
+#include "book/spill/spill_state.h"
 #include "cli/gateway_urls.h"
 #include "cli/open_book.h"
 #include "files/record/file_records.h"
@@ -47,6 +48,15 @@ bool may_book_grow(const service::LedgerService& book) {
   if (!book.local()) return false;
   const auto core = BookAccess::core_of(*book.local());
   return api::can_accounts_grow(*core) || api::is_being_resized(*core);
+}
+
+uint64_t count_payment_room(const service::LedgerService& book) {
+  if (!book.local()) return UINT64_MAX;
+  const auto core = BookAccess::core_of(*book.local());
+  if (book::can_spill(core->store, core->tables)) return UINT64_MAX;
+  const BookStatus status = book.local()->status();
+  return static_cast<uint64_t>(static_cast<double>(status.payments_max) *
+                               std::max(0.0, 1 - status.payments_fill));
 }
 
 Result<void> ApplyTarget::await_best_level() const {

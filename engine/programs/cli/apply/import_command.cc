@@ -1,8 +1,10 @@
 // account import: a ledger from another system, with its balances and its old payments.
+#include "base/clock.h"
 #include "base/error.h"
 #include "cli/answers.h"
 #include "cli/apply/apply_leader.h"
 #include "cli/apply/apply_options.h"
+#include "cli/apply/file_template.h"
 #include "cli/apply/progress_bar.h"
 #include "cli/apply/worker_process.h"
 #include "files/import/import_run.h"
@@ -30,6 +32,7 @@ struct ImportArguments {
   std::string book;
   std::string file;
   std::string payments;
+  std::string template_path;
   files::PlanOptions options;
   service::LevelOptions level;
   bool is_partial = false;
@@ -43,12 +46,31 @@ void warn_of_unread(const char* file, const std::vector<std::string>& headings) 
   if (!list.empty()) print_error(std::string("warning: ") + file + ": columns not read: " + list);
 }
 
+// The book judges a UUIDv7 or a ULID by the time in it. A gateway does not tell its window.
+Result<void> expect_usable_ids(const files::Plan& payments, const service::LedgerService& book) {
+  const auto window = book.local() ? book.local()->status().window : kWindowForever;
+  const int64_t now_ms = base::wall_clock_ms();
+  return files::read_steps(payments, [&](const files::Step& step) -> Result<void> {
+    const auto id = PaymentId::parse(step.rows[0].own_id(payments.form.header));
+    const int64_t time_ms = id ? id->value.own_time_ms() : -1;
+    if (time_ms < 0 || window == kWindowForever ||
+        (time_ms <= now_ms && time_ms > now_ms - window.count()))
+      return {};
+    return files::refuse_step(files::ImportPlan::kPayments, step.rows[0].line,
+                              "the time in the ID is outside the book's window. Leave the payment "
+                              "out, or give the book the window forever");
+  });
+}
+
 Result<files::Plan> plan_old_payments(const ImportArguments& arguments,
                                       service::LedgerService& book) {
   if (arguments.payments.empty()) return files::Plan();
   files::PlanOptions options = arguments.options;
   options.file.columns.clear();
   options.keeps_account_names = true;
+  if (!arguments.template_path.empty())
+    if (auto loaded = load_template(arguments.template_path, options.file); !loaded)
+      return loaded.error();
   auto plan = files::make_plan(arguments.payments, options, book);
   auto whole = plan ? files::check_whole(*plan, {}) : plan.error();
   if (whole && plan->form.separator == 0) whole = base::bad_argument("expected a table");
@@ -60,7 +82,9 @@ Result<files::Plan> plan_old_payments(const ImportArguments& arguments,
     if (!column.part && !column.name.empty() && !header.is_escaped) unread.push_back(column.name);
   warn_of_unread("--payments", unread);
   warn_of_code_page(plan->form);
-  return plan;
+  for (const std::string& warning : plan->warnings) print_error("warning: --payments: " + warning);
+  const auto dated = expect_usable_ids(*plan, book);
+  return dated ? std::move(plan) : dated.error();
 }
 
 Result<files::ImportPlan> plan_import(const ImportArguments& arguments, const ApplyTarget& target) {
@@ -77,6 +101,10 @@ Result<files::ImportPlan> plan_import(const ImportArguments& arguments, const Ap
   if (!file) return file.error();
   warn_of_unread("FILE", file->unread_headings);
   warn_of_code_page(file->form);
+  if (!file->has_minimum)
+    print_error(
+        "warning: FILE has no column min_available, so the accounts can be overdrawn without "
+        "limit");
   auto payments = plan_old_payments(arguments, **book);
   if (!payments) return payments.error();
   return files::make_import_plan(std::move(*file), std::move(*payments), arguments.is_partial);
@@ -87,6 +115,11 @@ Result<uint64_t> compare_import(const ApplyTarget& target, files::ImportRun& run
   const auto book = target.observe();
   auto missing = book ? run.compare(**book) : book.error();
   if (!missing) return missing;
+  if (const uint64_t room = count_payment_room(**book); run.count_unpaid_steps() > room)
+    return base::error_of(Code::payment_window_full,
+                          "the import has " + std::to_string(run.count_unpaid_steps()) +
+                              " payments, but the book has space for about " +
+                              std::to_string(room) + ". Enlarge it with casbook resize --payments");
   const uint64_t room = files::count_account_room(**book, may_book_grow(**book));
   if (*missing <= room) return missing;
   return base::error_of(Code::book_full, "the import has " + std::to_string(*missing) +
@@ -190,6 +223,11 @@ void add_account_import(Menu& menu, CLI::App& account_group) {
       .add_option("--payments", arguments->payments,
                   "Book these old payments too, under their own IDs and with their times")
       ->type_name("PATH");
+  command
+      .add_option("--template", arguments->template_path,
+                  "Read the payments with the options that casbook apply has saved here")
+      ->type_name("PATH")
+      ->needs("--payments");
   command.add_flag("--partial", arguments->is_partial,
                    "Accept balances that do not add up to zero");
   command.add_flag("--check", arguments->only_checks, "Check both files, and change nothing");

@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "shared/output.h"
@@ -30,20 +31,22 @@ class TrialBalance {
   Result<void> read() {
     constexpr int64_t kEndOfTimeMs = 253'402'300'799'000;
     const auto [from_ms, to_ms] = query_.period;
-    Position opened;
+    // Until then, payments from before the period may still become durable between the two reads.
+    constexpr int64_t kSettlingMs = 60'000;
+    const bool is_start_settled = from_ms && *from_ms < base::wall_clock_ms() - kSettlingMs;
     auto done = service::check_period(query_.period);
-    if (done && from_ms) done = read_balances(*from_ms, &Turnover::opening, opened);
-    if (done) done = read_balances(to_ms.value_or(kEndOfTimeMs), &Turnover::closing, closed_);
+    if (done && is_start_settled) done = read_balances(*from_ms, &Turnover::opening);
+    if (done) done = read_balances(to_ms.value_or(kEndOfTimeMs), &Turnover::closing);
     const auto add = [&](const PaymentInfo& payment) {
       if (payment.position.lsn() > closed_.lsn()) return false;
-      if (payment.position.lsn() > opened.lsn()) add_payment(payment);
+      add_payment(payment);
       return true;
     };
     if (done) done = book_.search_payments({query_.period}, {[] {}, add, {}});
     if (!done) return done;
     for (auto& [index, line] : lines_) {
       const Sum opening = line.closing - line.credits + line.debits;
-      if (from_ms && line.opening != opening)
+      if (is_start_settled && line.opening != opening)
         return base::error_of(Code::damaged, "the payments of the account " +
                                                  base::quoted(line.account) +
                                                  " do not lead to its closing balance");
@@ -76,7 +79,7 @@ class TrialBalance {
   }
 
  private:
-  Result<void> read_balances(int64_t before_ms, Sum Turnover::*balance, Position& position) {
+  Result<void> read_balances(int64_t before_ms, Sum Turnover::*balance) {
     const auto add = [&](const service::AccountReading& account) {
       const AccountInfo& info = account.info;
       Turnover& line = lines_[info.account.index];
@@ -84,7 +87,7 @@ class TrialBalance {
       line.ledger = info.ledger;
       line.scale = info.scale;
       line.*balance = Sum{account.balance.available} + account.balance.held;
-      position = account.balance.position;
+      closed_ = account.balance.position;
       return true;
     };
     return book_.list_accounts({{{}, before_ms}, query_.takes}, {[] {}, add});

@@ -32,8 +32,10 @@ class UnreadColumns(FileScene):
         self.expect_refused(self.rows("Ausführungsdatum", f"{soon:%Y%m%d}"), "--column execution_date=")
         for number, form in enumerate(("%Y-%m-%d", "%Y%m%d", "%d-%b-%y", "%d.%m.%y")):
             self.expect_doubt(self.rows(f"Period end {number}", soon.strftime(form)), "the future date")
+        self.expect_doubt(self.rows("Pay on", "30. April 2099"), "the unreadable date")
         for column in (("Date of birth", "12-Mar-85", "03-Jul-91"), ("Cost centre", "1.10.45", "1.20.45"),
-                       ("Contract ends", "2099-01-31"), ("Note", f"{soon}", "one", "two")):
+                       ("Scheduled end of contract", "2099-01-31"), ("Payoneer ID", "41230512"),
+                       ("Executive DOB", "12-Mar-55"), ("Note", f"{soon}", "one", "two")):
             applied = self.apply(self.rows(*column))
             self.assertEqual((applied.code, applied.errors), (0, ""))
 
@@ -50,6 +52,10 @@ class UnreadColumns(FileScene):
         self.expect_doubt(self.rows("Clearing", "200000", "204784", payee="1234"), "credit_bank=", "--open-accounts")
         self.expect_doubt(self.rows("x", "20-00-00", "40-47-84", payee="1234"), 'the account "1234"')
         self.assertEqual(self.apply(self.rows("Invoice", "483920", "771204", payee="1234"), "--strict").code, 0)
+
+    def test_a_part_of_a_word_is_no_bank(self):
+        for number, column in enumerate((("Name Arabic", "a", "b"), ("Swift message ref", "a", "b"), ("x", "101-234", "205-871"))):
+            self.assertEqual(self.apply(self.rows(*column, payee=f"123{number}"), "--open-accounts").code, 0)
 
     def test_a_new_payment_whose_status_says_paid_is_a_doubt(self):
         self.expect_doubt(self.rows("Status", "Pending", "Paid"), 'line 3: column "Status" has "Paid"')

@@ -370,6 +370,8 @@ class Doubts(Served):
         self.host.run("pay till --id a --debit bank=1 --credit alice=1")
         self.expect_refused(f"{HEADER}\na,bank,alice,1,EUR\n", "no recorded file", "--strict")
         self.expect_refused(HEADER + "\nb,bank,alice,1,EUR" * 2 + "\n", "line 3: line 2 has the same", "--strict")
+        self.apply(HEADER + "\na,bank,alice,1,EUR" + "\nb,bank,alice,1,EUR" * 2 + "\n")
+        self.assertEqual(self.states("orders"), ["paid_elsewhere", "paid", "paid_elsewhere"])
 
     def test_a_regenerated_message_names_each_transfer_that_it_pays_again(self):
         self.apply(pain(ALICE, BOB, LATE), "--memory")
@@ -386,6 +388,35 @@ class Doubts(Served):
         self.limit_firm(-9)
         self.assertEqual(self.apply_path(self.rejects, "--strict", RETRY).counts(), (1, 0))
         self.expect_refused(content + "c,firm,bob,1,EUR\n", "line 4: this order equals", "--strict")
+
+    def test_a_batch_that_its_unfinished_rejects_have_paid_is_compared(self):
+        content = "Payee,Amount,Value date\nalice,1,2999-01-01\n"
+        self.apply(content, *PAYOUT, "--batch", "a")
+        self.program = BUILD / "tests/casbook-instrumented"
+        self.host.env["CASBOOK_CLOCK_AHEAD"] = str(1000 * 366 * 86_400_000)
+        self.assertEqual(self.apply_path(self.rejects, "--memory").counts(), (1, 0))
+        self.expect_refused(content, "this order equals", *PAYOUT, "--batch", "b", "--strict")
+
+    def test_two_tables_do_not_share_their_unpaid_ids(self):
+        content = "ID,Payee,Amount\n1041,late,10\n2277,late,20\n"
+        self.apply(content, *PAYOUT)
+        self.file = self.folder / "december"
+        self.expect_refused(content, "Only one of the two", *PAYOUT, "--strict")
+        self.apply(content, *PAYOUT)
+        self.assertEqual(self.apply_path(self.rejects, "--strict", "--open-accounts").counts(), (2, 0))
+        self.assertEqual(self.apply_path(f"{self.file}.rejects.csv", "--strict").code, 2)
+        self.assertEqual((self.states("orders"), self.states("december")), (["paid"] * 2, ["paid_elsewhere"] * 2))
+
+    def test_any_cell_but_a_status_or_a_row_number_tells_orders_apart(self):
+        for number, (heading, first, second, doubts) in enumerate((
+                ("State", "NY", "CA", 1), ("execution_date", "", "2020-01-01", 1), ("State", "New", "Done", None),
+                ("No", "1", "2", None), ("Grade", "007", "7.0", None))):
+            for cell in first, second:
+                applied = self.apply(f"{HEADER},{heading}\nr{number},bank,bob,1{number},EUR,{cell}\n")
+            self.assertEqual(applied.counts("replayed doubts"), (1, doubts), applied)
+        for month in "May", "June":
+            applied = self.apply(f"{HEADER},link_id,Month\nx,bank,bob,1,EUR,l,\ny,bank,bob,2,EUR,l,{month}\n")
+        self.assertIn('Month is "May"', applied.errors)
 
     def test_only_a_check_lists_all_rows(self):
         rows = "Payee,Amount\n" + "".join(f"bob,{amount}\n" for amount in range(1, 131))

@@ -15,7 +15,8 @@ class Levels(Scene):
     def commands(self):
         """Returns a line for each paying command. Together they give alice 10.00."""
         n = next(self.numbers)
-        (self.folder / f"{n}.csv").write_text(f"{HEADER}\nf{n},bank,alice,1,EUR\ng{n},bank,alice,2,EUR\n")
+        (self.folder / f"{n}.csv").write_text(
+            f"{HEADER},reference\nf{n},bank,alice,1,EUR,{n}\ng{n},bank,alice,2,EUR,{n}\n")
         return [f"pay till --id p{n} --debit bank=5 --credit alice=5",
                 f"refund till p{n} --id r{n} --amount 1",
                 f"payment link till --pay a{n},bank,bob,1,EUR --pay b{n},bob,alice,1,EUR",

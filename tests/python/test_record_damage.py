@@ -26,6 +26,7 @@ class Recorded(FileScene):
         (users := self.folder / "users").write_text(f"default nopass {rights}\n")
         wire = Wire(self.host.start_gateway("--users", users, "--listen", "127.0.0.1:0", "--socket", "none").address)
         self.addCleanup(wire.close)
+        self.read = lambda series: [block.encode("latin-1") for _, block in wire("CASBOOK.FILEREAD", series, 0, 100)]
         return lambda series, index, block: wire("CASBOOK.FILEWRITE", series, index, block.decode("latin-1"), "TIMEOUT", 100)
 
     def find_tag(self):
@@ -62,6 +63,19 @@ class Requests(Recorded):
         self.assertEqual(write(tag, 5, JUNK), 0)
         self.expect_files_to_work()
 
+    def test_a_link_that_is_written_again_brings_no_version_back(self):
+        write, tag = self.connect(), self.find_tag()
+        self.apply(pain(ALICE))
+        self.apply(pain(ALICE, BOB))
+        self.assertEqual([write(series, 4, self.read(series)[1]) for series in (tag, 1)], [0, 0])
+        self.expect_files_to_work()
+
+    def test_a_later_format_behind_a_blob_is_passed_over(self):
+        write, tag = self.connect(), self.find_tag()
+        self.apply(message("other", batch([Transfer("late", 1)])))
+        self.assertEqual([write(tag, 0, BLOB), write(tag, 1, b"\2" + self.read(1)[0][1:])], [0, 0])
+        self.expect_files_to_work()
+
     def test_marks_keep_to_the_users_rights_and_quota(self):
         write = self.connect("pay:EUR:till- holds=5")
         self.assertIn("NOPERM", write(3, 0, ZEROS))
@@ -80,6 +94,9 @@ class StoppedBook(Recorded):
         self.host.daemon.stop()
         applied = self.apply(content + "b,bank,alice,2,EUR\n")
         self.assertEqual((applied.code, applied.counts("refused unanswered")), (4, (0, 2)), applied)
+        for other, options in (content, ["--strict"]), (pain(ALICE), []):
+            applied = self.apply(other, *options)
+            self.assertEqual((applied.code, applied.counts("refused unanswered")), (4, (0, 1)), applied)
         self.host.start()
         self.assertEqual(self.apply_path(self.rejects).counts(), (1, 1))
 

@@ -26,8 +26,12 @@ constexpr std::string_view kPaymentDateWords[] = {
     "payment",     "pay",        "value",      "due",      "requested", "requestedexecution",
     "scheduled",   "schedule",   "effective",  "transfer", "payout",    "send",
     "transaction", "settlement", "processing", "booking",  "posting"};
-constexpr std::string_view kDueWords[] = {"due",    "execut",  "schedul", "payon",
-                                          "fällig", "faellig", "ausführ", "ausfuehr"};
+constexpr std::string_view kDueWords[] = {"due", "execute", "execution",  "scheduled",
+                                          "pay", "fällig",  "fälligkeit", "ausführung"};
+constexpr std::string_view kDueEndings[] = {"",     "on", "for",    "at",   "by",     "date",
+                                            "time", "am", "sdatum", "stag", "stermin"};
+constexpr std::string_view kRowNumberHeadings[] = {"no",    "nr",     "row", "line",
+                                                   "rowno", "lineno", "sno", "srno"};
 constexpr std::string_view kPayoutPayeeHeadings[] = {"emailphone", "recipientemail", "recipientid",
                                                      "recipient", "destination"};
 constexpr std::string_view kPayoutTextHeadings[] = {"paymentreference", "notetorecipient"};
@@ -114,21 +118,30 @@ bool is_state_heading(std::string_view heading) {
          simple.ends_with("status");
 }
 
+bool is_row_number_heading(std::string_view heading) {
+  return heading == "#" || std::ranges::count(kRowNumberHeadings, simplify_heading(heading)) > 0;
+}
+
 bool is_due_heading(std::string_view heading) {
   const std::string simple = simplify_heading(heading);
-  return std::ranges::any_of(kDueWords,
-                             [&](std::string_view word) { return simple.starts_with(word); });
+  return simple != "pay" && std::ranges::any_of(kDueWords, [&](std::string_view word) {
+           return is_qualified(simple, word, kDueEndings);
+         });
 }
 
 bool mentions_bank(std::string_view heading) {
-  const std::string simple = simplify_heading(heading);
-  return simple.ends_with("bank") || simple.ends_with("bankname") ||
-         std::ranges::any_of(kBankWords, [&](std::string_view word) {
-           // A word of three letters may be a part of any other.
-           return word.size() > 3 ? simple.find(word) != simple.npos
-                                  : simple.starts_with(word) || simple.ends_with(word) ||
-                                        simple.ends_with(std::string(word) + "code");
-         });
+  std::string simple = simplify_heading(heading);
+  const auto ends_in_code = [&simple](std::string_view word) {
+    if (!simple.ends_with(word)) return false;
+    // A word of three letters may be the end of any other.
+    const std::string_view rest(simple.data(), simple.size() - word.size());
+    return word.size() > 3 || rest.empty() || rest.ends_with("bank") ||
+           is_qualified(simple, word, kPayeeWords);
+  };
+  if (std::ranges::any_of(kBankWords, ends_in_code)) return true;
+  for (const std::string_view ending : {"code", "number", "no", "name"})
+    if (simple.ends_with(ending)) simple.resize(simple.size() - ending.size());
+  return simple.ends_with("bank") || std::ranges::any_of(kBankWords, ends_in_code);
 }
 
 }  // namespace casbook::files

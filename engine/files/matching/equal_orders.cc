@@ -34,10 +34,8 @@ struct EqualOrders {
 
 NewOrder identify(const FileHeader& header, const OrderCells& cells, const Step& step,
                   std::span<const std::string> headings) {
-  NewOrder order{.line = step.rows[0].line};
-  for (const PlannedRow& row : step.rows) order.cells += cells.hash(row, headings);
-  order.id = hash_texts({key_of(step.rows[0].own_id(header))});
-  return order;
+  return {cells.hash(step, headings), hash_texts({key_of(step.rows[0].own_id(header))}),
+          step.rows[0].line};
 }
 
 class EqualOrderFinder {
@@ -107,15 +105,32 @@ class EqualOrderFinder {
     return read ? Result<const std::vector<NewOrder>*>(&orders) : read.error();
   }
 
-  // A run that was interrupted has not recorded which orders it paid.
+  // An order that the entry has as open may have been paid since.
   Result<std::string> find_paid_id(const FileHeader& header, const Step& step,
                                    const OrderState& state) {
     const auto id = PaymentId::parse(step.rows[0].own_id(header));
     if (id && state.status == Status::paid) return id->value.text();
-    if (!id || state.status != Status::waiting || step.is_rejected()) return std::string();
+    if (!id || !state.is_open() || state.reason == Code::payment_conflict) return std::string();
     const auto uses = find_id_uses(book_, std::array{*id, book::make_retry_id(*id)});
     if (!uses) return uses.error();
     return std::ranges::count(*uses, IdUse::taken) > 0 ? id->value.text() : "";
+  }
+
+  // A file that also has this very order has meant both. But two tables cannot both own an ID.
+  std::string describe(const FileEntry& file, const EqualOrders& same, uint64_t id) const {
+    const std::string name = "the file " + base::quoted(file.name);
+    const FileEntry& own = *search_.files.front();
+    const auto is_table = [](const FileEntry& entry) {
+      return entry.kind == FileKind::table && !entry.header.is_of_rejects;
+    };
+    if (same.ids.contains(id))
+      return is_table(own) && is_table(file) && own.tag != file.tag
+                 ? name + " has an unpaid order with the same ID. Only one of the two can be paid"
+                 : "";
+    if (same.paid_id.empty()) return "";
+    return "this order equals line " + std::to_string(same.paid_line) + " of " + name +
+           ", which was paid as " + base::quoted(same.paid_id) + " on " +
+           format_time(file.time_ms).substr(0, 10) + ". It is a new payment";
   }
 
   Result<void> compare(const FileEntry& file) {
@@ -136,17 +151,17 @@ class EqualOrderFinder {
       same.paid_id = *paid_id;
       same.paid_line = order.line;
     });
+    if (!read && read.error().code == Code::damaged) {
+      plan_.warnings.push_back("the record of the file " + base::quoted(file.name) +
+                               " is incomplete, so its orders are not compared");
+      return {};
+    }
     if (!read || !paid_id) return read ? paid_id.error() : read;
     for (const auto& [hash, same] : equal) {
       auto order = std::ranges::lower_bound(orders, hash, {}, &NewOrder::cells);
-      // A file that also has this very order has meant both.
-      for (; !same.paid_id.empty() && order != orders.end() && order->cells == hash; ++order)
-        if (!same.ids.contains(order->id))
-          found_.try_emplace({order->line, order->id},
-                             "this order equals line " + std::to_string(same.paid_line) +
-                                 " of the file " + base::quoted(file.name) +
-                                 ", which was paid as " + base::quoted(same.paid_id) + " on " +
-                                 format_time(file.time_ms).substr(0, 10) + ". It is a new payment");
+      for (; order != orders.end() && order->cells == hash; ++order)
+        if (const std::string text = describe(file, same, order->id); !text.empty())
+          found_.try_emplace({order->line, order->id}, text);
     }
     return {};
   }

@@ -5,6 +5,7 @@
 #include "base/quote.h"
 #include "files/formats/headings.h"
 #include "files/formats/local_forms.h"
+#include "files/plan/due_rows.h"
 #include "support/time_text.h"
 
 namespace casbook::files {
@@ -17,16 +18,22 @@ std::string_view strip_mark(std::string_view heading) {
 
 bool is_beside_payment(const FileColumn& column) {
   if (column.part)
-    return column.part == &OrderText::debit_bank || column.part == &OrderText::credit_bank;
-  const std::string name(strip_mark(column.name));
-  return !is_state_heading(name) && name != kBatchColumn && name != kTransferKeyColumn &&
+    return column.part == &OrderText::debit_bank || column.part == &OrderText::credit_bank ||
+           column.part == &OrderText::execution_date;
+  const std::string_view name = strip_mark(column.name);
+  return !is_row_number_heading(name) && name != kBatchColumn && name != kTransferKeyColumn &&
          name != kOrderKeyColumn;
 }
 
-// A spreadsheet rewrites dates.
+// A spreadsheet rewrites dates and whole numbers.
 std::string normalise_cell(std::string_view cell) {
   const auto time = cell.size() >= std::size("1.1.200") ? to_iso_time(cell, "") : std::string();
-  return time && parse_time(*time) ? *time : std::string(cell);
+  if (time && parse_time(*time)) return *time;
+  const size_t end = std::min(cell.find_first_not_of("0123456789"), cell.size());
+  const std::string_view rest = cell.substr(end);
+  if (end == 0 || !(rest.empty() || rest == ".0" || rest == ".00")) return std::string(cell);
+  const size_t begin = std::min(cell.find_first_not_of('0'), end - 1);
+  return std::string(cell.substr(begin, end - begin));
 }
 
 }  // namespace
@@ -46,8 +53,9 @@ OrderCells::OrderCells(const FileHeader& header) : header_(header) {
 std::vector<std::string> OrderCells::list_shared_headings(const OrderCells& other) const {
   std::vector<std::string> shared;
   std::ranges::set_intersection(headings_, other.headings_, std::back_inserter(shared));
+  // The due days stand for the execution date, whose form may differ.
   std::erase_if(shared, [](const std::string& heading) {
-    return find_heading({&heading, 1}, {}, "payment_id").has_value();
+    return heading == "executiondate" || find_heading({&heading, 1}, {}, "payment_id").has_value();
   });
   return shared;
 }
@@ -55,14 +63,24 @@ std::vector<std::string> OrderCells::list_shared_headings(const OrderCells& othe
 std::string_view OrderCells::find(const PlannedRow& row, const std::string& heading) const {
   const auto place = places_.find(heading);
   if (place == places_.end() || place->second >= row.fields.size()) return {};
-  return trim_blanks(row.fields[place->second]);
+  const std::string_view cell = trim_blanks(row.fields[place->second]);
+  return is_state_heading(heading) && is_known_status(cell) ? "" : cell;
 }
 
-uint64_t OrderCells::hash(const PlannedRow& row, std::span<const std::string> headings) const {
+uint64_t OrderCells::hash(const Step& step, std::span<const std::string> headings) const {
+  uint64_t sum = 0;
+  for (const PlannedRow& row : step.rows) sum += hash_row(row, headings);
+  return sum;
+}
+
+uint64_t OrderCells::hash_row(const PlannedRow& row, std::span<const std::string> headings) const {
   const OrderText text = header_.text_of(row.fields);
-  uint64_t hash = hash_texts({text.payment_kind == "payment" ? "" : text.payment_kind,
-                              text.related_id, header_.has_transfer_keys() ? "" : text.user_data},
-                             row.hash_payment(header_));
+  const std::string code = normalise_cell(text.code);
+  uint64_t hash = hash_texts(
+      {text.debit_account, text.credit_account, row.shortest_amount(), text.reference,
+       code == "0" ? "" : code, row.time, text.payment_kind == "payment" ? "" : text.payment_kind,
+       text.related_id, header_.has_transfer_keys() ? "" : text.user_data},
+      row.ledger);
   for (const std::string& day : row.due_days) hash = hash_texts({day}, hash);
   for (const std::string& heading : headings)
     if (const std::string_view cell = find(row, heading); !cell.empty())
@@ -70,8 +88,16 @@ uint64_t OrderCells::hash(const PlannedRow& row, std::span<const std::string> he
   return hash;
 }
 
-std::string OrderCells::describe_differences(const PlannedRow& row, const OrderCells& others,
-                                             const PlannedRow& other) const {
+std::string OrderCells::describe_differences(const Step& step, const OrderCells& others,
+                                             const Step& other) const {
+  std::string text;
+  for (size_t i = 0; text.empty() && i < std::min(step.rows.size(), other.rows.size()); ++i)
+    text = describe_row(step.rows[i], others, other.rows[i]);
+  return text;
+}
+
+std::string OrderCells::describe_row(const PlannedRow& row, const OrderCells& others,
+                                     const PlannedRow& other) const {
   std::string text;
   const auto add = [&text](std::string_view heading, std::string_view theirs,
                            std::string_view ours) {

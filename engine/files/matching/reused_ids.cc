@@ -33,14 +33,15 @@ struct UsedId {
 
 class PaidRows {
  public:
-  PaidRows(Plan& plan, service::LedgerService& book, const std::set<uint64_t>& own_tags)
-      : plan_(plan), header_(plan.form.header), book_(book), own_tags_(own_tags) {}
+  PaidRows(Plan& plan, service::LedgerService& book, const std::set<uint64_t>& own_tags,
+           const std::string& name)
+      : plan_(plan), header_(plan.form.header), book_(book), own_tags_(own_tags), name_(name) {}
 
   Result<std::vector<bool>> compare() {
     auto done = find_used_ids();
     if (done && !used_.empty()) done = add_recorded_orders();
     if (!done) return done.error();
-    if (!used_.empty())
+    if (!used_.empty() || !earlier_lines_.empty())
       done = rewrite_steps(plan_, [this](Step& step) {
         if (failure_ && has_own_answer(step)) failure_ = judge(step);
       });
@@ -53,10 +54,14 @@ class PaidRows {
     return hash_texts({key_of(row.own_id(header))});
   }
 
+  // A void may be sent under the ID of its hold.
+  static bool is_void(const FileHeader& header, const PlannedRow& row) {
+    return header.has(&OrderText::payment_kind) &&
+           header.text_of(row.fields).payment_kind == payment_kind_name(PaymentKind::hold_void);
+  }
+
   bool has_own_answer(const Step& step) const {
-    return !step.is_rejected() &&
-           (!header_.has(&OrderText::payment_kind) ||
-            step.rows[0].text(header_).payment_kind != payment_kind_name(PaymentKind::hold_void));
+    return !step.is_rejected() && !is_void(header_, step.rows[0]);
   }
 
   Result<void> find_used_ids() {
@@ -93,11 +98,12 @@ class PaidRows {
       repeated.add(header_, step);
       ids.push_back(*PaymentId::parse(row.retry_id.empty() ? row.own_id(header_) : row.retry_id));
       asked.push_back(
-          {is_new_.size() - 1, hash_id(header_, row), cells_.hash(row), step.rows.size()});
+          {is_new_.size() - 1, hash_id(header_, row), cells_.hash(step), step.rows.size()});
       return ids.size() < kIdsInQuery ? Result<void>() : look_up();
     });
     for (const auto& [earlier, later] : repeated.list()) {
       ++plan_.replays_max;
+      earlier_lines_[later] = earlier;
       plan_.doubt_row(later, "line " + std::to_string(earlier) +
                                  " has the same payment ID, so this row moves no money");
     }
@@ -109,16 +115,25 @@ class PaidRows {
     auto entry = records_.read_entry(last);
     if (!entry || !*entry) return entry ? Result<void>() : entry.error();
     const auto file = std::make_shared<const PayingFile>(std::move(**entry));
-    return records_.visit_orders(file->entry, [&](const Step& step, const OrderState& state) {
-      const bool has_no_answer = state.reason != Code{} && state.reason != Code::outcome_unknown &&
-                                 std::ranges::count(kRecordedRefusals, state.reason) == 0;
-      if (state.status == Status::superseded || has_no_answer) return;
-      const PlannedRow& row = step.rows[0];
-      const auto found = used_.find(hash_id(file->entry.header, row));
-      if (found == used_.end() || found->second.lsn < begun || found->second.lsn > ended) return;
-      found->second.file = file;
-      found->second.order = file->cells.hash(row) == found->second.cells ? "" : pack(row);
-    });
+    const auto read =
+        records_.visit_orders(file->entry, [&](const Step& step, const OrderState& state) {
+          const bool has_no_answer = state.reason != Code{} &&
+                                     state.reason != Code::outcome_unknown &&
+                                     std::ranges::count(kRecordedRefusals, state.reason) == 0;
+          const PlannedRow& row = step.rows[0];
+          const bool has_replayed =
+              state.is_paid_elsewhere() || (!step.is_rejected() && !row.detail.empty());
+          if (state.status == Status::superseded || has_no_answer || has_replayed ||
+              is_void(file->entry.header, row))
+            return;
+          const auto found = used_.find(hash_id(file->entry.header, row));
+          if (found == used_.end() || found->second.lsn < begun || found->second.lsn > ended)
+            return;
+          found->second.file = file;
+          found->second.order = file->cells.hash(step) == found->second.cells ? "" : pack(step);
+        });
+    // The rows then count as paid without a record.
+    return read || read.error().code == Code::damaged ? Result<void>() : read;
   }
 
   // A run is in the catalog before its first payment, and again after its last.
@@ -147,14 +162,32 @@ class PaidRows {
     return {};
   }
 
-  // The rejects of a table do not name it. They may be this table's if it was applied before them.
+  // Returns the tag of the recorded table after which a rejects file is named, or 0.
+  Result<uint64_t> find_origin(std::string_view name) {
+    constexpr std::string_view kSuffix = ".rejects.csv";
+    if (!name.ends_with(kSuffix)) return uint64_t{0};
+    while (name.ends_with(kSuffix)) name.remove_suffix(kSuffix.size());
+    const uint64_t tag = tag_of_table(name);
+    if (!are_recorded_.contains(tag)) {
+      const auto count = records_.count_entries(tag);
+      if (!count) return count;
+      are_recorded_[tag] = *count > 0;
+    }
+    return are_recorded_[tag] ? tag : 0;
+  }
+
+  // Rejects under another name may be those of any table that was applied before them.
   Result<bool> is_own_file(const UsedId& use) {
     const FileEntry& file = use.file->entry;
     if (own_tags_.contains(file.tag)) return true;
     if (file.kind != FileKind::table) return false;
-    if (header_.is_of_rejects || !file.header.is_of_rejects) return header_.is_of_rejects;
+    const auto own = header_.is_of_rejects ? find_origin(name_) : tag_of_table(name_);
+    const auto other = file.header.is_of_rejects ? find_origin(file.name) : file.tag;
+    if (!own || !other) return (own ? other : own).error();
+    if (*own != 0 && *other != 0) return *own == *other;
+    if (header_.is_of_rejects) return true;
     if (!first_lsn_) {
-      const auto first = records_.read_links(own_tags_.empty() ? 0 : *own_tags_.begin(), 0, 1);
+      const auto first = records_.read_links(*own, 0, 1);
       if (!first) return first.error();
       first_lsn_ = first->empty() ? UINT64_MAX : first->front().lsn;
     }
@@ -170,7 +203,7 @@ class PaidRows {
   }
 
   void judge_unrecorded(Step& step, const UsedId& use) {
-    const PlannedRow& row = step.rows[0];
+    PlannedRow& row = step.rows[0];
     if (use.is_refused || (header_.has_transfer_keys() && !row.omits_key)) return;
     const std::string paid = "the ID " + base::quoted(row.own_id(header_)) + " has paid an order" +
                              (use.time_ms == 0 ? "" : " at " + format_time(use.time_ms));
@@ -179,11 +212,16 @@ class PaidRows {
     if (use.time_ms != 0 && is_due_after(row, use.time_ms) &&
         !is_due_after(row, base::wall_clock_ms()))
       return reject_as_other_day(step, paid);
+    row.detail = "a payment without a recorded file";
     plan_.doubt_row(row.line, paid + ", and no recorded file shows which. This row moves no money");
   }
 
   Result<void> judge(Step& step) {
     PlannedRow& row = step.rows[0];
+    if (const auto earlier = earlier_lines_.find(row.line); earlier != earlier_lines_.end()) {
+      row.detail = "line " + std::to_string(earlier->second);
+      return {};
+    }
     const auto found = used_.find(hash_id(header_, row));
     if (found == used_.end()) return {};
     const UsedId& use = found->second;
@@ -195,13 +233,14 @@ class PaidRows {
     if (!is_own) return is_own.error();
     // The versions of a message have been matched by the whole content of their transfers.
     if (*is_own && use.file->entry.kind == FileKind::message) return {};
-    PlannedRow paid;
+    Step paid;
     const bool is_same = use.order.empty() || !try_unpack(use.order, paid);
     const std::string differences =
-        is_same ? "" : cells_.describe_differences(row, use.file->cells, paid);
+        is_same ? "" : cells_.describe_differences(step, use.file->cells, paid);
     // Other options may read more or fewer of the same dates.
-    const bool is_other_day = !is_same && !std::ranges::includes(row.due_days, paid.due_days) &&
-                              !std::ranges::includes(paid.due_days, row.due_days);
+    const bool is_other_day = !is_same &&
+                              !std::ranges::includes(row.due_days, paid.rows[0].due_days) &&
+                              !std::ranges::includes(paid.rows[0].due_days, row.due_days);
     if (*is_own && (use.is_refused || (differences.empty() && !is_other_day))) return {};
     const std::string file =
         "the file " + base::quoted(use.file->entry.name) + " at " + format_time(use.time_ms);
@@ -229,19 +268,23 @@ class PaidRows {
   const FileHeader& header_;
   service::LedgerService& book_;
   const std::set<uint64_t>& own_tags_;
+  const std::string& name_;
   const OrderCells cells_{header_};
   FileRecords records_{book_};
   std::unordered_map<uint64_t, UsedId> used_;  // by the hash of the row's own ID
   std::vector<bool> is_new_;
-  std::optional<uint64_t> first_lsn_;  // of the plan's table in the record
+  std::unordered_map<uint64_t, uint64_t> earlier_lines_;  // of the rows that repeat an ID
+  std::unordered_map<uint64_t, bool> are_recorded_;       // by a table's tag
+  std::optional<uint64_t> first_lsn_;                     // of the plan's table in the record
   Result<void> failure_;
 };
 
 }  // namespace
 
 Result<std::vector<bool>> compare_paid_rows(Plan& plan, service::LedgerService& book,
-                                            const std::set<uint64_t>& own_tags) {
-  return PaidRows(plan, book, own_tags).compare();
+                                            const std::set<uint64_t>& own_tags,
+                                            const std::string& name) {
+  return PaidRows(plan, book, own_tags, name).compare();
 }
 
 }  // namespace casbook::files

@@ -76,8 +76,7 @@ Likeness compare_with_bank_codes(std::string_view text) {
     shape += std::isdigit(c) ? '9' : std::isupper(c) ? 'A' : static_cast<char>(c);
   int sum = 0;
   for (size_t i = 0; i < text.size(); ++i) sum += (text[i] - '0') * std::array{3, 7, 1}[i % 3];
-  if (shape == "99-99-99" || shape == "999-999" || (shape == "999999999" && sum % 10 == 0))
-    return Likeness::certain;
+  if (shape == "99-99-99" || (shape == "999999999" && sum % 10 == 0)) return Likeness::certain;
   if (shape.find_first_not_of("9- ") == shape.npos) return Likeness::possible;
   if (shape.find_first_not_of("A9") != shape.npos) return Likeness::none;
   if (shape.size() == 11 && shape.starts_with("AAAA") && text[4] == '0') return Likeness::certain;

@@ -21,7 +21,7 @@ bool needs_bank(std::string_view account);
 // Returns whether the text has the shape and the checksum of an IBAN, with or without spaces.
 bool is_valid_iban(std::string_view text);
 
-// A value is certainly a bank's code if it is a sort code, a BSB, an IFSC, a routing number with
+// A value is certainly a bank's code if it is a sort code, an IFSC, a routing number with
 // its check digit, or a BIC that cannot be a name. It possibly is one if it is a short number.
 enum class Likeness { none, possible, certain };
 Likeness compare_with_bank_codes(std::string_view text);

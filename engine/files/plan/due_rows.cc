@@ -50,6 +50,11 @@ std::vector<size_t> list_status_places(const FileHeader& header) {
 
 }  // namespace
 
+bool is_known_status(std::string_view text) {
+  return is_among(kWaitingStatuses, text) || is_among(kPaidStatuses, text) ||
+         is_among(kUnpayableStatuses, text);
+}
+
 std::string_view find_waiting_status(const FileHeader& header, const PlannedRow& row) {
   for (const size_t place : list_status_places(header))
     if (is_among(kWaitingStatuses, row.fields[place])) return row.fields[place];

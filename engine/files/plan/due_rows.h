@@ -8,6 +8,7 @@ namespace casbook::files {
 // Returns whether the row was not due at that time, in any zone.
 bool is_due_after(const PlannedRow& row, int64_t time_ms);
 
+bool is_known_status(std::string_view text);
 // Returns the row's status if that says that it is still to be paid, and otherwise "".
 std::string_view find_waiting_status(const FileHeader& header, const PlannedRow& row);
 

@@ -29,6 +29,7 @@ class DateColumn {
 
   void add(std::string_view cell, uint64_t line, bool is_new, const DueRows& dates) {
     ++values_;
+    const uint64_t known = forms_[0].dates + forms_[1].dates;
     for (Form& form : forms_) {
       const bool is_dotted = cell.substr(0, 3).find('.') != cell.npos;
       const std::string_view order = !order_.empty() ? order_ : is_dotted ? "dmy" : form.order;
@@ -40,6 +41,11 @@ class DateColumn {
           dates.is_later_day(*time))
         form.future = cite(cell, line);
     }
+    const bool may_be_date =
+        cell.size() >= std::size("1.1.200") && cell.find_first_of("0123456789") != cell.npos;
+    if (says_due_ && is_new && may_be_date && unreadable_.empty() &&
+        known == forms_[0].dates + forms_[1].dates)
+      unreadable_ = "the unreadable date " + cite(cell, line);
   }
 
   // The order of day and month that reads more of the values counts. In a tie, both do.
@@ -47,7 +53,7 @@ class DateColumn {
     const Form& first = forms_[forms_[1].dates > forms_[0].dates ? 1 : 0];
     const Form& second = forms_[forms_[1].dates >= forms_[0].dates ? 1 : 0];
     const std::string& future = first.future.empty() ? second.future : first.future;
-    if (future.empty() || !has_dates()) return {};
+    if (future.empty() || !has_dates()) return {unreadable_};
     return {"the future date " + future,
             says_due_ && !first.future.empty() && !second.future.empty()};
   }
@@ -65,6 +71,7 @@ class DateColumn {
   std::string_view order_;
   int64_t in_a_year_ms_ = base::wall_clock_ms() + 366 * kDayMs;
   uint64_t values_ = 0;
+  std::string unreadable_;
   std::array<Form, 2> forms_{{{"dmy"}, {"mdy"}}};
 };
 

@@ -228,8 +228,16 @@ Result<std::vector<FileEntry>> FileRecords::read_entries(uint64_t tag, uint64_t 
   const auto links = read_links(tag, first, count_max);
   if (!links) return links.error();
   std::vector<FileEntry> entries;
+  std::unordered_set<uint64_t> blobs;
   for (const EntryLink& link : *links) {
+    // A link that is written again must not bring back an earlier version.
+    if (!blobs.insert(link.entry.series).second) continue;
     auto entry = read_entry(link);
+    // The commit does not check the blocks that follow the beginning of a blob.
+    if (!entry && entry.error().code == Code::format_newer && tag != kCatalog) {
+      const auto head = book_.read_file_blocks({tag}, 1);
+      if (head && head->at(0).bytes.starts_with(book::kBlobMagic)) continue;
+    }
     if (!entry) return entry.error();
     if (*entry && belongs_to(tag, **entry)) entries.push_back(std::move(**entry));
   }

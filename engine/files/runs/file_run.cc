@@ -136,12 +136,11 @@ Result<void> FileRun::find_version(service::LedgerService& book, Part& part, boo
   const auto count = records.count_entries(entry.tag);
   if (!count) return count.error();
   const bool is_by_sender = entry.kind == FileKind::message;
-  auto entries = records.read_entries(entry.tag, is_by_sender || *count == 0 ? 0 : *count - 1);
+  auto entries = records.read_entries(entry.tag, is_table_ && *count > 0 ? *count - 1 : 0);
   if (entries && entries->empty() && *count > 0) entries = records.read_entries(entry.tag);
   if (!entries) return entries.error();
   // What looks like a stray block may have been an entry, so the book's payments are consulted.
-  part.may_be_unrecorded |=
-      entries->size() < (is_by_sender ? *count : std::min<uint64_t>(*count, 1));
+  part.may_be_unrecorded |= !is_table_ && entries->size() < *count;
   if (!is_table_) part.index = *count;
   std::map<uint64_t, const FileEntry*> latest;
   for (const FileEntry& other : *entries) latest[other.number] = &other;
@@ -269,7 +268,7 @@ Result<std::vector<bool>> FileRun::compare_orders(service::LedgerService& book, 
     tags.insert(part.input.entry.tag);
     files.push_back(&part.input.entry);
   }
-  auto is_new = compare_paid_rows(plan_, book, tags);
+  auto is_new = compare_paid_rows(plan_, book, tags, name_);
   if (!is_new) return is_new;
   if (is_strict && !is_recorded_ && plan_.rows > 0) {
     const std::string why =

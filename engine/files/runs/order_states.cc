@@ -72,7 +72,8 @@ Result<RecordedFile> read_current_file(service::LedgerService& book, const FileE
   if (done) done = reject_paid_before(plan, book, entry.seen_lsn);
   if (!done) return done.error();
   if (auto assigned = assign_retry_ids(plan, book, false); !assigned) return assigned.error();
-  if (auto marked = compare_paid_rows(plan, book, {entry.tag}); !marked) return marked.error();
+  if (auto marked = compare_paid_rows(plan, book, {entry.tag}, entry.name); !marked)
+    return marked.error();
   done = recall_answers(plan, book, [&](uint64_t place, const Step& step, const Error* why) {
     if (why && why->code == Code::payment_conflict)
       unmatched.push_back(planned[place]);

@@ -1,9 +1,7 @@
 // apply: the payments of a file, each exactly once.
 #include <cmath>
 
-#include "api/book_impl.h"
 #include "base/error.h"
-#include "book/spill/spill_state.h"
 #include "cli/answers.h"
 #include "cli/apply/worker_process.h"
 #include "cli/apply/apply_leader.h"
@@ -43,7 +41,7 @@ Result<void> expect_dry_run_possible(const ApplyArguments& arguments, const Appl
 }
 
 // Compares the file with the book's record. The turn must be kept until the run has ended.
-Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan, files::FileRun& run) {
+Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const ApplyTarget& target, files::Plan& plan, files::FileRun& run) {
   Result<FileTurn> turn = FileTurn{};
   if (files::has_generated_ids(plan)) {
     const std::string what = files::has_batch_ids(plan.form.header) ? "a --batch" : "a pain.001";
@@ -56,7 +54,10 @@ Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const Appl
       target.expect_whole_view("--strict")) {
     const auto taken = take_file_turn(target);
     if (!taken && taken.error().code != Code::no_permission) return taken;
-    if (taken) turn->lease = taken->lease;
+    if (taken)
+      turn->lease = taken->lease;
+    else
+      plan.warnings.push_back("this file is not recorded, so later files cannot be compared with it: " + base::cause_of(taken.error()));
   }
   std::optional<files::MatchOptions> options;
   if (turn)
@@ -181,12 +182,8 @@ bool report_rows(const files::Plan& plan, const files::ApplySummary& summary, Js
   return static_cast<bool>(written);
 }
 
-void warn_of_full_window(const Book& book, const files::ApplySummary& summary) {
-  const BookStatus status = book.status();
-  const auto room = static_cast<uint64_t>(static_cast<double>(status.payments_max) *
-                                          std::max(0.0, 1 - status.payments_fill));
-  const auto core = BookAccess::core_of(book);
-  if (summary.executed > room && !book::can_spill(core->store, core->tables))
+void warn_of_full_window(const service::LedgerService& book, const files::ApplySummary& summary) {
+  if (const uint64_t room = count_payment_room(book); summary.executed > room)
     print_error("the book has space for only about " + std::to_string(room) +
                 " more payment IDs in its window. Enlarge it with casbook resize --payments");
 }
@@ -216,7 +213,7 @@ ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, 
            {"rows", in.rows},
            {"total", format_amount(in.total, plan.ledgers[i].scale)},
            {"to_pay", format_sum(would->to_pay[i], plan.ledgers[i].scale)}});
-  if (const auto book = target.observe(); book && (*book)->local()) warn_of_full_window(*(*book)->local(), summary);
+  if (const auto book = target.observe(); book) warn_of_full_window(**book, summary);
   return report_rows(plan, summary, object, rejects, common) ? exit_code_after(summary)
                                                              : ExitCode::environment;
 }
@@ -350,6 +347,14 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   return level ? exit_code_after(*summary) : ExitCode::outcome_unknown;
 }
 
+// Without its turn a run cannot give the rows their IDs, so it writes no rejects file.
+ExitCode report_stopped_book(const files::Plan& plan, const Error& error, const Common& common) {
+  refuse(common, error,
+         {{"rows", plan.rows}, {"executed", 0}, {"replayed", 0}, {"refused", 0}, {"rejected", 0}, {"unanswered", plan.rows}});
+  print_error("all rows are unanswered: apply the same file again");
+  return ExitCode::outcome_unknown;
+}
+
 Result<void> report_warnings(const files::Plan& plan, bool is_strict) {
   for (const std::string& warning : plan.warnings) print_error("warning: " + warning);
   if (plan.row_doubts > plan.row_doubts_shown_max)
@@ -382,6 +387,8 @@ ExitCode apply(const ApplyArguments& given, const Common& common) {
   if (!plan) return refuse(common, plan.error());
   files::FileRun run(*plan, name_table(arguments.file));
   const auto turn = match_earlier_files(arguments, *target, *plan, run);
+  if (!turn && turn.error().code == Code::book_closed)
+    return report_stopped_book(*plan, turn.error(), common);
   if (!turn) return refuse(common, turn.error());
   if (auto settled = settle_plan(arguments, *target, *plan, run); !settled) {
     const ExitCode code = refuse(common, settled.error());

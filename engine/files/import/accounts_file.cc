@@ -56,6 +56,12 @@ bool take_minus(std::string& amount) {
   return false;
 }
 
+Error refuse_rivals(const std::string& column, const std::string& one, const std::string& other) {
+  return base::bad_argument("header: both " + base::quoted(one) + " and " + base::quoted(other) +
+                            " may be the column " + column + ". Choose one with --column " +
+                            column + "=HEADING");
+}
+
 size_t count_decimals(std::string_view amount) {
   const size_t mark = amount.find_last_of(".,");
   return mark == amount.npos ? 0 : amount.size() - mark - 1;
@@ -117,10 +123,7 @@ class AccountsReader {
       const bool is_chosen = choice != options_.file.columns.end();
       chosen += is_chosen;
       const std::vector<size_t> places = find_places(headings, static_cast<Field>(field));
-      if (places.size() > 1)
-        return base::bad_argument("header: both " + base::quoted(headings[places[0]]) + " and " +
-                                  base::quoted(headings[places[1]]) + " may be the column " + name +
-                                  ". Choose one with --column " + name + "=HEADING");
+      if (places.size() > 1) return refuse_rivals(name, headings[places[0]], headings[places[1]]);
       if (places.empty() && is_chosen && !choice->ends_with('='))
         return base::bad_argument("--column: the file has no column for " + base::quoted(*choice));
       if (places.empty()) continue;

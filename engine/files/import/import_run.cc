@@ -228,8 +228,7 @@ Result<void> ImportRun::finish_accounts(service::LedgerService& book) {
 }
 
 Result<uint64_t> ImportRun::verify(service::LedgerService& book) {
-  const Error undone =
-      base::error_of(Code::undone, "a recovery or failover undid a part of the import");
+  Error undone = base::error_of(Code::undone, "a recovery or failover undid a part of the import");
   if (auto read = read_accounts(book); !read) return read.error();
   uint64_t differences = 0;
   for (const Progress& progress : progress_) {

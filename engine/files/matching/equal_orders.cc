@@ -22,7 +22,6 @@ struct NewOrder {
   uint64_t cells = 0;
   uint64_t id = 0;
   uint64_t line = 0;  // It need not be unique in a pain.001.
-  auto operator<=>(const NewOrder&) const = default;
 };
 
 // What one recorded file has of the orders with the same cells.
@@ -101,7 +100,7 @@ class EqualOrderFinder {
         orders.push_back(identify(plan_.form.header, cells_, step, headings));
       return Result<void>();
     });
-    std::ranges::sort(orders);
+    std::ranges::sort(orders, {}, &NewOrder::cells);
     return read ? Result<const std::vector<NewOrder>*>(&orders) : read.error();
   }
 

@@ -170,7 +170,7 @@ class PaidRows {
     const uint64_t tag = tag_of_table(name);
     if (!are_recorded_.contains(tag)) {
       const auto count = records_.count_entries(tag);
-      if (!count) return count;
+      if (!count) return count.error();
       are_recorded_[tag] = *count > 0;
     }
     return are_recorded_[tag] ? tag : 0;

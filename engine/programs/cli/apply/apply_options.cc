@@ -72,6 +72,21 @@ void add_payout_options(CLI::App& command, files::FileOptions& file) {
       ->check(expect_name());
 }
 
+void add_overruling_options(CLI::App& command, ApplyArguments& arguments) {
+  command.add_flag("--new-message", arguments.is_new_message,
+                   "Confirm that this pain.001 is not a version of a similar one that was applied");
+  command
+      .add_flag(
+          "--skip-message-check", arguments.skips_message_check,
+          "Pay a pain.001 or a batch even if the gateway cannot compare it with earlier versions")
+      ->excludes("--new-message");
+  command
+      .add_option("--paid-before", arguments.paid_before,
+                  "What to do if rows were paid so long ago that the book has forgotten their IDs")
+      ->check(CLI::IsMember({"refuse", "skip", "pay"}))
+      ->default_str("refuse");
+}
+
 bool is_stream(const std::string& path) {
   return path == "-" || path == "/dev/stdin" || path.starts_with("/dev/fd/");
 }
@@ -176,18 +191,7 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
                "Longest time to wait for a level, or for a cluster's leader")
       ->default_str("5s");
   add_level_flags(command, arguments.level);
-  command.add_flag("--new-message", arguments.is_new_message,
-                   "Confirm that this pain.001 is not a version of a similar one that was applied");
-  command
-      .add_flag(
-          "--skip-message-check", arguments.skips_message_check,
-          "Pay a pain.001 or a batch even if the gateway cannot compare it with earlier versions")
-      ->excludes("--new-message");
-  command
-      .add_option("--paid-before", arguments.paid_before,
-                  "What to do if rows were paid so long ago that the book has forgotten their IDs")
-      ->check(CLI::IsMember({"refuse", "skip", "pay"}))
-      ->default_str("refuse");
+  add_overruling_options(command, arguments);
   group_options(command, "Options for files in other forms",
                 {"--column", "--ignore-column", "--header", "--decimal", "--dates", "--encoding",
                  "--bank-codes", "--pay-status", "--debit", "--ledger", "--batch", "--template",

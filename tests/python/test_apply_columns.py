@@ -35,7 +35,7 @@ class UnreadColumns(FileScene):
         self.expect_doubt(self.rows("Pay on", "30. April 2099"), "the unreadable date")
         for column in (("Date of birth", "12-Mar-85", "03-Jul-91"), ("Cost centre", "1.10.45", "1.20.45"),
                        ("Scheduled end of contract", "2099-01-31"), ("Payoneer ID", "41230512"),
-                       ("Executive DOB", "12-Mar-55"), ("Note", f"{soon}", "one", "two")):
+                       ("Executive DOB", "12-Mar-55"), ("Due", "12500.00", "2027.50", "Net 30 days"), ("Note", f"{soon}", "one", "two")):
             applied = self.apply(self.rows(*column))
             self.assertEqual((applied.code, applied.errors), (0, ""))
 
@@ -70,6 +70,7 @@ class UnreadColumns(FileScene):
     def test_two_banks_for_one_new_account_need_a_decision(self):
         for heading, *codes in (("x", "HDFC0001234", "ICIC0004321"), ("x", "021000021", "121000248"),
                                 ("x", "20-00-00", "40-47-84"), ("x", "BARCGB22", "NWBKGB2L"),
+                                ("Employee BSB", "062-000", "083-004"), ("Sort code (6 digits)", "200000", "204784"),
                                 ("Bank sort code", "200000", "204784"), ("Payee's bank", "Alpha", "Beta")):
             self.expect_refused(self.rows(heading, *codes, payee="1234"), "--column credit_bank=", "--open-accounts")
         self.apply(self.rows("x", "20-00-00", "40-47-84", payee="1234"), "--open-accounts", "--column", "credit_bank=x")

@@ -407,16 +407,30 @@ class Doubts(Served):
         self.assertEqual(self.apply_path(f"{self.file}.rejects.csv", "--strict").code, 2)
         self.assertEqual((self.states("orders"), self.states("december")), (["paid"] * 2, ["paid_elsewhere"] * 2))
 
-    def test_any_cell_but_a_status_or_a_row_number_tells_orders_apart(self):
+    def test_any_cell_but_a_status_tells_orders_apart(self):
         for number, (heading, first, second, doubts) in enumerate((
                 ("State", "NY", "CA", 1), ("execution_date", "", "2020-01-01", 1), ("State", "New", "Done", None),
-                ("No", "1", "2", None), ("Grade", "007", "7.0", None))):
+                ("Nr", "INV-11", "INV-12", 1), ("Grade", "007", "7.0", None))):
             for cell in first, second:
                 applied = self.apply(f"{HEADER},{heading}\nr{number},bank,bob,1{number},EUR,{cell}\n")
             self.assertEqual(applied.counts("replayed doubts"), (1, doubts), applied)
         for month in "May", "June":
             applied = self.apply(f"{HEADER},link_id,Month\nx,bank,bob,1,EUR,l,\ny,bank,bob,2,EUR,l,{month}\n")
         self.assertIn('Month is "May"', applied.errors)
+
+    def test_withdrawn_rows_and_rejects_of_rejects_are_no_doubt(self):
+        self.apply(first := f"{HEADER}\na,bank,alice,1,EUR\nb,bank,late,2,EUR\n", "--rejects", "unpaid.csv")
+        self.apply_path(self.folder / "unpaid.csv")
+        self.apply_path(self.folder / "unpaid.csv.rejects.csv", "--open-accounts")
+        self.assertEqual(self.apply(first, "--strict").counts(), (0, 2))
+        for content in first + "c,bank,later,3,EUR\n", first:
+            self.apply(content)
+        self.file = self.folder / "other"
+        self.assertEqual(self.apply(f"{HEADER}\nc,bank,later,3,EUR\n", "--strict", "--open-accounts").counts(), (1, 0))
+
+    def test_a_repeated_id_pays_if_its_first_row_does_not(self):
+        self.apply(f"{HEADER}\na,bank,late,1,EUR\na,bank,bob,1,EUR\n")
+        self.assertEqual(self.states("orders"), ["superseded", "paid"])
 
     def test_only_a_check_lists_all_rows(self):
         rows = "Payee,Amount\n" + "".join(f"bob,{amount}\n" for amount in range(1, 131))

@@ -26,10 +26,11 @@ constexpr std::string_view kPaymentDateWords[] = {
     "payment",     "pay",        "value",      "due",      "requested", "requestedexecution",
     "scheduled",   "schedule",   "effective",  "transfer", "payout",    "send",
     "transaction", "settlement", "processing", "booking",  "posting"};
-constexpr std::string_view kDueWords[] = {"due", "execute", "execution",  "scheduled",
-                                          "pay", "fällig",  "fälligkeit", "ausführung"};
-constexpr std::string_view kDueEndings[] = {"",     "on", "for",    "at",   "by",     "date",
-                                            "time", "am", "sdatum", "stag", "stermin"};
+constexpr std::string_view kDueWords[] = {"due",     "execute",     "execution",  "scheduled",
+                                          "pay",     "fällig",      "fälligkeit", "ausführung",
+                                          "faellig", "faelligkeit", "ausfuehrung"};
+constexpr std::string_view kDueEndings[] = {
+    "", "on", "for", "at", "by", "date", "time", "am", "sdatum", "stag", "stermin", "paymentdate"};
 constexpr std::string_view kRowNumberHeadings[] = {"no",    "nr",     "row", "line",
                                                    "rowno", "lineno", "sno", "srno"};
 constexpr std::string_view kPayoutPayeeHeadings[] = {"emailphone", "recipientemail", "recipientid",
@@ -119,7 +120,7 @@ bool is_state_heading(std::string_view heading) {
 }
 
 bool is_row_number_heading(std::string_view heading) {
-  return heading == "#" || std::ranges::count(kRowNumberHeadings, simplify_heading(heading)) > 0;
+  return std::ranges::count(kRowNumberHeadings, simplify_heading(heading)) > 0;
 }
 
 bool is_due_heading(std::string_view heading) {
@@ -130,18 +131,19 @@ bool is_due_heading(std::string_view heading) {
 }
 
 bool mentions_bank(std::string_view heading) {
-  std::string simple = simplify_heading(heading);
-  const auto ends_in_code = [&simple](std::string_view word) {
-    if (!simple.ends_with(word)) return false;
-    // A word of three letters may be the end of any other.
-    const std::string_view rest(simple.data(), simple.size() - word.size());
-    return word.size() > 3 || rest.empty() || rest.ends_with("bank") ||
-           is_qualified(simple, word, kPayeeWords);
+  const std::string simple = simplify_heading(heading);
+  std::string words = " ";
+  for (const unsigned char c : heading)
+    words += std::isalnum(c) ? static_cast<char>(std::tolower(c)) : ' ';
+  words += ' ';
+  const auto is_named = [&](std::string_view word) {
+    if (word == "swift") return simple.ends_with(word);  // SWIFT also names messages.
+    // A word of three letters may be a part of any other.
+    return word.size() > 3 ? simple.find(word) != simple.npos
+                           : words.find(" " + std::string(word) + " ") != words.npos;
   };
-  if (std::ranges::any_of(kBankWords, ends_in_code)) return true;
-  for (const std::string_view ending : {"code", "number", "no", "name"})
-    if (simple.ends_with(ending)) simple.resize(simple.size() - ending.size());
-  return simple.ends_with("bank") || std::ranges::any_of(kBankWords, ends_in_code);
+  return simple.ends_with("bank") || simple.ends_with("bankname") ||
+         std::ranges::any_of(kBankWords, is_named);
 }
 
 }  // namespace casbook::files

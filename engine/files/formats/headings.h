@@ -36,7 +36,7 @@ bool is_state_heading(std::string_view heading);
 bool is_row_number_heading(std::string_view heading);
 // Returns whether a column of dates with this heading says when to pay, like "Scheduled for".
 bool is_due_heading(std::string_view heading);
-// Returns whether the heading ends in a word for a bank or its code.
+// Returns whether the heading has a word for a bank or its code.
 bool mentions_bank(std::string_view heading);
 
 }  // namespace casbook::files

@@ -143,10 +143,13 @@ Result<void> ImportRun::expect_right_outcome(size_t place) const {
   const uint32_t scale = plan_.file.ledgers[account.ledger].scale;
   const bool is_free = plan_.is_partial && is_counter_account(account);
   if (!progress.has_unpaid_step || is_free || progress.expected == wanted) return {};
-  return refuse_account(account, "would have " + format_sum(progress.expected, scale) +
-                                     " instead of " + format_sum(wanted, scale) +
-                                     ". Another form of these files was imported, or other "
-                                     "payments have changed its balance");
+  return refuse_account(
+      account,
+      "would have " + format_sum(progress.expected, scale) + " instead of " +
+          format_sum(wanted, scale) +
+          ". Another form of these files was imported, or other "
+          "payments have changed its balance" +
+          (is_counter_account(account) ? ". To add another part of a ledger, pass --partial" : ""));
 }
 
 Result<uint64_t> ImportRun::compare(service::LedgerService& book) {

@@ -26,7 +26,7 @@ struct NewOrder {
 
 // What one recorded file has of the orders with the same cells.
 struct EqualOrders {
-  std::set<uint64_t> ids;
+  std::map<uint64_t, bool> ids;  // with whether that order is still in force
   std::string paid_id;
   uint64_t paid_line = 0;
 };
@@ -123,7 +123,7 @@ class EqualOrderFinder {
       return entry.kind == FileKind::table && !entry.header.is_of_rejects;
     };
     if (same.ids.contains(id))
-      return is_table(own) && is_table(file) && own.tag != file.tag
+      return is_table(own) && is_table(file) && own.tag != file.tag && same.ids.at(id)
                  ? name + " has an unpaid order with the same ID. Only one of the two can be paid"
                  : "";
     if (same.paid_id.empty()) return "";
@@ -138,6 +138,8 @@ class EqualOrderFinder {
     const auto listed = list_new_orders(headings);
     if (!listed) return listed.error();
     const std::vector<NewOrder>& orders = **listed;
+    // A later version may have withdrawn what an earlier one has as rejected.
+    const bool is_latest = compared_names_.insert(file.tag + file.number).second;
     std::map<uint64_t, EqualOrders> equal;
     Result<std::string> paid_id = std::string();
     auto read = records_.visit_orders(file, [&](const Step& step, const OrderState& state) {
@@ -145,7 +147,9 @@ class EqualOrderFinder {
       if (!paid_id || !std::ranges::binary_search(orders, order.cells, {}, &NewOrder::cells))
         return;
       EqualOrders& same = equal[order.cells];
-      same.ids.insert(order.id);
+      const bool is_in_force = is_latest || state.status != Status::rejected;
+      same.ids[order.id] = is_in_force;
+      if (!is_in_force) return;
       if (!same.paid_id.empty() || !(paid_id = find_paid_id(file.header, step, state))) return;
       same.paid_id = *paid_id;
       same.paid_line = order.line;
@@ -172,6 +176,7 @@ class EqualOrderFinder {
   FileRecords records_{book_};
   std::map<std::vector<std::string>, std::vector<NewOrder>> new_orders_;  // by compared headings
   std::set<uint64_t> seen_;
+  std::set<uint64_t> compared_names_;
   std::map<std::pair<uint64_t, uint64_t>, std::string> found_;  // by line and ID
 };
 

@@ -21,8 +21,7 @@ bool is_beside_payment(const FileColumn& column) {
     return column.part == &OrderText::debit_bank || column.part == &OrderText::credit_bank ||
            column.part == &OrderText::execution_date;
   const std::string_view name = strip_mark(column.name);
-  return !is_row_number_heading(name) && name != kBatchColumn && name != kTransferKeyColumn &&
-         name != kOrderKeyColumn;
+  return name != kBatchColumn && name != kTransferKeyColumn && name != kOrderKeyColumn;
 }
 
 // A spreadsheet rewrites dates and whole numbers.
@@ -55,7 +54,8 @@ std::vector<std::string> OrderCells::list_shared_headings(const OrderCells& othe
   std::ranges::set_intersection(headings_, other.headings_, std::back_inserter(shared));
   // The due days stand for the execution date, whose form may differ.
   std::erase_if(shared, [](const std::string& heading) {
-    return heading == "executiondate" || find_heading({&heading, 1}, {}, "payment_id").has_value();
+    return heading == "executiondate" || is_row_number_heading(heading) ||
+           find_heading({&heading, 1}, {}, "payment_id").has_value();
   });
   return shared;
 }

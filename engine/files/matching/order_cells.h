@@ -1,7 +1,7 @@
 // The cells by which an order is compared with an order of another file.
 //
 // The book compares only what it stores with a payment. A month or an invoice number in a column
-// that is not read tells two orders apart just as well. A status or a row's number does not.
+// that is not read tells two orders apart just as well. A status does not.
 #pragma once
 
 #include <map>
@@ -15,7 +15,7 @@ class OrderCells {
   explicit OrderCells(const FileHeader& header);
 
   // Returns the simplified headings of the columns beside the payment that both files have.
-  // It omits an ID that is not read, because a new export numbers its rows anew.
+  // It omits unread IDs and row numbers, because a new export numbers its rows anew.
   std::vector<std::string> list_shared_headings(const OrderCells& other) const;
   // The hashes cover the payment and its due days, and all further cells or only the named ones.
   uint64_t hash(const Step& step) const { return hash(step, headings_); }

@@ -101,11 +101,11 @@ class PaidRows {
           {is_new_.size() - 1, hash_id(header_, row), cells_.hash(step), step.rows.size()});
       return ids.size() < kIdsInQuery ? Result<void>() : look_up();
     });
-    for (const auto& [earlier, later] : repeated.list()) {
+    for (const auto& [earlier, later, is_same] : repeated.list()) {
       ++plan_.replays_max;
-      earlier_lines_[later] = earlier;
+      if (is_same) earlier_lines_[later] = earlier;
       plan_.doubt_row(later, "line " + std::to_string(earlier) +
-                                 " has the same payment ID, so this row moves no money");
+                                 " has the same payment ID, so at most one of them is paid");
     }
     return read ? look_up() : read;
   }
@@ -169,9 +169,9 @@ class PaidRows {
     while (name.ends_with(kSuffix)) name.remove_suffix(kSuffix.size());
     const uint64_t tag = tag_of_table(name);
     if (!are_recorded_.contains(tag)) {
-      const auto count = records_.count_entries(tag);
-      if (!count) return count.error();
-      are_recorded_[tag] = *count > 0;
+      const auto last = records_.find_last_entry(tag);
+      if (!last) return last.error();
+      are_recorded_[tag] = last->tag != 0 && !last->header.is_of_rejects;
     }
     return are_recorded_[tag] ? tag : 0;
   }

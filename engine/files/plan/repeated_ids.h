@@ -10,6 +10,7 @@ class RepeatedIds {
   struct Lines {
     uint64_t earlier = 0;
     uint64_t later = 0;
+    bool is_same_payment = false;
   };
 
   void add(const FileHeader& header, const Step& step);
@@ -17,7 +18,7 @@ class RepeatedIds {
   std::vector<Lines> list();
 
  private:
-  std::vector<std::array<uint64_t, 3>> ids_;  // two hashes, and the first line of the step
+  std::vector<std::array<uint64_t, 4>> ids_;  // two hashes, the step's line, and its payment's hash
 };
 
 }  // namespace casbook::files

@@ -22,6 +22,22 @@ std::string cite(std::string_view cell, uint64_t line) {
   return base::quoted(cell) + " in line " + std::to_string(line);
 }
 
+// Returns whether the cell has two hyphens, or a year of this century outside an amount.
+bool may_be_date(std::string_view cell) {
+  std::vector<std::string_view> numbers;
+  for (size_t at = 0; (at = cell.find_first_of("0123456789", at)) != cell.npos;
+       at += numbers.back().size())
+    numbers.push_back(cell.substr(at, cell.find_first_not_of("0123456789", at) - at));
+  const auto is_year = [](std::string_view number) {
+    return (number.size() == 4 || number.size() == 8) &&
+           number.substr(number.size() - 4, 2) == "20";
+  };
+  const bool is_amount =
+      numbers.size() == 2 && numbers[0].size() + numbers[1].size() + 1 == cell.size();
+  return std::ranges::count(cell, '-') == 2 ||
+         (!is_amount && std::ranges::any_of(numbers, is_year));
+}
+
 class DateColumn {
  public:
   DateColumn(const std::string& heading, const std::string& order)
@@ -41,9 +57,7 @@ class DateColumn {
           dates.is_later_day(*time))
         form.future = cite(cell, line);
     }
-    const bool may_be_date =
-        cell.size() >= std::size("1.1.200") && cell.find_first_of("0123456789") != cell.npos;
-    if (says_due_ && is_new && may_be_date && unreadable_.empty() &&
+    if (says_due_ && is_new && may_be_date(cell) && unreadable_.empty() &&
         known == forms_[0].dates + forms_[1].dates)
       unreadable_ = "the unreadable date " + cite(cell, line);
   }

@@ -284,6 +284,8 @@ class CarelessSenders(FileScene):
                 sender.month, sender.generation, sender.file_number = before
                 continue
             reported = {int(line) for line in re.findall(r"(?m)^casbook: (?:warning: )?line (\d+):", applied.errors)}
+            with open(f"{self.file}.rejects.csv") as rejects:
+                reported |= {int(row["line"]) for row in csv.DictReader(rejects)}
             for payee in moved ^ due:
                 seen["twice" if payee in moved else "skipped"] += 1
                 self.assertIn(staff.index(payee) + 2, reported, (text, applied))

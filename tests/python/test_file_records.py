@@ -432,6 +432,11 @@ class Doubts(Served):
         self.apply(f"{HEADER}\na,bank,late,1,EUR\na,bank,bob,1,EUR\n")
         self.assertEqual(self.states("orders"), ["superseded", "paid"])
 
+    def test_a_reported_transfer_stays_its_own_after_an_unfinished_retry(self):
+        self.apply(pain(LATE), *CHOSEN, "--status-report", "status")
+        self.assertEqual(self.apply(pain(LATE), *CHOSEN, RETRY, "--open-accounts", "--memory").counts(), (1, 0))
+        self.assertEqual((self.apply(pain(LATE), *CHOSEN, "--strict").counts(), self.states("M")), ((0, 1), ["paid"]))
+
     def test_only_a_check_lists_all_rows(self):
         rows = "Payee,Amount\n" + "".join(f"bob,{amount}\n" for amount in range(1, 131))
         self.apply(rows, *PAYOUT, "--batch", "a")

@@ -117,7 +117,9 @@ class PaidRows {
     const auto file = std::make_shared<const PayingFile>(std::move(**entry));
     const auto read =
         records_.visit_orders(file->entry, [&](const Step& step, const OrderState& state) {
-          const bool has_no_answer = state.reason != Code{} &&
+          // An order that was reported as rejected keeps that reason while it is sent again.
+          const bool is_resent = state.is_reported && state.status == Status::waiting;
+          const bool has_no_answer = !is_resent && state.reason != Code{} &&
                                      state.reason != Code::outcome_unknown &&
                                      std::ranges::count(kRecordedRefusals, state.reason) == 0;
           const PlannedRow& row = step.rows[0];

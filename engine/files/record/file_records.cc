@@ -229,9 +229,12 @@ Result<std::vector<FileEntry>> FileRecords::read_entries(uint64_t tag, uint64_t 
   if (!links) return links.error();
   std::vector<FileEntry> entries;
   std::unordered_set<uint64_t> blobs;
+  uint64_t latest_blob = 0;
   for (const EntryLink& link : *links) {
-    // A link that is written again must not bring back an earlier version.
-    if (!blobs.insert(link.entry.series).second) continue;
+    // A link that is written again must not bring back an earlier version. But a short run can
+    // begin and end with the same entry.
+    if (!blobs.insert(link.entry.series).second && link.entry.series != latest_blob) continue;
+    latest_blob = link.entry.series;
     auto entry = read_entry(link);
     // The commit does not check the blocks that follow the beginning of a blob.
     if (!entry && entry.error().code == Code::format_newer && tag != kCatalog) {

@@ -3,6 +3,7 @@ import contextlib
 import re
 import signal
 import sys
+import time
 
 from cases import (HERE, WITH_CLIENTS, GroupCase, Host, ask_once, needs, needs_new_redis_py, needs_node, payment)
 from harness.addresses import METRICS_PORT, REDIS_PORT
@@ -11,6 +12,7 @@ from manual import read_blocks
 from scene import Process, own_address, until
 
 RELEASE = "if redis.call('get', KEYS[1]) == ARGV[1] then return redis.call('del', KEYS[1]) else return 0 end"
+TOLERATED_LAG_SECONDS = 1
 
 
 class ForwardingHost(Host):
@@ -92,6 +94,8 @@ class PlainClients(ForwardingCase):
         self.assertEqual([type(receipt) for receipt in receipts], [list] * 500)
         self.assertEqual((released, fields(balance)["available"]), (1, "500.00"))
         other.daemon.pause()
+        # The copy may still count as stale from the failover, and then be current for another second.
+        time.sleep(TOLERATED_LAG_SECONDS)
         stale("READONLY")
         until(lambda: isinstance(answer := stale("CASBOOK.BALANCE alice"), list) and "stale_ms" in answer)
         for request in "CASBOOK.BALANCE nobody", "CASBOOK.PAYMENT never":

@@ -1,25 +1,15 @@
 """The daemon's catalog answers for the archive, whose files are merged, moved, dropped and damaged."""
-import datetime
 import json
 import re
 import shutil
 import signal
-import time
 
-from scene import Scene, flip_bit_at, main, need, open_accounts, run, until
+from scene import Scene, flip_bit_at, main, mark_time, need, open_accounts, run, until
 from small_table import TABLE, SmallHost, name_id, patiently, sale
 
 import casbook
 from casbook import Book, Level, Payment, Request
 from harness.wire import Wire, fields
-
-
-def mark_time():
-    """Returns a time that no record has."""
-    time.sleep(0.02)
-    now = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"
-    time.sleep(0.02)
-    return now
 
 
 class Archive(Scene):

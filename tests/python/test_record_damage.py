@@ -4,7 +4,7 @@ import os
 import unittest
 
 from payment_files import HEADER, FileScene, Transfer, batch, message
-from scene import BUILD, main
+from scene import BUILD, main, mark_time
 from small_table import SmallHost
 
 from harness.wire import Wire
@@ -69,6 +69,19 @@ class Requests(Recorded):
         self.apply(pain(ALICE, BOB))
         self.assertEqual([write(series, 4, self.read(series)[1]) for series in (tag, 1)], [0, 0])
         self.expect_files_to_work()
+
+    def test_a_repeated_last_entry_needs_no_history(self):
+        """A run that begins and ends within a millisecond writes the same entry twice."""
+        write, tag = self.connect(), self.find_tag()
+        self.apply(pain(ALICE))
+        self.assertEqual(write(tag, 2, self.read(tag)[1]), 0)
+        self.host.run(f"journal drop-history till --before {mark_time()} --yes")
+        for _ in range(2):  # Two checkpoints remove the journal's copy of that history.
+            self.host.reboot().run("checkpoint till")
+        for transfers in [ALICE], [ALICE, BOB]:
+            applied = self.apply(pain(*transfers))
+            self.assertEqual(applied.code, 0, applied)
+        self.assertEqual(self.received(), {"alice": 1, "bob": 2})
 
     def test_a_later_format_behind_a_blob_is_passed_over(self):
         write, tag = self.connect(), self.find_tag()

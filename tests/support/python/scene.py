@@ -1,4 +1,5 @@
 """Adapts scripts/harness to unittest: a base class, hosts with the book "till", and shared fixtures."""
+import datetime
 import os
 import shutil
 import signal
@@ -101,6 +102,14 @@ def payment(id: object, level: str = "--durable --timeout 30s", to: str = "alice
 
 
 LARGE_PAYMENT = "pay till --id large --debit bank --credit alice --amount 76543219.87 --ledger EUR --durable"
+
+
+def mark_time() -> str:
+    """Returns a time that no record has."""
+    time.sleep(0.02)
+    now = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"
+    time.sleep(0.02)
+    return now
 
 
 def find_amount(host: Host, shown_by: str) -> int:

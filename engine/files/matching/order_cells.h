@@ -15,7 +15,7 @@ class OrderCells {
   explicit OrderCells(const FileHeader& header);
 
   // Returns the simplified headings of the columns beside the payment that both files have.
-  // It omits unread IDs and row numbers, because a new export numbers its rows anew.
+  // It omits unread IDs and row numbers, because each export numbers its rows again.
   std::vector<std::string> list_shared_headings(const OrderCells& other) const;
   // The hashes cover the payment and its due days, and all further cells or only the named ones.
   uint64_t hash(const Step& step) const { return hash(step, headings_); }

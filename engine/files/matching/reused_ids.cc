@@ -178,7 +178,7 @@ class PaidRows {
     return are_recorded_[tag] ? tag : 0;
   }
 
-  // Rejects under another name may be those of any table that was applied before them.
+  // Rejects under another name may belong to any table that was applied before them.
   Result<bool> is_own_file(const UsedId& use) {
     const FileEntry& file = use.file->entry;
     if (own_tags_.contains(file.tag)) return true;

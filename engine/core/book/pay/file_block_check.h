@@ -8,7 +8,7 @@
 
 namespace casbook::book {
 
-// Errors: bad_argument; backpressure if the blocks would leave a gap; those of read_file_blocks().
+// Errors: as read_file_blocks(); bad_argument; backpressure if the blocks would leave a gap.
 // Precondition: `bytes` are whole blocks.
 Result<void> check_file_blocks(const commit::Store& store, const Tables& tables, FileBlockKey first,
                                std::string_view bytes);

@@ -14,7 +14,7 @@ struct TrialBalanceQuery {
 };
 
 // Prints a line for each account that `takes` and that was open at the period's end, unless
-// `only_totals`, and then one for each ledger. Errors: those of reading the history; bad_argument
+// `only_totals`, and then one for each ledger. Errors: any from reading the history; bad_argument
 // for a sharded book; damaged if the turnover does not lead to a closing balance.
 Result<void> print_trial_balance(service::LedgerService& book, const TrialBalanceQuery& query);
 

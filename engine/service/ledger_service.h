@@ -181,7 +181,7 @@ class LedgerService {
   virtual std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
                                                   const AccountOptions& options) = 0;
   // Opens a ledger, or changes, closes or reopens an account. `before` is how the caller has read
-  // it.
+  // it, and the call then fails with account_changed rather than overwrite a later change.
   virtual Result<void> change(const client::AnyRequest& request, const AccountReading* before) = 0;
   // Works like finish_level(), for the two calls above.
   virtual Result<std::string> finish_changes() = 0;

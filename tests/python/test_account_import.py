@@ -157,6 +157,29 @@ class Imports(ImportScene):
         self.payments.write_text(f"{HEADER},status\nt,bank,empty,1,EUR,pending\n")
         self.expect_nothing_changes(ACCOUNTS, '"pending"', f"--payments {self.payments}")
 
+    def test_payments_and_balances_that_cannot_be_booked_are_refused(self):
+        self.host.run("ledger open till USD --scale 2")
+        most = "92233720368547758.07"
+        for rows, payment, reason in (("", "t,a,,1,EUR,hold,,1h", "a plain payment"),
+                                      ("", "t,a,b,1,EUR,,balancing,", "a plain payment"),
+                                      ("", "t,a,b,1,USD,,,", "is in the ledger EUR"),
+                                      ("", "opening/a,a,b,1,EUR,,,", "which the import needs"),
+                                      (f"c,EUR,{most}\n", "t,c,b,1,EUR,,,", "take it beyond 2^63"),
+                                      (f"c,EUR,{most}\n", "t,a,b,1,EUR,,,", "running total"),
+                                      ("opening-balances/EUR,USD,0.00\n", "t,a,b,1,EUR,,,", "expected EUR")):
+            self.payments.write_text(f"{HEADER},payment_kind,payment_options,hold_ttl\n{payment}\n")
+            self.expect_nothing_changes(f"account,ledger,balance\na,EUR,5.00\n{rows}b,EUR,-5.00\n", reason,
+                                        f"--partial --payments {self.payments}")
+
+    def test_an_account_that_exists_must_fit(self):
+        for line in ("ledger open till USD --scale 2", "account open till dollars --ledger USD",
+                     "account open till iced --ledger EUR", "account open till used --ledger EUR",
+                     "pay till --id t --debit iced=5 --credit used=5", "account freeze till iced"):
+            self.host.run(line)
+        for row, reason in (("dollars,1", "exists in the ledger USD"), ("iced,1", "closed or frozen"),
+                            ("used,0", "not from this import")):
+            self.expect_nothing_changes(f"account,balance\n{row}\n", reason, "--ledger EUR --partial")
+
     def test_a_book_that_contradicts_the_file_is_left_as_it_is(self):
         self.assertEqual(self.take("account,balance\na,5\nb,0\n", "--ledger EUR --partial")["remainders"], {"EUR": "-5.00"})
         self.host.run("account open till used --ledger EUR")
@@ -194,7 +217,7 @@ class Imports(ImportScene):
         self.assertEqual((said["outcome"], read_table(self.listed())), ("payment_window_full", {}))
 
     def test_it_works_by_url(self):
-        (users := self.folder / "users").write_text("default nopass read pay manage\n")
+        (users := self.folder / "users").write_text("default nopass read pay manage lease\n")
         url = f"redis://{self.host.start_gateway('--users', users, '--listen', '127.0.0.1:0').endpoint}"
         for executed in 9, 0:
             self.assertEqual(self.take(ACCOUNTS, f"--payments {self.payments}", book=url)["executed"], executed)

@@ -53,6 +53,9 @@ class Requests(Recorded):
                 self.assertIn("bad_argument", write(series, index, block).lower(), (series, block))
         for series, index, block in (1, 2, BLOB), (tag, 2, BLOB), (3, 7, JUNK), (3, 7, ZEROS * 2), (256, 0, JUNK):
             self.assertIn("bad_argument", write(series, index, block).lower(), (series, block))
+        link = self.read(1)[0]
+        for series, index, block in (9, 0, link), (1, 2, b"\2" + link[1:]), (1, 2, link[:-1] + b"x"):
+            self.assertIn("bad_argument", write(series, index, block).lower(), (series, block))
         self.assertIn("lacks the block before", write(1, 6, JUNK))
         self.expect_files_to_work()
 
@@ -94,6 +97,9 @@ class Requests(Recorded):
         self.assertIn("NOPERM", write(3, 0, ZEROS))
         self.assertEqual([write(3, tag, ZEROS) for tag in range(1, 6)], [0] * 5)
         self.assertIn("quota_exceeded", write(3, 6, ZEROS).lower())
+
+    def test_a_reader_cannot_mark_a_file(self):
+        self.assertIn("NOPERM", self.connect("read")(3, 1, ZEROS))
 
     def test_blocks_count_towards_the_rate(self):
         write = self.connect("read lease pay rate=2")

@@ -58,11 +58,13 @@ class LocalService::View final : public BookView, public client::AccountSource {
   LocalService& service_;
 };
 
-Result<void> LocalService::change(const client::AnyRequest& request, const AccountReading*) {
+Result<void> LocalService::change(const client::AnyRequest& request, const AccountReading* before) {
   ChangeOptions how = level_.to_change_in(book_);
   // A forwarded change may arrive after the command has given up, and after a later change.
   const ClusterStatus cluster = book_.activity().cluster;
-  if (client::find_changed_account(request) && cluster.forwards && !cluster.leads) {
+  if (before) {
+    how.unchanged_since = before->balance.position;
+  } else if (client::find_changed_account(request) && cluster.forwards && !cluster.leads) {
     const auto confirmed = book_.confirm_read(how.timeout);
     if (!confirmed) return confirmed.error();
     how.unchanged_since = *confirmed;

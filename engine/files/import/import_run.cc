@@ -205,7 +205,14 @@ Result<void> ImportRun::open_accounts(service::LedgerService& book) {
   return book.check_answered();
 }
 
-Result<void> ImportRun::finish_accounts(service::LedgerService& book) {
+Result<void> ImportRun::finish_accounts(service::LedgerService& book,
+                                        const std::function<Result<void>()>& confirm_turn) {
+  // A change has no guard. So it depends on a reading that was made during this run's turn.
+  const auto send = [&](const auto& request) {
+    const auto before = book.read_account(*AccountId::parse(request.account));
+    const auto confirmed = before ? confirm_turn() : before.error();
+    return confirmed ? book.change(request, &*before) : confirmed;
+  };
   for (size_t i = 0; i < accounts_.size(); ++i) {
     show_progress("finishing", i, accounts_.size());
     const ImportedAccount& account = accounts_[i];
@@ -222,9 +229,8 @@ Result<void> ImportRun::finish_accounts(service::LedgerService& book) {
       notify_user("warning: the account " + base::quoted(account.id) +
                   " has been used, and is not " + (account.is_closed ? "closed" : "frozen"));
     if (needs_state && account.frozen != Frozen::no) change.frozen = account.frozen;
-    auto done = change.bounds || change.frozen ? book.change(change, nullptr) : Result<void>();
-    if (done && needs_state && account.is_closed)
-      done = book.change(client::CloseAccount{account.id}, nullptr);
+    auto done = change.bounds || change.frozen ? send(change) : Result<void>();
+    if (done && needs_state && account.is_closed) done = send(client::CloseAccount{account.id});
     if (!done) return name_account(done.error(), account);
   }
   return {};

@@ -19,7 +19,9 @@ class ImportRun {
   uint64_t count_unpaid_steps() const { return unpaid_steps_; }
   Result<void> open_accounts(service::LedgerService& book);
   // Gives the accounts their limits and states, and warns of a state that it leaves.
-  Result<void> finish_accounts(service::LedgerService& book);
+  // `confirm_turn` must fail if another import may have run since compare().
+  Result<void> finish_accounts(service::LedgerService& book,
+                               const std::function<Result<void>()>& confirm_turn);
   // Returns how many accounts have another balance than in the file. Errors: undone if the book
   // lacks a part of the import.
   Result<uint64_t> verify(service::LedgerService& book);

@@ -28,7 +28,12 @@ struct UsedId {
   bool is_refused = false;
   uint64_t cells = 0;  // of the row
   std::shared_ptr<const PayingFile> file{};
-  std::string order{};  // It is packed, and is kept only if its cells differ.
+  std::string order{};        // It is packed, and is kept only if its cells differ.
+  bool is_certain = false;    // The run of `file` has recorded that it made the payment.
+  bool is_contested = false;  // A run that may have made it got a replay.
+  bool has_rivals = false;    // Runs of several files may have made it.
+
+  bool is_attributed() const { return file && (is_certain || !is_contested || !has_rivals); }
 };
 
 class PaidRows {
@@ -37,7 +42,8 @@ class PaidRows {
            const std::string& name)
       : plan_(plan), header_(plan.form.header), book_(book), own_tags_(own_tags), name_(name) {}
 
-  Result<std::vector<bool>> compare() {
+  Result<void> compare() {
+    plan_.is_new.clear();
     auto done = find_used_ids();
     if (done && !used_.empty()) done = add_recorded_orders();
     if (!done) return done.error();
@@ -45,8 +51,7 @@ class PaidRows {
       done = rewrite_steps(plan_, [this](Step& step) {
         if (failure_ && has_own_answer(step)) failure_ = judge(step);
       });
-    if (done) done = failure_;
-    return done ? Result(std::move(is_new_)) : done.error();
+    return done ? failure_ : done;
   }
 
  private:
@@ -69,7 +74,6 @@ class PaidRows {
       size_t place = 0;
       uint64_t id = 0;
       uint64_t cells = 0;
-      size_t rows = 0;
     };
     std::vector<PaymentId> ids;
     std::vector<Asked> asked;
@@ -79,8 +83,7 @@ class PaidRows {
       for (size_t i = 0; i < answers->size(); ++i) {
         const auto& answer = (*answers)[i];
         const bool is_refused = answer && use_of_answer(*answer) == IdUse::refused;
-        is_new_[asked[i].place] = !answer || is_refused;
-        plan_.replays_max -= is_new_[asked[i].place] ? asked[i].rows : 0;
+        plan_.is_new[asked[i].place] = !answer || is_refused;
         if (answer && (!is_refused || plan_.has_numbered_rows))
           used_.try_emplace(asked[i].id, UsedId{answer->position.lsn(), answer->time_ms, is_refused,
                                                 asked[i].cells});
@@ -91,18 +94,15 @@ class PaidRows {
     };
     RepeatedIds repeated;
     auto read = read_steps(plan_, [&](const Step& step) -> Result<void> {
-      is_new_.push_back(false);
-      plan_.replays_max += step.is_rejected() ? 0 : step.rows.size();
+      plan_.is_new.push_back(false);
       if (!has_own_answer(step)) return {};
       const PlannedRow& row = step.rows[0];
       repeated.add(header_, step);
       ids.push_back(*PaymentId::parse(row.retry_id.empty() ? row.own_id(header_) : row.retry_id));
-      asked.push_back(
-          {is_new_.size() - 1, hash_id(header_, row), cells_.hash(step), step.rows.size()});
+      asked.push_back({plan_.is_new.size() - 1, hash_id(header_, row), cells_.hash(step)});
       return ids.size() < kIdsInQuery ? Result<void>() : look_up();
     });
     for (const auto& [earlier, later, is_same] : repeated.list()) {
-      ++plan_.replays_max;
       if (is_same) earlier_lines_[later] = earlier;
       plan_.doubt_row(later, "line " + std::to_string(earlier) +
                                  " has the same payment ID, so at most one of them is paid");
@@ -131,8 +131,13 @@ class PaidRows {
           const auto found = used_.find(hash_id(file->entry.header, row));
           if (found == used_.end() || found->second.lsn < begun || found->second.lsn > ended)
             return;
-          found->second.file = file;
-          found->second.order = file->cells.hash(step) == found->second.cells ? "" : pack(step);
+          UsedId& use = found->second;
+          if (use.is_certain) return;
+          use.is_certain = last.is_end && state.status == Status::paid && !state.is_contested();
+          use.is_contested |= state.is_contested();
+          use.has_rivals |= use.file && use.file->entry.tag != file->entry.tag;
+          use.file = file;
+          use.order = file->cells.hash(step) == use.cells ? "" : pack(step);
         });
     // The rows then count as paid without a record.
     return read || read.error().code == Code::damaged ? Result<void>() : read;
@@ -227,7 +232,7 @@ class PaidRows {
     const auto found = used_.find(hash_id(header_, row));
     if (found == used_.end()) return {};
     const UsedId& use = found->second;
-    if (!use.file) {
+    if (!use.is_attributed()) {
       judge_unrecorded(step, use);
       return {};
     }
@@ -273,8 +278,7 @@ class PaidRows {
   const std::string& name_;
   const OrderCells cells_{header_};
   FileRecords records_{book_};
-  std::unordered_map<uint64_t, UsedId> used_;  // by the hash of the row's own ID
-  std::vector<bool> is_new_;
+  std::unordered_map<uint64_t, UsedId> used_;             // by the hash of the row's own ID
   std::unordered_map<uint64_t, uint64_t> earlier_lines_;  // of the rows that repeat an ID
   std::unordered_map<uint64_t, bool> are_recorded_;       // by a table's tag
   std::optional<uint64_t> first_lsn_;                     // of the plan's table in the record
@@ -283,9 +287,8 @@ class PaidRows {
 
 }  // namespace
 
-Result<std::vector<bool>> compare_paid_rows(Plan& plan, service::LedgerService& book,
-                                            const std::set<uint64_t>& own_tags,
-                                            const std::string& name) {
+Result<void> compare_paid_rows(Plan& plan, service::LedgerService& book,
+                               const std::set<uint64_t>& own_tags, const std::string& name) {
   return PaidRows(plan, book, own_tags, name).compare();
 }
 

@@ -12,10 +12,9 @@ namespace casbook::files {
 // Rejects a row that is due on another day with payment_conflict. It doubts any other row that is
 // not evidently its own file's order, and puts the file that has paid it into the row's detail.
 // `own_tags` identify the plan's files, and `name` identifies its table.
-// Returns for each step whether it would move money.
+// It also sets Plan::is_new.
 // Errors: payment_conflict for a table with Plan::has_numbered_rows, as release 0.4 has promised.
-Result<std::vector<bool>> compare_paid_rows(Plan& plan, service::LedgerService& book,
-                                            const std::set<uint64_t>& own_tags,
-                                            const std::string& name);
+Result<void> compare_paid_rows(Plan& plan, service::LedgerService& book,
+                               const std::set<uint64_t>& own_tags, const std::string& name);
 
 }  // namespace casbook::files

@@ -49,7 +49,7 @@ struct Plan {
   bool is_numbered_from_one = false;
   bool has_chosen_statuses = false;  // by --pay-status
   bool lacks_history = false;
-  uint64_t replays_max = 0;  // the rows that were paid when the file was compared with the book
+  std::vector<bool> is_new;  // for each step: it was unpaid when compare_paid_rows() looked
   uint64_t rows_paid_before = 0;  // see matching/paid_before.h
   std::string first_paid_before;
   std::vector<std::string> warnings;          // a few, for stderr

@@ -46,6 +46,8 @@ struct PlannedRow {
 
 struct Step {
   std::vector<PlannedRow> rows;
+  // It was new, and yet replayed: it was sent twice, or another run has used its ID. Not stored.
+  bool is_contested = false;
 
   // Keeps all its rows from being sent.
   void reject(const Error& why);

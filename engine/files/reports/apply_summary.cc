@@ -66,13 +66,15 @@ Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std
   SpoolReader refusals(board.refusals(), 0, progress.refusal_bytes);
   AnsweredStep refusal;
   uint64_t place = 0;
-  const auto read = read_steps(plan, [&](const Step& step) -> Result<void> {
+  const auto read = read_steps(plan, [&](Step& step) -> Result<void> {
     if (refusal.steps <= place && !refusals.is_at_end()) {
       const auto bytes = refusals.next();
       if (!bytes) return bytes.error();
       try_unpack(*bytes, refusal);
     }
-    const bool is_refused = refusal.steps == place + 1;
+    const bool is_noted = refusal.steps == place + 1;
+    const bool is_refused = is_noted && refusal.code != Code{};
+    step.is_contested = is_noted && !is_refused;
     if (step.is_rejected() || is_refused || place >= progress.steps) {
       const Error why = why_unpaid(step.rows[0], is_refused ? Error{.code = refusal.code, .detail = refusal.detail} : left);
       summary.add_unpaid(plan, step, why, rejects);

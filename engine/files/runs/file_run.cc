@@ -1,7 +1,5 @@
 #include "files/runs/file_run.h"
 
-#include <set>
-
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
@@ -260,25 +258,27 @@ Result<void> FileRun::check_table(service::LedgerService& book) {
   return {};
 }
 
-Result<std::vector<bool>> FileRun::compare_orders(service::LedgerService& book, bool is_strict) {
+std::set<uint64_t> FileRun::list_tags() const {
   std::set<uint64_t> tags;
-  std::vector<const FileEntry*> files;
   if (is_table_) tags.insert(tag_of_table(name_));
-  for (const Part& part : parts_) {
-    tags.insert(part.input.entry.tag);
-    files.push_back(&part.input.entry);
-  }
-  auto is_new = compare_paid_rows(plan_, book, tags, name_);
-  if (!is_new) return is_new;
+  for (const Part& part : parts_) tags.insert(part.input.entry.tag);
+  return tags;
+}
+
+Result<void> FileRun::compare_orders(service::LedgerService& book, bool is_strict) {
+  if (auto compared = compare_paid_rows(plan_, book, list_tags(), name_); !compared)
+    return compared;
   if (is_strict && !is_recorded_ && plan_.rows > 0) {
     const std::string why =
         "without the record of files, new orders cannot be compared with paid ones";
     // The sender of a table vouches for its IDs.
     is_table_ ? plan_.warnings.push_back(why) : plan_.doubt(why);
   }
-  if (!is_recorded_) return is_new;
-  const auto compared = find_equal_orders(plan_, book, {files, *is_new, is_strict});
-  return compared ? is_new : compared.error();
+  if (!is_recorded_) return {};
+  std::vector<const FileEntry*> files;
+  files.reserve(parts_.size());
+  for (const Part& part : parts_) files.push_back(&part.input.entry);
+  return find_equal_orders(plan_, book, {files, plan_.is_new, is_strict});
 }
 
 // Takes the place of a missing history, for the rows that the last table of this name has paid.
@@ -302,9 +302,14 @@ Result<void> FileRun::reject_forgotten_rows(service::LedgerService& book) {
 }
 
 void FileRun::note_step(uint64_t place, const Step& step, const Error* why) {
+  // A row with a detail repeats an earlier line, which was reported.
+  const bool is_contested = step.is_contested && step.rows[0].detail.empty();
+  contested_.rows += is_contested ? step.rows.size() : 0;
+  if (is_contested && noted_) noted_ = contested_.steps.add(pack(step));
   if (is_table_) {
     OrderState state;
     note_answer(state, step, why);
+    if (is_contested) state.reason = Code::outcome_unknown;
     if (is_recorded_ && noted_) noted_ = table_states_.add(pack(state));
   } else if (const auto& at = places_[place]) {
     Part& part = parts_[at->first];
@@ -375,6 +380,22 @@ Result<void> FileRun::begin(const Result<std::shared_ptr<service::LedgerService>
 Result<void> FileRun::end(service::LedgerService& book) {
   const auto reinstated = Withdrawals(book).reinstate(unpaid_keys_);
   return reinstated ? append(book, true) : reinstated;
+}
+
+Result<std::vector<uint64_t>> FileRun::list_lines_paid_elsewhere(service::LedgerService& book) {
+  std::vector<uint64_t> lines;
+  // Without the record, a second sending cannot be told from another run.
+  if (!is_recorded_) return Code::past_missing;
+  contested_.form.header = plan_.form.header;
+  contested_.ledgers = plan_.ledgers;
+  auto done = noted_ ? contested_.steps.flush() : noted_;
+  if (done) done = compare_paid_rows(contested_, book, list_tags(), name_);
+  if (done)
+    done = read_steps(contested_, [&](const Step& step) {
+      if (!step.rows[0].detail.empty()) lines.push_back(step.rows[0].line);
+      return Result<void>();
+    });
+  return done ? Result(std::move(lines)) : done.error();
 }
 
 }  // namespace casbook::files

@@ -4,6 +4,8 @@
 // service/message_lock.h throughout, unless it only calls match().
 #pragma once
 
+#include <set>
+
 #include "files/reports/apply_summary.h"
 #include "files/runs/order_matching.h"
 
@@ -21,21 +23,24 @@ class FileRun {
   Result<void> match(service::LedgerService& book, const std::optional<MatchOptions>& options);
   // Rejects the rows of a table that the record has as withdrawn, or as paid before the window.
   Result<void> check_table(service::LedgerService& book);
-  // Doubts the rows that may be skipped or paid twice. Returns which steps would move money.
+  // Doubts the rows that may be skipped or paid twice.
   // Precondition: the steps have their retry IDs.
-  Result<std::vector<bool>> compare_orders(service::LedgerService& book, bool is_strict);
+  Result<void> compare_orders(service::LedgerService& book, bool is_strict);
   // Records the orders before any of them is sent.
   Result<void> begin(const Result<std::shared_ptr<service::LedgerService>>& book);
   // Returns the sink for what became of the steps.
   StepSink note_answers();
   // Precondition: is_recorded(), and no crash can undo those answers.
   Result<void> end(service::LedgerService& book);
+  // Returns the lines of the contested steps that another file has paid, or may have.
+  Result<std::vector<uint64_t>> list_lines_paid_elsewhere(service::LedgerService& book);
 
   // Returns whether begin() has anything to write.
   bool needs_begin() const { return is_recorded_ || is_unchecked_; }
   // A table's own IDs protect it, unless it withdraws earlier orders.
   bool may_pay_unrecorded() const { return is_table_ && withdrawn_keys_.empty(); }
   uint64_t count_message_entries() const { return parts_.front().index.value_or(0); }
+  bool has_contested_steps() const { return contested_.rows > 0; }
   bool is_recorded() const { return is_recorded_; }
   // Precondition: the file has one message.
   RecordedFile& message() { return parts_.front().file; }
@@ -48,6 +53,7 @@ class FileRun {
   };
 
   Result<void> split();
+  std::set<uint64_t> list_tags() const;
   Result<void> find_version(service::LedgerService& book, Part& part, bool is_new_message);
   Result<void> warn_of_same_content(service::LedgerService& book, const FileEntry& entry);
   Result<void> reject_forgotten_rows(service::LedgerService& book);
@@ -60,6 +66,7 @@ class FileRun {
   std::vector<Part> parts_;
   std::vector<std::optional<std::pair<size_t, size_t>>> places_;  // of each step: part and row
   OlderFiles older_;
+  Plan contested_;
   Spool table_states_;  // A table is never held in memory.
   std::vector<uint64_t> withdrawn_keys_;
   std::vector<uint64_t> unpaid_keys_;  // The rejects file of this run must be able to pay them.

@@ -61,9 +61,12 @@ Result<RecordedFile> read_current_file(service::LedgerService& book, const FileE
   std::vector<Order*> planned;
   std::vector<Order*> unmatched;
   for (Order& order : file->orders) {
-    if (!order.state.is_open()) continue;
+    const bool is_contested = order.state.is_contested();
+    if (!order.state.is_open() && !is_contested) continue;
+    if (is_contested) order.state.reason = {};
     Step step = order.step();
     const bool is_valid = try_reopen(plan, step);
+    if (is_contested && !is_valid) continue;
     (is_valid ? planned : unmatched).push_back(&order);
     if (auto added = is_valid ? plan.steps.add(pack(step)) : Result<void>(); !added)
       return added.error();

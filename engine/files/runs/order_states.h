@@ -11,7 +11,7 @@ namespace casbook::files {
 // Takes note of what became of the order's step. `why` is null if it was paid.
 void note_answer(OrderState& state, const Step& step, const Error* why);
 
-// Reads the file, and looks up the orders that the record has as open. It changes nothing.
+// Reads the file, and looks up the orders that the record has as open or contested.
 Result<RecordedFile> read_current_file(service::LedgerService& book, const FileEntry& entry);
 
 // Marks the rejected orders as reported, and returns whether any of them lacked the mark.

@@ -113,6 +113,7 @@ class Worker {
       AnsweredStep& step = unconfirmed_.emplace_back(steps[i].answered);
       step.position = answer ? answer->position : Position{answer.error().position};
       step.is_replayed = answer && answer->replayed;
+      step.is_contested = step.is_replayed && !plan_.is_new.empty() && plan_.is_new[step.steps - 1];
       if (answer) continue;
       step.code = answer.error().code;
       step.detail = describe_refusal(answer.error(), steps[i].requests);

@@ -49,13 +49,13 @@ Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const Appl
     if (!whole) turn = whole.error();
     if (whole && !arguments.plan.only_checks) turn = take_file_turn(target);
   }
-  // Two strict runs must not both find an order unpaid. A table's payments need no guard.
+  // Two strict runs must not both find an order unpaid.
   if (!files::has_generated_ids(plan) && arguments.is_strict() && !arguments.plan.only_checks &&
       target.expect_whole_view("--strict")) {
     const auto taken = take_file_turn(target);
     if (!taken && taken.error().code != Code::no_permission) return taken;
     if (taken)
-      turn->lease = taken->lease;
+      turn = taken;
     else
       plan.warnings.push_back("this file is not recorded, so later files cannot be compared with it: " + base::cause_of(taken.error()));
   }
@@ -86,9 +86,8 @@ Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& tar
   if (auto checked = files::reject_ids_of_other_payers(plan, **book); !checked) return checked;
   const auto retries = files::assign_retry_ids(plan, **book, arguments.retries_refused);
   if (!retries) return retries.error();
-  const auto is_new = run.compare_orders(**book, arguments.is_strict());
-  if (!is_new) return is_new.error();
-  if (auto judged = files::judge_columns(plan, arguments.plan, *is_new); !judged) return judged;
+  if (auto compared = run.compare_orders(**book, arguments.is_strict()); !compared) return compared;
+  if (auto judged = files::judge_columns(plan, arguments.plan, plan.is_new); !judged) return judged;
   if (auto checked = files::check_objection(plan, **book); !checked) return checked;
   if (auto held = hold_back_failing_retries(arguments, target, plan, *retries); !held) return held;
   return arguments.checks_first ? expect_all_payable(arguments, target, plan) : Result<void>();
@@ -267,11 +266,11 @@ Result<std::optional<service::LevelWait>> begin_level(const ApplyArguments& argu
   return std::make_optional<service::LevelWait>(*book, arguments.book, common.directory, arguments.level);
 }
 
-Result<void> record_orders(const ApplyTarget& target, files::FileRun& run) {
+Result<void> record_orders(const ApplyTarget& target, files::FileRun& run, bool is_strict) {
   if (!run.needs_begin()) return {};
   auto begun = run.begin(target.observe(service::Access::write));
   if (begun) return {};
-  if (!run.may_pay_unrecorded())
+  if (is_strict || !run.may_pay_unrecorded())
     return base::error_of(begun.error().code, "cannot record the file, so this run paid nothing: " + base::cause_of(begun.error()));
   if (begun.error().code != Code::not_leader)
     print_error("warning: casbook file will not show this run, because it could not be recorded: " + begun.error().message());
@@ -294,6 +293,20 @@ Result<void> conclude_run(const ApplyTarget& target, files::FileRun& run, bool i
   return report ? report->write(run.message(), is_settled) : Result<void>();
 }
 
+// Returns false, with a warning, if another file may have paid the IDs of some of these steps.
+bool check_contested_steps(const ApplyTarget& target, files::FileRun& run) {
+  const auto book = target.observe();
+  const auto lines = book ? run.list_lines_paid_elsewhere(**book) : book.error();
+  if (!lines)
+    print_error("warning: some replayed rows were unpaid when this run began. They were sent twice, or "
+                "another run has used their IDs. --check compares them with the record");
+  else if (!lines->empty())
+    print_error("warning: while this file was applied, another run used the payment ID of line " + std::to_string(lines->front()) +
+                (lines->size() > 1 ? " and of " + std::to_string(lines->size() - 1) + " more" : "") +
+                ". Such a row may have moved no money, and casbook file show marks it");
+  return lines && lines->empty();
+}
+
 ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan, files::FileRun& run,
                    Position message_token, files::RejectsFile& rejects, const Common& common) {
   const auto wait = begin_level(arguments, common);
@@ -310,7 +323,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
     opened = book ? files::open_missing_accounts(**book, plan, arguments.limits) : book.error();
   }
   if (!opened) return refuse(common, opened.error());
-  if (auto recorded = record_orders(target, run); !recorded) return refuse(common, recorded.error());
+  if (auto recorded = record_orders(target, run, arguments.is_strict()); !recorded) return refuse(common, recorded.error());
   const WorkerReport worker = run_worker_process({[&] { return target.open_again(arguments.level); }, plan, board,
                              arguments.level.timeout, message_token, target.remote() != nullptr});
   const std::string leader =
@@ -337,14 +350,12 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   if (!reported) print_error(reported.error().detail + ". Get it with casbook file report");
   const bool is_listed = report_rows(plan, *summary, object, rejects, common);
   report_worker(worker, *summary, leader);
-  if (summary->replayed > plan.replays_max && worker.killed == 0)
-    print_error("warning: " + std::to_string(summary->replayed - plan.replays_max) +
-                " of the replayed rows were unpaid when this run began. They were sent twice, or "
-                "another run has used their IDs. --check compares them with the record");
+  const bool is_doubted = run.has_contested_steps() && !check_contested_steps(target, run);
   if (!level)
     print_error("a recovery or failover undid some of these payments: apply the same file again");
   if (worker.failure != Code{} || !is_listed || !reported) return ExitCode::environment;
-  return level ? exit_code_after(*summary) : ExitCode::outcome_unknown;
+  const ExitCode code = level ? exit_code_after(*summary) : ExitCode::outcome_unknown;
+  return code == ExitCode::done && is_doubted && arguments.is_strict() ? ExitCode::refused : code;
 }
 
 // Without its turn a run cannot give the rows their IDs, so it writes no rejects file.

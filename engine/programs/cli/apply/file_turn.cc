@@ -39,9 +39,16 @@ struct LocalTurn {
     (void)!session.release(lease);
   }
 
+  Result<void> renew() {
+    const std::lock_guard lock(mutex);
+    const auto renewed = session.renew(lease, kTurnTtl);
+    return renewed ? Result<void>() : renewed.error();
+  }
+
+  std::mutex mutex;
   Session session;
   const Lease lease;
-  std::jthread renewer = keep_renewing([this] { (void)!session.renew(lease, kTurnTtl); });
+  std::jthread renewer = keep_renewing([this] { (void)!renew(); });
 };
 
 class RemoteTurn {
@@ -68,8 +75,15 @@ class RemoteTurn {
       if (*taken) break;
       if (!std::exchange(has_told, true)) print_error(service::kWaitingForMessage);
     }
-    renewer_ = keep_renewing([this] { (void)!send("CASBOOK.RENEW"); });
+    renewer_ = keep_renewing([this] { (void)!renew(); });
     return token_;
+  }
+
+  Result<void> renew() {
+    const std::lock_guard lock(mutex_);
+    const auto renewed = send("CASBOOK.RENEW");
+    if (!renewed) return renewed.error();
+    return renewed->integer == 1 ? Result<void>() : Code::lease_missing;
   }
 
  private:
@@ -79,9 +93,9 @@ class RemoteTurn {
 
   Result<bool> try_take() {
     if (token_ != Position{}) {
-      const auto renewed = send("CASBOOK.RENEW");
-      if (!renewed) return renewed.error();
-      if (renewed->integer != 1) token_ = {};
+      const auto renewed = renew();
+      if (!renewed && renewed.error().code != Code::lease_missing) return renewed.error();
+      if (!renewed) token_ = {};
     }
     if (token_ == Position{}) {
       const auto token = client::read_reply(send("CASBOOK.LOCK"), [](client::ReplyPart reply) {
@@ -98,6 +112,7 @@ class RemoteTurn {
                               [](client::ReplyPart reply) { return !reply.flag(); });
   }
 
+  std::mutex mutex_;
   client::GatewayClient client_;
   const bool is_recorded_;
   const std::string name_{service::kMessageLease};
@@ -118,8 +133,7 @@ Result<FileTurn> take_local_turn(const ApplyTarget& target) {
     grant = session->wait_acquire(service::kMessageLease, {.ttl = kTurnTtl}, kLeaseTtlMax);
   }
   if (!grant) return grant.error();
-  const FileTurn turn{grant->lease.token,
-                      std::make_shared<LocalTurn>(std::move(*session), grant->lease)};
+  const auto held = std::make_shared<LocalTurn>(std::move(*session), grant->lease);
   const auto core = BookAccess::core_of(*book);
   // Ends when the runs of release 0.3 have.
   for (;; std::this_thread::sleep_for(kTurnPause)) {
@@ -128,7 +142,7 @@ Result<FileTurn> take_local_turn(const ApplyTarget& target) {
     if (!*is_locked) break;
   }
   if (auto leading = expect_leading(*book, target); !leading) return leading.error();
-  return turn;
+  return FileTurn{held->lease.token, [held] { return held->renew(); }};
 }
 
 }  // namespace
@@ -141,7 +155,7 @@ Result<FileTurn> take_file_turn(const ApplyTarget& target) {
   const auto token = turn->take();
   if (!token) return token.error();
   target.remote()->forget_missing_accounts();  // Another run may have opened some meanwhile.
-  return FileTurn{*token, turn};
+  return FileTurn{*token, [turn] { return turn->renew(); }};
 }
 
 }  // namespace casbook::cli

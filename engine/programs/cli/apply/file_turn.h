@@ -1,4 +1,4 @@
-// The turn of a command that pays or reports a pain.001 or a batch: see service/message_lock.h.
+// The turn of a command whose payments depend on what it has read: see service/message_lock.h.
 //
 // It is a lease with a TTL, which a thread renews. If the lease is lost all the same, its token
 // makes the book refuse this run's further payments.
@@ -10,7 +10,8 @@ namespace casbook::cli {
 
 struct FileTurn {
   Position token{};
-  std::shared_ptr<void> lease{};
+  // Fails if the turn was lost. The lease is released with the last copy of this function.
+  std::function<Result<void>()> confirm{};
 };
 
 // Waits for the turn, and then until this host has all that the earlier runs have paid.

@@ -5,6 +5,7 @@
 #include "cli/apply/apply_leader.h"
 #include "cli/apply/apply_options.h"
 #include "cli/apply/file_template.h"
+#include "cli/apply/file_turn.h"
 #include "cli/apply/progress_bar.h"
 #include "cli/apply/worker_process.h"
 #include "files/import/import_run.h"
@@ -130,18 +131,14 @@ Result<uint64_t> compare_import(const ApplyTarget& target, files::ImportRun& run
 
 // Returns how many rows this run has paid.
 Result<uint64_t> pay_stage(const ImportArguments& arguments, const ApplyTarget& target,
-                           const files::ImportPlan& plan, size_t stage) {
+                           const FileTurn& turn, const files::ImportPlan& plan, size_t stage) {
   const files::Plan& steps = plan.stages[stage];
   if (steps.rows == 0) return uint64_t{0};
   files::ApplyBoard board;
   if (auto made = board.open(steps.steps.is_small()); !made) return made.error();
   const WorkerReport worker =
-      run_worker_process({[&] { return target.open_again(arguments.level); },
-                          steps,
-                          board,
-                          arguments.level.timeout,
-                          {},
-                          target.remote() != nullptr});
+      run_worker_process({[&] { return target.open_again(arguments.level); }, steps, board,
+                          arguments.level.timeout, turn.token, target.remote() != nullptr});
   if (worker.failure != Code{}) return worker.failure;
   if (worker.progress.executed + worker.progress.replayed == steps.rows)
     return worker.progress.executed;
@@ -158,19 +155,20 @@ Result<uint64_t> pay_stage(const ImportArguments& arguments, const ApplyTarget& 
 }
 
 Result<void> carry_out(const ImportArguments& arguments, const ApplyTarget& target,
-                       const files::ImportPlan& plan, files::ImportRun& run, Json& said) {
-  const auto with_book = [&](auto step) {
+                       const FileTurn& turn, const files::ImportPlan& plan, files::ImportRun& run,
+                       Json& said) {
+  const auto with_book = [&](auto step, const auto&... more) {
     const auto book = target.observe(service::Access::write);
-    return book ? (run.*step)(**book) : book.error();
+    return book ? (run.*step)(**book, more...) : book.error();
   };
   if (auto opened = with_book(&files::ImportRun::open_accounts); !opened) return opened;
   uint64_t executed = 0;
   for (size_t stage = 0; stage < plan.stages.size(); ++stage) {
-    const auto paid = pay_stage(arguments, target, plan, stage);
+    const auto paid = pay_stage(arguments, target, turn, plan, stage);
     if (!paid) return paid.error();
     executed += *paid;
   }
-  auto done = with_book(&files::ImportRun::finish_accounts);
+  auto done = with_book(&files::ImportRun::finish_accounts, turn.confirm);
   if (done) done = target.await_best_level();
   const auto differences = done ? with_book(&files::ImportRun::verify) : done.error();
   if (!differences) return differences.error();
@@ -188,6 +186,10 @@ ExitCode import_accounts(const ImportArguments& arguments, const Common& common)
   enable_progress_bar();
   auto plan = target ? plan_import(arguments, *target) : target.error();
   if (!plan) return refuse(common, plan.error());
+  // What compare_import() finds must stay true, so no other import may pay until this one has
+  // ended.
+  const auto turn = arguments.only_checks ? FileTurn{} : take_file_turn(*target);
+  if (!turn) return refuse(common, turn.error());
   files::ImportRun run(*plan);
   const auto missing = compare_import(*target, run);
   if (!missing) return refuse(common, missing.error());
@@ -201,7 +203,7 @@ ExitCode import_accounts(const ImportArguments& arguments, const Common& common)
       said["remainders"][ledger.name] = format_sum(plan->remainders[i], ledger.scale);
   if (arguments.only_checks) {
     said["check"] = common.json ? Json(true) : Json("nothing was changed");
-  } else if (auto done = carry_out(arguments, *target, *plan, run, said); !done) {
+  } else if (auto done = carry_out(arguments, *target, *turn, *plan, run, said); !done) {
     const ExitCode code = refuse(common, done.error());
     print_error("the import is incomplete. Remove the cause, and repeat the same command");
     // Those statuses would say that nothing has changed.

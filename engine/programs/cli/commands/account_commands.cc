@@ -193,7 +193,8 @@ ExitCode change_account(const AccountArguments& arguments, const Common& common,
   if (!change) return refuse(common, change.error());
   client::ChangeAccount request{arguments.account, {}, change->code, change->frozen};
   if (change->limits) request.bounds = service::bounds_of(*change->limits);
-  if (auto changed = book.change(request, &*account); !changed)
+  // By name the request cannot be late, and the last of two changes wins.
+  if (auto changed = book.change(request, book.local() ? nullptr : &*account); !changed)
     return refuse_about(common, changed.error(), "account", arguments.account);
   const auto level = book.finish_changes();
   if (!level) return refuse(common, level.error());

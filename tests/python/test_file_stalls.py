@@ -1,13 +1,14 @@
 """A run of `apply` or of `account import` stalls, another one overtakes it, and then the first goes on."""
 import os
 
-from payment_files import HEADER, FileScene
+from payment_files import HEADER, FileScene, Transfer, batch, message
 from scene import PATIENCE, main, until
 from small_table import SmallHost
 from tcp_relay import TcpRelay
 
 PAY, RECORD = b"CASBOOK.PAY", b"CASBOOK.FILEWRITE"
 ACCOUNTS = "account,ledger,balance,state\nbank,EUR,-10,open\nalice,EUR,10,frozen\nbob,EUR,0,open\n"
+SAME_AS_TRANSFER = f"{HEADER},reference\nE1,bank,alice,1,EUR,Invoice /EREF/E1\n"
 EXTRA_ROW = "a3,bank,bob,4,EUR,Nov\n"
 PAYMENTS = f"{HEADER}\nt1,bob,alice,3,EUR\nt2,bank,bob,3,EUR\n"
 
@@ -43,6 +44,13 @@ class StallScene(FileScene):
     def end_turn(self):
         """This saves the wait for the lease's TTL."""
         self.host.run("lease revoke till casbook.apply.pain.001 --grace 0s")
+
+    def lose_work(self):
+        """Restores the backup, and returns the journal with what has happened since."""
+        self.host.daemon.stop()
+        restored = self.host.ask(f"restore {self.folder}/backup --replace {self.host.config}")[0]
+        self.host.start()
+        return restored["old_journal"]
 
     def states(self, name):
         return [order["state"] for order in self.host.ask(f"file show till {name}")]
@@ -84,6 +92,15 @@ class Tables(StallScene):
             self.host.run(f"apply {book} {self.write(name, content)} --strict")
         self.assertEqual(self.received(), {"alice": 11, "bob": 8})
 
+    def test_a_strict_table_is_carried_over_although_its_name_was_used_again(self):
+        self.host.run(f"backup till {self.folder}/backup")
+        for book, prefix in ("till", "a"), (f"redis://{self.gateway.endpoint}", "b"):
+            self.host.run(f"apply {book} {self.write('orders', table(prefix, prefix))} --strict")
+        journal = self.lose_work()
+        self.host.run(f"apply till {self.write('orders', table('c'))} --strict")
+        self.host.run(f"journal carry-over till {journal}", None)
+        self.assertEqual(self.received(), {"alice": 3, "bob": 6})
+
     def expect_december_to_be_unpaid(self, said):
         self.assertIn("another run used the payment ID of line 2 and of 1 more", said)
         self.assertEqual((self.states("nov"), self.states("dec")), (["paid"] * 2, ["paid_elsewhere"] * 2))
@@ -112,6 +129,25 @@ class Tables(StallScene):
         self.assertIn("another run used", december()[1])
         self.assertIn("another run used", november()[1])
 
+    def test_runs_that_record_no_end_do_not_claim_each_others_payments(self):
+        november = self.stall(f"apply {{}} {self.write('nov', table('a'))} --memory", PAY)
+        december = self.stall(f"apply {{}} {self.write('dec', table('a', 'Dec'))} --memory --strict", PAY)
+        self.assertEqual([november()[0], december()[0]], [0, 1])
+        self.assertEqual(self.states("dec"), ["paid_elsewhere"] * 2)
+
+    def test_a_message_does_not_claim_the_payment_of_a_table(self):
+        path = self.write("M", message("M", batch([Transfer("alice", 1, "E1")])))
+        resume = self.stall(f"apply {{}} {path} --column payment_id=end_to_end_id --strict", PAY)
+        self.host.run(f"apply till {self.write('nov', SAME_AS_TRANSFER)}")
+        self.assertEqual((resume()[0], self.states("M"), self.states("nov")), (1, ["paid_elsewhere"], ["paid"]))
+
+    def test_a_table_is_no_rival_of_its_rejects(self):
+        path = self.write("nov", table("a").replace("bob", "late"))
+        self.host.run(f"apply till {path} --memory", 1)
+        self.host.run(f"apply till {path}.rejects.csv --memory --open-accounts")
+        self.host.run(f"apply till {path} --strict")
+        self.assertEqual(self.states("nov"), ["paid"] * 2)
+
     def test_a_second_run_of_the_same_table_raises_no_doubt(self):
         path = self.write("nov", table("a"))
         resume = self.stall(f"apply {{}} {path} --strict", PAY)
@@ -134,6 +170,15 @@ class Imports(StallScene):
         self.end_turn()
         self.host.run(self.make_line("till", PAYMENTS.replace("t2", "renamed")))
         self.assertEqual((resume()[0], self.received()), (4, {"alice": 10}))
+
+    def test_the_rest_of_an_import_is_carried_over(self):
+        resume = self.stall(self.make_line("{}", PAYMENTS), b"\nt1\r")
+        self.host.run(f"backup till {self.folder}/backup")
+        self.assertEqual(resume()[0], 0)
+        journal = self.lose_work()
+        self.apply(f"{HEADER}\nother,payer,payee,1,EUR\n", "--open-accounts")
+        self.host.run(f"journal carry-over till {journal}")
+        self.assertEqual(self.received(), {"alice": 10, "payee": 1})
 
     def test_a_late_import_undoes_no_change_of_an_account(self):
         resume = self.stall(self.make_line("{}", PAYMENTS), b"\nt1\r")

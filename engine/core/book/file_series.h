@@ -9,6 +9,9 @@ namespace casbook::book {
 
 // A run that gives its orders their IDs holds this lease, whose token guards its payments.
 constexpr std::string_view kMessageLease = "casbook.apply.pain.001";
+// So does a strict table or an import. Its IDs are its own, so the lease's value contains this
+// text.
+constexpr std::string_view kOwnIdsMark = "with its own IDs";
 
 constexpr uint64_t kCatalogSeries = 1;
 constexpr uint64_t kOlderFilesSeries = 2;

@@ -28,12 +28,12 @@ struct UsedId {
   bool is_refused = false;
   uint64_t cells = 0;  // of the row
   std::shared_ptr<const PayingFile> file{};
-  std::string order{};        // It is packed, and is kept only if its cells differ.
-  bool is_certain = false;    // The run of `file` has recorded that it made the payment.
-  bool is_contested = false;  // A run that may have made it got a replay.
-  bool has_rivals = false;    // Runs of several files may have made it.
+  std::string order{};      // It is packed, and is kept only if its cells differ.
+  uint64_t origin = 0;      // the tag of `file`, or of the table whose rejects it has
+  bool is_certain = false;  // The run of `file` has recorded that it made the payment.
+  bool has_rivals = false;  // Runs of unrelated files may have made it.
 
-  bool is_attributed() const { return file && (is_certain || !is_contested || !has_rivals); }
+  bool is_attributed() const { return file && (is_certain || !has_rivals); }
 };
 
 class PaidRows {
@@ -115,6 +115,8 @@ class PaidRows {
     auto entry = records_.read_entry(last);
     if (!entry || !*entry) return entry ? Result<void>() : entry.error();
     const auto file = std::make_shared<const PayingFile>(std::move(**entry));
+    const auto origin = find_origin(file->entry);
+    if (!origin) return origin.error();
     const auto read =
         records_.visit_orders(file->entry, [&](const Step& step, const OrderState& state) {
           // An order that was reported as rejected keeps that reason while it is sent again.
@@ -134,8 +136,8 @@ class PaidRows {
           UsedId& use = found->second;
           if (use.is_certain) return;
           use.is_certain = last.is_end && state.status == Status::paid && !state.is_contested();
-          use.is_contested |= state.is_contested();
-          use.has_rivals |= use.file && use.file->entry.tag != file->entry.tag;
+          use.has_rivals |= use.origin != 0 && *origin != 0 && use.origin != *origin;
+          if (*origin != 0) use.origin = *origin;
           use.file = file;
           use.order = file->cells.hash(step) == use.cells ? "" : pack(step);
         });
@@ -183,13 +185,18 @@ class PaidRows {
     return are_recorded_[tag] ? tag : 0;
   }
 
+  Result<uint64_t> find_origin(const FileEntry& file) {
+    const bool has_own_tag = file.kind != FileKind::table || !file.header.is_of_rejects;
+    return has_own_tag ? file.tag : find_origin(file.name);
+  }
+
   // Rejects under another name may belong to any table that was applied before them.
   Result<bool> is_own_file(const UsedId& use) {
     const FileEntry& file = use.file->entry;
     if (own_tags_.contains(file.tag)) return true;
     if (file.kind != FileKind::table) return false;
     const auto own = header_.is_of_rejects ? find_origin(name_) : tag_of_table(name_);
-    const auto other = file.header.is_of_rejects ? find_origin(file.name) : file.tag;
+    const auto other = find_origin(file);
     if (!own || !other) return (own ? other : own).error();
     if (*own != 0 && *other != 0) return *own == *other;
     if (header_.is_of_rejects) return true;

@@ -60,7 +60,7 @@ struct OrderState {
   bool is_reported = false;  // A pain.002 has called it rejected.
 
   bool is_paid_elsewhere() const { return status == Status::paid && !detail.empty(); }
-  // The table's step was contested, so only the other runs show whose payment it is.
+  // Its step was contested, so only the other runs show whose payment it is.
   bool is_contested() const { return status == Status::paid && reason == Code::outcome_unknown; }
   bool is_open() const { return status == Status::waiting || status == Status::rejected; }
   static void members(auto& io, auto& of) {

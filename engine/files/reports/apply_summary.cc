@@ -74,7 +74,8 @@ Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std
     }
     const bool is_noted = refusal.steps == place + 1;
     const bool is_refused = is_noted && refusal.code != Code{};
-    step.is_contested = is_noted && !is_refused;
+    // A row with a detail repeats an earlier line, which was reported.
+    step.is_contested = is_noted && !is_refused && step.rows[0].detail.empty();
     if (step.is_rejected() || is_refused || place >= progress.steps) {
       const Error why = why_unpaid(step.rows[0], is_refused ? Error{.code = refusal.code, .detail = refusal.detail} : left);
       summary.add_unpaid(plan, step, why, rejects);

@@ -134,7 +134,7 @@ void StatusReport::write_transfer(const FileHeader& header, const Order& order,
   put("OrgnlInstrId", row.names.instruction);
   put("OrgnlEndToEndId", row.names.end_to_end);
   put("TxSts", status);
-  if (order.state.reason != Code{}) {
+  if (order.state.reason != Code{} && !order.state.is_contested()) {
     file_.write("<StsRsnInf><Rsn>");
     put("Cd", find_iso_reason(order.state.reason));
     file_.write("</Rsn>");

@@ -302,14 +302,11 @@ Result<void> FileRun::reject_forgotten_rows(service::LedgerService& book) {
 }
 
 void FileRun::note_step(uint64_t place, const Step& step, const Error* why) {
-  // A row with a detail repeats an earlier line, which was reported.
-  const bool is_contested = step.is_contested && step.rows[0].detail.empty();
-  contested_.rows += is_contested ? step.rows.size() : 0;
-  if (is_contested && noted_) noted_ = contested_.steps.add(pack(step));
+  contested_.rows += step.is_contested ? step.rows.size() : 0;
+  if (step.is_contested && noted_) noted_ = contested_.steps.add(pack(step));
   if (is_table_) {
     OrderState state;
     note_answer(state, step, why);
-    if (is_contested) state.reason = Code::outcome_unknown;
     if (is_recorded_ && noted_) noted_ = table_states_.add(pack(state));
   } else if (const auto& at = places_[place]) {
     Part& part = parts_[at->first];

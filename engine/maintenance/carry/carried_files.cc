@@ -11,9 +11,12 @@ namespace casbook::daemon {
 
 namespace {
 
+// A run with its own IDs does not count, because no record can give its orders other ones.
 bool names_lease_of_runs(const log::Record& record) {
+  const std::span notes(record.notes, record.note_count);
   return record.kind >= commit::Kind::lease_acquire && record.kind <= commit::Kind::lease_change &&
-         lease::noted_text({record.notes, record.note_count}, 0) == book::kMessageLease;
+         lease::noted_text(notes, 0) == book::kMessageLease &&
+         lease::noted_text(notes, 1).find(book::kOwnIdsMark) == std::string::npos;
 }
 
 }  // namespace

@@ -47,12 +47,12 @@ Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const Appl
     const std::string what = files::has_batch_ids(plan.form.header) ? "a --batch" : "a pain.001";
     const auto whole = target.expect_whole_view("comparing " + what + " with earlier files");
     if (!whole) turn = whole.error();
-    if (whole && !arguments.plan.only_checks) turn = take_file_turn(target);
+    if (whole && !arguments.plan.only_checks) turn = take_file_turn(target, PaymentIds::generated);
   }
   // Two strict runs must not both find an order unpaid.
   if (!files::has_generated_ids(plan) && arguments.is_strict() && !arguments.plan.only_checks &&
       target.expect_whole_view("--strict")) {
-    const auto taken = take_file_turn(target);
+    const auto taken = take_file_turn(target, PaymentIds::own);
     if (!taken && taken.error().code != Code::no_permission) return taken;
     if (taken)
       turn = taken;
@@ -304,7 +304,8 @@ bool check_contested_steps(const ApplyTarget& target, files::FileRun& run) {
     print_error("warning: while this file was applied, another run used the payment ID of line " + std::to_string(lines->front()) +
                 (lines->size() > 1 ? " and of " + std::to_string(lines->size() - 1) + " more" : "") +
                 ". Such a row may have moved no money, and casbook file show marks it");
-  return lines && lines->empty();
+  // Without the record, nothing speaks against a second sending, and the run has warned of that.
+  return lines ? lines->empty() : !run.is_recorded();
 }
 
 ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan, files::FileRun& run,

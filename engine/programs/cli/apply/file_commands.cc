@@ -164,7 +164,7 @@ ExitCode show_file(const FileArguments& arguments, const Common& common) {
 // The rejections must be final before the sender reads them, and no run may be paying them.
 Result<files::RecordedFile> finalise_rejections(const FileArguments& arguments,
                                                 const ApplyTarget& target, uint64_t& entry_count) {
-  const auto turn = take_file_turn(target);
+  const auto turn = take_file_turn(target, PaymentIds::generated);
   const auto book = turn ? target.observe(service::Access::write) : turn.error();
   auto file = book ? read_named_file(arguments, **book, entry_count) : book.error();
   if (!file) return file;

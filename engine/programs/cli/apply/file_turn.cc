@@ -53,9 +53,10 @@ struct LocalTurn {
 
 class RemoteTurn {
  public:
-  RemoteTurn(client::GatewayUrl url, const ApplyTarget& target)
+  RemoteTurn(client::GatewayUrl url, const ApplyTarget& target, const std::string& description)
       : client_(std::move(url), target.timeout(), true),
-        is_recorded_(target.remote()->has_file_commands()) {}
+        is_recorded_(target.remote()->has_file_commands()),
+        owner_(description + " " + std::to_string(base::random_word())) {}
 
   // NOLINTNEXTLINE(bugprone-exception-escape): as a kill, after which the lease expires
   ~RemoteTurn() {
@@ -116,21 +117,22 @@ class RemoteTurn {
   client::GatewayClient client_;
   const bool is_recorded_;
   const std::string name_{service::kMessageLease};
-  const std::string owner_ = "casbook apply " + std::to_string(base::random_word());
+  const std::string owner_;
   Position token_;
   std::jthread renewer_;
 };
 
-Result<FileTurn> take_local_turn(const ApplyTarget& target) {
+Result<FileTurn> take_local_turn(const ApplyTarget& target, const std::string& description) {
   auto book = Book::attach(target.book(), target.directory());
   if (!book) return book.error();
   if (auto leading = expect_leading(*book, target); !leading) return leading.error();
   auto session = book->open_session();
   if (!session) return session.error();
-  auto grant = session->try_acquire(service::kMessageLease, {.ttl = kTurnTtl});
+  const AcquireOptions options{.ttl = kTurnTtl, .value = description};
+  auto grant = session->try_acquire(service::kMessageLease, options);
   if (!grant && grant.error().code == Code::lease_held) {
     print_error(service::kWaitingForMessage);
-    grant = session->wait_acquire(service::kMessageLease, {.ttl = kTurnTtl}, kLeaseTtlMax);
+    grant = session->wait_acquire(service::kMessageLease, options, kLeaseTtlMax);
   }
   if (!grant) return grant.error();
   const auto held = std::make_shared<LocalTurn>(std::move(*session), grant->lease);
@@ -147,11 +149,13 @@ Result<FileTurn> take_local_turn(const ApplyTarget& target) {
 
 }  // namespace
 
-Result<FileTurn> take_file_turn(const ApplyTarget& target) {
-  if (!target.remote()) return take_local_turn(target);
+Result<FileTurn> take_file_turn(const ApplyTarget& target, PaymentIds ids) {
+  const std::string description =
+      ids == PaymentIds::own ? "casbook " + std::string(book::kOwnIdsMark) : "casbook apply";
+  if (!target.remote()) return take_local_turn(target, description);
   auto url = client::parse_gateway_url(target.book());
   if (!url) return url.error();
-  const auto turn = std::make_shared<RemoteTurn>(std::move(*url), target);
+  const auto turn = std::make_shared<RemoteTurn>(std::move(*url), target, description);
   const auto token = turn->take();
   if (!token) return token.error();
   target.remote()->forget_missing_accounts();  // Another run may have opened some meanwhile.

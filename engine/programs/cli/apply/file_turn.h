@@ -14,7 +14,10 @@ struct FileTurn {
   std::function<Result<void>()> confirm{};
 };
 
+// Whether a run may give its orders their payment IDs.
+enum class PaymentIds { generated, own };
+
 // Waits for the turn, and then until this host has all that the earlier runs have paid.
-Result<FileTurn> take_file_turn(const ApplyTarget& target);
+Result<FileTurn> take_file_turn(const ApplyTarget& target, PaymentIds ids);
 
 }  // namespace casbook::cli

@@ -188,7 +188,7 @@ ExitCode import_accounts(const ImportArguments& arguments, const Common& common)
   if (!plan) return refuse(common, plan.error());
   // What compare_import() finds must stay true, so no other import may pay until this one has
   // ended.
-  const auto turn = arguments.only_checks ? FileTurn{} : take_file_turn(*target);
+  const auto turn = arguments.only_checks ? FileTurn{} : take_file_turn(*target, PaymentIds::own);
   if (!turn) return refuse(common, turn.error());
   files::ImportRun run(*plan);
   const auto missing = compare_import(*target, run);

@@ -26,8 +26,15 @@ list(FILTER together EXCLUDE REGEX ${payment_path})
 list(TRANSFORM alone PREPEND ${core}/)
 add_library(casbook_objects OBJECT ${alone} ${binding_sources})
 casbook_add_sources(casbook_objects ${core} ${together})
-casbook_add_sources(casbook_objects ${engine} ${casbook_client_sources})
-set_target_properties(casbook_objects PROPERTIES
+# The library in a jar or a wheel replaces this one source.
+set(tls_process client/wire/tls_process.cc)
+set(common_client_sources ${casbook_client_sources})
+list(REMOVE_ITEM common_client_sources ${tls_process})
+casbook_add_sources(casbook_objects ${engine} ${common_client_sources})
+add_library(casbook_tls_process OBJECT ${tls_process})
+target_include_directories(casbook_tls_process PRIVATE ${PROJECT_SOURCE_DIR}/include ${core} ${engine})
+set(installed_objects $<TARGET_OBJECTS:casbook_objects> $<TARGET_OBJECTS:casbook_tls_process>)
+set_target_properties(casbook_objects casbook_tls_process PROPERTIES
   POSITION_INDEPENDENT_CODE ON
   UNITY_BUILD OFF
   CXX_VISIBILITY_PRESET hidden
@@ -38,7 +45,7 @@ target_include_directories(casbook_objects SYSTEM PRIVATE ${CASBOOK_XXHASH_INCLU
 target_link_libraries(casbook_objects PRIVATE Boost::headers)
 casbook_precompile(casbook_objects)
 
-add_library(casbook_shared SHARED $<TARGET_OBJECTS:casbook_objects>)
+add_library(casbook_shared SHARED ${installed_objects})
 set_target_properties(casbook_shared PROPERTIES
   OUTPUT_NAME casbook
   EXPORT_NAME casbook
@@ -52,7 +59,7 @@ if(NOT CASBOOK_SANITIZE)
   target_link_options(casbook_shared PRIVATE LINKER:--no-undefined)
 endif()
 
-add_library(casbook_static STATIC $<TARGET_OBJECTS:casbook_objects>)
+add_library(casbook_static STATIC ${installed_objects})
 add_library(casbook::static ALIAS casbook_static)
 set_target_properties(casbook_static PROPERTIES OUTPUT_NAME casbook EXPORT_NAME static)
 target_compile_features(casbook_static INTERFACE cxx_std_20)
@@ -67,10 +74,13 @@ else()
   add_library(casbook::casbook ALIAS casbook_static)
 endif()
 if(NOT PROJECT_IS_TOP_LEVEL AND NOT CASBOOK_INSTALL)
-  set_target_properties(casbook_objects casbook_shared casbook_static PROPERTIES
+  set_target_properties(casbook_objects casbook_tls_process casbook_shared casbook_static PROPERTIES
     EXCLUDE_FROM_ALL ON)  # what is linked is built
 endif()
 
+if(PROJECT_IS_TOP_LEVEL AND NOT CASBOOK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
+  add_subdirectory(bindings/bundle)
+endif()
 if((CASBOOK_JAVA OR CASBOOK_TESTS) AND NOT CASBOOK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_subdirectory(bindings/java)
 endif()

@@ -1,5 +1,6 @@
 #include <casbook/client.h>
 
+#include "base/processor.h"
 #include "client/calls/dispatcher.h"
 #include "client/calls/validation.h"
 #include "client/local/local_backend.h"
@@ -8,12 +9,20 @@
 namespace casbook::client {
 
 Result<Client> Client::open(std::string_view book, const ClientOptions& options) {
+  if (const char* const why = base::why_processor_is_unfit())
+    return base::error_of(Code::io_error, why);
   if (auto sound = check_options(options); !sound) return sound.error();
   // An error quotes a name, and must not quote the password of a mistyped URL.
   const bool is_url = book.find_first_of(":@") != book.npos;
   auto backend = is_url ? open_remote_backend(book, options) : open_local_backend(book, options);
   if (!backend) return backend.error();
   auto dispatcher = Dispatcher::start(std::move(*backend), options);
+  if (!dispatcher) return dispatcher.error();
+  return Client(std::move(*dispatcher));
+}
+
+Result<Client> Client::reopen() const {
+  auto dispatcher = dispatcher_->reopen();
   if (!dispatcher) return dispatcher.error();
   return Client(std::move(*dispatcher));
 }

@@ -77,7 +77,7 @@ typedef struct {
   uint32_t flags;  // CASBOOK_KEEPS_HOLD, CASBOOK_BALANCES_* and CASBOOK_CLOSES_ACCOUNT
   uint64_t user_data[2];
   uint64_t original;  // the position of the payment to refund, if its ID was paid more than once
-  const char* payer;  // the debited account, in a sharded deployment if there are no postings
+  const char* payer;  // the debited account, in a sharded deployment if there is no debit
 } casbook_transfer;
 
 // The types of requests, with the fields that they take. Those in brackets are optional.
@@ -96,7 +96,8 @@ enum {
   CASBOOK_READ_STATEMENT,   // account, [cursor, count, from_ms, to_ms, newest_first]
   CASBOOK_FOLLOW_PAYMENTS,  // [cursor, count, accounts, account_count, wait_ms]
   CASBOOK_ACQUIRE_LEASE,    // name, [ttl_ms, wait_ms, permits, owner, value]
-  CASBOOK_RELEASE_LEASE     // lease
+  CASBOOK_RELEASE_LEASE,    // lease
+  CASBOOK_READ_SETTINGS     // no field
 };
 
 // A field that the type does not take must be 0.
@@ -208,6 +209,13 @@ typedef struct {
   uint32_t unused;
 } casbook_payment_view;
 
+typedef struct {
+  uint32_t size;
+  uint32_t unused;
+  const char* key;
+  const char* value;
+} casbook_setting_view;
+
 // The resolutions. A request is also unresolved if its structs cannot be read, or if there is no
 // memory for its answer.
 enum {
@@ -254,7 +262,8 @@ typedef struct casbook_outcome {
   // 1 if the request must be sent again later, with the same ID. An unresolved request with 0 needs
   // a person or another client, as after a conflict. It does not apply to an opening.
   uint32_t must_retry;
-  uint32_t unused;
+  uint32_t setting_count;
+  const casbook_setting_view* const* settings;  // sorted by key, until casbook_outcome_free()
 } casbook_outcome;
 
 // Opens a book of this host by its name, or any book by the URL of its gateways. It blocks for up

@@ -53,7 +53,8 @@ using Timeout = std::optional<std::chrono::milliseconds>;
 class Dispatcher;
 
 // Requests that are under way together can take effect in any order. Reads are linearizable. A
-// killed or paused process blocks no other. In a forked child, all requests fail with `forked`.
+// killed or paused process blocks no other. In a forked child, all requests fail with `forked`,
+// so the child calls reopen().
 class CASBOOK_EXPORT Client {
  public:
   // Opens a book of this host by its name, or any book by the URL of its gateways:
@@ -62,6 +63,9 @@ class CASBOOK_EXPORT Client {
   // It blocks for up to 5 s. Errors: bad_argument, level_unavailable, no_permission, io_error, and
   // those of Book::attach().
   static Result<Client> open(std::string_view book, const ClientOptions& options = {});
+  // Returns another client with this one's book, login and options, but none of its leases or
+  // requests. It does not block, and works in a forked child. Errors: no_memory, io_error.
+  Result<Client> reopen() const;
   // After a move, the source may only be destroyed or assigned to.
   Client(Client&&) noexcept;
   Client& operator=(Client&&) noexcept;

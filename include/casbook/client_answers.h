@@ -2,6 +2,7 @@
 // milliseconds since 1970. Texts are UTF-8, and other bytes in the book are escaped as \xe4.
 #pragma once
 
+#include <map>
 #include <memory>
 #include <optional>
 #include <stop_token>
@@ -102,6 +103,11 @@ struct HoldList {
   std::string next{};
 };
 
+// All settings at one moment, by their keys. Its base lets a visitor of AnyAnswer ignore it.
+struct SettingsView : Done {
+  std::map<std::string, std::string> values{};
+};
+
 // Names one grant of a lease. It may be passed to another process or client of the same book.
 struct Fence {
   std::string lease;
@@ -134,6 +140,6 @@ class CASBOOK_EXPORT HeldLease {
 };
 
 using AnyAnswer = std::variant<Done, Paid, std::vector<Paid>, AccountView, HoldView, HoldList,
-                               PaymentView, PaymentPage, HeldLease>;
+                               PaymentView, PaymentPage, HeldLease, SettingsView>;
 
 }  // namespace casbook::client

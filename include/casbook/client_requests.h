@@ -39,7 +39,7 @@ struct Transfer {
   BalancedSide balanced = BalancedSide::none;
   bool closes_account = false;
   Position original{};  // chooses the payment to refund, if its ID was paid more than once
-  // In a sharded deployment, a transfer without postings must name the account that it debits.
+  // In a sharded deployment, a transfer without a debit must name the account that it debits.
   std::string payer{};
 
   static Transfer payment(std::string id, std::string ledger) {
@@ -49,6 +49,7 @@ struct Transfer {
   static Transfer hold(std::string id, std::string ledger, std::chrono::milliseconds ttl) {
     return {PaymentKind::hold, std::move(id), std::move(ledger), {}, ttl};
   }
+  // With only credits, the client reads the hold, and inserts the debit of its account before them.
   static Transfer capture(std::string id, std::string ledger, std::string of) {
     return {PaymentKind::capture, std::move(id), std::move(ledger), std::move(of)};
   }
@@ -210,9 +211,15 @@ struct ReleaseLease {
   HeldLease lease;
 };
 
+// Reads the settings of `casbook config`, except those that define users. By URL, it returns those
+// that the user may read.
+struct ReadSettings {
+  using Answer = SettingsView;
+};
+
 using AnyRequest =
     std::variant<Transfer, Linked, OpenLedger, OpenAccount, ChangeAccount, CloseAccount,
                  ReopenAccount, ReadAccount, ReadHold, FindPayment, ListHolds, ReadStatement,
-                 FollowPayments, AcquireLease, ReleaseLease>;
+                 FollowPayments, AcquireLease, ReleaseLease, ReadSettings>;
 
 }  // namespace casbook::client

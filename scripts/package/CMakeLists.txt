@@ -84,11 +84,16 @@ if(NOT raft_FOUND)
 endif()
 set(CPACK_CASBOOK_HAS_LIBRAFT ${raft_FOUND})
 set(CPACK_CASBOOK_LIBRAFT_FOLDER ${raft_LIBDIR})
-set(CASBOOK_LICENSES "" CACHE PATH "Licences for the archive that dpkg cannot find, as files named LIBRARY.txt")
 set(CPACK_CASBOOK_LICENSES ${CASBOOK_LICENSES})
-# The programs contain the code of these libraries, so the archive needs their licences too.
-set(CPACK_CASBOOK_COMPILED_IN ${CASBOOK_XXHASH_INCLUDE}/xxhash.h ${CLI11_DIR}/CLI11Config.cmake
-  ${nlohmann_json_DIR}/nlohmann_jsonConfig.cmake)
+# The programs contain code from the headers of these libraries, so each package needs their notices. Boost's licence
+# asks for none in a compiled program.
+set(CPACK_CASBOOK_COMPILED_IN ${CASBOOK_XXHASH_INCLUDE}/xxhash.h)
+foreach(library CLI11 nlohmann_json tomlplusplus spdlog fmt TBB prometheus-cpp)
+  if(${library}_DIR)
+    file(GLOB configuration ${${library}_DIR}/${library}Config.cmake ${${library}_DIR}/${library}-config.cmake)
+    list(APPEND CPACK_CASBOOK_COMPILED_IN ${configuration})
+  endif()
+endforeach()
 if(raft_FOUND AND NOT EXISTS ${raft_LIBDIR}/libraft.so)
   list(APPEND CPACK_CASBOOK_COMPILED_IN ${raft_LIBDIR}/libraft.a)
 endif()

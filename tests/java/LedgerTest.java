@@ -25,6 +25,7 @@ import java.math.BigDecimal;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
@@ -56,6 +57,21 @@ class LedgerTest extends BookCase {
     paid(topUp(2, 9));
     PaymentView found = paid(Request.findPayment(own + 2));
     assertEquals(List.of("", 0L), List.of(found.reference(), found.code()));
+  }
+
+  @Test
+  void captureWithoutDebitTakesTheAccountOfItsHold() {
+    paid(topUp(1, 9));
+    paid(Transfer.hold(own + 2, "EUR", LONG_WAIT).debitMinor(alice, 7));
+    paid(Transfer.capture(own + 3, "EUR", own + 2).creditMinor(bank, 5));
+    assertEquals(4, readAlice().availableMinor());
+  }
+
+  @Test
+  void settingsAreRead() throws Exception {
+    command("config", "set", "till", "rate.EUR.CZK=24.315", "app.mode=live");
+    assertEquals(Map.of("rate.EUR.CZK", "24.315", "app.mode", "live"),
+        paid(Request.readSettings()));
   }
 
   @Test

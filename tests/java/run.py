@@ -7,7 +7,6 @@ import os
 import re
 import shutil
 import sys
-import zipfile
 from pathlib import Path
 
 sys.dont_write_bytecode = True
@@ -55,7 +54,7 @@ class ByUrl(Served):
     def test_junit(self) -> None:
         users = self.folder / "users"
         users.touch(0o600)
-        users.write_text("default nopass pay read lease manage\n")
+        users.write_text("default nopass pay read lease manage settings\n")
         self.run_junit("redis://" + self.host.start_gateway("--listen", "127.0.0.1:0", "--users", users).endpoint)
 
 
@@ -71,20 +70,20 @@ class Loading(Served):
             self.assertIn("error=account_missing", self.open_client(jar, option, 0))
 
     def test_a_missing_library_is_named(self) -> None:
-        self.assertRegex(self.open_client(JAR, "-Dcasbook.jni=absent.so", 1), "Install casbook .*absent.so")
+        self.assertRegex(self.open_client(JAR, "-Dcasbook.jni=absent.so", 1), "no native library: absent.so of casbook.jni is missing")
 
-    def open_client_of_version(self, version: bytes, code: int) -> str:
-        with zipfile.ZipFile(JAR) as jar:
-            jar.extractall(self.folder / "other")
-        release = self.folder / "other/casbook/Release.class"
-        release.write_bytes(re.sub(rb"\d\.\d\.\d", version, release.read_bytes()))
-        return self.open_client(self.folder / "other", f"-Dcasbook.jni={LIBRARY}", code)
+    def open_client_of_release(self, version: str, interface_change: int, code: int) -> str:
+        source = (BUILD / "engine/bindings/java/generated/casbook/Release.java").read_text()
+        source = re.sub(r'".*"', f'"{version}"', source).replace("INTERFACE =", f"INTERFACE = {interface_change} +")
+        (self.folder / "Release.java").write_text(source)
+        run("javac", "-d", self.folder / "other", self.folder / "Release.java")
+        return self.open_client(f"{self.folder}/other:{JAR}", f"-Dcasbook.jni={LIBRARY}", code)
 
-    def test_a_jar_of_a_later_release_is_refused(self) -> None:
-        self.assertIn("casbook.jar is of release 9.0.0", self.open_client_of_version(b"9.0.0", 1))
+    def test_a_jar_with_a_later_interface_is_refused(self) -> None:
+        self.assertIn("is older than this jar", self.open_client_of_release("9.0.0", 1, 1))
 
-    def test_a_jar_with_the_version_of_release_04_is_accepted(self) -> None:
-        self.assertIn("error=account_missing", self.open_client_of_version(b"0.4.0", 0))
+    def test_a_jar_of_another_release_with_the_same_interface_is_accepted(self) -> None:
+        self.assertIn("error=account_missing", self.open_client_of_release("9.0.0", 0, 0))
 
     def test_every_code_is_generated(self) -> None:
         codes = re.findall(r"CASBOOK_CODE\(\s*(\w+),\s*(\d+)", (ROOT / "include/casbook/result.h").read_text())

@@ -27,6 +27,14 @@ static void accounts_are_opened_changed_and_closed(void) {
   CASBOOK_CHECK(!read_account("plain")->closed);
 }
 
+static void settings_are_read(void) {
+  CASBOOK_CHECK(!CASBOOK_CALL(CASBOOK_READ_SETTINGS, .timeout_ms = 0) && last.setting_count == 1);
+  CASBOOK_CHECK(is_same(last.settings[0]->key, "app.mode"));
+  CASBOOK_CHECK(is_same(last.settings[0]->value, "live"));
+  casbook_outcome_free(&last);
+  CASBOOK_CHECK(!last.settings && last.setting_count == 0);
+}
+
 static void a_payment_is_paid_once_and_found(void) {
   casbook_transfer sale = payment_of("sale");
   sale.user_data[0] = 1;
@@ -184,6 +192,7 @@ int main(int argc, char** argv) {
   accounts_are_opened_changed_and_closed();
   a_payment_is_paid_once_and_found();
   linked_payments_appear_in_pages();
+  settings_are_read();
   a_hold_has_its_ttl();
   a_lease_guards_until_it_is_released();
   an_owner_reenters_unless_its_request_is_of_release_04();

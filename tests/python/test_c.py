@@ -73,11 +73,13 @@ class C(Scene):
 
     def test_the_client_has_every_request(self) -> None:
         program = self.compile(Path(__file__).with_name("c_client_requests.c"))
-        run(program, "till", self.served_host().shm)
-        host = self.served_host()
+        local, host = self.served_host(), self.served_host()
+        for each in local, host:
+            each.run("config set till app.mode=live")
+        run(program, "till", local.shm)
         users = host.folder / "users"
         users.touch(0o600)
-        users.write_text("default nopass pay read lease manage\n")
+        users.write_text("default nopass pay read lease manage settings\n")
         gateway = host.start_gateway("--listen", host.gateway_endpoint, "--socket", "none", "--users", users)
         run(program, f"redis://{gateway.endpoint}", self.folder)
 

@@ -54,7 +54,7 @@ class Package(Scene):
         self.assertRegex(open_both(), "ImportError: casbook.Client needs .*my lib/casbook/.*headers")
         shutil.copytree(Path(LIBRARY).parent / "casbook", folder / "my lib/casbook")
         self.assertEqual(open_both(), "")
-        self.assertRegex(open_both("casbook._extension._INTERFACE += 1"), "ImportError: .*the same release")
+        self.assertRegex(open_both("casbook._extension._REVISION += 1"), "ImportError: .*the same release")
 
     def test_opening_says_what_is_wrong(self):
         for book, code in ("till", "level_unavailable"), ("other", "book_missing"), (None, "bad_argument"):

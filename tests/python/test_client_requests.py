@@ -176,6 +176,50 @@ class ByName(ClientScene):
         self.read(lambda client: list(client.statement("alice")))
         self.read(lambda client: next(client.follow("0")).items)
 
+    def test_a_capture_without_a_debit_takes_the_account_of_its_hold(self):
+        def capture(id, of="auth"):
+            return Transfer.capture(id, "EUR", of, keeps_hold=True)
+
+        self.client.pay(top_up(1))
+        self.client.pay(Transfer.hold("auth", "EUR", 600).debit("alice", 90))
+        first = self.client.pay(capture("a").credit("bob", Decimal("0.20")).credit("bank", 5))
+        self.assertEqual(self.funds(), (10, 65))
+        explicit = capture("a").debit("alice", 25).credit("bob", 20).credit("bank", 5)
+        self.assertEqual(self.other.pay(explicit), replace(first, replayed=True))
+        self.assertTrue(self.host.ask("hold capture till auth --id a --partial --credit bob=0.20 --credit bank=0.05")[0]["replayed"])
+        self.client.pay(Transfer.hold("other", "EUR", 600).debit("bob", 20))
+        self.client.pay_linked([capture("b").credit("bob", 65), capture("c", "other").credit("bank", 20)])
+        self.assertEqual((self.funds(), self.funds("bob")), ((10, 0), (65, 0)))
+        self.assertTrue(self.client.pay(capture("a").credit("bob", 20).credit("bank", 5)).replayed)
+
+    def test_a_capture_without_a_debit_is_declined_only_if_its_id_is_unused(self):
+        self.client.open_ledger("USD", 0)
+        self.client.pay(top_up("used"))
+        self.client.pay(Transfer.hold("auth", "EUR", 600).debit("alice", 90))
+        for code, of, credits in (("hold_missing", "absent", [("bob", 1)]), ("hold_missing", "used", [("bob", 1)]),
+                                  ("ledger_mismatch", "auth", [("bob", 1, "USD")]),
+                                  ("bad_argument", "auth", [("bob", Decimal("0.001"))]),
+                                  ("bad_argument", "auth", [("bob", 2**63 - 1)] * 2),
+                                  ("bad_argument", "auth", [("bob", 1)] * 8)):
+            for id, kind in ("unused", Declined), ("used", Unresolved):
+                transfer = Transfer.capture(id, "EUR", of)
+                for credit in credits:
+                    transfer.credit(*credit)
+                with self.raises(kind, code):
+                    self.client.pay(transfer)
+        with self.raises(Declined, "hold_missing") as caught:
+            self.client.pay_linked([top_up(2), Transfer.capture(3, "EUR", "absent").credit("bob", 1)])
+        self.assertEqual(caught.exception.payment, 1)
+        with self.raises(Declined, "bad_argument"):
+            self.client.pay(Transfer.capture(3, "EUR", "auth", payer="x" * 65).credit("bob", 1))
+        self.assertEqual(self.funds(), (10, 90))
+
+    def test_settings_are_read_without_those_of_users(self):
+        self.assertEqual(self.read(lambda client: client.read_settings()), {})
+        self.host.run("config set till rate.EUR.CZK=24.315 'app.greeting=Grüß dich' 'gateway.user.shop=nopass read'")
+        self.assertEqual(self.read(lambda client: client.read_settings()),
+                         {"rate.EUR.CZK": "24.315", "app.greeting": "Grüß dich"})
+
     def test_refunds_are_bounded_by_their_payment(self):
         sale = self.client.pay(top_up("sale"))
         self.client.pay(Transfer.refund(1, "EUR", "sale", amount=Decimal("0.10"), original=sale.position))

@@ -16,7 +16,6 @@ from client_scene import ClientScene, top_up
 from scene import PATIENCE, main, run, until
 
 from casbook import AsyncClient, Book, Client, Declined, Level, Unresolved
-from casbook._extension import native
 
 
 def with_async_client(test):
@@ -41,7 +40,7 @@ async def hold_for_ever(client):
 
 def await_outcome(client):
     """Blocks the loop until an outcome is ready, so that its task has not seen it yet."""
-    until(lambda: select.select([native.descriptor(client._handle)], [], [], 0)[0])
+    until(lambda: select.select([client._native.descriptor(client._handle)], [], [], 0)[0])
 
 
 class ByName(ClientScene):
@@ -126,7 +125,7 @@ class ByName(ClientScene):
     def test_a_dropped_client_is_closed(self):
         async def pay(client):
             await client.pay(top_up(0))
-            return native.descriptor(client._handle)
+            return client._native.descriptor(client._handle)
 
         with contextlib.closing(asyncio.new_event_loop()) as loop:
             descriptor = loop.run_until_complete(pay(AsyncClient(self.book, directory=self.host.shm)))
@@ -134,20 +133,16 @@ class ByName(ClientScene):
         with Client(self.book, directory=self.host.shm).lease("job", ttl=600):
             self.assertFalse(self.is_free("job"))
 
-    def test_a_forked_child_needs_its_own_client_and_leaves_the_lease_alone(self):
+    def test_a_forked_child_leaves_the_lease_alone_when_it_exits(self):
         self.assertEqual(self.run_program("""
             with Client(sys.argv[1]) as client, client.lease("job", ttl=600) as lease:
                 if os.fork() == 0:
-                    try:
-                        client.pay(top_up(0))
-                    except Unresolved as error:
-                        assert error.must_retry is False
-                        print(error.code, lease.held)
-                    Client(sys.argv[1]).pay(top_up(1))
+                    print(lease.held)
+                    client.pay(top_up(1))
                     sys.exit()
                 print(os.wait()[1])
                 client.pay(top_up(2).guard(lease))
-            """), ["forked", "False", "0"])
+            """), ["False", "0"])
         self.assertEqual(self.available(), 200)
 
     def test_the_interpreter_exits_while_daemon_threads_call(self):
@@ -208,12 +203,12 @@ class ByName(ClientScene):
     async def test_an_exception_during_delivery_loses_no_outcome(self, client):
         def interrupt(handle):
             patch.stop()
-            native.list_ended(handle)
+            client._native.list_ended(handle)
             raise InterruptedError
 
         errors = []
         asyncio.get_running_loop().set_exception_handler(lambda _, context: errors.append(context["exception"]))
-        patch = mock.patch.object(native, "list_ended", interrupt)
+        patch = mock.patch.object(client._native, "list_ended", interrupt)
         patch.start()
         self.assertEqual((await client.read_account("bob")).id, "bob")
         self.assertIsInstance(errors[0], InterruptedError)

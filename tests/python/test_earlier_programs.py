@@ -1,10 +1,12 @@
 """Programs of earlier releases work with this one. scripts/test-upgrade builds those releases."""
 import os
 import re
+import shutil
 import sys
 from pathlib import Path
 
 from scene import BUILD, LIBRARY, ROOT, Host, Scene, main, need, run
+from shipped import BARE_ENV, find_jar, install_wheel
 
 from casbook import Client, Declined, Transfer
 
@@ -80,11 +82,41 @@ class Programs(Scene):
         tree = self.tree_of("04")
         self.run_on_host(self.compile_program(LEASE_PROGRAM, tree / "source/include", tree / "engine/libcasbook.so"))
 
-    def test_the_jar_of_release_04_pays(self):
+    def install(self):
+        prefix = self.make_folder("/var/tmp")
+        run("cmake", "--install", BUILD, "--prefix", prefix)
+        self.env = BARE_ENV | {"LD_LIBRARY_PATH": next(prefix.rglob("libcasbook.so.3")).parent}
+        return prefix
+
+    def test_the_jar_of_release_04_works_on_an_installation_of_this_release(self):
+        examples = self.tree_of("04") / "source/engine/examples"
+        jar = shutil.copy(self.tree_of("04") / "java/share/java/casbook.jar", self.folder)
+        java = need("java"), f"-Djava.library.path={self.install()}/lib/casbook", "-cp", jar
+        self.assertEqual(self.run_on_host(*java, examples / "TopUp.java"), "2.50\n")
+        self.host.run("account open shop card-0 shop fees --ledger EUR")
+        url = "redis://" + self.host.start_gateway("--listen", self.host.gateway_endpoint).endpoint
+        for orders, book in (1, "shop"), (2, url):
+            self.run_on_host(*java, examples / "CardService.java", book, 1, orders)
+            self.assertEqual(self.host.ask("balance shop card-0")[0]["available"], f"-{7 * orders}.00")
+
+    def test_the_examples_of_release_04_run_with_its_python_package_on_such_an_installation(self):
+        source = self.tree_of("04") / "source/engine"
+        self.install()
+        self.env["PYTHONPATH"] = source / "bindings/python"
+        self.assertEqual(self.run_on_host(sys.executable, source / "examples/hotel_stay.py"), "paid out 7950\n")
+        self.assertIn("bill available -7950", self.run_on_host(sys.executable, source / "examples/subscriber.py"))
+
+    def test_the_jar_and_the_wheel_use_their_own_library_on_a_host_of_release_04(self):
         tree = self.tree_of("04")
-        said = self.run_on_host(need("java"), f"-Dcasbook.jni={BUILD}/java/lib/casbook/libcasbook_jni.so", "-cp",
-                                tree / "java/share/java/casbook.jar", tree / "source/engine/examples/TopUp.java")
-        self.assertEqual(said, "2.50\n")
+        self.host = Host(self, book="shop")
+        self.host.program = tree / "casbook"
+        self.host.start().run("ledger open shop EUR --scale 2")
+        self.host.run("account open shop bank alice --ledger EUR")
+        self.env = BARE_ENV | {"LD_LIBRARY_PATH": tree / "engine", "PYTHONPATH": install_wheel(self.make_folder("/var/tmp"))}
+        self.run_on_host(sys.executable, "-c", PYTHON_PROGRAM)
+        self.expect_one_payment()
+        self.assertEqual(self.run_on_host("java", f"-Djava.library.path={tree}/java/lib/casbook", "-cp", find_jar(),
+                                          ROOT / "engine/examples/TopUp.java"), "2.50\n")
 
     def test_the_python_package_of_release_04_pays(self):
         self.env["PYTHONPATH"] = str(self.tree_of("04") / "source/engine/bindings/python")
@@ -94,7 +126,7 @@ class Programs(Scene):
     def test_the_client_works_with_a_daemon_and_a_gateway_of_release_04(self):
         host = Host(self)
         host.program = Path(os.environ["CASBOOK_RELEASE_04"])
-        (self.folder / "users").write_text("default nopass read pay manage lease\n")
+        (self.folder / "users").write_text("default nopass read pay manage lease settings\n")
         gateway = host.start().start_gateway("--listen", host.gateway_endpoint, "--users", self.folder / "users")
         for payee, book in ("remote", f"redis://{gateway.endpoint}"), ("local", "till"):
             with self.subTest(payee), Client(book, directory=host.shm) as client, client.lease("job", wait=5) as lease:
@@ -108,6 +140,9 @@ class Programs(Scene):
                 for pages in client.follow(cursor, wait=60), client.statement(payee):
                     self.assertEqual([each.id for each in next(pages).items], [payee])
                 client.pay(Transfer.refund(f"{payee}-back", "EUR", payee))
+                client.pay(Transfer.hold(f"{payee}-hold", "EUR", 60).debit("bank", 5))
+                client.pay(Transfer.capture(f"{payee}-sale", "EUR", f"{payee}-hold").credit("bank", 5))
+                self.assertEqual(client.read_settings(), {})
                 client.close_account(payee)
         host.reboot().run("fsck till")
 

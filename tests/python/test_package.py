@@ -384,7 +384,7 @@ class Distribution(Scene):
         for words in ["init"], ["add", "."], ["commit", "-m", "all"]:
             run("git", "-C", clone, "-c", "user.name=t", "-c", "user.email=t@example.org", *words)
         example = "\n".join(re.findall(r"```python\n(.*?)```", (PACKAGE / "README.md").read_text(), re.S))
-        commands = [block.text for block in read_blocks("engine/docs/client.md")
+        commands = [block.text for block in read_blocks("engine/docs/reference/applications.md")
                     if block.test == "tests/python/test_package.py"]
         self.assertEqual(len(commands), 2)
         for command in commands:

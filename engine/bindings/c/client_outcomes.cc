@@ -1,5 +1,6 @@
 #include "c/client_outcomes.h"
 
+#include <algorithm>
 #include <memory_resource>
 #include <span>
 
@@ -66,8 +67,8 @@ class StoredAnswer {
 
   template <class List>
   auto view_all(const List& list) {
-    auto* const views = allocator_.allocate_object<decltype(view(list[0]))>(list.size());
-    for (size_t i = 0; i < list.size(); ++i) views[i] = view(list[i]);
+    auto* const views = allocator_.allocate_object<decltype(view(*list.begin()))>(list.size());
+    std::ranges::transform(list, views, [this](const auto& one) { return this->view(one); });
     return views;
   }
 
@@ -143,6 +144,10 @@ class StoredAnswer {
                                      .effect_count = static_cast<uint32_t>(of.effects.size())});
   }
 
+  const casbook_setting_view* view(const std::pair<const std::string, std::string>& of) {
+    return keep(casbook_setting_view{.key = of.first.c_str(), .value = of.second.c_str()});
+  }
+
   // These two are never stored.
   static void put(const client::Done&, casbook_outcome&) {}
   static void put(const client::Paid&, casbook_outcome&) {}
@@ -174,6 +179,11 @@ class StoredAnswer {
     into.payments = view_all(of.payments);
     into.count = static_cast<uint32_t>(of.payments.size());
     into.next = of.next.empty() ? nullptr : of.next.c_str();
+  }
+
+  void put(const client::SettingsView& of, casbook_outcome& into) {
+    into.settings = view_all(of.values);
+    into.setting_count = static_cast<uint32_t>(of.values.size());
   }
 
   void put(const client::HeldLease& of, casbook_outcome& into) {
@@ -237,6 +247,9 @@ extern "C" CASBOOK_EXPORT void casbook_outcome_free(casbook_outcome* outcome) {
   outcome->lease = nullptr;
   outcome->fence = nullptr;
   outcome->storage = nullptr;
+  if (outcome->size < offsetof(casbook_outcome, settings) + sizeof outcome->settings) return;
+  outcome->setting_count = 0;
+  outcome->settings = nullptr;
 }
 
 }  // namespace casbook::bindings

@@ -175,13 +175,15 @@ client::AnyRequest use_request(casbook_client_request& of) {
       return use_subscription(of);
     case CASBOOK_ACQUIRE_LEASE:
       return use_claim(of);
+    case CASBOOK_READ_SETTINGS:
+      return client::ReadSettings{};
     default:
       expect(of.type == CASBOOK_RELEASE_LEASE, "type", "a type such as CASBOOK_TRANSFER");
       return client::ReleaseLease{given(use(of.lease), "lease")->lease};
   }
 }
 
-static_assert(std::variant_size_v<client::AnyRequest> == CASBOOK_RELEASE_LEASE,
+static_assert(std::variant_size_v<client::AnyRequest> == CASBOOK_READ_SETTINGS,
               "every request of the client has a type in C");
 
 // Ignoring a field would be dangerous. For example, `lease` does not guard a transfer.

@@ -14,19 +14,30 @@ endif()
 
 set(tree ${PROJECT_BINARY_DIR}/java)
 file(RELATIVE_PATH libraries ${CMAKE_INSTALL_PREFIX}/lib/casbook ${CMAKE_INSTALL_FULL_LIBDIR})
-add_library(casbook_jni MODULE native.cc)
-target_include_directories(casbook_jni PRIVATE ${bindings})
-target_include_directories(casbook_jni SYSTEM PRIVATE ${CASBOOK_JNI_INCLUDE} ${CASBOOK_JNI_INCLUDE}/linux)
-target_compile_definitions(casbook_jni PRIVATE CASBOOK_VERSION="${PROJECT_VERSION}")
-target_link_libraries(casbook_jni PRIVATE casbook_shared)
-target_link_options(casbook_jni PRIVATE LINKER:--no-undefined)
-set_target_properties(casbook_jni PROPERTIES
-  LIBRARY_OUTPUT_DIRECTORY ${tree}/lib/casbook
-  INSTALL_RPATH $ORIGIN/${libraries}
+# Raise this when the jar begins to need something new of native.cc, which must keep serving the earlier numbers.
+set(java_interface 2)
+
+add_library(casbook_jni_objects OBJECT native.cc)
+target_include_directories(casbook_jni_objects PRIVATE ${bindings} ${PROJECT_SOURCE_DIR}/include)
+target_include_directories(casbook_jni_objects SYSTEM PRIVATE ${CASBOOK_JNI_INCLUDE} ${CASBOOK_JNI_INCLUDE}/linux)
+target_compile_definitions(casbook_jni_objects PRIVATE
+  CASBOOK_VERSION="${PROJECT_VERSION}" CASBOOK_JAVA_INTERFACE=${java_interface})
+set_target_properties(casbook_jni_objects PROPERTIES
+  POSITION_INDEPENDENT_CODE ON
   CXX_VISIBILITY_PRESET hidden
   VISIBILITY_INLINES_HIDDEN ON)
+
+add_library(casbook_jni MODULE)
+target_link_libraries(casbook_jni PRIVATE casbook_jni_objects casbook_shared)
+# A second class loader gets a copy, which finds libcasbook only because this one has kept it loaded. That libcasbook
+# may be older than the copy, and a missing function must then fail the loading rather than a call.
+target_link_options(casbook_jni PRIVATE LINKER:--no-undefined,-z,nodelete,-z,now)
+set_target_properties(casbook_jni PROPERTIES
+  LIBRARY_OUTPUT_DIRECTORY ${tree}/lib/casbook
+  INSTALL_RPATH $ORIGIN/${libraries})
 if(NOT CASBOOK_JAVA)
-  set_target_properties(casbook_jni PROPERTIES EXCLUDE_FROM_ALL ON)  # clang-tidy still needs its options
+  # clang-tidy still needs their options.
+  set_target_properties(casbook_jni casbook_jni_objects PROPERTIES EXCLUDE_FROM_ALL ON)
   return()
 endif()
 
@@ -42,12 +53,10 @@ configure_file(templates/Release.java.in generated/casbook/Release.java @ONLY)
 configure_file(templates/MANIFEST.MF.in MANIFEST.MF @ONLY)
 file(GLOB sources CONFIGURE_DEPENDS casbook/*.java)
 list(APPEND sources ${enum_sources} ${CMAKE_CURRENT_BINARY_DIR}/generated/casbook/Release.java)
-
-set(jar ${tree}/share/java/casbook.jar)
-set(maven_folder share/maven-repo/casbook/casbook/${PROJECT_VERSION})
-set(artifact ${tree}/${maven_folder}/casbook-${PROJECT_VERSION})
-configure_file(templates/pom.xml.in ${artifact}.pom @ONLY)
-file(MAKE_DIRECTORY ${tree}/share/java)
+foreach(name Bundled Installed)
+  configure_file(templates/NativeClass.java.in generated/casbook/${name}Client.java @ONLY)
+  list(APPEND sources ${CMAKE_CURRENT_BINARY_DIR}/generated/casbook/${name}Client.java)
+endforeach()
 
 # A later JDK has more warnings, which must not stop a user's build.
 set(options -J-XX:TieredStopAtLevel=1 --release 17 -encoding UTF-8 -Xdoclint:all,-missing)
@@ -55,33 +64,27 @@ if(CASBOOK_WERROR)
   list(APPEND options -Werror)
 endif()
 set(compile ${Java_JAVAC_EXECUTABLE} ${options} -g -proc:none -Xlint:all)
-add_custom_command(OUTPUT ${jar} ${artifact}.jar COMMENT "Building casbook.jar"
+
+# This jar uses the installed library, and so gets the system's updates of OpenSSL.
+set(jar ${tree}/share/java/casbook.jar)
+file(MAKE_DIRECTORY ${tree}/share/java)
+add_custom_command(OUTPUT ${jar} COMMENT "Building casbook.jar"
   COMMAND ${CMAKE_COMMAND} -E rm -rf classes
   COMMAND ${compile} -d classes ${sources}
   COMMAND ${Java_JAR_EXECUTABLE} cfm ${jar} MANIFEST.MF -C classes .
-  COMMAND ${CMAKE_COMMAND} -E copy ${jar} ${artifact}.jar
   DEPENDS ${sources} ${CMAKE_CURRENT_BINARY_DIR}/MANIFEST.MF VERBATIM)
-# An index would bring jQuery with it.
-add_custom_command(OUTPUT ${artifact}-sources.jar ${artifact}-javadoc.jar COMMENT "Building the Javadoc"
-  COMMAND ${CMAKE_COMMAND} -E rm -rf javadoc sources
-  COMMAND ${CMAKE_COMMAND} -E make_directory sources/casbook
-  COMMAND ${CMAKE_COMMAND} -E copy ${sources} sources/casbook
-  COMMAND ${Java_JAR_EXECUTABLE} cf ${artifact}-sources.jar -C sources .
-  COMMAND ${Java_JAVADOC_EXECUTABLE} ${options} -quiet -notimestamp -noindex -d javadoc ${sources}
-  COMMAND ${Java_JAR_EXECUTABLE} cf ${artifact}-javadoc.jar -C javadoc .
-  DEPENDS ${sources} VERBATIM)
-
-add_custom_target(casbook_java ALL DEPENDS ${jar})
-add_custom_target(casbook_javadoc ALL DEPENDS ${artifact}-javadoc.jar)
-add_dependencies(casbook_java casbook_jni)
+add_custom_target(casbook_jar DEPENDS ${jar})
+add_custom_target(casbook_java ALL)
+add_dependencies(casbook_java casbook_jar casbook_jni)
 set_target_properties(casbook_java PROPERTIES CASBOOK_JAR ${jar} CASBOOK_JAVAC "${compile}")
 
+include(maven.cmake)
+
 if(CASBOOK_INSTALL)
-  # NativeLibrary.java relies on the first two places.
+  # InstalledLibrary.java relies on the first two places.
   install(TARGETS casbook_jni DESTINATION lib/casbook COMPONENT casbook)
   file(CREATE_LINK casbook-${PROJECT_VERSION}.jar ${CMAKE_CURRENT_BINARY_DIR}/casbook.link SYMBOLIC)
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/casbook.link DESTINATION share/java RENAME casbook.jar COMPONENT casbook)
-  install(FILES ${artifact}.jar DESTINATION share/java COMPONENT casbook)
-  install(FILES ${artifact}.pom ${artifact}.jar ${artifact}-sources.jar ${artifact}-javadoc.jar
-    DESTINATION ${maven_folder} COMPONENT libcasbook-dev)
+  install(FILES ${jar} DESTINATION share/java RENAME casbook-${PROJECT_VERSION}.jar COMPONENT casbook)
+  install(DIRECTORY ${repository} DESTINATION share COMPONENT libcasbook-dev)
 endif()

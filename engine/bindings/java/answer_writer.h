@@ -57,6 +57,11 @@ class AnswerWriter {
           of.payment);
   }
 
+  void put(const client::SettingsView& of) {
+    put(of.values.size());
+    for (const auto& [key, value] : of.values) write(key, value);
+  }
+
   void put(const client::Paid& of) {
     write(of.position.value, of.time_ms, of.replayed, of.moved, of.scale);
   }

@@ -1,5 +1,5 @@
-// The methods of Native.java, which states their contracts. Java guarantees that an address is in
-// use only while its object lives.
+// The methods of NativeClient.java, which states their contracts. Java guarantees that an address
+// is in use only while its object lives.
 #include <jni.h>
 
 #include "java/answer_writer.h"
@@ -30,7 +30,7 @@ void throw_in_java(JNIEnv* env, const char* type, const char* message) {
 
 // Calls `Function`, and turns its exceptions into Java's.
 template <auto Function, class Return, class... Arguments>
-Return call_guarded(JNIEnv* env, jclass, Arguments... arguments) {
+Return call_guarded(JNIEnv* env, jobject, Arguments... arguments) {
   try {
     return Function(env, arguments...);
   } catch (const std::bad_alloc&) {
@@ -139,54 +139,57 @@ jlong read_lease_remaining_ns(JNIEnv*, jlong address) {
   return std::bit_cast<HeldLease*>(address)->remaining().count();
 }
 
-// The format is private, so a jar must be of a release that has the same one.
-bool check_release(JNIEnv* env) {
-  jclass release = env->FindClass("casbook/Release");
-  if (!release) return false;
-  jfieldID field = env->GetStaticFieldID(release, "VERSION", "Ljava/lang/String;");
-  if (!field) return false;
-  auto* const version = static_cast<jstring>(env->GetStaticObjectField(release, field));
-  const char* const characters = env->GetStringUTFChars(version, nullptr);
-  if (!characters) return false;
-  const std::string of_jar = characters;
-  env->ReleaseStringUTFChars(version, characters);
-  if (of_jar == CASBOOK_VERSION || of_jar == "0.4.0") return true;
-  const std::string problem =
-      "casbook.jar is of release " + of_jar + ", but libcasbook_jni.so is of " CASBOOK_VERSION;
-  throw_in_java(env, "java/lang/UnsatisfiedLinkError", problem.c_str());
-  return false;
+// The jar of release 0.4 has no number, and only the class Native.
+constexpr jint kInterfaceOf04 = 1;
+
+jint read_interface(JNIEnv* env, jclass release) {
+  jfieldID field = env->GetStaticFieldID(release, "INTERFACE", "I");
+  if (field) return env->GetStaticIntField(release, field);
+  env->ExceptionClear();
+  return kInterfaceOf04;
 }
 
+// Returns the class whose methods this library is to supply, or null if Java has thrown.
+jclass find_native_class(JNIEnv* env, jint interface) {
+  if (interface == kInterfaceOf04) return env->FindClass("casbook/Native");
+  jclass loader = env->FindClass("casbook/NativeLibrary");
+  jfieldID field = loader ? env->GetStaticFieldID(loader, "target", "Ljava/lang/Class;") : nullptr;
+  return field ? static_cast<jclass>(env->GetStaticObjectField(loader, field)) : nullptr;
+}
+
+// A library serves the jars of its own and of all earlier interfaces.
 bool register_methods(JNIEnv* env) {
-  const std::array methods{describe<open_client>("open", "([BI)[B"),
-                           describe<submit>("submit", "(JJ[BI)[B"),
-                           describe<collect>("collect", "(JJ)[B"),
-                           describe<cancel>("cancel", "(JJ)V"),
-                           describe<close_client>("close", "(J)V"),
-                           describe<destroy<Client>>("destroy", "(J)V"),
-                           describe<read_lease_state>("readLeaseState", "(J)I"),
-                           describe<read_lease_remaining_ns>("readLeaseRemainingNs", "(J)J"),
-                           describe<destroy<HeldLease>>("destroyLease", "(J)V")};
-  jclass native = env->FindClass("casbook/Native");
-  return native && env->RegisterNatives(native, methods.data(), methods.size()) == JNI_OK;
+  jclass release = env->FindClass("casbook/Release");
+  if (!release) return false;
+  const jint interface = read_interface(env, release);
+  if (interface > CASBOOK_JAVA_INTERFACE) {
+    throw_in_java(env, "java/lang/UnsatisfiedLinkError",
+                  "the native library of casbook " CASBOOK_VERSION " is older than this jar");
+    return false;
+  }
+  std::vector methods{describe<open_client>("open", "([BI)[B"),
+                      describe<submit>("submit", "(JJ[BI)[B"),
+                      describe<collect>("collect", "(JJ)[B"),
+                      describe<cancel>("cancel", "(JJ)V"),
+                      describe<close_client>("close", "(J)V"),
+                      describe<destroy<Client>>("destroy", "(J)V"),
+                      describe<read_lease_state>("readLeaseState", "(J)I"),
+                      describe<read_lease_remaining_ns>("readLeaseRemainingNs", "(J)J"),
+                      describe<destroy<HeldLease>>("destroyLease", "(J)V")};
+  if (interface > kInterfaceOf04)
+    methods.push_back(describe<submit_loss_wait>("submitLossWait", "(JJJ)[B"));
+  jclass native = find_native_class(env, interface);
+  return native &&
+         env->RegisterNatives(native, methods.data(), static_cast<jint>(methods.size())) == JNI_OK;
 }
 
 }  // namespace
 
 }  // namespace casbook::java
 
-// The JVM finds this method by its name. Registering it would fail with the jar of release 0.4.
-// NOLINTNEXTLINE(readability-identifier-naming)
-extern "C" JNIEXPORT jbyteArray Java_casbook_Native_submitLossWait(JNIEnv* env, jclass native,
-                                                                   jlong address, jlong tag,
-                                                                   jlong lease) {
-  namespace java = casbook::java;
-  return java::call_guarded<java::submit_loss_wait, jbyteArray>(env, native, address, tag, lease);
-}
-
 JNIEXPORT jint JNI_OnLoad(JavaVM* vm, void*) {
   JNIEnv* env = nullptr;
   const bool is_ready = vm->GetEnv(reinterpret_cast<void**>(&env), JNI_VERSION_10) == JNI_OK &&
-                        casbook::java::check_release(env) && casbook::java::register_methods(env);
+                        casbook::java::register_methods(env);
   return is_ready ? JNI_VERSION_10 : JNI_ERR;
 }

@@ -81,6 +81,7 @@ class RequestReader {
   void get(client::CloseAccount& of) { read(of.account); }
   void get(client::ReopenAccount& of) { read(of.account); }
   void get(client::ReadAccount& of) { read(of.account); }
+  void get(client::ReadSettings&) {}
   void get(client::ReadHold& of) { read(of.id, of.payer); }
   void get(client::FindPayment& of) { read(of.id, of.payer); }
 

@@ -41,6 +41,9 @@ class Backend {
 
   virtual ~Backend() = default;
 
+  // Returns a backend for the same book, which connects at its first request. It takes no lock that
+  // a fork could have left locked.
+  virtual Result<std::unique_ptr<Backend>> reopen(const ClientOptions& options) const = 0;
   virtual Result<void> start_threads(AttemptListener& listener) = 0;
   // May make the first attempt of a transfer on the caller's thread.
   virtual Ended commit_directly(Submission&) { return std::nullopt; }

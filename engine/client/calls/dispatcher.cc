@@ -3,6 +3,7 @@
 #include <sys/eventfd.h>
 
 #include "base/clock.h"
+#include "client/calls/capture_debit.h"
 #include "client/calls/resolution.h"
 #include "client/calls/validation.h"
 
@@ -43,6 +44,11 @@ Result<std::unique_ptr<Dispatcher>> Dispatcher::start(std::unique_ptr<Backend> b
   return made;
 }
 
+Result<std::unique_ptr<Dispatcher>> Dispatcher::reopen() const {
+  auto backend = backend_->reopen(options_);
+  return backend ? start(std::move(*backend), options_) : backend.error();
+}
+
 // Progress: a failed exchange means that another thread has counted.
 bool Dispatcher::try_count_uncollected(int64_t change, int64_t limit) {
   // [uncollected] The count orders nothing.
@@ -62,6 +68,10 @@ Result<void> Dispatcher::check_call(const Backend::Submission& sent) const {
 Result<void> Dispatcher::check_own(const HeldLease& lease) const {
   if (Holding::of(lease)->backend() == backend_->number()) return {};
   return base::bad_argument("lease: expected a lease of this client");
+}
+
+Ended Dispatcher::commit_directly(Backend::Submission& sent) {
+  return lacks_debit(sent.request) ? std::nullopt : backend_->commit_directly(sent);
 }
 
 // Makes the request for the slow path. An invalid transfer may be the resend of one that was paid.
@@ -87,7 +97,7 @@ Resolved<AnyAnswer> Dispatcher::call(const AnyRequest& request, Timeout timeout,
   if (auto allowed = check_call(sent); !allowed) return unresolved(allowed.error());
   if (stop.stop_requested() && !is_one_of<ReleaseLease>(request))
     return unresolved({Code::wait_cancelled});
-  if (Ended ended = backend_->commit_directly(sent)) return std::move(*ended);
+  if (Ended ended = commit_directly(sent)) return std::move(*ended);
   if (Ended ended = prepare(sent)) return std::move(*ended);
   Request::Waiter& waiter = *(sent.begun->waiter = std::make_unique<Request::Waiter>());
   adopt(sent.begun);
@@ -107,14 +117,14 @@ Ended Dispatcher::submit(const AnyRequest& request, uint64_t tag, Timeout timeou
   // At `memory`, a transfer that ends at once needs no room.
   const bool is_immediate = options_.level == Level::memory;
   if (is_immediate)
-    if (Ended ended = backend_->commit_directly(sent)) return ended;
+    if (Ended ended = commit_directly(sent)) return ended;
   // A lease whose release were refused would be renewed for ever.
   if (!try_count_uncollected(1, is_one_of<ReleaseLease>(request) ? INT64_MAX : options_.queue))
     return unresolved(base::error_of(Code::backpressure, "the client's queue is full"));
   const auto uncount = [](Dispatcher* self) { self->try_count_uncollected(-1); };
   std::unique_ptr<Dispatcher, decltype(uncount)> room(this);
   if (!is_immediate)
-    if (Ended ended = backend_->commit_directly(sent)) return ended;
+    if (Ended ended = commit_directly(sent)) return ended;
   if (!sent.is_kept) {
     if (Ended ended = prepare(sent)) return ended;
     Lock lock(mutex_);

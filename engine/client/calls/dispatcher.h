@@ -7,6 +7,7 @@
 
 #include <deque>
 
+#include "base/condition.h"
 #include "client/calls/request_queue.h"
 
 namespace casbook::client {
@@ -17,6 +18,7 @@ class Dispatcher final : private AttemptListener {
                                                    const ClientOptions& options);
   ~Dispatcher() override { close(); }
 
+  Result<std::unique_ptr<Dispatcher>> reopen() const;
   Resolved<AnyAnswer> call(const AnyRequest& request, Timeout timeout, const std::stop_token& stop);
   Ended submit(const AnyRequest& request, uint64_t tag, Timeout timeout);
   Ended submit_loss_wait(const HeldLease& lease, uint64_t tag);
@@ -33,7 +35,7 @@ class Dispatcher final : private AttemptListener {
     void ring(HoldingPtr orphan = {}, bool is_for_loss = false);
 
     std::mutex mutex;
-    std::condition_variable rung;
+    base::Condition rung;
     bool has_rung = false;
     bool has_loss = false;
     std::vector<HoldingPtr> orphans;
@@ -58,6 +60,7 @@ class Dispatcher final : private AttemptListener {
   bool is_collectable() const { return !receipts_.empty() || !completed_.empty(); }
   bool try_count_uncollected(int64_t change, int64_t limit = INT64_MAX);
   Result<void> check_call(const Backend::Submission& sent) const;
+  Ended commit_directly(Backend::Submission& sent);
   static Ended prepare(Backend::Submission& sent);
   Result<void> check_own(const HeldLease& lease) const;
   void end_loss_waits(std::optional<uint64_t> cancelled_tag);
@@ -80,7 +83,7 @@ class Dispatcher final : private AttemptListener {
   int64_t timer_due_ns_ = 0;
   std::deque<TaggedReceipt> receipts_;
   std::deque<RequestPtr> completed_;
-  std::condition_variable has_ended_;
+  base::Condition has_ended_;
   bool is_signalled_ = false;  // The descriptor is readable.
   base::PrivateAtomic<bool> is_closed_{};
   bool must_stop_ = false;

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <climits>
-#include <condition_variable>
 
 #include <unistd.h>
 
 #include "base/assert.h"
+#include "base/condition.h"
 
 namespace casbook::client {
 
@@ -36,7 +36,7 @@ bool Holding::wait_for_loss(std::chrono::milliseconds wait, const std::stop_toke
   if (wait.count() <= 0) return lost.stop_requested();
   watch();
   std::mutex mutex;
-  std::condition_variable changed;
+  base::Condition changed;
   const auto wake = [&] {
     const std::lock_guard lock(mutex);
     changed.notify_one();

@@ -1,6 +1,7 @@
 // Client::call() and submit() for programs that were compiled against release 0.4. Their
-// AcquireLease ends after `permits`, within an AnyRequest of the same size. The present functions
-// have an ABI tag, which leaves the earlier names to these.
+// AcquireLease ends after `permits`, within an AnyRequest of the same size. Their variants lack
+// only the last alternatives. The present functions have an ABI tag, which leaves the earlier names
+// to these.
 #include <casbook/client.h>
 
 namespace casbook::client {
@@ -12,6 +13,7 @@ namespace casbook::client {
 #define CASBOOK_MANGLED_TIMEOUT "St8optionalINSt6chrono8durationIlSt5ratioILl1ELl1000EEEEE"
 
 static_assert(sizeof(AcquireLease) <= sizeof(Transfer));
+static_assert(sizeof(SettingsView) <= sizeof(PaymentView));
 
 // A member function gets its object as the first argument.
 CASBOOK_EXPORT Resolved<AnyAnswer> call_from_04(

@@ -1,12 +1,12 @@
 // A request of the client, with what its attempts have found out.
 #pragma once
 
-#include <condition_variable>
 #include <list>
 #include <thread>
 
 #include <casbook/client.h>
 
+#include "base/condition.h"
 #include "client/calls/holding.h"
 #include "client/wire/gateway_request.h"
 #include "service/requests/named_request.h"
@@ -26,8 +26,8 @@ inline std::span<const Transfer> transfers_of(const AnyRequest& request) {
 }
 
 inline bool is_read(const AnyRequest& request) {
-  return is_one_of<ReadAccount, ReadHold, FindPayment, ListHolds, ReadStatement, FollowPayments>(
-      request);
+  return is_one_of<ReadAccount, ReadHold, FindPayment, ListHolds, ReadStatement, FollowPayments,
+                   ReadSettings>(request);
 }
 
 // Returns the account that the request changes, or null.
@@ -83,7 +83,7 @@ struct Request {
   // An attempt reads its stamp first, and is sent only if this is still false afterwards.
   bool is_abandoned() const { return has_ended.load_acquire(); }  // [request-ended]
 
-  const AnyRequest asked;
+  AnyRequest asked;  // Only the queue changes it, to add the debit of a capture.
   const int64_t began_ns;
   const int64_t wait_until_ns;
   int64_t deadline_ns;
@@ -117,7 +117,7 @@ struct Request {
   // Who gets the outcome. The client's own requests have neither a tag nor a waiter.
   struct Waiter {
     std::mutex mutex;
-    std::condition_variable woken;
+    base::Condition woken;
     bool is_woken = false;
     const std::thread::id thread = std::this_thread::get_id();
   };
@@ -137,7 +137,10 @@ struct Request {
   PlaceIn<int64_t> paused_;
   std::optional<std::list<RequestPtr>::iterator> in_line_;
   PlaceIn<std::pair<std::string, std::string>> of_owner_;
-  RequestPtr resumed_;  // the acquisition that waits for this release of its attempt in doubt
+  // What waits for this request: an acquisition for the release of its attempt in doubt, or a
+  // capture for the lookup of its hold.
+  RequestPtr resumed_;
+  std::weak_ptr<Request> hold_lookup_;
 };
 
 }  // namespace casbook::client

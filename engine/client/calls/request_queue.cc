@@ -4,6 +4,7 @@
 
 #include "api/following.h"
 #include "base/probe.h"
+#include "client/calls/capture_debit.h"
 #include "client/calls/resolution.h"
 
 namespace casbook::client {
@@ -77,9 +78,27 @@ bool RequestQueue::try_reenter(const RequestPtr& request) {
 
 void RequestQueue::start(const RequestPtr& request) {
   CASBOOK_ASSERT(!request->is_running_ && !request->paused_);
+  if (!request->refusal && lacks_debit(request->asked))
+    return start_hold_lookup(request, make_hold_lookup(request->asked));
   started_.push_back(request);
   request->is_running_ = true;
   running_acquisitions_ += is_one_of<AcquireLease>(request->asked);
+}
+
+// The lookup has no deadline of its own, because it ends with its capture.
+void RequestQueue::start_hold_lookup(const RequestPtr& capture, AnyRequest read) {
+  const auto lookup = std::make_shared<Request>(std::move(read), kLeaseTtlMax, capture->began_ns);
+  lookup->resumed_ = capture;
+  capture->hold_lookup_ = lookup;
+  admit(lookup, capture->began_ns);
+}
+
+void RequestQueue::finish_hold_lookup(const RequestPtr& lookup) {
+  const RequestPtr capture = std::move(lookup->resumed_);
+  CASBOOK_ASSERT(capture->open_.has_value());
+  auto [next_lookup, outcome] = apply_hold_lookup(*lookup, *capture);
+  if (outcome) return end(capture, std::move(*outcome));
+  next_lookup ? start_hold_lookup(capture, std::move(*next_lookup)) : start(capture);
 }
 
 void RequestQueue::settle(const RequestPtr& request, int64_t now_ns) {
@@ -135,6 +154,7 @@ bool RequestQueue::try_settle_acquisition(const RequestPtr& request, int64_t now
 
 // Passes on what the answer to one request means for others.
 void RequestQueue::act_on_outcome(const RequestPtr& request, int64_t now_ns) {
+  if (request->resumed_ && is_read(request->asked)) return finish_hold_lookup(request);
   const Resolved<AnyAnswer>& outcome = *request->outcome;
   if (request->released) wake_line(request->released->fence().lease);
   if (const RequestPtr resumed = std::move(request->resumed_); resumed && resumed->open_) {
@@ -191,6 +211,8 @@ void RequestQueue::end(const RequestPtr& request, Resolved<AnyAnswer>&& outcome)
   if (request->paused_) paused_.erase(*std::exchange(request->paused_, std::nullopt));
   leave_lines(request);
   open_.erase(*std::exchange(request->open_, std::nullopt));
+  if (const RequestPtr lookup = request->hold_lookup_.lock(); lookup && lookup->open_)
+    end(lookup, unresolved({Code::wait_cancelled}));
 }
 
 void RequestQueue::leave_lines(const RequestPtr& request) {
@@ -230,9 +252,10 @@ void RequestQueue::cancel(const RequestPtr& request, Error error, int64_t now_ns
 }
 
 void RequestQueue::cancel(uint64_t tag, int64_t now_ns) {
-  for (auto [next, after] = open_.equal_range(tag); next != after;)
-    if (const RequestPtr request = (next++)->second; request->tag)
-      cancel(request, {Code::wait_cancelled}, now_ns);
+  // Ending one request can end another, so this walks a copy.
+  const auto [first, after] = open_.equal_range(tag);
+  for (const auto& [same_tag, request] : std::multimap(first, after))
+    if (request->tag) cancel(request, {Code::wait_cancelled}, now_ns);
 }
 
 // It has no timeout, because a recovery gives the lease its whole TTL again.
@@ -248,14 +271,15 @@ void RequestQueue::release_lease(const HoldingPtr& lease, int64_t now_ns) {
 
 void RequestQueue::close(int64_t now_ns) {
   is_closed_ = true;
-  for (auto next = open_.begin(); next != open_.end();)
-    if (const RequestPtr request = (next++)->second; has_caller(*request))
-      cancel(request, client_closed(), now_ns);
+  for (const auto& [tag, request] : std::multimap(open_))
+    if (has_caller(*request)) cancel(request, client_closed(), now_ns);
   while (const HoldingPtr lease = leases_.find_any()) start_release(lease, now_ns);
 }
 
 Error RequestQueue::explain_timeout(const Request& request) {
   if (request.defect) return *request.defect;
+  if (const RequestPtr lookup = request.hold_lookup_.lock(); lookup && lookup->open_)
+    return explain_timeout(*lookup);
   const bool may_have_run = request.is_running_ || request.in_doubt_since_ns;
   const Error* const obstacle = request.obstacle_.get();
   if (obstacle &&

@@ -8,8 +8,8 @@
 //  2. An acquisition that may have been granted is released, and its attempts are ended, before it
 //     is tried again, and also if it has ended. Each release is retried until it succeeds.
 //  3. A backend keeps the waiters for a lease in the book's line. If it cannot, as with a gateway
-//  of
-//     release 0.4, they line up here, and only the first polls.
+//     of release 0.4, they line up here, and only the first polls.
+//  4. No backend gets a capture without its debit, except to end its attempts.
 #pragma once
 
 #include "client/calls/backend.h"
@@ -53,6 +53,8 @@ class RequestQueue {
   void leave_lines(const RequestPtr& request);
   void wake_line(const std::string& lease);
   RequestPtr start_release(const HoldingPtr& lease, int64_t now_ns);
+  void start_hold_lookup(const RequestPtr& capture, AnyRequest read);
+  void finish_hold_lookup(const RequestPtr& lookup);
   bool try_settle_acquisition(const RequestPtr& request, int64_t now_ns);
   bool try_reenter(const RequestPtr& request);
   void act_on_outcome(const RequestPtr& request, int64_t now_ns);

@@ -3,6 +3,7 @@
 #include "api/following.h"
 #include "base/limits.h"
 #include "book/pay/compound.h"
+#include "client/calls/capture_debit.h"
 #include "lease/arguments.h"
 
 namespace casbook::client {
@@ -72,6 +73,7 @@ class Checks {
   void operator()(const Transfer&) {}
   void operator()(const Linked&) {}
   void operator()(const ReleaseLease&) {}
+  void operator()(const ReadSettings&) {}
   void operator()(const OpenLedger& of) { ledger(of.name).within("scale", of.scale, 0, kScaleMax); }
   void operator()(const OpenAccount& of) {
     account(of.account).ledger(of.ledger).bounds(of.bounds);
@@ -185,6 +187,7 @@ void name_transfer(const Transfer& of, NamedRequests& list, Checks& checks) {
   if (of.original != Position{}) into.original_at = of.original;
   if (!of.payer.empty() && of.postings.empty())
     checks.id("payer", of.payer, into.account.emplace());
+  if (lacks_debit(of)) checks.payer(of.payer);
   if (of.amount) check_amount(*of.amount, checks);
   into.amount = of.amount;
   for (const Transfer::Leg& leg : of.postings) {

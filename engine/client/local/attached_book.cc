@@ -4,8 +4,8 @@
 
 namespace casbook::client {
 
-AttachedBook::AttachedBook(std::string_view name, const ClientOptions& options)
-    : name_(name), directory_(options.directory), seats_(options.sessions) {
+AttachedBook::AttachedBook(Identity identity, const ClientOptions& options)
+    : identity_(std::move(identity)), directory_(options.directory), seats_(options.sessions) {
   CASBOOK_ASSERT(!seats_.empty());
 }
 
@@ -21,12 +21,13 @@ Result<FilePtr> AttachedBook::find_file() {
   const auto followed = file ? BookAccess::core_of(file->named) : nullptr;
   const bool is_same_book = followed && !followed->is_lost();
   if (is_same_book && followed == file->core) return file;
-  auto named = is_same_book ? BookAccess::share(file->named) : Book::attach(name_, directory_);
+  auto named =
+      is_same_book ? BookAccess::share(file->named) : Book::attach(identity_.name, directory_);
   if (!named) return named.error();
   if (!is_same_book) BookAccess::impl_of(*named).release_first_file();
   const auto core = BookAccess::core_of(*named);
-  if (!hash_seed_) hash_seed_ = core->mapping->geometry().hash_seed;
-  if (hash_seed_ != core->mapping->geometry().hash_seed)
+  if (!identity_.hash_seed) identity_.hash_seed = core->mapping->geometry().hash_seed;
+  if (identity_.hash_seed != core->mapping->geometry().hash_seed)
     return without_retry(
         base::error_of(Code::book_moved, "another book has the name, and needs a new client"));
   file =

@@ -35,7 +35,16 @@ class AttachedBook {
     Seat* seat = nullptr;
   };
 
-  AttachedBook(std::string_view name, const ClientOptions& options);
+  struct Identity {
+    std::string name;
+    // All files of one book have the same, also after a restore. The first attachment sets it.
+    std::optional<uint64_t> hash_seed{};
+  };
+
+  AttachedBook(Identity identity, const ClientOptions& options);
+
+  // It no longer changes after the first success of find_file().
+  const Identity& identity() const { return identity_; }
 
   // Returns the file that has the name now, and attaches it if necessary. While a daemon builds the
   // next file, that is still the old one. Errors: those of Book::attach(); book_moved if another
@@ -59,12 +68,11 @@ class AttachedBook {
   void replace_file(FilePtr next);
   Result<void> open_session(Seat& seat, const FilePtr& file);
 
-  const std::string name_;
+  Identity identity_;
   const std::string directory_;
   std::mutex attaching_;
   bool is_closed_ = false;
-  std::optional<uint64_t> hash_seed_;  // All files of one book have the same, also after a restore.
-  std::mutex mutex_;                   // of the next two
+  std::mutex mutex_;  // of the next two
   FilePtr file_;
   std::unique_ptr<api::Renewal> idle_renewal_;
   std::vector<Seat> seats_;

@@ -28,14 +28,18 @@ bool is_awaited_here(const Request& request) {
 
 class LocalBackend final : public Backend {
  public:
-  LocalBackend(std::string_view name, const ClientOptions& options)
-      : level_(options.level), attached_(name, options), watcher_(attached_, options) {}
+  LocalBackend(const AttachedBook::Identity& book, const ClientOptions& options)
+      : level_(options.level), attached_(book, options), watcher_(attached_, options) {}
 
   Result<void> open() {
     const auto file = attached_.find_file();
     if (!file) return file.error();
     const api::Core& core = *(*file)->core;
     return check_level_offered(level_, api::best_level(core), core.store.is_replicated());
+  }
+
+  Result<std::unique_ptr<Backend>> reopen(const ClientOptions& options) const override {
+    return std::unique_ptr<Backend>(new LocalBackend(attached_.identity(), options));
   }
 
   Result<void> start_threads(AttemptListener& listener) override {
@@ -60,7 +64,7 @@ class LocalBackend final : public Backend {
  private:
   struct Worker {
     std::thread thread;  // It starts at its first request.
-    std::condition_variable has_work;
+    base::Condition has_work;
     std::deque<RequestPtr> queue;
     api::Caller caller;
   };
@@ -220,7 +224,7 @@ void LocalBackend::close() {
 
 Result<std::unique_ptr<Backend>> open_local_backend(std::string_view name,
                                                     const ClientOptions& options) {
-  auto backend = std::make_unique<LocalBackend>(name, options);
+  auto backend = std::make_unique<LocalBackend>(AttachedBook::Identity{std::string(name)}, options);
   if (auto opened = backend->open(); !opened) return opened.error();
   return std::unique_ptr<Backend>(std::move(backend));
 }

@@ -144,6 +144,16 @@ Result<HoldView> LocalReader::read(const ReadHold& request) {
   return view_hold(*hold, *account);
 }
 
+Result<SettingsView> LocalReader::read(const ReadSettings&) {
+  const auto settings = file.book.settings();
+  if (!settings) return settings.error();
+  SettingsView shown;
+  for (const Setting& setting : settings->in_force)
+    if (!setting.key.starts_with("gateway.user."))
+      shown.values.emplace(setting.key, printable(setting.value.value_or("")));
+  return shown;
+}
+
 Result<HoldList> LocalReader::read(const ListHolds& request) {
   const auto account = view.describe_account(request.account);
   auto holds = account ? file.book.holds(account->account) : account.error();

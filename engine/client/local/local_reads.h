@@ -12,6 +12,7 @@ struct LocalReader {
 
   Result<AccountView> read(const ReadAccount& request);
   Result<HoldView> read(const ReadHold& request);
+  Result<SettingsView> read(const ReadSettings& request);
   Result<HoldList> read(const ListHolds& request);
   Result<PaymentView> read(const FindPayment& request);
   Result<PaymentPage> read(const ReadStatement& request);

@@ -6,6 +6,7 @@
 #pragma once
 
 #include "api/run_keeper.h"
+#include "base/condition.h"
 #include "client/local/receipt_ring.h"
 
 namespace casbook::client {
@@ -63,7 +64,7 @@ class LogWatcher {
   api::RunKeeper run_keeper_;
 
   std::mutex mutex_;  // of what is below
-  std::condition_variable woken_;
+  base::Condition woken_;
   std::vector<RequestPtr> added_;
   FilePtr sleeping_in_;  // Only this file's futex wakes the thread.
   bool is_woken_ = false;

@@ -8,6 +8,7 @@
 // A batch that has its answer, and waits for the disks, holds up no other.
 #pragma once
 
+#include "base/condition.h"
 #include "client/local/forwarded_batch.h"
 
 namespace casbook::client {
@@ -74,7 +75,7 @@ class TransferForwarder {
   Batches sent_;                           // Only the thread changes the list.
   size_t unanswered_count_ = 0;            // of the members of sent_
   size_t resolved_count_ = 0;              // of the members of both lists
-  std::condition_variable has_room_;
+  base::Condition has_room_;
   uint64_t older_term_ = 0;  // Its leader knows no RequestsCall.
   bool is_asleep_ = false;
   std::shared_ptr<api::Core> sleeping_in_;  // Only this file's futex wakes the thread.

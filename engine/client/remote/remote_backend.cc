@@ -2,6 +2,7 @@
 
 #include <sys/eventfd.h>
 
+#include "arena/life_lock.h"
 #include "client/calls/resolution.h"
 #include "client/remote/remote_attempts.h"
 
@@ -13,12 +14,22 @@ constexpr std::chrono::milliseconds kGatewaySilenceMax{4000};
 
 class RemoteBackend final : public Backend {
  public:
-  Result<void> open(GatewayUrl url, Level level) {
-    if (!wake_.is_open()) return arena::os_error(errno, "create", "an eventfd");
-    attempts_.emplace(std::move(url), RouterOptions{kGatewaySilenceMax, level, true}, this);
+  explicit RemoteBackend(GatewayUrl url) : url_(std::move(url)) {}
+
+  Result<void> open(Level level) {
+    if (auto made = make_router(level); !made) return made;
     if (auto opened = attempts_->router().open(); !opened) return opened;
+    copy_identity();
     const BookFacts& facts = *attempts_->router().facts();
     return check_level_offered(level, facts.best_level, facts.is_replicated);
+  }
+
+  Result<std::unique_ptr<Backend>> reopen(const ClientOptions& options) const override {
+    auto next = std::make_unique<RemoteBackend>(url_);
+    if (auto made = next->make_router(options.level); !made) return made.error();
+    const arena::ForkPause pause;
+    next->attempts_->router().inherit(next->identity_ = identity_);
+    return std::unique_ptr<Backend>(std::move(next));
   }
 
   Result<void> start_threads(AttemptListener& listener) override {
@@ -56,6 +67,18 @@ class RemoteBackend final : public Backend {
     bool is_signalled = false;
   };
 
+  Result<void> make_router(Level level) {
+    if (!wake_.is_open()) return arena::os_error(errno, "create", "an eventfd");
+    attempts_.emplace(url_, RouterOptions{kGatewaySilenceMax, level, true}, this);
+    return {};
+  }
+
+  void copy_identity() {
+    if (identity_.book() == attempts_->router().book()) return;
+    const arena::ForkPause pause;
+    identity_ = attempts_->router().identity();
+  }
+
   void post(const auto& change) {
     const std::lock_guard lock(mutex_);
     change();
@@ -73,12 +96,16 @@ class RemoteBackend final : public Backend {
     if (std::exchange(is_in_turn_, true)) attempts_->router().disconnect({Code::no_memory});
     if (news.has_abandoned_waits) attempts_->router().cancel_abandoned_waits();
     for (const RequestPtr& request : news.started) attempts_->start(request);
-    listener.settle(attempts_->advance(kNever, wake_.fd()));
+    const std::vector<RequestPtr> finished = attempts_->advance(kNever, wake_.fd());
+    copy_identity();
+    listener.settle(finished);
     is_in_turn_ = false;
     return true;
   }
 
   static inline thread_local bool is_loop_thread = false;
+  const GatewayUrl url_;
+  BookIdentity identity_{std::nullopt};  // a copy for reopen(), which a ForkPause guards
   const arena::OsFile wake_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
   std::optional<RemoteAttempts> attempts_;  // Only the thread uses it.
   bool is_in_turn_ = false;
@@ -93,9 +120,8 @@ Result<std::unique_ptr<Backend>> open_remote_backend(std::string_view url,
                                                      const ClientOptions& options) {
   auto parsed = parse_gateway_url(url);
   if (!parsed) return parsed.error();
-  auto backend = std::make_unique<RemoteBackend>();
-  if (auto opened = backend->open(std::move(*parsed), options.level); !opened)
-    return opened.error();
+  auto backend = std::make_unique<RemoteBackend>(std::move(*parsed));
+  if (auto opened = backend->open(options.level); !opened) return opened.error();
   return std::unique_ptr<Backend>(std::move(backend));
 }
 

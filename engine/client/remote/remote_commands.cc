@@ -94,6 +94,14 @@ class CommandWriter {
     return {};
   }
 
+  Result<void> operator()(const ReadSettings&) {
+    if (facts_.is_sharded)
+      return base::bad_argument(
+          "each group of a sharded deployment has its own settings. Read them on a host of one");
+    add("CASBOOK.SETTINGS");
+    return {};
+  }
+
   Result<void> operator()(const AcquireLease& of) {
     into_ = write_lock_command("CASBOOK.LOCK", of.name, request_.holder, of.ttl);
     if (of.permits != 1) add("PERMITS", std::to_string(of.permits));

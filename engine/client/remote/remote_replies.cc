@@ -81,6 +81,14 @@ struct AnswerReader {
     return page;
   }
 
+  AnyAnswer operator()(const ReadSettings&) const {
+    SettingsView settings;
+    const auto words = reply.items();
+    for (size_t i = 0; i + 1 < words.size(); i += 2)
+      settings.values.emplace(printable(words[i].text()), printable(words[i + 1].text()));
+    return settings;
+  }
+
   AnyAnswer operator()(const ReleaseLease&) const {
     reply.expect(reply.is_nil() || reply.integer() == 0);
     return Done{};

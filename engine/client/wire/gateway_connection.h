@@ -9,6 +9,7 @@
 #include <casbook/types.h>
 
 #include "client/wire/gateway_request.h"
+#include "client/wire/tls_tunnel.h"
 
 namespace casbook::client {
 

@@ -53,6 +53,12 @@ Result<void> GatewayRouter::open() {
   return {};
 }
 
+void GatewayRouter::inherit(BookIdentity identity) {
+  CASBOOK_ASSERT(identity.book() && !facts_);
+  identity_ = std::move(identity);
+  identity_.note_working(base::boot_clock_ns());
+}
+
 void GatewayRouter::dial(const GroupPtr& group, Lane lane) {
   Queue& queue = group->queues[static_cast<size_t>(lane)];
   const int64_t now_ns = base::monotonic_ns();

@@ -27,6 +27,8 @@ class GatewayRouter {
 
   // Blocks until it knows the book and its groups, or for about the timeout.
   Result<void> open();
+  // Replaces open() for a book that another router has opened. It does not connect.
+  void inherit(BookIdentity identity);
   // Only advance() calls `done`.
   void send(Exchange exchange);
   // Sends and receives. It first waits for work, until `until_ns` or until `wake` is readable.
@@ -40,6 +42,7 @@ class GatewayRouter {
   // They are absent for a moment after a restore.
   std::optional<BookFacts>& facts() { return facts_; }
   std::optional<uint64_t> book() const { return identity_.book(); }
+  const BookIdentity& identity() const { return identity_; }
   bool has_met_other_book() const { return has_met_other_book_; }
   // Returns the gateway that has last replied with an error, or null.
   const GatewayPtr& last_refusing() const { return last_refusing_; }

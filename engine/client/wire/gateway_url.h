@@ -23,7 +23,7 @@ struct GatewayUrl {
   std::string user{};
   std::string password{};
   bool has_tls = false;
-  std::vector<std::string> tls_environment{};  // all variables of casbook-tls, as NAME=VALUE
+  std::vector<std::string> tls_environment{};  // all settings of a tunnel, as NAME=VALUE
 };
 
 // Completes the login and the certificates from the environment, which no connection reads again.

@@ -1,18 +1,12 @@
 #include "client/wire/socket.h"
 
-#include <csignal>
 #include <cstring>
 
-#include <fcntl.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
-#include <spawn.h>
 #include <sys/un.h>
-#include <sys/wait.h>
 
 #include "base/error.h"
-#include "client/wire/reply_reader.h"
-#include "support/find_program.h"
 
 namespace casbook::client {
 
@@ -58,49 +52,6 @@ Result<void> check_connected(const arena::OsFile& socket) {
   socklen_t size = sizeof failure;
   getsockopt(socket.fd(), SOL_SOCKET, SO_ERROR, &failure, &size);
   return failure == 0 ? Result<void>() : socket_failure(failure);
-}
-
-TlsTunnel::~TlsTunnel() {
-  // The program may have reaped the child, whose PID is then another process's.
-  if (child_ < 0 || waitpid(child_, nullptr, WNOHANG) != 0) return;
-  kill(child_, SIGKILL);
-  waitpid(child_, nullptr, 0);
-}
-
-Result<void> TlsTunnel::start(arena::OsFile& socket, std::string host,
-                              std::vector<std::string> environment) {
-  auto program = find_program("tls", "rediss://");
-  if (!program) return base::bad_argument(program.error().detail);
-  int pair[2];
-  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0)
-    return socket_failure(errno);
-  const arena::OsFile server = std::exchange(socket, arena::OsFile(pair[0]));
-  const arena::OsFile client(pair[1]);
-  if (pipe2(pair, O_NONBLOCK | O_CLOEXEC) != 0) return socket_failure(errno);
-  errors_ = arena::OsFile(pair[0]);
-  const arena::OsFile errors(pair[1]);
-  if (host.ends_with('.')) host.pop_back();  // A certificate never has the final dot.
-  char* const words[] = {program->data(), host.data(), nullptr};
-  std::vector<char*> variables(environment.size() + 1);
-  std::ranges::transform(environment, variables.begin(), [](auto& one) { return one.data(); });
-  posix_spawn_file_actions_t actions;
-  posix_spawn_file_actions_init(&actions);
-  posix_spawn_file_actions_adddup2(&actions, server.fd(), STDOUT_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, client.fd(), STDIN_FILENO);
-  posix_spawn_file_actions_adddup2(&actions, errors.fd(), STDERR_FILENO);
-  posix_spawn_file_actions_addclosefrom_np(&actions, STDERR_FILENO + 1);
-  const int failure = posix_spawn(&child_, words[0], &actions, nullptr, words, variables.data());
-  posix_spawn_file_actions_destroy(&actions);
-  return failure == 0 ? Result<void>() : arena::os_error(failure, "start", *program);
-}
-
-std::optional<Error> TlsTunnel::read_failure() const {
-  char bytes[1024];
-  const ssize_t count = child_ < 0 ? 0 : read(errors_.fd(), bytes, sizeof bytes);
-  if (count <= 0) return std::nullopt;
-  const std::string said(bytes, static_cast<size_t>(count));
-  const auto code = find_code(said.substr(0, said.find(' ')));
-  return base::error_of(code.value_or(Code::io_error), said.substr(code ? said.find(' ') + 1 : 0));
 }
 
 }  // namespace casbook::client

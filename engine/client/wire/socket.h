@@ -1,4 +1,4 @@
-// Sockets that do not block, and the child process that carries one through TLS.
+// Sockets that do not block.
 #pragma once
 
 #include "arena/os_file.h"
@@ -14,23 +14,5 @@ Result<std::vector<SocketAddress>> resolve_address(const GatewayAddress& address
 // Call check_connected() when the socket has become writable.
 Result<arena::OsFile> start_connecting(const SocketAddress& address);
 Result<void> check_connected(const arena::OsFile& socket);
-
-// The program casbook-tls, which keeps OpenSSL out of the library. It gets only its three
-// descriptors, and the variables that were read with the URL.
-class TlsTunnel {
- public:
-  TlsTunnel() = default;
-  TlsTunnel(const TlsTunnel&) = delete;
-  ~TlsTunnel();
-
-  // Replaces the connected socket by one to the child.
-  Result<void> start(arena::OsFile& socket, std::string host, std::vector<std::string> environment);
-  // Returns why the child has closed its socket, if it has said so.
-  std::optional<Error> read_failure() const;
-
- private:
-  arena::OsFile errors_;
-  pid_t child_ = -1;
-};
 
 }  // namespace casbook::client

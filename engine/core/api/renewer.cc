@@ -1,13 +1,13 @@
 #include "api/renewer.h"
 
 #include <bit>
-#include <condition_variable>
 #include <map>
 
 #include <unistd.h>
 
 #include "api/session_impl.h"
 #include "arena/life_lock.h"
+#include "base/condition.h"
 #include "base/quiet_thread.h"
 
 namespace casbook::api {
@@ -32,8 +32,8 @@ class Renewer {
 
   std::thread thread_;
   std::mutex mutex_;
-  std::condition_variable added_;
-  std::condition_variable tended_;
+  base::Condition added_;
+  base::Condition tended_;
   std::map<const BookAccess::Impl*, std::weak_ptr<RenewalLine>> lines_;
   std::multimap<int64_t, Renewal*> renewals_;  // by the time at which each is due
   std::map<RenewalLine*, size_t> used_lines_;  // with the number of their renewals

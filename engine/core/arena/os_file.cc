@@ -1,6 +1,7 @@
 #include "arena/os_file.h"
 
 #include <cerrno>
+#include <clocale>
 #include <cstring>
 
 namespace casbook::arena {
@@ -41,7 +42,8 @@ const char* way_out_of(int error_number) {
 }  // namespace
 
 Error os_error(int error_number, const char* call, const std::string& path) {
-  const char* text = strerrordesc_np(error_number);
+  static const locale_t english = newlocale(LC_ALL_MASK, "C", nullptr);
+  const char* text = strerror_l(error_number, english);
   return Error{.code = code_of(error_number),
                .detail = std::string(call) + " " + path + ": " + (text ? text : "unknown error") +
                          way_out_of(error_number),

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <sys/auxv.h>
 #include <sys/random.h>
+#include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -23,7 +24,7 @@ uint64_t random_word_slow() {
                        0,
                        static_cast<uint64_t>(now.tv_sec),
                        static_cast<uint64_t>(now.tv_nsec),
-                       static_cast<uint64_t>(gettid())};
+                       static_cast<uint64_t>(syscall(SYS_gettid))};
   // NOLINTNEXTLINE(performance-no-int-to-ptr): the kernel hands the address over as a number
   std::memcpy(&words[1], reinterpret_cast<const void*>(getauxval(AT_RANDOM)), 16);
   if (const int fd = open("/dev/urandom", O_RDONLY | O_CLOEXEC); fd >= 0) {

@@ -18,6 +18,14 @@ Error refuse_tls_file(const std::string& variable, const char* content, const st
                             base::quoted(path) + ": " + take_tls_reason());
 }
 
+// As with OpenSSL's defaults, a place that cannot be read only adds no authorities.
+void trust_system_authorities(SSL_CTX* tls, const std::optional<SystemAuthorities>& system) {
+  if (!system) return void(SSL_CTX_set_default_verify_paths(tls));
+  if (!system->file.empty()) SSL_CTX_load_verify_file(tls, system->file.c_str());
+  SSL_CTX_load_verify_dir(tls, system->folders.c_str());
+  ERR_clear_error();
+}
+
 }  // namespace
 
 std::string take_tls_reason() {
@@ -37,7 +45,7 @@ Result<TlsContext> make_tls_context(const TlsFiles& files) {
   // Without this, OpenSSL would ask at the terminal for the passphrase of an encrypted key.
   SSL_CTX_set_default_passwd_cb(tls, [](char*, int, int, void*) { return -1; });
   if (files.authority.empty())
-    SSL_CTX_set_default_verify_paths(tls);
+    trust_system_authorities(tls, files.system);
   else if (SSL_CTX_load_verify_file(tls, files.authority.c_str()) != 1)
     return refuse_tls_file(files.variable_prefix + "CA", "certificates", files.authority);
   if (!files.authority.empty()) check_revocation_lists(tls);

@@ -9,7 +9,7 @@ x-casbook: &casbook
 x-host: &host
   <<: *casbook
   depends_on: {key: {condition: service_completed_successfully}}
-  shm_size: 64m   # twice the size of the book
+  shm_size: 4g    # twice arena.memory_max; only what the book uses takes memory
   ipc: shareable  # give a paying container `ipc: service:host1`
   tmpfs: [/tmp]
   restart: on-failure

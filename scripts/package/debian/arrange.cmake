@@ -16,6 +16,10 @@ endforeach()
 
 set(root ${CPACK_TEMPORARY_INSTALL_DIRECTORY}/casbook)
 file(REMOVE ${root}/usr/share/doc/casbook/LICENSE)
+# A slim image keeps only the file copyright of usr/share/doc.
+include(${CMAKE_CURRENT_LIST_DIR}/../notices.cmake)
+write_notices(${root}/usr/share/casbook/notices "${CPACK_CASBOOK_LICENSES}" ${CPACK_CASBOOK_COMPILED_IN})
+file(REMOVE_RECURSE ${root}/usr/share/casbook/notices/common-licenses)  # Every Debian system has them.
 file(MAKE_DIRECTORY ${root}/etc/casbook ${root}/usr/share/zsh/vendor-completions)
 file(RENAME ${root}/usr/share/doc/casbook/casbook.toml ${root}/etc/casbook/casbook.toml)
 file(RENAME ${root}/usr/share/zsh/site-functions/_casbook

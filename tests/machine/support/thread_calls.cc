@@ -172,6 +172,12 @@ int pthread_cond_wait(pthread_cond_t* condition, pthread_mutex_t* mutex) {
   return machine::await_notification(condition, mutex, machine::kNever);
 }
 
+// Only base::Condition waits in this way, by the monotonic clock.
+int pthread_cond_timedwait(pthread_cond_t* condition, pthread_mutex_t* mutex,
+                           const timespec* until) {
+  return pthread_cond_clockwait(condition, mutex, CLOCK_MONOTONIC, until);
+}
+
 int pthread_cond_clockwait(pthread_cond_t* condition, pthread_mutex_t* mutex, clockid_t clock,
                            const timespec* until) {
   return machine::await_notification(condition, mutex,

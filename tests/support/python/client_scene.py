@@ -21,7 +21,7 @@ class ClientScene(Scene):
         super().setUp()
         self.host = Host(self).start()
         users = self.folder / "users"
-        users.write_text("default nopass read pay manage lease\n")
+        users.write_text("default nopass read pay manage lease settings\n")
         url = "redis://" + self.host.start_gateway("--listen", self.host.gateway_endpoint, "--users", users).endpoint
         self.book = url if self.by_url else "till"
         self.client = self.open(self.book)

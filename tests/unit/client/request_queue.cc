@@ -49,6 +49,36 @@ class ClientQueue : public testing::Test {
   uint64_t tags_ = 0;
 };
 
+Transfer capture_without_debit() { return Transfer::capture("2", "EUR", "1").credit("b", "0.25"); }
+
+TEST_F(ClientQueue, TakesTheDebitOfALateCaptureFromTheRecordOfItsHold) {
+  const RequestPtr request = start(capture_without_debit());
+  EXPECT_TRUE(is_one_of<ReadHold>(answer(Code::not_leader)->asked));
+  EXPECT_TRUE(is_one_of<ReadHold>(answer(Code::hold_missing)->asked));
+  const PaymentView placed{.postings = {{Side::debit, "a", "EUR", 2, 90}},
+                           .kind = PaymentKind::hold};
+  EXPECT_TRUE(is_one_of<FindPayment>(answer(AnyAnswer(placed))->asked));
+  EXPECT_EQ(answer(AnyAnswer(Paid{})), request);
+  const Transfer::Leg& debit = std::get<Transfer>(request->asked).postings.at(0);
+  EXPECT_EQ(std::tuple(debit.side, debit.account, debit.amount),
+            std::tuple(Side::debit, "a", Money(25)));
+  EXPECT_EQ(request->outcome.value().resolution, paid);
+  EXPECT_TRUE(queue_.is_idle());
+}
+
+TEST_F(ClientQueue, SendsNoCaptureThatHasEndedDuringTheLookupOfItsHold) {
+  for (const bool is_cancelled : {true, false}) {
+    const RequestPtr request = start(capture_without_debit());
+    const RequestPtr lookup = queue_.take_started().at(0);
+    is_cancelled ? queue_.cancel(*request->tag, now_ns_) : queue_.advance(now_ns_ += 11'000 * kMs);
+    EXPECT_TRUE(request->outcome.value().must_retry());
+    EXPECT_TRUE(queue_.is_idle());
+    lookup->last = make_attempt(AnyAnswer(HoldView{.account = "a", .ledger = "EUR", .scale = 2}));
+    queue_.settle(lookup, now_ns_);
+    EXPECT_TRUE(queue_.take_started().empty());
+  }
+}
+
 TEST_F(ClientQueue, DeclinesAnUnrecordedRefusalOnlyAfterEndingTheEarlierAttempts) {
   for (const Code code : {Code::account_missing, Code::lease_superseded, Code::hold_ended,
                           Code::payment_missing, Code::bad_argument}) {

@@ -36,12 +36,12 @@ public final class Client implements AutoCloseable {
    * Opens a book of this host by its name, or any book by the URL of its gateways.
    *
    * @throws CasbookException if the book cannot be opened, or the wait is interrupted
-   * @throws UnsatisfiedLinkError if this jar's release of casbook is not installed
+   * @throws UnsatisfiedLinkError if neither the jar nor the host has a library for this machine
    */
   public static Client open(String book, ClientOptions options) {
     Encoder out = new Encoder().text(book, "book");
     Objects.requireNonNull(options, "options").write(out);
-    return new Client(Connection.open(out, options.queue()));
+    return new Client(Connection.open(book, out, options.queue()));
   }
 
   /**

@@ -33,9 +33,12 @@ final class Connection {
       Failure.of(Code.WAIT_CANCELLED, "the client is closed" + Failure.RETRY_USELESS));
   private static final Outcome<?> FULL = new Outcome.Unresolved<>(Failure.of(Code.BACKPRESSURE,
       "the client's queue is full of futures whose dependent stages have not returned"));
+  private static final Outcome<?> FOREIGN_LEASE = new Outcome.Unresolved<>(Failure.of(
+      Code.BAD_ARGUMENT, "lease: expected a lease of this client" + Failure.RETRY_USELESS));
   private static final Failure INTERRUPTED =
       Failure.of(Code.WAIT_CANCELLED, "the thread was interrupted");
 
+  private final NativeClient library;
   private final long address;
   private final AtomicLong lastTag = new AtomicLong();
   private final AtomicInteger users = new AtomicInteger(1);
@@ -51,8 +54,9 @@ final class Connection {
   // Keeps the unreleased leases from the garbage collector, whose cleaner would release them.
   private final Set<Lease> leases = ConcurrentHashMap.newKeySet();
 
-  private Connection(long address, long queue) {
-    this.address = address;
+  private Connection(NativeLibrary.Opened opened, long queue) {
+    library = opened.library();
+    address = opened.address();
     deliveries = new Deliveries(queue);
   }
 
@@ -63,10 +67,10 @@ final class Connection {
     return thread;
   }
 
-  static Connection open(Encoder arguments, long queue) {
+  static Connection open(String book, Encoder arguments, long queue) {
     CompletableFuture<Connection> opened = new CompletableFuture<>();
-    newDaemon("casbook-collector", STACK_BYTES, () -> openAndCollect(arguments, queue, opened))
-        .start();
+    Runnable work = () -> openAndCollect(book, arguments, queue, opened);
+    newDaemon("casbook-collector", STACK_BYTES, work).start();
     try {
       Pending.watch(opened).await();
       return opened.get();
@@ -108,7 +112,7 @@ final class Connection {
   }
 
   Lease keepLease(long leaseAddress, Fence fence) {
-    Lease lease = new Lease(this, leaseAddress, fence);
+    Lease lease = new Lease(this, library, leaseAddress, fence);
     leases.add(lease);
     return lease;
   }
@@ -117,7 +121,7 @@ final class Connection {
     users.incrementAndGet();
     try {
       if (!isClosing.get()) {
-        Native.cancel(address, tag);
+        library.cancel(address, tag);
       }
     } finally {
       leave();
@@ -153,12 +157,15 @@ final class Connection {
       if (isClosing.get()) {
         return CompletableFuture.completedFuture(Pending.cast(CLOSED));
       }
+      if (request instanceof ReleaseLease release && !release.lease().belongsTo(library)) {
+        return CompletableFuture.completedFuture(Pending.cast(FOREIGN_LEASE));
+      }
       // A lease whose release were refused would be renewed for ever.
       if (isShared && deliveries.isFull() && request.type() != AnyRequest.RELEASE_LEASE) {
         return CompletableFuture.completedFuture(Pending.cast(FULL));
       }
       long tag = lastTag.incrementAndGet();
-      byte[] answer = Native.submit(address, tag, out.bytes(), out.size());
+      byte[] answer = library.submit(address, tag, out.bytes(), out.size());
       if (request instanceof ReleaseLease release) {
         leases.remove(release.lease());
       }
@@ -176,7 +183,7 @@ final class Connection {
         return CompletableFuture.completedFuture(Pending.cast(CLOSED));
       }
       long tag = lastTag.incrementAndGet();
-      return toFuture(Native.submitLossWait(address, tag, lease.address()), tag, false);
+      return toFuture(library.submitLossWait(address, tag, lease.address()), tag, false);
     } finally {
       leave();
       Reference.reachabilityFence(lease);
@@ -220,22 +227,16 @@ final class Connection {
 
   private void closeNative() {
     try {
-      Native.close(address);
+      library.close(address);
     } finally {
       leave();
     }
   }
 
   private static void openAndCollect(
-      Encoder arguments, long queue, CompletableFuture<Connection> opened) {
+      String book, Encoder arguments, long queue, CompletableFuture<Connection> opened) {
     try {
-      NativeLibrary.load();
-      Decoder in = new Decoder(Native.open(arguments.bytes(), arguments.size()));
-      long address = in.number();
-      if (address == 0) {
-        throw new CasbookException(Failure.read(in));
-      }
-      opened.complete(new Connection(address, queue));
+      opened.complete(new Connection(NativeLibrary.open(book, arguments), queue));
     } catch (RuntimeException | Error failure) {
       opened.completeExceptionally(failure);
       return;
@@ -267,7 +268,7 @@ final class Connection {
   }
 
   private int collect(long waitMs) {
-    Decoder in = new Decoder(Native.collect(address, waitMs));
+    Decoder in = new Decoder(library.collect(address, waitMs));
     int count = in.integer();
     List<Pending<?>> batch = new ArrayList<>(count);
     try {
@@ -302,7 +303,7 @@ final class Connection {
         // The requests must end all the same.
       }
     }
-    Native.destroy(address);
+    library.destroy(address);
     leases.clear();
     destroyed.countDown();
   }

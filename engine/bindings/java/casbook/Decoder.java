@@ -3,10 +3,13 @@ package casbook;
 import java.nio.charset.StandardCharsets;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.OptionalLong;
+import java.util.TreeMap;
 import java.util.function.Function;
 
 /** Reads what answer_writer.h writes, in the format of {@link Encoder}. */
@@ -79,17 +82,34 @@ final class Decoder {
     };
   }
 
+  private Map<String, String> settings() {
+    Map<String, String> values = new TreeMap<>();
+    for (int left = integer(); left > 0; left--) {
+      values.put(text(), text());
+    }
+    return Collections.unmodifiableMap(values);
+  }
+
   private Object answer(Connection connection) {
-    return switch (AnyAnswer.of(number())) {
+    AnyAnswer type = AnyAnswer.of(number());
+    return switch (type) {
       case DONE -> null;
       case PAID -> Receipt.read(this);
       case VECTOR_PAID -> list(Receipt::read);
+      case HELD_LEASE -> connection.keepLease(number(), new Fence(text(), number(), number()));
+      default -> view(type);
+    };
+  }
+
+  private Object view(AnyAnswer type) {
+    return switch (type) {
       case ACCOUNT_VIEW -> AccountView.read(this);
       case HOLD_VIEW -> HoldView.read(this);
       case HOLD_LIST -> new HoldList(list(HoldView::read), text());
       case PAYMENT_VIEW -> PaymentView.read(this);
       case PAYMENT_PAGE -> new PaymentPage(list(PaymentView::read), text());
-      case HELD_LEASE -> connection.keepLease(number(), new Fence(text(), number(), number()));
+      case SETTINGS_VIEW -> settings();
+      default -> throw new IllegalStateException(type + " is not the answer to a read");
     };
   }
 }

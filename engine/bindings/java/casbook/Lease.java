@@ -16,14 +16,16 @@ public final class Lease implements AutoCloseable {
   private static final Cleaner CLEANER = Cleaner.create();
 
   private final Connection connection;
+  private final NativeClient library;
   private final long address; // valid while this object is reachable
   private final Fence fence;
 
-  Lease(Connection connection, long address, Fence fence) {
+  Lease(Connection connection, NativeClient library, long address, Fence fence) {
     this.connection = connection;
+    this.library = library;
     this.address = address;
     this.fence = fence;
-    CLEANER.register(this, () -> Native.destroyLease(address));
+    CLEANER.register(this, () -> library.destroyLease(address));
   }
 
   /** Returns the name and fencing token, which another process can use as a guard. */
@@ -34,7 +36,7 @@ public final class Lease implements AutoCloseable {
   /** Returns the current state, without waiting. */
   public LeaseState state() {
     try {
-      return LeaseState.of(Native.readLeaseState(address));
+      return LeaseState.of(library.readLeaseState(address));
     } finally {
       Reference.reachabilityFence(this);
     }
@@ -43,7 +45,7 @@ public final class Lease implements AutoCloseable {
   /** Returns the time for which only a revocation can end the lease, or zero if it has ended. */
   public Duration remaining() {
     try {
-      return Duration.ofNanos(Native.readLeaseRemainingNs(address));
+      return Duration.ofNanos(library.readLeaseRemainingNs(address));
     } finally {
       Reference.reachabilityFence(this);
     }
@@ -71,6 +73,10 @@ public final class Lease implements AutoCloseable {
 
   boolean hasEnded() {
     return state().compareTo(LeaseState.EXPIRED) >= 0;
+  }
+
+  boolean belongsTo(NativeClient other) {
+    return library == other;
   }
 
   long address() {

@@ -1,71 +1,88 @@
 package casbook;
 
 import java.io.IOException;
-import java.net.URISyntaxException;
+import java.io.InputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
-import java.security.CodeSource;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Optional;
 
-/** Finds and loads the JNI library, which refuses a jar that it cannot serve. */
-final class NativeLibrary {
-  private static final String PROPERTY = "casbook.jni";
-  private static final String IN_PREFIX = "lib/casbook/libcasbook_jni.so";
+/** One of the two native libraries that a class loader can have. Only platform threads use it. */
+abstract class NativeLibrary {
+  /** The class that the library is loaded for. JNI_OnLoad reads it. */
+  static Class<?> target;
 
-  private static boolean isLoaded;
+  private static final NativeLibrary INSTALLED = new InstalledLibrary();
+  private static final NativeLibrary BUNDLED = new BundledLibrary();
 
-  private NativeLibrary() {}
+  private final NativeClient client;
+  private boolean isLoaded;
 
-  /** Runs on platform threads only, so the monitor pins no virtual thread. */
-  static synchronized void load() {
-    if (isLoaded) {
-      return;
-    }
+  /** An open native client. */
+  record Opened(NativeClient library, long address) {}
+
+  NativeLibrary(NativeClient client) {
+    this.client = client;
+  }
+
+  /**
+   * Opens the book with the first library that loads and knows its format. A URL prefers the jar's
+   * own library, which no change of the host affects. A name prefers the installed one, which is
+   * upgraded together with the daemon.
+   */
+  static Opened open(String book, Encoder arguments) {
     List<String> problems = new ArrayList<>();
-    for (Runnable attempt : listAttempts()) {
-      try {
-        attempt.run();
-        isLoaded = true;
-        return;
-      } catch (UnsatisfiedLinkError error) {
-        problems.add(error.getMessage());
+    Failure misfit = null;
+    for (NativeLibrary library : listCandidates(book)) {
+      if (!library.ensureLoaded(problems)) {
+        continue;
       }
+      Decoder in = new Decoder(library.client.open(arguments.bytes(), arguments.size()));
+      long address = in.number();
+      if (address != 0) {
+        return new Opened(library.client, address);
+      }
+      Failure failure = Failure.read(in);
+      if (failure.code() != Code.FORMAT_OLDER && failure.code() != Code.FORMAT_NEWER) {
+        throw new CasbookException(failure);
+      }
+      misfit = misfit == null ? failure : misfit;
     }
-    throw new UnsatisfiedLinkError("Install casbook " + Release.VERSION + ", or set the property "
-        + PROPERTY + " to the path of its libcasbook_jni.so: " + String.join("; ", problems));
+    if (misfit != null) {
+      throw new CasbookException(misfit);
+    }
+    throw new UnsatisfiedLinkError(
+        "casbook " + Release.VERSION + " has no native library: " + String.join("; ", problems));
   }
 
-  private static List<Runnable> listAttempts() {
-    String chosen = System.getProperty(PROPERTY);
-    if (chosen != null) {
-      return List.of(fromFile(Path.of(chosen)));
-    }
-    List<Runnable> attempts = new ArrayList<>();
-    findPrefixOfJar().ifPresent(prefix -> attempts.add(fromFile(prefix.resolve(IN_PREFIX))));
-    attempts.add(() -> System.loadLibrary("casbook_jni"));
-    attempts.add(fromFile(Path.of("/usr/local", IN_PREFIX)));
-    attempts.add(fromFile(Path.of("/usr", IN_PREFIX)));
-    return attempts;
-  }
+  /** Returns whether it has loaded the library. Otherwise it adds the reasons to the list. */
+  abstract boolean tryLoad(List<String> problems);
 
-  private static Runnable fromFile(Path file) {
-    return () -> System.load(file.toAbsolutePath().toString());
-  }
-
-  /** Returns nothing for a jar outside share/java, whose surroundings may be another user's. */
-  private static Optional<Path> findPrefixOfJar() {
-    CodeSource source = NativeLibrary.class.getProtectionDomain().getCodeSource();
-    if (source == null || source.getLocation() == null
-        || !"file".equals(source.getLocation().getProtocol())) {
-      return Optional.empty();
-    }
+  /** The JVM lets only one class loader load a file, and a redeployment makes a new loader. */
+  static void loadCopy(InputStream library) throws IOException {
+    Path folder = Files.createTempDirectory("casbook-").toAbsolutePath();
+    Path copy = folder.resolve("libcasbook_jni.so");
     try {
-      return Optional.ofNullable(Path.of(source.getLocation().toURI()).toRealPath().getParent())
-          .filter(folder -> folder.endsWith("share/java"))
-          .map(folder -> folder.getParent().getParent());
-    } catch (IOException | URISyntaxException | IllegalArgumentException unusable) {
-      return Optional.empty();
+      Files.copy(library, copy);
+      System.load(copy.toString());
+    } finally {
+      Files.deleteIfExists(copy);
+      Files.deleteIfExists(folder);
+    }
+  }
+
+  private static List<NativeLibrary> listCandidates(String book) {
+    if (InstalledLibrary.isChosen()) {
+      return List.of(INSTALLED);
+    }
+    return book.contains("://") ? List.of(BUNDLED, INSTALLED) : List.of(INSTALLED, BUNDLED);
+  }
+
+  private boolean ensureLoaded(List<String> problems) {
+    synchronized (NativeLibrary.class) {
+      target = client.getClass();
+      isLoaded = isLoaded || tryLoad(problems);
+      return isLoaded;
     }
   }
 }

@@ -1,6 +1,7 @@
 package casbook;
 
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import java.util.function.Consumer;
 
@@ -91,6 +92,11 @@ public abstract class Request<T> {
    */
   public static FollowPayments followPayments(String cursor) {
     return new FollowPayments(cursor);
+  }
+
+  /** Reads all settings of {@code casbook config} at one moment, except those of users. */
+  public static Request<Map<String, String>> readSettings() {
+    return of(AnyRequest.READ_SETTINGS, out -> {});
   }
 
   /** Acquires a lease that belongs to no thread, unlike that of {@link Client#lock}. */

@@ -4,10 +4,19 @@ import java.math.BigDecimal;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
+import java.util.OptionalLong;
 
-/** Any operation that has a payment ID, which is its idempotency key. */
+/**
+ * Any operation that has a payment ID, which is its idempotency key.
+ *
+ * <p>Two transfers are equal if all their fields are. An amount in minor units never equals one in
+ * major units, because only the book knows the ledger's scale.
+ */
 public final class Transfer extends Request<Receipt> {
   /** The TTL of a hold that never expires. */
   public static final Duration HOLD_FOREVER = ChronoUnit.FOREVER.getDuration();
@@ -30,14 +39,6 @@ public final class Transfer extends Request<Receipt> {
   private long original;
   private String payer = "";
 
-  private record Leg(Side side, String account, Money amount, String ledger) {
-    void write(Encoder out) {
-      out.number(side.number).text(account, "account");
-      amount.write(out);
-      out.text(ledger, "ledger");
-    }
-  }
-
   private Transfer(PaymentKind kind, String id, String ledger, String related) {
     super(AnyRequest.TRANSFER);
     this.kind = kind;
@@ -56,7 +57,7 @@ public final class Transfer extends Request<Receipt> {
     return new Transfer(PaymentKind.HOLD, id, ledger, "").ttl(ttl);
   }
 
-  /** Begins a payment out of a hold. */
+  /** Begins a payment out of a hold. With only credits, it debits the hold's account. */
   public static Transfer capture(String id, String ledger, String hold) {
     return new Transfer(PaymentKind.CAPTURE, id, ledger, hold);
   }
@@ -185,10 +186,114 @@ public final class Transfer extends Request<Receipt> {
     return this;
   }
 
-  /** Names the debited account, which a sharded deployment needs if there are no postings. */
+  /** Names the debited account, which a sharded deployment needs if there is no debit. */
   public Transfer payer(String account) {
     payer = account;
     return this;
+  }
+
+  /** Returns the kind of operation. */
+  public PaymentKind kind() {
+    return kind;
+  }
+
+  /** Returns the payment ID. */
+  public String id() {
+    return id;
+  }
+
+  /** Returns the ledger, or "" for a void. */
+  public String ledger() {
+    return ledger;
+  }
+
+  /** Returns the ID of the hold or of the refunded payment, or "". */
+  public String related() {
+    return related;
+  }
+
+  /** Returns a copy of the postings, in their order. */
+  public List<Leg> postings() {
+    return List.copyOf(postings);
+  }
+
+  /** Returns a copy of the guards. */
+  public List<Fence> guards() {
+    return List.copyOf(guards);
+  }
+
+  /** Returns the TTL in whole milliseconds, or zero. */
+  public Duration ttl() {
+    return ttlMs == Long.MAX_VALUE ? HOLD_FOREVER : Duration.ofMillis(ttlMs);
+  }
+
+  /** Returns what {@link #amount(BigDecimal)} has set. */
+  public Optional<BigDecimal> amount() {
+    return amount == null ? Optional.empty() : amount.asDecimal();
+  }
+
+  /** Returns what {@link #amountMinor(long)} has set. */
+  public OptionalLong amountMinor() {
+    return amount == null ? OptionalLong.empty() : amount.asMinor();
+  }
+
+  /** Returns the reference, or "". */
+  public String reference() {
+    return reference;
+  }
+
+  /** Returns the application's category, or 0. */
+  public long code() {
+    return code;
+  }
+
+  /** Returns the two halves of the user data. */
+  public List<Long> userData() {
+    return List.of(userData0, userData1);
+  }
+
+  /** Returns whether {@link #keepsHold} was called. */
+  public boolean isKeepingHold() {
+    return keepsHold;
+  }
+
+  /** Returns the side that limits the amount. */
+  public BalancedSide balanced() {
+    return balanced;
+  }
+
+  /** Returns whether {@link #closesAccount} was called. */
+  public boolean isClosingAccount() {
+    return closesAccount;
+  }
+
+  /** Returns the position of the payment to refund, or 0. */
+  public long original() {
+    return original;
+  }
+
+  /** Returns what {@link #payer(String)} has set, or "". */
+  public String payer() {
+    return payer;
+  }
+
+  @Override
+  public boolean equals(Object other) {
+    return other instanceof Transfer transfer && listFields().equals(transfer.listFields());
+  }
+
+  /** Uses only what no method changes, so a transfer stays in its place in a map. */
+  @Override
+  public int hashCode() {
+    return Objects.hash(kind, id, ledger, related);
+  }
+
+  /** Shows the kind, and the fields that are set. */
+  @Override
+  public String toString() {
+    Map<String, Object> fields = listFields();
+    fields.entrySet().removeAll(new Transfer(null, "", "", "").listFields().entrySet());
+    return "Transfer" + fields;
   }
 
   @Override
@@ -201,8 +306,28 @@ public final class Transfer extends Request<Receipt> {
     out.number(original).text(payer, "payer");
   }
 
+  private Map<String, Object> listFields() {
+    Map<String, Object> fields = new LinkedHashMap<>();
+    fields.put("kind", kind);
+    fields.put("id", id);
+    fields.put("ledger", ledger);
+    fields.put("related", related);
+    fields.put("postings", postings);
+    fields.put("guards", guards);
+    fields.put("ttl", ttl());
+    fields.put("amount", amount);
+    fields.put("reference", reference);
+    fields.put("code", code);
+    fields.put("userData", userData());
+    fields.put("keepsHold", keepsHold);
+    fields.put("balanced", balanced);
+    fields.put("closesAccount", closesAccount);
+    fields.put("original", original);
+    fields.put("payer", payer);
+    return fields;
+  }
+
   private Transfer add(Leg leg) {
-    Objects.requireNonNull(leg.side(), "side");
     postings.add(leg);
     return this;
   }

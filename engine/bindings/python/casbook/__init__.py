@@ -6,6 +6,7 @@
 An int amount is in minor units, and a Decimal is in major units. A duration is a timedelta or seconds.
 Client and AsyncClient retry by themselves, and raise Declined or Unresolved. Book is the low-level interface.
 """
+from ._terms import Leg
 from .answers import AccountView, Effect, Fence, HoldView, Page, Paid, PaymentView, PostingView
 from .book import Book
 from .client import AsyncClient, Client
@@ -25,7 +26,7 @@ __version__ = "0.5.0"
 __all__ = [
     "Account", "AccountView", "AsyncClient", "AsyncLeaseLock", "BadArgument", "Balance", "Book", "Client", "Declined",
     "Effect", "Error", "Failure", "Fence", "HeldLease", "Hold", "HoldView", "Lease", "LeaseLock", "LeaseLost",
-    "LeaseState", "Level", "OutcomeUnknown", "Page", "Paid", "Payment", "PaymentInfo", "PaymentView", "Posting",
+    "LeaseState", "Leg", "Level", "OutcomeUnknown", "Page", "Paid", "Payment", "PaymentInfo", "PaymentView", "Posting",
     "PostingView", "Receipt", "Refused", "Request", "Retry", "Route", "StatementPage", "Transfer", "Transient",
     "UNLIMITED", "Unavailable", "Unreachable", "Unresolved", "retrying", "retrying_async",
 ]

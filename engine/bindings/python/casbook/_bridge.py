@@ -1,5 +1,6 @@
 """The functions that the extension calls by name, to convert Python's own types and to make exceptions."""
 import os
+import threading
 from decimal import Decimal
 from typing import Any, Sequence
 from uuid import UUID
@@ -39,6 +40,10 @@ def set_details(error: Error, *details: Any) -> None:
 
 def opening_error(number: int, message: str) -> Error:
     return _c.make_error(number, message.encode(), _c.LastError(posting=-1))
+
+
+def find_main_thread() -> int:
+    return threading.main_thread().ident or 0
 
 
 def wrong_argument(value: object, field: str, expected: str) -> Error:

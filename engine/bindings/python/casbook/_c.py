@@ -1,9 +1,9 @@
 """The ctypes declarations of <casbook/c.h>. Validate every caller's value with _arguments before passing it."""
 import ctypes
-import os
 from ctypes import POINTER, c_char, c_char_p, c_int, c_int32, c_int64, c_uint32, c_uint64, c_void_p
 from typing import Any, Callable, Literal
 
+from ._library import library
 from .errors import Error, Retry, class_of
 
 DEBIT, CREDIT, FOREVER, NO_WAIT = 1, 2, -1, -1
@@ -113,24 +113,8 @@ class Grant(Sized):
     _fields_ = _fields((c_uint32, "size state"), (Guard, "guard"), (c_int64, "remaining_ms"))
 
 
-def _load() -> ctypes.CDLL:
-    name = os.environ.get("CASBOOK_LIBRARY") or "libcasbook.so.3"
-    try:
-        library = ctypes.CDLL(name)
-    except OSError as error:
-        raise ImportError(f"{error}: install casbook, or set CASBOOK_LIBRARY") from None
-    if not hasattr(library, "casbook_pay"):
-        raise ImportError(f"{name} has no C interface: install casbook 0.2 or later")
-    if not hasattr(library, "casbook_open_accounts"):
-        raise ImportError(f"{name} is older than this package: install the same release of both")
-    return library
-
-
-_library = _load()
-
-
 def _declare(name: str, result: Any, *arguments: Any) -> Any:
-    function = getattr(_library, "casbook_" + name)
+    function = getattr(library, "casbook_" + name)
     function.restype, function.argtypes = result, arguments
     return function
 

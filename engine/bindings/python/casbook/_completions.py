@@ -4,13 +4,10 @@ from __future__ import annotations
 import itertools
 import os
 from asyncio import AbstractEventLoop, Future, get_running_loop, sleep
-from typing import TYPE_CHECKING, Any, Sequence
+from typing import Any, Sequence
 
-from ._extension import native
+from ._extension import ClientHandle, Extension, LeaseHandle
 from .errors import Error
-
-if TYPE_CHECKING:
-    from ._native import ClientHandle, LeaseHandle
 
 
 class Completions:
@@ -19,9 +16,9 @@ class Completions:
     So a loop does not keep an idle client alive, and does not spin on a closed one.
     """
 
-    def __init__(self, handle: ClientHandle) -> None:
+    def __init__(self, native: Extension, handle: ClientHandle) -> None:
+        self._native = native
         self._handle = handle
-        self._descriptor = native.descriptor(handle)
         self._process = os.getpid()
         self._tags = itertools.count()
         self._waiters: dict[int, Future[None]] = {}
@@ -29,18 +26,20 @@ class Completions:
 
     async def call(self, request: Sequence[object] | LeaseHandle, timeout: object) -> Any:
         loop = get_running_loop()
+        if self._process != os.getpid():
+            self._forget_parent()
         tag = next(self._tags)
         # The waiter comes first, because the loop of another thread may collect the outcome at once.
         ended = self._waiters[tag] = loop.create_future()
         try:
-            answer = native.submit(self._handle, request, timeout, tag)
+            answer = self._native.submit(self._handle, request, timeout, tag)
             if answer is not ...:
                 return answer
             self._watch(loop, tag)
             await ended
-            return native.take(self._handle, tag)
+            return self._native.take(self._handle, tag)
         except BaseException as error:
-            native.abandon(self._handle, tag)
+            self._native.abandon(self._handle, tag)
             if isinstance(error, Error) and not ended.done():
                 await sleep(0)  # Only the loop empties a full queue, so it must run before the caller retries.
             raise
@@ -48,9 +47,17 @@ class Completions:
             self._waiters.pop(tag, None)
             self._unwatch(loop, tag)
 
+    def _forget_parent(self) -> None:
+        """The tags go on, so a task that was copied from the parent cannot take the outcome of another."""
+        waiters: dict[int, Future[None]] = {}
+        tags_by_loop: dict[AbstractEventLoop, set[int]] = {}
+        process = os.getpid()
+        if self._process != process:  # No other thread runs between this check and the assignment.
+            self._process, self._waiters, self._tags_by_loop = process, waiters, tags_by_loop
+
     def _watch(self, loop: AbstractEventLoop, tag: int) -> None:
         if loop not in self._tags_by_loop:
-            loop.add_reader(self._descriptor, self._wake_ended, loop)
+            loop.add_reader(self._native.descriptor(self._handle), self._wake_ended, loop)
             self._tags_by_loop[loop] = set()
         self._tags_by_loop[loop].add(tag)
 
@@ -61,12 +68,12 @@ class Completions:
         tags.discard(tag)
         if not tags and os.getpid() == self._process:  # A forked child shares its parent's epoll instance.
             del self._tags_by_loop[loop]
-            loop.remove_reader(self._descriptor)
+            loop.remove_reader(self._native.descriptor(self._handle))
             self._wake_ended(loop)  # This drops the outcomes of abandoned requests, which may be leases.
 
     def _wake_ended(self, loop: AbstractEventLoop) -> None:
         try:
-            for tag in native.list_ended(self._handle):
+            for tag in self._native.list_ended(self._handle):
                 if (waiter := self._waiters.get(tag)) is None:
                     continue
                 if waiter.get_loop() is loop:
@@ -82,7 +89,7 @@ class Completions:
             waiter.get_loop().call_soon_threadsafe(_wake, waiter)
             self._waiters.pop(tag, None)  # A loop that is stopped must not be woken again and again.
         except RuntimeError:  # The loop was closed without cancelling its tasks.
-            native.abandon(self._handle, tag)
+            self._native.abandon(self._handle, tag)
 
 
 def _wake(waiter: Future[None]) -> None:

@@ -1,30 +1,98 @@
-"""Loads the native extension when the first client opens. It is installed with libcasbook, not with this package."""
+"""Loads the native extensions of the clients: the one that is installed with libcasbook, and that of a wheel."""
+from __future__ import annotations
+
 import ctypes
 import os
+from functools import cache
 from importlib.machinery import ExtensionFileLoader, ModuleSpec
 from types import ModuleType
-from typing import TYPE_CHECKING
+from typing import Any, NewType, Protocol, Sequence, cast
 
-from . import _c
+from . import _bridge, _library
+from .errors import Error
 
-__all__ = ["load", "native"]
+ClientHandle = NewType("ClientHandle", object)  # Its last reference closes the client.
+LeaseHandle = NewType("LeaseHandle", object)  # Its last reference releases the lease.
 
-_INTERFACE = 1  # kInterface in native/module.cc
+_REVISION = 2  # kRevision in native/module.cc
 _NAME = "casbook._native"
 
-if TYPE_CHECKING:
-    from . import _native as native
-else:
-    native = ModuleType(_NAME)
+
+class Extension(Protocol):
+    """The module that is built from native/. Answers are returned, and other outcomes are raised.
+
+    A handle is valid only for the extension that has returned it. In a forked child, call(), submit() and
+    descriptor() first replace the client by one without the parent's leases and requests.
+    """
+
+    def open(self, bridge: ModuleType, opening: Sequence[object], main_thread: int, /) -> ClientHandle: ...
+
+    def close(self, client: ClientHandle, /) -> None: ...
+
+    def descriptor(self, client: ClientHandle, /) -> int: ...
+
+    def call(self, client: ClientHandle, request: Sequence[object], timeout: object, /) -> Any:
+        """Waits without the GIL. An exception of a signal handler cancels the request."""
+
+    def submit(self, client: ClientHandle, request: Sequence[object] | LeaseHandle, timeout: object, tag: int,
+               /) -> Any:
+        """Returns Ellipsis if the request has not ended at once. Then take() or abandon() must follow.
+
+        A lease in place of a request waits for its loss.
+        """
+
+    def list_ended(self, client: ClientHandle, /) -> list[int]:
+        """Clears the descriptor, and returns the tags of all outcomes that have not been taken yet."""
+
+    def take(self, client: ClientHandle, tag: int, /) -> Any: ...
+
+    def abandon(self, client: ClientHandle, tag: int, /) -> None:
+        """Cancels the request if it is open. Its outcome is dropped by the next list_ended() at the latest."""
+
+    def read_lease(self, lease: LeaseHandle, /) -> tuple[str, float]:
+        """Returns the name of the state, and the remaining seconds."""
+
+    def wait_for_loss(self, lease: LeaseHandle, wait_ms: int, /) -> bool:
+        """Waits without the GIL, and runs no signal handlers."""
 
 
-def load() -> None:
-    """Fills `native` with the extension's functions, or raises ImportError."""
-    if not hasattr(native, "INTERFACE"):
-        vars(native).update(vars(_import(os.path.join(_find_library_folder(), "casbook", "casbook_python.abi3.so"))))
+def open_client(book: object, options: Sequence[object]) -> tuple[Extension, ClientHandle]:
+    """Opens the book with the first extension that loads and knows its format. Raises ImportError if none loads.
+
+    A URL prefers the wheel's own extension, which no change of the host affects. A name prefers the installed one,
+    which is upgraded together with the daemon.
+    """
+    candidates = [_load_installed] if _library.CHOSEN else [_load_installed, _load_bundled]
+    if isinstance(book, str) and "://" in book:
+        candidates.reverse()
+    problems: list[str] = []
+    misfit: Error | None = None
+    for load in candidates:
+        try:
+            native = load()
+            return native, native.open(_bridge, (book, *options), _bridge.find_main_thread())
+        except ImportError as error:
+            problems.append(str(error))
+        except Error as error:
+            if error.code not in ("format_older", "format_newer"):
+                raise
+            misfit = misfit or error
+    raise misfit or ImportError("; ".join(problems))
 
 
-def _import(path: str) -> ModuleType:
+@cache
+def _load_bundled() -> Extension:
+    return _import(_library.load_bundled()._name)
+
+
+@cache
+def _load_installed() -> Extension:
+    if _library.why_not_installed:
+        raise ImportError(_library.why_not_installed)
+    return _import(os.path.join(_find_library_folder(), "casbook", "casbook_python.abi3.so"))
+
+
+def _import(path: str) -> Extension:
     import sysconfig
 
     if sysconfig.get_config_var("Py_GIL_DISABLED"):
@@ -34,15 +102,14 @@ def _import(path: str) -> ModuleType:
                           "Python's headers installed (libpython3-dev)")
     loader = ExtensionFileLoader(_NAME, path)
     module = loader.create_module(ModuleSpec(_NAME, loader, origin=path))
-    # The extension of release 0.4 has the same interface, but lacks later additions.
-    if module.INTERFACE != _INTERFACE or not hasattr(module, "wait_for_loss"):
-        raise ImportError(f"{path} does not match this Python package: install the same release of both")
-    return module
+    if getattr(module, "REVISION", 1) < _REVISION:
+        raise ImportError(f"{path} is older than this Python package: install the same release of both")
+    return cast(Extension, module)
 
 
 def _find_library_folder() -> str:
     """Asks the kernel, because the name by which the library was loaded may be relative or a link."""
-    address = ctypes.cast(_c.code_name, ctypes.c_void_p).value or 0
+    address = ctypes.cast(_library.library.casbook_pay, ctypes.c_void_p).value or 0
     with open("/proc/self/maps", "rb") as mappings:
         for line in mappings:
             span, *_, path = line.split(maxsplit=5)

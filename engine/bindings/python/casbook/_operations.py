@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import os
-import threading
-from typing import TYPE_CHECKING, Any, Callable, ContextManager, Iterable, Iterator, Sequence, TypeVar
+from typing import Any, Callable, ContextManager, Iterable, Iterator, Sequence, TypeVar
 
-from . import _bridge
 from ._arguments import Amount, Duration, Id
 from ._bridge import wrong_argument
-from ._extension import load, native
+from ._extension import open_client
 from ._signatures import listing, request, scope
 from .answers import AccountView, Frozen, HoldView, Page, Paid, PaymentView
 from .held_lease import HeldLease
@@ -17,16 +15,13 @@ from .lease_lock import Holders
 from .transfer import Transfer
 from .values import Level
 
-if TYPE_CHECKING:
-    from ._native import ClientHandle
-
 T = TypeVar("T")
 Call = Callable[[Sequence[object], Duration | None], Any]
 
 
 class Operations:
     # A subclass supplies the blocking or the asynchronous form of these three.
-    _make_call: Callable[[ClientHandle], Call]
+    _make_call: Callable[[], Call]
     _make_pages: Callable[..., Any]
     _make_holding: Callable[..., Any]
 
@@ -39,12 +34,13 @@ class Operations:
         `queue` limits the open requests of an AsyncClient. `sessions` and `directory` apply to a book on this
         host. The default directory is $CASBOOK_DIR, or /dev/shm.
         """
-        load()
         if not isinstance(level, Level):
             raise wrong_argument(level, "level", "a Level")
-        opening = (book, level.name, timeout, queue, sessions, directory or os.environ.get("CASBOOK_DIR") or None)
-        self._handle = native.open(_bridge, opening, threading.main_thread().ident or 0)
-        self._call = self._make_call(self._handle)
+        directory = directory or os.environ.get("CASBOOK_DIR") or None
+        reopens_after_fork = True
+        options = level.name, timeout, queue, sessions, directory, reopens_after_fork
+        self._native, self._handle = open_client(book, options)
+        self._call = self._make_call()
         self._lock_holders: Holders = {}
 
     def __reduce__(self) -> str:
@@ -108,6 +104,11 @@ class Operations:
         """Returns a payment or a recorded refusal. A sharded deployment needs `payer`, which is the debited account."""
         return self._call(("FindPayment", id, payer), timeout)
 
+    @request
+    def read_settings(self, *, timeout: Duration | None = None) -> dict[str, str]:
+        """Returns all settings of `casbook config` at one moment, except those that define users."""
+        return self._call(("ReadSettings",), timeout)
+
     @listing
     def holds(self, account: Id, *, cursor: str = "", count: int | None = None,
               timeout: Duration | None = None) -> Iterator[Page[HoldView]]:
@@ -146,7 +147,8 @@ class Operations:
         An `owner` that holds the lease through this client re-enters at once. Without one, each block is a separate
         owner. `casbook lease list` shows the `value`, which has up to 64 bytes.
         """
-        return self._make_holding(self._call, ("AcquireLease", name, ttl, wait, permits, owner, value), timeout)
+        claim = "AcquireLease", name, ttl, wait, permits, owner, value
+        return self._make_holding(self._native, self._call, claim, timeout)
 
 
 def _to_list(values: Iterable[T], field: str) -> list[T]:

@@ -1,6 +1,10 @@
-"""Decorators that give a shared method one type in Client and another in AsyncClient. They do nothing at run time."""
+"""Decorators that give a shared method one type in Client and another in AsyncClient."""
 from __future__ import annotations
 
+import asyncio.coroutines
+import inspect
+from functools import update_wrapper
+from types import FunctionType
 from typing import (TYPE_CHECKING, Any, AsyncContextManager, AsyncIterator, Callable, Concatenate, ContextManager,
                     Coroutine, Generic, Iterator, ParamSpec, TypeVar, overload)
 
@@ -11,6 +15,8 @@ P = ParamSpec("P")
 T = TypeVar("T")
 Blocking = TypeVar("Blocking")
 Async = TypeVar("Async")
+
+_REQUESTS: list[Any] = []
 
 
 class Method(Generic[P, Blocking, Async]):
@@ -30,6 +36,7 @@ class Method(Generic[P, Blocking, Async]):
 
 
 def request(method: Callable[Concatenate[Any, P], T]) -> Method[P, T, Coroutine[Any, Any, T]]:
+    _REQUESTS.append(method)
     return method  # type: ignore[return-value]
 
 
@@ -40,3 +47,19 @@ def listing(method: Callable[Concatenate[Any, P], Iterator[T]]) -> Method[P, Ite
 def scope(method: Callable[Concatenate[Any, P], ContextManager[T]]
           ) -> Method[P, ContextManager[T], AsyncContextManager[T]]:
     return method  # type: ignore[return-value]
+
+
+def mark_requests_as_coroutines(owner: type) -> None:
+    """Gives the class copies of the requests that AsyncMock and frameworks recognise as coroutine functions.
+
+    An `async def` around each would read its transfer only when it is awaited, and so after any later change.
+    """
+    for method in _REQUESTS:
+        copy: Any = FunctionType(method.__code__, method.__globals__, None, method.__defaults__, method.__closure__)
+        copy.__kwdefaults__ = method.__kwdefaults__
+        update_wrapper(copy, method)
+        if hasattr(inspect, "markcoroutinefunction"):  # from Python 3.12
+            getattr(inspect, "markcoroutinefunction")(copy)
+        else:
+            copy._is_coroutine = getattr(asyncio.coroutines, "_is_coroutine")
+        setattr(owner, method.__name__, copy)

@@ -3,18 +3,14 @@ from __future__ import annotations
 
 import asyncio
 from functools import partial
-from typing import TYPE_CHECKING
 
 from ._arguments import Duration, Id
 from ._completions import Completions
-from ._extension import native
 from ._operations import Call, Operations
 from ._pages import AsyncPages, Pages
+from ._signatures import mark_requests_as_coroutines
 from .held_lease import holding, holding_async
 from .lease_lock import AsyncLeaseLock, LeaseLock
-
-if TYPE_CHECKING:
-    from ._native import ClientHandle
 
 
 class Client(Operations):
@@ -24,7 +20,8 @@ class Client(Operations):
             shop.pay(Transfer("order-17", "EUR").debit("alice", 2500).credit("shop", 2500))
 
     A request returns its answer, or raises Declined or Unresolved. An exception of a signal handler, such as
-    KeyboardInterrupt, cancels the request and leaves it unresolved. Open a new client after a fork.
+    KeyboardInterrupt, cancels the request and leaves it unresolved. A forked child can keep using the client,
+    which then has none of the parent's leases and requests.
 
     An ID is a str, an int or a UUID. An int amount is in minor units, and a Decimal is in major units.
     A duration is a timedelta or a number of seconds.
@@ -33,16 +30,16 @@ class Client(Operations):
     _make_pages = Pages
     _make_holding = staticmethod(holding)
 
-    def _make_call(self, handle: ClientHandle) -> Call:
-        return partial(native.call, handle)
+    def _make_call(self) -> Call:
+        return partial(self._native.call, self._handle)
 
     def lock(self, name: Id, *, ttl: Duration | None = None, value: str = "") -> LeaseLock:
         """Returns a re-entrant lock for threads, without acquiring it. The arguments are those of lease()."""
-        return LeaseLock(self._call, self._lock_holders, name, ttl, value)
+        return LeaseLock(self._native, self._call, self._lock_holders, name, ttl, value)
 
     def close(self) -> None:
         """Ends all open and later requests as Unresolved, and releases the leases. Idempotent."""
-        native.close(self._handle)
+        self._native.close(self._handle)
 
     def __enter__(self) -> Client:
         return self
@@ -63,19 +60,19 @@ class AsyncClient(Operations):
     _make_pages = AsyncPages
     _make_holding = staticmethod(holding_async)
 
-    def _make_call(self, handle: ClientHandle) -> Call:
-        return Completions(handle).call
+    def _make_call(self) -> Call:
+        return Completions(self._native, self._handle).call
 
     def lock(self, name: Id, *, ttl: Duration | None = None, value: str = "") -> AsyncLeaseLock:
         """Returns a re-entrant lock for tasks, without acquiring it. The arguments are those of lease()."""
-        return AsyncLeaseLock(self._call, self._lock_holders, name, ttl, value)
+        return AsyncLeaseLock(self._native, self._call, self._lock_holders, name, ttl, value)
 
     async def close(self) -> None:
         """Ends all open and later requests as Unresolved, and releases the leases. Idempotent."""
         try:
-            closing = asyncio.get_running_loop().run_in_executor(None, native.close, self._handle)
+            closing = asyncio.get_running_loop().run_in_executor(None, self._native.close, self._handle)
         except RuntimeError:  # Executors take no more work once the main thread has returned.
-            native.close(self._handle)
+            self._native.close(self._handle)
         else:
             await asyncio.shield(closing)
 
@@ -84,3 +81,6 @@ class AsyncClient(Operations):
 
     async def __aexit__(self, *_: object) -> None:
         await self.close()
+
+
+mark_requests_as_coroutines(AsyncClient)

@@ -6,17 +6,14 @@ import threading
 import time
 from asyncio import CancelledError
 from contextlib import asynccontextmanager, contextmanager, suppress
-from typing import TYPE_CHECKING, Any, AsyncIterator, Callable, Iterator, Sequence
+from typing import Any, AsyncIterator, Callable, Iterator, Sequence
 
 from ._arguments import Duration
 from ._bridge import to_milliseconds
-from ._extension import native
+from ._extension import Extension, LeaseHandle
 from .answers import Fence
 from .errors import Error, LeaseLost
 from .lease import LeaseState
-
-if TYPE_CHECKING:
-    from ._native import LeaseHandle
 
 Send = Callable[[Any, Any], Any]
 
@@ -32,7 +29,8 @@ class HeldLease:
     Pass it to Transfer.guard(). `fence` has its name and its fencing token.
     """
 
-    def __init__(self, handle: LeaseHandle, fence: Fence, send_async: Send | None = None) -> None:
+    def __init__(self, native: Extension, handle: LeaseHandle, fence: Fence, send_async: Send | None = None) -> None:
+        self._native = native
         self._handle = handle
         self._send_async = send_async
         self.fence = fence
@@ -40,7 +38,7 @@ class HeldLease:
     @property
     def state(self) -> LeaseState:
         """The current state. Reading it never blocks."""
-        return LeaseState[native.read_lease(self._handle)[0].upper()]
+        return LeaseState[self._native.read_lease(self._handle)[0].upper()]
 
     @property
     def held(self) -> bool:
@@ -50,14 +48,14 @@ class HeldLease:
     @property
     def remaining(self) -> float:
         """The seconds for which no other owner can acquire the lease, unless it is revoked."""
-        return native.read_lease(self._handle)[1]
+        return self._native.read_lease(self._handle)[1]
 
     def wait_for_loss(self, timeout: Duration | None = None) -> bool:
         """Blocks until the lease is being revoked or has ended, also by a release. Returns False after a timeout."""
         left_ms = to_milliseconds(math.inf if timeout is None else timeout, "timeout")
         step_ms = _SIGNAL_CHECK_MS if threading.current_thread() is threading.main_thread() else left_ms
         end_ms = time.monotonic_ns() // 10**6 + left_ms
-        while not native.wait_for_loss(self._handle, min(left_ms, step_ms)):
+        while not self._native.wait_for_loss(self._handle, min(left_ms, step_ms)):
             left_ms = end_ms - time.monotonic_ns() // 10**6
             if left_ms <= 0:
                 return False
@@ -83,8 +81,8 @@ class HeldLease:
 
 
 @contextmanager
-def holding(send: Send, claim: Sequence[object], timeout: object) -> Iterator[HeldLease]:
-    lease = HeldLease(*send(claim, timeout))
+def holding(native: Extension, send: Send, claim: Sequence[object], timeout: object) -> Iterator[HeldLease]:
+    lease = HeldLease(native, *send(claim, timeout))
     try:
         yield lease
         lease._raise_if_lost(lease._has_ended())
@@ -98,9 +96,10 @@ def holding(send: Send, claim: Sequence[object], timeout: object) -> Iterator[He
 
 
 @asynccontextmanager
-async def holding_async(send: Send, claim: Sequence[object], timeout: object) -> AsyncIterator[HeldLease]:
+async def holding_async(native: Extension, send: Send, claim: Sequence[object],
+                        timeout: object) -> AsyncIterator[HeldLease]:
     handle, fence = await send(claim, timeout)
-    lease = HeldLease(handle, fence, send)
+    lease = HeldLease(native, handle, fence, send)
     try:
         yield lease
         lease._raise_if_lost(lease._has_ended())

@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import asyncio
 import math
+import os
 import threading
 import time
 from contextlib import suppress
@@ -11,6 +12,7 @@ from typing import Any, Coroutine, Sequence
 
 from ._arguments import Duration, Id
 from ._bridge import to_id, to_milliseconds
+from ._extension import Extension
 from .answers import Fence
 from .errors import Error, LeaseLost
 from .held_lease import HeldLease, Send
@@ -29,7 +31,7 @@ class Entries:
     count: int = 1
 
 
-Holders = dict[tuple[object, str], Entries]  # by the thread or task, and the name of the lease
+Holders = dict[tuple[object, str], Entries]  # by the process with its thread or task, and the name of the lease
 
 
 class _Wait:
@@ -57,7 +59,9 @@ class _Wait:
 
 
 class _Lock:
-    def __init__(self, send: Send, holders: Holders, name: Id, ttl: Duration | None, value: str) -> None:
+    def __init__(self, native: Extension, send: Send, holders: Holders, name: Id, ttl: Duration | None,
+                 value: str) -> None:
+        self._native = native
         self._send = send
         self._holders = holders
         self._name = to_id(name, "name")
@@ -130,7 +134,8 @@ class LeaseLock(_Lock):
             return True
         while True:
             try:
-                self._holders[key] = Entries(HeldLease(*self._send(self._make_claim(wait), wait.timeout)))
+                handle, fence = self._send(self._make_claim(wait), wait.timeout)
+                self._holders[key] = Entries(HeldLease(self._native, handle, fence))
                 return True
             except Error as error:
                 if not wait.continues_after(error):
@@ -159,7 +164,7 @@ class LeaseLock(_Lock):
             self.release()
 
     def _find_key(self) -> tuple[object, str]:
-        return threading.current_thread(), self._name
+        return (os.getpid(), threading.current_thread()), self._name
 
 
 class AsyncLeaseLock(_Lock):
@@ -194,7 +199,7 @@ class AsyncLeaseLock(_Lock):
         while True:
             try:
                 handle, fence = await self._send(self._make_claim(wait), wait.timeout)
-                self._holders[key] = Entries(HeldLease(handle, fence, self._send))
+                self._holders[key] = Entries(HeldLease(self._native, handle, fence, self._send))
                 return True
             except Error as error:
                 if not wait.continues_after(error):
@@ -209,4 +214,4 @@ class AsyncLeaseLock(_Lock):
         lease._raise_if_lost(had_ended or lease._was_taken())
 
     def _find_key(self) -> tuple[object, str]:
-        return asyncio.current_task(), self._name
+        return (os.getpid(), asyncio.current_task()), self._name

@@ -5,6 +5,7 @@ from typing import Any
 from uuid import UUID
 
 from ._arguments import Amount, Duration, Id
+from ._terms import Field, Leg, format_fields, normalize_fields, normalize_id
 from .answers import Fence
 from .held_lease import HeldLease
 from .values import Side
@@ -18,10 +19,27 @@ class Transfer:
     An int amount is in minor units, and a Decimal is in major units. The class methods make the other kinds. The
     other methods change the transfer and return it. Nothing is checked before it is sent.
 
-    In a sharded deployment, a transfer without postings needs `payer`, which is the account that it debits.
+    Its fields return what was given. Two transfers are equal if all fields are, but an int amount never equals a
+    Decimal. In a sharded deployment, a transfer without a debit needs `payer`, which is the account that it debits.
     """
 
     __slots__ = ("_request",)
+
+    kind: Field[str] = Field()  # payment, hold, capture, hold_change, hold_void or refund
+    ledger: Field[str] = Field()
+    related: Field[Id | None] = Field()  # the argument `of`
+    postings: Field[tuple[Leg, ...]] = Field()
+    guards: Field[tuple[Fence, ...]] = Field()
+    ttl: Field[Duration | None] = Field()
+    amount: Field[Amount | None] = Field()
+    reference: Field[str] = Field()
+    code: Field[int] = Field()
+    user_data: Field[int | UUID] = Field()
+    keeps_hold: Field[bool] = Field()
+    balanced: Field[Side | None] = Field()
+    closes_account: Field[bool] = Field()
+    original: Field[int | None] = Field()
+    payer: Field[Id | None] = Field()
 
     def __init__(self, id: Id, ledger: str) -> None:
         # Each further item is a term for read_term() in native/requests.cc. A tuple is safe with copy.copy().
@@ -33,9 +51,12 @@ class Transfer:
         return cls(id, ledger)._set(kind="hold", ttl=ttl)
 
     @classmethod
-    def capture(cls, id: Id, ledger: str, of: Id, *, keeps_hold: bool = False) -> Transfer:
-        """Captures the hold `of` with its postings. The rest becomes available again, unless `keeps_hold` is set."""
-        return cls(id, ledger)._set(kind="capture", of=of, keeps_hold=keeps_hold)
+    def capture(cls, id: Id, ledger: str, of: Id, *, keeps_hold: bool = False, payer: Id | None = None) -> Transfer:
+        """Captures the hold `of`. With only credits, it debits the hold's account by their sum.
+
+        The rest becomes available again, unless `keeps_hold` is set.
+        """
+        return cls(id, ledger)._set(kind="capture", of=of, keeps_hold=keeps_hold)._set_given(payer=payer)
 
     @classmethod
     def change_hold(cls, id: Id, ledger: str, of: Id, *, amount: Amount | None = None, ttl: Duration | None = None,
@@ -93,8 +114,18 @@ class Transfer:
         """Sets a reference of up to 140 bytes, a code of 32 bits, or 128 bits of user data."""
         return self._set_given(reference=reference, code=code, user_data=user_data)
 
+    def __eq__(self, other: object) -> bool:
+        if not isinstance(other, Transfer):
+            return NotImplemented
+        return self is other or normalize_fields(self._request) == normalize_fields(other._request)
+
+    def __hash__(self) -> int:
+        """Uses only the ID, which no method changes. So a transfer stays in its place in a dict."""
+        id = normalize_id(self._request[1])
+        return hash(id) if isinstance(id, bytes) else 0
+
     def __repr__(self) -> str:
-        return f"<Transfer {self._request[1:]!r}>"
+        return f"Transfer({format_fields(self._request)})"
 
     def _set(self, **terms: object) -> Transfer:
         self._request += tuple(terms.items())

@@ -105,6 +105,14 @@ class Converter {
   Object convert(const client::PaymentPage& of) const { return make("Page", of.payments, of.next); }
   Object convert(const client::HoldList& of) const { return make("Page", of.holds, of.next); }
 
+  Object convert(const client::SettingsView& of) const {
+    Object values(PyDict_New());
+    for (const auto& [key, value] : of.values)
+      if (PyDict_SetItem(values.get(), convert(key).get(), convert(value).get()) != 0)
+        throw Raised{};
+    return values;
+  }
+
   // Returns a handle and a Fence.
   Object convert(const client::HeldLease& of) const {
     auto copy = std::make_unique<client::HeldLease>(of);

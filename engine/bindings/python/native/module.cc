@@ -1,4 +1,4 @@
-// The module casbook._native, whose functions casbook/_native.pyi describes. The client's threads
+// The module casbook._native, whose functions casbook/_extension.py describes. The client's threads
 // never run Python code.
 #include <poll.h>
 #include <unistd.h>
@@ -13,8 +13,11 @@ namespace casbook::python {
 
 namespace {
 
-// Bump this and _INTERFACE in _extension.py when an earlier package would no longer work.
+// Every released package demands this number, so it never changes.
 constexpr int kInterface = 1;
+// Raise this and _REVISION in _extension.py when the package begins to need something new. An
+// extension serves the packages of its own and of all earlier revisions.
+constexpr int kRevision = 2;
 // A signal does not interrupt poll() if it arrives just before the call, or on another thread.
 constexpr int kSignalCheckMs = 50;
 
@@ -34,17 +37,40 @@ void run_without_gil(Work work) {
   if (failure) std::rethrow_exception(failure);
 }
 
+uint64_t read_number(PyObject* number) {
+  const uint64_t value = PyLong_AsUnsignedLongLong(number);
+  if (PyErr_Occurred()) throw Raised{};
+  return value;
+}
+
 // The GIL protects the members other than `client`.
 struct OpenClient {
   Package package;
   client::Client client;
   uint64_t main_thread = 0;
+  bool reopens_after_fork = false;
+  bool is_closed = false;
   pid_t process = getpid();
   uint64_t last_tag = 0;  // of blocking calls, which a client never mixes with submit()
   // An outcome stays here until its own caller takes it, so another caller's exception cannot lose
   // it.
   std::map<uint64_t, Outcome> ended{};
   std::set<uint64_t> awaited{};  // the submitted requests that are not collected or abandoned
+
+  // Gives a forked child its own client. A server that forks in C runs none of Python's hooks, so
+  // this compares the process ID.
+  void follow_fork() {
+    if (!reopens_after_fork || process == getpid()) return;
+    main_thread = read_number(package.bridge.attribute("find_main_thread")().get());
+    if (process == getpid()) return;  // Another thread has had the GIL meanwhile.
+    Result<client::Client> reopened = client.reopen();
+    if (!reopened) deliver_outcome(package, {reopened.error(), client::Resolution::unresolved});
+    if (is_closed) reopened->close();
+    client = std::move(*reopened);
+    ended.clear();
+    awaited.clear();
+    process = getpid();
+  }
 
   std::optional<Outcome> submit(const client::AnyRequest& request, uint64_t tag,
                                 client::Timeout timeout) {
@@ -80,7 +106,7 @@ struct OpenClient {
 
   // Runs signal handlers while it waits. They may call the client too, close it, or fork.
   Outcome await(uint64_t tag) {
-    while (!ended.contains(tag)) {
+    for (const pid_t caller = process; !ended.contains(tag);) {
       pollfd event{.fd = client.descriptor(), .events = POLLIN};
       run_without_gil([&] { poll(&event, 1, kSignalCheckMs); });
       if (PyErr_CheckSignals() != 0) {
@@ -88,7 +114,7 @@ struct OpenClient {
         collect();
         throw Raised{};
       }
-      if (getpid() != process) return {Code::forked, client::Resolution::unresolved};
+      if (getpid() != caller) return {Code::forked, client::Resolution::unresolved};
       collect();
     }
     return take(tag);
@@ -99,14 +125,14 @@ OpenClient& client_of(PyObject* capsule) {
   return open_capsule<OpenClient>(capsule, kClientCapsule);
 }
 
-const client::HeldLease& lease_of(PyObject* capsule) {
-  return open_capsule<client::HeldLease>(capsule, kLeaseCapsule);
+OpenClient& own_client_of(PyObject* capsule) {
+  OpenClient& self = client_of(capsule);
+  self.follow_fork();
+  return self;
 }
 
-uint64_t read_number(PyObject* number) {
-  const uint64_t value = PyLong_AsUnsignedLongLong(number);
-  if (PyErr_Occurred()) throw Raised{};
-  return value;
+const client::HeldLease& lease_of(PyObject* capsule) {
+  return open_capsule<client::HeldLease>(capsule, kLeaseCapsule);
 }
 
 void free_client(PyObject* capsule) {
@@ -121,8 +147,8 @@ Object open_client(Arguments arguments) {
   std::optional<Result<client::Client>> opened;
   run_without_gil([&] { opened.emplace(client::Client::open(opening.book, opening.options)); });
   if (!*opened) raise_opening_error(package, opened->error());
-  std::unique_ptr<OpenClient> self(
-      new OpenClient{std::move(package), std::move(**opened), main_thread});
+  std::unique_ptr<OpenClient> self(new OpenClient{std::move(package), std::move(**opened),
+                                                  main_thread, opening.reopens_after_fork});
   Object capsule(PyCapsule_New(self.get(), kClientCapsule, free_client));
   std::ignore = self.release();
   return capsule;
@@ -130,13 +156,14 @@ Object open_client(Arguments arguments) {
 
 Object close_client(Arguments arguments) {
   OpenClient& self = client_of(arguments[0]);
-  run_without_gil([&] { self.client.close(); });
+  self.is_closed = true;
+  if (self.process == getpid()) run_without_gil([&] { self.client.close(); });
   return Object::none();
 }
 
 // Python runs signal handlers only on the main thread, so that thread has the descriptor to itself.
 Object call(Arguments arguments) {
-  OpenClient& self = client_of(arguments[0]);
+  OpenClient& self = own_client_of(arguments[0]);
   const client::AnyRequest request = read_request(self.package.bridge, arguments[1]);
   const client::Timeout timeout = read_timeout(self.package.bridge, arguments[2]);
   if (PyThread_get_thread_ident() != self.main_thread) {
@@ -151,7 +178,7 @@ Object call(Arguments arguments) {
 }
 
 Object submit(Arguments arguments) {
-  OpenClient& self = client_of(arguments[0]);
+  OpenClient& self = own_client_of(arguments[0]);
   const uint64_t tag = read_number(arguments[3]);
   const client::Timeout timeout = read_timeout(self.package.bridge, arguments[2]);
   const auto outcome =
@@ -183,7 +210,7 @@ Object abandon(Arguments arguments) {
 }
 
 Object get_descriptor(Arguments arguments) {
-  return Object(PyLong_FromLong(client_of(arguments[0]).client.descriptor()));
+  return Object(PyLong_FromLong(own_client_of(arguments[0]).client.descriptor()));
 }
 
 Object read_lease(Arguments arguments) {
@@ -234,7 +261,8 @@ PyObject* create_module() {
                                     {}};
   static PyModuleDef definition = {PyModuleDef_HEAD_INIT, "casbook._native", nullptr, 0, functions};
   PyObject* made = PyModule_Create(&definition);
-  if (made != nullptr && PyModule_AddIntConstant(made, "INTERFACE", kInterface) != 0)
+  if (made != nullptr && (PyModule_AddIntConstant(made, "INTERFACE", kInterface) != 0 ||
+                          PyModule_AddIntConstant(made, "REVISION", kRevision) != 0))
     Py_CLEAR(made);
   return made;
 }

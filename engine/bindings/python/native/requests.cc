@@ -132,7 +132,7 @@ client::AcquireLease read_claim(Fields& from) {
 }  // namespace
 
 client::AnyRequest read_request(const Object& bridge, PyObject* request) {
-  static_assert(std::variant_size_v<client::AnyRequest> == 15, "offer the new request in Python");
+  static_assert(std::variant_size_v<client::AnyRequest> == 16, "offer the new request in Python");
   Fields from(bridge, request);
   const std::string_view name = from.word("request");
   if (name == "Transfer") return read_transfer(from);
@@ -151,6 +151,7 @@ client::AnyRequest read_request(const Object& bridge, PyObject* request) {
   if (name == "ListHolds") return read_paging(from, client::ListHolds{from.id("account")});
   if (name == "ReadStatement") return read_paging(from, read_statement(from));
   if (name == "FollowPayments") return read_paging(from, read_following(from));
+  if (name == "ReadSettings") return client::ReadSettings{};
   if (name == "AcquireLease") return read_claim(from);
   if (name == "ReleaseLease")
     return client::ReleaseLease{open_capsule<client::HeldLease>(from.next(), kLeaseCapsule)};
@@ -171,6 +172,7 @@ Opening read_opening(const Object& bridge, PyObject* opening) {
   if (from.is_given()) read.options.queue = from.natural<uint32_t>("queue");
   if (from.is_given()) read.options.sessions = from.natural<uint32_t>("sessions");
   if (from.is_given()) read.options.directory = from.path("directory");
+  read.reopens_after_fork = from.count_left() > 0 && from.flag("reopens_after_fork");
   return read;
 }
 

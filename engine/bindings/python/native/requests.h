@@ -11,6 +11,7 @@ namespace casbook::python {
 struct Opening {
   std::string book;
   client::ClientOptions options;
+  bool reopens_after_fork = false;  // The package of release 0.4 would poll a stale descriptor.
 };
 
 // `request` is a sequence of a name and fields, from _operations.py or transfer.py.

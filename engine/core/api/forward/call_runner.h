@@ -6,7 +6,6 @@
 // that has to wait gets a thread and a session of its own, up to half of the book's sessions.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <list>
 #include <mutex>
@@ -15,6 +14,7 @@
 #include "api/core.h"
 #include "api/forward/run_call.h"
 #include "api/forward/turn_server.h"
+#include "base/condition.h"
 
 namespace casbook::api {
 
@@ -73,7 +73,7 @@ class CallRunner {
   Book book_;
 
   std::mutex mutex_;  // of what is below. No call runs under it.
-  std::condition_variable has_idle_session_;
+  base::Condition has_idle_session_;
   std::vector<Session> idle_sessions_;
   uint32_t session_count_ = 0;
   std::list<Waiter> waiters_;

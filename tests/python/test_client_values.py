@@ -1,6 +1,7 @@
 """What the unit tests of a service need: a Transfer is a value, and a mock of a client has its form."""
 import asyncio
 import copy
+import inspect
 import math
 import pickle
 import unittest
@@ -85,6 +86,9 @@ class Mocks(unittest.TestCase):
             asyncio.run(serve(client))
             client.pay.assert_awaited_once_with(top_up(1))
             self.assertRaises(AssertionError, client.pay.assert_awaited_with, top_up(1, 101))
+
+    def test_the_mark_survives_the_unwrapping_of_later_pythons(self):
+        self.assertTrue(asyncio.iscoroutinefunction(inspect.unwrap(AsyncClient.pay)))
 
     def test_a_mock_of_the_blocking_client_is_not_awaited(self):
         client = mock.create_autospec(Client, instance=True)

@@ -90,7 +90,7 @@ class Programs(Scene):
 
     def test_the_jar_of_release_04_works_on_an_installation_of_this_release(self):
         examples = self.tree_of("04") / "source/engine/examples"
-        jar = shutil.copy(self.tree_of("04") / "java/share/java/casbook.jar", self.folder)
+        jar = shutil.copy(self.tree_of("04") / "java/share/java/casbook.jar", self.make_folder("/var/tmp"))
         java = need("java"), f"-Djava.library.path={self.install()}/lib/casbook", "-cp", jar
         self.assertEqual(self.run_on_host(*java, examples / "TopUp.java"), "2.50\n")
         self.host.run("account open shop card-0 shop fees --ledger EUR")
@@ -103,8 +103,8 @@ class Programs(Scene):
         source = self.tree_of("04") / "source/engine"
         self.install()
         self.env["PYTHONPATH"] = source / "bindings/python"
-        self.assertEqual(self.run_on_host(sys.executable, source / "examples/hotel_stay.py"), "paid out 7950\n")
-        self.assertIn("bill available -7950", self.run_on_host(sys.executable, source / "examples/subscriber.py"))
+        self.assertIn("bill available -7950", self.run_on_host(sys.executable, source / "examples/hotel_stay.py"))
+        self.assertEqual(self.run_on_host(sys.executable, source / "examples/subscriber.py"), "100\n")
 
     def test_the_jar_and_the_wheel_use_their_own_library_on_a_host_of_release_04(self):
         tree = self.tree_of("04")
@@ -140,8 +140,9 @@ class Programs(Scene):
                 for pages in client.follow(cursor, wait=60), client.statement(payee):
                     self.assertEqual([each.id for each in next(pages).items], [payee])
                 client.pay(Transfer.refund(f"{payee}-back", "EUR", payee))
+                client.open_account("shop", "EUR")
                 client.pay(Transfer.hold(f"{payee}-hold", "EUR", 60).debit("bank", 5))
-                client.pay(Transfer.capture(f"{payee}-sale", "EUR", f"{payee}-hold").credit("bank", 5))
+                client.pay(Transfer.capture(f"{payee}-sale", "EUR", f"{payee}-hold").credit("shop", 5))
                 self.assertEqual(client.read_settings(), {})
                 client.close_account(payee)
         host.reboot().run("fsck till")

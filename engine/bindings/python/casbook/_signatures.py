@@ -58,6 +58,7 @@ def mark_requests_as_coroutines(owner: type) -> None:
         copy: Any = FunctionType(method.__code__, method.__globals__, None, method.__defaults__, method.__closure__)
         copy.__kwdefaults__ = method.__kwdefaults__
         update_wrapper(copy, method)
+        del copy.__wrapped__  # The mocks of Python 3.13 would look at the original.
         if hasattr(inspect, "markcoroutinefunction"):  # from Python 3.12
             getattr(inspect, "markcoroutinefunction")(copy)
         else:

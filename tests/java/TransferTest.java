@@ -1,9 +1,11 @@
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNotEquals;
 
 import casbook.BalancedSide;
 import casbook.Fence;
 import casbook.Leg;
 import casbook.PaymentKind;
+import casbook.Request;
 import casbook.Side;
 import casbook.Transfer;
 import java.math.BigDecimal;
@@ -44,6 +46,13 @@ class TransferTest {
     }
     assertEquals("Transfer{kind=PAYMENT, id=1, ledger=EUR, postings=[DEBIT a 5 minor], code=7}",
         sale().debitMinor("a", 5).code(7).toString());
+  }
+
+  @Test
+  void linkedTransfersAreComparedAndPrinted() {
+    assertEquals(Request.linked(List.of(sale())), Request.linked(List.of(sale())));
+    assertNotEquals(Request.linked(List.of(sale())), Request.linked(List.of(sale().code(1))));
+    assertEquals("Linked[" + sale() + "]", Request.linked(List.of(sale())).toString());
   }
 
   @Test

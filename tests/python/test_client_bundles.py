@@ -55,6 +55,28 @@ for book in sys.argv[2:]:
         used.add("bundled" if "libcasbook_bundle" in client._native.call.__self__.__file__ else "installed")
 print(*sorted(used, reverse=True))
 """
+DEPLOYMENTS = """
+import java.net.*;
+
+public class Deployments {
+  public static void main(String[] args) throws Exception {
+    for (int i = 0; i < 180; i++) {
+      try (var loader = new URLClassLoader(new URL[] {new java.io.File(args[0]).toURI().toURL()})) {
+        ((AutoCloseable) loader.loadClass("casbook.Client").getMethod("open", String.class).invoke(null, args[1])).close();
+      }
+      if (i % 20 == 0) System.gc();
+    }
+  }
+}
+"""
+FORK_DURING_A_STALLED_READ = """
+import casbook, contextlib, os, sys
+with contextlib.suppress(casbook.Error):
+    casbook.Client(sys.argv[1])
+if os.fork() == 0:
+    os._exit(casbook.Client(sys.argv[2]).read_account("bob").available)
+sys.exit(os.wait()[1] != 0)
+"""
 FORKS_DURING_HANDSHAKES = """
 import os, sys, threading
 from casbook import Client
@@ -134,6 +156,18 @@ class Jar(Application, Deployment):
         said = self.run_app(self.url, options=["-Dos.arch=riscv64"], code=1)
         self.assertRegex(said, r"UnsatisfiedLinkError: .*needs Linux on \w+ with glibc 2.\d+ or later, but this is Linux on riscv64")
 
+    def test_more_deployments_than_a_process_has_thread_keys_for(self):
+        (self.app / "Deployments.java").write_text(DEPLOYMENTS)
+        run("java", f"-Djava.io.tmpdir={self.temporary}", self.app / "Deployments.java", self.jar, self.tls_url, env=BARE_ENV)
+
+    def test_a_relocated_jar_is_refused(self):
+        with zipfile.ZipFile(self.jar) as jar:
+            classes = {name: jar.read(name) for name in jar.namelist() if name.endswith(".class")}
+        (self.app / "shaded0").mkdir()
+        for name, code in (classes | {"App.class": (self.app / "App.class").read_bytes()}).items():
+            (self.app / name.replace("casbook", "shaded0")).write_bytes(code.replace(b"casbook", b"shaded0"))
+        self.assertIn("do not relocate them to shaded0", self.run_app(self.url, code=1))
+
     def test_a_missing_temporary_directory_is_named(self):
         self.assertIn("cannot be unpacked into java.io.tmpdir",
                       self.run_app(self.url, options=["-Djava.io.tmpdir=/absent"], code=1))
@@ -159,6 +193,11 @@ class Wheel(Application, Deployment):
 
     def test_a_fork_during_a_handshake_leaves_tls_usable(self):
         run(sys.executable, "-c", FORKS_DURING_HANDSHAKES, self.tls_url, env=BARE_ENV | {"PYTHONPATH": self.site})
+
+    def test_a_certificate_that_cannot_be_read_does_not_stop_a_fork(self):
+        os.mkfifo(self.app / "stalled")
+        run(sys.executable, "-c", FORK_DURING_A_STALLED_READ, f"{self.tls_host}?ca={self.app}/stalled", self.tls_url,
+            env=BARE_ENV | {"PYTHONPATH": self.site})
 
 
 class Contents(Scene):
@@ -187,8 +226,8 @@ class Contents(Scene):
 
     def test_each_file_of_the_repository_has_its_checksums(self):
         find_jar("casbook-junit")
-        files = [path for path in REPOSITORY.rglob("*") if path.suffix in (".jar", ".pom")]
-        self.assertEqual(len(files), 7)
+        files = [path for path in REPOSITORY.rglob("*") if path.suffix in (".jar", ".pom", ".xml")]
+        self.assertEqual(len(files), 9)
         for path in files:
             for algorithm in "md5", "sha1", "sha256", "sha512":
                 self.assertEqual(Path(f"{path}.{algorithm}").read_text(), hashlib.new(algorithm, path.read_bytes()).hexdigest())

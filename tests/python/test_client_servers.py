@@ -112,6 +112,21 @@ public class App {
       }
     }
   }
+
+  abstract static class Base {
+    @RegisterExtension static final TemporaryBook BOOK = new TemporaryBook();
+    static final java.util.concurrent.CyclicBarrier BOTH_RUN = new java.util.concurrent.CyclicBarrier(2);
+
+    @Test
+    void theBookOutlastsTheOtherClass() throws Exception {
+      Thread.sleep(BOTH_RUN.await() == 0 ? 500 : 0);  // The class that has come first ends first.
+      BOOK.client().call(Request.openLedger("EUR", 2)).orThrow();
+    }
+  }
+
+  public static class One extends Base {}
+
+  public static class Other extends Base {}
 }
 """
 
@@ -221,9 +236,12 @@ class TemporaryBooks(Scene):
         for pattern in "junit-jupiter-*", "junit-platform-*", "opentest4j*", "apiguardian-api*":
             jars += [jar for jar in Path("/usr/share/java").glob(pattern) if "standalone" not in jar.name]
         compile_java(self.folder, JUNIT_TESTS, *jars)
-        done = run("java", "-XX:TieredStopAtLevel=1", "-cp", ":".join(map(str, [self.folder, *jars])),
-                   "org.junit.platform.console.ConsoleLauncher", "--select-class", "App", "--fail-if-no-tests", env=self.env)
-        self.expect_removed(done.stdout, 3)
+        junit = ("java", "-XX:TieredStopAtLevel=1", "-cp", ":".join(map(str, [self.folder, *jars])),
+                 "org.junit.platform.console.ConsoleLauncher", "--fail-if-no-tests")
+        self.expect_removed(run(*junit, "--select-class=App", env=self.env).stdout, 3)
+        parallel = "enabled=true", "mode.classes.default=concurrent", "config.strategy=fixed", "config.fixed.parallelism=2"
+        run(*junit, "--select-class=App$One", "--select-class=App$Other",
+            *(f"--config=junit.jupiter.execution.parallel.{each}" for each in parallel), env=self.env)
 
 
 main()

@@ -42,9 +42,8 @@ foreach(path IN LISTS compiled_in)
   endif()
 endforeach()
 
-# libgcc stays shared, because glibc uses that copy to unwind a thread that Python ends. The library is never
-# unloaded, because its detached threads may outlive their client.
-set(link_options -static-libstdc++ -pthread -s LINKER:-Bsymbolic,--gc-sections,-z,nodelete,-z,now,-z,noexecstack)
+# libgcc stays shared, because glibc uses that copy to unwind a thread that Python ends.
+set(link_options -static-libstdc++ -pthread -s LINKER:-Bsymbolic,--gc-sections,-z,now,-z,noexecstack)
 
 # A distribution's static libraries may need further ones, or may not be fit for a shared library.
 file(CONFIGURE OUTPUT link_check.cc CONTENT [[

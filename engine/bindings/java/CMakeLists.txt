@@ -22,6 +22,7 @@ target_include_directories(casbook_jni_objects PRIVATE ${bindings} ${PROJECT_SOU
 target_include_directories(casbook_jni_objects SYSTEM PRIVATE ${CASBOOK_JNI_INCLUDE} ${CASBOOK_JNI_INCLUDE}/linux)
 target_compile_definitions(casbook_jni_objects PRIVATE
   CASBOOK_VERSION="${PROJECT_VERSION}" CASBOOK_JAVA_INTERFACE=${java_interface})
+target_link_options(casbook_jni_objects INTERFACE LINKER:--build-id)  # for first_copy.h
 set_target_properties(casbook_jni_objects PROPERTIES
   POSITION_INDEPENDENT_CODE ON
   CXX_VISIBILITY_PRESET hidden
@@ -31,7 +32,7 @@ add_library(casbook_jni MODULE)
 target_link_libraries(casbook_jni PRIVATE casbook_jni_objects casbook_shared)
 # A second class loader gets a copy, which finds libcasbook only because this one has kept it loaded. That libcasbook
 # may be older than the copy, and a missing function must then fail the loading rather than a call.
-target_link_options(casbook_jni PRIVATE LINKER:--no-undefined,-z,nodelete,-z,now)
+target_link_options(casbook_jni PRIVATE LINKER:--no-undefined,-z,now)
 set_target_properties(casbook_jni PROPERTIES
   LIBRARY_OUTPUT_DIRECTORY ${tree}/lib/casbook
   INSTALL_RPATH $ORIGIN/${libraries})

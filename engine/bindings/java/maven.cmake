@@ -10,7 +10,9 @@ macro(add_artifact artifact_name description_text dependencies_xml)
   set(dependencies "${dependencies_xml}")
   set(artifact ${repository}/casbook/${name}/${PROJECT_VERSION}/${name}-${PROJECT_VERSION})
   configure_file(templates/pom.xml.in ${artifact}.pom @ONLY)
-  list(APPEND published ${artifact}.pom ${artifact}.jar ${artifact}-sources.jar)
+  set(metadata ${repository}/casbook/${name}/maven-metadata.xml)
+  configure_file(templates/maven-metadata.xml.in ${metadata} @ONLY)
+  list(APPEND published ${metadata} ${artifact}.pom ${artifact}.jar ${artifact}-sources.jar)
 endmacro()
 
 add_artifact(casbook "The Java client of casbook." "")
@@ -19,7 +21,7 @@ set(bundle)
 set(add_bundle)
 if(TARGET casbook_bundle_tls)
   set(bundle casbook_jni_bundle)
-  casbook_add_bundle(${bundle} casbook_jni_objects JNI_OnLoad)
+  casbook_add_bundle(${bundle} casbook_jni_objects "JNI_OnLoad; casbook_register_methods")
   set(add_bundle
     COMMAND ${CMAKE_COMMAND} -E rm -rf resources
     COMMAND ${CMAKE_COMMAND} -E copy_directory bundle resources/META-INF/casbook
@@ -58,7 +60,7 @@ if(CASBOOK_JUNIT_API)
     COMMAND ${CMAKE_COMMAND} -E rm -rf junit
     COMMAND ${compile} -Xlint:-path -d junit ${junit_source}
             -cp ${jar}:${CASBOOK_JUNIT_API}/junit-jupiter-api.jar:${CASBOOK_JUNIT_API}/apiguardian-api.jar
-    COMMAND ${CMAKE_COMMAND} -E copy ${book_script} junit/casbook/junit
+    COMMAND ${CMAKE_COMMAND} -E copy ${book_script} ${PROJECT_SOURCE_DIR}/LICENSE junit/casbook/junit
     COMMAND ${Java_JAR_EXECUTABLE} cf ${artifact}.jar -C junit .
     COMMAND ${Java_JAR_EXECUTABLE} cf ${artifact}-sources.jar -C ${junit_folder} .
     DEPENDS ${jar} ${junit_source} ${book_script} VERBATIM)

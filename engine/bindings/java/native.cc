@@ -3,6 +3,7 @@
 #include <jni.h>
 
 #include "java/answer_writer.h"
+#include "java/first_copy.h"
 #include "java/native_stack.h"
 #include "java/request_reader.h"
 
@@ -157,16 +158,7 @@ jclass find_native_class(JNIEnv* env, jint interface) {
   return field ? static_cast<jclass>(env->GetStaticObjectField(loader, field)) : nullptr;
 }
 
-// A library serves the jars of its own and of all earlier interfaces.
-bool register_methods(JNIEnv* env) {
-  jclass release = env->FindClass("casbook/Release");
-  if (!release) return false;
-  const jint interface = read_interface(env, release);
-  if (interface > CASBOOK_JAVA_INTERFACE) {
-    throw_in_java(env, "java/lang/UnsatisfiedLinkError",
-                  "the native library of casbook " CASBOOK_VERSION " is older than this jar");
-    return false;
-  }
+bool register_methods(JNIEnv* env, jint interface) {
   std::vector methods{describe<open_client>("open", "([BI)[B"),
                       describe<submit>("submit", "(JJ[BI)[B"),
                       describe<collect>("collect", "(JJ)[B"),
@@ -187,9 +179,25 @@ bool register_methods(JNIEnv* env) {
 
 }  // namespace casbook::java
 
+// NOLINTNEXTLINE(readability-identifier-naming)
+extern "C" JNIEXPORT bool casbook_register_methods(JNIEnv* env, jint interface) {
+  return casbook::java::register_methods(env, interface);
+}
+
+// A library serves the jars of its own and of all earlier interfaces.
 JNIEXPORT jint JNI_OnLoad(JavaVM* vm, void*) {
+  namespace java = casbook::java;
   JNIEnv* env = nullptr;
-  const bool is_ready = vm->GetEnv(reinterpret_cast<void**>(&env), JNI_VERSION_10) == JNI_OK &&
-                        casbook::java::register_methods(env);
-  return is_ready ? JNI_VERSION_10 : JNI_ERR;
+  if (vm->GetEnv(reinterpret_cast<void**>(&env), JNI_VERSION_10) != JNI_OK) return JNI_ERR;
+  jclass release = env->FindClass("casbook/Release");
+  if (!release) return JNI_ERR;
+  const jint interface = java::read_interface(env, release);
+  if (interface > CASBOOK_JAVA_INTERFACE) {
+    java::throw_in_java(env, "java/lang/UnsatisfiedLinkError",
+                        "the native library of casbook " CASBOOK_VERSION " is older than this jar");
+    return JNI_ERR;
+  }
+  auto* const register_methods = reinterpret_cast<decltype(&casbook_register_methods)>(
+      java::find_in_first_copy("casbook_register_methods"));
+  return register_methods && register_methods(env, interface) ? JNI_VERSION_10 : JNI_ERR;
 }

@@ -19,7 +19,8 @@ namespace {
 
 constexpr size_t kChunkBytes = 16384;  // the most that one TLS record has
 
-// While one exists, fork() waits. So a child never inherits a lock that OpenSSL has taken.
+// While one exists, fork() waits, so that the child does not inherit a lock that OpenSSL has taken.
+// After a second it goes on, because the thread then waits for a file, and a file system may hang.
 class OpenSslUse {
  public:
   OpenSslUse() { pthread_rwlock_rdlock(&lock); }
@@ -27,11 +28,22 @@ class OpenSslUse {
   ~OpenSslUse() { pthread_rwlock_unlock(&lock); }
 
  private:
+  static void before_fork() {
+    timespec end;
+    clock_gettime(CLOCK_REALTIME, &end);
+    ++end.tv_sec;
+    has_locked = pthread_rwlock_timedwrlock(&lock, &end) == 0;
+  }
+
+  static void after_fork_in_parent() {
+    if (has_locked) pthread_rwlock_unlock(&lock);
+  }
+
   static constexpr pthread_rwlock_t kUnlocked = PTHREAD_RWLOCK_WRITER_NONRECURSIVE_INITIALIZER_NP;
   static inline pthread_rwlock_t lock = kUnlocked;
+  static inline thread_local bool has_locked = false;
   [[gnu::used]] static inline const int kRegistered =
-      pthread_atfork([] { pthread_rwlock_wrlock(&lock); }, [] { pthread_rwlock_unlock(&lock); },
-                     [] { lock = kUnlocked; });
+      pthread_atfork(before_fork, after_fork_in_parent, [] { lock = kUnlocked; });
 };
 
 class Tunnel {

@@ -22,7 +22,7 @@ final class InstalledLibrary extends NativeLibrary {
   }
 
   static boolean isChosen() {
-    return System.getProperty(PROPERTY) != null;
+    return !System.getProperty(PROPERTY, "").isEmpty();
   }
 
   @Override

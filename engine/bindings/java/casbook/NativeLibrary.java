@@ -72,6 +72,11 @@ abstract class NativeLibrary {
   }
 
   private static List<NativeLibrary> listCandidates(String book) {
+    // A tool that relocates the package would also rewrite its name in a plain literal.
+    if (!NativeLibrary.class.getPackageName().equals(String.join("", "cas", "book"))) {
+      throw new UnsatisfiedLinkError("the native library needs these classes in their own package,"
+          + " so do not relocate them to " + NativeLibrary.class.getPackageName());
+    }
     if (InstalledLibrary.isChosen()) {
       return List.of(INSTALLED);
     }

@@ -20,8 +20,7 @@ public abstract class Request<T> {
 
   /** Commits up to 32 transfers together or not at all. */
   public static Request<List<Receipt>> linked(List<Transfer> transfers) {
-    List<Transfer> copy = List.copyOf(Objects.requireNonNull(transfers, "transfers"));
-    return of(AnyRequest.LINKED, out -> out.list(copy, Transfer::write));
+    return new Linked(Objects.requireNonNull(transfers, "transfers"));
   }
 
   /** Opens a ledger with {@code scale} decimals. It also succeeds if the same ledger exists. */

@@ -314,7 +314,7 @@ public final class Transfer extends Request<Receipt> {
     fields.put("related", related);
     fields.put("postings", postings);
     fields.put("guards", guards);
-    fields.put("ttl", ttl());
+    fields.put("ttl", ttlMs == Long.MAX_VALUE ? "forever" : ttl());
     fields.put("amount", amount);
     fields.put("reference", reference);
     fields.put("code", code);

@@ -5,6 +5,8 @@ import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.extension.AfterAllCallback;
 import org.junit.jupiter.api.extension.AfterEachCallback;
@@ -14,7 +16,8 @@ import org.junit.jupiter.api.extension.ExtensionContext;
 
 /**
  * A small, empty book with a real daemon and a gateway. It needs the command {@code casbook} on the
- * PATH. An instance field gives each test its own book, and a static field gives the class one.
+ * PATH. An instance field gives each test its own book, unless the class has the lifecycle
+ * PER_CLASS. A static field gives the class one book.
  *
  * <pre>
  * &#64;RegisterExtension final TemporaryBook book = new TemporaryBook();
@@ -22,7 +25,8 @@ import org.junit.jupiter.api.extension.ExtensionContext;
  */
 public final class TemporaryBook
     implements BeforeAllCallback, BeforeEachCallback, AfterEachCallback, AfterAllCallback {
-  private ExtensionContext owner;
+  // The classes and tests that are using the book. They may run in parallel.
+  private final Set<ExtensionContext> users = new HashSet<>();
   private Process script;
   private volatile String name;
   private volatile String url;
@@ -67,12 +71,12 @@ public final class TemporaryBook
   }
 
   private synchronized void start(ExtensionContext context) throws IOException {
-    if (owner != null) {
+    users.add(context);
+    if (script != null) {
       return;
     }
     script = new ProcessBuilder("sh", "-c", readScript(), "temporary_book", "/dev/shm")
         .redirectErrorStream(true).start();
-    owner = context;
     BufferedReader output = script.inputReader(StandardCharsets.UTF_8);
     String first = String.valueOf(output.readLine());
     String[] words = first.split(" ", 3);
@@ -86,18 +90,19 @@ public final class TemporaryBook
   }
 
   private synchronized void stop(ExtensionContext context) throws IOException {
-    if (owner != context) {
+    users.remove(context);
+    if (!users.isEmpty() || script == null) {
       return;
     }
     if (client != null) {
       client.close();
     }
-    owner = null;
     name = null;
     url = null;
     client = null;
     script.getOutputStream().close();
     script.onExit().join();
+    script = null;
   }
 
   private static String readScript() throws IOException {

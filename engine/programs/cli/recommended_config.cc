@@ -148,7 +148,7 @@ std::string format_users(const HostPlan& plan, const std::string& payer_hash,
   out << "# The users of the gateway, with their rights. casbook gateway --hash-password makes a "
          "hash.\n"
       << "# casbook init wrote the password of this user to " << plan.book << kPayerEnding << ".\n"
-      << "default password=" << payer_hash << " read lease pay operate\n"
+      << "default password=" << payer_hash << " read lease pay operate settings\n"
       << "# This user opens and changes accounts. With pay, it could create money.\n"
       << "# Its password is in " << plan.book << kAdminEnding << ".\n"
       << "admin password=" << admin_hash << " read manage settings\n";

@@ -2,6 +2,7 @@
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
+from forking import run_in_child
 from group_sales import SaleCase
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase
 from scene import PATIENCE, until
@@ -29,6 +30,16 @@ class ShardedClient(SaleCase):
                 self.assertRaises(BadArgument, refused)
         with Client("b", directory=self.one.shm) as local, self.assertRaises(BadArgument), local.lease("job"):
             pass
+
+    def test_a_forked_child_knows_the_groups_of_its_parent(self):
+        with Client(f"redis://{self.one.gateway.endpoint}") as client:
+            client.pay(Transfer.hold("h", "EUR", 3600).debit(ALICE, 8000))
+            sale = Transfer.capture("sale", "EUR", "h", payer=ALICE).credit(BOB, 4700)
+            run_in_child(lambda: self.assertFalse(client.pay(sale).replayed))
+            until(lambda: client.read_account(BOB).available == 4700)
+            self.one.gateway.pause()
+            run_in_child(lambda: self.assertEqual(client.read_account(BOB, timeout=10).available, 4700))
+            self.one.gateway.send_signal(signal.SIGCONT)
 
     def test_a_lease_ends_and_becomes_free_when_its_slot_moves(self):
         url, name = f"redis://{self.one.gateway.endpoint}", f"{{{ALICE}}}job"

@@ -1,38 +1,28 @@
 """A forked child gets a working client for the same book, and none of its parent's leases or requests."""
 import asyncio
 import os
+import shutil
 import signal
 import threading
-import traceback
+import time
 from unittest import mock
 
 from client_scene import ClientScene, top_up
+from forking import run_in_child
 from scene import Host, main, open_accounts, until
 
 from casbook import AsyncClient, Book, Declined, Unresolved
 
 
 class ByName(ClientScene):
-    def run_in_child(self, work):
-        child = os.fork()
-        if child == 0:
-            try:
-                signal.alarm(100)
-                work()
-                os._exit(0)
-            except BaseException:
-                traceback.print_exc()
-                os._exit(1)
-        self.assertEqual(os.waitpid(child, 0)[1], 0)
-
     def test_a_child_and_its_child_pay_and_the_parent_goes_on(self):
         def pay_and_fork():
             self.client.pay(top_up(1))
-            self.run_in_child(lambda: self.client.pay(top_up(2)))
+            run_in_child(lambda: self.client.pay(top_up(2)))
             self.client.pay(top_up(3))
             self.client.close()
 
-        self.run_in_child(pay_and_fork)
+        run_in_child(pay_and_fork)
         self.client.pay(top_up(4))
         self.assertEqual(self.available(), 400)
 
@@ -47,10 +37,10 @@ class ByName(ClientScene):
 
         lock = self.client.lock("job", ttl=600)
         with lock as lease, self.client.lease("owned", owner="same", ttl=600):
-            self.run_in_child(try_to_take_over)
+            run_in_child(try_to_take_over)
             self.assertFalse(self.is_free("job"))
             self.client.pay(top_up(1).guard(lease))
-        self.run_in_child(lambda: self.assertTrue(lock.acquire(blocking=False)))
+        run_in_child(lambda: self.assertTrue(lock.acquire(blocking=False)))
 
     def test_a_child_does_not_get_the_answer_of_an_open_request(self):
         async def read_in_child():
@@ -63,7 +53,7 @@ class ByName(ClientScene):
         self.addCleanup(loop.close)
         waiting = loop.create_task(anext(client.follow("0", wait=600)))
         loop.run_until_complete(asyncio.sleep(0.05))
-        self.run_in_child(lambda: asyncio.run(read_in_child()))
+        run_in_child(lambda: asyncio.run(read_in_child()))
         self.assertEqual([payment.id for payment in loop.run_until_complete(waiting).items], ["1"])
 
     def test_a_closed_client_stays_closed(self):
@@ -72,9 +62,9 @@ class ByName(ClientScene):
                 self.client.pay(top_up(1))
             self.assertFalse(caught.exception.must_retry)
 
-        self.run_in_child(lambda: (self.client.close(), expect_closed()))
+        run_in_child(lambda: (self.client.close(), expect_closed()))
         self.client.close()
-        self.run_in_child(expect_closed)
+        run_in_child(expect_closed)
 
     def test_the_first_request_of_a_child_waits_through_an_outage(self):
         def pay():
@@ -86,7 +76,7 @@ class ByName(ClientScene):
 
         server = self.host.gateway if self.by_url else self.host.daemon
         server.pause()
-        self.run_in_child(pay)
+        run_in_child(pay)
         self.assertEqual(self.available(), 100)
 
     def test_a_child_refuses_another_book_in_the_same_place(self):
@@ -102,18 +92,35 @@ class ByName(ClientScene):
         other.env["CASBOOK_DIR"] = str(self.host.shm)
         open_accounts(other.start())
         other.start_gateway("--listen", self.host.gateway_endpoint, "--users", self.folder / "users")
-        self.run_in_child(pay)
+        run_in_child(pay)
         self.assertEqual(other.ask("balance till alice")[0]["available"], "0.00")
 
     def test_a_child_keeps_the_login_of_the_opening(self):
         with mock.patch.dict(os.environ, REDISCLI_AUTH="wrong", CASBOOK_DIR="/absent"):
-            self.run_in_child(lambda: self.client.pay(top_up(1)))
+            run_in_child(lambda: self.client.pay(top_up(1)))
         with Book.observe("till", self.host.shm) as book:
             until(lambda: book.balance("alice").available == 100)
 
 
 class ByUrl(ByName):
     by_url = True
+
+    def test_a_child_follows_a_restore_but_not_a_copy_that_has_run_beside_the_book(self):
+        self.host.run(f"backup till {self.folder}/backup")
+        (copy := Host(self)).run(f"restore {self.folder}/backup --dir {copy.journal}")
+        client = self.open(f"{self.book},{copy.gateway_endpoint}")
+        self.open("redis://" + copy.start().start_gateway("--listen", copy.gateway_endpoint).endpoint)
+        time.sleep(0.5)
+        client.pay(top_up(1))
+        self.host.kill()
+        run_in_child(lambda: self.assertRaises(Unresolved, client.pay, top_up(1), timeout=11))
+        copy.kill()
+        copy.clear_shm()
+        shutil.rmtree(copy.journal)
+        copy.run(f"restore {self.folder}/backup --dir {copy.journal}")
+        copy.start().start_gateway("--listen", copy.gateway_endpoint)
+        run_in_child(lambda: client.pay(top_up(2), timeout=60))
+        self.assertEqual(copy.ask("balance till alice")[0]["available"], "1.00")
 
 
 main()

@@ -85,6 +85,7 @@ class Mocks(unittest.TestCase):
         for client in mock.AsyncMock(spec=AsyncClient), mock.create_autospec(AsyncClient, instance=True):
             asyncio.run(serve(client))
             client.pay.assert_awaited_once_with(top_up(1))
+            client.pay.assert_awaited_once_with(top_up(mock.ANY, mock.ANY))
             self.assertRaises(AssertionError, client.pay.assert_awaited_with, top_up(1, 101))
 
     def test_the_mark_survives_the_unwrapping_of_later_pythons(self):

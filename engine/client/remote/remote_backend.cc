@@ -19,7 +19,7 @@ class RemoteBackend final : public Backend {
   Result<void> open(Level level) {
     if (auto made = make_router(level); !made) return made;
     if (auto opened = attempts_->router().open(); !opened) return opened;
-    copy_identity();
+    update_known_book();
     const BookFacts& facts = *attempts_->router().facts();
     return check_level_offered(level, facts.best_level, facts.is_replicated);
   }
@@ -27,8 +27,11 @@ class RemoteBackend final : public Backend {
   Result<std::unique_ptr<Backend>> reopen(const ClientOptions& options) const override {
     auto next = std::make_unique<RemoteBackend>(url_);
     if (auto made = next->make_router(options.level); !made) return made.error();
-    const arena::ForkPause pause;
-    next->attempts_->router().inherit(next->identity_ = identity_);
+    KnownBook known = copy_known_book();
+    // Relaxed: an older time only repeats what the client knew a moment earlier.
+    known.identity.note_working(worked_ns_.load_relaxed());
+    next->attempts_->router().inherit(known);
+    next->update_known_book();
     return std::unique_ptr<Backend>(std::move(next));
   }
 
@@ -73,10 +76,18 @@ class RemoteBackend final : public Backend {
     return {};
   }
 
-  void copy_identity() {
-    if (identity_.book() == attempts_->router().book()) return;
+  KnownBook copy_known_book() const {
     const arena::ForkPause pause;
-    identity_ = attempts_->router().identity();
+    return known_book_;
+  }
+
+  void update_known_book() {
+    const GatewayRouter& router = attempts_->router();
+    worked_ns_.store_relaxed(router.identity().worked_ns());
+    if (router.is_described_by(known_book_)) return;
+    KnownBook known = router.describe_book();
+    const arena::ForkPause pause;
+    known_book_ = std::move(known);
   }
 
   void post(const auto& change) {
@@ -97,7 +108,7 @@ class RemoteBackend final : public Backend {
     if (news.has_abandoned_waits) attempts_->router().cancel_abandoned_waits();
     for (const RequestPtr& request : news.started) attempts_->start(request);
     const std::vector<RequestPtr> finished = attempts_->advance(kNever, wake_.fd());
-    copy_identity();
+    update_known_book();
     listener.settle(finished);
     is_in_turn_ = false;
     return true;
@@ -105,7 +116,9 @@ class RemoteBackend final : public Backend {
 
   static inline thread_local bool is_loop_thread = false;
   const GatewayUrl url_;
-  BookIdentity identity_{std::nullopt};  // a copy for reopen(), which a ForkPause guards
+  // These two serve reopen(). The thread changes the first only within a ForkPause.
+  KnownBook known_book_;
+  base::PrivateAtomic<int64_t> worked_ns_{};
   const arena::OsFile wake_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
   std::optional<RemoteAttempts> attempts_;  // Only the thread uses it.
   bool is_in_turn_ = false;

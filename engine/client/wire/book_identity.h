@@ -41,6 +41,7 @@ class BookIdentity {
   bool is_excluded(const Login& login) const;
   // Notes that the present book has worked after that time of the boot clock.
   void note_working(int64_t since_ns) { worked_ns_ = std::max(worked_ns_, since_ns); }
+  int64_t worked_ns() const { return worked_ns_; }
   void adopt(uint64_t book, std::span<const uint64_t> lineage = {});
 
  private:

@@ -53,10 +53,24 @@ Result<void> GatewayRouter::open() {
   return {};
 }
 
-void GatewayRouter::inherit(BookIdentity identity) {
-  CASBOOK_ASSERT(identity.book() && !facts_);
-  identity_ = std::move(identity);
-  identity_.note_working(base::boot_clock_ns());
+void GatewayRouter::inherit(const KnownBook& known) {
+  CASBOOK_ASSERT(known.identity.book() && !facts_);
+  identity_ = known.identity;
+  facts_ = known.facts;
+  if (!known.groups.empty()) replace_groups(known.groups, known.groups_of_slots);
+  next_refresh_ns_ = base::monotonic_ns() + kRefreshPeriodNs;
+}
+
+KnownBook GatewayRouter::describe_book() const {
+  KnownBook known{identity_, facts_, {}, groups_of_slots_, group_load_count_};
+  for (const GroupPtr& group : groups_)
+    if (group != seeds_) known.groups.push_back(group->names);
+  return known;
+}
+
+bool GatewayRouter::is_described_by(const KnownBook& known) const {
+  return known.identity.book() == book() && known.facts.has_value() == facts_.has_value() &&
+         known.group_load_count == group_load_count_;
 }
 
 void GatewayRouter::dial(const GroupPtr& group, Lane lane) {
@@ -259,9 +273,16 @@ Result<void> GatewayRouter::load_groups(const Result<RespValue>& reply) {
     return names;
   });
   if (!shards) return shards.error();
+  replace_groups(*shards, std::move(owners));
+  return {};
+}
+
+void GatewayRouter::replace_groups(std::span<const std::vector<GatewayAddress>> groups,
+                                   std::vector<uint8_t> groups_of_slots) {
+  ++group_load_count_;
   std::vector<GroupPtr> former = std::exchange(groups_, {});
   std::erase(former, seeds_);
-  for (const std::vector<GatewayAddress>& names : *shards) {
+  for (const std::vector<GatewayAddress>& names : groups) {
     const auto same = std::ranges::find_if(former, [&](const GroupPtr& one) {
       return std::ranges::find_first_of(names, one->names) != names.end();
     });
@@ -270,11 +291,10 @@ Result<void> GatewayRouter::load_groups(const Result<RespValue>& reply) {
     groups_.back()->names = names;
     std::erase(former, groups_.back());
   }
-  groups_of_slots_ = std::move(owners);
+  groups_of_slots_ = std::move(groups_of_slots);
   former.push_back(seeds_);
   for (const GroupPtr& group : former)
     drop_group(*group, base::error_of(Code::io_error, "the groups have changed"));
-  return {};
 }
 
 }  // namespace casbook::client

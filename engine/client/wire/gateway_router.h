@@ -21,6 +21,15 @@ struct RouterOptions {
   std::optional<uint64_t> book{};
 };
 
+// What a router has learnt about its book, for another router to begin with.
+struct KnownBook {
+  BookIdentity identity{std::nullopt};
+  std::optional<BookFacts> facts{};
+  std::vector<std::vector<GatewayAddress>> groups{};  // none unless it is sharded
+  std::vector<uint8_t> groups_of_slots{};
+  uint64_t group_load_count = 0;
+};
+
 class GatewayRouter {
  public:
   GatewayRouter(GatewayUrl url, const RouterOptions& options);
@@ -28,7 +37,10 @@ class GatewayRouter {
   // Blocks until it knows the book and its groups, or for about the timeout.
   Result<void> open();
   // Replaces open() for a book that another router has opened. It does not connect.
-  void inherit(BookIdentity identity);
+  void inherit(const KnownBook& known);
+  KnownBook describe_book() const;
+  // Returns whether the description still holds, except for the time at which the book has worked.
+  bool is_described_by(const KnownBook& known) const;
   // Only advance() calls `done`.
   void send(Exchange exchange);
   // Sends and receives. It first waits for work, until `until_ns` or until `wake` is readable.
@@ -100,6 +112,8 @@ class GatewayRouter {
   void refresh(const GroupPtr& group);
   void refresh_elsewhere();
   Result<void> load_groups(const Result<RespValue>& reply);
+  void replace_groups(std::span<const std::vector<GatewayAddress>> groups,
+                      std::vector<uint8_t> groups_of_slots);
 
   const GatewayUrl url_;
   const RouterOptions options_;
@@ -115,6 +129,7 @@ class GatewayRouter {
   int64_t due_ns_ = 0;
   int64_t outage_ns_ = kNever;  // when a gateway first failed after the last login
   int64_t next_refresh_ns_ = kNever;
+  uint64_t group_load_count_ = 0;
   size_t refresh_count_ = 0;
   bool has_met_other_book_ = false;
   GatewayPtr last_refusing_;

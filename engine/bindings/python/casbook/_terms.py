@@ -70,8 +70,11 @@ def normalize_id(value: Any) -> object:
     return value
 
 
-def _tag_unit(amount: object) -> tuple[bool, bool, object]:
-    return isinstance(amount, Decimal), isinstance(amount, int), amount
+def _tag_unit(amount: object) -> object:
+    """Leaves other objects alone, so that mock.ANY matches."""
+    if isinstance(amount, Decimal):
+        return "major units", amount
+    return ("refused", amount) if isinstance(amount, (float, bool)) else amount
 
 
 def _is_same_lease(one: object, other: object) -> bool:

@@ -1,4 +1,5 @@
 """casbook.Client with the URL of a sharded deployment."""
+import os
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
@@ -78,6 +79,26 @@ class ShardedClient(SaleCase):
 
 
 class ChangingGroups(ClusterCase):
+    def test_the_first_lookup_after_the_book_has_become_sharded_names_its_payer(self):
+        self.one.open_accounts()
+        with Client(f"redis://{self.start_gateway(self.one).endpoint}") as client:
+            client.pay(Transfer.hold("h", "EUR", 3600).debit(BANK, 9))
+            ready, go = os.pipe()
+            if (child := os.fork()) == 0:
+                try:
+                    os.close(go)
+                    os.read(ready, 1)
+                    client.pay(Transfer.capture("c", "EUR", "h", payer=BANK).credit(ALICE, 5))
+                finally:
+                    os._exit(0)
+            self.groups(f"add 1 {self.one.gateway.endpoint}")
+            self.groups("apply")
+            self.groups(f"add 2 {self.start_gateway(self.two).endpoint}")
+            self.groups("apply")
+            os.close(go)
+            os.waitpid(child, 0)
+            self.assertEqual(client.read_hold("h", payer=BANK).captured, 5)
+
     def test_a_running_client_follows_its_book_into_an_added_group_and_out_of_a_removed_one(self):
         self.one.open_accounts()
         with Client(f"redis://{self.start_gateway(self.one).endpoint}") as client:

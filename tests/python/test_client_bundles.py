@@ -86,9 +86,9 @@ def connect():
         Client(sys.argv[1]).close()
 
 client = Client(sys.argv[1])
-for _ in range(2):
+for _ in range(4):
     threading.Thread(target=connect, daemon=True).start()
-for _ in range(60):
+for _ in range(400):
     if os.fork() == 0:
         os._exit(client.read_account("bob", timeout=20).available)
     assert os.wait()[1] == 0

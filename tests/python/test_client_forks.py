@@ -111,7 +111,7 @@ class ByUrl(ByName):
         client = self.open(f"{self.book},{copy.gateway_endpoint}")
         self.open("redis://" + copy.start().start_gateway("--listen", copy.gateway_endpoint).endpoint)
         time.sleep(0.5)
-        client.pay(top_up(1))
+        run_in_child(lambda: client.pay(top_up(1)))  # The parent is idle, as in a server.
         self.host.kill()
         run_in_child(lambda: self.assertRaises(Unresolved, client.pay, top_up(1), timeout=11))
         copy.kill()

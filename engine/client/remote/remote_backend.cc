@@ -5,6 +5,7 @@
 #include "arena/life_lock.h"
 #include "client/calls/resolution.h"
 #include "client/remote/remote_attempts.h"
+#include "client/remote/working_times.h"
 
 namespace casbook::client {
 
@@ -14,7 +15,8 @@ constexpr std::chrono::milliseconds kGatewaySilenceMax{4000};
 
 class RemoteBackend final : public Backend {
  public:
-  explicit RemoteBackend(GatewayUrl url) : url_(std::move(url)) {}
+  RemoteBackend(GatewayUrl url, std::shared_ptr<WorkingTimes> working_times)
+      : url_(std::move(url)), working_times_(std::move(working_times)) {}
 
   Result<void> open(Level level) {
     if (auto made = make_router(level); !made) return made;
@@ -25,12 +27,9 @@ class RemoteBackend final : public Backend {
   }
 
   Result<std::unique_ptr<Backend>> reopen(const ClientOptions& options) const override {
-    auto next = std::make_unique<RemoteBackend>(url_);
+    auto next = std::make_unique<RemoteBackend>(url_, working_times_);
     if (auto made = next->make_router(options.level); !made) return made.error();
-    KnownBook known = copy_known_book();
-    // Relaxed: an older time only repeats what the client knew a moment earlier.
-    known.identity.note_working(worked_ns_.load_relaxed());
-    next->attempts_->router().inherit(known);
+    next->attempts_->router().inherit(copy_known_book());
     next->update_known_book();
     return std::unique_ptr<Backend>(std::move(next));
   }
@@ -82,8 +81,10 @@ class RemoteBackend final : public Backend {
   }
 
   void update_known_book() {
-    const GatewayRouter& router = attempts_->router();
-    worked_ns_.store_relaxed(router.identity().worked_ns());
+    GatewayRouter& router = attempts_->router();
+    BookIdentity& identity = router.identity();
+    if (const auto book = identity.book())
+      identity.note_working(working_times_->merge(*book, identity.worked_ns()));
     if (router.is_described_by(known_book_)) return;
     KnownBook known = router.describe_book();
     const arena::ForkPause pause;
@@ -116,9 +117,8 @@ class RemoteBackend final : public Backend {
 
   static inline thread_local bool is_loop_thread = false;
   const GatewayUrl url_;
-  // These two serve reopen(). The thread changes the first only within a ForkPause.
-  KnownBook known_book_;
-  base::PrivateAtomic<int64_t> worked_ns_{};
+  const std::shared_ptr<WorkingTimes> working_times_;
+  KnownBook known_book_;  // for reopen(); a ForkPause guards its changes
   const arena::OsFile wake_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
   std::optional<RemoteAttempts> attempts_;  // Only the thread uses it.
   bool is_in_turn_ = false;
@@ -133,7 +133,9 @@ Result<std::unique_ptr<Backend>> open_remote_backend(std::string_view url,
                                                      const ClientOptions& options) {
   auto parsed = parse_gateway_url(url);
   if (!parsed) return parsed.error();
-  auto backend = std::make_unique<RemoteBackend>(std::move(*parsed));
+  auto working_times = WorkingTimes::create();
+  if (!working_times) return working_times.error();
+  auto backend = std::make_unique<RemoteBackend>(std::move(*parsed), std::move(*working_times));
   if (auto opened = backend->open(options.level); !opened) return opened.error();
   return std::unique_ptr<Backend>(std::move(backend));
 }

@@ -172,6 +172,11 @@ Result<void> GatewayRouter::finish_login(Connection& connection) {
   const auto facts = read_reply(*login.facts, BookFacts::read);
   if (!facts) return facts.error();
   if (facts_ && facts->is_sharded && groups_[0] == seeds_) next_refresh_ns_ = 0;
+  // The commands that wait here were written without their payers.
+  if (options_.follows_book && facts_ && facts->is_sharded &&
+      !std::exchange(facts_->is_sharded, true))
+    for (Queue& written : connection.group->queues)
+      fail_queued(written, base::error_of(Code::io_error, "the book has become sharded"));
   if (!facts_) facts_ = *facts;
   identity_.adopt(*login.book, login.lineage);
   connection.state = State::ready;

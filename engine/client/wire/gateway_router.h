@@ -54,7 +54,7 @@ class GatewayRouter {
   // They are absent for a moment after a restore.
   std::optional<BookFacts>& facts() { return facts_; }
   std::optional<uint64_t> book() const { return identity_.book(); }
-  const BookIdentity& identity() const { return identity_; }
+  BookIdentity& identity() { return identity_; }
   bool has_met_other_book() const { return has_met_other_book_; }
   // Returns the gateway that has last replied with an error, or null.
   const GatewayPtr& last_refusing() const { return last_refusing_; }

@@ -75,13 +75,22 @@ public final class TemporaryBook
     if (script != null) {
       return;
     }
+    try {
+      serve();
+    } finally {
+      if (client == null) {
+        remove();
+      }
+    }
+  }
+
+  private void serve() throws IOException {
     script = new ProcessBuilder("sh", "-c", readScript(), "temporary_book", "/dev/shm")
         .redirectErrorStream(true).start();
     BufferedReader output = script.inputReader(StandardCharsets.UTF_8);
     String first = String.valueOf(output.readLine());
     String[] words = first.split(" ", 3);
     if (!words[0].equals("serving")) {
-      script.getOutputStream().close();
       throw new IOException(first + "\n" + output.lines().collect(Collectors.joining("\n")));
     }
     name = words[1];
@@ -91,7 +100,13 @@ public final class TemporaryBook
 
   private synchronized void stop(ExtensionContext context) throws IOException {
     users.remove(context);
-    if (!users.isEmpty() || script == null) {
+    if (users.isEmpty()) {
+      remove();
+    }
+  }
+
+  private void remove() throws IOException {
+    if (script == null) {
       return;
     }
     if (client != null) {

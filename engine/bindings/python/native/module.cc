@@ -1,6 +1,7 @@
 // The module casbook._native, whose functions casbook/_extension.py describes. The client's threads
 // never run Python code.
 #include <poll.h>
+#include <pthread.h>
 #include <unistd.h>
 
 #include <map>
@@ -20,6 +21,11 @@ constexpr int kInterface = 1;
 constexpr int kRevision = 2;
 // A signal does not interrupt poll() if it arrives just before the call, or on another thread.
 constexpr int kSignalCheckMs = 50;
+
+// This saves a system call for each payment. Only a child writes it, while it has one thread.
+pid_t current_process = getpid();
+[[maybe_unused]] const int kRegistered =
+    pthread_atfork(nullptr, nullptr, [] { current_process = getpid(); });
 
 using Arguments = PyObject* const*;
 
@@ -50,7 +56,7 @@ struct OpenClient {
   uint64_t main_thread = 0;
   bool reopens_after_fork = false;
   bool is_closed = false;
-  pid_t process = getpid();
+  pid_t process = current_process;
   uint64_t last_tag = 0;  // of blocking calls, which a client never mixes with submit()
   // An outcome stays here until its own caller takes it, so another caller's exception cannot lose
   // it.
@@ -60,16 +66,16 @@ struct OpenClient {
   // Gives a forked child its own client. A server that forks in C runs none of Python's hooks, so
   // this compares the process ID.
   void follow_fork() {
-    if (!reopens_after_fork || process == getpid()) return;
+    if (!reopens_after_fork || process == current_process) return;
     main_thread = read_number(package.bridge.attribute("find_main_thread")().get());
-    if (process == getpid()) return;  // Another thread has had the GIL meanwhile.
+    if (process == current_process) return;  // Another thread has had the GIL meanwhile.
     Result<client::Client> reopened = client.reopen();
     if (!reopened) deliver_outcome(package, {reopened.error(), client::Resolution::unresolved});
     if (is_closed) reopened->close();
     client = std::move(*reopened);
     ended.clear();
     awaited.clear();
-    process = getpid();
+    process = current_process;
   }
 
   std::optional<Outcome> submit(const client::AnyRequest& request, uint64_t tag,
@@ -114,7 +120,7 @@ struct OpenClient {
         collect();
         throw Raised{};
       }
-      if (getpid() != caller) return {Code::forked, client::Resolution::unresolved};
+      if (current_process != caller) return {Code::forked, client::Resolution::unresolved};
       collect();
     }
     return take(tag);
@@ -157,7 +163,7 @@ Object open_client(Arguments arguments) {
 Object close_client(Arguments arguments) {
   OpenClient& self = client_of(arguments[0]);
   self.is_closed = true;
-  if (self.process == getpid()) run_without_gil([&] { self.client.close(); });
+  if (self.process == current_process) run_without_gil([&] { self.client.close(); });
   return Object::none();
 }
 

@@ -13,7 +13,7 @@ size_t find_capture_without_debit(const AnyRequest& request) {
   return static_cast<size_t>(found - transfers.begin());
 }
 
-// Returns the hold's account with its ledger, or nothing if the ID is not that of a hold.
+// Returns the hold's account with its ledger, or nothing if the ID names no hold.
 std::optional<PostingView> find_held_account(const AnyAnswer& answer) {
   if (const auto* const hold = std::get_if<HoldView>(&answer))
     return PostingView{Side::debit, hold->account, hold->ledger, hold->scale};

@@ -20,7 +20,7 @@ namespace {
 constexpr size_t kChunkBytes = 16384;  // the most that one TLS record has
 
 // While one exists, fork() waits, so that the child does not inherit a lock that OpenSSL has taken.
-// After a second it goes on, because the thread then waits for a file, and a file system may hang.
+// It waits for only a second, because the thread may be reading from a file system that hangs.
 class OpenSslUse {
  public:
   OpenSslUse() { pthread_rwlock_rdlock(&lock); }

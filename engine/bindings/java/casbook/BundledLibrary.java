@@ -18,7 +18,7 @@ final class BundledLibrary extends NativeLibrary {
     try (InputStream platform = openResource("platform.txt");
          InputStream library = openResource("libcasbook_bundle.so")) {
       if (platform == null || library == null) {
-        problems.add("this jar carries none, unlike that of the Maven repository");
+        problems.add("this jar carries none, unlike the one in the Maven repository");
         return false;
       }
       String[] words = new String(platform.readAllBytes(), StandardCharsets.UTF_8).split("\\s");

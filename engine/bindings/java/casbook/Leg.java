@@ -39,7 +39,7 @@ public final class Leg {
     return amount.asMinor();
   }
 
-  /** Returns the posting's own ledger, or "" for that of the transfer. */
+  /** Returns the posting's own ledger, or "" for the transfer's ledger. */
   public String ledger() {
     return ledger;
   }

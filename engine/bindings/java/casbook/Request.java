@@ -93,7 +93,7 @@ public abstract class Request<T> {
     return new FollowPayments(cursor);
   }
 
-  /** Reads all settings of {@code casbook config} at one moment, except those of users. */
+  /** Reads all settings of {@code casbook config} at one moment, except the gateway users. */
   public static Request<Map<String, String>> readSettings() {
     return of(AnyRequest.READ_SETTINGS, out -> {});
   }

@@ -48,7 +48,7 @@ class Completions:
             self._unwatch(loop, tag)
 
     def _forget_parent(self) -> None:
-        """The tags go on, so a task that was copied from the parent cannot take the outcome of another."""
+        """The tags continue, so a task that was copied from the parent cannot take the outcome of another."""
         waiters: dict[int, Future[None]] = {}
         tags_by_loop: dict[AbstractEventLoop, set[int]] = {}
         process = os.getpid()

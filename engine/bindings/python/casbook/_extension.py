@@ -1,4 +1,4 @@
-"""Loads the native extensions of the clients: the one that is installed with libcasbook, and that of a wheel."""
+"""Loads the native extensions of the clients: the one that is installed with libcasbook, and the one in a wheel."""
 from __future__ import annotations
 
 import ctypes

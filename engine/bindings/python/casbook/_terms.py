@@ -19,7 +19,7 @@ class Leg(NamedTuple):
     side: Side
     account: Id
     amount: Amount
-    ledger: str | None  # None for that of the transfer
+    ledger: str | None  # None for the transfer's ledger
 
 
 _DEFAULTS: dict[str, Any] = {

@@ -220,6 +220,15 @@ class ByName(ClientScene):
         self.assertEqual(self.read(lambda client: client.read_settings()),
                          {"rate.EUR.CZK": "24.315", "app.greeting": "Grüß dich"})
 
+    def test_the_default_user_of_init_may_read_settings(self):
+        files = self.make_folder("/var/tmp")
+        self.host.run(f"init other --dir {files}")
+        self.host.run("config set till rate.EUR.CZK=24.315")
+        gateway = self.host.start_gateway("--listen", "127.0.0.1:0", "--socket", "none", "--users", files / "other.users")
+        password = (files / "other.password").read_text().strip()
+        self.assertEqual(self.open(f"redis://default:{password}@{gateway.endpoint}").read_settings(),
+                         {"rate.EUR.CZK": "24.315"})
+
     def test_refunds_are_bounded_by_their_payment(self):
         sale = self.client.pay(top_up("sale"))
         self.client.pay(Transfer.refund(1, "EUR", "sale", amount=Decimal("0.10"), original=sale.position))

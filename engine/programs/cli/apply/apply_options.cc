@@ -82,7 +82,7 @@ void add_overruling_options(CLI::App& command, ApplyArguments& arguments) {
       ->excludes("--new-message");
   command
       .add_option("--paid-before", arguments.paid_before,
-                  "What to do if rows were paid so long ago that the book has forgotten their IDs")
+                  "What to do with paid rows whose IDs a book with a finite window has forgotten")
       ->check(CLI::IsMember({"refuse", "skip", "pay"}))
       ->default_str("refuse");
 }

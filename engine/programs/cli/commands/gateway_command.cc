@@ -12,8 +12,8 @@ namespace {
 constexpr CommandText kGatewayText{
     "gateway", "Serve payments and locks to Redis clients",
     "The gateway attaches to the book like any other process, and can be killed at\n"
-    "any time without harm to the book. By default, it replies when a result has\n"
-    "reached the highest level that the book offers. In a cluster, run one gateway on\n"
+    "any time without harm to the book. By default, it replies when a result is\n"
+    "durable, or at once if the book has no journal. In a cluster, run one gateway on\n"
     "each host.\n"
     "\n"
     "Pass the daemon's configuration file. Its table [gateway] accepts these options\n"

@@ -82,8 +82,8 @@ constexpr CommandText kGroupsShowText{"show", "Show the groups, their slots and 
                                       "  casbook groups show --config /etc/casbook/demo.toml"};
 constexpr CommandText kGroupsPlanText{
     "plan", "Show a balanced slot map without changing anything",
-    "The load of a slot is its share of all accounts and of all payments in the\n"
-    "window. The exit status is 1 if a group lacks the room for the moves.\n"
+    "The load of a slot is its share of all accounts and of all remembered payment\n"
+    "IDs. The exit status is 1 if a group lacks the room for the moves.\n"
     "\n"
     "Examples:\n"
     "  casbook groups plan --config /etc/casbook/demo.toml"};

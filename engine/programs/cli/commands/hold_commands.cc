@@ -52,8 +52,8 @@ constexpr CommandText kVoidText{
 
 constexpr CommandText kShowHoldText{
     "show", "Show a hold",
-    "Shows a hold that is open, or that ended within the window. To find an older\n"
-    "hold, use casbook payment search --id.\n"
+    "Shows a hold that is open or has ended. A book with a finite window forgets an\n"
+    "ended hold, which you can then find with casbook payment search --id.\n"
     "\n"
     "Example:\n"
     "  casbook hold show demo auth-1"};

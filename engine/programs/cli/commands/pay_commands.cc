@@ -13,10 +13,10 @@ namespace {
 constexpr CommandText kPayText{
     "pay", "Transfer money between accounts",
     "The payment ID is the idempotency key. A retry with the same ID and the same\n"
-    "content returns the first result, and moves no money. The book remembers an ID\n"
-    "for its window, which is 24 hours by default. A later retry pays again, unless\n"
-    "the ID is a ULID or a hyphenated UUIDv7. A refusal for insufficient funds is\n"
-    "also remembered, so use a new ID after you have funded the account.\n"
+    "content returns the first result, and moves no money. A refusal for insufficient\n"
+    "funds is also remembered, so use a new ID after you have funded the account. A\n"
+    "book from casbook init remembers every ID for ever. Another book can have a\n"
+    "finite window, which casbook status shows, and a retry after it can pay again.\n"
     "\n"
     "If a daemon serves the book, the command waits until the result is durable. If\n"
     "it cannot confirm that, it prints a warning and the level reached, but the exit\n"

@@ -25,9 +25,9 @@ constexpr CommandText kShowPaymentText{
     "payment, and the state of a hold. If its record is no longer in memory, the\n"
     "command reads the journal and its archive, unless you pass --recent.\n"
     "\n"
-    "If the ID was used again after the window, the command shows the last use, but\n"
-    "prefers an executed payment to a later refusal. To list every executed use, run\n"
-    "casbook payment search --id. Then choose one with --position.\n"
+    "A book with a finite window can use an ID again. The command then shows the last\n"
+    "use, but prefers an executed payment to a later refusal. To list every executed\n"
+    "use, run casbook payment search --id. Then choose one with --position.\n"
     "\n"
     "Examples:\n"
     "  casbook payment show demo 4711\n"
@@ -48,8 +48,8 @@ constexpr CommandText kForgetText{
     "that space for all payments before a position. Those payments can never be\n"
     "refunded afterwards.\n"
     "\n"
-    "Use it when you delete the oldest files of the archive. The position to pass is\n"
-    "the first number in the name of the oldest remaining file.\n"
+    "A book from casbook init moves these sums to disk, so it rarely needs this\n"
+    "command. Use it for payments that casbook journal drop-history has dropped.\n"
     "\n"
     "Example:\n"
     "  casbook payment forget-refunds demo --before 281474976710700"};
@@ -180,7 +180,7 @@ void add_payment_commands(Menu& menu) {
 add_payer_option(show, arguments->account);
   CLI::Option* recent =
       show.add_flag("--recent", arguments->is_recent,
-                    "Look only among the IDs in the window, without searching history");
+                    "Look only among the IDs that the book remembers, and not in its history");
   add_position(show, "--position", arguments->at, "Show the use of the ID at this position")
       ->excludes(recent);
   CLI::App& search = add_with_book(menu, group, kSearchText, arguments, search_payments);

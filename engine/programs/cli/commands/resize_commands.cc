@@ -11,9 +11,13 @@ namespace {
 constexpr CommandText kResizeText{
     "resize", "Change the capacity of a book",
     "Copies the book into a new file, including accounts, balances, leases with their\n"
-    "tokens, and the payment IDs in the window. The host needs memory for both files,\n"
-    "and payments pause during the copy. Limits that you do not specify keep their\n"
-    "values. A limit that is too small for the current content is refused.\n"
+    "tokens, and payment IDs. The host needs memory for both files, and payments\n"
+    "pause during the copy. Limits that you do not specify keep their values. A limit\n"
+    "that is too small for the current content is refused.\n"
+    "\n"
+    "A book from casbook init rarely needs this command. Its tables grow up to\n"
+    "arena.memory_max, and its old payment IDs move to disk. If you give it a finite\n"
+    "window, a retry after that window can pay again.\n"
     "\n"
     "On a single host, run this as root or as the daemon's user. If the daemon is\n"
     "running, attached processes wait for the copy and then continue. Otherwise their\n"
@@ -28,7 +32,7 @@ constexpr CommandText kResizeText{
     "\n"
     "Examples:\n"
     "  casbook resize demo --accounts 1000000\n"
-    "  casbook resize demo --payments-per-day 5000000 --window 48h"};
+    "  casbook resize demo --payments 5000000 --window forever"};
 
 constexpr CommandText kUpgradeText{
     "upgrade", "Convert a book to this release's format",

@@ -25,17 +25,19 @@ namespace {
 
 constexpr CommandText kServeText{
     "serve", "Run the daemon that makes a book durable",
-    "The daemon writes the journal and the checkpoints. Pass a configuration file, or\n"
-    "a name that stands for NAME.toml in the current directory or in /etc/casbook. Or\n"
-    "pass --book and --dir to use the defaults. If the book is in shared memory, the\n"
+    "The daemon writes the journal and the checkpoints. Pass the configuration file\n"
+    "that casbook init has written, or a name that stands for NAME.toml in the\n"
+    "current directory or in /etc/casbook. If the book is in shared memory, the\n"
     "daemon resumes serving it. Otherwise it recovers the book from the journal, or\n"
-    "creates a new book if there is no journal. On SIGTERM or SIGINT, it stops\n"
-    "accepting payments, syncs the journal, writes a checkpoint and exits with status\n"
-    "0.\n"
+    "creates it at the first start. On SIGTERM or SIGINT, it stops accepting\n"
+    "payments, syncs the journal, writes a checkpoint and exits with status 0.\n"
     "\n"
-    "For this command, --dir is the journal directory, which must be on a disk. The\n"
-    "book itself is stored in /dev/shm, or in --shm. The limits apply only when a\n"
-    "book is created. An existing or recovered book keeps its own limits.\n"
+    "Instead of a file, you can pass --book and --dir. The defaults are then weaker\n"
+    "than those of casbook init: the book has a finite window, after which a retry\n"
+    "can pay again. It also has no archive, its tables do not grow, and a lost\n"
+    "journal begins an empty book. Here, --dir is the journal directory, which must\n"
+    "be on a disk. The book itself is stored in /dev/shm, or in --shm. The limits\n"
+    "apply only when a book is created. An existing or recovered book keeps its own.\n"
     "\n"
     "With systemd, use systemctl start casbook@NAME. Without it, use --background,\n"
     "which returns when the book is ready, and later casbook stop. The daemon and the\n"
@@ -43,7 +45,7 @@ constexpr CommandText kServeText{
     "\n"
     "Examples:\n"
     "  casbook serve demo --background --gateway\n"
-    "  casbook serve --book demo --dir /srv/demo --accounts 100000 --payments 1000000\n"
+    "  casbook serve --book demo --dir /srv/demo --window forever --archive\n"
     "  casbook serve /etc/casbook/demo.toml"};
 
 struct ServeArguments {
@@ -182,7 +184,9 @@ void add_serve_command(Menu& menu) {
       ->needs("--background");
   daemon::Config& config = arguments->config;
   CreateOptions& create = config.create;
-  const auto add = [&](CLI::Option* option) { option->excludes(file); };
+  const auto add = [&](CLI::Option* option) {
+    option->excludes(file)->group("Options for a book without a configuration file");
+  };
   const auto add_limit = [&](const char* name, uint64_t& limit, const char* purpose) {
     CLI::Option* option = add_whole_number(command, name, limit, purpose);
     option->default_str(std::to_string(limit));

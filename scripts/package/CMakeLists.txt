@@ -42,7 +42,8 @@ install(TARGETS casbook_cli)
 install(TARGETS ${started_programs} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 install(FILES monitoring/feed-alerts.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
 install(FILES monitoring/alerts.yml monitoring/dashboard.json DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
-install(DIRECTORY ${PROJECT_SOURCE_DIR}/engine/docs/ DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
+install(DIRECTORY ${PROJECT_SOURCE_DIR}/engine/docs/ DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook
+  PATTERN *.md EXCLUDE)  # manual.cmake installs the pages
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/engine/examples DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook
   PATTERN __pycache__ EXCLUDE)
 # The names to which installed alert rules and messages point.
@@ -64,6 +65,9 @@ install(CODE "set(command [[$<TARGET_FILE:casbook_cli>]])
 set(binary_directory [[${CMAKE_INSTALL_BINDIR}]])
 set(templates [[${CMAKE_CURRENT_SOURCE_DIR}]])")
 install(SCRIPT made_files.cmake)
+install(CODE "set(source [[${PROJECT_SOURCE_DIR}]])
+set(manual [[${CMAKE_INSTALL_DATADIR}/casbook]])")
+install(SCRIPT manual.cmake)
 
 # --- the packages -----------------------------------------------------------------------------------
 

@@ -30,8 +30,8 @@ class FirstHour(Scene):
         self.assertRegex(paid.stdout, r"level +durable")
         return machine
 
-    def test_an_ordinary_user_needs_five_commands(self):
-        self.assertEqual(len(FIRST_PAYMENT), 5)
+    def test_an_ordinary_user_needs_six_commands(self):
+        self.assertEqual(len(FIRST_PAYMENT), 6)
         machine = Machine(self)
         done = machine.type("\n".join(FIRST_PAYMENT), user="ann")
         self.assertRegex(done.stdout, r"level +durable")
@@ -39,8 +39,6 @@ class FirstHour(Scene):
         self.assertEqual(machine.type("stat -c %a shop.password shop.users; ls -d shop.journal/archive",
                                       user="ann").stdout.split(), ["600", "600", "shop.journal/archive"])
         answers = machine.type(r"""
-            casbook gateway shop.toml >gateway.log 2>&1 &
-            until grep -q gateway_ready gateway.log; do kill -0 $!; sleep 0.05; done
             exec 3<>/dev/tcp/127.0.0.1/7379 4<>/dev/tcp/127.0.0.1/9464
             printf 'GET a\r\nAUTH wrong\r\nAUTH %s\r\nSET a b NX PX 1000\r\n' "$(<shop.password)" >&3
             head -n 4 <&3
@@ -81,7 +79,7 @@ class FirstHour(Scene):
         machine.type("systemctl stop casbook@shop; casbook destroy shop; rm -r /var/lib/casbook")
         machine.type("chown -R root: /srv/backups")  # as after a copy from another host
         self.follow("Restore", places, BACKUP="/srv/backups/shop/first")
-        self.assertEqual(machine.ask("balance shop alice")["available"], "25.00")
+        self.assertEqual(machine.ask("balance shop alice")["available"], "200.00")
         self.assertEqual(machine.ask(pay("after-the-backup"))["level"], "durable")
         self.expect_all_owned_by_the_service(machine)
 
@@ -148,7 +146,7 @@ class FirstHour(Scene):
         self.follow("Loss of a majority", {"the host that is left": [left]})
         machines = [left]
         on_leader("casbook " + pay("recovered"))
-        self.assertEqual(left.ask("balance shop alice")["available"], "28.00")
+        self.assertEqual(left.ask("balance shop alice")["available"], "203.00")
         self.expect_all_owned_by_the_service(left)
 
 

@@ -1,4 +1,4 @@
-"""Types each page of the manual from top to bottom, as an ordinary user on a host where casbook is installed.
+"""Types the manual from top to bottom, as an ordinary user on a host where casbook is installed.
 
 tests/support/python/manual.py explains the blocks. One page alone: test_manual.py Pages.test_payments
 """
@@ -7,8 +7,10 @@ import shlex
 from pathlib import Path
 
 from machine import Machine
-from manual import EXAMPLE_BOOK, FENCE, PAGES, is_shown_by, read_blocks
-from scene import ROOT, Scene, main, run
+from manual import EXAMPLE_BOOK, FENCE, PAGES, is_shown_by, read_blocks, read_rows
+from scene import BUILD, ROOT, Scene, main, need, run
+
+GETTING_STARTED = "engine/docs/getting-started.md"
 
 
 def list_typed_blocks(page):
@@ -21,20 +23,48 @@ def list_anchors(page):
     return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
 
 
+def list_links(page):
+    return re.findall(r"\]\((?!https?:)([^)\s]+)\)", FENCE.sub("", page.read_text()))
+
+
+def list_file_names(links):
+    return [Path(link.partition("#")[0]).name for link in links]
+
+
+def list_broken_links(pages, root):
+    """Returns the links that leave `root`, or whose file or anchor is missing."""
+    broken = []
+    for page in pages:
+        for link in list_links(page):
+            path, _, anchor = link.partition("#")
+            target = (page.parent / path if path else page).resolve()
+            is_there = target.exists() and target.is_relative_to(root.resolve())
+            if not is_there or (anchor and anchor not in list_anchors(target)):
+                broken.append(f"{page.relative_to(root)}: {link}")
+    return broken
+
+
+def uses_example_book(page):
+    return "getting-started.md#the-example-book" in (ROOT / page).read_text()
+
+
+def list_guide():
+    """Returns the pages of the guide in the order of the README's table."""
+    return [page for row in read_rows("README.md", "To") for page in re.findall(r"\((engine/docs/.*?)\)", row["Read"])]
+
+
 class Pages(Scene):
-    def follow(self, page):
+    def follow(self, blocks, set_up=":\n"):
+        """Types the blocks into one shell on a new machine, which it returns."""
         machine = Machine(self)
         machine.install()
-        blocks = list_typed_blocks(page)
-        script = []
-        if "getting-started.md#the-example-book" in (ROOT / page).read_text():
-            script.append(f"{{\n{EXAMPLE_BOOK}}} >/dev/null")
+        script = ["set -o pipefail", f"{{\n{set_up}}} >/dev/null"]
         for number, block in enumerate(blocks):
             if block.file:
                 script.append(f"printf %s {shlex.quote(block.text)} >{block.file}")
             elif block.language == "sh":
                 script.append(f"{{\n{block.text}}} >/run/shared/{number} 2>&1 </dev/null")
-        status = machine.type("\n".join(["set -o pipefail", *script]), user="ann", code=None)
+        status = machine.type("\n".join(script), user="ann", code=None)
         printed = {int(path.name): path.read_text(errors="replace") for path in machine.shared.glob("[0-9]*")}
         self.assertTrue(printed, status.stderr)
         last = max(printed)
@@ -42,11 +72,43 @@ class Pages(Scene):
         for number, block in enumerate(blocks):
             if block.language == "text" and not block.file:
                 self.assertTrue(is_shown_by(printed[number - 1], block.text), f"{block.place}\n{printed[number - 1]}")
+        return machine
+
+    def follow_alone(self, page):
+        self.follow(list_typed_blocks(page), EXAMPLE_BOOK if uses_example_book(page) else ":\n")
+
+    def test_the_readme_and_then_the_guide(self):
+        """The reader removes the example book after the last page that uses it."""
+        pages = list(filter(list_typed_blocks, ["README.md", *list_guide()]))
+        self.assertEqual(pages[:2], ["README.md", GETTING_STARTED])
+        removal, = (block for block in read_blocks(GETTING_STARTED) if block.test == "tests/python/test_manual.py")
+        last_user = list(filter(uses_example_book, pages))[-1]
+        blocks = []
+        for page in pages:
+            blocks += list_typed_blocks(page) + ([removal] if page == last_user else [])
+        machine = self.follow(blocks)
+        self.assertEqual(machine.type("find . /dev/shm -name 'shop.*' -o -name '*.shop'", user="ann").stdout, "")
 
 
-for each in filter(list_typed_blocks, PAGES):
+# The README comes first in the test above, and so needs no test of its own.
+for each in filter(list_typed_blocks, PAGES[1:]):
     name = re.sub(r"\W", "_", each.removeprefix("engine/docs/").removesuffix(".md").lower())
-    setattr(Pages, "test_" + name, lambda self, page=each: self.follow(page))
+    setattr(Pages, "test_" + name, lambda self, page=each: self.follow_alone(page))
+
+
+class Installed(Scene):
+    def test_the_links_of_the_installed_manual_work(self):
+        prefix = self.make_folder("/var/tmp")
+        run(need("cmake"), "--install", BUILD, "--prefix", prefix, "--component", "casbook")
+        manual = prefix / "share/casbook"
+        self.assertEqual(list_broken_links(manual.rglob("*.md"), manual), [])
+        for page in PAGES:
+            source, installed = ROOT / page, manual / page.removeprefix("engine/docs/")
+            self.assertEqual(FENCE.findall(installed.read_text()), FENCE.findall(source.read_text()), page)
+            named = re.findall(r"\(`(\S+)` in the source tree\)", installed.read_text())
+            self.assertCountEqual(list_file_names([*list_links(installed), *named]),
+                                  list_file_names(list_links(source)), page)
+            self.assertEqual([path for path in named if path in PAGES or not (ROOT / path).exists()], [], page)
 
 
 class Form(Scene):
@@ -83,14 +145,7 @@ class Form(Scene):
 
     def test_every_link_has_a_target(self):
         listed = run("git", "-C", ROOT, "ls-files", "*.md", code=None).stdout.split()
-        broken = []
-        for page in (ROOT / name for name in listed or PAGES):
-            for link in re.findall(r"\]\((?!https?:)([^)\s]+)\)", FENCE.sub("", page.read_text())):
-                path, _, anchor = link.partition("#")
-                target = page.parent / path if path else page
-                if not target.exists() or (anchor and anchor not in list_anchors(target)):
-                    broken.append(f"{page.relative_to(ROOT)}: {link}")
-        self.assertEqual(broken, [])
+        self.assertEqual(list_broken_links([ROOT / name for name in listed or PAGES], ROOT), [])
 
     def test_the_readme_lists_every_page(self):
         readme = (ROOT / "README.md").read_text()

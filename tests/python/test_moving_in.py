@@ -23,7 +23,7 @@ INSERT INTO public.transfers VALUES ('t1', 'gone', 'alice', 30, 'EUR', '2025-11-
 class Page(Scene):
     def test_the_page_is_typed_as_it_is(self):
         need("psql")
-        database, host = Postgres(self), SmallHost(self, book="shop").start()
+        database, host = Postgres(self), SmallHost(self, book="firm").start()
         database.sql(TABLES)
         today = datetime.datetime.now(datetime.timezone.utc).date()
         env = {**os.environ, **host.env, "DATABASE": database.url, "FIRST": str(today.replace(day=1)),
@@ -39,7 +39,7 @@ class Page(Scene):
             else:
                 self.assertTrue(is_shown_by(printed, block.text), f"{block.place}\n{printed}")
         self.assertIn("\naccount,bob,EUR,0.00,70.00,20.00,-50.00,", next(self.folder.glob("closing-*")).read_text())
-        self.assertEqual(host.ask("payment show shop t1")[0]["ordered_at"], "2025-11-05T09:00:00.123Z")
+        self.assertEqual(host.ask("payment show firm t1")[0]["ordered_at"], "2025-11-05T09:00:00.123Z")
         for change in "UPDATE public.accounts SET balance = 1 WHERE id = 'gone'", "INSERT INTO public.accounts VALUES ('x')":
             database.sql(change)
         self.assertEqual(type_in(blocks[1]), "2\n")

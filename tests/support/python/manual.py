@@ -10,7 +10,8 @@ The language of a fenced block says what it is:
 
 A block that needs more than one ordinary user on one host names its test, as in `sh test=tests/install/package`.
 The line `<!-- test=PATH -->` names the test for all other blocks of a page. A page that links to the example book
-begins with the commands that create it.
+begins with the commands that create it. The guide's pages are also typed one after another on the same book, so each
+needs payment IDs of its own, and accounts of its own if it shows their balances.
 """
 import re
 from dataclasses import dataclass

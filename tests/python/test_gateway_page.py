@@ -3,7 +3,7 @@ import re
 
 from manual import read_blocks, read_rows
 from reference import expect_generated
-from scene import BUILD, Group, Host, Scene, main, run, until
+from scene import BUILD, ROOT, Group, Host, Scene, main, run, until
 
 from harness.addresses import GATEWAY_PORT
 from harness.wire import Refusal, Wire
@@ -28,6 +28,12 @@ def list_commands():
     """Returns (synopsis, permission) for each form of a command."""
     return [(synopsis, row["Permission"].strip("`"))
             for row in read_rows(PAGE, "Command") for synopsis in list_quoted(row["Command"])]
+
+
+def list_commands_with_option(row):
+    """Returns the commands in a row of options, where the word "Transfers" stands for several."""
+    transfers, = re.findall(r'^"Transfers" stands for (.*)', (ROOT / PAGE).read_text(), re.M)
+    return list_quoted(row["Commands"].replace("Transfers", transfers))
 
 
 def make_request(synopsis):
@@ -85,7 +91,7 @@ class Tables(Scene):
                 continue
             documented = set(re.findall(r" \[?([A-Z]+)\b", synopsis.replace("postings", "DEBIT CREDIT")))
             for row in read_rows(PAGE, "Option"):
-                if name.removeprefix("CASBOOK.") in list_quoted(row["Commands"]):
+                if name.removeprefix("CASBOOK.") in list_commands_with_option(row):
                     documented |= {option.split()[0] for option in list_quoted(row["Option"])}
             refusal = self.ask("lease", *make_request(synopsis), "NO-SUCH-OPTION")
             parsed = set(re.findall(r"\w+", re.search("expected one of (.*), got", refusal)[1].upper()))

@@ -14,6 +14,7 @@ MONITORING = "engine/docs/reference/monitoring.md"
 EVENTS = "engine/docs/reference/events.md"
 DAEMON = "engine/programs/daemon/"
 GATEWAY = "engine/programs/gateway/"
+INFO_FIELD = "Field of `INFO`"
 
 UNITS = {"": 1, "ms": 1, "s": 1000, "h": 3_600_000, "d": 86_400_000, "KiB": 1 << 10, "MiB": 1 << 20, "GiB": 1 << 30}
 TYPE_OF_READER = {"text": "string", "parsed": "string", "number": "integer", "flag": "boolean", "servers": "list",
@@ -177,6 +178,12 @@ def parse_metrics(text):
     return metrics
 
 
+def list_exported_fields():
+    """Returns {metric: field} for the fields of a gateway's INFO that the daemon exports."""
+    pairs = re.findall(r'{"(\w+)", "(gateway_\w+)"', read_source(DAEMON + "metrics/figures.cc"))
+    return {"casbook_" + name: field for field, name in pairs}
+
+
 class Metrics(Scene):
     def setUp(self):
         super().setUp()
@@ -217,6 +224,11 @@ class Metrics(Scene):
 
     def test_the_daemon_has_just_these_metrics_with_these_types_and_labels(self):
         metrics = self.scrape_a_single_host() | self.scrape_a_cluster_in_trouble()
+        of_gateways = {name: metrics.pop(name)[0] for name in list(metrics) if metrics[name][1] == {"gateway"}}
+        fields = list_exported_fields()
+        expect_generated(self, MONITORING, ["Metric", "Type", INFO_FIELD], {
+            name: {"Type": kind, INFO_FIELD: f"`{fields[name]}`" if name in fields else ""}
+            for name, kind in of_gateways.items()})
         expect_generated(self, MONITORING, ["Metric", "Type", "Labels"], {
             name: {"Type": kind, "Labels": ", ".join(f"`{label}`" for label in sorted(labels))}
             for name, (kind, labels) in metrics.items()})
@@ -234,10 +246,12 @@ class Metrics(Scene):
     def test_the_gateway_reports_just_these_fields(self):
         fields = re.findall(r'\bfield\("(\w+)", ([^;]*);', read_source(GATEWAY + "commands/server_commands.cc"))
         counters = {name for name, value in fields if value.startswith("counters.")}
-        expect_generated(self, MONITORING, ["Metric", "Type", "Meaning"],
-                         {name: {"Type": "counter"} if name in counters else {} for name, _ in fields})
-        self.assertEqual(counters, {name for name, row in index_rows(MONITORING, "Metric").items()
-                                    if "Labels" not in row and row["Type"] == "counter"})
+        exported = {field: self.rows[name] for name, field in list_exported_fields().items()}
+        expect_generated(self, MONITORING, ["Field"], {
+            name: {"Type": "counter"} if name in counters else {} for name, _ in fields if name not in exported})
+        rows = exported | index_rows(MONITORING, "Field")
+        self.assertCountEqual(rows, [name for name, _ in fields])
+        self.assertEqual(counters, {name for name, row in rows.items() if row["Type"] == "counter"})
 
 
 def find_events(source):

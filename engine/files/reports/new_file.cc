@@ -1,18 +1,20 @@
 #include "files/reports/new_file.h"
 
+#include <cstdio>
 #include <cstring>
 #include <filesystem>
-#include <utility>
 
 #include <fcntl.h>
 #include <unistd.h>
 
-#include "arena/os_file.h"
 #include "base/error.h"
+#include "journal/synced_file.h"
 
 namespace casbook::files {
 
 namespace {
+
+constexpr size_t kReportBufferBytes = 4096;
 
 // Sets errno if it fails, to EEXIST if the name is in use.
 bool try_rename_to_unused(const std::string& from, const std::string& to) {
@@ -27,13 +29,15 @@ bool try_rename_to_unused(const std::string& from, const std::string& to) {
 }  // namespace
 
 NewFile::~NewFile() {
-  if (file_) std::fclose(file_);
-  if (!temporary_.empty()) std::remove(temporary_.c_str());
+  if (!temporary_.empty())
+    std::remove(temporary_.c_str());
+  else if (is_open())
+    flush();
 }
 
-Error NewFile::cannot_write() const {
+Error NewFile::cannot_write(int error_number) const {
   return base::error_of(Code::io_error,
-                        option_ + (": cannot write " + path_) + ": " + std::strerror(errno));
+                        option_ + (": cannot write " + path_) + ": " + std::strerror(error_number));
 }
 
 Result<void> NewFile::open(std::string_view head) {
@@ -41,28 +45,47 @@ Result<void> NewFile::open(std::string_view head) {
   const auto target = std::filesystem::status(path_, unknown);
   const bool is_replaced = (!exists(target) || is_regular_file(target)) &&
                            !path_.starts_with("/dev/std") && !path_.starts_with("/dev/fd/");
-  if (is_replaced) temporary_ = path_ + ".part" + std::to_string(getpid());
-  file_ = std::fopen(is_replaced ? temporary_.c_str() : path_.c_str(), "we");
-  if (!file_) return cannot_write();
+  if (is_replaced) {
+    temporary_ = path_ + ".part" + std::to_string(getpid());
+    (void)unlink(temporary_.c_str());  // A killed process with the same ID may have left it.
+    auto created = journal::create_new_file(temporary_, 0666);
+    if (!created) return cannot_write(created.error().error_number);
+    file_ = std::move(*created);
+  } else {
+    const int fd = ::open(path_.c_str(), O_WRONLY | O_TRUNC | O_CLOEXEC);
+    if (fd < 0) return cannot_write(errno);
+    file_ = arena::OsFile(fd);
+  }
   write(head);
-  return std::fflush(file_) == 0 ? Result<void>() : cannot_write();
+  flush();
+  if (!written_) return cannot_write(written_.error().error_number);
+  return {};
+}
+
+void NewFile::write(std::string_view text) {
+  buffer_ += text;
+  if (buffer_.size() >= kReportBufferBytes) flush();
+}
+
+void NewFile::flush() {
+  if (written_) written_ = journal::write_all(file_, buffer_, path_);
+  buffer_.clear();
 }
 
 Result<bool> NewFile::publish(bool may_replace) {
-  if (file_) {
-    const bool is_written = std::fflush(file_) == 0 && std::ferror(file_) == 0 &&
-                            (temporary_.empty() || fsync(fileno(file_)) == 0);
-    if (std::fclose(std::exchange(file_, nullptr)) != 0 || !is_written) return cannot_write();
+  if (is_open()) {
+    flush();
+    if (written_ && !temporary_.empty()) written_ = journal::sync_file(file_, path_);
+    file_.close();
   }
+  if (!written_) return cannot_write(written_.error().error_number);
   if (temporary_.empty()) return true;
   if (may_replace ? std::rename(temporary_.c_str(), path_.c_str()) != 0
                   : !try_rename_to_unused(temporary_, path_))
-    return errno == EEXIST && !may_replace ? Result(false) : cannot_write();
+    return errno == EEXIST && !may_replace ? Result(false) : cannot_write(errno);
   temporary_.clear();
   // Not every file system can sync a directory, and not every user may open it.
-  const std::filesystem::path directory = std::filesystem::path(path_).parent_path() / ".";
-  const arena::OsFile folder(::open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (folder.is_open()) fsync(folder.fd());
+  (void)!journal::sync_parent_directory(path_);
   return true;
 }
 

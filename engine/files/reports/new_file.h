@@ -2,10 +2,9 @@
 // part of it. A path that is not a regular file, like /dev/null, is written directly.
 #pragma once
 
-#include <cstdio>
 #include <string>
 
-#include <casbook/result.h>
+#include "arena/os_file.h"
 
 namespace casbook::files {
 
@@ -19,20 +18,23 @@ class NewFile {
 
   // Writes `head` at once, which finds a full disk before anything is paid.
   Result<void> open(std::string_view head);
-  bool is_open() const { return file_ != nullptr; }
-  // Precondition: is_open().
-  void write(std::string_view text) { std::fwrite(text.data(), 1, text.size(), file_); }
+  bool is_open() const { return file_.is_open(); }
+  // Buffers the text. publish() reports a failure to write it. Precondition: is_open().
+  void write(std::string_view text);
   // Returns false if the path is in use and may not be replaced. It can then be called again.
   Result<bool> publish(bool may_replace);
   const std::string& path() const { return path_; }
 
  private:
-  Error cannot_write() const;
+  void flush();
+  Error cannot_write(int error_number) const;
 
   const char* const option_;
   const std::string path_;
   std::string temporary_;  // empty if nothing is to be renamed or removed
-  std::FILE* file_ = nullptr;
+  arena::OsFile file_;
+  std::string buffer_;
+  Result<void> written_;  // After a failure, nothing more is written.
 };
 
 }  // namespace casbook::files

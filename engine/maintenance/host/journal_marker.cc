@@ -4,7 +4,6 @@
 #include <array>
 #include <cerrno>
 #include <climits>
-#include <filesystem>
 
 #include <fcntl.h>
 #include <sys/stat.h>
@@ -14,6 +13,7 @@
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
 #include "journal/lost_segments.h"
+#include "journal/synced_file.h"
 #include "support/event_log.h"
 
 namespace casbook::daemon {
@@ -40,12 +40,12 @@ Result<std::string> read_marker(const std::string& path) {
 
 // It writes in place, because the service may not change the directory.
 Result<void> replace_marker(const std::string& path, const std::string& text) {
+  constexpr const char* kFailure = "cannot write journal.marker_file";
   const arena::OsFile file(open(path.c_str(), O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0644));
-  if (file.is_open()) errno = ENOSPC;  // A short write sets none.
-  if (!file.is_open() || write(file.fd(), text.data(), text.size()) != std::ssize(text) ||
-      fsync(file.fd()) != 0)
-    return arena::os_error(errno, "cannot write journal.marker_file", path);
-  (void)!journal::DirectoryStorage::at(std::filesystem::path(path).parent_path()).sync_directory();
+  if (!file.is_open()) return arena::os_error(errno, kFailure, path);
+  if (const auto written = journal::write_and_sync(file, text, path); !written)
+    return arena::os_error(written.error().error_number, kFailure, path);
+  (void)!journal::sync_parent_directory(path);
   return {};
 }
 

@@ -4,7 +4,6 @@
 #include <cerrno>
 #include <ctime>
 #include <filesystem>
-#include <span>
 #include <vector>
 
 #include <fcntl.h>
@@ -16,6 +15,7 @@
 #include "base/error.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
+#include "journal/synced_file.h"
 #include "maintenance/host/troubles.h"
 
 namespace casbook::daemon {
@@ -49,37 +49,12 @@ std::string name_evidence_case() {
   return std::string(text, length) + std::to_string(1000 + now_ms % 1000).substr(1) + "Z";
 }
 
-Result<void> sync_evidence_directory(const std::string& path) {
-  const arena::OsFile directory(open(path.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!directory.is_open() || fsync(directory.fd()) != 0)
-    return journal::disk_error(errno, "sync", path);
-  return {};
-}
-
-// The copy has all balances, so only the daemon's user may read it.
-Result<arena::OsFile> create_evidence_file(const std::string& path) {
-  arena::OsFile file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-  if (!file.is_open()) return journal::disk_error(errno, "create", path);
-  return file;
-}
-
-Result<void> append_evidence(const arena::OsFile& file, std::span<const char> bytes,
-                             const std::string& path) {
-  // Progress: each write takes at least one byte.
-  while (!bytes.empty()) {
-    const ssize_t written = write(file.fd(), bytes.data(), bytes.size());
-    if (written <= 0) return journal::disk_error(errno, "write", path);
-    bytes = bytes.subspan(static_cast<size_t>(written));
-  }
-  if (fdatasync(file.fd()) != 0) return journal::disk_error(errno, "sync", path);
-  return {};
-}
-
 Result<void> copy_diverged_book(const arena::Mapping& book, const std::string& path,
                                 const EvidenceRequest& request) {
   const arena::OsFile source(open(book.path().c_str(), O_RDONLY | O_CLOEXEC));
   if (!source.is_open()) return journal::disk_error(errno, "open", book.path());
-  const auto target = create_evidence_file(path);
+  // The copy has all balances, so only the daemon's user may read it.
+  const auto target = journal::create_new_file(path, 0600);
   if (!target) return target.error();
   // One size is for the copy, and one for the next checkpoint.
   const uint64_t needed_bytes = 2 * arena::count_used_bytes(book) + request.spare_bytes;
@@ -97,7 +72,8 @@ Result<void> copy_diverged_book(const arena::Mapping& book, const std::string& p
           pread(source.fd(), portion.data(), std::min(portion.size(), bytes - done),
                 static_cast<off_t>(offset + done));
       if (count <= 0) return journal::disk_error(count < 0 ? errno : EIO, "read", book.path());
-      auto written = append_evidence(*target, {portion.data(), static_cast<size_t>(count)}, path);
+      auto written =
+          journal::write_and_sync(*target, {portion.data(), static_cast<size_t>(count)}, path);
       if (!written) return written;
       done += static_cast<uint64_t>(count);
     }
@@ -119,9 +95,9 @@ Result<void> link_checkpoints(const journal::Storage& journal, const std::string
 Result<void> fill_evidence_case(const journal::Storage& journal, const arena::Mapping& book,
                                 const EvidenceRequest& request, const std::string& directory) {
   const std::string report_path = directory + "/report.txt";
-  const auto report = create_evidence_file(report_path);
+  const auto report = journal::create_new_file(report_path);
   if (!report) return report.error();
-  if (auto written = append_evidence(*report, request.report, report_path); !written)
+  if (auto written = journal::write_and_sync(*report, request.report, report_path); !written)
     return written;
   if (request.keeps_checkpoints)
     if (auto linked = link_checkpoints(journal, directory); !linked) return linked;
@@ -131,7 +107,7 @@ Result<void> fill_evidence_case(const journal::Storage& journal, const arena::Ma
   unlink(copy_path.c_str());
   if (copied.error().code == Code::wait_cancelled) return copied;
   const std::string note = "book not copied: " + copied.error().message() + "\n";
-  return append_evidence(*report, note, report_path);
+  return journal::write_and_sync(*report, note, report_path);
 }
 
 }  // namespace
@@ -151,7 +127,8 @@ Result<std::string> save_evidence(const journal::Storage& journal, const arena::
   report_evidence(journal);
   if (!filled) return filled.error();
   for (const std::string& path : {directory, parent, journal.describe()})
-    if (auto synced = sync_evidence_directory(path); !synced) return synced.error();
+    if (auto synced = journal::DirectoryStorage::at(path).sync_directory(); !synced)
+      return synced.error();
   return directory;
 }
 

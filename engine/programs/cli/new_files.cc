@@ -1,13 +1,10 @@
 #include "cli/new_files.h"
 
-#include <cerrno>
 #include <cstdio>
 #include <filesystem>
 
-#include <fcntl.h>
-
 #include "base/error.h"
-#include "journal/directory_storage.h"
+#include "journal/synced_file.h"
 
 namespace casbook::cli {
 
@@ -28,16 +25,11 @@ Result<void> NewFiles::make_parents(const std::string& path) {
 Result<void> NewFiles::add(const std::string& path, std::string_view text, mode_t mode,
                            std::optional<journal::Owner> owner) {
   if (auto made = make_parents(path); !made) return made;
-  const arena::OsFile file(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
-  if (!file.is_open() && errno == EEXIST) return base::error_of(Code::file_exists, path);
-  if (!file.is_open()) return journal::creation_error(errno, path);
+  auto written = journal::write_new_file(path, text, {.mode = mode, .owner = owner});
+  if (!written && written.error().code == Code::file_exists)
+    return base::error_of(Code::file_exists, path);
+  if (!written) return written;
   adopt(path);
-  if (owner)
-    if (auto given = journal::give_file(file, path, *owner); !given) return given;
-  errno = ENOSPC;  // a short write sets none
-  if (write(file.fd(), text.data(), text.size()) != std::ssize(text) ||
-      fchmod(file.fd(), mode) != 0 || fsync(file.fd()) != 0)
-    return journal::disk_error(errno, "write", path);
   return {};
 }
 

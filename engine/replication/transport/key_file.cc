@@ -2,7 +2,6 @@
 
 #include <cerrno>
 #include <cstring>
-#include <filesystem>
 #include <string_view>
 
 #include <fcntl.h>
@@ -10,6 +9,7 @@
 #include <sys/file.h>
 
 #include "arena/os_file.h"
+#include "journal/synced_file.h"
 
 namespace casbook::transport {
 
@@ -24,7 +24,6 @@ constexpr size_t kFileBytesMax = ClusterKeys::kMax * kLineBytes;
 
 Error file_error(int error_number, const char* call, const std::string& path) {
   Error error = arena::os_error(error_number, call, path);
-  if (error_number == EEXIST) error.code = Code::file_exists;
   if (error_number == ENOENT) error.code = Code::bad_argument;
   if (error_number == ENOSPC || error_number == EDQUOT) error.code = Code::no_space;
   return error;
@@ -100,30 +99,6 @@ Result<ClusterKeys> parse(std::string_view text, const std::string& path) {
 }
 
 // --- the file
-
-Result<void> write_and_sync(const OsFile& file, const std::string& text, const std::string& path) {
-  for (size_t done = 0; done < text.size();) {
-    const ssize_t written = write(file.fd(), text.data() + done, text.size() - done);
-    if (written < 0 && errno == EINTR) continue;
-    if (written < 0) return file_error(errno, "write", path);
-    done += static_cast<size_t>(written);
-  }
-  if (fsync(file.fd()) != 0) return file_error(errno, "sync", path);
-  return {};
-}
-
-Result<void> sync_directory_of(const std::string& path) {
-  std::string directory = std::filesystem::path(path).parent_path().string();
-  if (directory.empty()) directory = ".";
-  const OsFile parent(open(directory.c_str(), O_RDONLY | O_DIRECTORY | O_CLOEXEC));
-  if (!parent.is_open() || fsync(parent.fd()) != 0)
-    return file_error(errno, "sync directory", directory);
-  return {};
-}
-
-OsFile create(const std::string& path) {
-  return OsFile(open(path.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
-}
 
 enum class Use { seal, change };
 
@@ -205,7 +180,7 @@ Result<void> overwrite(const OsFile& file, const ClusterKeys& keys, const std::s
   static_assert(kFileBytesMax <= 512);
   if (keys.all().size() == 1 && ftruncate(file.fd(), kLineBytes) != 0) return file_error(errno, "truncate", path);
   std::string text = text_of(keys);
-  auto written = write_and_sync(file, text, path);
+  auto written = journal::write_and_sync(file, text, path);
   sodium_memzero(text.data(), text.size());
   return written;
 }
@@ -216,18 +191,12 @@ Result<ClusterKeys> write_new_key(const std::string& path, std::optional<journal
   auto key = new_key();
   if (!key) return key.error();
   std::string text = text_of(*key);
-  Result<void> done;
-  {
-    const OsFile file = create(path);
-    if (!file.is_open()) done = file_error(errno, "create key file", path);
-    if (done && owner) done = journal::give_file(file, path, *owner);
-    if (done) done = write_and_sync(file, text, path);
-    if (done) done = sync_directory_of(path);
-    if (file.is_open() && !done) (void)unlink(path.c_str());
-  }
+  const auto done = journal::write_new_file(path, text, {.owner = owner, .description = "key file "});
   sodium_memzero(text.data(), text.size());
-  if (!done) return done.error();
-  return ClusterKeys(*key);
+  if (done) return ClusterKeys(*key);
+  Error error = done.error();
+  if (error.error_number == ENOENT) error.code = Code::bad_argument;
+  return error;
 }
 
 Result<ClusterKeys> read_keys(const std::string& path) {

@@ -32,9 +32,7 @@ Result<void> make_synced_directory(const std::string& path, mode_t mode) {
   // The service has to enter it, whatever the umask of the user who ran sudo.
   if (geteuid() == 0 && fchmod(open_directory(path, O_NOFOLLOW).fd(), mode) != 0)
     return disk_error(errno, "change the mode of", path);
-  const arena::OsFile parent = open_directory(parent_of(path));
-  if (!parent.is_open() || fsync(parent.fd()) != 0)
-    return disk_error(errno, "sync directory", parent_of(path));
+  if (auto synced = DirectoryStorage::at(parent_of(path)).sync_directory(); !synced) return synced;
   const auto owner = service ? service : find_inherited_owner(path);
   return owner ? give_directory(path, *owner) : Result<void>();
 }

@@ -145,6 +145,47 @@ TEST_F(IndexScans, GiveTheSameStatements) {
   }
 }
 
+// A daemon whose replies about its index are malformed.
+class GarbledSource final : public past::Source {
+ public:
+  GarbledSource(std::shared_ptr<const past::Source> sound, std::function<void(Lsns&)> garble)
+      : sound_(std::move(sound)), garble_(std::move(garble)) {}
+
+  const past::Contents& contents() const override { return sound_->contents(); }
+  Result<void> read(past::Selection& wanted, const LayoutSink& begin,
+                    const past::WordSink& sink) const override {
+    return sound_->read(wanted, begin, sink);
+  }
+  Result<Lsns> find(const past::IndexQuery& query) const override {
+    Lsns lsns = must(sound_->find(query));
+    garble_(lsns);
+    return lsns;
+  }
+  Result<std::vector<past::Dates>> read_chunks(past::Range records) const override {
+    return sound_->read_chunks(records);
+  }
+
+ private:
+  const std::shared_ptr<const past::Source> sound_;
+  const std::function<void(Lsns&)> garble_;
+};
+
+TEST_F(IndexScans, GiveTheSameStatementIfTheIndexAnswersOutOfOrderOrOutOfRange) {
+  index_anew(nullptr);
+  past::Past indexed = open_past();
+  const Account account = journal_.accounts()[0];
+  const Statement expected = read_statement(indexed, account);
+  ASSERT_GT(expected.movements.size(), 1u);
+  const auto listing = must(past::Catalog(core_).list());
+  const std::function<void(Lsns&)> garblings[] = {[](Lsns& lsns) { std::ranges::reverse(lsns); },
+                                                  [](Lsns& lsns) { lsns = {UINT64_MAX}; }};
+  for (const auto& garble : garblings) {
+    const auto source = std::make_shared<GarbledSource>(listing, garble);
+    past::Past garbled(journal_.book().attach(), std::make_unique<past::Timeline>(core_, source));
+    EXPECT_TRUE(read_statement(garbled, account) == expected);
+  }
+}
+
 TEST_F(IndexScans, FindTheSameRecordsOfAnId) {
   std::vector<PaymentId> ids;
   for (size_t i = 0; i < journal_.ids().size(); i += journal_.ids().size() / 150)

@@ -2,7 +2,6 @@
 
 #include "api/book_impl.h"
 #include "api/held_balances.h"
-#include "api/history_client.h"
 #include "api/refusal.h"
 #include "base/assert.h"
 #include "book/accounts/reading.h"
@@ -40,15 +39,13 @@ Result<AccountHistory> read_from_disk(const std::shared_ptr<api::Core>& core, Ac
     if (rest.is_empty() || history.lines.size() >= count_max) break;
     if (run.last < rest.first) continue;
     if (rest.first < run.first) history.gaps.push_back({rest.first, run.first - 1});
-    auto page = past::read_account_page(timeline, {.account = account,
-                                                   .records = past::intersect(run, rest),
-                                                   .lines_max = count_max - history.lines.size(),
-                                                   .must_stop = [] { return false; }});
+    const auto page =
+        past::read_account_lines(timeline, {.account = account,
+                                            .records = past::intersect(run, rest),
+                                            .lines_max = count_max - history.lines.size(),
+                                            .must_stop = [] { return false; }});
     if (!page) return page.error();
-    const auto read = api::read_reply({std::move(page->records)}, [&](const log::Record& record) {
-      book::append_history(core->tables, record, account, history.lines);
-    });
-    if (!read) return read.error();
+    history.lines.insert(history.lines.end(), page->lines.begin(), page->lines.end());
     rest.first = std::min(run.last, rest.last) + 1;
   }
   for (HistoryLine& line : history.lines)

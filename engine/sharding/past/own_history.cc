@@ -1,6 +1,4 @@
 // The GroupHistory of this host's own book.
-#include "api/history_client.h"
-#include "book/accounts/reading.h"
 #include "book/accounts/shown_payments.h"
 #include "history/account_page.h"
 #include "history/account_stays.h"
@@ -42,19 +40,12 @@ class OwnHistory final : public GroupHistory {
     const past::Range records =
         past::intersect(past::find_account_records(core_, account->index),
                         {request.after + 1, std::min(request.until, past_.end().lsn())});
-    auto page = past::read_account_page(past_.timeline(),
-                                        {*account, records, request.is_newest_first, request.count,
-                                         [this] { return search_.must_stop(); }});
+    const auto page = past::read_account_lines(
+        past_.timeline(), {*account, records, request.is_newest_first, request.count,
+                           [this] { return search_.must_stop(); }});
     if (!page) return page.error();
-    std::vector<HistoryLine> lines;
-    const auto read = api::read_reply({std::move(page->records)}, [&](const log::Record& record) {
-      const auto known = std::ssize(lines);
-      book::append_history(core_.tables, record, *account, lines);
-      if (request.is_newest_first) std::reverse(lines.begin() + known, lines.end());
-    });
-    if (!read) return read.error();
-    PastPayments answer{.may_have_more = page->next != Position{}};
-    for (const HistoryLine& line : lines) {
+    PastPayments answer{.may_have_more = page->may_have_more};
+    for (const HistoryLine& line : page->lines) {
       auto payment = describe_past(core_, line.payment);
       if (!payment) return payment.error();
       answer.payments.push_back(std::move(*payment));

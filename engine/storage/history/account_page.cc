@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/history_client.h"
 #include "base/assert.h"
 #include "base/error.h"
 #include "book/accounts/payment_record.h"
@@ -47,30 +48,12 @@ class PageReader {
     std::vector<uint64_t> words;
   };
 
-  // Selects records from the near end of `part`, and removes from it what the selection covers.
   Selection take_batch(IndexPart& part) {
-    const bool is_backward = request_.is_newest_first;
-    Range covered = part.records;
-    Selection batch;
-    if (part.is_indexed) {
-      const size_t count = request_.lines_max - line_count_;
-      const auto pick = is_backward ? IndexQuery::Pick::last : IndexQuery::Pick::first;
-      const auto lsns = timeline_.source().find({pick, {&key_, 1}, covered, count});
-      if (!lsns) part.is_indexed = false;
-      if (!lsns) return batch;
-      for (const uint64_t lsn : *lsns) batch.add({lsn, lsn});
-      if (lsns->size() == count)
-        covered =
-            is_backward ? Range{lsns->front(), covered.last} : Range{covered.first, lsns->back()};
-    } else {
-      const uint64_t more =
-          std::min(covered.count(), std::exchange(slice_records_, kSliceRecords)) - 1;
-      covered = is_backward ? Range{covered.last - more, covered.last}
-                            : Range{covered.first, covered.first + more};
-      batch.add(covered);
-    }
-    part.records = is_backward ? Range{part.records.first, covered.first - 1}
-                               : Range{covered.last + 1, part.records.last};
+    const BatchLimits limits{.is_backward = request_.is_newest_first,
+                             .listed_max = request_.lines_max - line_count_,
+                             .scanned_max = slice_records_};
+    Selection batch = Index(timeline_).take_batch({&key_, 1}, part, limits);
+    if (!part.is_indexed) slice_records_ = kSliceRecords;
     return batch;
   }
 
@@ -153,6 +136,19 @@ Result<AccountPage> read_account_page(Timeline& timeline, const PageRequest& req
     return base::error_of(Code::past_missing, "this host lacks a part of the account's history");
   return AccountPage{reader.take_words(),
                      meets_gap || reader.is_full() ? reader.last() : Position{}, reader.last()};
+}
+
+Result<AccountLines> read_account_lines(Timeline& timeline, const PageRequest& request) {
+  auto page = read_account_page(timeline, request);
+  if (!page) return page.error();
+  AccountLines found{.may_have_more = page->next != Position{}};
+  const auto read = api::read_reply({std::move(page->records)}, [&](const log::Record& record) {
+    const auto known = std::ssize(found.lines);
+    book::append_history(timeline.core().tables, record, request.account, found.lines);
+    if (request.is_newest_first) std::reverse(found.lines.begin() + known, found.lines.end());
+  });
+  if (!read) return read.error();
+  return found;
 }
 
 }  // namespace casbook::past

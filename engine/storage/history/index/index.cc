@@ -14,33 +14,34 @@ constexpr size_t kBatchLsnsMax = 65'536;
 // Finding and reading one record takes about as long as scanning this many.
 constexpr uint64_t kRecordsWorthASearch = 2048;
 
-Selection select_lsns(std::vector<uint64_t> lsns, uint64_t last) {
+Selection select_lsns(std::vector<uint64_t> lsns, Range range) {
   std::ranges::sort(lsns);
   lsns.erase(std::unique(lsns.begin(), lsns.end()), lsns.end());
   Selection selection;
   for (const uint64_t lsn : lsns)
-    if (lsn <= last) selection.add({lsn, lsn});
+    if (range.has(lsn)) selection.add({lsn, lsn});
   return selection;
 }
 
-// Selects the records that have one of the keys, from the beginning of `part`, and removes from
-// `part` what the selection covers.
-Selection select_batch(const Source& source, std::span<const IndexKey> keys, IndexPart& part,
-                       size_t count_max) {
-  const Range range = part.records;
-  part.records.first = range.last + 1;
-  if (!part.is_indexed) return Selection(range);
+// Returns the records that the index lists at the near end of `covered`, and narrows that range to
+// what they cover. Returns nothing if the index fails. Its answer may come from another process.
+std::optional<Selection> select_listed(const Source& source, std::span<const IndexKey> keys,
+                                       const BatchLimits& limits, Range& covered) {
+  const auto pick = limits.is_backward ? IndexQuery::Pick::last : IndexQuery::Pick::first;
   std::vector<uint64_t> lsns;
-  uint64_t last = range.last;
   for (const IndexKey key : keys) {
-    const auto found =
-        source.find({IndexQuery::Pick::first, {&key, 1}, {range.first, last}, count_max});
-    if (!found) return Selection(range);
-    if (found->size() == count_max) last = found->back();
+    const auto found = source.find({pick, {&key, 1}, covered, limits.listed_max});
+    if (!found || !std::ranges::is_sorted(*found)) return std::nullopt;
+    if (found->empty()) continue;
+    if (!covered.has({found->front(), found->back()})) return std::nullopt;
     lsns.insert(lsns.end(), found->begin(), found->end());
+    if (found->size() < limits.listed_max) continue;
+    if (limits.is_backward)
+      covered.first = found->front();
+    else
+      covered.last = found->back();
   }
-  part.records.first = last + 1;
-  return select_lsns(std::move(lsns), last);
+  return select_lsns(std::move(lsns), covered);
 }
 
 }  // namespace
@@ -92,6 +93,25 @@ std::vector<IndexPart> Index::list_pieces() const {
   return pieces;
 }
 
+Selection Index::take_batch(std::span<const IndexKey> keys, IndexPart& part,
+                            const BatchLimits& limits) const {
+  CASBOOK_ASSERT(!part.records.is_empty() && limits.listed_max != 0 && limits.scanned_max != 0);
+  const Range all = part.records;
+  Range covered = all;
+  std::optional<Selection> batch;
+  if (part.is_indexed) batch = select_listed(timeline_.source(), keys, limits, covered);
+  if (!batch) {
+    part.is_indexed = false;
+    const uint64_t more = std::min(all.last - all.first, limits.scanned_max - 1);
+    covered =
+        limits.is_backward ? Range{all.last - more, all.last} : Range{all.first, all.first + more};
+    batch.emplace(covered);
+  }
+  part.records =
+      limits.is_backward ? Range{all.first, covered.first - 1} : Range{covered.last + 1, all.last};
+  return std::move(*batch);
+}
+
 Result<void> Index::read(std::span<const IndexKey> keys, Range range,
                          const Timeline::RecordSink& sink) {
   CASBOOK_ASSERT(!keys.empty() && range.last != UINT64_MAX);
@@ -100,7 +120,7 @@ Result<void> Index::read(std::span<const IndexKey> keys, Range range,
   size_t count_max = kFirstBatchLsns;
   for (IndexPart& part : split(range)) {
     while (goes_on && !part.records.is_empty()) {
-      Selection batch = select_batch(timeline_.source(), keys, part, count_max);
+      Selection batch = take_batch(keys, part, {.listed_max = count_max});
       if (auto read = timeline_.read(std::move(batch), pass_on); !read) return read;
       count_max = std::min(2 * count_max, kBatchLsnsMax);
     }
@@ -124,7 +144,7 @@ Result<void> Index::read_any(std::span<const IndexKey> keys, const Timeline::Rec
     Selection wanted(part.records);
     if (part.is_indexed)
       if (auto lsns = timeline_.source().find({IndexQuery::Pick::all, keys, part.records}))
-        wanted = select_lsns(std::move(*lsns), part.records.last);
+        wanted = select_lsns(std::move(*lsns), part.records);
     // Records that the daemon removes meanwhile are a gap like any other.
     auto read = timeline_.read(std::move(wanted), pass_on);
     if (!read && read.error().code != Code::past_missing) return read;
@@ -141,7 +161,7 @@ Selection Index::select_first(std::span<const IndexKey> keys, const IndexPart& p
     if (!found) return Selection(part.records);
     lsns.insert(lsns.end(), found->begin(), found->end());
   }
-  return select_lsns(std::move(lsns), part.records.last);
+  return select_lsns(std::move(lsns), part.records);
 }
 
 }  // namespace casbook::past

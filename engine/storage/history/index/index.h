@@ -17,6 +17,12 @@ struct IndexPart {
   std::optional<Dates> dates{};  // if they are known without reading
 };
 
+struct BatchLimits {
+  bool is_backward = false;
+  size_t listed_max = 1;              // for each key, in a part that is indexed
+  uint64_t scanned_max = UINT64_MAX;  // in any other part
+};
+
 class Index {
  public:
   // Precondition: `timeline` is open, and outlives the index.
@@ -29,6 +35,11 @@ class Index {
   // Does the same, and splits the parts without a run where archive files begin and end.
   std::vector<IndexPart> list_pieces() const;
 
+  // Selects records at the near end of `part`, and removes from `part` the range that they cover.
+  // They include all records of that range that have one of the keys. If the index fails, the part
+  // is no longer indexed. Precondition: the part is not empty, and no limit is 0.
+  Selection take_batch(std::span<const IndexKey> keys, IndexPart& part,
+                       const BatchLimits& limits) const;
   // Returns records of `part` that include the first one of each key.
   Selection select_first(std::span<const IndexKey> keys, const IndexPart& part) const;
   // Passes on every record of `range` that has one of the keys, and possibly others, until `sink`

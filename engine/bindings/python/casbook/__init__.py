@@ -6,6 +6,7 @@
 An int amount is in minor units, and a Decimal is in major units. A duration is a timedelta or seconds.
 Client and AsyncClient retry by themselves, and raise Declined or Unresolved. Book is the low-level interface.
 """
+from . import errors
 from ._terms import Leg
 from .answers import AccountView, Effect, Fence, HoldView, Page, Paid, PaymentView, PostingView
 from .book import Book
@@ -20,6 +21,9 @@ from .request import UNLIMITED, Request
 from .retries import retrying, retrying_async
 from .transfer import Transfer
 from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt, Route, StatementPage
+
+# Release 0.2 had `from casbook.errors import retrying`. That module cannot import the one that depends on it.
+setattr(errors, "retrying", retrying)
 
 __version__ = "0.5.0"
 

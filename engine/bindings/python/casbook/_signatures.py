@@ -5,11 +5,8 @@ import asyncio.coroutines
 import inspect
 from functools import update_wrapper
 from types import FunctionType
-from typing import (TYPE_CHECKING, Any, AsyncContextManager, AsyncIterator, Callable, Concatenate, ContextManager,
-                    Coroutine, Generic, Iterator, ParamSpec, TypeVar, overload)
-
-if TYPE_CHECKING:
-    from .client import AsyncClient, Client
+from typing import (Any, AsyncContextManager, AsyncIterator, Callable, Concatenate, ContextManager, Coroutine, Generic,
+                    Iterator, ParamSpec, TypeVar, overload)
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -19,14 +16,22 @@ Async = TypeVar("Async")
 _REQUESTS: list[Any] = []
 
 
+class BlockingCalls:
+    """Tells type checkers that the shared methods of a subclass return their results."""
+
+
+class AsyncCalls:
+    """Tells type checkers that the shared methods of a subclass are asynchronous."""
+
+
 class Method(Generic[P, Blocking, Async]):
     """Exists only for type checkers."""
 
     @overload
-    def __get__(self, client: Client, owner: object) -> Callable[P, Blocking]: ...
+    def __get__(self, client: BlockingCalls, owner: object) -> Callable[P, Blocking]: ...
 
     @overload
-    def __get__(self, client: AsyncClient, owner: object) -> Callable[P, Async]: ...
+    def __get__(self, client: AsyncCalls, owner: object) -> Callable[P, Async]: ...
 
     @overload
     def __get__(self, client: None, owner: object) -> Callable[..., Any]: ...

@@ -8,12 +8,12 @@ from ._arguments import Duration, Id
 from ._completions import Completions
 from ._operations import Call, Operations
 from ._pages import AsyncPages, Pages
-from ._signatures import mark_requests_as_coroutines
+from ._signatures import AsyncCalls, BlockingCalls, mark_requests_as_coroutines
 from .held_lease import holding, holding_async
 from .lease_lock import AsyncLeaseLock, LeaseLock
 
 
-class Client(Operations):
+class Client(Operations, BlockingCalls):
     """A blocking client, which is thread-safe, is durable by default, and retries by itself.
 
         with casbook.Client("shop") as shop:  # or "redis://pay-1,pay-2,pay-3"
@@ -48,7 +48,7 @@ class Client(Operations):
         self.close()
 
 
-class AsyncClient(Operations):
+class AsyncClient(Operations, AsyncCalls):
     """A client with the methods of Client, for `await`, `async for` and `async with`.
 
     A waiting request needs no thread. Cancelling its task cancels the request and leaves it unresolved.

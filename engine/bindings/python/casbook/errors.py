@@ -1,6 +1,5 @@
 """The exceptions."""
 import enum
-from typing import TYPE_CHECKING
 
 
 class Retry(enum.Enum):
@@ -115,12 +114,3 @@ def class_of(code: str, number: int, is_transient: bool, settles: bool) -> type[
         return Unavailable
     # After a conflict, a different payment may have been paid under the ID.
     return Declined if settles and code != "payment_conflict" else Refused
-
-
-if not TYPE_CHECKING:
-    def __getattr__(name: str) -> object:
-        """Keeps `from casbook.errors import retrying` working, as in release 0.2."""
-        if name != "retrying":
-            raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-        from .retries import retrying
-        return retrying

@@ -1,5 +1,6 @@
 #include "maintenance/carry/carried_accounts.h"
 
+#include "base/assert.h"
 #include "book/accounts/account_cells.h"
 
 namespace casbook::daemon {
@@ -50,6 +51,7 @@ Result<void> CarriedAccounts::open_ledger(Position position, const LedgerInfo& l
 }
 
 Result<void> CarriedAccounts::open_account(Position position, uint32_t index) {
+  CASBOOK_ASSERT(accounts_.contains(index));  // learn() has had the record.
   const AccountInfo& old = accounts_.at(index);
   const auto ledger = find_old_ledger(old.account.ledger);
   const auto open = [&] {

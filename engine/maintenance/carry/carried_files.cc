@@ -2,6 +2,7 @@
 
 #include "api/log_impl.h"
 #include "api/session_impl.h"
+#include "base/assert.h"
 #include "base/error.h"
 #include "book/file_series.h"
 #include "book/pay/file_blocks.h"
@@ -84,6 +85,7 @@ Result<void> CarriedFiles::expect_unpaid_rows(const book::WithdrawalBlock& block
 }
 
 Result<void> CarriedFiles::carry(const log::Record& record) {
+  CASBOOK_ASSERT(static_cast<RecordKind>(record.kind) == RecordKind::file_record);
   for (const auto& [key, bytes] : book::file_blocks_in(record)) {
     if (book::is_withdrawal_series(key.series))
       if (auto unpaid = expect_unpaid_rows(book::decode_withdrawals(bytes)); !unpaid) return unpaid;

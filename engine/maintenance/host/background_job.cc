@@ -1,5 +1,6 @@
 #include "maintenance/host/background_job.h"
 
+#include "base/assert.h"
 #include "maintenance/host/troubles.h"
 
 namespace casbook::daemon {
@@ -19,6 +20,7 @@ bool BackgroundJob::begin(std::function<void()> work) {
 }
 
 void BackgroundJob::join() {
+  CASBOOK_ASSERT(thread_.get_id() != std::this_thread::get_id());
   if (thread_.joinable()) thread_.join();
 }
 

@@ -8,6 +8,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "maintenance/host/stop_signal.h"
 #include "maintenance/host/troubles.h"
@@ -15,6 +16,8 @@
 namespace casbook::daemon {
 
 namespace {
+
+constexpr size_t kThreadNameBytesMax = 15;
 
 // Mirrors the kernel's struct sched_attr, which the C library does not declare.
 struct SchedulingAttributes {
@@ -47,6 +50,7 @@ void ask_for_short_slices(Haste haste) {
 
 Result<std::thread> try_start_thread(ThreadPlan plan) {
   const char* const name = plan.name;
+  CASBOOK_ASSERT(std::string_view(name).size() <= kThreadNameBytesMax && plan.body);
   std::thread thread;
   try {
     thread = std::thread([plan = std::move(plan)] {

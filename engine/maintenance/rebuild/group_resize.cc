@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/window.h"
 #include "history/journal_layouts.h"
@@ -88,7 +89,9 @@ Result<void> remove_damaged_checkpoints_after(journal::Storage& storage, Positio
 Result<void> checkpoint_resized_book(const Config& config, const commit::Store& old,
                                      const raft::LogEntry& entry, journal::Storage& storage,
                                      journal::CheckpointRequest request) {
-  const journal::ResizeOrder order = *journal::decode_resize_order(entry.body);
+  const auto decoded = journal::decode_resize_order(entry.body);
+  CASBOOK_ASSERT(decoded);
+  const journal::ResizeOrder& order = *decoded;
   auto planned =
       plan_next_file(old.mapping(), config.create.directory, config.book, limits_in(order));
   if (!planned) return planned.error();

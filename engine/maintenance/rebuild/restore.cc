@@ -5,6 +5,7 @@
 
 #include "backup/book_restore.h"
 #include "backup/source_parts.h"
+#include "base/assert.h"
 #include "base/error.h"
 #include "journal/backup.h"
 #include "journal/installation.h"
@@ -33,6 +34,7 @@ Result<void> expect_runs_unless_last(const backup::RestoreSource& from,
 // Returns the newest of `starts` that is intact, as a book to which nothing has been applied yet.
 Result<ReplayedBook> choose_start(const backup::RestoreSource& from,
                                   std::span<const backup::Start> starts) {
+  CASBOOK_ASSERT(!starts.empty());
   for (;; starts = starts.subspan(1)) {
     const backup::Start& start = starts.front();
     if (start.name.empty()) return ReplayedBook{start};
@@ -118,6 +120,7 @@ Result<RestoredBook> fill_restored_journal(const backup::RestoreSource& from,
 }  // namespace
 
 std::string book_name_in(const backup::RestoreSource& source) {
+  CASBOOK_ASSERT(!source.starts.empty());
   const auto* const name =
       reinterpret_cast<const char*>(source.starts.front().header.shape.header.book_name);
   return {name, strnlen(name, kBookNameBytesMax)};

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "backup/source_times.h"
+#include "base/assert.h"
 #include "base/error.h"
 #include "support/time_text.h"
 
@@ -57,6 +58,7 @@ Result<void> limit_by_position(const backup::RestoreSource& from, Position posit
 }  // namespace
 
 Result<RestorePlan> plan_restore(const backup::RestoreSource& from, const RestoreOptions& options) {
+  CASBOOK_ASSERT(!from.starts.empty());  // open_restore_source() refuses a source without one.
   RestorePlan plan{options.limit, from.starts};
   Result<void> limited;
   if (options.until)

@@ -2,6 +2,7 @@
 
 #include "arena/boot_stamp.h"
 #include "backup/file_copy.h"
+#include "base/assert.h"
 #include "base/trace.h"
 #include "commit/executor.h"
 #include "log/durable.h"
@@ -53,6 +54,7 @@ Result<void> ServedArena::hold_ring(log::Follower::Start start, uint64_t foundin
 
 void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
                                 const std::function<void(Checkpoints&)>& equip) {
+  CASBOOK_ASSERT(follower_);  // hold_ring() comes first.
   tell_kept_limits(config_, mapping());
   offer_configured_growth(config_, store());
   // Backups copy it from there. A full disk leaves the former copy.
@@ -76,6 +78,7 @@ void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {
   {
     const std::lock_guard lock(mutex_);
     if (checkpoints_) checkpoints_->begin_if_due(bytes_written);
+    CASBOOK_ASSERT(!scrub_ || (checkpoints_ && archive_upkeep_));  // They begin and end together.
     if (archive_upkeep_) archive_upkeep_->begin_if_due();
     if (indexing_) indexing_->begin_if_due();
     history_lag_.store_relaxed(indexing_ ? indexing_->count_lag() : 0);

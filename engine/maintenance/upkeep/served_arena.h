@@ -9,6 +9,7 @@
 #include <array>
 
 #include "api/core.h"
+#include "base/assert.h"
 #include "log/follower.h"
 #include "maintenance/host/lock_file.h"
 #include "maintenance/upkeep/archive_upkeep.h"
@@ -72,7 +73,10 @@ class ServedArena {
   const commit::Store& store() const { return core()->store; }
   const arena::Mapping& mapping() const { return *core()->mapping; }
   const journal::BookShape& shape() const { return shape_; }
-  log::Follower& follower() { return *follower_; }
+  log::Follower& follower() {
+    CASBOOK_ASSERT(follower_);
+    return *follower_;
+  }
   // Null before begin_service() and after end_checkpoints(). Only their thread may call it.
   Checkpoints* checkpoints() { return checkpoints_.get(); }
   // Null before begin_service().

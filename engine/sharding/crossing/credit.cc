@@ -1,6 +1,7 @@
 #include "crossing/credit.h"
 
 #include "api/forward/call_codec.h"
+#include "base/assert.h"
 #include "book/posting_sums.h"
 #include "book/user_names.h"
 
@@ -32,6 +33,7 @@ bool are_lines_sound(std::span<const CreditLine> lines) {
 }  // namespace
 
 uint64_t RefundShare::pack_place() const {
+  CASBOOK_ASSERT(index < kPaymentPostingsMax && slot < kSlotCount);
   return index | uint64_t{is_of_target} << 8 | uint64_t{slot} << 16 | uint64_t{epoch} << 32;
 }
 

@@ -1,6 +1,7 @@
 // The parts of commits that both groups of a crossing make.
 #include "crossing/crossings.h"
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "book/pay/refunded_sums.h"
@@ -28,6 +29,7 @@ Result<Crossings::NoteForm> Crossings::admit_note() {
 
 Result<Payment> Crossings::resolve(const Credit& credit, std::span<const CreditLine> lines,
                                    bool is_target) {
+  CASBOOK_ASSERT(lines.size() <= kPaymentPostingsMax);
   Payment payment = credit.make_head();
   std::array<Account, kPaymentPostingsMax> handles;
   for (const bool is_own : {true, false})

@@ -2,6 +2,7 @@
 
 #include <cinttypes>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/hash.h"
 
@@ -196,6 +197,7 @@ PaymentId CrossingOrder::id_of_leg(uint32_t posting) const {
 
 Result<void> add_keyed(Holds& holds, commit::WriteSet& set, const HoldKey& key,
                        const HoldCell& home, std::span<const uint64_t> words) {
+  CASBOOK_ASSERT(words.size() < kHoldKey);  // They lie between the first word and the key.
   const auto cell =
       holds.take_cell(set, key, home, key.kind == kOrderState ? Room::of_crossings : Room::all);
   if (!cell) return cell.error();
@@ -208,6 +210,9 @@ Result<void> add_keyed(Holds& holds, commit::WriteSet& set, const HoldKey& key,
 
 Result<uint32_t> add_order(Holds& holds, commit::WriteSet& set, const PaymentId& hold,
                            const CrossingOrder& order) {
+  CASBOOK_ASSERT(order.remote < order.payment.posting_count());
+  CASBOOK_ASSERT(order.kind != PaymentKind::refund ||
+                 order.details.shares.size() == order.payment.posting_count());
   const Payment& payment = order.payment;
   const ExternalId& payee = order.payee.value;
   OrderWords words{};

@@ -2,6 +2,7 @@
 
 #include <boost/container/small_vector.hpp>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "book/ids/long_ids.h"
 #include "book/pay/attempt_floors.h"
@@ -211,6 +212,7 @@ Result<void> OrderPayer::resolve_accounts(Attempt& now, const Order& made) {
 // Takes the payee out of the remote postings. It is in the ledger in which money crosses, because
 // a decision tells the audit of that ledger only.
 Result<void> OrderPayer::choose_payee(Attempt& now) {
+  CASBOOK_ASSERT(!now.further_remote.empty() && !now.remote);
   const auto postings = book::postings_of(now.payment);
   const auto rank = [&](const auto& remote) {
     const Posting& posting = postings[remote.first];
@@ -277,6 +279,7 @@ Result<std::optional<commit::CommitResult>> OrderPayer::commit() {
 OrderPayer::Tried OrderPayer::commit_here(Attempt& now) {
   const Code code = now.verdict.code;
   const bool is_refused = code != Code{};
+  CASBOOK_ASSERT(is_refused || (now.refund && !now.remote));
   const auto guard = [this](const HoldCell& cell) {
     set_.guard(core_.tables.hold(cell.index), cell.image.version);
   };
@@ -316,6 +319,7 @@ OrderPayer::Tried OrderPayer::commit_here(Attempt& now) {
 }
 
 OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now, const AdmitCrossing& admit) {
+  CASBOOK_ASSERT(now.verdict.code == Code{} && now.remote && now.payee.group != 0);
   book::CrossingOrder order{
       now.payment,       now.terms.kind,    now.terms.related, now.terms.keeps_hold,
       *now.remote,       now.payee.account, now.content,       {},

@@ -1,5 +1,6 @@
 #include "crossing/original.h"
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "book/accounts/slot_check.h"
 
@@ -77,6 +78,7 @@ const RecordedPayment* Original::find_booking(uint32_t line) const {
 bool Original::needs_payer_limits(uint32_t line) const {
   const PaymentInfo info = whole().as_info();
   const auto postings = book::postings_of(info);
+  CASBOOK_ASSERT(line < postings.size());
   uint32_t payers = 0;
   uint32_t payees = 0;
   for (uint32_t i = 0; i < postings.size(); ++i) {

@@ -1,4 +1,5 @@
 // What Crossings does in the payee's group.
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
@@ -12,6 +13,7 @@ namespace casbook::book {
 Result<Decision> Crossings::decide(const PeerIdentity& identity, const Credit& credit,
                                    Ruling ruling) {
   const uint32_t source = identity.group;
+  CASBOOK_ASSERT(source != 0 && source <= kGroupsMax);
   const auto form = admit_note();
   if (!form) return form.error();
   const SlotTable table(store_);
@@ -167,6 +169,7 @@ Result<void> Crossings::add_decision(uint32_t source, const Credit& credit,
 }
 
 Result<void> Crossings::settle(const PeerIdentity& source, uint64_t below) {
+  CASBOOK_ASSERT(source.group != 0 && source.group <= kGroupsMax);
   const Unit unit = SlotTable(store_).unit(source.group);
   // Progress: a conflict means that another call changed the cell.
   for (;;) {

@@ -1,4 +1,5 @@
 // What Crossings does in the payer's group.
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
@@ -117,6 +118,7 @@ Result<void> Crossings::finish(const PeerIdentity& target, const Credit& credit,
 
 // No slot is checked: none moves while a crossing has a posting to one of its accounts.
 Result<bool> Crossings::try_finish(const HoldCell& hold, const Decision& decision) {
+  CASBOOK_ASSERT(hold.is_crossing());
   if (decision.code == Code::slot_moved) {
     if (decision.group == 0 || decision.group > kGroupsMax) return Code::damaged;
     holds_.put(set_, hold, kHoldInfo,

@@ -1,6 +1,7 @@
 // The GroupHistory of a removed group. Its items are in this book's log, in their original order.
 #include <numeric>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "past/bequest.h"
 #include "protocol/inheritance.h"
@@ -166,6 +167,7 @@ class InheritedHistory final : public GroupHistory {
 
   // Returns false, and adds nothing, if the page is full.
   static bool add_line(PastPayments& page, const PastPayment& payment, size_t count) {
+    CASBOOK_ASSERT(count != 0);
     page.may_have_more =
         page.payments.size() >= count && page.payments.back().position != payment.position;
     if (!page.may_have_more) page.payments.push_back(payment);

@@ -1,5 +1,6 @@
 #include "protocol/credit_sender.h"
 
+#include "base/assert.h"
 #include "base/error.h"
 
 namespace casbook::sharding {
@@ -69,6 +70,7 @@ Result<void> CreditSender::deliver_batches(const Credits& head, size_t& decided,
   const book::PeerIdentity target{target_, session_.slots().admission_of(target_)};
   std::vector<Credits> batches;
   std::vector<Batch> parts;
+  CASBOOK_ASSERT(decided <= credits_.size());
   auto rest = Batch(credits_).subspan(decided);
   do {
     size_t count = 0;
@@ -76,6 +78,7 @@ Result<void> CreditSender::deliver_batches(const Credits& head, size_t& decided,
       bytes += rest[count]->bound_size();
       if (bytes > kCreditBytesPerMessage) break;
     }
+    CASBOOK_ASSERT(count != 0 || rest.empty());  // A message has room for any one credit.
     Credits& batch = batches.emplace_back(head);
     batch.after = parts.empty() ? 0 : parts.back().back()->attempt;
     parts.push_back(rest.first(count));

@@ -2,6 +2,7 @@
 
 #include <cstring>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "crossing/order_cells.h"
 
@@ -19,6 +20,7 @@ size_t count_note_words(const BequestItem& item) {
 }
 
 void note_item(commit::WriteSet& set, const BequestItem& item) {
+  CASBOOK_ASSERT(!item.tags.empty() && count_note_words(item) <= kWideNoteWordsMax);
   set.note(item.tags.size());
   set.note(item.tags);
   set.note(uint64_t{item.group} << 32 | item.past_record.size());

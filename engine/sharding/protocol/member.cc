@@ -1,5 +1,6 @@
 #include "protocol/member.h"
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "log/incarnations.h"
 #include "protocol/admission.h"
@@ -191,6 +192,7 @@ bool is_slow(const Request& request) {
 
 Result<Answer> answer_slow(const api::Core& core, const Request& request,
                            const book::RecordSource& records) {
+  CASBOOK_ASSERT(is_slow(request));
   if (std::holds_alternative<Weigh>(request)) return Answer(book::weigh_slots(core, records));
   if (std::holds_alternative<AuditBook>(request)) return as_answer(audit_book(core));
   if (std::holds_alternative<ReadTransit>(request)) return Answer(read_transit(core, true));
@@ -198,6 +200,7 @@ Result<Answer> answer_slow(const api::Core& core, const Request& request,
 }
 
 Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope) {
+  CASBOOK_ASSERT(!is_slow(envelope.request));
   const Request& request = envelope.request;
   if (const auto* asked = std::get_if<Credits>(&request))
     return as_answer(decide(session, *asked, envelope.admission));

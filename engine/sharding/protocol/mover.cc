@@ -2,6 +2,7 @@
 
 #include <thread>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "crossing/transit.h"
 #include "slots/moved_leases.h"
@@ -147,6 +148,7 @@ Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
 }
 
 Result<bool> Mover::move_next(const Layout& wanted) {
+  CASBOOK_ASSERT(wanted.owners.size() == kSlotCount);
   const book::SlotHead before = session_.slots().head();
   const auto movable = find_movable(wanted, before.group);
   if (!movable) return movable.error();
@@ -184,6 +186,8 @@ Result<bool> Mover::move_next(const Layout& wanted) {
 }
 
 Result<void> Mover::copy_and_give(const std::vector<uint32_t>& slots) {
+  CASBOOK_ASSERT(move_.phase == MovePhase::copying);
+  CASBOOK_ASSERT(!slots.empty() && slots.size() <= kSlotsPerMoveMax);
   book::SlotLoader loader(session_.writer(), session_.core().tables, set_of(slots), records_);
   for (size_t copy = 0; copy < kCopiesMax; ++copy) {
     SlotContents contents;
@@ -202,6 +206,7 @@ Result<void> Mover::copy_and_give(const std::vector<uint32_t>& slots) {
 // Only crossings that were open at the fence can still change these slots. If one ends during the
 // first load, the second load sees it.
 Result<void> Mover::copy_behind_fence(book::SlotLoader& loader, const book::SlotSet& slots) {
+  CASBOOK_ASSERT(move_.phase == MovePhase::fenced);
   SlotContents first;
   if (auto loaded = loader.load(first); !loaded) return loaded.error();
   for (;; std::this_thread::sleep_for(std::chrono::microseconds(200))) {
@@ -265,11 +270,13 @@ Result<void> Mover::tell(MoveStep::Kind kind, std::vector<uint32_t> slots, SlotC
 }
 
 Result<void> Mover::hand_over() {
+  CASBOOK_ASSERT(move_.phase == MovePhase::given);
   if (auto told = tell(MoveStep::Kind::adopt, list_moving()); !told) return told;
   return enter(MovePhase::clearing);
 }
 
 Result<void> Mover::clear() {
+  CASBOOK_ASSERT(move_.phase == MovePhase::clearing);
   const book::SlotSet slots = set_of(list_moving());
   book::SlotStore store(session_.writer(), session_.core().tables, move_);
   if (auto emptied = store.empty(slots); !emptied) return emptied;
@@ -283,6 +290,10 @@ Result<void> Mover::clear() {
 }
 
 Result<void> Mover::enter(MovePhase phase, void (*change)(SlotState&, const book::Move&)) {
+  // Slots are given away only behind the fence, and are never taken back after that.
+  CASBOOK_ASSERT(phase != MovePhase::given || move_.phase == MovePhase::fenced);
+  CASBOOK_ASSERT(phase != MovePhase::withdrawn || move_.phase == MovePhase::copying ||
+                 move_.phase == MovePhase::fenced);
   auto entered = session_.edit([&](book::SlotEdit& edit) -> Result<bool> {
     if (edit.head().move != move_)
       return base::error_of(Code::undone, "another process has ended the slot move");

@@ -1,5 +1,7 @@
 #include "protocol/statement_search.h"
 
+#include "base/assert.h"
+
 namespace casbook::sharding {
 
 namespace {
@@ -114,12 +116,14 @@ Result<StatementSearch::Point> StatementSearch::find_end(const StatementQuery& q
 }
 
 Result<PastBalance> StatementSearch::read_balance(const Point& point) {
+  CASBOOK_ASSERT(point.stay < stays_.size());
   return groups_.ask(ReadPastBalance{stays_[point.stay].group, account_, point.lsn});
 }
 
 // Returns whether the statement continues in the next stay.
 Result<bool> StatementSearch::add_lines(size_t index, const Point& begin, const Point& end,
                                         const StatementQuery& query, GroupStatement& page) {
+  CASBOOK_ASSERT(page.lines.size() < query.count);
   if (Result<bool> exists = load_stay(index); !exists || !*exists) return exists;
   const book::Stay& stay = stays_[index];
   auto read =

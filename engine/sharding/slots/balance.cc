@@ -4,6 +4,8 @@
 #include <cmath>
 #include <numeric>
 
+#include "base/assert.h"
+
 namespace casbook::sharding {
 
 namespace {
@@ -30,6 +32,7 @@ double place_hot_slots(std::vector<uint32_t>& owners, const std::vector<double>&
 }  // namespace
 
 std::vector<double> share_load(const book::SlotWeights& weights) {
+  CASBOOK_ASSERT(weights.accounts.size() == kSlotCount && weights.payments.size() == kSlotCount);
   std::vector<double> loads(kSlotCount, kEvenPart / kSlotCount);
   double sum = kEvenPart;
   for (const std::vector<uint64_t>* counts : {&weights.accounts, &weights.payments}) {
@@ -48,6 +51,8 @@ std::vector<double> share_load(const book::SlotWeights& weights) {
 // Between two groups that share the load, a slot moves only if that improves their balance.
 std::vector<uint32_t> balance_slots(std::vector<uint32_t> owners, const std::vector<double>& loads,
                                     const std::set<uint32_t>& groups) {
+  CASBOOK_ASSERT(!groups.empty());
+  CASBOOK_ASSERT(owners.size() == kSlotCount && loads.size() == kSlotCount);
   std::set<uint32_t> open = groups;
   std::vector<bool> is_hot(kSlotCount);
   const double share = place_hot_slots(owners, loads, open, is_hot);

@@ -13,6 +13,7 @@
 #include "backup/file_copy.h"
 #include "backup/history_copy.h"
 #include "backup/saved_states.h"
+#include "base/assert.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/sleep.h"
@@ -381,6 +382,7 @@ Result<void> BackupWriter::add_records(const Original& original, Manifest& next)
 }
 
 Result<void> BackupWriter::commit(Manifest next) {
+  CASBOOK_ASSERT(lock_ != nullptr);  // A backup has one writer.
   if (is_current_ && next.files == manifest_.files &&
       next.head.dropped_lsn == manifest_.head.dropped_lsn)
     return {};

@@ -6,6 +6,7 @@
 #include "backup/backup_lock.h"
 #include "backup/file_copy.h"
 #include "backup/history_copy.h"
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/incarnation_text.h"
 #include "base/random_word.h"
@@ -239,6 +240,7 @@ void end_restore(journal::Storage& journal) {
 
 Result<void> restore_runs(const Start& start, uint64_t spilled, const std::string& to) {
   if (spilled == 0) return {};
+  CASBOOK_ASSERT(start.part != nullptr);
   const auto chain = open_runs_of(*start.part, start);
   if (!chain) return chain.error();
   Result<void> sound = chain->first_error;

@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "backup/file_copy.h"
+#include "base/assert.h"
 #include "base/error.h"
 #include "history/index/run_merge.h"
 #include "journal/entry_mending.h"
@@ -139,6 +140,7 @@ Result<void> HistoryCopy::copy(const HistoryReader& from, const past::Stretch& s
 }
 
 Result<FileList> HistoryCopy::write(const arena::FixedHeader& layout, const ReadRecords& read) {
+  CASBOOK_ASSERT(archive_ != nullptr);
   journal::PrefixedStorage unfinished(*archive_, kUnfinishedPrefix);
   const auto leftovers = unfinished.list();
   if (!leftovers) return leftovers.error();

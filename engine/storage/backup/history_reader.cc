@@ -42,6 +42,8 @@ Result<const past::Stretch*> HistoryReader::find(uint64_t lsn) {
 Result<void> HistoryReader::read(const past::Stretch& stretch, past::Range range,
                                  const past::WordSink& sink) const {
   CASBOOK_ASSERT(stored_ != nullptr);
+  const std::span<const past::Stretch> known = stored_->stretches();
+  CASBOOK_ASSERT(known.data() <= &stretch && &stretch < known.data() + known.size());
   past::Selection wanted(range);
   return stored_->read(stretch, wanted, sink);
 }

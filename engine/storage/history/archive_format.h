@@ -6,6 +6,7 @@
 // In formats 1 and 2, a section has one large frame and a header in place of the directory.
 #pragma once
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "history/archive_file.h"
 
@@ -32,7 +33,10 @@ struct FrameDirectory {
   Frame frames[kFramesMax];
 
   // Precondition of these two: `count` is at most kFramesMax.
-  uint64_t bytes() const { return offsetof(FrameDirectory, frames) + count * sizeof(Frame); }
+  uint64_t bytes() const {
+    CASBOOK_ASSERT(count <= kFramesMax);
+    return offsetof(FrameDirectory, frames) + count * sizeof(Frame);
+  }
   uint64_t sum(uint64_t first_lsn) const {
     return base::hash_bytes(reinterpret_cast<const char*>(this) + sizeof checksum,
                             bytes() - sizeof checksum, first_lsn);

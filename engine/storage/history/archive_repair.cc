@@ -115,6 +115,7 @@ Result<void> RecordReceiver::take_layout(std::span<const std::byte> message) {
 }
 
 Result<void> RecordReceiver::take_record(std::span<const uint64_t> record) {
+  CASBOOK_ASSERT(writer_ && written_);  // A layout came first, and no write has failed.
   if (rest_.is_empty() || !log::is_record(record)) return describe_mismatch();
   const Position position = position_in(record);
   if (position.lsn() != rest_.first || position < last_taken_ ||

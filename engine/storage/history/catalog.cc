@@ -35,8 +35,11 @@ Listing::Listing(std::shared_ptr<const Stored> stored, IndexFiles index, bool is
     : stored_(std::move(stored)),
       index_(std::move(index)),
       contents_{stored_->dropped_lsn(), is_archive_active, stored_->retention().begins_ms} {
-  for (const RunFile& run : index_.runs)
+  for (const RunFile& run : index_.runs) {
+    CASBOOK_ASSERT(contents_.index_runs.empty() ||
+                   contents_.index_runs.back().records.last < run.records().first);
     contents_.index_runs.push_back({run.records(), run.header().dates});
+  }
   for (const Stretch& stretch : stored_->stretches()) {
     contents_.stored.push_back(stretch.range);
     if (stretch.fault) contents_.unreadable.push_back(stretch.range);

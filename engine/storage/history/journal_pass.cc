@@ -83,6 +83,7 @@ void JournalPass::begin_after(Position position) {
 }
 
 void JournalPass::advance(Range visited, const Visit& visit, const MustStop& must_stop) {
+  CASBOOK_ASSERT(has_begun_ && (visit || visited.is_empty()));
   if (!sum_ || read_entries(visited, visit, must_stop) != BodyEnd::malformed) return;
   sum_.reset();
   archive_.drop();

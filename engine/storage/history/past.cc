@@ -6,6 +6,7 @@
 #include "api/log_impl.h"
 #include "api/lookup.h"
 #include "api/payment_uses.h"
+#include "base/assert.h"
 #include "base/error.h"
 #include "book/accounts/reading.h"
 #include "book/accounts/shown_payments.h"
@@ -37,7 +38,10 @@ LogRecord show_record(const api::Core& core, const log::Record& record) {
 }  // namespace
 
 Past::Past(Book book, std::unique_ptr<Timeline> timeline)
-    : book_(std::move(book)), timeline_(std::move(timeline)) {}
+    : book_(std::move(book)), timeline_(std::move(timeline)) {
+  CASBOOK_ASSERT(timeline_ && timeline_->is_open());
+}
+
 Past::Past(Past&&) noexcept = default;
 Past::~Past() = default;
 

@@ -7,6 +7,8 @@
 
 #include <casbook/types.h>
 
+#include "base/assert.h"
+
 namespace casbook::past {
 
 // LSNs, both included.
@@ -35,7 +37,10 @@ class Selection {
   bool is_done() const { return at_ == ranges_.size(); }
   bool has_next_in(Range range) const { return !is_done() && range.has(next()); }
   // Precondition of these two: !is_done().
-  uint64_t next() const { return ranges_[at_].first; }
+  uint64_t next() const {
+    CASBOOK_ASSERT(!is_done());
+    return ranges_[at_].first;
+  }
   void advance();
   void drop_rest() { at_ = ranges_.size(); }
   // Returns how many LSNs advance() has consumed.

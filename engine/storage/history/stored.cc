@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
@@ -272,6 +273,7 @@ const Stretch* Stored::find(uint64_t lsn) const {
 
 Result<void> Stored::read(const Stretch& stretch, Selection& wanted, const WordSink& sink) const {
   if (!wanted.has_next_in(stretch.range)) return {};
+  CASBOOK_ASSERT(!stretch.file || (stretch.storage && !stretch.fault));
   if (stretch.fault) return *stretch.fault;
   if (stretch.file) return read_archive_file(*stretch.storage, *stretch.file, wanted, sink);
   journal::EntryReader reader = read_entries_from(*journal_, segments_, wanted.next());

@@ -96,6 +96,7 @@ Result<void> Timeline::list() {
 }
 
 bool Timeline::has(Range range) const {
+  CASBOOK_ASSERT(is_open());
   const auto has_all = [&](const Range& run) { return run.has(range); };
   return range.is_empty() || std::ranges::any_of(runs_, has_all);
 }

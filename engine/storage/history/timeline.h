@@ -32,6 +32,7 @@ class Timeline {
   enum class Tail { awaited, omitted };
   // Finds the end, and lists what is there. Errors: any error of Catalog::list().
   Result<void> open(Tail tail = Tail::awaited);
+  bool is_open() const { return source_ != nullptr; }
   std::string directory() const { return find_journal_directory(*core_); }
   const api::Core& core() const { return *core_; }
   // Returns the last record that no recovery undoes, as of open().

@@ -118,6 +118,7 @@ Result<void> DiskQueue::submit() {
 
 // Processes the ring's completions. Blocks for one first, unless fallback jobs are waiting.
 void DiskQueue::await_ring(Lock& lock) {
+  CASBOOK_ASSERT(lock.owns_lock() && ring_);
   io_uring_cqe* entry = nullptr;
   if (plain_.empty()) {
     lock.unlock();
@@ -136,6 +137,7 @@ void DiskQueue::await_ring(Lock& lock) {
 void DiskQueue::note_result(size_t slot, bool is_of_sync, int result) {
   if (!slots_[slot]) return;  // a short submission split the pair, and the queue has failed
   Job& job = *slots_[slot];
+  CASBOOK_ASSERT(in_ring_ != 0);
   const bool is_short = !is_of_sync && static_cast<size_t>(result) != job.bytes.size();
   (is_of_sync ? job.sync : job.write)->error_number = result < 0 ? -result : is_short ? EAGAIN : 0;
   if (!is_of_sync && job.sync) {
@@ -165,6 +167,7 @@ void DiskQueue::note_result(size_t slot, bool is_of_sync, int result) {
 }
 
 void DiskQueue::run_plainly(Lock& lock) {
+  CASBOOK_ASSERT(lock.owns_lock() && !plain_.empty());
   Job job = plain_.front();
   plain_.pop_front();
   lock.unlock();

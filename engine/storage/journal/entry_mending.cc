@@ -65,6 +65,7 @@ bool complete_from_stored_header(EntryHeader& header, std::span<const std::byte>
 }
 
 Result<void> write_differing_blocks(File& file, uint64_t offset, std::span<const std::byte> bytes) {
+  CASBOOK_ASSERT(bytes.size() % kBlockBytes == 0);
   alignas(kBlockBytes) std::byte stored[kBlockBytes];
   alignas(kBlockBytes) std::byte right[kBlockBytes];
   for (uint64_t at = 0; at < bytes.size(); at += kBlockBytes) {

@@ -299,6 +299,7 @@ Result<void> IdStore::verify_suspects(const MustStop& must_stop) {
 
 Result<void> IdStore::replace_filter(const MustStop& must_stop) {
   std::unique_lock lock(changing_);
+  CASBOOK_ASSERT(filter_.file != nullptr);
   const std::vector<RunHeader> runs = sound_;
   const bool has_former = filter_.file->has_name();
   const bool is_doubtful = filter_.is_damaged || filter_.unverified != 0;

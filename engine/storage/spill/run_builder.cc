@@ -4,6 +4,7 @@
 #include <map>
 #include <numeric>
 
+#include "base/assert.h"
 #include "base/hash.h"
 #include "book/accounts/payment_record.h"
 #include "book/spill/spill_state.h"
@@ -44,6 +45,7 @@ void RunBuilder::add(const SpillEntry& entry) {
   if (chunks_.empty() || chunks_.back().size() + entry.size() > kChunkWords)
     chunks_.emplace_back().reserve(kChunkWords);
   std::vector<uint64_t>& chunk = chunks_.back();
+  CASBOOK_ASSERT(chunk.size() + entry.size() <= chunk.capacity());
   const auto copied = chunk.insert(chunk.end(), entry.words().begin(), entry.words().end());
   places_.push_back({entry.hash(hash_seed_), &*copied});
 }

@@ -6,6 +6,7 @@
 // changes no answer. One thread.
 #pragma once
 
+#include "base/assert.h"
 #include "history/index/index_files.h"
 #include "history/timeline.h"
 
@@ -26,7 +27,7 @@ struct BatchLimits {
 class Index {
  public:
   // Precondition: `timeline` is open, and outlives the index.
-  explicit Index(Timeline& timeline) : timeline_(timeline) {}
+  explicit Index(Timeline& timeline) : timeline_(timeline) { CASBOOK_ASSERT(timeline.is_open()); }
 
   // Splits a range where runs begin and end.
   std::vector<IndexPart> split(Range range) const;

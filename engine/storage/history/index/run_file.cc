@@ -148,6 +148,7 @@ Result<std::vector<uint64_t>> RunFile::find_last(IndexKey key, Range range,
 }
 
 Result<std::vector<uint64_t>> RunFile::find_any(std::span<const IndexKey> keys, Range range) const {
+  CASBOOK_ASSERT(std::ranges::is_sorted(keys));
   constexpr uint64_t kLeavesWorthARead = 16;
   const uint64_t count = keys.size() * kLeavesWorthARead > header_.leaf_count ? kLeavesInRead : 1;
   std::vector<uint64_t> lsns;

@@ -94,6 +94,7 @@ MergeChoice choose_merge(std::span<const MergeCandidate> runs, size_t width) {
 }
 
 MergeChoice choose_merge(std::span<const Range> runs) {
+  CASBOOK_ASSERT(std::ranges::is_sorted(runs, {}, &Range::first));
   std::vector<MergeCandidate> candidates(runs.size());
   for (size_t i = 0; i < runs.size(); ++i)
     candidates[i] = {runs[i].count(), i != 0 && runs[i - 1].last + 1 != runs[i].first};

@@ -140,5 +140,18 @@ TEST(Calendar, ACutBeforeAWronglyDatedRecordIsDoubtful) {
   EXPECT_TRUE(log.find_cut(before_slow_ms).is_doubtful);
 }
 
+TEST(Calendar, ReportsDamageAroundOneTimeAfterItHasPassedOverItForAnother) {
+  std::vector<past::DateSpan> spans(1);
+  spans[0].dates.add(1, kStartMs);
+  spans[0].dates.add(2, kStartMs + kHourMs);
+  const auto split = [](const auto&, auto&) { return Result<void>(Code::damaged); };
+  const auto end = past::find_cut_among(spans, kStartMs + kDayMs, split);
+  ASSERT_TRUE(end);
+  EXPECT_EQ(end->lsn, 2u);
+  const auto begin = past::find_cut_among(spans, kStartMs + kMinuteMs, split);
+  ASSERT_FALSE(begin);
+  EXPECT_EQ(begin.error().code, Code::damaged);
+}
+
 }  // namespace
 }  // namespace casbook::calendar_test

@@ -182,7 +182,6 @@ class DateJudge {
 };
 
 Result<void> split_span(std::vector<DateSpan>& spans, size_t span, const SplitSpan& split) {
-  CASBOOK_ASSERT(!spans[span].is_even);
   std::vector<DateSpan> parts;
   if (auto done = split(spans[span], parts); !done) return done;
   const auto place = spans.erase(spans.begin() + static_cast<ptrdiff_t>(span));
@@ -218,7 +217,9 @@ Result<Cut> find_cut_among(std::vector<DateSpan>& spans, int64_t time_ms, const 
     DateJudge judge(spans);
     const Cut cut = judge.find_cut(time_ms);
     if (!judge.unclear()) return cut;
-    // Damage must not fail a period that lies elsewhere, so the summary then has to do.
+    CASBOOK_ASSERT(!spans[*judge.unclear()].is_even);
+    // Damage must not fail a period that lies elsewhere, so the summary then has to do. A later
+    // search for a time within that span still tries to split it, and so reports the damage.
     if (!split_span(spans, *judge.unclear(), split)) spans[*judge.unclear()].is_even = true;
   }
 }

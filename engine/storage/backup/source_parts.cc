@@ -38,7 +38,7 @@ Result<void> expect_same_history(const RestoreSource& source, const RestoreSourc
 void merge_notes(std::vector<journal::ResizeNote>& notes,
                  std::span<const journal::ResizeNote> more) {
   notes.insert(notes.end(), more.begin(), more.end());
-  std::ranges::sort(notes, {}, &journal::ResizeNote::name);
+  journal::sort_resize_notes(notes);
   const auto is_same = [](const auto& one, const auto& other) {
     return one.name() == other.name();
   };

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/assert.h"
 #include "journal/block_file.h"
 #include "journal/directory_storage.h"
 #include "journal/installation.h"
@@ -49,12 +50,17 @@ Result<std::vector<ResizeNote>> list_resize_notes(const Storage& storage) {
     if (!note && note.error().code != Code::damaged) return note.error();
     if (note && note->name() == name) notes.push_back(*note);
   }
-  std::ranges::sort(
-      notes, {}, [](const ResizeNote& note) { return std::pair(note.after.value, note.number); });
+  sort_resize_notes(notes);
   return notes;
 }
 
+void sort_resize_notes(std::span<ResizeNote> notes) {
+  std::ranges::sort(
+      notes, {}, [](const ResizeNote& note) { return std::pair(note.after.value, note.number); });
+}
+
 size_t count_notes_before(std::span<const ResizeNote> notes, const CheckpointHeader& checkpoint) {
+  CASBOOK_ASSERT(std::ranges::is_sorted(notes, {}, &ResizeNote::after));
   // At the checkpoint's own position, the random ID of the arena's file decides.
   const auto last = std::find_if(notes.rbegin(), notes.rend(), [&](const ResizeNote& note) {
     return note.after.value < checkpoint.position ||

@@ -34,6 +34,8 @@ Result<void> write_resize_note(Storage& storage, const ResizeNote& note);
 // Returns the notes, oldest first. It leaves out a damaged one, because only a replay across that
 // resize needs it, and such a replay then fails.
 Result<std::vector<ResizeNote>> list_resize_notes(const Storage& storage);
+// Puts the oldest first. Their names have another order, because those have no leading zeros.
+void sort_resize_notes(std::span<ResizeNote> notes);
 // Returns how many of the ordered `notes` describe resizes that came before a checkpoint.
 size_t count_notes_before(std::span<const ResizeNote> notes, const CheckpointHeader& checkpoint);
 

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 
 #include "base/assert.h"
+#include "base/error.h"
 #include "base/probe.h"
 
 namespace casbook::spill {
@@ -66,7 +67,8 @@ IdRunWriter::IdRunWriter(journal::Storage& storage, const std::string& purpose, 
   header_.summary.salt = run.salt;
 }
 
-void IdRunWriter::summarise(const book::SpillEntry& entry) {
+// Returns false if a lookup could find the entry neither by the filter, nor by its number or date.
+bool IdRunWriter::try_summarise(const book::SpillEntry& entry) {
   book::RunSummary& summary = header_.summary;
   ++header_.entries;
   header_.ids += entry.is_id();
@@ -81,10 +83,11 @@ void IdRunWriter::summarise(const book::SpillEntry& entry) {
     summary.numbers = summary.numbers.join({number, number});
   } else {
     const int64_t date_ms = entry.form().own_time_ms();
-    CASBOOK_ASSERT(date_ms >= 0);
+    if (date_ms < 0) return false;
     summary.first_date_ms = std::min(summary.first_date_ms, date_ms);
     summary.last_date_ms = std::max(summary.last_date_ms, date_ms);
   }
+  return true;
 }
 
 Result<void> IdRunWriter::flush() {
@@ -97,7 +100,10 @@ Result<void> IdRunWriter::flush() {
 }
 
 Result<void> IdRunWriter::add(const book::SpillEntry& entry, uint64_t hash) {
-  CASBOOK_ASSERT(hash >= last_hash_ && header_.summary.range.has(entry.position()));
+  CASBOOK_ASSERT(header_.summary.range.has(entry.position()));
+  if (hash < last_hash_ || !try_summarise(entry))
+    return base::error_of(Code::damaged, "an entry for " + header_.summary.range.name() +
+                                             " is out of order or malformed");
   last_hash_ = hash;
   if (pages_.empty() || pages_.back().used + entry.size() > std::size(pages_.back().body)) {
     if (pages_.size() == kPagesInWrite)
@@ -108,7 +114,6 @@ Result<void> IdRunWriter::add(const book::SpillEntry& entry, uint64_t hash) {
   std::ranges::copy(entry.words(), page.body + page.used);
   page.used += entry.size();
   page.last_hash = hash;
-  summarise(entry);
   return {};
 }
 

@@ -43,13 +43,14 @@ class IdRunWriter {
  public:
   IdRunWriter(journal::Storage& storage, const std::string& purpose, const NewRun& run);
 
-  // Precondition: the hashes ascend, and the entry is within the range.
+  // A merge passes on the entries of files, so it fails with damaged unless the hashes ascend and a
+  // lookup can find the entry. Precondition: the entry is within the range.
   Result<void> add(const book::SpillEntry& entry, uint64_t hash);
   // `numbers` must contain the numbers that are not filtered.
   Result<book::RunHeader> finish(const book::NumberRanges& numbers, int64_t forgotten_ms);
 
  private:
-  void summarise(const book::SpillEntry& entry);
+  bool try_summarise(const book::SpillEntry& entry);
   Result<void> flush();
 
   UnfinishedRun file_;

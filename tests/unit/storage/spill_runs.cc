@@ -12,6 +12,7 @@
 #include "spill/record_entries.h"
 #include "spill/run_builder.h"
 #include "spill/run_copy.h"
+#include "spill/run_writer.h"
 #include "support/random.h"
 #include "support/spilled_book.h"
 
@@ -400,6 +401,33 @@ TEST(IdAudit, FindsAnIdThatTheBookHasForgottenWithinItsWindow) {
     must(b.session.pay(Payment(payment_id(id)).debit(b.world, 1).credit(b.open(id), 1)));
   }
   EXPECT_TRUE(audit().empty());
+}
+
+// Memory that fails while a run is written leaves wrong entries under a valid checksum.
+TEST(IdRuns, WithMalformedEntriesAreDamageAndNotADefect) {
+  Spilled b;
+  for (const char* id : {"first", "second", "third"}) ASSERT_EQ(b.pay(id), kDone);
+  b.spill();
+  const SpillRange range = b.ids.state().sound.front();
+  std::vector<std::vector<uint64_t>> entries;
+  must(must(book::RunReader::open(b.ids.directory(), range)).scan([&](const auto& entry) {
+    entries.emplace_back(entry.words().begin(), entry.words().end());
+  }));
+  ASSERT_GE(entries.size(), 3u);
+  const ScratchDirectory directory;
+  auto storage = journal::DirectoryStorage::at(directory.path());
+  const spill::NewRun run{range, b.core->store.mapping().geometry().hash_seed};
+  spill::IdRunWriter reversed(storage, "reversed", run);
+  for (auto words = entries.rbegin(); words != entries.rend(); ++words)
+    must(reversed.add(book::SpillEntry(words->data()), 0));
+  must(reversed.finish({}, -1));
+  const auto input = must(book::RunReader::open(directory.path(), range));
+  EXPECT_EQ(code_of(spill::merge_id_runs({&input, 1}, {storage, "merge", 1}, {}, b.never)),
+            Code::damaged);
+
+  entries[0][0] &= ~book::SpillEntry::kFilteredBit;
+  spill::IdRunWriter unfiltered(storage, "unfiltered", run);
+  EXPECT_EQ(code_of(unfiltered.add(book::SpillEntry(entries[0].data()), 0)), Code::damaged);
 }
 
 TEST(NumberRanges, NeverLoseANumber) {

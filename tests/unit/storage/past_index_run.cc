@@ -4,9 +4,13 @@
 
 #include <set>
 
+#include "api/book_impl.h"
+#include "history/catalog.h"
+#include "history/index/indexer.h"
 #include "history/index/run_merge.h"
 #include "support/faulty_storage.h"
 #include "support/index_runs.h"
+#include "support/small_book.h"
 
 namespace casbook::past_index_run_test {
 namespace {
@@ -29,6 +33,12 @@ std::vector<uint64_t> list_lsns(const std::vector<IndexEntry>& entries, past::In
 
 Result<RunFile> open_only_run(const FaultyStorage& disk) {
   return RunFile::open(disk, must(past::list_run_names(disk)).at(0));
+}
+
+TEST(Indexer, RefusesABookThatNamesNoJournal) {
+  const test_support::SmallBook b;
+  const auto catalog = std::make_shared<past::Catalog>(BookAccess::core_of(b.book));
+  EXPECT_EQ(code_of(past::update_index(catalog)), Code::not_served);
 }
 
 TEST(IndexRun, FindsWhatWasWritten) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/error.h"
 #include "history/index/index.h"
 #include "history/index/new_run.h"
 #include "history/index/run_merge.h"
@@ -154,7 +155,8 @@ class Indexer {
 Result<uint64_t> update_index(const std::shared_ptr<Catalog>& catalog,
                               const IndexerOptions& options) {
   const std::string directory = find_journal_directory(*catalog->core());
-  CASBOOK_ASSERT(!directory.empty() && options.chunk_records != 0);
+  if (directory.empty()) return base::error_of(Code::not_served, "the book names no journal");
+  CASBOOK_ASSERT(options.chunk_records != 0);
   CASBOOK_ASSERT(options.new_records_min != 0 && options.new_records_max != 0);
   CASBOOK_ASSERT(options.new_records_max <= uint64_t{1} << kRunOffsetBits);
   const auto storage = journal::DirectoryStorage::open(index_path(directory));

@@ -27,7 +27,8 @@ struct IndexerOptions {
 // that cannot be read are skipped, and the first such error is returned at the end. Otherwise it
 // returns the LSN after which it has left the records for a later run.
 // Preconditions: the journal has an archive, and no other indexer runs.
-// Errors: wait_cancelled, damaged, past_missing, those of the disk.
+// Errors: not_served if the book names no journal; wait_cancelled, damaged, past_missing, those of
+// the disk.
 Result<uint64_t> update_index(const std::shared_ptr<Catalog>& catalog,
                               const IndexerOptions& options = {});
 // Does the merges that may take minutes. It may run beside an update with the same options.

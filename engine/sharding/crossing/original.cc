@@ -68,8 +68,9 @@ const RecordedPayment& Original::whole() const {
 }
 
 const RecordedPayment* Original::find_booking(uint32_t line) const {
+  if (line >= whole().lines.size()) return nullptr;
   for (const RecordedPayment& record : records) {
-    const uint32_t own = record.find_line(whole().lines.at(line).account);
+    const uint32_t own = record.find_line(whole().lines[line].account);
     if (own < record.lines.size() && !record.lines[own].is_remote) return &record;
   }
   return nullptr;
@@ -138,7 +139,8 @@ Result<OriginalSums> add_up_refunds(const api::Core& core, const book::HoldTable
   }
   for (const uint32_t line : counted) {
     const RecordedPayment* const record = original.find_booking(line);
-    CASBOOK_ASSERT(record);
+    if (!record)
+      return base::error_of(Code::damaged, "another group has described a payment wrongly");
     const ExternalId& account = original.whole().lines[line].account;
     const book::HoldKey key = record->key_of_moved_sums(account);
     if (slots.state(slot_of(AccountId{account})).group == group) {

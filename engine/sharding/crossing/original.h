@@ -70,8 +70,8 @@ struct OriginalSums {
   std::vector<book::SumsCell> own{};        // this book's cells
   std::optional<uint64_t> floor_version{};  // of the cell with the refund floor, if that applies
 };
-// Errors: payment_too_old; slot_moving if `original` lacks the sums of an account that has left.
-// Precondition: each counted line has its booking.
+// Errors: payment_too_old; slot_moving if `original` lacks the sums of an account that has left;
+// damaged if a counted line has no booking, because the records contradict each other.
 Result<OriginalSums> add_up_refunds(const api::Core& core, const book::HoldTable& table,
                                     const Original& original, std::span<const uint32_t> counted);
 

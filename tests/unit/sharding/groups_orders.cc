@@ -53,6 +53,17 @@ TEST_F(Orders, KeepTheSlotOfTheFeeAccountUntilTheyHaveEnded) {
   EXPECT_EQ(funds(), "50/0 47/0 3/0");
 }
 
+TEST_F(Orders, AreNotRefundedByRecordsThatContradictEachOther) {
+  const sharding::RecordedPayment::Line payer{account_id("alice").value, "EUR", Side::debit, 5};
+  const sharding::RecordedPayment::Line payee{account_id("bob").value, "EUR", Side::credit, 5,
+                                              true};
+  const sharding::Original original{.records = {{.group = 2, .lines = {payer, payee}}}};
+  const api::Core& core = (*books)[1].pinned_session->core();
+  const book::HoldTable table(core.store, core.tables);
+  for (const uint32_t line : {1u, 2u})
+    EXPECT_EQ(code_of(sharding::add_up_refunds(core, table, original, {&line, 1})), Code::damaged);
+}
+
 TEST_F(Orders, KeepAHoldFromEndingWhileItsCaptureCrosses) {
   hold(80, 1h);
   EXPECT_EQ(code_of(books->order("sale", kSale, part_of("h"))), Code::outcome_unknown);

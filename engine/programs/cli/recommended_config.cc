@@ -8,6 +8,7 @@
 #include "arena/available_memory.h"
 #include "base/assert.h"
 #include "base/byte_size.h"
+#include "cli/host_addresses.h"
 #include "maintenance/host/arena_room.h"
 #include "maintenance/host/book_rights.h"
 #include "shared/output.h"
@@ -31,7 +32,8 @@ uint64_t choose_memory_max(const HostPlan& plan) {
   constexpr uint64_t kMib = 1 << 20;
   constexpr uint64_t kGib = 1 << 30;
   const uint64_t usual = std::max(plan.book_memory_bytes / 2, 2 * kGib) / kGib * kGib;
-  return std::clamp(find_capacity(plan.arena_directory) / 2 / kMib * kMib, kMib, usual);
+  const uint64_t capacity = find_capacity(plan.arena_directory) / plan.book_count;
+  return std::clamp(capacity / 2 / kMib * kMib, kMib, usual);
 }
 
 CreateOptions choose_limits(const HostPlan& plan, uint64_t memory_bytes_max) {
@@ -83,21 +85,19 @@ mode = "0660"
 )";
 }
 
-void format_cluster(const HostPlan& plan, std::ostream& out) {
-  CASBOOK_ASSERT(plan.node >= 1 && plan.node <= plan.nodes.size());
+void format_gateway(const HostPlan& plan, std::ostream& out) {
+  std::vector<std::string> listen{"127.0.0.1:" + std::to_string(plan.gateway_port)};
+  if (plan.is_gateway_public) listen = add_own_address(listen, plan.own_address());
   out << R"(
-# The hosts that replicate the book. Only "node" differs between their files.
-# The hosts must reach each other's port over both UDP and TCP.
-[cluster]
-id = )"
-      << toml_string(plan.book) << "\nnode = " << plan.node << "\nnodes = [\n";
-  for (size_t i = 0; i < plan.nodes.size(); ++i)
-    out << "  {id = " << i + 1 << ", address = " << toml_string(plan.nodes[i]) << "},\n";
-  out << "]\nkey_file = " << toml_string(plan.files + ".key") << R"(
-forward = true             # every host takes payments and leases, which the leader carries out
-rebuild_diverged = true    # a host whose memory went wrong saves the evidence and rebuilds its book
-mode = "unicast"           # works on every network, while "multicast" sends each entry only once
+# Locks and payments for Redis clients. For clients on other hosts, "listen" needs
+# an address of this host. Set tls_certificate and tls_key unless you trust the network.
 )";
+  if (!plan.nodes.empty())
+    out << "# In a cluster, this applies to every host: each of them serves any client.\n";
+  out << "[gateway]\nlisten = " << format_toml_list(listen)
+      << "\nusers = " << toml_string(plan.files + ".users") << '\n';
+  if (!plan.gateway_peers.empty())
+    out << "peers = " << format_toml_list(plan.gateway_peers) << '\n';
 }
 
 }  // namespace
@@ -122,24 +122,44 @@ archive = true             # keeps all records, compressed, for statements and l
     out << "# Once this file says that the book was served, a missing journal is an error.\n"
         << "marker_file = " << toml_string(plan.files + kMarkerEnding) << '\n';
   else
-    format_cluster(plan, out);
+    out << format_cluster_table(plan);
   out << R"(
 # Serves the status page /ui, /metrics, /healthz and /readyz, without a password.
 # To open the page under another name than this host's, list that name in "hosts".
 # To see the values of leases after a login, name a file in "password_file".
 [metrics]
 address = "127.0.0.1:)"
-      << plan.metrics_port << R"("
-
-# Locks and payments for Redis clients. For clients on other hosts, add an
-# address of this host to "listen", and set tls_certificate and tls_key.
-)";
-  if (!plan.nodes.empty())
-    out << "# In a cluster, do this on every host: each of them serves any client.\n";
-  out << R"([gateway]
-listen = ["127.0.0.1:)"
-      << plan.gateway_port << "\"]\nusers = " << toml_string(plan.files + ".users") << '\n';
+      << plan.metrics_port << "\"\n";
+  format_gateway(plan, out);
   return out.str();
+}
+
+std::string format_cluster_table(const HostPlan& plan) {
+  CASBOOK_ASSERT(plan.node >= 1 && plan.node <= plan.nodes.size());
+  std::ostringstream out;
+  out << R"(
+# The hosts that replicate the book. This host is the one that "node" names.
+# The hosts must reach each other's port over both UDP and TCP.
+[cluster]
+id = )"
+      << toml_string(plan.book) << "\nnode = " << plan.node << "\nnodes = [\n";
+  for (size_t i = 0; i < plan.nodes.size(); ++i)
+    out << "  {id = " << i + 1 << ", address = " << toml_string(plan.nodes[i]) << "},\n";
+  out << "]\nkey_file = " << toml_string(plan.files + kKeyEnding) << R"(
+forward = true             # every host takes payments and leases, which the leader carries out
+rebuild_diverged = true    # a host whose memory went wrong saves the evidence and rebuilds its book
+mode = "unicast"           # works on every network, while "multicast" sends each entry only once
+)";
+  if (plan.is_joining)
+    out << "join = true                # with an empty journal, this host fetches a copy of the "
+           "book\n";
+  return out.str();
+}
+
+std::string format_toml_list(const std::vector<std::string>& texts) {
+  std::string list;
+  for (const std::string& text : texts) list += (list.empty() ? "" : ", ") + toml_string(text);
+  return "[" + list + "]";
 }
 
 std::string format_users(const HostPlan& plan, const std::string& payer_hash,

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -12,16 +13,29 @@ namespace casbook::cli {
 constexpr const char* kPayerEnding = ".password";
 constexpr const char* kAdminEnding = ".admin-password";
 constexpr const char* kMarkerEnding = ".served";  // for journal.marker_file
+constexpr const char* kKeyEnding = ".key";        // for cluster.key_file
+
+constexpr uint16_t kMetricsPort = 9464;
+constexpr uint16_t kGatewayPort = 7379;
+
+// The text of each file that one host installs, by the file's name.
+using HostFiles = std::map<std::string, std::string>;
 
 struct HostPlan {
   std::string book;
   std::string arena_directory, journal_directory;
   std::string files;            // the path of the configuration without ".toml"
   bool is_for_service = false;  // the book belongs to the user and the group casbook
-  uint16_t metrics_port = 9464, gateway_port = 7379;
+  uint16_t metrics_port = kMetricsPort, gateway_port = kGatewayPort;
   std::vector<std::string> nodes{};  // "10.0.0.1:7400"; empty for a single host
   size_t node = 0;                   // this host among them, from 1
   uint64_t book_memory_bytes = 0;    // from which the limits follow
+  uint64_t book_count = 1;           // of the books that share the file system in memory
+  bool is_joining = false;
+  bool is_gateway_public = false;            // it also listens on this host's address in `nodes`
+  std::vector<std::string> gateway_peers{};  // "1=127.0.0.1:7379"
+
+  const std::string& own_address() const { return nodes.at(node - 1); }
 };
 
 // Returns the memory that a book in this directory may count on: half of this host's, or the size
@@ -29,6 +43,9 @@ struct HostPlan {
 uint64_t find_book_memory(const std::string& arena_directory);
 // Returns the TOML text, with comments.
 std::string format_config(const HostPlan& plan);
+// Returns only the table [cluster] of that text.
+std::string format_cluster_table(const HostPlan& plan);
+std::string format_toml_list(const std::vector<std::string>& texts);
 // Returns the gateway's file of users.
 std::string format_users(const HostPlan& plan, const std::string& payer_hash,
                          const std::string& admin_hash);

@@ -17,9 +17,9 @@ constexpr CommandText kGrowText{
     "grow", "Turn a single host into a cluster while it serves the book",
     "Run this on the host that has the book. CONFIG is the configuration file of its\n"
     "daemon, with a [cluster] section added. Start the other hosts with join = true\n"
-    "and an empty journal directory. Each receives a copy of the book, and then\n"
-    "becomes a voter. If this host's daemon is not running, it becomes the first node\n"
-    "of the cluster at its next start.\n"
+    "and an empty journal directory. casbook init --grow writes all these files. Each\n"
+    "host receives a copy of the book, and then becomes a voter. If this host's daemon\n"
+    "is not running, it becomes the first node of the cluster at its next start.\n"
     "\n"
     "Sessions stay open. Their calls fail with not_leader for about as long as an\n"
     "election takes.\n"

@@ -1,0 +1,26 @@
+// Derives the files of a cluster from those of a single host, for `casbook init --grow`.
+//
+// The single host becomes node 1, and the others join. Because they wait for a copy of its book,
+// they cannot found an empty cluster of their own. Every host gets the single host's configuration
+// with its comments. Only [cluster] and the addresses to listen on differ.
+#pragma once
+
+#include <filesystem>
+#include <set>
+
+#include "cli/recommended_config.h"
+
+namespace casbook::cli {
+
+struct GrownCluster {
+  std::filesystem::path config_file;  // the same on every host
+  std::string key_file;
+  std::vector<HostFiles> hosts;    // without the key
+  std::set<std::string> warnings;  // of what is left for the operator to do
+};
+
+// Reads the configuration at the absolute `path`, and writes nothing. Of `plan`, it uses the book,
+// the nodes and is_gateway_public. Errors: bad_argument, file_exists, and those of reading a file.
+Result<GrownCluster> derive_cluster(const std::filesystem::path& path, HostPlan plan);
+
+}  // namespace casbook::cli

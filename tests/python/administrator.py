@@ -8,19 +8,14 @@ from manual import RUNBOOK, is_shown_by, read_blocks
 from scene import Scene, until
 
 RUNBOOK_VARIABLES = RUNBOOK["Before you begin"][0][1]
-
-# The machines share a processor and a disk with other tests, which would cause elections.
-SLOW_DOWN_ELECTIONS = r"""
-for file in till-hosts/*/till.toml; do
-  [[ ! -f $file ]] || grep -q ^election_timeout $file || sed -i '/^\[cluster\]/a election_timeout = "1s"' $file
-done
-"""
+USERS = {"root": "root", "an ordinary user": "ann"}
 
 
 class Administrator(Scene):
-    """A subclass names its page, and each test sets `hosts`."""
+    """A subclass names its page and that page's book, and each test sets `hosts`."""
 
     page: str
+    book = "till"
     hosts: list[Machine]
 
     def read_logs(self):
@@ -28,7 +23,7 @@ class Administrator(Scene):
 
     def find_leader(self):
         def leads(host):
-            return '"leads":true' in host.type("casbook cluster status till --json", code=None).stdout
+            return '"leads":true' in host.type(f"casbook cluster status {self.book} --json", code=None).stdout
 
         if len(self.hosts) == 1:
             return self.hosts[0]
@@ -51,8 +46,7 @@ class Administrator(Scene):
             return [self.type_on_leader(script, **variables).stdout]
         places = {"each host": self.hosts, "hosts 2 and 3": self.hosts[1:3], "the new host": self.hosts[-1:],
                   "host 1": self.hosts[:1], "host 3": self.hosts[2:3], "the host": self.hosts[:1]}
-        return [host.type(script + SLOW_DOWN_ELECTIONS, HOST_IP=host.address, **variables).stdout
-                for host in places[place]]
+        return [host.type(script, **variables).stdout for host in places[place]]
 
     def follow(self, heading, **variables):
         """Runs the blocks of a section, and compares their output with the text blocks."""
@@ -61,8 +55,8 @@ class Administrator(Scene):
         outputs = []
         for block in blocks:
             if block.language == "sh":
-                place = re.match(r"# on (.*), as root\n", block.text)[1]
-                outputs = self.type_on(place, block.text, **variables)
+                place, user = re.match(r"# on (.*), as (.*)\n", block.text).groups()
+                outputs = self.type_on(place, block.text, user=USERS[user], **variables)
             else:
                 self.assertTrue(outputs, block.place)
                 for output in outputs:
@@ -79,5 +73,5 @@ class Administrator(Scene):
 
     def expect_available(self, account, amount):
         for host in self.hosts:
-            until(lambda: f'"available":"{amount}"' in host.type(f"casbook balance till {account} --json",
+            until(lambda: f'"available":"{amount}"' in host.type(f"casbook balance {self.book} {account} --json",
                                                                  code=None).stdout, host.log)

@@ -6,7 +6,7 @@ from manual import RUNBOOK, read_sections
 from scene import Scene, main, until
 
 FIRST_PAYMENT = read_sections("README.md")["A first durable payment"][0].splitlines()
-VARIABLES = RUNBOOK["Before you begin"][0][1].replace("till", "shop")  # of engine/docs/runbook.md
+VARIABLES = RUNBOOK["Before you begin"][0][1]  # of engine/docs/runbook.md
 
 
 def pay(id):

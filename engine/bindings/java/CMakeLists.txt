@@ -22,7 +22,7 @@ target_include_directories(casbook_jni_objects PRIVATE ${bindings} ${PROJECT_SOU
 target_include_directories(casbook_jni_objects SYSTEM PRIVATE ${CASBOOK_JNI_INCLUDE} ${CASBOOK_JNI_INCLUDE}/linux)
 target_compile_definitions(casbook_jni_objects PRIVATE
   CASBOOK_VERSION="${PROJECT_VERSION}" CASBOOK_JAVA_INTERFACE=${java_interface})
-target_link_options(casbook_jni_objects INTERFACE LINKER:--build-id)  # for first_copy.h
+target_link_options(casbook_jni_objects INTERFACE LINKER:--build-id)  # for native.cc
 set_target_properties(casbook_jni_objects PROPERTIES
   POSITION_INDEPENDENT_CODE ON
   CXX_VISIBILITY_PRESET hidden

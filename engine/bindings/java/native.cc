@@ -1,15 +1,97 @@
 // The methods of NativeClient.java, which states their contracts. Java guarantees that an address
 // is in use only while its object lives.
+#include <dlfcn.h>
+#include <link.h>
+#include <pthread.h>
+#include <unistd.h>
+
+#include <cstdint>
+#include <future>
+#include <string>
+
 #include <jni.h>
 
 #include "java/answer_writer.h"
-#include "java/first_copy.h"
-#include "java/native_stack.h"
 #include "java/request_reader.h"
 
 namespace casbook::java {
-
 namespace {
+
+// Keeps native code from overflowing the stack of a Java thread, which would kill the JVM. HotSpot
+// guarantees a native method only 80 KiB, and a call into casbook can use 128 KiB.
+
+// This includes a margin for the frame of a signal handler.
+constexpr size_t kCallStackBytes = size_t{128 + 16} * 1024;
+// HotSpot protects these pages at the end of a stack, as its red, yellow and reserved zones.
+constexpr size_t kGuardPageCount = 4;
+
+// Returns the lowest address of this thread's stack from which a call is safe. If the stack is
+// unknown, no address is safe.
+uintptr_t find_lowest_safe_frame() {
+  pthread_attr_t attributes;
+  if (pthread_getattr_np(pthread_self(), &attributes) != 0) return UINTPTR_MAX;
+  void* lowest = nullptr;
+  size_t bytes = 0;
+  pthread_attr_getstack(&attributes, &lowest, &bytes);
+  pthread_attr_destroy(&attributes);
+  const auto page_bytes = static_cast<size_t>(sysconf(_SC_PAGESIZE));
+  return reinterpret_cast<uintptr_t>(lowest) + kGuardPageCount * page_bytes + kCallStackBytes;
+}
+
+// Returns the result of `work`, which must neither block nor use JNI. If this thread has too little
+// stack left, it waits while a temporary thread does the work.
+template <class Work>
+auto run_with_enough_stack(Work work) {
+  thread_local const uintptr_t lowest_safe_frame = find_lowest_safe_frame();
+  if (reinterpret_cast<uintptr_t>(__builtin_frame_address(0)) >= lowest_safe_frame) return work();
+  return std::async(std::launch::async, work).get();
+}
+
+// The JVM makes each class loader load its own copy of a library. If all copies ran, each
+// redeployment would keep its memory and its keys for thread-local storage, of which a process has
+// only 1,024. So the first copy serves them all, and the others go with their class loaders.
+
+// The notes of a library include its build ID, which the linker derives from the contents.
+std::string read_notes(const dl_phdr_info& library) {
+  std::string notes;
+  for (size_t i = 0; i < library.dlpi_phnum; ++i) {
+    const auto& segment = library.dlpi_phdr[i];
+    if (segment.p_type != PT_NOTE) continue;
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): the loader gives addresses as numbers
+    notes.append(reinterpret_cast<const char*>(library.dlpi_addr + segment.p_vaddr),
+                 segment.p_memsz);
+  }
+  return notes;
+}
+
+// Calls `visit` for each library, in the order of their loading, until it returns true.
+template <class Visit>
+void find_library(Visit visit) {
+  const auto call = [](dl_phdr_info* library, size_t, void* visitor) -> int {
+    return (*static_cast<Visit*>(visitor))(*library);
+  };
+  dl_iterate_phdr(call, &visit);
+}
+
+// Returns the exported function `name` of the first loaded copy of this library, or null. That copy
+// is never unloaded, because its threads may outlive their client.
+void* find_in_first_copy(const char* name) {
+  static const char in_library = 0;
+  Dl_info own{};
+  if (dladdr(&in_library, &own) == 0) return nullptr;
+  std::string notes;
+  find_library([&](const dl_phdr_info& library) {
+    notes = read_notes(library);
+    return library.dlpi_addr == reinterpret_cast<uintptr_t>(own.dli_fbase);
+  });
+  std::string path;
+  find_library([&](const dl_phdr_info& library) {
+    path = library.dlpi_name;
+    return read_notes(library) == notes;
+  });
+  void* const first = dlopen(path.c_str(), RTLD_NOW | RTLD_NOLOAD | RTLD_NODELETE);
+  return first ? dlsym(first, name) : nullptr;
+}
 
 using client::Client;
 using client::HeldLease;

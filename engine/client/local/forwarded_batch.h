@@ -1,7 +1,4 @@
-// The transfers that a follower sends to the leader in one call. Not thread-safe.
-//
-// A member is either a request or kept. A kept member has only its tag and a flat copy. It becomes
-// a request if anything but a receipt comes back, or if it may have to end before its answer.
+// The transfers that a follower sends to the leader, and the answers that come back.
 #pragma once
 
 #include "api/forward/caller.h"
@@ -10,6 +7,20 @@
 
 namespace casbook::client {
 
+// Refuses a request that breaks the limits, because it cannot be encoded. Errors: bad_argument.
+Result<void> check_forwardable(LocalTransfer& transfer);
+// Returns whether a RequestsCall can carry the transfer.
+bool can_share_call(const LocalTransfer& transfer);
+Result<AnyAnswer> read_receipt(const LocalTransfer& transfer, Result<Receipt>& receipt);
+
+// These two are for a transfer that has a call of its own.
+api::Bytes encode_lone_call(LocalTransfer& transfer);
+Result<AnyAnswer> read_lone_answer(LocalTransfer& transfer, const api::ForwardedCall& done);
+
+// The transfers that a follower sends to the leader in one call. Not thread-safe.
+//
+// A member is either a request or kept. A kept member has only its tag and a flat copy. It becomes
+// a request if anything but a receipt comes back, or if it may have to end before its answer.
 class ForwardedBatch {
  public:
   // The stamp is the batch's only one. It must have been read before any member can end. A stamp

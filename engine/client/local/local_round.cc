@@ -1,20 +1,87 @@
 #include "client/local/local_round.h"
 
+#include <string>
+#include <variant>
+#include <vector>
+
 #include "api/attempts.h"
+#include "api/fetched_payments.h"
 #include "api/following.h"
+#include "api/renewer.h"
 #include "book/accounts/slot_table.h"
+#include "client/calls/holding.h"
+#include "client/calls/request.h"
 #include "client/calls/resolution.h"
 #include "client/calls/views.h"
-#include "client/local/fetched_originals.h"
-#include "client/local/forwarded_transfer.h"
-#include "client/local/local_holding.h"
+#include "client/local/forwarded_batch.h"
 #include "client/local/local_reads.h"
 #include "client/local/transfer_forwarder.h"
 #include "log/log_reader.h"
 
 namespace casbook::client {
-
 namespace {
+
+// A lease in a book of this host, which the process's renewal thread keeps.
+class LocalHolding final : public Holding {
+ public:
+  // The handle must report its changes to `signal`.
+  LocalHolding(const std::string& name, LeaseHandle handle, uint64_t backend, LossSignal signal)
+      : Holding({name, handle.lease().token}, {}, backend, std::move(signal)),
+        handle_(std::move(handle)) {}
+
+  void watch() override {
+    const std::lock_guard lock(mutex_);
+    if (handle_) LeaseHandleAccess::watch(*handle_);
+  }
+
+  void stop() override {
+    const std::lock_guard lock(mutex_);
+    if (!handle_) return;
+    const LeaseState state = read_state();
+    last_ = {has_ended(state) ? state : LeaseState::released, handle_->lease()};
+    handle_.reset();
+  }
+
+  void note_release(bool was_held) override {
+    const std::lock_guard lock(mutex_);
+    if (!std::exchange(has_sent_release_, true) && !was_held && last_.state == LeaseState::released)
+      last_.state = LeaseState::revoked;
+  }
+
+ private:
+  // The book forgets how a grant has ended when a later one is released.
+  LeaseState read_state() const {
+    const LeaseState state = handle_->state();
+    return state == LeaseState::released ? LeaseState::revoked : state;
+  }
+
+  LeaseStatus read_status() override {
+    const std::lock_guard lock(mutex_);
+    return handle_ ? LeaseStatus{read_state(), handle_->lease(), handle_->remaining()} : last_;
+  }
+
+  std::mutex mutex_;
+  std::optional<LeaseHandle> handle_;
+  LeaseStatus last_;
+  bool has_sent_release_ = false;
+};
+
+// Fetches the payments that a batch of postponed requests refunds or looks up, and blocks
+// meanwhile. It fetches nothing for a single payment, whose own search costs no more.
+api::FetchedPayments fetch_originals(const api::Core& core, Requests requests) {
+  std::vector<PaymentId> ids;
+  const auto add = [&ids](const std::string& text) {
+    if (const auto id = PaymentId::parse(text)) ids.push_back(*id);
+  };
+  for (const RequestPtr& request : requests) {
+    if (request->is_abandoned() || request->refusal) continue;
+    if (const auto* const lookup = std::get_if<FindPayment>(&request->asked)) add(lookup->id);
+    for (const Transfer& transfer : transfers_of(request->asked))
+      if (transfer.kind == PaymentKind::refund) add(transfer.related);
+  }
+  if (ids.size() < 2) return {};
+  return {core, ids, search_time_of(*requests.front())};
+}
 
 // Hands a transfer's refusal on to a confirmed round, if a lack of news may have caused it.
 bool try_defer_refusal(bool is_current, Request& request) {

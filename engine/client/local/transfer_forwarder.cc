@@ -2,7 +2,7 @@
 
 #include <sys/eventfd.h>
 
-#include "client/local/forwarded_transfer.h"
+#include "client/local/forwarded_batch.h"
 #include "log/log_reader.h"
 
 namespace casbook::client {

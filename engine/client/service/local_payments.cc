@@ -4,7 +4,6 @@
 #include "api/attempts.h"
 #include "api/forward/session_forwarding.h"
 #include "client/local/local_transfer.h"
-#include "client/service/final_refusal.h"
 #include "client/service/local_service.h"
 #include "log/log_reader.h"
 #include "service/message_lock.h"

@@ -1,6 +1,7 @@
 #include "client/service/local_service.h"
 
 #include <thread>
+
 #include "api/book_impl.h"
 #include "api/forward/current_host.h"
 #include "api/refusal.h"
@@ -12,7 +13,6 @@
 #include "support/notices.h"
 
 namespace casbook::service {
-
 namespace {
 
 constexpr uint32_t kSnapshotTriesMax = 10;  // a ring that turns over meanwhile overruns a snapshot

@@ -4,7 +4,7 @@
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
 #include "cli/payment_json.h"
-#include "client/service/final_refusal.h"
+#include "client/service/local_service.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "api/forward/caller.h"
-#include "api/forward/requests_writer.h"
+#include "api/forward/calls.h"
 #include "client/local/local_transfer.h"
 
 namespace casbook::client {

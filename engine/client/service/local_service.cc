@@ -3,7 +3,7 @@
 #include <thread>
 
 #include "api/book_impl.h"
-#include "api/forward/current_host.h"
+#include "api/forward/book_reads.h"
 #include "api/refusal.h"
 #include "api/session_impl.h"
 #include "base/assert.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "api/book_impl.h"
-#include "api/forward/current_host.h"
+#include "api/forward/book_reads.h"
 #include "api/held_balances.h"
 #include "api/history_client.h"
 #include "api/payment_search.h"

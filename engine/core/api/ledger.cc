@@ -1,5 +1,4 @@
 // Implements the holds, refunds and linked payments of Session and Book.
-#include "api/delayed_record.h"
 #include "api/forward/session_forwarding.h"
 #include "api/payment_search.h"
 #include "api/retry_search.h"

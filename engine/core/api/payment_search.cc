@@ -9,7 +9,6 @@
 #include "log/log_reader.h"
 
 namespace casbook::api {
-
 namespace {
 
 Result<FoundPayment> find_use_in(const Result<LogRecord>& record, const PaymentId& id,

@@ -1,6 +1,6 @@
 #include "service/history/known_ids.h"
 
-#include "api/lookup.h"
+#include "api/payment_search.h"
 #include "api/refusal.h"
 #include "book/accounts/payment_record.h"
 #include "book/accounts/reading.h"

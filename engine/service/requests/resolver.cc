@@ -2,7 +2,7 @@
 
 #include <casbook/remote_account.h>
 
-#include "api/delayed_record.h"
+#include "api/payment_search.h"
 #include "api/retry_search.h"
 #include "book/pay/compound.h"
 #include "book/pay/money_rules.h"

@@ -4,7 +4,7 @@
 
 #include "api/book_impl.h"
 #include "api/log_impl.h"
-#include "api/lookup.h"
+#include "api/payment_search.h"
 #include "api/payment_uses.h"
 #include "base/assert.h"
 #include "base/error.h"

@@ -3,7 +3,7 @@
 
 #include "api/book_impl.h"
 #include "api/forward/call_runner.h"
-#include "api/forward/requests_writer.h"
+#include "api/forward/calls.h"
 #include "base/older_ids.h"
 #include "support/cluster_book.h"
 #include "support/lease_book.h"

@@ -1,6 +1,8 @@
 // The reads of a Book that involve the leader. They block.
 #pragma once
 
+#include <casbook/book.h>
+
 #include "api/book_impl.h"
 
 namespace casbook::api {
@@ -14,5 +16,15 @@ Result<LeaseStatus> ask_lease_status(BookAccess::Impl& book, std::string_view na
 
 // As Book::staleness(). It does not block.
 std::optional<std::chrono::milliseconds> read_staleness(const Core& core);
+
+// A host of a cluster may report something as missing only if its book is current.
+
+// A writer that forwards catches up with the leader, and has to repeat its search afterwards. Any
+// other caller relies on Book::staleness(). Errors: not_leader.
+Result<void> confirm_current(const Book& book, std::chrono::milliseconds timeout);
+
+// Returns the error of a plain read. If it says that something is missing, and the host is stale,
+// it becomes not_leader.
+Error doubt_absence(const Book& book, const Error& error);
 
 }  // namespace casbook::api

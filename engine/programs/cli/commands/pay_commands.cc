@@ -1,7 +1,7 @@
 // pay and refund.
 #include <algorithm>
 
-#include "api/delayed_record.h"
+#include "api/payment_search.h"
 #include "api/retry_search.h"
 #include "base/error.h"
 #include "cli/commands/paying.h"

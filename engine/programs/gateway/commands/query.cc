@@ -1,6 +1,6 @@
 #include "gateway/commands/query.h"
 
-#include "api/forward/current_host.h"
+#include "api/forward/book_reads.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/payments/lookups.h"
 

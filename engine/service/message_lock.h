@@ -9,7 +9,7 @@
 #include <string>
 
 #include "arena/os_file.h"
-#include "book/file_series.h"
+#include "book/file_block.h"
 
 namespace casbook::service {
 

@@ -5,7 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "api/session_impl.h"
-#include "book/file_series.h"
+#include "book/file_block.h"
 #include "machine/support/checks.h"
 #include "machine/support/operator.h"
 #include "machine/support/simulation.h"

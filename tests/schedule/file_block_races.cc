@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "api/session_impl.h"
-#include "book/file_series.h"
+#include "book/file_block.h"
 #include "book/pay/file_blocks.h"
 #include "schedule/support/commit_exploration.h"
 #include "support/run_settings.h"

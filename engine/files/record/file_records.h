@@ -5,8 +5,7 @@
 // that a file will need. So a series of links may have stray blocks, which all calls pass over.
 #pragma once
 
-#include "book/file_series.h"
-#include "book/link_block.h"
+#include "book/file_block.h"
 #include "files/record/recorded_file.h"
 
 namespace casbook::files {

@@ -3,7 +3,7 @@
 #include <map>
 
 #include "base/assert.h"
-#include "book/file_series.h"
+#include "book/file_block.h"
 
 namespace casbook::files {
 

@@ -2,7 +2,7 @@
 // it comes from, so these orders are found by keys that are computed from a row.
 #pragma once
 
-#include "book/withdrawal_block.h"
+#include "book/file_block.h"
 #include "files/record/recorded_file.h"
 
 namespace casbook::files {

@@ -4,7 +4,7 @@
 #include "api/session_impl.h"
 #include "base/assert.h"
 #include "base/error.h"
-#include "book/file_series.h"
+#include "book/file_block.h"
 #include "book/pay/file_blocks.h"
 #include "lease/leases.h"
 

@@ -6,7 +6,7 @@
 #include "base/error.h"
 #include "book/accounts/settings.h"
 #include "book/accounts/slot_table.h"
-#include "book/file_series.h"
+#include "book/file_block.h"
 #include "history/timeline.h"
 #include "log/incarnations.h"
 #include "maintenance/carry/carried_files.h"

@@ -2,7 +2,7 @@
 
 #include "base/hash.h"
 #include "book/accounts/payment_record.h"
-#include "book/file_series.h"
+#include "book/file_block.h"
 #include "book/ids/retry_id.h"
 #include "book/pay/file_blocks.h"
 

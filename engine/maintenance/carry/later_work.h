@@ -6,7 +6,7 @@
 #include <unordered_map>
 #include <unordered_set>
 
-#include "book/withdrawal_block.h"
+#include "book/file_block.h"
 #include "history/timeline.h"
 #include "maintenance/carry/account_record.h"
 

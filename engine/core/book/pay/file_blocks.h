@@ -25,7 +25,7 @@ std::vector<std::pair<FileBlockKey, std::string>> file_blocks_in(const log::Reco
 // Writes consecutive blocks, and skips any that already has these bytes. Returns a position that
 // covers all of them. Further errors: payment_conflict if a block has other bytes; backpressure;
 // book_full; bad_argument unless `bytes` are 1 to kFileBlocksInCallMax whole blocks that fit
-// their series (file_block_check.h).
+// their series (file_blocks.cc).
 Result<Position> write_file_blocks(log::LogWriter& writer, const Tables& tables, Holds& holds,
                                    FileBlockKey first, std::string_view bytes);
 

@@ -1,6 +1,6 @@
 // CASBOOK.FILEREAD, .FILEWRITE, .FILETAGS and .APPLYING: how the command keeps the record of files.
 #include "api/session_impl.h"
-#include "book/file_series.h"
+#include "book/file_block.h"
 #include "book/pay/file_blocks.h"
 #include "gateway/cluster/forwarding.h"
 #include "gateway/commands/query.h"

@@ -1,6 +1,5 @@
-#include "book/link_block.h"
+#include "book/file_block.h"
 
-#include "base/hash.h"
 #include "base/varint.h"
 
 namespace casbook::book {

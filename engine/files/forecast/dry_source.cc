@@ -1,7 +1,7 @@
 #include "files/forecast/dry_source.h"
 
 #include "api/retry_search.h"
-#include "files/forecast/dry_payments.h"
+#include "files/forecast/dry_book.h"
 #include "files/plan/id_uses.h"
 
 namespace casbook::files {

@@ -1,9 +1,9 @@
 #include "cli/own_program.h"
 
+#include <unistd.h>
+
 #include <cerrno>
 #include <cstring>
-
-#include <unistd.h>
 
 #include "shared/output.h"
 #include "support/find_program.h"

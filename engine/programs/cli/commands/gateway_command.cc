@@ -2,7 +2,6 @@
 #include "cli/answers.h"
 #include "cli/config_file.h"
 #include "cli/gateway_process.h"
-#include "cli/key_option.h"
 #include "cli/own_program.h"
 
 namespace casbook::cli {

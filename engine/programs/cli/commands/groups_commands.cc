@@ -1,5 +1,4 @@
 // groups: parses the options, and becomes the program that deals with etcd and the gateways.
-#include "cli/key_option.h"
 #include "cli/menu.h"
 #include "cli/own_program.h"
 

@@ -8,7 +8,7 @@
 #include "commit/executor.h"
 #include "daemon/cluster/growth.h"
 #include "daemon/serving/keeper.h"
-#include "daemon/serving/resize_mailbox.h"
+#include "daemon/serving/resize_request.h"
 #include "log/durable.h"
 #include "maintenance/host/arena_room.h"
 #include "maintenance/host/background_job.h"

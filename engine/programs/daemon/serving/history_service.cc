@@ -1,11 +1,16 @@
 #include "daemon/serving/history_service.h"
 
+#include <poll.h>
+#include <sys/eventfd.h>
+
 #include <algorithm>
 #include <bit>
 #include <cstring>
+#include <iterator>
 #include <vector>
 
 #include "arena/local_socket.h"
+#include "arena/spare_descriptors.h"
 #include "base/assert.h"
 #include "base/error.h"
 #include "history/catalog_calls.h"
@@ -14,8 +19,10 @@
 #include "spill/run_copy.h"
 
 namespace casbook::daemon {
-
 namespace {
+
+constexpr size_t kIdleConnectionsMax = 64;  // Each has a thread.
+constexpr int kIdleConnectionMs = 60'000;
 
 constexpr size_t kSearchesMax = 8;
 constexpr int kHistoryBacklog = 128;
@@ -52,6 +59,29 @@ bool send_history_reply(const arena::OsFile& socket, const Result<api::HistoryRe
 }
 
 }  // namespace
+
+IdleConnections::IdleConnections()
+    : dismissal_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE)),
+      count_max_(dismissal_.is_open() ? arena::count_spare_descriptors(kIdleConnectionsMax) : 0) {}
+
+bool IdleConnections::await_request(const arena::OsFile& socket) {
+  std::unique_lock lock(mutex_);
+  if (count_ == count_max_) return false;
+  ++count_;
+  lock.unlock();
+  pollfd ready[] = {{socket.fd(), POLLIN, 0}, {dismissal_.fd(), POLLIN, 0}};
+  const bool is_woken = poll(ready, std::size(ready), kIdleConnectionMs) > 0;
+  lock.lock();
+  --count_;
+  return is_woken && ready[1].revents == 0;
+}
+
+void IdleConnections::dismiss() const { (void)eventfd_write(dismissal_.fd(), 1); }
+
+void IdleConnections::resume() const {
+  eventfd_t count = 0;
+  (void)eventfd_read(dismissal_.fd(), &count);
+}
 
 HistoryService::HistoryService(const Config& config)
     : book_(config.book),

@@ -1,17 +1,39 @@
 // Keeps the catalog of the history open. Answers requests about the history
-// (api/history_protocol.h) and for pages of ID runs, for every user who may read the book's file.
-// A few requests run at a time. Refunds and retries wait for them, so they have the normal
-// priority.
+// (api/history_protocol.h) and for pages of ID runs, for every user who may read the book's file. A
+// few requests run at a time. Refunds and retries wait for them, so they have the normal priority.
 #pragma once
 
+#include <cstddef>
+#include <mutex>
+
 #include "api/history_protocol.h"
+#include "arena/os_file.h"
 #include "book/spill/open_runs.h"
 #include "daemon/runtime/acceptor.h"
-#include "daemon/serving/idle_connections.h"
 #include "history/catalog.h"
 #include "maintenance/host/config.h"
 
 namespace casbook::daemon {
+
+// Lets a limited number of connections wait for their next request. Thread-safe.
+class IdleConnections {
+ public:
+  IdleConnections();
+
+  size_t count_max() const { return count_max_; }
+  // Waits until the socket is readable. Returns false if the connection is to be closed instead:
+  // too many wait already, it has been idle for a minute, or dismiss() is in effect.
+  bool await_request(const arena::OsFile& socket);
+  // Ends all waits, also later ones, until each call has had its resume().
+  void dismiss() const;
+  void resume() const;
+
+ private:
+  const arena::OsFile dismissal_;
+  const size_t count_max_;
+  std::mutex mutex_;  // of `count_`
+  size_t count_ = 0;
+};
 
 class HistoryService {
  public:

@@ -1,19 +1,70 @@
 // The program that `casbook feed` executes. It chooses the target, and restarts the feed after each
 // transient error. It needs no signal handlers, because it is safe to kill at any point.
+#include <chrono>
 #include <csignal>
 #include <thread>
 
+#include "api/core.h"
 #include "base/error.h"
 #include "feed/feed.h"
 #include "feed/metrics.h"
-#include "feed/standby.h"
+#include "feed/progress.h"
+#include "feed/target.h"
 #include "shared/exit_code.h"
 #include "shared/feed_options.h"
 #include "shared/output.h"
 
 namespace casbook::feed {
-
 namespace {
+
+// Watches a target that another feed writes to, and decides when this feed takes over.
+//
+// There is no election and no lock. The target refuses every batch that does not continue from its
+// position, so a feed that takes over too early only sends the other feed to stand by. This also
+// works through a connection pooler, and beside feeds of earlier releases.
+class Standby {
+ public:
+  Standby(const api::Core& core, Target& target) : core_(core), target_(target) {}
+
+  // Blocks until another feed shows progress, and returns the target's position. Returns nothing
+  // if this feed should take over. Errors, beside those of the target: book_moved.
+  Result<std::optional<Position>> await_other_feed();
+
+ private:
+  bool shows_progress(const Activity& activity) const;
+
+  const api::Core& core_;
+  Target& target_;
+  std::optional<Activity> last_;
+};
+
+constexpr std::chrono::milliseconds kLookPause{250};
+// These looks take three seconds, in which a working feed sends three heartbeats.
+constexpr uint32_t kIdleLookCountMax = 12;
+
+Result<std::optional<Position>> Standby::await_other_feed() {
+  for (uint32_t count = 0; count < kIdleLookCountMax; ++count) {
+    if (last_) std::this_thread::sleep_for(kLookPause);
+    if (api::is_over(core_)) return Code::book_moved;
+    const auto looked = target_.read_activity();
+    if (!looked) return looked.error();
+    const std::optional<Activity>& activity = *looked;
+    if (!activity) break;
+    const bool has_progressed = shows_progress(*activity);
+    last_ = activity;
+    if (has_progressed) return std::optional(activity->position);
+  }
+  return std::optional<Position>();
+}
+
+// A heartbeat alone does not count while this host has more to send, because a feed on a host that
+// is cut off from its cluster still sends heartbeats.
+bool Standby::shows_progress(const Activity& activity) const {
+  if (!last_) return false;
+  if (activity.position != last_->position) return true;
+  return activity.heartbeat != last_->heartbeat &&
+         activity.position.lsn() >= last_sendable_lsn(core_);
+}
 
 using cli::FeedOptions;
 

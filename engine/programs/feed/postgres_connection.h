@@ -1,6 +1,4 @@
-// A connection to a writable PostgreSQL server, on which every statement has a deadline.
-//
-// Any error closes the connection, and with it the open transaction. Blocking. One thread.
+// Connects to PostgreSQL.
 #pragma once
 
 #include <chrono>
@@ -10,11 +8,31 @@
 
 #include <libpq-fe.h>
 
-#include "feed/postgres_url.h"
+#include <casbook/result.h>
+
 #include "feed/settings.h"
 
 namespace casbook::feed {
 
+// Checks a PostgreSQL URL before libpq can quote a part of its password.
+//
+// If a password contains a '/' or an '@' that is not percent-encoded, libpq takes pieces of it for
+// the host, the port or the database, and names those in its errors.
+constexpr const char* kEncodingAdvice =
+    "In a user name, a password or a database name, write / as %2F, @ as %40 and % as %25";
+
+struct PostgresUrl {
+  std::string text;
+  // The URL is valid, but it could also be read as having a longer password than libpq finds.
+  bool is_ambiguous = false;
+};
+
+// Precondition: `text` contains "://". Errors: bad_argument, which quotes nothing of the URL.
+Result<PostgresUrl> parse_postgres_url(const std::string& text);
+
+// A connection to a writable PostgreSQL server, on which every statement has a deadline.
+//
+// Any error closes the connection, and with it the open transaction. Blocking. One thread.
 class PostgresConnection {
  public:
   PostgresConnection(PostgresUrl url, Settings settings)

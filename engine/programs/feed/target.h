@@ -18,7 +18,7 @@ namespace casbook::feed {
 
 using Json = nlohmann::ordered_json;
 
-// schema.h has their fields. A batch writes them in this order.
+// postgres.cc has their fields. A batch writes them in this order.
 enum class RowKind { gap, account, payment, hold, hold_change, hold_end, balance };
 constexpr std::array kRowKindNames{"gap",         "account",  "payment", "hold",
                                    "hold_change", "hold_end", "balance"};

@@ -6,7 +6,6 @@
 #include "base/clock.h"
 #include "gateway/commands/dispatch.h"
 #include "gateway/payments/prefetch.h"
-#include "gateway/payments/sought_ids.h"
 #include "support/event_log.h"
 
 namespace casbook::gateway {

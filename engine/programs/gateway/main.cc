@@ -11,13 +11,36 @@
 
 #include <sodium.h>
 
+#include "daemon/metrics/gateway_status.h"
+#include "gateway/access.h"
+#include "gateway/peers/peer_link.h"
+#include "gateway/protocol/channel.h"
+#include "gateway/protocol/config.h"
 #include "gateway/protocol/passwords.h"
 #include "gateway/server.h"
-#include "gateway/start_check.h"
+#include "support/listen_address.h"
 #include "support/service_manager.h"
 
 namespace casbook::gateway {
 namespace {
+
+// The gateway's part of `casbook serve --check`.
+
+// Returns the first problem that would keep this gateway from starting, apart from a missing book.
+// It reads the users and the TLS files, and tries the addresses unless the book has a gateway.
+Result<void> check_start(const GatewayConfig& config) {
+  if (const auto tls = load_tls(config.tls); !tls) return tls.error();
+  if (const auto peer_access = load_peer_access(config); !peer_access) return peer_access.error();
+  if (!config.has_users_in_book()) {
+    const auto users = read_users(config);
+    if (!users) return users.error();
+    if (auto safe = check_exposure(config, *users); !safe) return safe;
+  }
+  if (!daemon::read_gateway_statuses(config.directory, config.book).empty()) return {};
+  for (const std::string& address : config.listen)
+    if (const auto socket = daemon::listen_at(address); !socket) return socket.error();
+  return {};
+}
 
 Result<void> print_password_hash() {
   std::string password;
@@ -44,6 +67,7 @@ Result<void> run_program(const std::vector<std::string>& words) {
 }
 
 }  // namespace
+
 }  // namespace casbook::gateway
 
 // NOLINTNEXTLINE(bugprone-exception-escape): as a kill, which loses nothing

@@ -11,7 +11,7 @@
 #include "api/core.h"
 #include "book/accounts/slot_table.h"
 #include "gateway/commands/answer_queue.h"
-#include "gateway/commands/event_relay.h"
+#include "gateway/commands/loop.h"
 #include "service/requests/account_cache.h"
 #include "slots/pinned_session.h"
 

@@ -10,7 +10,7 @@
 #include "gateway/locks/wait_lines.h"
 #include "gateway/protocol/config.h"
 #include "gateway/protocol/reply.h"
-#include "gateway/protocol/request_words.h"
+#include "gateway/protocol/request_reader.h"
 #include "gateway/protocol/users.h"
 
 namespace casbook::api {

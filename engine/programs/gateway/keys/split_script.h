@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "gateway/protocol/reply.h"
-#include "gateway/protocol/request_words.h"
+#include "gateway/protocol/request_reader.h"
 
 namespace casbook::gateway {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "gateway/commands/client.h"
-#include "gateway/protocol/request_words.h"
+#include "gateway/protocol/request_reader.h"
 
 namespace casbook::gateway {
 

@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/hash.h"
-#include "gateway/protocol/request_words.h"
+#include "gateway/protocol/request_reader.h"
 
 namespace casbook::gateway {
 

@@ -5,7 +5,7 @@
 #include <lua.hpp>
 
 #include "gateway/protocol/reply.h"
-#include "gateway/protocol/request_words.h"
+#include "gateway/protocol/request_reader.h"
 
 namespace casbook::gateway {
 

@@ -6,7 +6,7 @@
 #include <unordered_map>
 
 #include "gateway/protocol/reply.h"
-#include "gateway/protocol/request_words.h"
+#include "gateway/protocol/request_reader.h"
 
 struct lua_State;
 struct lua_Debug;

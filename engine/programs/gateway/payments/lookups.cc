@@ -4,7 +4,7 @@
 #include "base/clock.h"
 #include "book/accounts/reading.h"
 #include "gateway/cluster/forwarding.h"
-#include "gateway/payments/sought_ids.h"
+#include "gateway/payments/prefetch.h"
 #include "service/history/payment_finder.h"
 
 namespace casbook::gateway {

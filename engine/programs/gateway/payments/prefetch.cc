@@ -3,7 +3,6 @@
 #include "base/assert.h"
 
 namespace casbook::gateway {
-
 namespace {
 
 // COMMAND id ledger [OF hold] DEBIT account amount [CREDIT account amount], with either side first.
@@ -50,6 +49,27 @@ void prefetch_payments(BookFile& file, std::span<const RequestReader> requests) 
     payment.debit(*accounts[2 * i], 1).credit(*accounts[2 * i + 1], 1);
     file.session().prefetch(payment);
   }
+}
+
+std::string_view guess_sought_id(Words words) {
+  if (words.size() < 2) return {};
+  if (is_keyword(words[0], "casbook.payment")) return words[1];
+  if (!is_keyword(words[0], "casbook.refund")) return {};
+  for (size_t i = 3; i + 1 < words.size(); ++i)
+    if (is_keyword(words[i], "of")) return words[i + 1];
+  return {};
+}
+
+std::vector<PaymentId> list_sought_ids(RequestReader reader, std::string_view input,
+                                       size_t count_max) {
+  std::vector<PaymentId> ids;
+  while (ids.size() < count_max && reader.read(input) == RequestReader::Status::complete) {
+    input.remove_prefix(reader.bytes());
+    const std::string_view word = guess_sought_id(reader.words());
+    if (word.empty()) continue;
+    if (const auto id = PaymentId::parse(word)) ids.push_back(*id);
+  }
+  return ids;
 }
 
 }  // namespace casbook::gateway

@@ -1,5 +1,10 @@
-// Prefetching for the payments of a pipeline, so that their cache misses overlap.
+// Reads ahead in a pipeline of payments, so that their cache misses and disk reads overlap.
 #pragma once
+
+#include <string_view>
+#include <vector>
+
+#include <casbook/payment.h>
 
 #include "gateway/commands/book_file.h"
 #include "gateway/protocol/request_reader.h"
@@ -12,5 +17,11 @@ constexpr size_t kPrefetchedRequestsMax = AccountCache::kWordsMax / 2;
 // and ignores all other requests. It changes no reply. Precondition: each reader holds a complete
 // request, and there are at most kPrefetchedRequestsMax.
 void prefetch_payments(BookFile& file, std::span<const RequestReader> requests);
+
+// Returns the ID that a request refunds or looks up, or nothing. A wrong guess only costs time.
+std::string_view guess_sought_id(Words words);
+// Returns the first IDs that the complete requests in `input` refund or look up.
+std::vector<PaymentId> list_sought_ids(RequestReader reader, std::string_view input,
+                                       size_t count_max);
 
 }  // namespace casbook::gateway

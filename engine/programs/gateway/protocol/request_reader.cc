@@ -1,7 +1,6 @@
 #include "gateway/protocol/request_reader.h"
 
 namespace casbook::gateway {
-
 namespace {
 
 constexpr size_t kLengthDigitsMax = 18;  // so that sums of lengths cannot overflow

@@ -4,11 +4,15 @@
 // read again from its start, which costs at most its number of arguments, or one search of a line.
 #pragma once
 
+#include <span>
 #include <vector>
 
-#include "gateway/protocol/request_words.h"
+#include "support/words.h"
 
 namespace casbook::gateway {
+
+// The words of a request: the command's name, and then its arguments.
+using Words = std::span<const std::string_view>;
 
 struct RequestLimits {
   size_t bytes = 64 << 10;

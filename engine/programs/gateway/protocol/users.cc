@@ -6,7 +6,7 @@
 
 #include "base/limits.h"
 #include "base/older_ids.h"
-#include "gateway/protocol/request_words.h"
+#include "gateway/protocol/request_reader.h"
 
 namespace casbook::gateway {
 

@@ -1,4 +1,4 @@
-#include "gateway/commands/event_relay.h"
+#include "gateway/commands/loop.h"
 
 #include <utility>
 

@@ -12,12 +12,10 @@
 #pragma once
 
 #include "node/call_relay.h"
-#include "node/disk_watch.h"
+#include "node/election_policy.h"
 #include "node/following.h"
 #include "node/history_check.h"
 #include "node/leadership.h"
-#include "node/preferred_leader.h"
-#include "node/term_pace.h"
 #include "transport/peer_disks.h"
 
 namespace casbook::replicate {

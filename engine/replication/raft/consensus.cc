@@ -1,6 +1,5 @@
 #include "raft/consensus.h"
 
-#include "base/assert.h"
 #include "base/clock.h"
 #include "base/probe.h"
 

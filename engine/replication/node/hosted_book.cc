@@ -1,11 +1,10 @@
-#include "node/rebuild_notice.h"
+#include "node/hosted_book.h"
 
 #include "base/assert.h"
 #include "log/durable.h"
 #include "log/log_reader.h"
 
 namespace casbook::replicate {
-
 namespace {
 
 // A committed entry of a later term fixes where the arena's own term has ended.

@@ -1,7 +1,6 @@
-#include "node/preferred_leader.h"
+#include "node/election_policy.h"
 
 namespace casbook::replicate {
-
 namespace {
 
 constexpr int64_t kSettlingNsMin = 5000 * base::kNsPerMs;

@@ -6,7 +6,7 @@
 #include "backup/source_parts.h"
 #include "base/error.h"
 #include "history/beginning.h"
-#include "maintenance/rebuild/scratch_replay.h"
+#include "maintenance/rebuild/history_replay.h"
 
 namespace casbook::daemon {
 

@@ -3,6 +3,7 @@
 #include "backup/book_restore.h"
 #include "base/assert.h"
 #include "base/error.h"
+#include "base/random_word.h"
 #include "book/spill/spill_state.h"
 #include "journal/installation.h"
 #include "journal/prefixed_storage.h"
@@ -13,7 +14,6 @@
 #include "maintenance/upkeep/spilling.h"
 
 namespace casbook::daemon {
-
 namespace {
 
 class HistoryReplay {
@@ -201,6 +201,20 @@ Result<ReplayedBook> replay_history(const backup::RestoreSource& from, const bac
                                     const ReplayOptions& options) {
   CASBOOK_ASSERT(start.position().lsn() <= limit.lsn && start.position() <= from.last);
   return HistoryReplay(from, start, limit, to, options).run();
+}
+
+Result<void> with_replayed_checkpoint(const backup::RestoreSource& from, const backup::Start& start,
+                                      ReplayLimit limit, const std::string& shm_directory,
+                                      const UseCheckpoint& use) {
+  const std::string name = ".casbook-scratch-" + std::to_string(base::random_word());
+  const auto scratch = journal::DirectoryStorage::open(shm_directory + "/" + name);
+  if (!scratch) return scratch.error();
+  const auto book = replay_history(from, start, limit, **scratch, {shm_directory, IdRuns::omitted});
+  auto used =
+      book ? use(journal::PrefixedStorage(**scratch, journal::kReceivedPrefix), book->checkpoint)
+           : book.error();
+  (void)!journal::DirectoryStorage::at(shm_directory).remove_directory(name);
+  return used;
 }
 
 }  // namespace casbook::daemon

@@ -4,7 +4,7 @@
 
 #include "base/error.h"
 #include "journal/record_replay.h"
-#include "maintenance/rebuild/scratch_replay.h"
+#include "maintenance/rebuild/history_replay.h"
 
 namespace casbook::daemon {
 

@@ -17,10 +17,9 @@
 #include "maintenance/upkeep/clock_watch.h"
 #include "maintenance/upkeep/hold_expiry.h"
 #include "maintenance/upkeep/indexing.h"
+#include "maintenance/upkeep/limit_warnings.h"
 #include "maintenance/upkeep/scrub.h"
 #include "maintenance/upkeep/spilling.h"
-#include "maintenance/upkeep/term_watch.h"
-#include "maintenance/upkeep/window_watch.h"
 
 namespace casbook::daemon {
 

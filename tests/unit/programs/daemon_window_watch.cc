@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "maintenance/host/troubles.h"
-#include "maintenance/upkeep/window_watch.h"
+#include "maintenance/upkeep/limit_warnings.h"
 #include "support/id_table.h"
 #include "support/small_book.h"
 #include "unit/support/aging.h"

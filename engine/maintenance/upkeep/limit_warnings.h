@@ -1,10 +1,13 @@
-// Warns before the window of payment IDs fills up, which would make the book refuse new payments.
+// Warnings that a book is approaching one of its limits.
 #pragma once
+
+#include <cstdint>
 
 #include "commit/store.h"
 
 namespace casbook::daemon {
 
+// Warns before the window of payment IDs fills up, which would make the book refuse new payments.
 class WindowWatch {
  public:
   static constexpr int64_t kEveryNs = 10'000'000'000;
@@ -16,6 +19,16 @@ class WindowWatch {
 
  private:
   int64_t next_ns_ = 0;
+};
+
+// Warns long before a book has used all of its terms.
+class TermWatch {
+ public:
+  // May be called at any rate.
+  void look(uint64_t term);
+
+ private:
+  bool has_warned_ = false;
 };
 
 }  // namespace casbook::daemon

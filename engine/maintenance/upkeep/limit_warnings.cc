@@ -1,11 +1,18 @@
-#include "maintenance/upkeep/window_watch.h"
+#include "maintenance/upkeep/limit_warnings.h"
 
 #include "base/duration.h"
+#include "base/limits.h"
 #include "book/ids/window_fill.h"
 #include "book/spill/spill_state.h"
 #include "maintenance/host/troubles.h"
 
 namespace casbook::daemon {
+namespace {
+
+// The alert CasbookTermsLow has the same bound.
+constexpr uint64_t kTermsLeftMin = 8192;
+
+}  // namespace
 
 void WindowWatch::look(const commit::Store& store, int64_t now_ns) {
   if (now_ns < next_ns_) return;
@@ -23,6 +30,16 @@ void WindowWatch::look(const commit::Store& store, int64_t now_ns) {
                 {{"percent", static_cast<uint64_t>(100 * fill.share)},
                  {"payments", store.mapping().geometry().payments},
                  {"full_in", fill.full_in ? base::format_duration(*fill.full_in) : "never"}});
+}
+
+void TermWatch::look(uint64_t term) {
+  if (has_warned_ || term + kTermsLeftMin <= kTermMax) return;
+  has_warned_ = true;
+  raise_trouble({.name = "terms_low",
+                 .severity = Severity::warn,
+                 .text = "the book has used three quarters of its 32,767 terms, and stops when "
+                         "none is left. Follow 'Running out of terms' in runbook.md"},
+                {{"term", term}});
 }
 
 }  // namespace casbook::daemon

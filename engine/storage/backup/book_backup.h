@@ -12,8 +12,8 @@
 
 #include <casbook/book.h>
 
+#include "backup/backup_lock.h"
 #include "backup/history_reader.h"
-#include "backup/replaced_files.h"
 #include "journal/directory_storage.h"
 
 namespace casbook::backup {
@@ -51,7 +51,7 @@ class BackupWriter {
   // Makes the next update add a text file, padded with blanks.
   void attach(const std::string& name, std::string text);
   void set_keeping(Keeping keeping) { keeping_ = keeping; }
-  // Makes the updates keep the files that they replace (replaced_files.h).
+  // Makes the updates keep the files that they replace (backup_lock.h).
   void keep_replaced_files() { replaced_.emplace(); }
   // Says that the caller has found the backup of release 0.4 in the target to be one history.
   void trust_history() { is_trusted_ = true; }

@@ -6,7 +6,6 @@
 #include "backup/backup_lock.h"
 #include "backup/book_restore.h"
 #include "backup/file_copy.h"
-#include "backup/replaced_files.h"
 #include "base/error.h"
 #include "history/beginning.h"
 #include "history/retention.h"

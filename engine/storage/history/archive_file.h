@@ -7,7 +7,7 @@
 
 #include <casbook/types.h>
 
-#include "history/dates.h"
+#include "history/calendar.h"
 #include "history/selection.h"
 #include "journal/record_body.h"
 #include "journal/shape.h"

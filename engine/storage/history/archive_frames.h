@@ -6,7 +6,7 @@
 #include <optional>
 #include <vector>
 
-#include "history/dates.h"
+#include "history/calendar.h"
 #include "journal/record_body.h"
 
 namespace casbook::past {

@@ -6,7 +6,6 @@
 #include "book/ids/age.h"
 
 namespace casbook::past {
-
 namespace {
 
 // Threads read the clock before they commit, so their records overtake each other.

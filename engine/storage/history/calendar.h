@@ -7,8 +7,8 @@
 // A clock that was fast would leave all later records behind, so belief is withdrawn in two cases:
 //
 // 1. The dates jumped ahead, ran on for less time than the jump, and have now returned to where the
-//    clock would be without that jump. Only the newest such jump can be taken back at once.
-// 2. The records that are behind have run on for an hour longer than the believed dates above them.
+// clock would be without that jump. Only the newest such jump can be taken back at once. 2. The
+// records that are behind have run on for an hour longer than the believed dates above them.
 //
 // In a served book the daemon writes a dated record every minute, so only a downtime looks like a
 // jump. Case 1 takes that back only for a clock that is slow by as much as the book was down.
@@ -17,15 +17,37 @@
 // run for over an hour, case 2 can therefore depend on where the spans begin, in rare near ties.
 #pragma once
 
+#include <algorithm>
+#include <cstdint>
 #include <functional>
 #include <span>
 #include <vector>
 
 #include <casbook/result.h>
 
-#include "history/dates.h"
-
 namespace casbook::past {
+
+// The dates of a run of records. Marks have none. Archive files and index runs store this struct.
+struct Dates {
+  int64_t min_ms = INT64_MAX;
+  int64_t max_ms = 0;
+  // These describe only the records that have a date.
+  uint64_t count = 0;
+  uint64_t first_lsn = 0;
+  uint64_t last_lsn = 0;
+
+  void add(uint64_t lsn, int64_t time_ms) {
+    if (time_ms != 0) add({time_ms, time_ms, 1, lsn, lsn});
+  }
+  void add(const Dates& later) {
+    if (later.count == 0) return;
+    min_ms = std::min(min_ms, later.min_ms);
+    max_ms = std::max(max_ms, later.max_ms);
+    if (count == 0) first_lsn = later.first_lsn;
+    last_lsn = later.last_lsn;
+    count += later.count;
+  }
+};
 
 // Consecutive dated records, of which only a summary is known.
 struct DateSpan {

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "base/hash.h"
-#include "history/dates.h"
+#include "history/calendar.h"
 #include "history/index/keys.h"
 #include "history/selection.h"
 #include "journal/storage.h"

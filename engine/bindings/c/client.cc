@@ -1,8 +1,7 @@
 // The functions of <casbook/c_client.h>. No exception leaves them, and they keep nothing per
 // thread.
 #include "c/boundary.h"
-#include "c/client_outcomes.h"
-#include "c/client_requests.h"
+#include "c/client_conversions.h"
 
 // NOLINTBEGIN(readability-identifier-naming): the names of C
 struct casbook_client {

@@ -1,4 +1,5 @@
-#include "c/client_outcomes.h"
+// Turns the outcomes of the C++ client into casbook_outcome.
+#include "c/client_conversions.h"
 
 #include <algorithm>
 #include <memory_resource>

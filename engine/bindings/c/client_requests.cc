@@ -1,9 +1,10 @@
-#include "c/client_requests.h"
+// Turns the input structs of <casbook/c_client.h> into requests for the C++ client, which validates
+// them.
+#include "c/client_conversions.h"
 
 #include <utility>
 
 #include "c/boundary.h"
-#include "c/client_outcomes.h"
 
 namespace casbook::bindings {
 

@@ -4,8 +4,7 @@
 #include "base/older_ids.h"
 #include "client/calls/resolution.h"
 #include "client/calls/views.h"
-#include "client/remote/remote_commands.h"
-#include "client/remote/remote_replies.h"
+#include "client/remote/remote_protocol.h"
 
 namespace casbook::client {
 

@@ -1,4 +1,5 @@
-#include "client/remote/remote_commands.h"
+// The gateway's command for each request of the client.
+#include "client/remote/remote_protocol.h"
 
 #include <casbook/slots.h>
 

@@ -1,4 +1,5 @@
-#include "client/remote/remote_replies.h"
+// The client's answers, from the replies that docs/gateway.md describes.
+#include "client/remote/remote_protocol.h"
 
 #include "client/calls/validation.h"
 #include "client/calls/views.h"

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "base/limits.h"
 #include "book/accounts/accounts.h"
-#include "client/remote/remote_replies.h"
+#include "client/remote/remote_protocol.h"
 #include "service/requests/request_fields.h"
 #include "support/amount_text.h"
 

@@ -1,6 +1,5 @@
 // The calls of RemoteService that move money.
-#include "client/remote/remote_commands.h"
-#include "client/remote/remote_replies.h"
+#include "client/remote/remote_protocol.h"
 #include "client/service/remote_service.h"
 #include "service/requests/request_fields.h"
 #include "service/requests/resolver.h"

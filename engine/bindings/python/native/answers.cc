@@ -1,6 +1,6 @@
-#include "python/native/answers.h"
+// Converts the client's outcomes into the classes of casbook.answers, and into exceptions.
 
-#include "python/native/names.h"
+#include "python/native/conversions.h"
 
 namespace casbook::python {
 

@@ -7,8 +7,7 @@
 #include <map>
 #include <set>
 
-#include "python/native/answers.h"
-#include "python/native/requests.h"
+#include "python/native/conversions.h"
 
 namespace casbook::python {
 

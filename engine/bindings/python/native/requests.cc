@@ -1,10 +1,10 @@
-#include "python/native/requests.h"
+// Converts Python values into the client's requests.
 
 #include <stdexcept>
 
 #include <casbook/client_requests.h>
 
-#include "python/native/names.h"
+#include "python/native/conversions.h"
 #include "python/native/object.h"
 
 // The elements of a braced list are evaluated in order, so they read consecutive fields.

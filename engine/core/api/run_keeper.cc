@@ -7,7 +7,6 @@
 
 #include "api/history_client.h"
 #include "book/spill/open_runs.h"
-#include "book/spill/shared_spill.h"
 
 namespace casbook::api {
 

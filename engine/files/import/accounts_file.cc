@@ -1,11 +1,12 @@
-#include "files/import/accounts_file.h"
+// Reads a table of accounts with their balances, such as the output of `account list --csv`.
+#include "files/import/account_import.h"
 
 #include "base/error.h"
 #include "base/quote.h"
 #include "files/formats/currency_signs.h"
-#include "files/formats/decimal_marks.h"
 #include "files/formats/foreign.h"
 #include "files/formats/headings.h"
+#include "files/formats/local_forms.h"
 #include "files/formats/table_reader.h"
 #include "files/plan/changed_ids.h"
 #include "support/csv_cell.h"

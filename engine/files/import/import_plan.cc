@@ -1,4 +1,5 @@
-#include "files/import/import_plan.h"
+// The ordinary payments that give imported accounts their balances.
+#include "files/import/account_import.h"
 
 #include "base/error.h"
 #include "base/older_ids.h"

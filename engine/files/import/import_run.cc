@@ -1,4 +1,5 @@
-#include "files/import/import_run.h"
+// Compares an import with the book, and opens and changes its accounts.
+#include "files/import/account_import.h"
 
 #include "base/error.h"
 #include "base/quote.h"

@@ -1,7 +1,7 @@
 // The periods and moments that a caller can ask for.
 #pragma once
 
-#include "service/history/gap_text.h"
+#include "history/past.h"
 
 namespace casbook::service {
 
@@ -58,5 +58,12 @@ inline Result<Balance> only_balance_of(const Result<BookSnapshot>& then) {
   if (then->accounts.empty()) return Balance{.position = then->position};  // opened later
   return Balance{then->accounts[0].available, then->accounts[0].held, then->position};
 }
+
+// The gaps of a host's history, in words for an operator.
+
+// Names what this host lacks, and what to do. Returns "" if it lacks nothing.
+std::string describe_gaps(past::Past& past);
+// Adds that to past_missing.
+Error explain_past(past::Past& past, Error error);
 
 }  // namespace casbook::service

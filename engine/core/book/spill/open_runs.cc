@@ -1,16 +1,15 @@
 #include "book/spill/open_runs.h"
 
+#include <sys/stat.h>
+
 #include <algorithm>
 #include <utility>
-
-#include <sys/stat.h>
 
 #include "arena/spare_descriptors.h"
 #include "base/clock.h"
 #include "base/hash.h"
 
 namespace casbook::book {
-
 namespace {
 
 // Further runs are opened for each lookup.

@@ -5,7 +5,6 @@
 #include "base/error.h"
 #include "book/spill/open_runs.h"
 #include "book/spill/run_reader.h"
-#include "book/spill/shared_spill.h"
 #include "book/spill/spill_state.h"
 #include "log/durable.h"
 

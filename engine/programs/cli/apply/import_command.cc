@@ -8,7 +8,7 @@
 #include "cli/apply/file_turn.h"
 #include "cli/apply/progress_bar.h"
 #include "cli/apply/worker_process.h"
-#include "files/import/import_run.h"
+#include "files/import/account_import.h"
 #include "files/matching/paid_before.h"
 #include "files/reports/apply_summary.h"
 

@@ -5,7 +5,7 @@
 #include <gmock/gmock.h>
 
 #include "api/core.h"
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "support/daemon_process.h"
 #include "support/places.h"
 #include "support/small_book.h"

@@ -1,4 +1,5 @@
-#include "cli/completion.h"
+// Generates shell completion scripts from the command definitions.
+#include "cli/documents.h"
 
 #include <functional>
 

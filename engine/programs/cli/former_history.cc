@@ -1,4 +1,5 @@
-#include "cli/former_history.h"
+// The history that `restore --replace` sets aside: the old journal, and the book in memory.
+#include "cli/journal_replacement.h"
 
 #include <cstdio>
 #include <filesystem>

@@ -1,4 +1,5 @@
-#include "cli/journal_swap.h"
+// Puts a restored journal in the place of a stopped book's journal, which is kept beside it.
+#include "cli/journal_replacement.h"
 
 #include <cerrno>
 #include <cstdio>

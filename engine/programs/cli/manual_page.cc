@@ -1,4 +1,5 @@
-#include "cli/manual_page.h"
+// Generates casbook(1) from the help texts.
+#include "cli/documents.h"
 
 #include <algorithm>
 #include <cctype>

@@ -1,6 +1,6 @@
 #include "machine/support/fault_scene.h"
 
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "machine/support/simulation.h"
 
 namespace casbook::machine {

@@ -2,7 +2,7 @@
 
 #include "backup/book_backup.h"
 #include "base/clock.h"
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "journal/directory_storage.h"
 #include "machine/support/checks.h"
 #include "machine/support/simulation.h"

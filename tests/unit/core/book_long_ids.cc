@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 
 #include "base/blake2b.h"
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "support/ledger_day.h"
 #include "unit/support/aging.h"
 

@@ -3,7 +3,7 @@
 #include <gmock/gmock.h>
 #include <sys/inotify.h>
 #include "daemon/metrics/figures.h"
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "support/lease_book.h"
 #include "support/lease_kinds.h"
 #include "support/places.h"

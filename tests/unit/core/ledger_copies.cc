@@ -1,7 +1,7 @@
 // Holds, refunds and lists in the copies of a book: a follower's, and one of another size.
 #include <gmock/gmock.h>
 
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "support/ledger_day.h"
 #include "support/replica_arena.h"
 

@@ -5,7 +5,7 @@
 
 #include "arena/arena.h"
 #include "arena/header.h"
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "support/small_book.h"
 
 namespace casbook::ordinary_values_test {

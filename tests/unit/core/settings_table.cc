@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "support/random.h"
 #include "support/small_book.h"
 

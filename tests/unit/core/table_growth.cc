@@ -6,7 +6,7 @@
 
 #include "arena/sparse_file.h"
 #include "book/pay/due_holds.h"
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "journal/directory_storage.h"
 #include "journal/value_sum.h"
 #include "log/log_reader.h"

@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "support/dated_id.h"
 #include "support/places.h"
 #include "support/small_book.h"

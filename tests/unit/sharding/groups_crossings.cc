@@ -1,7 +1,7 @@
 // Payments across groups.
 #include <gmock/gmock.h>
 
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "support/group_books.h"
 #include "unit/support/aging.h"
 

@@ -1,7 +1,7 @@
 // Captures, refunds and payments of several postings across groups.
 #include <gmock/gmock.h>
 
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "protocol/halves.h"
 #include "support/group_books.h"
 

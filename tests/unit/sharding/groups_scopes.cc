@@ -5,7 +5,7 @@
 #include "base/clock.h"
 #include "book/accounts/slot_check.h"
 #include "book/pay/refunded_sums.h"
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 #include "journal/record_body.h"
 #include "log/payment_words.h"
 #include "support/group_books.h"

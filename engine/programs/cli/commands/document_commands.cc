@@ -1,6 +1,5 @@
 // The commands completion and manual. Packaging uses the latter to generate the manual page.
-#include "cli/completion.h"
-#include "cli/manual_page.h"
+#include "cli/documents.h"
 #include "cli/menu.h"
 #include "shared/output.h"
 

@@ -2,7 +2,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/book_size.h"
-#include "daemon/serving/resize_book.h"
+#include "daemon/serving/resize_request.h"
 
 namespace casbook::cli {
 

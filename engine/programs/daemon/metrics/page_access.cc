@@ -10,7 +10,7 @@
 
 #include "base/error.h"
 #include "base/quote.h"
-#include "daemon/metrics/page_request.h"
+#include "daemon/metrics/page_server.h"
 #include "support/listen_address.h"
 
 namespace casbook::daemon {

@@ -5,7 +5,6 @@
 #include "api/live_resize.h"
 #include "base/assert.h"
 #include "base/error.h"
-#include "daemon/serving/resize_book.h"
 #include "log/durable.h"
 #include "log/terms.h"
 

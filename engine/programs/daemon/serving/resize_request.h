@@ -6,6 +6,7 @@
 
 #include "daemon/runtime/control_socket.h"
 #include "maintenance/rebuild/next_file.h"
+#include "maintenance/rebuild/resize.h"
 
 namespace casbook::daemon {
 
@@ -51,5 +52,14 @@ class ResizeMailbox {
   HostResize request_;
   Result<void> outcome_;
 };
+
+// Resizing a book, whether or not a daemon serves it.
+
+// Works as resize_or_ask(), with the requests of resize_request.h.
+Result<Resized> resize(const std::string& directory, const std::string& book,
+                       const NewLimits& limits, History history = History::keep);
+// Converts the book to the format of this release, unless it has that format already.
+Result<Resized> upgrade(const std::string& directory, const std::string& book,
+                        History history = History::keep);
 
 }  // namespace casbook::daemon

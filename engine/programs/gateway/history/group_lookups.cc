@@ -1,4 +1,5 @@
-#include "gateway/history/group_lookups.h"
+// Completes the lookup of a payment with what other groups have recorded.
+#include "gateway/history/cross_group_reads.h"
 
 #include "service/ledger_service.h"
 

@@ -1,4 +1,5 @@
-#include "gateway/history/group_statements.h"
+// Statements and past balances in a sharded deployment, from all groups that have had the account.
+#include "gateway/history/cross_group_reads.h"
 
 #include "gateway/history/payment_reply.h"
 #include "gateway/payments/group_search.h"

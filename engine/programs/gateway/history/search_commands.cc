@@ -1,8 +1,7 @@
 // CASBOOK.FINDPAYMENT, .SEARCH, .MOVEMENTS and .BALANCESAT. They read the history in a job.
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/query.h"
-#include "gateway/history/group_lookups.h"
-#include "gateway/history/group_statements.h"
+#include "gateway/history/cross_group_reads.h"
 #include "gateway/history/payment_reply.h"
 #include "gateway/payments/disclosure.h"
 #include "gateway/payments/group_search.h"

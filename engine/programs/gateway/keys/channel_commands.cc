@@ -1,5 +1,5 @@
 // PUBLISH and the subscriptions to its messages, by which lock libraries wake their waiters.
-#include "gateway/keys/channel_matcher.h"
+#include "gateway/keys/channels.h"
 #include "gateway/keys/key_access.h"
 
 namespace casbook::gateway {

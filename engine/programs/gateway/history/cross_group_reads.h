@@ -1,12 +1,14 @@
-// Completes the lookup of a payment with what other groups have recorded. It runs as a job.
+// The reads that need the history of other groups.
 #pragma once
 
+#include "gateway/commands/query.h"
 #include "gateway/payments/disclosure.h"
 #include "gateway/payments/group_search.h"
 #include "service/history/payment_finder.h"
 
 namespace casbook::gateway {
 
+// Completes the lookup of a payment with what other groups have recorded. It runs as a job.
 struct GroupReport {
   service::PaymentReport report;
   // If it is given, the report has its as_info().
@@ -28,5 +30,15 @@ GroupReport complete_report(const GroupSearch& groups, service::PaymentReport re
 // inherited.
 Result<GroupReport> report_in_group(const GroupSearch& groups, const Book& book,
                                     const api::PaymentSelector& selector);
+
+// Statements and past balances in a sharded deployment, from all groups that have had the account.
+
+// Returns whether the functions below apply. A transit account belongs to one book.
+bool may_have_moved(const Call& call, const AccountInfo& account);
+
+// These write the replies of CASBOOK.STATEMENT, .MOVEMENTS and .BALANCESAT with TO.
+Result<void> write_group_statement(const Query& query, const AccountInfo& account);
+Result<void> write_group_movements(const Query& query, const AccountInfo& account);
+Result<void> write_group_balance(const Query& query, const AccountInfo& account);
 
 }  // namespace casbook::gateway

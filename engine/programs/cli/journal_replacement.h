@@ -1,9 +1,8 @@
-// The history that `restore --replace` sets aside: the old journal, and the book in memory.
-//
-// If the journal's disk has failed, the record ring has the only copy of the latest records. They
-// are saved beside the journal before the book is removed from memory. If the restore is then
-// interrupted, the next attempt finds them there.
+// The parts of `casbook restore --replace`.
 #pragma once
+
+#include <functional>
+#include <string>
 
 #include "backup/restore_source.h"
 #include "maintenance/host/config.h"
@@ -11,6 +10,11 @@
 
 namespace casbook::cli {
 
+// The history that `restore --replace` sets aside: the old journal, and the book in memory.
+//
+// If the journal's disk has failed, the record ring has the only copy of the latest records. They
+// are saved beside the journal before the book is removed from memory. If the restore is then
+// interrupted, the next attempt finds them there.
 class FormerHistory {
  public:
   explicit FormerHistory(const daemon::Config& config) : config_(config) {}
@@ -35,5 +39,16 @@ class FormerHistory {
   std::optional<past::Range> in_journal_;
   std::optional<past::Range> in_memory_;
 };
+
+// Puts a restored journal in the place of a stopped book's journal, which is kept beside it.
+//
+// The two directories are exchanged in one step where the file system can do that. After a crash, a
+// daemon therefore finds either the old book or the restored one.
+
+// Calls `restore` with a directory to fill, removes the book from memory, and exchanges the
+// journals. Returns the new path of the old journal, or "" if there was none.
+// Errors: already_served, bad_argument, any error of `restore` or of the disk.
+Result<std::string> swap_journal(const daemon::Config& config,
+                                 const std::function<Result<void>(const std::string&)>& restore);
 
 }  // namespace casbook::cli

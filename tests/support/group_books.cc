@@ -1,10 +1,10 @@
 #include "support/group_books.h"
 
 #include "log/log_reader.h"
-#include "protocol/half_comparison.h"
-#include "protocol/halves.h"
+#include "protocol/audit.h"
 #include "protocol/member.h"
 #include "protocol/original_search.h"
+#include "protocol/reconciliation.h"
 
 namespace casbook::test_support {
 

@@ -3,7 +3,6 @@
 
 #include "groups/command_context.h"
 #include "protocol/admission.h"
-#include "protocol/half_comparison.h"
 #include "shared/output.h"
 
 namespace casbook::groups {

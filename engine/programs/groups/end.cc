@@ -2,7 +2,6 @@
 #include "base/quote.h"
 #include "book/ids/payment_ids.h"
 #include "groups/command_context.h"
-#include "protocol/halves.h"
 #include "protocol/reconciliation.h"
 #include "shared/output.h"
 

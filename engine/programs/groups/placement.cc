@@ -7,7 +7,7 @@
 #include "protocol/admission.h"
 #include "protocol/audit.h"
 #include "shared/output.h"
-#include "slots/balance.h"
+#include "slots/layout.h"
 
 namespace casbook::groups {
 

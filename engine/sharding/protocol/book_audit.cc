@@ -1,4 +1,5 @@
-#include "protocol/book_audit.h"
+// One group's part in the audit of a sharded deployment.
+#include "protocol/audit.h"
 
 #include "base/quote.h"
 #include "book/accounts/reading.h"

@@ -1,9 +1,10 @@
-#include "protocol/half_comparison.h"
+// Compares what the two groups of each payment across groups have recorded of it.
+#include "protocol/audit.h"
 
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/quote.h"
-#include "protocol/halves.h"
+#include "protocol/reconciliation.h"
 
 namespace casbook::sharding {
 

@@ -1,4 +1,5 @@
-#include "protocol/halves.h"
+// The halves of payments across groups, as the groups' records have them.
+#include "protocol/reconciliation.h"
 
 #include "base/error.h"
 #include "book/postings.h"

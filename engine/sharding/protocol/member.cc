@@ -4,11 +4,11 @@
 #include "base/error.h"
 #include "log/incarnations.h"
 #include "protocol/admission.h"
-#include "protocol/book_audit.h"
-#include "protocol/halves.h"
+#include "protocol/audit.h"
 #include "protocol/inheritance.h"
+#include "protocol/mover.h"
 #include "protocol/original_search.h"
-#include "protocol/receiver.h"
+#include "protocol/reconciliation.h"
 
 namespace casbook::sharding {
 

@@ -1,4 +1,4 @@
-#include "protocol/receiver.h"
+// The target's side of a slot move.
 
 #include "base/error.h"
 #include "protocol/mover.h"

@@ -1,7 +1,6 @@
 #include "protocol/reconciliation.h"
 
 #include "base/error.h"
-#include "protocol/halves.h"
 
 namespace casbook::sharding {
 

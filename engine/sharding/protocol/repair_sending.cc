@@ -6,7 +6,6 @@
 #include <deque>
 
 #include "base/error.h"
-#include "protocol/halves.h"
 #include "protocol/reconciliation.h"
 
 namespace casbook::sharding {

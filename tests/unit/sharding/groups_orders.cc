@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "daemon/serving/resize_request.h"
-#include "protocol/halves.h"
+#include "protocol/reconciliation.h"
 #include "support/group_books.h"
 
 namespace casbook::groups_orders_test {

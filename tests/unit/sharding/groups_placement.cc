@@ -1,7 +1,7 @@
 // Slots of ids, the layout as etcd keeps it, balanced maps, and messages that are none.
 #include <gmock/gmock.h>
 
-#include "slots/balance.h"
+#include "slots/layout.h"
 #include "support/group_books.h"
 #include "support/random.h"
 

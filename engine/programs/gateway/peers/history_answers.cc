@@ -4,8 +4,8 @@
 #include "history/past.h"
 #include "history/timeline.h"
 #include "past/host_history.h"
-#include "protocol/halves.h"
 #include "protocol/member.h"
+#include "protocol/reconciliation.h"
 
 namespace casbook::gateway {
 

@@ -8,7 +8,7 @@
 
 #include <cstring>
 
-#include "history/index/run_merge.h"
+#include "history/index/indexer.h"
 #include "support/child_process.h"
 #include "support/faulty_storage.h"
 #include "support/run_settings.h"

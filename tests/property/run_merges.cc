@@ -8,7 +8,7 @@
 
 #include <casbook/book.h>
 
-#include "history/index/run_merge.h"
+#include "history/index/indexer.h"
 #include "spill/id_merge.h"
 
 namespace casbook::run_merges_test {

@@ -3,9 +3,9 @@
 #include <algorithm>
 
 #include "backup/file_copy.h"
-#include "backup/source_parts.h"
+#include "backup/restore_source.h"
 #include "base/error.h"
-#include "history/beginning.h"
+#include "history/retention.h"
 #include "maintenance/rebuild/history_replay.h"
 
 namespace casbook::daemon {

@@ -1,4 +1,4 @@
-// Makes the checkpoint at which a journal's history begins after a drop (history/beginning.h).
+// Makes the checkpoint at which a journal's history begins after a drop (history/retention.h).
 #pragma once
 
 #include <functional>

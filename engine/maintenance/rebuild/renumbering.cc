@@ -9,9 +9,7 @@
 #include "log/durable.h"
 #include "maintenance/rebuild/next_file.h"
 #include "maintenance/rebuild/point_in_time.h"
-#include "renumber/cells.h"
-#include "renumber/files.h"
-#include "renumber/positions.h"
+#include "renumber/renumber.h"
 
 namespace casbook::daemon {
 

@@ -1,4 +1,4 @@
-// Makes a backup in which a book's terms begin again (storage/renumber/positions.h).
+// Makes a backup in which a book's terms begin again (storage/renumber/renumber.h).
 //
 // Crash windows: the journal is only read, and the checkpoint is written last. An unfinished result
 // is therefore refused by a restore.

@@ -4,8 +4,7 @@
 #include <cstring>
 
 #include "backup/book_restore.h"
-#include "backup/source_parts.h"
-#include "backup/source_times.h"
+#include "backup/restore_source.h"
 #include "base/assert.h"
 #include "base/error.h"
 #include "journal/backup.h"

@@ -5,7 +5,7 @@
 #include <filesystem>
 
 #include "api/book_impl.h"
-#include "backup/source_parts.h"
+#include "backup/restore_source.h"
 #include "base/clock.h"
 #include "history/archive.h"
 #include "journal/ownership.h"

@@ -22,7 +22,6 @@
 #include "book/ids/age.h"
 #include "book/ids/payment_ids.h"
 #include "book/spill/spill_state.h"
-#include "history/beginning.h"
 #include "history/retention.h"
 #include "history/timeline.h"
 #include "journal/backup.h"

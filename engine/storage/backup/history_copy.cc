@@ -6,7 +6,7 @@
 #include "backup/file_copy.h"
 #include "base/assert.h"
 #include "base/error.h"
-#include "history/index/run_merge.h"
+#include "history/index/indexer.h"
 #include "journal/entry_mending.h"
 #include "journal/prefixed_storage.h"
 #include "log/incarnations.h"

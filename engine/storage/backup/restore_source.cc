@@ -7,7 +7,6 @@
 #include "backup/book_restore.h"
 #include "backup/file_copy.h"
 #include "base/error.h"
-#include "history/beginning.h"
 #include "history/retention.h"
 #include "journal/backup.h"
 #include "journal/entry_mending.h"

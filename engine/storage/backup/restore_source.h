@@ -1,8 +1,9 @@
 // The directory that a restore reads: a backup with a manifest, a backup of an earlier release, or
-// a journal, whose daemon may be running. source_parts.h adds further journals to it.
+// a journal, whose daemon may be running. restore_source.h adds further journals to it.
 #pragma once
 
 #include "backup/history_reader.h"
+#include "history/calendar.h"
 #include "journal/directory_storage.h"
 #include "journal/resize_note.h"
 
@@ -63,5 +64,24 @@ Result<std::unique_ptr<RestoreSource>> open_restore_source(const std::string& pa
 // Does the same for a directory that may have lost any of its files, and so may have no start.
 Result<std::unique_ptr<RestoreSource>> open_remains(const std::string& path, bool accepts_gaps,
                                                     const Warn& warn);
+
+// Extends the source of a restore by what is left of a journal of the same history.
+
+// Adds the checkpoints and records in `path` to the source. Any of its files may be missing.
+// Errors: bad_argument if it has another book, or if the two histories have parted; any disk error.
+Result<void> add_journal(RestoreSource& source, const std::string& path);
+
+// Returns the records up to `last_lsn` that no part of the source lists.
+Result<std::vector<past::Range>> list_source_gaps(const RestoreSource& source, uint64_t last_lsn);
+
+// Finds where a time begins in the source of a restore, by the rule of history/calendar.h.
+struct SourceCut {
+  past::Cut cut;
+  // Missing records between the two dated records at the cut, which may be on either side of it.
+  std::optional<past::Range> gap{};
+};
+
+// Where records are missing, the time of a checkpoint stands in for them. Errors: damaged.
+Result<SourceCut> find_source_cut(const RestoreSource& source, int64_t time_ms);
 
 }  // namespace casbook::backup

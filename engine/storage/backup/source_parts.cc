@@ -1,4 +1,5 @@
-#include "backup/source_parts.h"
+// Extends the source of a restore by what is left of a journal of the same history.
+#include "backup/restore_source.h"
 
 #include <algorithm>
 

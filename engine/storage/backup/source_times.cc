@@ -1,4 +1,5 @@
-#include "backup/source_times.h"
+// Finds where a time begins in the source of a restore, by the rule of history/calendar.h.
+#include "backup/restore_source.h"
 
 #include <algorithm>
 

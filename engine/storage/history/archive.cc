@@ -4,7 +4,6 @@
 #include <set>
 
 #include "base/error.h"
-#include "history/beginning.h"
 #include "history/retention.h"
 #include "journal/directory_storage.h"
 #include "log/incarnations.h"

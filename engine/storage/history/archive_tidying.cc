@@ -6,7 +6,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "history/index/run_merge.h"
+#include "history/index/indexer.h"
 #include "history/retention.h"
 
 namespace casbook::past {

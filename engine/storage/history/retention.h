@@ -7,6 +7,8 @@
 
 #include <casbook/result.h>
 
+#include "journal/checkpoint.h"
+
 namespace casbook::past {
 
 struct Retention {
@@ -30,5 +32,17 @@ Result<void> mark_dropped(const std::string& journal_directory, Retention retent
 Result<std::string> read_cold_path(const std::string& journal_directory);
 // Records that directory, which may be "". Only the daemon calls it.
 Result<void> write_cold_path(const std::string& journal_directory, const std::string& path);
+
+// The checkpoint at which the history begins after a drop. A restore to any kept time starts there.
+//
+// It is in the archive's directory, where no daemon takes it for the book's state. Its ID runs are
+// the journal's. A crash may leave one for a drop that was not made, which is still a valid start,
+// or one from before the last drop, which is ignored.
+
+// Returns the names of the checkpoints in the archive that are not before the dropped records' end,
+// newest first. A journal without an archive has none.
+Result<std::vector<std::string>> list_beginnings(const std::string& journal_directory);
+// Removes the others.
+Result<void> remove_former_beginnings(const std::string& journal_directory);
 
 }  // namespace casbook::past

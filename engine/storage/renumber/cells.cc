@@ -1,4 +1,4 @@
-#include "renumber/cells.h"
+// Renumbers the cells of a book that no other process or thread can see.
 
 #include <algorithm>
 #include <vector>
@@ -8,7 +8,7 @@
 #include "book/accounts/hold_table.h"
 #include "book/ids/age.h"
 #include "commit/fresh_cells.h"
-#include "renumber/positions.h"
+#include "renumber/renumber.h"
 
 namespace casbook::renumber {
 

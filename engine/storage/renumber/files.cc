@@ -1,4 +1,4 @@
-#include "renumber/files.h"
+// Writes renumbered copies of a journal's history and ID runs.
 
 #include <algorithm>
 #include <map>
@@ -7,7 +7,7 @@
 #include "book/spill/spilled_entries.h"
 #include "history/archive.h"
 #include "journal/directory_storage.h"
-#include "renumber/positions.h"
+#include "renumber/renumber.h"
 #include "spill/run_directory.h"
 #include "spill/run_writer.h"
 

@@ -1,4 +1,5 @@
-#include "renumber/positions.h"
+// Renumbering moves a book's whole history into term 1, so that its terms can be used again.
+#include "renumber/renumber.h"
 
 #include "book/accounts/hold_table.h"
 #include "lease/layout.h"

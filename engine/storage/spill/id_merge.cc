@@ -6,7 +6,7 @@
 #include "base/probe.h"
 #include "book/ids/id_entry.h"
 #include "book/spill/filter_file.h"
-#include "history/index/run_merge.h"
+#include "history/index/indexer.h"
 #include "spill/run_writer.h"
 
 namespace casbook::spill {

@@ -2,9 +2,9 @@
 
 #include "backup/verification.h"
 #include "history/archive.h"
-#include "history/beginning.h"
 #include "history/index/index.h"
 #include "history/past.h"
+#include "history/retention.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
 #include "machine/support/simulation.h"

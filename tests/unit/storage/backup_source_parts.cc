@@ -1,7 +1,7 @@
 // Joining a backup with what is left of a journal.
 #include <gtest/gtest.h>
 
-#include "backup/source_parts.h"
+#include "backup/restore_source.h"
 #include "support/small_book.h"
 
 namespace casbook::test::backup_source_parts_test {

@@ -7,7 +7,6 @@
 #include "api/book_impl.h"
 #include "history/catalog.h"
 #include "history/index/indexer.h"
-#include "history/index/run_merge.h"
 #include "support/faulty_storage.h"
 #include "support/index_runs.h"
 #include "support/small_book.h"

@@ -1,7 +1,7 @@
 // restore: creates a journal from a backup and from what is left of the book's own journal.
 #include <filesystem>
 
-#include "backup/source_parts.h"
+#include "backup/restore_source.h"
 #include "base/clock.h"
 #include "base/error.h"
 #include "cli/answers.h"

@@ -7,7 +7,6 @@
 #include "base/error.h"
 #include "history/index/index.h"
 #include "history/index/new_run.h"
-#include "history/index/run_merge.h"
 #include "history/journal_pass.h"
 #include "journal/directory_storage.h"
 

@@ -1,4 +1,5 @@
-#include "history/index/run_merge.h"
+// Merges adjacent index runs, so that their number grows with the logarithm of the history.
+#include "history/index/indexer.h"
 
 #include <algorithm>
 

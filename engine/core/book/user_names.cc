@@ -12,7 +12,7 @@ uint32_t tag_of_user(std::string_view name) {
 
 Result<bool> admit_users(log::LogWriter& writer, const Tables& tables) {
   if (!writer.store().is_replicated()) return writer.store().has_payment_extensions();
-  const Result<void> admitted = admit_long_ids(writer, tables);
+  const Result<void> admitted = enable_feature(writer, tables);
   if (!admitted && admitted.error().code != Code::format_older) return admitted.error();
   return static_cast<bool>(admitted);
 }

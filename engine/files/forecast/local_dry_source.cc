@@ -75,7 +75,7 @@ class LocalDrySource final : public DrySource {
     const bool is_single = !request.is_list && book::is_plain(request.terms_of(0));
     Result<void> sound;
     if (const auto feature = book::find_later_feature(request))
-      sound = book::check_long_ids(core_->store, core_->tables, *feature);
+      sound = book::check_feature(core_->store, core_->tables, *feature);
     if (!sound || core_->store.has_later_room()) return sound;
     if (!is_single) return book::needs_upgrade("holds, refunds and linked payments");
     if (!request.payments[0].reference().empty()) return book::needs_upgrade("references");

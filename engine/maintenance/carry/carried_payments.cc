@@ -26,7 +26,7 @@ class RefusalWriter {
 
   Result<bool> write() {
     if (const auto feature = book::find_later_feature(sent_))
-      if (auto admitted = book::admit_long_ids(writer_, tables_, *feature); !admitted)
+      if (auto admitted = book::enable_feature(writer_, tables_, *feature); !admitted)
         return admitted.error();
     // Progress: each further attempt follows another commit on a bucket of these IDs.
     for (;;) {

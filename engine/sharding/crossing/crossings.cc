@@ -21,7 +21,7 @@ Result<Crossings::NoteForm> Crossings::admit_note() {
   const Result<bool> has_names = admit_users(writer_, tables_);
   if (!has_names) return has_names.error();
   if (!*has_names) return NoteForm::none;
-  const auto whole = admit_long_ids(writer_, tables_, kWholeCrossings);
+  const auto whole = enable_feature(writer_, tables_, kWholeCrossings);
   if (!whole && whole.error().code != Code::format_older) return whole.error();
   note_form_ = whole ? NoteForm::whole : NoteForm::half;
   return note_form_;

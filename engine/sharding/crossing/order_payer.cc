@@ -85,7 +85,7 @@ Result<OrderOutcome> OrderPayer::pay(const Order& order, std::span<const book::G
   const Result<bool> may_note_names = book::admit_users(writer_, core_.tables);
   if (!may_note_names) return may_note_names.error();
   if (const auto feature = find_later_feature(order))
-    if (auto admitted = book::admit_long_ids(writer_, core_.tables, *feature); !admitted)
+    if (auto admitted = book::enable_feature(writer_, core_.tables, *feature); !admitted)
       return admitted.error();
   balances_.clear();
   held_balances_.clear();
@@ -194,7 +194,7 @@ Result<void> OrderPayer::resolve_accounts(Attempt& now, const Order& made) {
     if (now.payee.group != 0 && now.payee.group != group)
       return refund_separately("in three groups");
     if (made.accounts[i].value.has_digest())
-      if (auto ok = book::admit_long_ids(writer_, core_.tables, book::kLongAccountIds); !ok)
+      if (auto ok = book::enable_feature(writer_, core_.tables, book::kLongAccountIds); !ok)
         return ok;
     // Now, while the payment can still be refused for want of room.
     const auto transit = transits_.open(posting.account.ledger);
@@ -287,7 +287,7 @@ OrderPayer::Tried OrderPayer::commit_here(Attempt& now) {
   set_.describe(is_refused ? commit::Kind::refusal : commit::Kind::payment, now.date_ms);
   book::CrossingNote note{now.payee, 0, now.content};
   if (!now.further_remote.empty() &&
-      book::has_admitted(core_.store, core_.tables, book::kWholeCrossings)) {
+      book::is_feature_enabled(core_.store, core_.tables, book::kWholeCrossings)) {
     note.remote_accounts[*now.remote] = &now.payee.account.value;
     for (const auto& [posting, account] : now.further_remote)
       note.remote_accounts[posting] = &account;
@@ -333,7 +333,7 @@ OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now, const AdmitCrossing&
   auto feature = find_feature_to_cross(now.refund ? now.refund->made : now.order, *now.remote);
   if (order.is_more_than_credit()) {
     feature = book::kWholeCrossings;
-    if (auto admitted = book::admit_long_ids(writer_, core_.tables, *feature); !admitted)
+    if (auto admitted = book::enable_feature(writer_, core_.tables, *feature); !admitted)
       return admitted.error();
   }
   if (auto admitted = admit(now.payee.group, feature); !admitted) return admitted.error();

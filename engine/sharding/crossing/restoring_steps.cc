@@ -10,7 +10,7 @@ namespace casbook::book {
 Result<void> Crossings::restore_debit(const PeerIdentity& target, const Credit& credit) {
   CASBOOK_ASSERT(credit.is_sound());
   const LaterFeature feature = credit.is_whole() ? kWholeCrossings : LaterFeature{"reconciliation"};
-  if (auto admitted = admit_long_ids(writer_, tables_, feature); !admitted) return admitted;
+  if (auto admitted = enable_feature(writer_, tables_, feature); !admitted) return admitted;
   PaymentIds::Key key;
   ids_.make_key({credit.id}, key);
   // Progress: another round follows a commit on the table of slots, the hold, or the ID's bucket.

@@ -82,7 +82,7 @@ std::optional<BequestItem> read_inherited_item(const log::Record& record) {
 Result<Inherited> inherit(PinnedSession& session, const Inherit& request) {
   const api::Core& core = session.core();
   if (auto sound = check_inheritance(session.slots(), request); !sound) return sound.error();
-  if (auto admitted = book::admit_long_ids(session.writer(), core.tables, kInheritance); !admitted)
+  if (auto admitted = book::enable_feature(session.writer(), core.tables, kInheritance); !admitted)
     return admitted.error();
   book::Age age(core.store, core.tables);
   age.keep(session.writer(), base::wall_clock_ms());

@@ -63,7 +63,7 @@ Result<bool> Mover::advance(const Layout* wanted) {
     return admitted.error();
   if (head.is_member()) {
     const auto scoped =
-        book::admit_long_ids(session_.writer(), session_.core().tables, book::kSlotScopes);
+        book::enable_feature(session_.writer(), session_.core().tables, book::kSlotScopes);
     if (!scoped && scoped.error().code != Code::format_older) return scoped.error();
   }
   if (!head.is_placed()) return head.is_member() ? as_progress(join()) : false;
@@ -140,7 +140,7 @@ Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
   is_target_current_ = theirs->terms.is_known();
   // Such a target would refuse the retry of a payment that was made here.
   constexpr book::LaterFeature kValues{"the slots of an upgraded group", book::kZeroAmounts.format};
-  if (book::has_admitted(session_.core().store, session_.core().tables, kValues))
+  if (book::is_feature_enabled(session_.core().store, session_.core().tables, kValues))
     if (auto known = check_group_knows(target, theirs->terms.format, kValues); !known) return known;
   Terms own = read_terms(session_.core());
   own.scales = read_scales(session_.core());

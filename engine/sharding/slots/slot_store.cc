@@ -166,7 +166,7 @@ Result<SlotStore::Planned> SlotStore::plan_hold(const MovedHold& moved) {
     return base::bad_argument("amount: expected 1 to 2^63-1");
   const LaterFeature feature = moved.amount == 0 ? kZeroAmounts : LaterFeature{"partial captures"};
   if (moved.amount == 0 || moved.captured_in_parts != 0)
-    if (auto admitted = admit_long_ids(writer_, tables_, feature); !admitted)
+    if (auto admitted = enable_feature(writer_, tables_, feature); !admitted)
       return admitted.error();
   const HoldKey key = HoldKey::of_hold({moved.id});
   const bool is_open = moved.state == HoldState::open;
@@ -240,7 +240,7 @@ Result<SlotStore::Planned> SlotStore::plan_changed_hold(Account account, const H
   after.image.value[kHoldCaptured] = static_cast<uint64_t>(effect.captured);
   holds_.add_update(set_, cell, after, ttl_of(moved));
   if (keeps_amounts) return Planned::last;
-  if (auto admitted = admit_long_ids(writer_, tables_, {"changes of holds"}); !admitted)
+  if (auto admitted = enable_feature(writer_, tables_, {"changes of holds"}); !admitted)
     return admitted.error();
   if (auto planned = plan_held(account, effect.held_change); !planned) return planned.error();
   Payment payment(slot_move_id());
@@ -269,7 +269,7 @@ Result<SlotStore::Planned> SlotStore::plan_id(const MovedId& moved) {
 }
 
 Result<SlotStore::Planned> SlotStore::plan_refunds(const MovedSums& moved) {
-  if (auto admitted = admit_long_ids(writer_, tables_, {"refunds after a move"}); !admitted)
+  if (auto admitted = enable_feature(writer_, tables_, {"refunds after a move"}); !admitted)
     return admitted.error();
   auto cell = read_sums(holds_.table(), {{kMovedRefundsKey + moved.slot, moved.hash}, 0});
   if (!cell) return cell.error();

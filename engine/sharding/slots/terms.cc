@@ -21,7 +21,7 @@ std::string describe_level(const Terms& terms) {
 }  // namespace
 
 Terms read_terms(const api::Core& core) {
-  const auto accepted = book::check_long_ids(core.store, core.tables, book::kZeroAmounts);
+  const auto accepted = book::check_feature(core.store, core.tables, book::kZeroAmounts);
   return {.window_ms = core.mapping->geometry().window_ms,
           .best_level = api::best_level(core),
           .is_replicated = core.store.is_replicated(),

@@ -117,7 +117,7 @@ Result<void> SlotCheck::check_comparable(const Payment& payment, const IdAnswer&
 }
 
 bool SlotCheck::has_scopes() const {
-  return is_placed() && has_admitted(store_, tables_, kSlotScopes);
+  return is_placed() && is_feature_enabled(store_, tables_, kSlotScopes);
 }
 
 PayerSlot SlotCheck::find_payer_slot(const Payment& payment, PayerSlot named) const {

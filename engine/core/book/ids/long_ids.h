@@ -23,15 +23,21 @@ constexpr LaterFeature kZeroAmounts{"amounts of zero", 10};
 constexpr LaterFeature kSlotScopes{"payment IDs that belong to a slot", 10};
 
 // Returns whether the book has the note for this feature, or for another of its format.
-bool has_admitted(const commit::Store& store, const Tables& tables, LaterFeature what);
+bool is_feature_enabled(const commit::Store& store, const Tables& tables, LaterFeature what);
 
 // Writes nothing. Errors: format_older.
-Result<void> check_long_ids(const commit::Store& store, const Tables& tables,
+Result<void> check_feature(const commit::Store& store, const Tables& tables,
+                           LaterFeature what = kLongIds);
+
+// As check_feature(), and then commits the note unless the book has it. The note is one ordinary
+// commit, and has no other crash windows. Further errors: those of failure_of().
+Result<void> enable_feature(log::LogWriter& writer, const Tables& tables,
                             LaterFeature what = kLongIds);
 
-// As check_long_ids(), and then commits the note unless the book has it. The note is one ordinary
-// commit, and has no other crash windows. Further errors: those of failure_of().
-Result<void> admit_long_ids(log::LogWriter& writer, const Tables& tables,
-                            LaterFeature what = kLongIds);
+// Is the name under which the files of release 0.1 call enable_feature().
+inline Result<void> admit_long_ids(log::LogWriter& writer, const Tables& tables,
+                                   LaterFeature what = kLongIds) {
+  return enable_feature(writer, tables, what);
+}
 
 }  // namespace casbook::book

@@ -39,7 +39,7 @@ class CommonPayer {
     return try_pay_(*this, payment, guards.data(), key, receipt);
   }
 
-  // An ID of more than 40 bytes takes the general path until admit_long_ids() has succeeded.
+  // An ID of more than 40 bytes takes the general path until enable_feature() has succeeded.
   bool takes_long_ids() const { return takes_long_ids_; }
   void take_long_ids() { takes_long_ids_ = true; }
   // The same holds for a payment with a user, and admit_users().

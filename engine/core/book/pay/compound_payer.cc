@@ -46,7 +46,7 @@ Result<void> CompoundPayer::pay(const Compound& request, std::span<const Guard> 
   for (size_t p = 0; p < request.payments.size(); ++p)
     prefetch_request(store_, tables_, ids_, request.payments[p], request.terms_of(p), last_key);
   if (const auto feature = find_later_feature(request))
-    if (auto admitted = admit_long_ids(writer_, tables_, *feature); !admitted) return admitted;
+    if (auto admitted = enable_feature(writer_, tables_, *feature); !admitted) return admitted;
   const auto has_user = [](const Payment& payment) { return !payment.user().empty(); };
   if (std::ranges::any_of(request.payments, has_user)) {
     const auto is_admitted = admit_users(writer_, tables_);

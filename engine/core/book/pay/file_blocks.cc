@@ -162,7 +162,7 @@ Result<Position> write_file_blocks(log::LogWriter& writer, const Tables& tables,
     return base::bad_argument("blocks: expected 1 to 512 blocks of 88 bytes");
   if (auto possible = expect_file_records(store); !possible) return possible.error();
   if (auto sound = check_file_blocks(store, tables, first, bytes); !sound) return sound.error();
-  if (auto admitted = admit_long_ids(writer, tables, kFileRecords); !admitted)
+  if (auto admitted = enable_feature(writer, tables, kFileRecords); !admitted)
     return admitted.error();
   if (count > kFewFileBlocks && is_crowded_by_blocks(store, tables) && urge_spill(writer, tables))
     return awaiting_spill();

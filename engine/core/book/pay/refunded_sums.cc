@@ -11,7 +11,7 @@ namespace casbook::book {
 bool has_scoped_id(const commit::Store& store, const Tables& tables, Position position) {
   static_assert(kSlotScopes.format == arena::kFormatVersion,
                 "a later format must not write kHasLongIds, whose version decides stored keys");
-  return has_admitted(store, tables, kSlotScopes) &&
+  return is_feature_enabled(store, tables, kSlotScopes) &&
          position.value > commit::peek_word(store, tables.hold(0), kHasLongIds).version;
 }
 

@@ -73,7 +73,7 @@ class Scene {
     } else {
       for (Host* host : followers) abandon(*host);
       run_command(leader, "recover", [&leader] {
-        const auto survey = daemon::recover_group(leader.config());
+        const auto survey = daemon::recover_cluster(leader.config());
         return survey ? Result<void>() : survey.error();
       });
     }

@@ -103,7 +103,7 @@ Result<void> GatewayServer::start() {
   if (auto started = parallel_turn_.start(); !started) return started;
   attach();
   if (!service_.attached) return service_.attached.error();
-  if (service_.topology.is_group() && !service_.topology.knows_peers())
+  if (service_.topology.is_cluster() && !service_.topology.knows_peers())
     log_event(Severity::warn, "peers_unknown",
               {{"advice",
                 "start the gateway with the daemon's configuration file or with --peers. Otherwise "

@@ -16,7 +16,7 @@ namespace {
 
 constexpr uint32_t kOwnersPerCommit = 400;
 
-bool is_group(uint32_t group) { return group != 0 && group <= kGroupsMax; }
+bool is_cluster(uint32_t group) { return group != 0 && group <= kGroupsMax; }
 
 Description describe(const api::Core& core, const Describe& request) {
   const book::SlotTable table(core.store);
@@ -40,7 +40,7 @@ Description describe(const api::Core& core, const Describe& request) {
 
 // Group 1 initially owns all slots, so it is the only group that may join with accounts.
 Result<void> join(PinnedSession& session, const Envelope& envelope, const Join& request) {
-  if (envelope.cluster == 0 || !is_group(envelope.to))
+  if (envelope.cluster == 0 || !is_cluster(envelope.to))
     return base::bad_argument("group: expected 1 to 32");
   auto joined = session.edit([&](book::SlotEdit& edit) -> Result<bool> {
     book::SlotHead& head = edit.head();
@@ -78,7 +78,7 @@ Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
 
 Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_t admission) {
   const book::PeerIdentity source{request.source, admission};
-  if (!is_group(request.source) || !std::ranges::all_of(request.credits, &book::Credit::is_sound))
+  if (!is_cluster(request.source) || !std::ranges::all_of(request.credits, &book::Credit::is_sound))
     return base::bad_argument("malformed list of credits from another group");
   if (auto done = session.crossings().settle(source, request.settled); !done) return done.error();
   if (!request.credits.empty() && read_terms(session.core()).best_level < request.level)
@@ -102,7 +102,7 @@ book::PeerIdentity identify(const PinnedSession& session, uint32_t group) {
 }
 
 Result<Decisions> cancel(PinnedSession& session, const CancelAttempt& request) {
-  if (!is_group(request.source)) return base::bad_argument("group: expected 1 to 32");
+  if (!is_cluster(request.source)) return base::bad_argument("group: expected 1 to 32");
   const auto decision = session.crossings().decide(
       identify(session, request.source), {.attempt = request.attempt}, book::Ruling::refuse);
   if (!decision) return Decisions{{}, decision.error().code};
@@ -115,8 +115,8 @@ Result<void> end_attempt(PinnedSession& session, const EndAttempt& request) {
   const bool is_decision = code == Code{} || code == Code::slot_moved ||
                            code == Code::payee_missing || code == Code::refund_exceeded ||
                            book::is_recorded(code);
-  if (!is_group(open.peer) || !open.hold || !is_decision ||
-      (request.decision.later_attempt != 0 && !is_group(request.decision.group)))
+  if (!is_cluster(open.peer) || !open.hold || !is_decision ||
+      (request.decision.later_attempt != 0 && !is_cluster(request.decision.group)))
     return base::bad_argument("malformed end of a payment across groups");
   return session.crossings().finish(identify(session, open.peer),
                                     {.attempt = open.attempt, .hold = open.hold}, request.decision);
@@ -131,7 +131,7 @@ Halves read_open_credit(PinnedSession& session, const CrossingLine& open) {
 }
 
 Result<void> mend(PinnedSession& session, const Mend& request) {
-  if (!is_group(request.peer) ||
+  if (!is_cluster(request.peer) ||
       !std::ranges::all_of(request.halves, &book::Credit::is_sound, &Half::credit))
     return base::bad_argument("malformed list of payments to reconcile");
   if (!std::ranges::all_of(request.halves, determines_other_half))
@@ -235,7 +235,7 @@ Result<void> learn_hosts(PinnedSession& session, const Directory& groups) {
       return std::pair(entry.second.revision, entry.second.heir) >
              std::pair(known.revision, known.heir);
     };
-    if (!is_group(entry.first) || !is_news()) continue;
+    if (!is_cluster(entry.first) || !is_news()) continue;
     auto learnt = session.edit([&](book::SlotEdit& edit) {
       edit.put_hosts(entry.first, entry.second);
       return is_news();
@@ -247,7 +247,7 @@ Result<void> learn_hosts(PinnedSession& session, const Directory& groups) {
 
 Result<void> learn_owners(PinnedSession& session, const std::vector<SlotRun>& runs) {
   for (const SlotRun& run : runs) {
-    if (!is_group(run.group) || run.last >= kSlotCount || run.epoch > book::kEpochMax)
+    if (!is_cluster(run.group) || run.last >= kSlotCount || run.epoch > book::kEpochMax)
       return base::bad_argument("malformed slot map from another group");
     for (SlotRun part = run; part.first <= run.last && run.epoch != 0; part.first = part.last + 1) {
       part.last = std::min(run.last, part.first + kOwnersPerCommit - 1);

@@ -1,5 +1,5 @@
 // One file of an archive: a run of committed records of one layout, compressed. It says nothing of
-// the host that wrote it, so the hosts of a group can exchange them. FORMAT.md has the bytes.
+// the host that wrote it, so the hosts of a cluster can exchange them. FORMAT.md has the bytes.
 #pragma once
 
 #include <functional>

@@ -120,7 +120,7 @@ TEST(HeldAnswers, EndAtALockThatAGroupHasLost) {
   answers.push("paid", {Level::durable, Effect::pays, 5, 100});
   answers.push("locked", {Level::durable, Effect::changes_leases, 6, 100});
   answers.push("later");
-  EXPECT_FALSE(answers.settle({.are_final = true, .are_of_group = true}, 0));
+  EXPECT_FALSE(answers.settle({.are_final = true, .are_replicated = true}, 0));
   EXPECT_THAT(std::string(answers.sendable()),
               testing::MatchesRegex("-CASBOOK outcome_unknown [^\r]*\r\n"));
   EXPECT_EQ(answers.awaited(), nullptr);
@@ -136,7 +136,7 @@ TEST(HeldAnswers, WaitForTheirRoundAtAnyLevel) {
     EXPECT_EQ(answers.sendable(), sendable);
   }
   EXPECT_TRUE(
-      answers.settle({.are_of_group = true, .confirmed_round = 8, .has_lost_lead = true}, 99));
+      answers.settle({.are_replicated = true, .confirmed_round = 8, .has_lost_lead = true}, 99));
   EXPECT_THAT(std::string(answers.sendable()), testing::StartsWith("ab-CLUSTERDOWN"));
 }
 

@@ -52,7 +52,7 @@ constexpr CommandText kRecoverText{
     "  casbook cluster recover /etc/casbook/demo.toml\n"
     "  casbook cluster recover /etc/casbook/demo.toml --yes"};
 
-constexpr const char* kMemoryInAGroup =
+constexpr const char* kMemoryInACluster =
     "in a cluster, a payment acknowledged at the level memory can be lost if the leader's daemon "
     "crashes. Use quorum or durable";
 
@@ -70,12 +70,12 @@ std::string advise_daemon_start(const std::string& file) {
 ExitCode grow_book(const FoundingArguments& arguments, const Common& common) {
   const auto answer = daemon::grow(arguments.file, arguments.timeout);
   if (!answer) {
-    if (answer.error().code == Code::wait_timeout) print_error(kMemoryInAGroup);
+    if (answer.error().code == Code::wait_timeout) print_error(kMemoryInACluster);
     return refuse(common, answer.error());
   }
   Json said{{"next", advise_daemon_start(arguments.file)}};
   if (!answer->is_null()) said = members_answer(*answer, common.json);
-  said["note"] = kMemoryInAGroup;
+  said["note"] = kMemoryInACluster;
   print_object(said, common.json);
   return ExitCode::done;
 }
@@ -103,7 +103,7 @@ ExitCode recover_book(const FoundingArguments& arguments, const Common& common) 
   if (auto linked = raft::expect_libraft(); !linked) return refuse(common, linked.error());
   const auto config = daemon::read_config(arguments.file);
   if (!config) return refuse(common, config.error());
-  const auto survey = arguments.is_sure ? recover_group(*config) : survey_group(*config);
+  const auto survey = arguments.is_sure ? recover_cluster(*config) : survey_cluster(*config);
   if (!survey) return refuse(common, survey.error());
   Json said{{"position", std::to_string(survey->last.value)},
             {"time", survey->last_time_ms ? Json(format_time(survey->last_time_ms)) : Json()},

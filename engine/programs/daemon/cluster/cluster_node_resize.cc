@@ -13,7 +13,7 @@
 namespace casbook::daemon {
 
 Result<Json> ClusterNode::handle_resize_request(const Json& request) {
-  const auto limits = read_group_resize(request);
+  const auto limits = read_cluster_resize(request);
   if (!limits) return limits.error();
   const auto position = order_resize(*limits, Reservation::of_all);
   if (!position) return position.error();

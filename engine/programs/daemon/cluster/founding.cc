@@ -44,8 +44,8 @@ Error superseded(const journal::Storage& storage) {
 
 }  // namespace
 
-Result<void> found_group(journal::Storage& storage, const ClusterConfig& cluster,
-                         const Founding& founding) {
+Result<void> bootstrap_cluster(journal::Storage& storage, const ClusterConfig& cluster,
+                               const Founding& founding) {
   const raft::Configuration members = founders_of(cluster, founding.role_of_others);
   if (auto sound = raft::check(members); !sound) return sound;
   const uint64_t id = founding.state.journal_id, term = founding.entry_term();
@@ -112,7 +112,7 @@ Result<void> found_on_backup(journal::Storage& storage, const Config& config,
                            founding.entry_term(),
                            base::hash_bytes(members.data(), members.size())};
   founding.shape.founding_digest = base::hash_bytes(same, sizeof same) | 1;
-  return found_group(storage, config.cluster, founding);
+  return bootstrap_cluster(storage, config.cluster, founding);
 }
 
 uint64_t make_successor_digest(uint64_t former) {

@@ -138,9 +138,9 @@ Result<void> expect_able_to_grow(const Config& next, const journal::Storage& sto
   if (arena.mapping().journal().state.load_relaxed() ==  // if stale, the founding fails later
       static_cast<uint64_t>(arena::JournalState::no_space))
     return error_of(Code::no_space, "free some disk space for " + storage.describe() + " first");
-  if (arena.mapping().geometry().records < kGroupRecordsMin)
+  if (arena.mapping().geometry().records < kClusterRecordsMin)
     return bad_argument(
-        "records: expected at least " + std::to_string(kGroupRecordsMin) +
+        "records: expected at least " + std::to_string(kClusterRecordsMin) +
         " in a cluster. Enlarge the record ring with `casbook resize --records` first");
   Book book = BookAccess::wrap(arena.core());
   const auto applier = book.open_session(), upkeep = book.open_session();
@@ -165,7 +165,7 @@ Result<void> found_on_own_book(journal::Storage& storage, const ClusterConfig& c
   founding.shape.founding_digest = random_number();
   // The journal has every record of the arena, so the node can keep using the arena.
   replicate::announce_role(arena.store(), arena::ReplicaRole::following);
-  return found_group(storage, cluster, founding);
+  return bootstrap_cluster(storage, cluster, founding);
 }
 
 }  // namespace casbook::daemon

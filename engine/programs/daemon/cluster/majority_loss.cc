@@ -127,7 +127,7 @@ Result<journal::JournalEnd> sync_tail(const Config& config, journal::Storage& st
 
 }  // namespace
 
-Result<Survey> survey_group(const Config& config) {
+Result<Survey> survey_cluster(const Config& config) {
   const auto storage = journal::DirectoryStorage::observe(config.journal.directory);
   if (!storage) return storage.error();
   const auto own = read_own_disk(config.cluster, **storage);
@@ -135,7 +135,7 @@ Result<Survey> survey_group(const Config& config) {
   return ask_members(config.cluster, *own);
 }
 
-Result<Survey> recover_group(const Config& config) {
+Result<Survey> recover_cluster(const Config& config) {
   const auto locked = lock_own_journal(config.journal.directory);
   if (!locked) return locked.error();
   journal::Storage& storage = *locked->storage;
@@ -157,7 +157,7 @@ Result<Survey> recover_group(const Config& config) {
   (void)!journal::RestoreNote(storage.describe(), own->shape)
       .raise_to(founding.state.reserved_term);
   founding.shape.founding_digest = make_successor_digest(digest_of(own->shape));
-  if (auto founded = found_group(storage, config.cluster, founding); !founded)
+  if (auto founded = bootstrap_cluster(storage, config.cluster, founding); !founded)
     return founded.error();
   return survey;
 }

@@ -22,9 +22,9 @@ struct Survey {
 
 // Reads this host's journal and asks the other members about theirs, without changing anything.
 // Blocks for a few seconds per missing host. Errors: foreign_journal, and journal errors.
-Result<Survey> survey_group(const Config& config);
+Result<Survey> survey_cluster(const Config& config);
 // Founds the cluster again on this disk, with this host as its only voter. Fails like
-// survey_group(), with already_served, or with bad_argument if the survey has an objection.
-Result<Survey> recover_group(const Config& config);
+// survey_cluster(), with already_served, or with bad_argument if the survey has an objection.
+Result<Survey> recover_cluster(const Config& config);
 
 }  // namespace casbook::daemon

@@ -88,8 +88,8 @@ bool has_earlier_cluster_daemon(const std::string& directory, const std::string&
 
 }  // namespace
 
-Result<void> ask_group_to_resize(const std::string& directory, const std::string& book,
-                                 const NewLimits& limits) {
+Result<void> ask_cluster_to_resize(const std::string& directory, const std::string& book,
+                                   const NewLimits& limits) {
   const auto answer = send_request(directory, book, make_request(limits));
   if (answer) return await_order(directory, book, {answer->value("position", uint64_t{0})});
   if (answer.error().code != Code::not_served) return answer.error();
@@ -98,15 +98,15 @@ Result<void> ask_group_to_resize(const std::string& directory, const std::string
       "this book belongs to a cluster. Start its daemons, then run this command on the leader");
 }
 
-Result<NewLimits> read_group_resize(const Json& request) {
+Result<NewLimits> read_cluster_resize(const Json& request) {
   auto read = read_new_limits(request);
   if (!read) return read;
   const NewLimits& limits = *read;
-  if (limits.sessions && *limits.sessions < kGroupSessionsMin)
-    return base::bad_argument("sessions: expected at least " + std::to_string(kGroupSessionsMin) +
+  if (limits.sessions && *limits.sessions < kClusterSessionsMin)
+    return base::bad_argument("sessions: expected at least " + std::to_string(kClusterSessionsMin) +
                               " in a cluster, got " + std::to_string(*limits.sessions));
-  if (limits.records && *limits.records < kGroupRecordsMin)
-    return base::bad_argument("records: expected at least " + std::to_string(kGroupRecordsMin) +
+  if (limits.records && *limits.records < kClusterRecordsMin)
+    return base::bad_argument("records: expected at least " + std::to_string(kClusterRecordsMin) +
                               " in a cluster, got " + std::to_string(*limits.records));
   return limits;
 }
@@ -145,7 +145,7 @@ Result<HostResize> read_host_resize(const Json& request) {
 Result<Resized> resize(const std::string& directory, const std::string& book,
                        const NewLimits& limits, History history) {
   return resize_or_ask(directory, book, limits, history, [&](bool is_replicated) {
-    return is_replicated ? ask_group_to_resize(directory, book, limits)
+    return is_replicated ? ask_cluster_to_resize(directory, book, limits)
                          : ask_host_to_resize(directory, book, {limits, history});
   });
 }

@@ -11,14 +11,14 @@
 namespace casbook::daemon {
 
 // An order cannot be taken back, and a daemon needs sessions and a ring of its own to lead.
-constexpr uint64_t kGroupSessionsMin = 4, kGroupRecordsMin = 1024;
+constexpr uint64_t kClusterSessionsMin = 4, kClusterRecordsMin = 1024;
 
 // Returns when this host has the new file and the next term is open. Errors: not_served;
 // not_leader: another host leads, or the order was undone; outcome_unknown; the leader's refusal.
-Result<void> ask_group_to_resize(const std::string& directory, const std::string& book,
-                                 const NewLimits& limits);
-// Reads the request that ask_group_to_resize() sends. Errors: bad_argument.
-Result<NewLimits> read_group_resize(const Json& request);
+Result<void> ask_cluster_to_resize(const std::string& directory, const std::string& book,
+                                   const NewLimits& limits);
+// Reads the request that ask_cluster_to_resize() sends. Errors: bad_argument.
+Result<NewLimits> read_cluster_resize(const Json& request);
 
 struct HostResize {
   NewLimits limits;

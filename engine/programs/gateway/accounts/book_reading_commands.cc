@@ -79,7 +79,7 @@ Result<void> run_book(Call& call) {
   reply.text("max_request").integer(static_cast<int64_t>(call.service.config.request.bytes));
   reply.text("ledgers");
   write_ledgers(call, {Right::read, Right::pay, Right::manage});
-  reply.text("cluster").integer(call.file->is_of_group());
+  reply.text("cluster").integer(call.file->is_replicated());
   return answered(reply.text("file_format").integer(1));
 }
 

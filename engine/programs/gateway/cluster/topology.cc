@@ -8,7 +8,7 @@ void Topology::observe(const BookFile* file, uint64_t now_ms) {
   constexpr uint64_t kElectionMs = 1000;
   if (file) status_ = api::read_cluster_status(file->core());
   is_cut_off_ = false;
-  if (!is_group()) return;
+  if (!is_cluster()) return;
   learn_addresses(now_ms);
   const bool has_daemon = file && file->has_daemon();
   const bool is_current = has_daemon && (status_.leader != status_.node || file->leads());

@@ -24,9 +24,9 @@ class Topology {
 
   // Refreshes the leader, and periodically the addresses. `file` is null while it is replaced.
   void observe(const BookFile* file, uint64_t now_ms);
-  bool is_group() const { return status_.clustered; }
-  bool has_leader() const { return !is_group() || leader_ != 0; }
-  bool leads() const { return !is_group() || leader_ == own_node(); }
+  bool is_cluster() const { return status_.clustered; }
+  bool has_leader() const { return !is_cluster() || leader_ != 0; }
+  bool leads() const { return !is_cluster() || leader_ == own_node(); }
   bool knows_peers() const { return !peers_.empty() || daemons_.size() > 1; }
   uint64_t leader() const { return leader_; }
   uint64_t own_node() const { return status_.node; }

@@ -144,7 +144,7 @@ bool AnswerQueue::settle(const Watermarks& watermarks, uint64_t now_ms,
       sendable_.append("-CLUSTERDOWN not_leader retry=now - this host is no longer the leader\r\n");
     } else if (!is_hopeless(condition, watermarks) && now_ms < condition.deadline_ms) {
       break;
-    } else if (watermarks.are_of_group && condition.effect == Effect::changes_leases) {
+    } else if (watermarks.are_replicated && condition.effect == Effect::changes_leases) {
       held_.clear();
       held_bytes_ = {};
       requests_ = {};

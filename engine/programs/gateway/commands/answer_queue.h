@@ -63,7 +63,7 @@ struct Condition {
 struct Watermarks {
   uint64_t quorum_lsn = 0, durable_lsn = 0;
   bool are_final = false;  // this file's watermarks will not advance
-  bool are_of_group = false;
+  bool are_replicated = false;
   bool is_file_left = false;
   uint64_t confirmed_round = 0;
   bool has_lost_lead = false;

@@ -66,13 +66,13 @@ Result<sharding::PinnedSession*> BookFile::pinned_session() {
 }
 
 Level BookFile::best_level() const {
-  return is_of_group() || log::is_journaled(core_->store) ? Level::durable : Level::memory;
+  return is_replicated() || log::is_journaled(core_->store) ? Level::durable : Level::memory;
 }
 
 // A book is shut before it is destroyed. Reads in a cluster are confirmed by the leader instead.
 bool BookFile::has_moved() const {
   const bool is_open = core_->store.control().gate.load_acquire() & 1;  // [gate]
-  return is_open || is_of_group() ? core_->has_moved() : core_->has_moved_by_now();
+  return is_open || is_replicated() ? core_->has_moved() : core_->has_moved_by_now();
 }
 
 uint64_t BookFile::last_lsn() const { return log::log_end(core_->store) - 1; }
@@ -81,12 +81,12 @@ Watermarks BookFile::read_watermarks() const {
   if (best_level() == Level::memory) return {.are_final = true};
   // A single host's next daemon resumes this file, but a cluster's builds another. Check this
   // before reading the positions, so that they include everything published before the end.
-  const bool are_final = api::is_over(*core_) || (is_of_group() && !has_daemon());
+  const bool are_final = api::is_over(*core_) || (is_replicated() && !has_daemon());
   const bool has_lost_lead = !leads();
   return {.quorum_lsn = log::quorum_position(core_->store).lsn(),
           .durable_lsn = log::durable_position(core_->store).lsn(),
           .are_final = are_final,
-          .are_of_group = is_of_group(),
+          .are_replicated = is_replicated(),
           .confirmed_round = core_->store.replication().confirmed.load_acquire(),  // [confirm]
           .has_lost_lead = has_lost_lead};
 }
@@ -112,7 +112,7 @@ void BookFile::demand(Level level, uint64_t lsn) {
 // The daemon reads the counter before it begins a round. So a round that carries a value which the
 // counter does not have yet begins after this load, whichever process raises the counter.
 uint64_t BookFile::reserve_round() {
-  CASBOOK_ASSERT(is_of_group());
+  CASBOOK_ASSERT(is_replicated());
   reserved_round_ = core_->store.replication().confirm_asked.load_acquire() + 1;  // [confirm]
   return reserved_round_;
 }
@@ -146,7 +146,7 @@ Result<const LedgerInfo*> BookFile::find_ledger(std::string_view name) {
 }
 
 bool BookFile::is_handle_stable(Account account) const {
-  return !is_of_group() ||
+  return !is_replicated() ||
          api::opening_of(*core_, account).lsn() <= log::durable_position(core_->store).lsn();
 }
 

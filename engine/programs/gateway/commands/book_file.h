@@ -43,10 +43,10 @@ class BookFile {
   // Opens the session on first use, and fails like PinnedSession::open().
   Result<sharding::PinnedSession*> pinned_session();
 
-  bool is_of_group() const { return core_->store.is_replicated(); }
+  bool is_replicated() const { return core_->store.is_replicated(); }
   bool has_daemon() const { return static_cast<bool>(api::check_level(*core_, Level::durable)); }
   // Returns whether this host accepts commits, which a single host always does.
-  bool leads() const { return !is_of_group() || (api::check_leading(*core_) && has_daemon()); }
+  bool leads() const { return !is_replicated() || (api::check_leading(*core_) && has_daemon()); }
   // As Core::has_moved(), but notices at once that a single host's book was destroyed.
   bool has_moved() const;
   // Returns whether this file will publish nothing more, and no longer has the book's name.
@@ -63,7 +63,7 @@ class BookFile {
 
   // Returns the number of a confirmation round that has not been requested yet, and that therefore
   // begins after this call. All callers get the same number until it is requested.
-  // Precondition: is_of_group().
+  // Precondition: is_replicated().
   uint64_t reserve_round();
   // Requests the reserved round unless an earlier one is still unanswered, and returns whether it
   // did. Reads that arrive during one round thus share the next.

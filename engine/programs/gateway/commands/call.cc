@@ -61,7 +61,7 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
     if (auto admitted = admit(*this); !admitted) return admitted;
   BookFile* const current = worker ? worker->file : service.file();
   if (!current || current->has_moved()) {
-    if (needs_leader && service.topology.is_group()) return Code::not_leader;
+    if (needs_leader && service.topology.is_cluster()) return Code::not_leader;
     return base::error_of(Code::book_moved,
                           current ? "" : base::cause_of(service.attached.error()));
   }
@@ -84,7 +84,7 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
   if (effect != Effect::reads || level != best)
     if (auto given = api::check_level(current->core(), level); !given) return given;
   file = current;
-  needs_confirmation = needs_leader && current->is_of_group() && !is_forwarded;
+  needs_confirmation = needs_leader && current->is_replicated() && !is_forwarded;
   condition = {.level = level, .effect = effect, .deadline_ms = deadline_ms()};
   return effect == Effect::reads ? catch_up(*this) : Result<void>();
 }
@@ -94,7 +94,7 @@ Result<void> Call::await_position(Position position) {
   // Read this before checking that the position was not undone, since a later term can reuse LSNs.
   const Position last = log::last_position(store);
   // A deposed leader may have records of its own at that LSN, and cannot judge a later term.
-  const bool can_judge = !file->is_of_group() || position.term() <= last.term();
+  const bool can_judge = !file->is_replicated() || position.term() <= last.term();
   if (can_judge && log::standing_of(store, position) == log::Standing::undone) return Code::undone;
   if (can_judge && position.lsn() <= last.lsn()) return {};
   return postpone(base::error_of(Code::wait_timeout, "this host has not reached position " +

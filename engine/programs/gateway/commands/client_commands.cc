@@ -85,7 +85,7 @@ Result<void> run_hello(Call& call) {
   reply.text("server").text("casbook").text("version").text(kRedisVersion);
   reply.text("proto").integer(static_cast<int>(protocol));
   reply.text("id").integer(static_cast<int64_t>(client.id));
-  reply.text("mode").text(topology.is_group() ? "cluster" : "standalone");
+  reply.text("mode").text(topology.is_cluster() ? "cluster" : "standalone");
   reply.text("role").text(topology.leads() || serves_as_any_host(call.service) ? "master"
                                                                                : "replica");
   return answered(reply.text("modules").array(0));

@@ -80,7 +80,7 @@ Condition condition_of(const Call& call) {
   if (call.lsn_before)
     condition.is_lasting = condition.lsn > *call.lsn_before && call.file->leads();
   // The answer may come from the next file, which these watermarks cannot confirm, so fail it.
-  if (call.file->is_of_group() && call.file->core().has_moved()) {
+  if (call.file->is_replicated() && call.file->core().has_moved()) {
     condition.lsn = UINT64_MAX;
     if (call.needs_confirmation) condition.round = UINT64_MAX;
   }

@@ -19,7 +19,7 @@ std::string describe_server(Service& service) {
   };
   section("Server");
   field("redis_version", kRedisVersion);
-  field("redis_mode", topology.is_group() ? "cluster" : "standalone");
+  field("redis_mode", topology.is_cluster() ? "cluster" : "standalone");
   field("casbook_version", CASBOOK_VERSION);
   field("casbook_book", service.config.book);
   field("process_id", getpid());

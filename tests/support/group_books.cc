@@ -163,7 +163,7 @@ void GroupBooks::move(std::string_view account, uint32_t group, uint32_t revisio
 
 std::string GroupBooks::find_problems() {
   std::string text;
-  const sharding::ClusterAudit audit = must(sharding::audit_cluster(*this, layout, {}));
+  const sharding::DeploymentAudit audit = must(sharding::audit_deployment(*this, layout, {}));
   for (const std::string& problem : audit.problems) text += problem + "; ";
   for (const std::string& problem :
        must(sharding::compare_halves(*this, kTestCluster, audit, UINT64_MAX, {})).problems)

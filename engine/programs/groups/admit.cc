@@ -347,7 +347,7 @@ class Admission {
   const Cut* cut_ = nullptr;
   std::optional<sharding::RepairPlan> repairs_;  // set if the books are to be reconciled
   bool is_repaired_ = false;
-  sharding::ClusterAudit audit_;
+  sharding::DeploymentAudit audit_;
   sharding::AdmissionProblems problems_;
 };
 

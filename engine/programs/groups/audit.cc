@@ -7,13 +7,13 @@
 
 namespace casbook::groups {
 
-Result<sharding::ClusterAudit> take_audit(CommandContext& context) {
+Result<sharding::DeploymentAudit> take_audit(CommandContext& context) {
   // Report an unreachable group within seconds, rather than after the audit's whole timeout.
   if (auto there =
           sharding::ask_all(context.link, context.layout, sharding::Describe{}, kAnswerTimeout);
       !there)
     return there.error();
-  return sharding::audit_cluster(context.link, context.layout, context.timeout);
+  return sharding::audit_deployment(context.link, context.layout, context.timeout);
 }
 
 Result<cli::ExitCode> audit_groups(CommandContext& context) {

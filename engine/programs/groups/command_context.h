@@ -42,7 +42,7 @@ Books describe_reachable(CommandContext& context);
 void catch_up(sharding::Layout& layout, const Books& books);
 // Returns each slot's owner by the latest report of any book.
 std::vector<uint32_t> merge_owners(const Books& books);
-Result<sharding::ClusterAudit> take_audit(CommandContext& context);
+Result<sharding::DeploymentAudit> take_audit(CommandContext& context);
 
 Result<cli::ExitCode> add_group(CommandContext& context);
 Result<cli::ExitCode> admit_groups(CommandContext& context);

@@ -10,7 +10,7 @@ namespace casbook::groups {
 namespace {
 
 // Returns why another group could still send a payment to the group, or an empty text.
-std::string find_dependence(const sharding::ClusterAudit& audit, uint32_t group) {
+std::string find_dependence(const sharding::DeploymentAudit& audit, uint32_t group) {
   for (const auto& [other, book] : audit.books)
     if (std::ranges::count(book.runs, group, &sharding::SlotRun::group) != 0)
       return "group " + std::to_string(other) + " has not learnt yet that the slots have moved";
@@ -22,7 +22,7 @@ std::string find_dependence(const sharding::ClusterAudit& audit, uint32_t group)
 }
 
 // A difference that an admission has accepted stays for ever, so it must not prevent all removals.
-Result<void> check_problems(const sharding::ClusterAudit& audit, bool accepts_differences) {
+Result<void> check_problems(const sharding::DeploymentAudit& audit, bool accepts_differences) {
   for (const std::string& problem : audit.problems) {
     const bool is_difference = audit.differences.contains(problem);
     if (is_difference && accepts_differences) continue;
@@ -33,7 +33,7 @@ Result<void> check_problems(const sharding::ClusterAudit& audit, bool accepts_di
   return {};
 }
 
-Result<sharding::ClusterAudit> audit_when_independent(CommandContext& context, uint32_t group) {
+Result<sharding::DeploymentAudit> audit_when_independent(CommandContext& context, uint32_t group) {
   const auto deadline = std::chrono::steady_clock::now() + context.timeout;
   // The second audit sees each crossing that a group has begun before it knew the new owners.
   for (uint32_t quiet_audits = 0;; std::this_thread::sleep_for(std::chrono::milliseconds(100))) {

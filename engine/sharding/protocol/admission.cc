@@ -24,7 +24,7 @@ bool plan_admissions(const book::SlotTable& table, book::SlotEdit& edit,
 }
 
 // A slot that has left and come back has one owner, but the candidate has its accounts of before.
-void find_returned_slots(const ClusterAudit& audit, uint32_t candidate,
+void find_returned_slots(const DeploymentAudit& audit, uint32_t candidate,
                          AdmissionProblems& problems) {
   std::vector<uint32_t> newest(kSlotCount);
   for (const auto& [group, book] : audit.books)
@@ -43,7 +43,7 @@ void find_returned_slots(const ClusterAudit& audit, uint32_t candidate,
 }
 
 // Returns whether another group has heard of a commit that the candidate lacks.
-bool find_later_attempts(const ClusterAudit& audit, uint32_t candidate,
+bool find_later_attempts(const DeploymentAudit& audit, uint32_t candidate,
                          AdmissionProblems& problems) {
   const TransitReport& own = audit.transits.at(candidate);
   bool has_gone_on = false;
@@ -68,7 +68,7 @@ bool find_later_attempts(const ClusterAudit& audit, uint32_t candidate,
 }
 
 // The replaced incarnation may have sent such a payment on, under an attempt that the book lacks.
-void find_redirected_payments(const ClusterAudit& audit, uint32_t candidate,
+void find_redirected_payments(const DeploymentAudit& audit, uint32_t candidate,
                               AdmissionProblems& problems) {
   for (const CrossingLine& open : audit.transits.at(candidate).open) {
     if (is_redirected(audit, candidate, open))
@@ -79,7 +79,7 @@ void find_redirected_payments(const ClusterAudit& audit, uint32_t candidate,
   }
 }
 
-void find_lost_inheritances(const ClusterAudit& audit, uint32_t candidate,
+void find_lost_inheritances(const DeploymentAudit& audit, uint32_t candidate,
                             AdmissionProblems& problems) {
   const Directory& own = audit.books.at(candidate).groups;
   std::set<uint32_t> lost = list_forgotten_removals(audit);
@@ -148,7 +148,7 @@ std::string describe_exclusion(uint32_t group, const std::map<uint32_t, Descript
   return {};
 }
 
-std::set<uint32_t> list_forgotten_removals(const ClusterAudit& audit) {
+std::set<uint32_t> list_forgotten_removals(const DeploymentAudit& audit) {
   std::set<uint32_t> removed;
   for (const auto& [group, book] : audit.books)
     for (const auto& [other, hosts] : book.groups)
@@ -159,7 +159,7 @@ std::set<uint32_t> list_forgotten_removals(const ClusterAudit& audit) {
   return removed;
 }
 
-AdmissionProblems find_admission_problems(const ClusterAudit& audit,
+AdmissionProblems find_admission_problems(const DeploymentAudit& audit,
                                           const std::set<uint32_t>& candidates) {
   AdmissionProblems problems;
   for (const std::string& problem : audit.problems)

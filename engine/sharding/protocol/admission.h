@@ -27,10 +27,10 @@ struct AdmissionProblems {
   std::vector<std::string> redirected_payments, lost_messages;
 };
 // Precondition: `audit` was taken with the candidates' books in place of their groups.
-AdmissionProblems find_admission_problems(const ClusterAudit& audit,
+AdmissionProblems find_admission_problems(const DeploymentAudit& audit,
                                           const std::set<uint32_t>& candidates);
 
 // Returns the groups that have left the layout, if all books were restored from before that.
-std::set<uint32_t> list_forgotten_removals(const ClusterAudit& audit);
+std::set<uint32_t> list_forgotten_removals(const DeploymentAudit& audit);
 
 }  // namespace casbook::sharding

@@ -25,7 +25,7 @@ class Auditor {
   Auditor& operator=(const Auditor&) = delete;
 
   // Returns nothing if a move or a crossing interfered, so that the audit must be retried.
-  Result<std::optional<ClusterAudit>> try_audit();
+  Result<std::optional<DeploymentAudit>> try_audit();
   const std::string& stop_reason() const { return stop_reason_; }
 
  private:
@@ -34,7 +34,7 @@ class Auditor {
     return ask_all(link_, layout_, question, timeout_);
   }
   Result<std::optional<Transits>> read_one_moment();
-  std::optional<ClusterAudit> give_up(std::string why) {
+  std::optional<DeploymentAudit> give_up(std::string why) {
     stop_reason_ = std::move(why);
     return std::nullopt;
   }
@@ -45,12 +45,12 @@ class Auditor {
   std::string stop_reason_;
 };
 
-void add_difference(const std::string& text, ClusterAudit& audit) {
+void add_difference(const std::string& text, DeploymentAudit& audit) {
   audit.problems.push_back(text);
   audit.differences.insert(text);
 }
 
-void find_stranded_payments(ClusterAudit& audit) {
+void find_stranded_payments(DeploymentAudit& audit) {
   for (const auto& [group, report] : audit.transits)
     for (const CrossingLine& open : report.open) {
       if (!is_stranded(audit, group, open)) continue;
@@ -62,14 +62,14 @@ void find_stranded_payments(ClusterAudit& audit) {
     }
 }
 
-void check_owners(const Descriptions& groups, ClusterAudit& audit) {
+void check_owners(const Descriptions& groups, DeploymentAudit& audit) {
   for (const SlotRun& run : runs_of(find_owners(groups)))
     if (run.group == 0)
       audit.problems.push_back("slots " + std::to_string(run.first) + " to " +
                                std::to_string(run.last) + " have no owner or more than one owner");
 }
 
-void sum_ledgers(const Transits& groups, bool has_all_terms, ClusterAudit& audit) {
+void sum_ledgers(const Transits& groups, bool has_all_terms, DeploymentAudit& audit) {
   std::set<std::tuple<uint32_t, uint32_t, uint64_t>> open;  // source, target, attempt
   for (const auto& [group, report] : groups) {
     for (const CrossingLine& line : report.open) open.emplace(group, line.peer, line.attempt);
@@ -116,7 +116,7 @@ Result<std::optional<Transits>> Auditor::read_one_moment() {
   return std::optional<Transits>();
 }
 
-Result<std::optional<ClusterAudit>> Auditor::try_audit() {
+Result<std::optional<DeploymentAudit>> Auditor::try_audit() {
   if (auto paused = ask(Pause{kMovesPauseMs}); !paused) return paused.error();
   const auto before = ask(Describe{});
   if (!before) return before.error();
@@ -138,7 +138,7 @@ Result<std::optional<ClusterAudit>> Auditor::try_audit() {
   };
   if (!std::ranges::equal(*before, *after, is_same))
     return give_up("slots kept moving during the audit");
-  ClusterAudit audit;
+  DeploymentAudit audit;
   for (const auto& [group, report] : *books) {
     audit.accounts += report.accounts;
     for (const std::string& problem : report.problems)
@@ -158,8 +158,8 @@ Result<std::optional<ClusterAudit>> Auditor::try_audit() {
 
 }  // namespace
 
-Result<ClusterAudit> audit_cluster(Link& link, const Layout& layout,
-                                   std::chrono::milliseconds timeout) {
+Result<DeploymentAudit> audit_deployment(Link& link, const Layout& layout,
+                                         std::chrono::milliseconds timeout) {
   const auto deadline = std::chrono::steady_clock::now() + timeout;
   Auditor auditor(link, layout, timeout);
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(20))) {
@@ -171,14 +171,14 @@ Result<ClusterAudit> audit_cluster(Link& link, const Layout& layout,
   }
 }
 
-bool is_stranded(const ClusterAudit& audit, uint32_t source, const CrossingLine& open) {
+bool is_stranded(const DeploymentAudit& audit, uint32_t source, const CrossingLine& open) {
   const auto target = audit.transits.find(open.peer);
   if (target == audit.transits.end()) return false;
   const auto settled = target->second.settled.find(source);
   return settled != target->second.settled.end() && open.attempt < settled->second;
 }
 
-bool is_redirected(const ClusterAudit& audit, uint32_t source, const CrossingLine& open) {
+bool is_redirected(const DeploymentAudit& audit, uint32_t source, const CrossingLine& open) {
   const auto target = audit.transits.find(open.peer);
   const auto is_same = [&](const CrossingLine& line) {
     return line.peer == source && line.attempt == open.attempt;

@@ -23,7 +23,7 @@ struct LedgerSum {
   book::WideAmount under_way = 0;
 };
 
-struct ClusterAudit {
+struct DeploymentAudit {
   uint64_t accounts = 0, crossings_open = 0;
   std::map<std::string, LedgerSum> ledgers;
   std::vector<std::string> problems;
@@ -34,13 +34,13 @@ struct ClusterAudit {
 };
 
 // Fails with an error of the link, or with wait_timeout if it gets no consistent snapshot in time.
-Result<ClusterAudit> audit_cluster(Link& link, const Layout& layout,
-                                   std::chrono::milliseconds timeout);
+Result<DeploymentAudit> audit_deployment(Link& link, const Layout& layout,
+                                         std::chrono::milliseconds timeout);
 
 // These two are about an open crossing of `source`. Its attempt is stranded if the payee's group
 // has forgotten its decision, which only a restore can cause.
-bool is_stranded(const ClusterAudit& audit, uint32_t source, const CrossingLine& open);
-bool is_redirected(const ClusterAudit& audit, uint32_t source, const CrossingLine& open);
+bool is_stranded(const DeploymentAudit& audit, uint32_t source, const CrossingLine& open);
+bool is_redirected(const DeploymentAudit& audit, uint32_t source, const CrossingLine& open);
 
 // Returns the differences between the terms of `group` and the first lower group that differs.
 std::vector<std::string> list_mismatches_with_earlier(
@@ -83,7 +83,7 @@ struct HalfComparison {
 
 // Reads at most `records_max` of each group's newest records, and none before a gap. It leaves out
 // the groups that have no journal or run an earlier release.
-Result<HalfComparison> compare_halves(Link& link, uint64_t cluster, const ClusterAudit& audit,
+Result<HalfComparison> compare_halves(Link& link, uint64_t cluster, const DeploymentAudit& audit,
                                       uint64_t records_max, std::chrono::milliseconds timeout);
 
 }  // namespace casbook::sharding

@@ -38,7 +38,7 @@ uint64_t hash_payment(const book::Credit& credit) {
 
 class HalfComparer {
  public:
-  explicit HalfComparer(const ClusterAudit& audit) : audit_(audit) {
+  explicit HalfComparer(const DeploymentAudit& audit) : audit_(audit) {
     for (const auto& [group, report] : audit.transits)
       for (const CrossingLine& open : report.open) open_.emplace(group, open.attempt);
   }
@@ -118,7 +118,7 @@ class HalfComparer {
     return are_equal ? "" : " is recorded differently in " + source + " and " + target;
   }
 
-  const ClusterAudit& audit_;
+  const DeploymentAudit& audit_;
   std::set<std::pair<uint32_t, uint64_t>> open_;
   std::map<uint32_t, uint64_t> first_read_;  // positions by group; 0 for a whole history
   std::map<Route, uint64_t> first_decided_;
@@ -128,7 +128,7 @@ class HalfComparer {
 
 }  // namespace
 
-Result<HalfComparison> compare_halves(Link& link, uint64_t cluster, const ClusterAudit& audit,
+Result<HalfComparison> compare_halves(Link& link, uint64_t cluster, const DeploymentAudit& audit,
                                       uint64_t records_max, std::chrono::milliseconds timeout) {
   CASBOOK_ASSERT(records_max != 0);
   HalfComparer comparer(audit);

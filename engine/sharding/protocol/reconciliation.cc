@@ -9,7 +9,7 @@ namespace {
 // Plans the repairs of one restored book.
 class RepairPlanner {
  public:
-  RepairPlanner(const ClusterAudit& audit, uint32_t group, RepairPlan& plan)
+  RepairPlanner(const DeploymentAudit& audit, uint32_t group, RepairPlan& plan)
       : audit_(audit), group_(group), own_(audit.transits.at(group)), plan_(plan) {}
 
   Result<void> run(Link& link, uint64_t cluster, std::chrono::milliseconds timeout) {
@@ -112,7 +112,7 @@ class RepairPlanner {
     }
   }
 
-  const ClusterAudit& audit_;
+  const DeploymentAudit& audit_;
   const uint32_t group_;
   const TransitReport& own_;
   RepairPlan& plan_;
@@ -121,7 +121,7 @@ class RepairPlanner {
 
 }  // namespace
 
-Result<RepairPlan> plan_repairs(Link& link, uint64_t cluster, const ClusterAudit& audit,
+Result<RepairPlan> plan_repairs(Link& link, uint64_t cluster, const DeploymentAudit& audit,
                                 const std::set<uint32_t>& restored,
                                 std::chrono::milliseconds timeout) {
   RepairPlan plan;

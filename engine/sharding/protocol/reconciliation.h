@@ -44,10 +44,10 @@ struct RepairPlan {
 
 // Precondition of both: `audit` was taken with the restored books in place of their groups. Before
 // the repairs are made, the books that they replace must have been fenced.
-Result<RepairPlan> plan_repairs(Link& link, uint64_t cluster, const ClusterAudit& audit,
+Result<RepairPlan> plan_repairs(Link& link, uint64_t cluster, const DeploymentAudit& audit,
                                 const std::set<uint32_t>& restored,
                                 std::chrono::milliseconds timeout);
-Result<void> make_repairs(Link& link, uint64_t cluster, const ClusterAudit& audit,
+Result<void> make_repairs(Link& link, uint64_t cluster, const DeploymentAudit& audit,
                           std::span<const Repair> repairs, std::chrono::milliseconds timeout);
 
 }  // namespace casbook::sharding

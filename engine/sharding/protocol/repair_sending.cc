@@ -14,7 +14,7 @@ namespace {
 
 class RepairSender {
  public:
-  RepairSender(Link& link, uint64_t cluster, const ClusterAudit& audit, uint32_t group,
+  RepairSender(Link& link, uint64_t cluster, const DeploymentAudit& audit, uint32_t group,
                std::chrono::milliseconds timeout)
       : link_(link),
         cluster_(cluster),
@@ -131,7 +131,7 @@ class RepairSender {
 
   Link& link_;
   const uint64_t cluster_;
-  const ClusterAudit& audit_;
+  const DeploymentAudit& audit_;
   const uint32_t group_;
   const std::chrono::milliseconds timeout_;
   const uint64_t shared_position_;
@@ -142,7 +142,7 @@ class RepairSender {
 
 }  // namespace
 
-Result<void> make_repairs(Link& link, uint64_t cluster, const ClusterAudit& audit,
+Result<void> make_repairs(Link& link, uint64_t cluster, const DeploymentAudit& audit,
                           std::span<const Repair> repairs, std::chrono::milliseconds timeout) {
   for (const auto& [group, report] : audit.transits)
     if (auto sent = RepairSender(link, cluster, audit, group, timeout).run(repairs); !sent)

@@ -228,13 +228,13 @@ void Deployment::await_strikes() {
   scheduler().wait([this] { return strikes_due_ == 0; });
 }
 
-sharding::ClusterAudit Deployment::take_audit() {
+sharding::DeploymentAudit Deployment::take_audit() {
   return repeat_until_done(
-      "the audit", [this] { return sharding::audit_cluster(*this, layout_, kGroupTimeout); });
+      "the audit", [this] { return sharding::audit_deployment(*this, layout_, kGroupTimeout); });
 }
 
 uint64_t Deployment::audit() {
-  const sharding::ClusterAudit audit = take_audit();
+  const sharding::DeploymentAudit audit = take_audit();
   const auto compared = repeat_until_done("the comparison", [&] {
     return sharding::compare_halves(*this, layout_.cluster, audit, UINT64_MAX, kGroupTimeout);
   });
@@ -263,7 +263,7 @@ void Deployment::restore(uint32_t group, const std::function<void(Host&)>& befor
   must(run_restore(host, backup_path_, journal, {}), "the restore");
   host.replace_journal(journal);
   kept_down_ = 0;
-  const sharding::ClusterAudit first = take_audit();
+  const sharding::DeploymentAudit first = take_audit();
   before_admission(host);
   sharding::Admit news{layout_.groups, {{group, ++layout_.revision}}};
   const auto tell = [&](uint32_t whom) {
@@ -274,7 +274,7 @@ void Deployment::restore(uint32_t group, const std::function<void(Host&)>& befor
     if (other != group) tell(other);
   for (const bool is_repeated : {false, true})
     repeat_until_done("the repairs", [&]() -> Result<void> {
-      const sharding::ClusterAudit audit = take_audit();
+      const sharding::DeploymentAudit audit = take_audit();
       const auto plan =
           sharding::plan_repairs(*this, layout_.cluster, audit, {group}, kGroupTimeout);
       if (!plan) return plan.error();

@@ -68,7 +68,7 @@ class Deployment final : public sharding::Link {
   void move_slots(Gateway& gateway);
   void keep_running(uint32_t group, const std::string& name, const Role& role);
   void supervise();
-  sharding::ClusterAudit take_audit();
+  sharding::DeploymentAudit take_audit();
   Host& host_of(uint32_t group) { return hosts_[group - 1]; }
 
   std::deque<Host> hosts_;

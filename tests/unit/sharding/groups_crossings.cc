@@ -60,13 +60,13 @@ TEST_F(Crossing, HoldsThenCreditsThenCapturesAndSumsToZeroAtEachStep) {
   lose(Fate::answer_lost);
   EXPECT_EQ(code_of(books->deliver()), Code::io_error);
   EXPECT_EQ(funds(), "70/30 30/0");
-  auto audit = must(sharding::audit_cluster(*books, books->layout, {}));
+  auto audit = must(sharding::audit_deployment(*books, books->layout, {}));
   EXPECT_THAT(audit.problems, testing::IsEmpty());
   EXPECT_EQ(static_cast<Amount>(audit.ledgers["EUR"].under_way), 30);
   lose(Fate::arrives);
   EXPECT_EQ(pay("p", 30), kDone);
   EXPECT_EQ(funds(), "70/0 30/0");
-  audit = must(sharding::audit_cluster(*books, books->layout, {}));
+  audit = must(sharding::audit_deployment(*books, books->layout, {}));
   EXPECT_EQ(audit.ledgers["EUR"].transit, (std::map<uint32_t, Amount>{{1, 30}, {2, -30}}));
   EXPECT_EQ(books->find_problems(), "");
   EXPECT_EQ(pay("p", 31), Code::payment_conflict);

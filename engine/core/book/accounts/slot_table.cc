@@ -29,7 +29,7 @@ SlotHead unpack_slot_head(const commit::CellImage& cell) {
   const uint64_t member = cell.value[kMembership], move = cell.value[kMove];
   return {.version = cell.version,
           .changes = cell.value[kSlotChanges],
-          .cluster = cell.value[kClusterId],
+          .cluster = cell.value[kDeploymentId],
           .membership = static_cast<Membership>(member & 0xff),
           .group = std::min(static_cast<uint32_t>(member >> 8), kGroupsMax),
           .placed = cell.word_version[kMembership],
@@ -267,7 +267,7 @@ Result<bool> SlotEdit::commit() {
   }
   const Move& move = head_.move;
   put_word(0, kSlotChanges, head_.changes + 1);
-  put_word(0, kClusterId, head_.cluster);
+  put_word(0, kDeploymentId, head_.cluster);
   put_word(0, kMembership, static_cast<uint64_t>(head_.membership) | head_.group << 8);
   put_word(0, kMove,
            static_cast<uint64_t>(move.phase) | move.peer << 8 | uint64_t{move.epoch} << 16 |

@@ -22,7 +22,7 @@ namespace casbook::book {
 
 enum SlotWord : uint32_t {
   kSlotChanges,  // commits so far
-  kClusterId,
+  kDeploymentId,
   kMembership,  // Membership | group << 8; its version is where the book was placed
   kMove,        // MovePhase | peer << 8 | epoch << 16 | page << 40
   kMoveAttempt,

@@ -37,7 +37,7 @@ struct Decision {
 };
 
 // How an attempt is decided if it has no decision yet.
-enum class Ruling {
+enum class DecisionPolicy {
   by_limits,
   refuse,  // for an operator who ends the payment
   credit   // whatever the limits, because the book has lost that credit
@@ -74,10 +74,10 @@ class Crossings {
   Result<void> restore_debit(const PeerIdentity& target, const Credit& credit);
 
   // Returns the same for each call with one attempt. Errors, after which it is undecided:
-  // slot_moving, book_full; payment_too_old: the source has finished it; for Ruling::credit also
-  // account_missing.
+  // slot_moving, book_full; payment_too_old: the source has finished it; for DecisionPolicy::credit
+  // also account_missing.
   Result<Decision> decide(const PeerIdentity& identity, const Credit& credit,
-                          Ruling ruling = Ruling::by_limits);
+                          DecisionPolicy policy = DecisionPolicy::by_limits);
   bool has_decided(uint32_t source, uint64_t attempt) const;
   // Lets the decisions below that attempt be forgotten.
   Result<void> settle(const PeerIdentity& source, uint64_t below);
@@ -125,7 +125,7 @@ class Crossings {
   HoldEffect add_restored_capture(const HoldCell& hold, const Payment& capture, Amount amount,
                                   bool keeps_hold);
 
-  Result<Decision> judge_credit(uint32_t source, const Credit& credit, Ruling ruling,
+  Result<Decision> judge_credit(uint32_t source, const Credit& credit, DecisionPolicy policy,
                                 NoteForm form);
   Result<Decision> judge_slots(const Credit& credit, std::span<const CreditLine> lines) const;
   Code judge_shares(std::span<const RefundShare> shares, std::span<const SumsCell> after);

@@ -11,7 +11,7 @@
 namespace casbook::book {
 
 Result<Decision> Crossings::decide(const PeerIdentity& identity, const Credit& credit,
-                                   Ruling ruling) {
+                                   DecisionPolicy policy) {
   const uint32_t source = identity.group;
   CASBOOK_ASSERT(source != 0 && source <= kGroupsMax);
   const auto form = admit_note();
@@ -29,9 +29,9 @@ Result<Decision> Crossings::decide(const PeerIdentity& identity, const Credit& c
     const HoldCell found = holds_.table().find({{source, credit.attempt}, kDecisionState}, home);
     if (const uint64_t word = found.image.value[kDecided]; found.index != 0)
       return Decision{static_cast<Code>(word & 0xffff), static_cast<uint32_t>(word >> 16)};
-    auto decision = judge_credit(source, credit, ruling, *form);
+    auto decision = judge_credit(source, credit, policy, *form);
     if (!decision) return name_lost_payment(decision.error(), credit);
-    if (ruling == Ruling::credit && decision->code != Code{})
+    if (policy == DecisionPolicy::credit && decision->code != Code{})
       return base::error_of(decision->code,
                             "the payee of payment " + base::quoted(credit.id.text()));
     if (auto added = add_decision(source, credit, *decision, home); !added) return added.error();
@@ -48,30 +48,30 @@ bool Crossings::has_decided(uint32_t source, uint64_t attempt) const {
 }
 
 // Plans this group's postings, or what makes their refusal true at the commit.
-Result<Decision> Crossings::judge_credit(uint32_t source, const Credit& credit, Ruling ruling,
-                                         NoteForm form) {
+Result<Decision> Crossings::judge_credit(uint32_t source, const Credit& credit,
+                                         DecisionPolicy policy, NoteForm form) {
   const int64_t date_ms = base::wall_clock_ms();
   set_.describe(commit::Kind::place_slots, date_ms);
-  if (ruling == Ruling::refuse) return Decision{Code::payee_missing};
+  if (policy == DecisionPolicy::refuse) return Decision{Code::payee_missing};
   const std::vector<CreditLine> lines = credit.list_lines();
   if (auto placed = judge_slots(credit, lines); !placed || placed->code != Code{}) return placed;
   auto payment = credit.is_whole() && form != NoteForm::whole ? Code::format_older
                                                               : resolve(credit, lines, true);
   if (!payment) {
     const Code code = payment.error().code;
-    if (code == Code::account_missing && ruling != Ruling::credit)
+    if (code == Code::account_missing && policy != DecisionPolicy::credit)
       return Decision{Code::payee_missing};
     // The payee need not wait for an upgrade, or for a ledger that only the payer uses.
     if ((code == Code::format_older || code == Code::ledger_missing) && credit.is_whole() &&
         !credit.is_more_than_credit())
-      return judge_credit(source, credit.make_half(), ruling, form);
+      return judge_credit(source, credit.make_half(), policy, form);
     return payment.error();
   }
   const std::vector<RefundShare> shares = credit.unpack_details().shares;
   const auto sums = count_shares(*payment, shares, true, 1);
   if (!sums) return sums.error();
   Result<Decision> decision = Decision{};
-  if (ruling == Ruling::credit) {
+  if (policy == DecisionPolicy::credit) {
     if (auto added = add_postings(*payment); !added) return added.error();
   } else {
     if (const Code refusal = judge_shares(shares, *sums); refusal != Code{})

@@ -103,8 +103,9 @@ book::PeerIdentity identify(const PinnedSession& session, uint32_t group) {
 
 Result<Decisions> cancel(PinnedSession& session, const CancelAttempt& request) {
   if (!is_cluster(request.source)) return base::bad_argument("group: expected 1 to 32");
-  const auto decision = session.crossings().decide(
-      identify(session, request.source), {.attempt = request.attempt}, book::Ruling::refuse);
+  const auto decision =
+      session.crossings().decide(identify(session, request.source), {.attempt = request.attempt},
+                                 book::DecisionPolicy::refuse);
   if (!decision) return Decisions{{}, decision.error().code};
   return Decisions{{*decision}};
 }
@@ -145,7 +146,8 @@ Result<void> mend(PinnedSession& session, const Mend& request) {
   for (const Half& half : request.halves) {
     if (half.is_credit) {
       if (auto booked = crossings.restore_debit(peer, half.credit); !booked) return booked;
-    } else if (auto booked = crossings.decide(peer, half.credit, book::Ruling::credit); !booked) {
+    } else if (auto booked = crossings.decide(peer, half.credit, book::DecisionPolicy::credit);
+               !booked) {
       return booked.error();
     }
   }

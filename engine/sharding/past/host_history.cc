@@ -5,7 +5,7 @@
 #include "api/book_impl.h"
 #include "api/held_balances.h"
 #include "history/index/index.h"
-#include "past/bequest.h"
+#include "past/history_export.h"
 #include "protocol/inheritance.h"
 
 namespace casbook::sharding {
@@ -89,8 +89,8 @@ Result<void> TimedPast::read(past::IndexKey key, past::Range records,
 
 template <class Question>
 Result<Answer> HostHistory::answer_question(const Question& question) {
-  if constexpr (std::is_same_v<Question, ReadBequest>) {
-    return as_answer(read_bequest(*past_, question));
+  if constexpr (std::is_same_v<Question, ReadHistoryExport>) {
+    return as_answer(read_history_export(*past_, question));
   } else if constexpr (std::is_same_v<Question, DescribeHistory>) {
     return Answer(HistoryTerms{past_->timeline().contents().is_archive_active});
   } else if constexpr (requires(GroupHistory & history) { ask_history(history, question); }) {

@@ -3,7 +3,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "past/bequest.h"
+#include "past/history_export.h"
 #include "protocol/inheritance.h"
 
 namespace casbook::sharding {
@@ -21,18 +21,18 @@ class InheritedHistory final : public GroupHistory {
       records_ = {found->first.lsn(), found->last.lsn()};
     if (!search_.past.timeline().has(records_)) return gap();
     bool has_end = false;
-    auto done =
-        read(make_tag(group_, Tagged::extent), records_, [&](uint64_t, const PastRecord& record) {
-          has_end = record.kind == PastRecord::Kind::end;
-          (has_end ? end_ : behind_gap_) = record;
-          return true;
-        });
+    auto done = read(make_tag(group_, ExportTag::extent), records_,
+                     [&](uint64_t, const PastRecord& record) {
+                       has_end = record.kind == PastRecord::Kind::end;
+                       (has_end ? end_ : behind_gap_) = record;
+                       return true;
+                     });
     return !done || has_end ? done : gap();
   }
 
   Result<PastPayments> find_uses(const ExternalId& id, const IsEnough&) override {
     PastPayments uses{.may_have_more = unbroken_after() != 0};
-    const auto done = read(make_tag(group_, Tagged::payment_id, id), records_,
+    const auto done = read(make_tag(group_, ExportTag::payment_id, id), records_,
                            [&](uint64_t, const PastRecord& record) {
                              for (const PastPayment& use : record.payment)
                                if (use.id == id && book::has_own_id(use.as_info()))
@@ -45,7 +45,7 @@ class InheritedHistory final : public GroupHistory {
   Result<book::Stays> answer(const ListStays& request) override {
     if (auto found = find_opening(request.account); !found) return found.error();
     book::Stays stays{{}, unbroken_after(), unbroken_after()};
-    const uint64_t tag = make_tag(group_, Tagged::slot, slot_of(AccountId{request.account}));
+    const uint64_t tag = make_tag(group_, ExportTag::slot, slot_of(AccountId{request.account}));
     const auto done = read(tag, records_, [&](uint64_t, const PastRecord& record) {
       if (record.handover.lsn > std::max(opened_lsn_, unbroken_after()))
         stays.add(group_, record.handover);
@@ -56,7 +56,7 @@ class InheritedHistory final : public GroupHistory {
 
   Result<PastPayments> answer(const ReadLines& request) override {
     if (auto found = find_opening(request.account); !found) return found.error();
-    const uint64_t tag = make_tag(group_, Tagged::available, request.account);
+    const uint64_t tag = make_tag(group_, ExportTag::available, request.account);
     const bool meets_gap = request.after < unbroken_after();
     if (meets_gap && !request.is_newest_first) return gap();
     const auto first = find_after(tag, std::max(request.after, unbroken_after()));
@@ -74,7 +74,7 @@ class InheritedHistory final : public GroupHistory {
     if (auto found = find_opening(request.account); !found) return found.error();
     if (unbroken_after() != 0 && request.time_ms <= behind_gap_.time_ms) return gap();
     const auto later =
-        find_first(make_tag(group_, Tagged::available, request.account),
+        find_first(make_tag(group_, ExportTag::available, request.account),
                    [&](const PastRecord& record) { return record.time_ms >= request.time_ms; });
     return later ? Result(TimeCut{original_lsn_of(later->record) - 1}) : later.error();
   }
@@ -85,7 +85,8 @@ class InheritedHistory final : public GroupHistory {
     if (request.lsn < unbroken_after()) return gap();
     PastBalance balance;
     for (const uint32_t word : {book::kHeld, book::kAvailable}) {
-      const auto later = find_after(make_tag(group_, Tagged{word}, request.account), request.lsn);
+      const auto later =
+          find_after(make_tag(group_, ExportTag{word}, request.account), request.lsn);
       if (!later) return later.error();
       const PastRecord& record = later->record;
       balance.position = record.position - 1;
@@ -105,7 +106,7 @@ class InheritedHistory final : public GroupHistory {
 
   Result<void> find_opening(const ExternalId& account) {
     opened_lsn_ = 0;
-    return read(make_tag(group_, Tagged::opening, account), records_,
+    return read(make_tag(group_, ExportTag::opening, account), records_,
                 [this](uint64_t, const PastRecord& record) {
                   opened_lsn_ = original_lsn_of(record);
                   return false;

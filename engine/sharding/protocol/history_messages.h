@@ -109,22 +109,22 @@ struct PastRecord {
 std::vector<std::byte> encode(const PastRecord& past_record);
 Result<PastRecord> decode_past_record(std::span<const std::byte> bytes);
 
-struct BequestItem {
+struct ExportItem {
   uint64_t number = 0;  // It grows with the LSN of the record from which the item was made.
   uint32_t group = 0;
   std::vector<uint64_t> tags{};
   std::vector<std::byte> past_record{};
 };
 
-struct BequestPage {
+struct ExportPage {
   uint64_t edition = 0;  // It grows whenever an earlier copy may have become wrong.
-  std::vector<BequestItem> items{};
+  std::vector<ExportItem> items{};
   uint64_t next_lsn = 0;         // 0: this page is the last
   uint64_t missing_records = 0;  // in the gaps of the whole history
 };
 
-struct ReadBequest {
-  using Answer = BequestPage;
+struct ReadHistoryExport {
+  using Answer = ExportPage;
   uint64_t first_lsn = 0;
 };
 
@@ -138,7 +138,7 @@ struct Inherit {
   uint32_t group = 0;
   uint64_t edition = 0;
   uint64_t after = 0;
-  std::vector<BequestItem> items{};
+  std::vector<ExportItem> items{};
 };
 
 }  // namespace casbook::sharding

@@ -15,11 +15,11 @@ enum InheritanceWord : uint32_t { kEdition = 1, kLastItem = 2 };
 
 book::HoldKey key_of_inheritance(uint32_t group) { return {{group}, book::kInheritanceState}; }
 
-size_t count_note_words(const BequestItem& item) {
+size_t count_note_words(const ExportItem& item) {
   return 2 + item.tags.size() + (item.past_record.size() + 7) / 8;
 }
 
-void note_item(commit::WriteSet& set, const BequestItem& item) {
+void note_item(commit::WriteSet& set, const ExportItem& item) {
   CASBOOK_ASSERT(!item.tags.empty() && count_note_words(item) <= kWideNoteWordsMax);
   set.note(item.tags.size());
   set.note(item.tags);
@@ -30,16 +30,16 @@ void note_item(commit::WriteSet& set, const BequestItem& item) {
 }
 
 Result<void> check_inheritance(const book::SlotTable& table, const Inherit& request) {
-  const auto fits = [](const BequestItem& item) {
+  const auto fits = [](const ExportItem& item) {
     return !item.tags.empty() && count_note_words(item) <= kWideNoteWordsMax;
   };
   if (request.edition == 0 || !std::ranges::all_of(request.items, fits) ||
-      !std::ranges::is_sorted(request.items, {}, &BequestItem::number))
+      !std::ranges::is_sorted(request.items, {}, &ExportItem::number))
     return base::bad_argument("malformed history of another group");
   if (request.group == table.own_group() || table.hosts(request.group).hosts.empty())
     return base::bad_argument("group: expected another group that has not been removed");
   // The original is deleted after the removal, so an unreadable item has to fail the copy.
-  for (const BequestItem& item : request.items)
+  for (const ExportItem& item : request.items)
     if (const auto read = decode_past_record(item.past_record); !read) return read.error();
   return {};
 }
@@ -67,16 +67,16 @@ std::optional<book::RecordRange> find_inherited_records(const api::Core& core, u
   return book::RecordRange{{cell.image.word_version[kEdition]}, {cell.last_change()}};
 }
 
-std::optional<BequestItem> read_inherited_item(const log::Record& record) {
+std::optional<ExportItem> read_inherited_item(const log::Record& record) {
   const auto tags = book::list_inherited_tags(record);
   if (tags.empty() || record.note_count < tags.size() + 2) return std::nullopt;
   const auto rest = std::span(record.notes, record.note_count).subspan(1 + tags.size());
   auto bytes = std::as_bytes(rest.subspan(1));
   bytes = bytes.first(std::min<size_t>(rest[0] & UINT32_MAX, bytes.size()));
-  return BequestItem{0,
-                     static_cast<uint32_t>(rest[0] >> 32),
-                     {tags.begin(), tags.end()},
-                     {bytes.begin(), bytes.end()}};
+  return ExportItem{0,
+                    static_cast<uint32_t>(rest[0] >> 32),
+                    {tags.begin(), tags.end()},
+                    {bytes.begin(), bytes.end()}};
 }
 
 Result<Inherited> inherit(PinnedSession& session, const Inherit& request) {
@@ -95,7 +95,7 @@ Result<Inherited> inherit(PinnedSession& session, const Inherit& request) {
     const book::HoldCell cell = holds.table().find(key, home);
     const uint64_t edition = cell.image.value[kEdition];
     const uint64_t last = cell.image.value[kLastItem];
-    const auto next = std::ranges::upper_bound(request.items, last, {}, &BequestItem::number);
+    const auto next = std::ranges::upper_bound(request.items, last, {}, &ExportItem::number);
     if (cell.index == 0) {
       if (auto added = book::add_keyed(holds, set, key, home, {&request.edition, 1}); !added)
         return added.error();
@@ -116,7 +116,7 @@ Result<Inherited> inherit(PinnedSession& session, const Inherit& request) {
 
 Result<bool> HistoryTransfer::advance(std::chrono::milliseconds timeout) {
   constexpr size_t kWordsPerMessage = 4096;
-  auto page = link_.ask(cluster_, batch_.group, ReadBequest{next_lsn_}, timeout);
+  auto page = link_.ask(cluster_, batch_.group, ReadHistoryExport{next_lsn_}, timeout);
   if (!page) return page.error();
   missing_records_ = page->missing_records;
   if (page->edition != batch_.edition) {
@@ -127,7 +127,7 @@ Result<bool> HistoryTransfer::advance(std::chrono::milliseconds timeout) {
     return false;
   }
   std::erase_if(page->items,
-                [this](const BequestItem& item) { return item.number <= batch_.after; });
+                [this](const ExportItem& item) { return item.number <= batch_.after; });
   for (auto item = page->items.begin(); item != page->items.end();) {
     Inherit batch = batch_;
     for (size_t words = 0; item != page->items.end() && words < kWordsPerMessage; ++item)

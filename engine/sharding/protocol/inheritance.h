@@ -28,7 +28,7 @@ uint32_t find_keeper(const book::SlotTable& table, uint32_t group);
 // Returns the records of this book that have the items of a removed group, among others.
 std::optional<book::RecordRange> find_inherited_records(const api::Core& core, uint32_t group);
 // Returns the item of an inherited record, without its number.
-std::optional<BequestItem> read_inherited_item(const log::Record& record);
+std::optional<ExportItem> read_inherited_item(const log::Record& record);
 
 Result<Inherited> inherit(PinnedSession& session, const Inherit& request);
 

@@ -237,11 +237,11 @@ using Request =
     std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook, ReadTransit, Admit,
                  CancelAttempt, EndAttempt, Mend, FindPayment, ListHalves, TakeCheckpoint,
                  CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListStays, ReadLines, FindCut,
-                 ReadPastBalance, DescribeHistory, ReadBequest, Inherit>;
+                 ReadPastBalance, DescribeHistory, ReadHistoryExport, Inherit>;
 using Answer =
     std::variant<Done, Description, Decisions, book::SlotWeights, BookReport, TransitReport,
                  FoundPayment, Halves, BackupState, MovedSumsReport, PastPayments, book::Stays,
-                 TimeCut, PastBalance, HistoryTerms, BequestPage, Inherited>;
+                 TimeCut, PastBalance, HistoryTerms, ExportPage, Inherited>;
 
 template <class... Question>
 bool is_one_of(const Request& request) {
@@ -251,7 +251,7 @@ bool is_one_of(const Request& request) {
 // Returns whether the request is one of those that HostHistory answers.
 inline bool is_history_request(const Request& request) {
   return is_one_of<FindPayment, FindUses, ListStays, ReadLines, FindCut, ReadPastBalance,
-                   DescribeHistory, ReadBequest>(request);
+                   DescribeHistory, ReadHistoryExport>(request);
 }
 
 template <class Value>

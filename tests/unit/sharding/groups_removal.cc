@@ -9,7 +9,7 @@ namespace casbook::groups_removal_test {
 namespace {
 
 using namespace test_support;
-using sharding::BequestItem;
+using sharding::ExportItem;
 using sharding::PastRecord;
 
 constexpr uint32_t kHeir = 1;
@@ -33,10 +33,10 @@ class DrainedGroup {
   void drain() {
     std::ranges::replace(books.layout.owners, kRemoved, kHeir);
     books.move("bob", kHeir, books.layout.revision + 1);
-    page = must(books.ask(kTestCluster, kRemoved, sharding::ReadBequest{}, {}));
+    page = must(books.ask(kTestCluster, kRemoved, sharding::ReadHistoryExport{}, {}));
   }
 
-  Code inherit(const BequestItem& item) {
+  Code inherit(const ExportItem& item) {
     return code_of(
         books.ask(kTestCluster, kHeir, sharding::Inherit{kRemoved, page.edition, 0, {item}}, {}));
   }
@@ -72,7 +72,7 @@ class DrainedGroup {
 
   GroupFiles files{3, with_long_ring()};
   GroupBooks books{files};
-  sharding::BequestPage page;
+  sharding::ExportPage page;
 
  private:
   template <class Question>
@@ -125,7 +125,7 @@ TEST(Heir, UsesOnlyTheLastCopyIfSlotsHaveComeBack) {
 TEST(Heir, DoesNotAnswerFromAnIncompleteCopy) {
   DrainedGroup drained;
   drained.page.items.pop_back();
-  for (const BequestItem& item : drained.page.items) ASSERT_EQ(drained.inherit(item), kDone);
+  for (const ExportItem& item : drained.page.items) ASSERT_EQ(drained.inherit(item), kDone);
   drained.announce_heir();
   const sharding::ListStays question{kRemoved, account_id("bob").value};
   EXPECT_EQ(code_of(drained.books.ask(kTestCluster, kHeir, question, {})), Code::past_missing);
@@ -133,7 +133,7 @@ TEST(Heir, DoesNotAnswerFromAnIncompleteCopy) {
 
 TEST(Heir, RefusesARecordWhosePartsDoNotFitItsKind) {
   DrainedGroup drained;
-  BequestItem item = drained.page.items.at(0);
+  ExportItem item = drained.page.items.at(0);
   const PastRecord records[] = {{.kind = PastRecord::Kind::payment},
                                 {.kind = PastRecord::Kind::opening, .payment = {{}}},
                                 {.kind = static_cast<PastRecord::Kind>(99)}};
@@ -169,8 +169,8 @@ TEST(Heir, CanReadEachDamagedRecordThatItHasAccepted) {
     SCOPED_TRACE("seed " + std::to_string(seed));
     test::Random random(seed);
     DrainedGroup drained;
-    for (const BequestItem& item : drained.page.items) {
-      BequestItem spoiled = item;
+    for (const ExportItem& item : drained.page.items) {
+      ExportItem spoiled = item;
       std::vector<std::byte>& bytes = spoiled.past_record;
       if (&item != &drained.page.items.back())
         bytes[random.below(bytes.size())] = static_cast<std::byte>(random.below(256));

@@ -76,8 +76,8 @@ void keep_pause(SharedPeerState& peer_state, const sharding::Pause& pause) {
 }
 
 JobQueue& choose_queue(Service& service, const sharding::Request& request) {
-  if (sharding::is_one_of<sharding::TakeCheckpoint, sharding::CopyBackup, sharding::ReadBequest>(
-          request))
+  if (sharding::is_one_of<sharding::TakeCheckpoint, sharding::CopyBackup,
+                          sharding::ReadHistoryExport>(request))
     return service.backup_jobs;
   if (sharding::is_history_request(request)) return service.journal_jobs;
   return sharding::is_one_of<sharding::ListHalves>(request) ? service.search_jobs

@@ -1,4 +1,4 @@
-#include "past/bequest.h"
+#include "past/history_export.h"
 
 #include <bitset>
 
@@ -24,9 +24,10 @@ uint64_t find_edition(const commit::Store& store) {
   return edition + 1;
 }
 
-class BequestWriter {
+class HistoryExporter {
  public:
-  BequestWriter(past::Timeline& timeline, BequestPage& page) : core_(timeline.core()), page_(page) {
+  HistoryExporter(past::Timeline& timeline, ExportPage& page)
+      : core_(timeline.core()), page_(page) {
     for (uint32_t group = 1; group <= kGroupsMax; ++group)
       if (const auto records = find_inherited_records(core_, group))
         if (const past::Range range{records->first.lsn(), records->last.lsn()}; timeline.has(range))
@@ -36,7 +37,7 @@ class BequestWriter {
   void add_gap(const past::Gap& gap) {
     number_ = (gap.last_lsn + 1) * kItemsPerRecord;
     add_item({PastRecord::Kind::gap, gap.last_lsn + 1, gap.behind_ms},
-             {make_tag(group_, Tagged::extent)});
+             {make_tag(group_, ExportTag::extent)});
   }
 
   Result<void> add(const log::Record& record) {
@@ -50,7 +51,7 @@ class BequestWriter {
     for (const book::Handover& handover : table_.list_handovers(record)) {
       past.handover = handover;
       if (had_accounts_in(handover.slot))
-        add_item(past, {make_tag(group_, Tagged::slot, handover.slot)});
+        add_item(past, {make_tag(group_, ExportTag::slot, handover.slot)});
       else
         ++number_;  // The later numbers stay the same if a transit account is opened there.
     }
@@ -61,7 +62,7 @@ class BequestWriter {
 
   void add_end(Position end) {
     number_ = (end.lsn() + 1) * kItemsPerRecord - 1;
-    add_item({PastRecord::Kind::end, end.value}, {make_tag(group_, Tagged::extent)});
+    add_item({PastRecord::Kind::end, end.value}, {make_tag(group_, ExportTag::extent)});
   }
 
  private:
@@ -82,7 +83,7 @@ class BequestWriter {
     for (const log::Change& change : std::span(record.changes, record.change_count))
       if (const uint64_t account = core_.tables.account_of(change.unit());
           account != UINT64_MAX && change.word() == book::kTraits)
-        add_item(past, {make_tag(group_, Tagged::opening, core_.accounts.id_at(account))});
+        add_item(past, {make_tag(group_, ExportTag::opening, core_.accounts.id_at(account))});
   }
 
   Result<void> add_payment(const log::Record& record, PaymentInfo& payment) {
@@ -95,7 +96,7 @@ class BequestWriter {
     PastRecord past{is_shown ? PastRecord::Kind::payment : PastRecord::Kind::internal_step,
                     record.position.value, record.time_ms};
     std::vector<uint64_t> tags;
-    if (is_shown) tags.push_back(make_tag(group_, Tagged::payment_id, payment.id.value));
+    if (is_shown) tags.push_back(make_tag(group_, ExportTag::payment_id, payment.id.value));
     for (const PastPayment::Line& line : described->lines) {
       const commit::Unit unit =
           core_.tables.account(payment.postings[past.before.size()].account.index);
@@ -104,7 +105,7 @@ class BequestWriter {
         const log::Change* const change = book::find_change(record, unit, word);
         if (!change || line.is_remote) continue;
         before[word] = static_cast<Amount>(change->old_value);
-        tags.push_back(make_tag(group_, Tagged{word}, line.account));
+        tags.push_back(make_tag(group_, ExportTag{word}, line.account));
       }
     }
     past.payment.push_back(std::move(*described));
@@ -113,7 +114,7 @@ class BequestWriter {
   }
 
   const api::Core& core_;
-  BequestPage& page_;
+  ExportPage& page_;
   const book::SlotTable table_{core_.store};
   const uint32_t group_ = table_.own_group();
   std::map<uint32_t, past::Range> inherited_;  // the valid copies that this book has, by group
@@ -123,21 +124,21 @@ class BequestWriter {
 
 }  // namespace
 
-uint64_t make_tag(uint32_t group, Tagged what, uint32_t slot) {
+uint64_t make_tag(uint32_t group, ExportTag what, uint32_t slot) {
   const uint64_t words[] = {group, static_cast<uint64_t>(what), slot};
   return base::hash_bytes(words, sizeof words);
 }
 
-uint64_t make_tag(uint32_t group, Tagged what, const ExternalId& id) {
+uint64_t make_tag(uint32_t group, ExportTag what, const ExternalId& id) {
   const ExternalId canonical = id.canonical();
   return base::hash_bytes(canonical.words().data(), sizeof(canonical.words()),
                           make_tag(group, what, static_cast<uint32_t>(canonical.kind())));
 }
 
-Result<BequestPage> read_bequest(past::Past& past, const ReadBequest& request) {
+Result<ExportPage> read_history_export(past::Past& past, const ReadHistoryExport& request) {
   past::Timeline& timeline = past.timeline();
   const book::SlotTable table(timeline.core().store);
-  BequestPage page{find_edition(timeline.core().store)};
+  ExportPage page{find_edition(timeline.core().store)};
   if (table.head().move.phase != book::MovePhase::none ||
       std::ranges::count(table.states(), table.own_group(), &book::SlotState::group) != 0)
     return base::bad_argument("the group has slots");
@@ -147,7 +148,7 @@ Result<BequestPage> read_bequest(past::Past& past, const ReadBequest& request) {
   past::Range records{1, 0};
   for (const past::Range& run : timeline.runs())
     if (records.is_empty()) records = past::intersect(run, {first, past.end().lsn()});
-  BequestWriter writer(timeline, page);
+  HistoryExporter writer(timeline, page);
   for (const past::Gap& gap : past.list_gaps()) {
     page.missing_records += gap.last_lsn + 1 - gap.first_lsn;
     if (gap.first_lsn <= first && first <= gap.last_lsn) writer.add_gap(gap);

@@ -6,7 +6,7 @@
 namespace casbook::sharding {
 
 // The tags are a stored format. An item has one for each balance that its commit has written.
-enum class Tagged : uint64_t {
+enum class ExportTag : uint64_t {
   available = book::kAvailable,
   held = book::kHeld,
   payment_id,
@@ -14,10 +14,10 @@ enum class Tagged : uint64_t {
   opening,
   extent
 };
-uint64_t make_tag(uint32_t group, Tagged what, const ExternalId& id);
-uint64_t make_tag(uint32_t group, Tagged what, uint32_t slot = 0);
+uint64_t make_tag(uint32_t group, ExportTag what, const ExternalId& id);
+uint64_t make_tag(uint32_t group, ExportTag what, uint32_t slot = 0);
 
 // Errors: bad_argument if the group has slots; backpressure while this host fetches records.
-Result<BequestPage> read_bequest(past::Past& past, const ReadBequest& request);
+Result<ExportPage> read_history_export(past::Past& past, const ReadHistoryExport& request);
 
 }  // namespace casbook::sharding

@@ -237,7 +237,8 @@ Result<void> LocalService::read_statement(const AccountId& id, const AskedPeriod
   if (!account) return account.error();
   auto records = find_period(*past, period);
   if (!records) return records.error();
-  if (auto here = keep_within_stay(*past, *account, period, records->period); !here) return here;
+  if (auto here = keep_within_ownership(*past, *account, period, records->period); !here)
+    return here;
   const auto opening = read_opening(*past, *account, records->period);
   if (!opening) return opening.error();
   sink.begin(*opening, !period.from_ms && records->period.after != 0);

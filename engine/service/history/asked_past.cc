@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "book/ids/retry_id.h"
 #include "book/posting_sums.h"
-#include "history/account_stays.h"
+#include "history/account_ownership.h"
 #include "history/calendar.h"
 #include "support/notices.h"
 #include "support/time_text.h"
@@ -72,16 +72,17 @@ Result<void> PaymentSearch::read(past::Past& past, past::Period period,
   return done ? done : explain_past(past, done.error());
 }
 
-Result<void> keep_within_stay(past::Past& past, Account account, const AskedPeriod& asked,
-                              past::Period& period) {
-  const auto stays = past::list_stays(past.timeline(), account);
-  const auto stay = stays ? past::find_stay(*stays, period.until + 1) : stays.error();
-  if (!stay) return explain_past(past, stay.error());
-  if (stay->after <= period.after) return {};
-  if (asked.from_ms) return past::find_stay(*stays, stay->after).error();
-  period.after = stay->after;
+Result<void> keep_within_ownership(past::Past& past, Account account, const AskedPeriod& asked,
+                                   past::Period& period) {
+  const auto ownership = past::read_ownership(past.timeline(), account);
+  const auto interval =
+      ownership ? past::find_ownership_interval(*ownership, period.until + 1) : ownership.error();
+  if (!interval) return explain_past(past, interval.error());
+  if (interval->after <= period.after) return {};
+  if (asked.from_ms) return past::find_ownership_interval(*ownership, interval->after).error();
+  period.after = interval->after;
   notify_user("warning: the output begins when the account came from group " +
-              std::to_string(stay->source) +
+              std::to_string(interval->source) +
               ". For the whole statement, give a gateway's URL in place of the book");
   return {};
 }

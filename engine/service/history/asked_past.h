@@ -32,10 +32,10 @@ struct PaymentSearch {
                     const past::Past::RecordSink& sink) const;
 };
 
-// Keeps the period of a statement within one stay of the account in this group. A period without a
-// start begins when the account has arrived, with a warning. Errors: slot_moved.
-Result<void> keep_within_stay(past::Past& past, Account account, const AskedPeriod& asked,
-                              past::Period& period);
+// Keeps the period of a statement within one ownership interval of the account in this group. A
+// period without a start begins when the account has arrived, with a warning. Errors: slot_moved.
+Result<void> keep_within_ownership(past::Past& past, Account account, const AskedPeriod& asked,
+                                   past::Period& period);
 
 // Returns the balance with which a statement for the period opens.
 Result<AccountBalance> read_opening(past::Past& past, Account account, past::Period period);

@@ -26,7 +26,7 @@ class GroupHistory {
   // It may leave out the uses before one that `is_enough`.
   using IsEnough = std::function<bool(const PastPayment&)>;
   virtual Result<PastPayments> find_uses(const ExternalId& id, const IsEnough& is_enough) = 0;
-  virtual Result<book::Stays> answer(const ListStays& request) = 0;
+  virtual Result<book::OwnershipHistory> answer(const ListOwnership& request) = 0;
   virtual Result<PastPayments> answer(const ReadLines& request) = 0;
   virtual Result<TimeCut> answer(const FindCut& request) = 0;
   virtual Result<PastBalance> answer(const ReadPastBalance& request) = 0;

@@ -42,16 +42,16 @@ class InheritedHistory final : public GroupHistory {
     return done ? Result(uses) : done.error();
   }
 
-  Result<book::Stays> answer(const ListStays& request) override {
+  Result<book::OwnershipHistory> answer(const ListOwnership& request) override {
     if (auto found = find_opening(request.account); !found) return found.error();
-    book::Stays stays{{}, unbroken_after(), unbroken_after()};
+    book::OwnershipHistory ownership{{}, unbroken_after(), unbroken_after()};
     const uint64_t tag = make_tag(group_, ExportTag::slot, slot_of(AccountId{request.account}));
     const auto done = read(tag, records_, [&](uint64_t, const PastRecord& record) {
       if (record.handover.lsn > std::max(opened_lsn_, unbroken_after()))
-        stays.add(group_, record.handover);
+        ownership.add(group_, record.handover);
       return true;
     });
-    return done ? Result(stays) : done.error();
+    return done ? Result(ownership) : done.error();
   }
 
   Result<PastPayments> answer(const ReadLines& request) override {

@@ -1,7 +1,7 @@
 // The GroupHistory of this host's own book.
 #include "book/accounts/shown_payments.h"
+#include "history/account_ownership.h"
 #include "history/account_page.h"
-#include "history/account_stays.h"
 #include "history/index/index.h"
 #include "past/group_history.h"
 
@@ -29,9 +29,9 @@ class OwnHistory final : public GroupHistory {
     return uses;
   }
 
-  Result<book::Stays> answer(const ListStays& request) override {
+  Result<book::OwnershipHistory> answer(const ListOwnership& request) override {
     const auto account = core_.accounts.find({request.account});
-    return account ? past::list_stays(past_.timeline(), *account) : book::Stays{};
+    return account ? past::read_ownership(past_.timeline(), *account) : book::OwnershipHistory{};
   }
 
   Result<PastPayments> answer(const ReadLines& request) override {

@@ -2,7 +2,7 @@
 // or a removed one whose heir it is. Positions and LSNs refer to the log of the named group.
 #pragma once
 
-#include "book/accounts/stays.h"
+#include "book/accounts/slot_ownership.h"
 #include "crossing/original.h"
 
 namespace casbook::sharding {
@@ -42,8 +42,8 @@ struct FindUses {
   ExternalId id;
 };
 
-struct ListStays {
-  using Answer = book::Stays;
+struct ListOwnership {
+  using Answer = book::OwnershipHistory;
   uint32_t group = 0;
   ExternalId account;
 };

@@ -72,8 +72,9 @@ CASBOOK_FIELDS(Move, of.phase, of.peer, of.epoch, of.attempt, of.page)
 CASBOOK_GROWN_FIELDS(GroupHosts, 2, of.hosts, of.revision, of.heir)
 CASBOOK_FIELDS(Handover, of.slot, of.is_arrival, of.peer, of.former_epoch, of.epoch, of.lsn,
                of.time_ms)
-CASBOOK_FIELDS(Stay, of.group, of.epoch, of.after, of.until, of.source, of.began_ms, of.next_epoch)
-CASBOOK_FIELDS(Stays, of.known, of.unknown_until, of.unbroken_after)
+CASBOOK_FIELDS(OwnershipInterval, of.group, of.epoch, of.after, of.until, of.source, of.began_ms,
+               of.next_epoch)
+CASBOOK_FIELDS(OwnershipHistory, of.known, of.unknown_until, of.unbroken_after)
 CASBOOK_FIELDS(CreditLine, of.account, of.ledger, of.scale, of.side, of.amount, of.is_of_target)
 CASBOOK_GROWN_FIELDS(Credit, 9, of.attempt, of.id, of.payee, of.ledger, of.scale, of.amount,
                      of.code, of.user_data, of.reference, of.user, of.payer, of.content,
@@ -149,7 +150,7 @@ CASBOOK_FIELDS(PastPayment, of.group, of.id, of.refusal, of.position, of.time_ms
                of.are_refunds_forgotten, of.has_scoped_id)
 CASBOOK_FIELDS(PastPayments, of.payments, of.held, of.may_have_more)
 CASBOOK_FIELDS(FindUses, of.group, of.id)
-CASBOOK_FIELDS(ListStays, of.group, of.account)
+CASBOOK_FIELDS(ListOwnership, of.group, of.account)
 CASBOOK_FIELDS(ReadLines, of.group, of.account, of.after, of.until, of.is_newest_first, of.count)
 CASBOOK_FIELDS(TimeCut, of.lsn)
 CASBOOK_FIELDS(FindCut, of.group, of.account, of.time_ms)

@@ -236,12 +236,12 @@ struct CopyBackup {
 using Request =
     std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook, ReadTransit, Admit,
                  CancelAttempt, EndAttempt, Mend, FindPayment, ListHalves, TakeCheckpoint,
-                 CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListStays, ReadLines, FindCut,
-                 ReadPastBalance, DescribeHistory, ReadHistoryExport, Inherit>;
+                 CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListOwnership, ReadLines,
+                 FindCut, ReadPastBalance, DescribeHistory, ReadHistoryExport, Inherit>;
 using Answer =
     std::variant<Done, Description, Decisions, book::SlotWeights, BookReport, TransitReport,
-                 FoundPayment, Halves, BackupState, MovedSumsReport, PastPayments, book::Stays,
-                 TimeCut, PastBalance, HistoryTerms, ExportPage, Inherited>;
+                 FoundPayment, Halves, BackupState, MovedSumsReport, PastPayments,
+                 book::OwnershipHistory, TimeCut, PastBalance, HistoryTerms, ExportPage, Inherited>;
 
 template <class... Question>
 bool is_one_of(const Request& request) {
@@ -250,7 +250,7 @@ bool is_one_of(const Request& request) {
 
 // Returns whether the request is one of those that HostHistory answers.
 inline bool is_history_request(const Request& request) {
-  return is_one_of<FindPayment, FindUses, ListStays, ReadLines, FindCut, ReadPastBalance,
+  return is_one_of<FindPayment, FindUses, ListOwnership, ReadLines, FindCut, ReadPastBalance,
                    DescribeHistory, ReadHistoryExport>(request);
 }
 

@@ -14,29 +14,30 @@ Error history_lacking_in(uint32_t group) {
 }  // namespace
 
 Error StatementSearch::name_readable_period(Error error) const {
-  if (!stays_.empty())
+  if (!ownership_.empty())
     error.detail += ". The account left that group at the time " +
-                    std::to_string(stays_.back().began_ms) + " ms";
+                    std::to_string(ownership_.back().began_ms) + " ms";
   return error;
 }
 
-Result<bool> StatementSearch::load_stay(size_t index) {
-  CASBOOK_ASSERT(index <= stays_.size());
-  if (index < stays_.size()) return true;
-  if (index != 0 && stays_.back().after == 0) return false;
-  const uint32_t group = index == 0 ? groups_.own_group() : stays_.back().source;
-  if (group == 0) return history_lacking_in(stays_.back().group);
+Result<bool> StatementSearch::load_interval(size_t index) {
+  CASBOOK_ASSERT(index <= ownership_.size());
+  if (index < ownership_.size()) return true;
+  if (index != 0 && ownership_.back().after == 0) return false;
+  const uint32_t group = index == 0 ? groups_.own_group() : ownership_.back().source;
+  if (group == 0) return history_lacking_in(ownership_.back().group);
   if (!listed_.contains(group)) {
-    auto listed = groups_.ask(ListStays{group, account_});
+    auto listed = groups_.ask(ListOwnership{group, account_});
     if (!listed) return name_readable_period(listed.error());
     listed_[group] = std::move(*listed);
   }
-  const book::Stays& listed = listed_[group];
-  const uint32_t epoch = index == 0 ? 0 : stays_.back().epoch;
-  const auto stay = std::ranges::find(listed.known, epoch, &book::Stay::next_epoch);
-  if (stay != listed.known.end() && stay->after <= stay->until &&
-      (index == 0 || stay->epoch < epoch)) {
-    stays_.push_back(*stay);
+  const book::OwnershipHistory& listed = listed_[group];
+  const uint32_t epoch = index == 0 ? 0 : ownership_.back().epoch;
+  const auto interval =
+      std::ranges::find(listed.known, epoch, &book::OwnershipInterval::next_epoch);
+  if (interval != listed.known.end() && interval->after <= interval->until &&
+      (index == 0 || interval->epoch < epoch)) {
+    ownership_.push_back(*interval);
     return true;
   }
   if (index == 0) return Code::slot_moving;
@@ -44,34 +45,36 @@ Result<bool> StatementSearch::load_stay(size_t index) {
   return false;  // The slot came from there before the account was opened.
 }
 
-Result<size_t> StatementSearch::find_stay(const std::function<bool(const book::Stay&)>& is_wanted) {
+Result<size_t> StatementSearch::find_ownership_interval(
+    const std::function<bool(const book::OwnershipInterval&)>& is_wanted) {
   for (size_t index = 0;; ++index) {
-    const Result<bool> exists = load_stay(index);
+    const Result<bool> exists = load_interval(index);
     if (!exists) return exists.error();
     if (!*exists) return index - 1;
-    if (is_wanted(stays_[index])) return index;
+    if (is_wanted(ownership_[index])) return index;
   }
 }
 
-// A time cuts only one stay. Adjacent periods thus have each payment once, even if the clocks of
-// the groups differ.
+// A time cuts only one ownership interval. Adjacent periods thus have each payment once, even if
+// the clocks of the groups differ.
 Result<StatementSearch::Point> StatementSearch::find_time(int64_t time_ms) {
-  const auto index = find_stay([&](const book::Stay& stay) { return stay.began_ms < time_ms; });
+  const auto index = find_ownership_interval(
+      [&](const book::OwnershipInterval& interval) { return interval.began_ms < time_ms; });
   if (!index) return index.error();
-  const book::Stay& stay = stays_[*index];
-  const auto cut = groups_.ask(FindCut{stay.group, account_, time_ms});
+  const book::OwnershipInterval& interval = ownership_[*index];
+  const auto cut = groups_.ask(FindCut{interval.group, account_, time_ms});
   if (!cut) return cut.error();
-  if (cut->lsn < stay.after && stay.source == 0) return history_lacking_in(stay.group);
-  return Point{*index, std::clamp(cut->lsn, stay.after, stay.until)};
+  if (cut->lsn < interval.after && interval.source == 0) return history_lacking_in(interval.group);
+  return Point{*index, std::clamp(cut->lsn, interval.after, interval.until)};
 }
 
 Result<StatementSearch::Point> StatementSearch::find_cursor(const GroupCursor& cursor) {
-  const auto has_cursor = [&](const book::Stay& stay) {
-    return stay.group == cursor.group && stay.has(cursor.lsn);
+  const auto has_cursor = [&](const book::OwnershipInterval& interval) {
+    return interval.group == cursor.group && interval.has(cursor.lsn);
   };
-  const auto index = find_stay(has_cursor);
+  const auto index = find_ownership_interval(has_cursor);
   if (!index) return index.error();
-  bool is_valid = has_cursor(stays_[*index]);
+  bool is_valid = has_cursor(ownership_[*index]);
   if (is_valid && cursor.term) {
     const auto line =
         groups_.ask(ReadLines{cursor.group, account_, cursor.lsn - 1, cursor.lsn, false, 1});
@@ -92,44 +95,44 @@ Result<StatementSearch::Point> StatementSearch::find_begin(const StatementQuery&
   }
   if (query.from_ms) return find_time(*query.from_ms);
   if (query.is_newest_first) return Point{SIZE_MAX, 0};
-  const auto has_gap = [&](const book::Stay& stay) {
-    return query.wants_opening && listed_[stay.group].unbroken_after > stay.after;
+  const auto has_gap = [&](const book::OwnershipInterval& interval) {
+    return query.wants_opening && listed_[interval.group].unbroken_after > interval.after;
   };
-  const auto found = find_stay(has_gap);
+  const auto found = find_ownership_interval(has_gap);
   if (!found &&
-      (!query.wants_opening || found.error().code != Code::past_missing || stays_.empty()))
+      (!query.wants_opening || found.error().code != Code::past_missing || ownership_.empty()))
     return found.error();
-  const size_t index = found ? *found : stays_.size() - 1;
-  const book::Stay& stay = stays_[index];
-  page.is_behind_gap = !found || has_gap(stay);
-  if (!has_gap(stay)) return Point{index, stay.after};
-  const uint64_t unbroken = listed_[stay.group].unbroken_after;
-  return index == 0 || unbroken < stay.until ? Point{index, unbroken}
-                                             : Point{index - 1, stays_[index - 1].after};
+  const size_t index = found ? *found : ownership_.size() - 1;
+  const book::OwnershipInterval& interval = ownership_[index];
+  page.is_behind_gap = !found || has_gap(interval);
+  if (!has_gap(interval)) return Point{index, interval.after};
+  const uint64_t unbroken = listed_[interval.group].unbroken_after;
+  return index == 0 || unbroken < interval.until ? Point{index, unbroken}
+                                                 : Point{index - 1, ownership_[index - 1].after};
 }
 
 Result<StatementSearch::Point> StatementSearch::find_end(const StatementQuery& query) {
   auto end = query.to_ms ? find_time(*query.to_ms) : Point{};
   if (!end || query.cursor.group == 0 || !query.is_newest_first) return end;
   const auto cursor = find_cursor(query.cursor);
-  return cursor ? Result(std::min(*end, {cursor->stay, cursor->lsn - 1})) : cursor;
+  return cursor ? Result(std::min(*end, {cursor->interval, cursor->lsn - 1})) : cursor;
 }
 
 Result<PastBalance> StatementSearch::read_balance(const Point& point) {
-  CASBOOK_ASSERT(point.stay < stays_.size());
-  return groups_.ask(ReadPastBalance{stays_[point.stay].group, account_, point.lsn});
+  CASBOOK_ASSERT(point.interval < ownership_.size());
+  return groups_.ask(ReadPastBalance{ownership_[point.interval].group, account_, point.lsn});
 }
 
-// Returns whether the statement continues in the next stay.
+// Returns whether the statement continues in the next interval.
 Result<bool> StatementSearch::add_lines(size_t index, const Point& begin, const Point& end,
                                         const StatementQuery& query, GroupStatement& page) {
   CASBOOK_ASSERT(page.lines.size() < query.count);
-  if (Result<bool> exists = load_stay(index); !exists || !*exists) return exists;
-  const book::Stay& stay = stays_[index];
-  auto read =
-      groups_.ask(ReadLines{stay.group, account_, index == begin.stay ? begin.lsn : stay.after,
-                            index == end.stay ? end.lsn : stay.until, query.is_newest_first,
-                            static_cast<uint32_t>(query.count - page.lines.size())});
+  if (Result<bool> exists = load_interval(index); !exists || !*exists) return exists;
+  const book::OwnershipInterval& interval = ownership_[index];
+  auto read = groups_.ask(
+      ReadLines{interval.group, account_, index == begin.interval ? begin.lsn : interval.after,
+                index == end.interval ? end.lsn : interval.until, query.is_newest_first,
+                static_cast<uint32_t>(query.count - page.lines.size())});
   if (!read) return read.error();
   for (size_t i = 0; i < read->payments.size(); ++i) {
     PastPayment& payment = read->payments[i];
@@ -137,7 +140,7 @@ Result<bool> StatementSearch::add_lines(size_t index, const Point& begin, const 
     if (!effect)
       return base::error_of(Code::damaged, "another group has described a payment wrongly");
     if (i < read->held.size()) effect->held_after = read->held[i];
-    page.next = {stay.group, effect->payment.position.lsn(),
+    page.next = {interval.group, effect->payment.position.lsn(),
                  effect->payment.position.term() % GroupCursor::kTerms};
     page.lines.push_back({std::move(payment), *effect});
   }
@@ -150,16 +153,17 @@ Result<GroupStatement> StatementSearch::read_page(const StatementQuery& query) {
   const auto begin = find_begin(query, page);
   const auto end = begin ? find_end(query) : begin;
   if (!end) return end.error();
-  if (page.is_behind_gap && *end < *begin) return history_lacking_in(stays_[begin->stay].group);
+  if (page.is_behind_gap && *end < *begin)
+    return history_lacking_in(ownership_[begin->interval].group);
   const auto opening = query.wants_opening ? read_balance(*begin) : PastBalance{};
   if (!opening) return opening.error();
   page.opening = *opening;
-  for (size_t step = 0; end->stay + step <= begin->stay; ++step) {
-    const size_t index = query.is_newest_first ? end->stay + step : begin->stay - step;
+  for (size_t step = 0; end->interval + step <= begin->interval; ++step) {
+    const size_t index = query.is_newest_first ? end->interval + step : begin->interval - step;
     const Result<bool> goes_on = add_lines(index, *begin, *end, query, page);
     // After some lines, the request for the next page reports the error.
     if (!goes_on && page.lines.empty()) return goes_on.error();
-    if (goes_on && index == stays_.size()) break;
+    if (goes_on && index == ownership_.size()) break;
     if (!goes_on || !*goes_on) return page;
   }
   page.next = {};
@@ -173,8 +177,8 @@ Result<PastBalance> StatementSearch::read_balance_before(int64_t time_ms) {
 
 Result<std::vector<uint32_t>> StatementSearch::list_groups() {
   std::vector<uint32_t> groups;
-  const auto first = find_stay([&](const book::Stay& stay) {
-    if (std::ranges::count(groups, stay.group) == 0) groups.push_back(stay.group);
+  const auto first = find_ownership_interval([&](const book::OwnershipInterval& interval) {
+    if (std::ranges::count(groups, interval.group) == 0) groups.push_back(interval.group);
     return false;
   });
   return first ? Result(groups) : first.error();

@@ -1,5 +1,5 @@
-// Reads the history of an account from all groups in which it has been. Each stay names the group
-// of the one before it, so only those groups are asked, and only as far back as necessary.
+// Reads the history of an account from all groups in which it has been. Each interval names the
+// group of the one before it, so only those groups are asked, and only as far back as necessary.
 #pragma once
 
 #include "protocol/group_reader.h"
@@ -51,21 +51,23 @@ class StatementSearch {
   Result<std::vector<uint32_t>> list_groups();
 
  private:
-  // The moment after a record. A greater index is an earlier stay.
+  // The moment after a record. A greater index is an earlier interval.
   struct Point {
-    size_t stay = 0;
+    size_t interval = 0;
     uint64_t lsn = UINT64_MAX;
 
     bool operator<(const Point& other) const {
-      return std::pair(other.stay, lsn) < std::pair(stay, other.lsn);
+      return std::pair(other.interval, lsn) < std::pair(interval, other.lsn);
     }
   };
 
-  // Returns false if the account has no stay with that index. Precondition: it has the later ones.
-  Result<bool> load_stay(size_t index);
+  // Returns false if the account has no interval with that index. Precondition: it has the later
+  // ones.
+  Result<bool> load_interval(size_t index);
   Error name_readable_period(Error error) const;
   // Returns the latest stay that is wanted, or else the first of all.
-  Result<size_t> find_stay(const std::function<bool(const book::Stay&)>& is_wanted);
+  Result<size_t> find_ownership_interval(
+      const std::function<bool(const book::OwnershipInterval&)>& is_wanted);
   Result<Point> find_time(int64_t time_ms);
   Result<Point> find_cursor(const GroupCursor& cursor);
   Result<Point> find_begin(const StatementQuery& query, GroupStatement& page);
@@ -76,8 +78,8 @@ class StatementSearch {
 
   const GroupReader& groups_;
   const ExternalId account_;
-  std::map<uint32_t, book::Stays> listed_;  // by group
-  std::vector<book::Stay> stays_;           // newest first
+  std::map<uint32_t, book::OwnershipHistory> listed_;  // by group
+  std::vector<book::OwnershipInterval> ownership_;     // newest first
 };
 
 }  // namespace casbook::sharding

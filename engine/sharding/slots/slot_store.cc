@@ -125,10 +125,10 @@ SlotStore::Planned SlotStore::plan_terms(Account account, const MovedAccount& mo
   const uint64_t own = kClusterTraits | kLedgerMask | kOpened;
   const uint64_t traits = (hot.value[kTraits] & own) | (moved.traits & ~own);
   // A returning account may have been changed elsewhere, so older conditional changes must fail.
-  const bool is_of_earlier_stay =
+  const bool is_of_earlier_ownership =
       commit::read_word(store_, writer_.executor(), unit, kTraits).version <
       SlotTable(store_).changed_at(slot_of(AccountId{moved.id})).value;
-  if (set_.entries().empty() && traits == hot.value[kTraits] && !is_of_earlier_stay)
+  if (set_.entries().empty() && traits == hot.value[kTraits] && !is_of_earlier_ownership)
     return Planned::nothing;
   set_.set(unit, kTraits, hot.version, traits, hot.value[kTraits]);
   set_.describe(commit::Kind::change_account, base::wall_clock_ms());

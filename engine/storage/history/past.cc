@@ -12,8 +12,8 @@
 #include "book/accounts/shown_payments.h"
 #include "book/accounts/slot_table.h"
 #include "book/ids/retry_id.h"
+#include "history/account_ownership.h"
 #include "history/account_page.h"
-#include "history/account_stays.h"
 #include "history/balances.h"
 #include "history/holdings.h"
 #include "history/time_cuts.h"
@@ -135,9 +135,10 @@ Result<BookSnapshot> Past::read_balances(std::span<const Account> accounts, uint
 }
 
 Result<void> Past::check_served(Account account, uint64_t lsn) {
-  const auto stays = list_stays(*timeline_, account);
-  const auto stay = stays ? find_stay(*stays, lsn + 1) : stays.error();
-  return stay ? Result<void>() : stay.error();
+  const auto ownership = read_ownership(*timeline_, account);
+  const auto interval =
+      ownership ? find_ownership_interval(*ownership, lsn + 1) : ownership.error();
+  return interval ? Result<void>() : interval.error();
 }
 
 bool Past::is_fetching() const {

@@ -6,8 +6,8 @@
 #include "api/book_impl.h"
 #include "api/payment_uses.h"
 #include "base/clock.h"
+#include "history/account_ownership.h"
 #include "history/account_page.h"
-#include "history/account_stays.h"
 #include "history/catalog_calls.h"
 #include "history/past.h"
 #include "log/log_reader.h"
@@ -80,12 +80,13 @@ Result<HistoryReply> answer_page(Past& past, const HistoryRequest& request,
   const bool is_backward = request.kind == HistoryKind::newest_first;
   // Book::history() shows the whole log of this book, and has a cursor without a term.
   const bool is_statement = request.position.term() != 0 || request.position.lsn() == 0;
-  const auto stays =
-      is_statement ? list_stays(past.timeline(), account) : book::Stays{{book::Stay{}}};
-  if (!stays) return stays.error();
-  const auto stay = find_stay(*stays, is_backward ? records->last : records->first);
-  if (!stay) return stay.error();
-  const Range here = intersect(*records, {stay->after + 1, stay->until});
+  const auto ownership = is_statement ? read_ownership(past.timeline(), account)
+                                      : book::OwnershipHistory{{book::OwnershipInterval{}}};
+  if (!ownership) return ownership.error();
+  const auto interval =
+      find_ownership_interval(*ownership, is_backward ? records->last : records->first);
+  if (!interval) return interval.error();
+  const Range here = intersect(*records, {interval->after + 1, interval->until});
   const Range durable =
       intersect(find_account_records(past.timeline().core(), account.index), {1, past.end().lsn()});
   auto page = read_account_page(past.timeline(), {account, intersect(here, durable), is_backward,
@@ -95,7 +96,8 @@ Result<HistoryReply> answer_page(Past& past, const HistoryRequest& request,
   // The next page reports that the statement continues in another group.
   if (page->last != Position{})
     return HistoryReply{std::move(page->records), page->last, past.end()};
-  return find_stay(*stays, is_backward ? stay->after : stay->until + 1).error();
+  return find_ownership_interval(*ownership, is_backward ? interval->after : interval->until + 1)
+      .error();
 }
 
 Result<HistoryReply> answer_held(Past& past, Position at, std::span<const uint64_t> indexes) {

@@ -57,10 +57,11 @@ class DrainedGroup {
     answers_.clear();
     for (const char* name : {"bob", "carol"}) {
       const ExternalId account = account_id(name).value;
-      for (const book::Stay& stay : ask(group, sharding::ListStays{kRemoved, account}).known)
+      for (const book::OwnershipInterval& interval :
+           ask(group, sharding::ListOwnership{kRemoved, account}).known)
         for (const bool is_newest_first : {false, true})
-          ask(group,
-              sharding::ReadLines{kRemoved, account, stay.after, stay.until, is_newest_first, 100});
+          ask(group, sharding::ReadLines{kRemoved, account, interval.after, interval.until,
+                                         is_newest_first, 100});
       for (const char* id : {"across", "too much", "by hearsay", "back"}) {
         ask(group, sharding::FindUses{kRemoved, payment_id(id).value});
         ask(group, sharding::FindPayment{
@@ -127,7 +128,7 @@ TEST(Heir, DoesNotAnswerFromAnIncompleteCopy) {
   drained.page.items.pop_back();
   for (const ExportItem& item : drained.page.items) ASSERT_EQ(drained.inherit(item), kDone);
   drained.announce_heir();
-  const sharding::ListStays question{kRemoved, account_id("bob").value};
+  const sharding::ListOwnership question{kRemoved, account_id("bob").value};
   EXPECT_EQ(code_of(drained.books.ask(kTestCluster, kHeir, question, {})), Code::past_missing);
 }
 

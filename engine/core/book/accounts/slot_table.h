@@ -13,7 +13,7 @@
 
 #include <casbook/slots.h>
 
-#include "book/accounts/stays.h"
+#include "book/accounts/slot_ownership.h"
 #include "commit/read.h"
 #include "log/log_writer.h"
 #include "log/record.h"

@@ -36,7 +36,7 @@ Result<sharding::GroupCursor> parse_group_cursor(const Query& query) {
 
 // Returns read(search), which runs as a job.
 template <class Read>
-auto search_stays(Call& call, JobQueue& queue, const AccountInfo& account, Read read) {
+auto search_intervals(Call& call, JobQueue& queue, const AccountInfo& account, Read read) {
   auto result = call.offload(queue, std::to_string(call.service.file_number),
                              [groups = GroupSearch(call), id = account.id.value, read] {
                                return groups.run([&](const auto& reader) {
@@ -56,7 +56,7 @@ Result<sharding::GroupStatement> read_group_page(const Query& query, const Accou
   const sharding::StatementQuery asked{query.from_ms, query.to_ms, query.is_newest_first,
                                        *cursor,       query.count, wants_opening};
   Service& service = query.call.service;
-  return search_stays(
+  return search_intervals(
       query.call, wants_opening ? service.search_jobs : service.statement_jobs, account,
       [asked](sharding::StatementSearch search) { return search.read_page(asked); });
 }
@@ -130,10 +130,10 @@ Result<void> write_group_movements(const Query& query, const AccountInfo& accoun
 
 Result<void> write_group_balance(const Query& query, const AccountInfo& account) {
   CASBOOK_ASSERT(query.to_ms);
-  const auto then = search_stays(query.call, query.call.service.search_jobs, account,
-                                 [to_ms = *query.to_ms](sharding::StatementSearch search) {
-                                   return search.read_balance_before(to_ms);
-                                 });
+  const auto then = search_intervals(query.call, query.call.service.search_jobs, account,
+                                     [to_ms = *query.to_ms](sharding::StatementSearch search) {
+                                       return search.read_balance_before(to_ms);
+                                     });
   if (!then) return then.error();
   Reply& reply = query.call.reply.map(2).text("position").position({then->position});
   const bool was_open = account.opened_ms < *query.to_ms || then->available != 0 || then->held != 0;

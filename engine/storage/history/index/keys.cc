@@ -7,7 +7,7 @@
 #include "base/id_spelling.h"
 #include "base/inlining.h"
 #include "book/accounts/payment_record.h"
-#include "book/accounts/stays.h"
+#include "book/accounts/slot_ownership.h"
 
 namespace casbook::past {
 

@@ -1,4 +1,4 @@
-#include "history/account_stays.h"
+#include "history/account_ownership.h"
 
 #include "base/error.h"
 #include "book/accounts/reading.h"
@@ -9,15 +9,15 @@ namespace casbook::past {
 
 // Each change of the table of slots names the one before it, so this reads only a few records. A
 // move opens the account before its slot arrives, so nothing before the opening matters.
-Result<book::Stays> list_stays(Timeline& timeline, Account account) {
+Result<book::OwnershipHistory> read_ownership(Timeline& timeline, Account account) {
   const api::Core& core = timeline.core();
   const book::SlotTable table(core.store);
   const uint64_t traits = book::peek_traits(core.store, core.tables, account.index);
-  book::Stays stays{.unbroken_after = timeline.runs().back().first - 1};
+  book::OwnershipHistory ownership{.unbroken_after = timeline.runs().back().first - 1};
   const uint32_t group = table.own_group();
   if ((traits & (book::kNamed | book::kTransit)) != book::kNamed) {
-    stays.begin(group, 0);
-    return stays;
+    ownership.begin(group, 0);
+    return ownership;
   }
   const uint32_t slot = book::slot_in_traits(traits);
   const book::SlotState state = table.state(slot);
@@ -33,19 +33,20 @@ Result<book::Stays> list_stays(Timeline& timeline, Account account) {
     });
     if (!read) return read.error();
   }
-  if (lsn >= first_lsn) stays.unknown_until = lsn;
-  if (handovers.empty() && state.group == group) stays.begin(group, state.epoch);
-  for (const book::Handover& handover : handovers) stays.add(group, handover);
-  return stays;
+  if (lsn >= first_lsn) ownership.unknown_until = lsn;
+  if (handovers.empty() && state.group == group) ownership.begin(group, state.epoch);
+  for (const book::Handover& handover : handovers) ownership.add(group, handover);
+  return ownership;
 }
 
-Result<book::Stay> find_stay(const book::Stays& stays, uint64_t lsn) {
-  for (const book::Stay& stay : stays.known)
-    if (stay.has(lsn)) return stay;
-  if (lsn <= stays.unknown_until) return Code::past_missing;
+Result<book::OwnershipInterval> find_ownership_interval(const book::OwnershipHistory& ownership,
+                                                        uint64_t lsn) {
+  for (const book::OwnershipInterval& interval : ownership.known)
+    if (interval.has(lsn)) return interval;
+  if (lsn <= ownership.unknown_until) return Code::past_missing;
   std::string text = "the account was in another group for some of that time. Ask a gateway";
-  if (!stays.known.empty() && stays.known.back().next_epoch == 0)
-    text += ", or begin after the time " + std::to_string(stays.known.back().began_ms) + " ms";
+  if (!ownership.known.empty() && ownership.known.back().next_epoch == 0)
+    text += ", or begin after the time " + std::to_string(ownership.known.back().began_ms) + " ms";
   return base::error_of(Code::slot_moved, text);
 }
 

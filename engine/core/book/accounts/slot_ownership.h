@@ -1,5 +1,5 @@
-// A stay is the time from a slot's arrival in a group to its departure. The history of an account
-// consists of what each group has recorded during its stays.
+// An ownership interval is the time from a slot's arrival in a group to its departure. The history
+// of an account consists of what each group has recorded during its intervals.
 #pragma once
 
 #include <algorithm>
@@ -20,13 +20,13 @@ struct Handover {
   int64_t time_ms = 0;
 };
 
-struct Stay {
+struct OwnershipInterval {
   uint32_t group = 0;
   uint32_t epoch = 0;
   // It has the group's records after the LSN `after`, up to `until`.
-  uint64_t after = 0;  // 0: the account has no earlier stay
+  uint64_t after = 0;  // 0: the account has no earlier interval
   uint64_t until = UINT64_MAX;
-  // These two are 0 for the first stay, and if the arrival is in a gap of the history.
+  // These two are 0 for the first interval, and if the arrival is in a gap of the history.
   uint32_t source = 0;
   int64_t began_ms = 0;
   uint32_t next_epoch = 0;  // 0: it lasts
@@ -34,13 +34,13 @@ struct Stay {
   bool has(uint64_t lsn) const { return after < lsn && lsn <= until; }
 };
 
-// The stays of an account in one group.
-struct Stays {
-  std::vector<Stay> known;      // oldest first
-  uint64_t unknown_until = 0;   // A gap may hide stays up to this LSN.
-  uint64_t unbroken_after = 0;  // The group has all records after this LSN.
+// The ownership intervals of an account in one group.
+struct OwnershipHistory {
+  std::vector<OwnershipInterval> known;  // oldest first
+  uint64_t unknown_until = 0;            // A gap may hide intervals up to this LSN.
+  uint64_t unbroken_after = 0;           // The group has all records after this LSN.
 
-  // Adds a stay without an arrival.
+  // Adds an interval without an arrival.
   void begin(uint32_t group, uint32_t epoch) {
     known.push_back({group, epoch, epoch == 0 ? 0 : unknown_until});
   }

@@ -87,13 +87,14 @@ Result<Receipt> GroupBooks::pay(const PaymentId& id, std::string_view from, std:
   return answer;
 }
 
-static sharding::Halves list_in_ring(const api::Core& core, const sharding::ListHalves& request) {
-  sharding::Halves listed{.first_lsn = std::max(request.first_lsn, log::log_floor(core.store))};
+static sharding::Bookings list_in_ring(const api::Core& core,
+                                       const sharding::ListBookings& request) {
+  sharding::Bookings listed{.first_lsn = std::max(request.first_lsn, log::log_floor(core.store))};
   log::Record record;
   for (uint64_t lsn = listed.first_lsn; log::fetch(core.store, lsn, record) == log::Fetch::got;
        ++lsn)
-    if (auto half = sharding::read_half(core, record, request))
-      listed.halves.push_back(std::move(*half));
+    if (auto booking = sharding::read_booking(core, record, request))
+      listed.bookings.push_back(std::move(*booking));
   return listed;
 }
 
@@ -166,7 +167,7 @@ std::string GroupBooks::find_problems() {
   const sharding::DeploymentAudit audit = must(sharding::audit_deployment(*this, layout, {}));
   for (const std::string& problem : audit.problems) text += problem + "; ";
   for (const std::string& problem :
-       must(sharding::compare_halves(*this, kTestCluster, audit, UINT64_MAX, {})).problems)
+       must(sharding::compare_bookings(*this, kTestCluster, audit, UINT64_MAX, {})).problems)
     text += problem + "; ";
   for (const Group& group : groups_)
     for (const std::string& problem : group.book.check().problems) text += problem + "; ";
@@ -181,7 +182,7 @@ std::string GroupBooks::answer(uint32_t group, const std::string& request) {
     return sharding::encode(own.error());
   if (sharding::is_history_request(envelope->request))
     return sharding::encode(make_reader(pinned_session, *this).answer_here(envelope->request));
-  if (const auto* asked = std::get_if<sharding::ListHalves>(&envelope->request))
+  if (const auto* asked = std::get_if<sharding::ListBookings>(&envelope->request))
     return sharding::encode(sharding::Answer(list_in_ring(pinned_session.core(), *asked)));
   return sharding::encode(
       sharding::is_slow(envelope->request)

@@ -29,7 +29,7 @@ cli::Json describe_repair(const sharding::Repair& repair) {
     line["payment"] = repair.open.payment.value_or(ExternalId{}).text();
     return line;
   }
-  const book::Credit& credit = repair.half.credit;
+  const book::Credit& credit = repair.booking.credit;
   line.update({{"payment", credit.id.text()},
                {"payer", credit.payer.value_or(ExternalId{}).text()},
                {"payee", credit.payee.text()},
@@ -46,7 +46,7 @@ void print_with_repairs(cli::Json summary, const sharding::RepairPlan& plan, boo
   for (const sharding::Repair& repair : plan.unbooked) {
     unbooked.push_back(describe_repair(repair));
     unbooked.back()["action"] = "none";
-    unbooked.back()["remark"] = explain_unbooked(repair.half.credit);
+    unbooked.back()["remark"] = explain_unbooked(repair.booking.credit);
   }
   summary["repairs"] = as_json ? lines : cli::Json(lines.size());
   summary["unbooked"] = as_json ? unbooked : cli::Json(unbooked.size());

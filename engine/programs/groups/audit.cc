@@ -23,9 +23,9 @@ Result<cli::ExitCode> audit_groups(CommandContext& context) {
     if (std::string why = sharding::describe_exclusion(group, audit->books); !why.empty())
       audit->problems.push_back(std::move(why));
   constexpr uint64_t kNewestRecords = 200'000;
-  const auto compared =
-      sharding::compare_halves(context.link, context.layout.cluster, *audit,
-                               context.compares_all ? UINT64_MAX : kNewestRecords, context.timeout);
+  const auto compared = sharding::compare_bookings(
+      context.link, context.layout.cluster, *audit,
+      context.compares_all ? UINT64_MAX : kNewestRecords, context.timeout);
   if (!compared) return compared.error();
   std::ranges::copy(compared->problems, std::back_inserter(audit->problems));
   cli::Json report{{"ok", audit->problems.empty()},

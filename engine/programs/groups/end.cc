@@ -66,20 +66,20 @@ Result<StuckPayment> find_stuck(CommandContext& context, const WantedPayment& wa
 // may have been sent on to any of them.
 Result<book::Decision> find_decision_in_history(CommandContext& context,
                                                 const StuckPayment& stuck) {
-  const sharding::ListHalves request{stuck.group, stuck.open.since_ms - sharding::kClockMarginMs, 0,
-                                     stuck.open.payment};
+  const sharding::ListBookings request{stuck.group, stuck.open.since_ms - sharding::kClockMarginMs,
+                                       0, stuck.open.payment};
   std::optional<uint32_t> incomplete;
   for (const auto& [group, hosts] : context.layout.groups) {
     // The payer's book can have credited the payee only in the attempt that it still has open.
     if (group == stuck.group && group != stuck.open.peer) continue;
-    const auto found = sharding::ask_for_halves(context.link, context.layout.cluster, group,
-                                                request, context.timeout);
+    const auto found = sharding::ask_for_bookings(context.link, context.layout.cluster, group,
+                                                  request, context.timeout);
     if (!found) return found.error();
-    const auto is_its_credit = [&](const sharding::Half& half) {
-      return half.is_credit && (half.peer == 0 || stuck.open.may_have_led_to(half.credit));
+    const auto is_its_credit = [&](const sharding::Booking& booking) {
+      return booking.is_credit && (booking.peer == 0 || stuck.open.may_have_led_to(booking.credit));
     };
-    const auto credit = std::ranges::find_if(found->halves, is_its_credit);
-    if (credit != found->halves.end()) return book::Decision{{}, group, credit->credit.attempt};
+    const auto credit = std::ranges::find_if(found->bookings, is_its_credit);
+    if (credit != found->bookings.end()) return book::Decision{{}, group, credit->credit.attempt};
     if (!found->is_complete) incomplete = group;
   }
   if (incomplete && context.assumed.empty())

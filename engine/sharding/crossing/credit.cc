@@ -104,13 +104,13 @@ Payment Credit::make_head() const {
   return payment;
 }
 
-Credit Credit::make_half() const {
-  Credit half = *this;
-  half.hold.reset();
-  half.keeps_hold = false;
-  half.lines.clear();
-  half.details.clear();
-  return half;
+Credit Credit::make_booking() const {
+  Credit booking = *this;
+  booking.hold.reset();
+  booking.keeps_hold = false;
+  booking.lines.clear();
+  booking.details.clear();
+  return booking;
 }
 
 bool Credit::is_sound() const {

@@ -92,7 +92,7 @@ struct Credit {
   // Returns the payment without its postings.
   Payment make_head() const;
   // Returns what release 0.3 would have sent.
-  Credit make_half() const;
+  Credit make_booking() const;
   // Checks a credit that has come in a message.
   bool is_sound() const;
   // Returns an upper bound for its size in a message.

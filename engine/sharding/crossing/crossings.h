@@ -69,7 +69,7 @@ class Crossings {
 
   // Ends the attempt, or begins the next. Does nothing where it is over.
   Result<void> finish(const PeerIdentity& target, const Credit& credit, const Decision& decision);
-  // Books the payer's half of a payment that `target` has credited and this book has lost. Does
+  // Books the payer's booking of a payment that `target` has credited and this book has lost. Does
   // nothing if the ID has been executed. Errors: account_missing, and the window's errors.
   Result<void> restore_debit(const PeerIdentity& target, const Credit& credit);
 

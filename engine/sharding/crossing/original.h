@@ -42,7 +42,7 @@ struct RecordedPayment {
 
 // Returns whether the account has received money by the payment, so that it can refund it.
 bool is_refundable_by(const PaymentInfo& payment, Account account);
-// Errors: payment_too_old if its book has discarded the sums; bad_argument for half of a payment
+// Errors: payment_too_old if its book has discarded the sums; bad_argument for booking of a payment
 // that does not name the other.
 Result<RecordedPayment> describe_recorded(const PastPayment& payment);
 

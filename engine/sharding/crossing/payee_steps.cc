@@ -64,7 +64,7 @@ Result<Decision> Crossings::judge_credit(uint32_t source, const Credit& credit,
     // The payee need not wait for an upgrade, or for a ledger that only the payer uses.
     if ((code == Code::format_older || code == Code::ledger_missing) && credit.is_whole() &&
         !credit.is_more_than_credit())
-      return judge_credit(source, credit.make_half(), policy, form);
+      return judge_credit(source, credit.make_booking(), policy, form);
     return payment.error();
   }
   const std::vector<RefundShare> shares = credit.unpack_details().shares;

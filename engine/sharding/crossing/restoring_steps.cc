@@ -1,4 +1,4 @@
-// What Crossings does in a restored book that has lost the source's half of a payment.
+// What Crossings does in a restored book that has lost the source's booking of a payment.
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"

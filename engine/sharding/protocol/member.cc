@@ -123,19 +123,19 @@ Result<void> end_attempt(PinnedSession& session, const EndAttempt& request) {
                                     {.attempt = open.attempt, .hold = open.hold}, request.decision);
 }
 
-Halves read_open_credit(PinnedSession& session, const CrossingLine& open) {
+Bookings read_open_credit(PinnedSession& session, const CrossingLine& open) {
   const book::HoldTable table(session.core().store, session.core().tables);
   const book::HoldCell hold = table.find_crossing({open.hold.value_or(ExternalId{})});
   const auto found = session.crossings().read_credit(hold.index, open.peer);
   if (!found || found->credit.attempt != open.attempt) return {};
-  return {{Half{false, open.peer, found->credit}}};
+  return {{Booking{false, open.peer, found->credit}}};
 }
 
-Result<void> mend(PinnedSession& session, const Mend& request) {
+Result<void> mend(PinnedSession& session, const RepairBookings& request) {
   if (!is_cluster(request.peer) ||
-      !std::ranges::all_of(request.halves, &book::Credit::is_sound, &Half::credit))
+      !std::ranges::all_of(request.bookings, &book::Credit::is_sound, &Booking::credit))
     return base::bad_argument("malformed list of payments to reconcile");
-  if (!std::ranges::all_of(request.halves, determines_other_half))
+  if (!std::ranges::all_of(request.bookings, determines_other_booking))
     return base::bad_argument(
         "a payment to reconcile is known only in part. Upgrade the casbook command");
   if (book::check_admitted(session.core().store))
@@ -143,10 +143,10 @@ Result<void> mend(PinnedSession& session, const Mend& request) {
   const book::PeerIdentity peer = identify(session, request.peer);
   book::Crossings& crossings = session.crossings();
   if (auto settled = crossings.settle(peer, request.settled); !settled) return settled;
-  for (const Half& half : request.halves) {
-    if (half.is_credit) {
-      if (auto booked = crossings.restore_debit(peer, half.credit); !booked) return booked;
-    } else if (auto booked = crossings.decide(peer, half.credit, book::DecisionPolicy::credit);
+  for (const Booking& booking : request.bookings) {
+    if (booking.is_credit) {
+      if (auto booked = crossings.restore_debit(peer, booking.credit); !booked) return booked;
+    } else if (auto booked = crossings.decide(peer, booking.credit, book::DecisionPolicy::credit);
                !booked) {
       return booked.error();
     }
@@ -188,7 +188,7 @@ Result<void> check_addressee(const api::Core& core, const Envelope& envelope) {
 
 bool is_slow(const Request& request) {
   const auto* const transit = std::get_if<ReadTransit>(&request);
-  return is_one_of<Weigh, AuditBook, ListHalves, TakeCheckpoint, CopyBackup>(request) ||
+  return is_one_of<Weigh, AuditBook, ListBookings, TakeCheckpoint, CopyBackup>(request) ||
          (transit && transit->lists_crossings) || is_history_request(request);
 }
 
@@ -215,7 +215,8 @@ Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope) {
     return as_answer(cancel(session, *asked));
   if (const auto* asked = std::get_if<EndAttempt>(&request))
     return as_answer(end_attempt(session, *asked));
-  if (const auto* asked = std::get_if<Mend>(&request)) return as_answer(mend(session, *asked));
+  if (const auto* asked = std::get_if<RepairBookings>(&request))
+    return as_answer(mend(session, *asked));
   if (const auto* asked = std::get_if<ReadMovedSums>(&request))
     return as_answer(read_moved_sums(session.core(), *asked));
   if (const auto* asked = std::get_if<ReadOpenCredit>(&request))

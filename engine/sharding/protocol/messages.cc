@@ -122,8 +122,8 @@ CASBOOK_GROWN_FIELDS(TransitReport, 3, of.transit, of.open, of.credited, of.redi
 CASBOOK_FIELDS(ReadTransit, of.lists_crossings)
 CASBOOK_FIELDS(CancelAttempt, of.source, of.attempt)
 CASBOOK_FIELDS(EndAttempt, of.open, of.decision)
-CASBOOK_GROWN_FIELDS(Half, 3, of.is_credit, of.peer, of.credit, of.position)
-CASBOOK_FIELDS(Mend, of.peer, of.settled, of.halves)
+CASBOOK_GROWN_FIELDS(Booking, 3, of.is_credit, of.peer, of.credit, of.position)
+CASBOOK_FIELDS(RepairBookings, of.peer, of.settled, of.bookings)
 CASBOOK_FIELDS(RecordedPayment::Line, of.account, of.ledger, of.side, of.amount, of.is_remote)
 CASBOOK_GROWN_FIELDS(RecordedPayment, 7, of.group, of.id, of.position, of.time_ms, of.lines,
                      of.refunded, of.is_part, of.peer, of.attempt, of.has_all_lines,
@@ -131,9 +131,9 @@ CASBOOK_GROWN_FIELDS(RecordedPayment, 7, of.group, of.id, of.position, of.time_m
 CASBOOK_FIELDS(FoundPayment, of.found)
 CASBOOK_GROWN_FIELDS(FindPayment, 3, of.id, of.account, of.position, of.is_of_any_party, of.attempt,
                      of.payer, of.group)
-CASBOOK_GROWN_FIELDS(Halves, 3, of.halves, of.next_lsn, of.is_complete, of.first_lsn, of.last_lsn,
-                     of.first_position)
-CASBOOK_GROWN_FIELDS(ListHalves, 4, of.peer, of.since_ms, of.first_lsn, of.id, of.is_of_any_peer,
+CASBOOK_GROWN_FIELDS(Bookings, 3, of.bookings, of.next_lsn, of.is_complete, of.first_lsn,
+                     of.last_lsn, of.first_position)
+CASBOOK_GROWN_FIELDS(ListBookings, 4, of.peer, of.since_ms, of.first_lsn, of.id, of.is_of_any_peer,
                      of.last_lsn, of.reads_lines)
 CASBOOK_FIELDS(ReadOpenCredit, of.open)
 CASBOOK_FIELDS(MovedSumsReport, of.sums)

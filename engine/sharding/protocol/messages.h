@@ -164,19 +164,19 @@ struct EndAttempt {
 };
 
 // What one group has booked of a payment across groups.
-struct Half {
+struct Booking {
   bool is_credit = false;  // It is the target's.
   uint32_t peer = 0;       // 0: the record does not name it, and has only the ID and the amount
   book::Credit credit;
   uint64_t position = 0;  // of the record
 };
 
-// Has a restored book make up for the lost counterparts of another group's halves.
-struct Mend {
+// Has a restored book make up for the lost counterparts of another group's bookings.
+struct RepairBookings {
   using Answer = Done;
   uint32_t peer = 0;
-  uint64_t settled = 0;      // as in Credits
-  std::vector<Half> halves;  // as the peer has them
+  uint64_t settled = 0;           // as in Credits
+  std::vector<Booking> bookings;  // as the peer has them
 };
 
 struct MovedSumsReport {
@@ -192,28 +192,28 @@ struct ReadMovedSums {
 
 // The gateway answers those of the following that need the book's history or its daemon.
 
-struct Halves {
-  std::vector<Half> halves;
+struct Bookings {
+  std::vector<Booking> bookings;
   uint64_t next_lsn = 0;                 // at which to ask again; 0: these are the last
   bool is_complete = true;               // the history has no gap since that time
   uint64_t first_lsn = 0;                // of this page; 0 if the group has no history
   uint64_t last_lsn = 0;                 // of the whole list
   uint64_t first_position = UINT64_MAX;  // of the record at first_lsn
 };
-struct ListHalves {
-  using Answer = Halves;
+struct ListBookings {
+  using Answer = Bookings;
   uint32_t peer = 0;
   int64_t since_ms = 0;
   uint64_t first_lsn = 0;          // in place of the time
-  std::optional<ExternalId> id{};  // only this payment's halves
+  std::optional<ExternalId> id{};  // only this payment's bookings
   bool is_of_any_peer = false;     // Such a list begins after the last gap.
   uint64_t last_lsn = 0;           // 0: the end of the history
-  bool reads_lines = false;        // Release 0.3 would take any half for a single credit.
+  bool reads_lines = false;        // Release 0.3 would take any booking for a single credit.
 };
 
 // Asks the source for the credit of a crossing, if that is still open. It needs no history.
 struct ReadOpenCredit {
-  using Answer = Halves;
+  using Answer = Bookings;
   CrossingLine open;
 };
 
@@ -235,12 +235,12 @@ struct CopyBackup {
 // Add at the end only: the index is the type on the wire.
 using Request =
     std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook, ReadTransit, Admit,
-                 CancelAttempt, EndAttempt, Mend, FindPayment, ListHalves, TakeCheckpoint,
-                 CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListOwnership, ReadLines,
-                 FindCut, ReadPastBalance, DescribeHistory, ReadHistoryExport, Inherit>;
+                 CancelAttempt, EndAttempt, RepairBookings, FindPayment, ListBookings,
+                 TakeCheckpoint, CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListOwnership,
+                 ReadLines, FindCut, ReadPastBalance, DescribeHistory, ReadHistoryExport, Inherit>;
 using Answer =
     std::variant<Done, Description, Decisions, book::SlotWeights, BookReport, TransitReport,
-                 FoundPayment, Halves, BackupState, MovedSumsReport, PastPayments,
+                 FoundPayment, Bookings, BackupState, MovedSumsReport, PastPayments,
                  book::OwnershipHistory, TimeCut, PastBalance, HistoryTerms, ExportPage, Inherited>;
 
 template <class... Question>

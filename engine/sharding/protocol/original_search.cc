@@ -135,7 +135,7 @@ Result<std::optional<Original>> find_original(const GroupReader& groups, FindPay
   if (!first) return first.error();
   if (first->found.empty()) return std::optional<Original>();
   Original original{.records = {first->found[0]}, .asked_at = asked_at};
-  // A half that release 0.3 has recorded is refunded by itself if the payer's record is gone.
+  // A booking that release 0.3 has recorded is refunded by itself if the payer's record is gone.
   if (!original.whole().has_all_lines)
     if (auto added = add_other_record(groups, original);
         !added && added.error().code == Code::group_unavailable)

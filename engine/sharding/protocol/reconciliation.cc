@@ -19,15 +19,16 @@ class RepairPlanner {
     for (const auto& [peer, report] : audit_.transits) {
       if (peer == group_) continue;
       auto theirs =
-          ask_for_halves(link, cluster, peer, {group_, since_ms - kClockMarginMs}, timeout);
+          ask_for_bookings(link, cluster, peer, {group_, since_ms - kClockMarginMs}, timeout);
       if (!theirs) return theirs.error();
-      const auto repaired = ask_for_halves(
+      const auto repaired = ask_for_bookings(
           link, cluster, group_, {peer, 0, Position{own_.shared_position}.lsn() + 1}, timeout);
       if (!repaired) return repaired.error();
       if (!theirs->is_complete) plan_.incomplete.insert(peer);
       is_complete &= theirs->is_complete;
-      std::ranges::sort(theirs->halves, {}, [](const Half& half) { return half.credit.attempt; });
-      compare(peer, theirs->halves, repaired->halves);
+      std::ranges::sort(theirs->bookings, {},
+                        [](const Booking& booking) { return booking.credit.attempt; });
+      compare(peer, theirs->bookings, repaired->bookings);
     }
     for (const CrossingLine& open : own_.open)
       if (!captured_.contains(open.attempt)) plan_uncredited(open, is_complete);
@@ -36,9 +37,9 @@ class RepairPlanner {
         if (!is_refunded_and_lost(peer, open)) continue;
         const auto found = link.ask(cluster, peer, ReadOpenCredit{open}, timeout);
         if (!found) return found.error();
-        if (found->halves.empty() || !found->halves[0].credit.is_sound())
+        if (found->bookings.empty() || !found->bookings[0].credit.is_sound())
           return base::error_of(Code::backpressure, "payment " + open.id + " has just ended");
-        plan_.repairs.push_back({Repair::Kind::credit, group_, peer, found->halves[0]});
+        plan_.repairs.push_back({Repair::Kind::credit, group_, peer, found->bookings[0]});
       }
     return {};
   }
@@ -53,9 +54,9 @@ class RepairPlanner {
   void plan_uncredited(const CrossingLine& open, bool is_complete) {
     const auto is_later_capture = [&](const Repair& repair) {
       return repair.group == group_ && repair.kind == Repair::Kind::debit && open.hold &&
-             repair.half.credit.hold == open.hold &&
+             repair.booking.credit.hold == open.hold &&
              (open.hold_content == 0 ||
-              open.hold_content == repair.half.credit.unpack_details().hold.content);
+              open.hold_content == repair.booking.credit.unpack_details().hold.content);
     };
     if (!is_complete) {
       std::ranges::copy_if(plan_.repairs, std::back_inserter(plan_.unbooked), is_later_capture);
@@ -72,7 +73,7 @@ class RepairPlanner {
       return line.peer == source && line.attempt == open.attempt;
     };
     const auto is_its_refund = [&](const Repair& repair) {
-      const book::Credit& credit = repair.half.credit;
+      const book::Credit& credit = repair.booking.credit;
       return repair.group == group_ && credit.refunded && credit.refunded == open.payment &&
              credit.unpack_details().original_attempt == open.attempt;
     };
@@ -81,33 +82,33 @@ class RepairPlanner {
            std::ranges::any_of(plan_.repairs, is_its_refund);
   }
 
-  void compare(uint32_t peer, std::span<const Half> theirs, std::span<const Half> repaired) {
+  void compare(uint32_t peer, std::span<const Booking> theirs, std::span<const Booking> repaired) {
     std::set<uint64_t> debited, credited;
-    for (const Half& half : repaired)
-      (half.is_credit ? credited : debited).insert(half.credit.attempt);
+    for (const Booking& booking : repaired)
+      (booking.is_credit ? credited : debited).insert(booking.credit.attempt);
     for (const CrossingLine& line : own_.credited)
       if (line.peer == peer) credited.insert(line.attempt);
     const auto settled = own_.settled.find(peer);
-    for (const Half& half : theirs) {
-      const uint64_t attempt = half.credit.attempt;
-      if (half.is_credit) {
-        if (!debited.contains(attempt)) find_debit(peer, half);
+    for (const Booking& booking : theirs) {
+      const uint64_t attempt = booking.credit.attempt;
+      if (booking.is_credit) {
+        if (!debited.contains(attempt)) find_debit(peer, booking);
       } else if (!credited.contains(attempt) &&
                  (settled == own_.settled.end() || attempt >= settled->second)) {
-        plan_.repairs.push_back({Repair::Kind::credit, group_, peer, half});
+        plan_.repairs.push_back({Repair::Kind::credit, group_, peer, booking});
       }
     }
   }
 
   // A crossing that would end by itself is ended too, because later repairs may depend on it.
-  void find_debit(uint32_t peer, const Half& credit) {
+  void find_debit(uint32_t peer, const Booking& credit) {
     const auto open = std::ranges::find_if(
         own_.open, [&](const CrossingLine& line) { return line.may_have_led_to(credit.credit); });
     if (open != own_.open.end() && !captured_.contains(open->attempt)) {
       plan_.repairs.push_back({Repair::Kind::capture, group_, peer, credit, *open});
       captured_.insert(open->attempt);
     } else if (credit.credit.attempt > own_.shared_position) {
-      auto& list = determines_other_half(credit) ? plan_.repairs : plan_.unbooked;
+      auto& list = determines_other_booking(credit) ? plan_.repairs : plan_.unbooked;
       list.push_back({Repair::Kind::debit, group_, peer, credit});
     }
   }

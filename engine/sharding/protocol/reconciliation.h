@@ -7,21 +7,21 @@
 
 namespace casbook::sharding {
 
-// The halves of payments across groups, as the groups' records have them. After one group has lost
-// data, the other halves say what it lacks.
+// The bookings of payments across groups, as the groups' records have them. After one group has
+// lost data, the other bookings say what it lacks.
 
-// Returns the half that a record has executed, if it is one that `request` asks for.
-std::optional<Half> read_half(const api::Core& core, const log::Record& record,
-                              const ListHalves& request);
+// Returns the booking that a record has executed, if it is one that `request` asks for.
+std::optional<Booking> read_booking(const api::Core& core, const log::Record& record,
+                                    const ListBookings& request);
 
-// Returns whether the half tells all that the other group has booked. A debit always does. A credit
-// that release 0.3 has recorded does only if the content hash proves a plain payment from its payer
-// to its payee.
-bool determines_other_half(const Half& half);
+// Returns whether the booking tells all that the other group has booked. A debit always does. A
+// credit that release 0.3 has recorded does only if the content hash proves a plain payment from
+// its payer to its payee.
+bool determines_other_booking(const Booking& booking);
 
 // Asks a group for all pages of a list.
-Result<Halves> ask_for_halves(Link& link, uint64_t cluster, uint32_t group, ListHalves request,
-                              std::chrono::milliseconds timeout);
+Result<Bookings> ask_for_bookings(Link& link, uint64_t cluster, uint32_t group,
+                                  ListBookings request, std::chrono::milliseconds timeout);
 
 // A clock may be wrong by so much without hiding a record from a search by time.
 constexpr int64_t kClockMarginMs = 3'600'000;
@@ -32,7 +32,7 @@ struct Repair {
   Kind kind = Kind::debit;
   uint32_t group = 0;  // in which it is booked
   uint32_t peer = 0;
-  Half half{};          // the peer's, unless it is a release
+  Booking booking{};    // the peer's, unless it is a release
   CrossingLine open{};  // of a capture or a release
 };
 

@@ -29,7 +29,7 @@ class RepairSender {
     for (const Repair& repair : repairs) {
       if (repair.group != group_) continue;
       const uint32_t format = audit_.books.at(group_).terms.format;
-      if (repair.half.credit.is_more_than_credit())
+      if (repair.booking.credit.is_more_than_credit())
         if (auto known = check_group_knows(group_, format, book::kWholeCrossings); !known)
           return known;
       if (repair.kind == Repair::Kind::debit || repair.kind == Repair::Kind::credit)
@@ -39,8 +39,8 @@ class RepairSender {
     }
     for (auto& [peer, queue] : queues) {
       std::ranges::stable_sort(queue, {},
-                               [](const Repair* one) { return one->half.credit.attempt; });
-      for (const Repair* repair : queue) unsent_.insert(name_of(repair->half.credit));
+                               [](const Repair* one) { return one->booking.credit.attempt; });
+      for (const Repair* repair : queue) unsent_.insert(name_of(repair->booking.credit));
     }
     while (!unsent_.empty()) {
       const size_t before = unsent_.size();
@@ -62,7 +62,7 @@ class RepairSender {
 
   Result<void> end_crossing(const Repair& repair) {
     const auto decision = repair.kind == Repair::Kind::capture
-                              ? book::Decision{{}, repair.peer, repair.half.credit.attempt}
+                              ? book::Decision{{}, repair.peer, repair.booking.credit.attempt}
                               : book::Decision{Code::payee_missing};
     const auto ended = link_.ask(cluster_, group_, EndAttempt{repair.open, decision}, timeout_);
     return ended ? Result<void>() : ended.error();
@@ -71,32 +71,32 @@ class RepairSender {
   // Decisions below the result can be forgotten, because the peer will not ask for them again.
   uint64_t find_settled(const Repair& next) const {
     if (next.kind != Repair::Kind::credit) return 0;
-    uint64_t settled = next.half.credit.attempt;
+    uint64_t settled = next.booking.credit.attempt;
     for (const CrossingLine& open : audit_.transits.at(next.peer).open)
       if (open.peer == group_) settled = std::min(settled, open.attempt);
     return settled;
   }
 
   Result<void> send_batch(Queue& queue) {
-    constexpr size_t kHalvesMax = 64;  // Each credit takes a cell until the next batch.
+    constexpr size_t kBookingsMax = 64;  // Each credit takes a cell until the next batch.
     if (queue.empty()) return {};
-    Mend mend{queue.front()->peer, find_settled(*queue.front()), {}};
+    RepairBookings mend{queue.front()->peer, find_settled(*queue.front()), {}};
     size_t bytes = 0;
     for (const Repair* repair : queue) {
-      Half half = repair->half;
-      bytes += half.credit.bound_size();
+      Booking booking = repair->booking;
+      bytes += booking.credit.bound_size();
       if (repair->peer != mend.peer || bytes > kCreditBytesPerMessage ||
-          mend.halves.size() == kHalvesMax)
+          mend.bookings.size() == kBookingsMax)
         break;
-      const Result<bool> is_ready = move_shares(half);
+      const Result<bool> is_ready = move_shares(booking);
       if (!is_ready) return is_ready.error();
       if (!*is_ready) break;
-      mend.halves.push_back(std::move(half));
+      mend.bookings.push_back(std::move(booking));
     }
-    if (mend.halves.empty()) return {};
+    if (mend.bookings.empty()) return {};
     if (auto mended = link_.ask(cluster_, group_, mend, timeout_); !mended) return mended.error();
-    for (const Half& half : mend.halves) {
-      unsent_.erase(unsent_.find(name_of(half.credit)));
+    for (const Booking& booking : mend.bookings) {
+      unsent_.erase(unsent_.find(name_of(booking.credit)));
       queue.pop_front();
     }
     return {};
@@ -104,27 +104,27 @@ class RepairSender {
 
   // Points the shares of a refund at the new record of its original. Returns false if that has yet
   // to be booked. If it is lost for good, nothing can refund it, and the shares stay as they are.
-  Result<bool> move_shares(Half& half) {
-    book::CreditDetails details = half.credit.unpack_details();
+  Result<bool> move_shares(Booking& booking) {
+    book::CreditDetails details = booking.credit.unpack_details();
     for (book::RefundShare& share : details.shares) {
-      if (share.is_of_target == half.is_credit || share.position() <= shared_position_) continue;
-      const Name original{half.credit.refunded->canonical().text(), details.original_attempt};
+      if (share.is_of_target == booking.is_credit || share.position() <= shared_position_) continue;
+      const Name original{booking.credit.refunded->canonical().text(), details.original_attempt};
       if (unsent_.contains(original)) return false;
       if (!positions_.contains(original))
         if (auto read = read_positions(); !read) return read.error();
       if (positions_.contains(original)) share.key.words[0] = positions_.at(original);
-      half.credit.details = details.pack(PaymentKind::refund, half.is_credit);
+      booking.credit.details = details.pack(PaymentKind::refund, booking.is_credit);
     }
     return true;
   }
 
   Result<void> read_positions() {
-    const auto booked = ask_for_halves(
+    const auto booked = ask_for_bookings(
         link_, cluster_, group_, {.first_lsn = unread_lsn_, .is_of_any_peer = true}, timeout_);
     if (!booked) return booked.error();
-    for (const Half& half : booked->halves) {
-      positions_[name_of(half.credit)] = half.position;
-      unread_lsn_ = Position{half.position}.lsn() + 1;
+    for (const Booking& booking : booked->bookings) {
+      positions_[name_of(booking.credit)] = booking.position;
+      unread_lsn_ = Position{booking.position}.lsn() + 1;
     }
     return {};
   }

@@ -236,7 +236,7 @@ sharding::DeploymentAudit Deployment::take_audit() {
 uint64_t Deployment::audit() {
   const sharding::DeploymentAudit audit = take_audit();
   const auto compared = repeat_until_done("the comparison", [&] {
-    return sharding::compare_halves(*this, layout_.cluster, audit, UINT64_MAX, kGroupTimeout);
+    return sharding::compare_bookings(*this, layout_.cluster, audit, UINT64_MAX, kGroupTimeout);
   });
   for (const auto* problems : {&compared.problems, &audit.problems})
     if (!problems->empty()) fail(problems->front());
@@ -281,7 +281,7 @@ void Deployment::restore(uint32_t group, const std::function<void(Host&)>& befor
       require(plan->unbooked.empty() && plan->incomplete.empty(), "a payment is known in part");
       require(!is_repeated || plan->repairs.empty(), "a repair is planned again");
       for (const sharding::Repair& repair : plan->repairs)
-        note(std::string("repaired ") + payment_kind_name(repair.half.credit.kind()));
+        note(std::string("repaired ") + payment_kind_name(repair.booking.credit.kind()));
       return sharding::make_repairs(*this, layout_.cluster, audit, plan->repairs, kGroupTimeout);
     });
   unheard_ = 0;

@@ -243,10 +243,10 @@ void send_altered(GroupBooks& books, const std::function<void(sharding::Credits&
 
 TEST_F(Orders, ThatTheTargetHasRecordedAsReleaseThreeDidAreRefundedWhole) {
   EXPECT_EQ(code_of(books->order("sale", kSale)), Code::outcome_unknown);
-  send_altered(*books, [](auto& sent) { sent.credits[0] = sent.credits[0].make_half(); });
+  send_altered(*books, [](auto& sent) { sent.credits[0] = sent.credits[0].make_booking(); });
   EXPECT_EQ(books->settle("sale", kSale), kDone);
-  const auto halves = must(books->ask(kTestCluster, 2, sharding::ListHalves{1}, {})).halves;
-  EXPECT_FALSE(sharding::determines_other_half(halves.at(0)));
+  const auto bookings = must(books->ask(kTestCluster, 2, sharding::ListBookings{1}, {})).bookings;
+  EXPECT_FALSE(sharding::determines_other_booking(bookings.at(0)));
   EXPECT_EQ(refund("part", 7), kDone);
   EXPECT_EQ(books->settle("rest", {{"bob", -40}, {"fee", -3}, {"alice", 43}}, refund_of("sale")),
             kDone);

@@ -80,8 +80,8 @@ JobQueue& choose_queue(Service& service, const sharding::Request& request) {
                           sharding::ReadHistoryExport>(request))
     return service.backup_jobs;
   if (sharding::is_history_request(request)) return service.journal_jobs;
-  return sharding::is_one_of<sharding::ListHalves>(request) ? service.search_jobs
-                                                            : service.ring_jobs;
+  return sharding::is_one_of<sharding::ListBookings>(request) ? service.search_jobs
+                                                              : service.ring_jobs;
 }
 
 Result<sharding::Answer> answer_slow_request(const GatewayConfig& config,

@@ -11,11 +11,12 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr size_t kHalvesPerAnswer = 20'000;
+constexpr size_t kBookingsPerAnswer = 20'000;
 constexpr uint64_t kRecordsPerAnswer = 1'000'000;
 
 // Returns the LSN of the first record that may be of that time or later.
-uint64_t find_first_lsn(past::Past& past, const sharding::ListHalves& request, bool& is_complete) {
+uint64_t find_first_lsn(past::Past& past, const sharding::ListBookings& request,
+                        bool& is_complete) {
   const uint64_t unbroken = past.unbroken().after;
   if (request.is_of_any_peer) return std::max(request.first_lsn, unbroken + 1);
   if (request.first_lsn != 0) return request.first_lsn;
@@ -24,11 +25,11 @@ uint64_t find_first_lsn(past::Past& past, const sharding::ListHalves& request, b
   return (is_complete ? *cut : unbroken) + 1;
 }
 
-Result<sharding::Halves> list_halves(const HostedBook& hosted,
-                                     const sharding::ListHalves& request) {
+Result<sharding::Bookings> list_bookings(const HostedBook& hosted,
+                                         const sharding::ListBookings& request) {
   auto past = past::Past::open(hosted.name, hosted.directory);
   if (!past) return past.error();
-  sharding::Halves listed;
+  sharding::Bookings listed;
   const past::Range range{find_first_lsn(*past, request, listed.is_complete),
                           request.last_lsn != 0 ? request.last_lsn : past->end().lsn()};
   listed.first_lsn = range.first;
@@ -37,16 +38,17 @@ Result<sharding::Halves> list_halves(const HostedBook& hosted,
   past::Timeline& timeline = past->timeline();
   const auto read = timeline.read(range, [&](const log::Record& record) {
     listed.first_position = std::min(listed.first_position, record.position.value);
-    if (auto half = sharding::read_half(timeline.core(), record, request))
-      listed.halves.push_back(std::move(*half));
-    if (listed.halves.size() >= kHalvesPerAnswer ||
+    if (auto booking = sharding::read_booking(timeline.core(), record, request))
+      listed.bookings.push_back(std::move(*booking));
+    if (listed.bookings.size() >= kBookingsPerAnswer ||
         record.position.lsn() >= range.first + kRecordsPerAnswer)
       listed.next_lsn = record.position.lsn() + 1;
     return listed.next_lsn == 0;
   });
   if (!read) return read.error();
-  if (!request.reads_lines && std::ranges::any_of(listed.halves, &book::Credit::is_more_than_credit,
-                                                  &sharding::Half::credit))
+  if (!request.reads_lines &&
+      std::ranges::any_of(listed.bookings, &book::Credit::is_more_than_credit,
+                          &sharding::Booking::credit))
     return base::bad_argument("this casbook command cannot read all the payments. Upgrade it");
   return listed;
 }
@@ -72,11 +74,11 @@ Result<sharding::Answer> answer_from_history(const HostedBook& hosted,
   CASBOOK_ASSERT(sharding::is_slow(request));
   if (sharding::is_history_request(request))
     return sharding::HostHistory(core, kSearchTimeMax).answer(request);
-  const auto* const asked = std::get_if<sharding::ListHalves>(&request);
+  const auto* const asked = std::get_if<sharding::ListBookings>(&request);
   if (!asked) return sharding::answer_slow(*core, request, records_in_history(core));
   if (asked->is_of_any_peer && !log::is_journaled(core->store))
-    return sharding::Answer(sharding::Halves{});
-  return sharding::as_answer(list_halves(hosted, *asked));
+    return sharding::Answer(sharding::Bookings{});
+  return sharding::as_answer(list_bookings(hosted, *asked));
 }
 
 }  // namespace casbook::gateway

@@ -1,4 +1,4 @@
-// The halves of payments across groups, as the groups' records have them.
+// The bookings of payments across groups, as the groups' records have them.
 #include "protocol/reconciliation.h"
 
 #include "base/error.h"
@@ -61,8 +61,8 @@ void name_parties(book::Credit& credit) {
 
 }  // namespace
 
-std::optional<Half> read_half(const api::Core& core, const log::Record& record,
-                              const ListHalves& request) {
+std::optional<Booking> read_booking(const api::Core& core, const log::Record& record,
+                                    const ListBookings& request) {
   const bool takes_unnamed = request.id || request.is_of_any_peer;
   const bool may_have_note = record.kind == log::Kind::linked_payments ||
                              (record.kind == log::Kind::payment && book::has_noted_terms(record));
@@ -93,13 +93,13 @@ std::optional<Half> read_half(const api::Core& core, const log::Record& record,
   name_parties(credit);
   if (payment.kind == PaymentKind::refund) credit.refunded = payment.related.value;
   if (payment.kind == PaymentKind::capture) credit.hold = payment.related.value;
-  return Half{is_target, peer, credit.is_whole() ? credit : credit.make_half(),
-              record.position.value};
+  return Booking{is_target, peer, credit.is_whole() ? credit : credit.make_booking(),
+                 record.position.value};
 }
 
-bool determines_other_half(const Half& half) {
-  const book::Credit& credit = half.credit;
-  if (!half.is_credit || credit.is_whole()) return true;
+bool determines_other_booking(const Booking& booking) {
+  const book::Credit& credit = booking.credit;
+  if (!booking.is_credit || credit.is_whole()) return true;
   if (!credit.payer) return false;
   const AccountId payer{*credit.payer};
   const AccountId payee{credit.payee};
@@ -110,17 +110,17 @@ bool determines_other_half(const Half& half) {
              Order{book::with_postings(plain, credit_first), {payee, payer}}.content();
 }
 
-Result<Halves> ask_for_halves(Link& link, uint64_t cluster, uint32_t group, ListHalves request,
-                              std::chrono::milliseconds timeout) {
-  Halves all;
+Result<Bookings> ask_for_bookings(Link& link, uint64_t cluster, uint32_t group,
+                                  ListBookings request, std::chrono::milliseconds timeout) {
+  Bookings all;
   request.reads_lines = true;
   do {
     const auto page = link.ask(cluster, group, request, timeout);
     if (!page) return page.error();
-    if (!std::ranges::all_of(page->halves, &book::Credit::is_sound, &Half::credit))
+    if (!std::ranges::all_of(page->bookings, &book::Credit::is_sound, &Booking::credit))
       return base::error_of(Code::damaged,
                             "group " + std::to_string(group) + " has described a payment wrongly");
-    all.halves.insert(all.halves.end(), page->halves.begin(), page->halves.end());
+    all.bookings.insert(all.bookings.end(), page->bookings.begin(), page->bookings.end());
     all.is_complete &= page->is_complete;
     request.first_lsn = page->next_lsn;
   } while (request.first_lsn != 0);

@@ -36,33 +36,34 @@ uint64_t hash_payment(const book::Credit& credit) {
   return hash;
 }
 
-class HalfComparer {
+class BookingComparer {
  public:
-  explicit HalfComparer(const DeploymentAudit& audit) : audit_(audit) {
+  explicit BookingComparer(const DeploymentAudit& audit) : audit_(audit) {
     for (const auto& [group, report] : audit.transits)
       for (const CrossingLine& open : report.open) open_.emplace(group, open.attempt);
   }
 
-  void take(uint32_t group, const Halves& page) {
+  void take(uint32_t group, const Bookings& page) {
     first_read_.emplace(group, page.first_lsn == 1 ? 0 : page.first_position);
-    for (const Half& half : page.halves) {
-      const book::Credit& credit = half.credit;
-      if (half.peer == 0) {
+    for (const Booking& booking : page.bookings) {
+      const book::Credit& credit = booking.credit;
+      if (booking.peer == 0) {
         unnamed_.emplace(group, credit.id.text());
         continue;
       }
-      const Route route = half.is_credit ? Route{half.peer, group} : Route{group, half.peer};
-      if (half.is_credit) first_decided_.emplace(route, credit.attempt);
+      const Route route =
+          booking.is_credit ? Route{booking.peer, group} : Route{group, booking.peer};
+      if (booking.is_credit) first_decided_.emplace(route, credit.attempt);
       Pair& pair = pairs_[{route, credit.attempt}];
       pair.id = credit.id.text();
-      Print& print = half.is_credit ? pair.target : pair.source;
-      print = {print.count + 1, hash_payment(credit.make_half()),
+      Print& print = booking.is_credit ? pair.target : pair.source;
+      print = {print.count + 1, hash_payment(credit.make_booking()),
                credit.is_whole() ? hash_payment(credit) : 0};
     }
   }
 
-  HalfComparison finish() const {
-    HalfComparison comparison;
+  BookingComparison finish() const {
+    BookingComparison comparison;
     uint64_t differences = 0;
     for (const auto& [key, pair] : pairs_) {
       const bool has_both = pair.source.count != 0 && pair.target.count != 0;
@@ -82,7 +83,7 @@ class HalfComparer {
   using Route = std::pair<uint32_t, uint32_t>;  // the source and the target
   struct Print {
     uint32_t count = 0;
-    uint64_t of_half = 0;
+    uint64_t of_booking = 0;
     uint64_t of_whole = 0;  // 0 if release 0.3 has recorded it
   };
   struct Pair {
@@ -114,7 +115,7 @@ class HalfComparer {
     if (pair.target.count > 1) return " is booked more than once in " + target;
     const bool are_whole = pair.source.of_whole != 0 && pair.target.of_whole != 0;
     const bool are_equal = are_whole ? pair.source.of_whole == pair.target.of_whole
-                                     : pair.source.of_half == pair.target.of_half;
+                                     : pair.source.of_booking == pair.target.of_booking;
     return are_equal ? "" : " is recorded differently in " + source + " and " + target;
   }
 
@@ -128,15 +129,16 @@ class HalfComparer {
 
 }  // namespace
 
-Result<HalfComparison> compare_halves(Link& link, uint64_t cluster, const DeploymentAudit& audit,
-                                      uint64_t records_max, std::chrono::milliseconds timeout) {
+Result<BookingComparison> compare_bookings(Link& link, uint64_t cluster,
+                                           const DeploymentAudit& audit, uint64_t records_max,
+                                           std::chrono::milliseconds timeout) {
   CASBOOK_ASSERT(records_max != 0);
-  HalfComparer comparer(audit);
+  BookingComparer comparer(audit);
   for (const auto& [group, report] : audit.transits) {
     const uint64_t last_lsn = Position{report.position}.lsn();
-    ListHalves request{.first_lsn = last_lsn - std::min(last_lsn, records_max) + 1,
-                       .is_of_any_peer = true,
-                       .reads_lines = true};
+    ListBookings request{.first_lsn = last_lsn - std::min(last_lsn, records_max) + 1,
+                         .is_of_any_peer = true,
+                         .reads_lines = true};
     if (audit.books.at(group).terms.format < book::kWholeCrossings.format) continue;
     while (request.first_lsn != 0) {
       const auto page = link.ask(cluster, group, request, timeout);

@@ -102,9 +102,9 @@ Result<Decision> Crossings::judge_slots(const Credit& credit,
   for (const CreditLine& line : lines) {
     if (!line.is_of_target) continue;
     const SlotState slot = SlotTable(store_).state(slot_of(AccountId{line.account}));
-    const SlotStanding standing = standing_of(slots_.head(), slot);
-    if (standing == SlotStanding::fenced) return Code::slot_moving;
-    if (standing == SlotStanding::served) continue;
+    const SlotStatus standing = standing_of(slots_.head(), slot);
+    if (standing == SlotStatus::fenced) return Code::slot_moving;
+    if (standing == SlotStatus::served) continue;
     return credit.is_more_than_credit() ? Decision{Code::payee_missing}
                                         : Decision{Code::slot_moved, slot.group};
   }

@@ -45,17 +45,17 @@ SlotHead unpack_slot_head(const commit::CellImage& cell) {
 
 }  // namespace
 
-SlotStanding standing_of(const SlotHead& head, const SlotState& state) {
-  if (!head.is_member()) return SlotStanding::served;
+SlotStatus standing_of(const SlotHead& head, const SlotState& state) {
+  if (!head.is_member()) return SlotStatus::served;
   const MovePhase phase = state.is_moving ? head.move.phase : MovePhase::none;
   if (state.group == head.group)
-    return phase == MovePhase::fenced ? SlotStanding::fenced : SlotStanding::served;
-  return phase == MovePhase::receiving ? SlotStanding::arriving : SlotStanding::elsewhere;
+    return phase == MovePhase::fenced ? SlotStatus::fenced : SlotStatus::served;
+  return phase == MovePhase::receiving ? SlotStatus::arriving : SlotStatus::elsewhere;
 }
 
 Error slot_refusal(const SlotHead& head, uint32_t slot, const SlotState& state) {
   const std::string name = "slot " + std::to_string(slot);
-  if (standing_of(head, state) == SlotStanding::fenced)
+  if (standing_of(head, state) == SlotStatus::fenced)
     return base::error_of(Code::slot_moving, name);
   return base::error_of(Code::slot_moved, name + " is in group " + std::to_string(state.group));
 }

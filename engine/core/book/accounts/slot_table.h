@@ -77,13 +77,13 @@ struct SlotState {
   bool operator==(const SlotState&) const = default;
 };
 
-enum class SlotStanding {
+enum class SlotStatus {
   served,
   fenced,    // still owned by this book, but read-only
   arriving,  // owned by another group, which is copying it here
   elsewhere
 };
-SlotStanding standing_of(const SlotHead& head, const SlotState& state);
+SlotStatus standing_of(const SlotHead& head, const SlotState& state);
 // Returns slot_moving for a slot that is fenced, else slot_moved.
 Error slot_refusal(const SlotHead& head, uint32_t slot, const SlotState& state);
 // Fails with slot_moved unless this book's group owned the slot in the state `then`.

@@ -84,7 +84,7 @@ GroupStates read_group_states(CommandContext& context, bool weighs) {
 MoveObstacles find_obstacles(uint32_t group, const GroupStates& found, const Owners& planned) {
   MoveObstacles obstacles;
   if (!has_room_figures(found.own_weights.at(group))) return obstacles;
-  const book::BookRoom& room = found.own_weights.at(group).room;
+  const book::FreeCapacity& room = found.own_weights.at(group).room;
   Arrivals needed = count_arrivals(group, found, planned);
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     if (found.owners[slot] != group || planned[slot] == group) continue;

@@ -91,7 +91,7 @@ CASBOOK_GROWN_FIELDS(MovedLease, 3, of.name, of.value, of.remaining_ms, of.grace
 CASBOOK_FIELDS(MovedSums, of.slot, of.hash, of.sums)
 CASBOOK_GROWN_FIELDS(SlotContents, 5, of.accounts, of.holds, of.ids, of.leases, of.date_floor_ms,
                      of.refunds)
-CASBOOK_FIELDS(BookRoom, of.is_known, of.free_accounts, of.free_holds, of.free_ids, of.used_ids,
+CASBOOK_FIELDS(FreeCapacity, of.is_known, of.free_accounts, of.free_holds, of.free_ids, of.used_ids,
                of.ledgers, of.transits, of.wait)
 CASBOOK_GROWN_FIELDS(SlotWeights, 2, of.accounts, of.payments, of.holds, of.former_accounts,
                      of.room)

@@ -12,7 +12,7 @@ namespace casbook::book {
 // window, so that its own payments go on.
 constexpr double kMovedIdsShareMax = 0.9;
 
-struct BookRoom {
+struct FreeCapacity {
   bool is_known = false;  // Release 0.2 does not report it.
   uint64_t free_accounts = 0, free_holds = 0;
   uint64_t free_ids = 0;                // UINT64_MAX in a book that moves them to disk
@@ -28,7 +28,7 @@ struct SlotWeights {
   std::vector<uint64_t> accounts, payments;
   std::vector<uint64_t> holds{};            // their cells that a move would copy
   std::vector<uint64_t> former_accounts{};  // of the other slots, which need no room if they return
-  BookRoom room{};
+  FreeCapacity room{};
 };
 SlotWeights weigh_slots(const api::Core& core, const RecordSource& records);
 

@@ -63,7 +63,7 @@ GroupStates read_group_states(CommandContext& context, bool weighs) {
           ": the book at its gateways has not joined as this group. Run casbook groups add");
     const auto weights = !book    ? book.error()
                          : weighs ? context.link.ask(context.layout.cluster, group,
-                                                     sharding::Weigh{}, context.timeout)
+                                                     sharding::MeasureSlots{}, context.timeout)
                                   : book::SlotWeights{};
     if (!weights) {
       found.failures.emplace(group, weights.error());

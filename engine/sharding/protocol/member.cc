@@ -188,14 +188,15 @@ Result<void> check_addressee(const api::Core& core, const Envelope& envelope) {
 
 bool is_slow(const Request& request) {
   const auto* const transit = std::get_if<ReadTransit>(&request);
-  return is_one_of<Weigh, AuditBook, ListBookings, TakeCheckpoint, CopyBackup>(request) ||
+  return is_one_of<MeasureSlots, AuditBook, ListBookings, TakeCheckpoint, CopyBackup>(request) ||
          (transit && transit->lists_crossings) || is_history_request(request);
 }
 
 Result<Answer> answer_slow(const api::Core& core, const Request& request,
                            const book::RecordSource& records) {
   CASBOOK_ASSERT(is_slow(request));
-  if (std::holds_alternative<Weigh>(request)) return Answer(book::weigh_slots(core, records));
+  if (std::holds_alternative<MeasureSlots>(request))
+    return Answer(book::weigh_slots(core, records));
   if (std::holds_alternative<AuditBook>(request)) return as_answer(audit_book(core));
   if (std::holds_alternative<ReadTransit>(request)) return Answer(read_transit(core, true));
   return base::bad_argument("only a gateway can answer this request");

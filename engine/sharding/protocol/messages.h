@@ -96,7 +96,7 @@ struct Pause {
   uint32_t moves_ms = 0, crossings_ms = 0;
 };
 
-struct Weigh {
+struct MeasureSlots {
   using Answer = book::SlotWeights;
 };
 
@@ -234,8 +234,8 @@ struct CopyBackup {
 
 // Add at the end only: the index is the type on the wire.
 using Request =
-    std::variant<Describe, Join, Credits, MoveStep, Pause, Weigh, AuditBook, ReadTransit, Admit,
-                 CancelAttempt, EndAttempt, RepairBookings, FindPayment, ListBookings,
+    std::variant<Describe, Join, Credits, MoveStep, Pause, MeasureSlots, AuditBook, ReadTransit,
+                 Admit, CancelAttempt, EndAttempt, RepairBookings, FindPayment, ListBookings,
                  TakeCheckpoint, CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListOwnership,
                  ReadLines, FindCut, ReadPastBalance, DescribeHistory, ReadHistoryExport, Inherit>;
 using Answer =

@@ -17,17 +17,17 @@ using book::SlotState;
 namespace {
 
 constexpr std::chrono::milliseconds kMoverPatience{2000};
-constexpr size_t kCargoBytesPerMessage = 40 << 10;
+constexpr size_t kContentBytesPerMessage = 40 << 10;
 // Copying repeats before the fence until a pass has at most kFewChanges, up to kCopiesMax times.
 constexpr size_t kFewChanges = 200, kCopiesMax = 8;
 
 // Splits the contents into one or more messages, preserving their order.
-std::vector<SlotContents> split_cargo(const SlotContents& contents) {
+std::vector<SlotContents> split_contents(const SlotContents& contents) {
   std::vector<SlotContents> pages(1);
   size_t bytes = 0;
   const auto add = [&](auto SlotContents::*items, size_t item_bytes_max) {
     for (const auto& item : contents.*items) {
-      if ((bytes += item_bytes_max) > kCargoBytesPerMessage)
+      if ((bytes += item_bytes_max) > kContentBytesPerMessage)
         pages.emplace_back(), bytes = item_bytes_max;
       (pages.back().*items).push_back(item);
     }
@@ -249,7 +249,7 @@ Result<void> Mover::send_contents(const SlotContents& contents) {
     return base::error_of(Code::format_older,
                           "the target group runs release 0.2, which would forget refunds");
   if (auto opened = open_transits(contents); !opened) return opened;
-  for (SlotContents& page : split_cargo(contents))
+  for (SlotContents& page : split_contents(contents))
     if (auto told = tell(MoveStep::Kind::write, {}, std::move(page)); !told) return told;
   return {};
 }

@@ -8,7 +8,7 @@ namespace casbook::sharding {
 namespace {
 
 constexpr size_t kBatchesInFlightMax = 8;
-constexpr std::chrono::seconds kCourierPatience{2};
+constexpr std::chrono::seconds kCreditTimeout{2};
 // After this long without a crossing, an empty request lets the target free its last decisions.
 constexpr std::chrono::milliseconds kSettlePause{50};
 
@@ -53,7 +53,7 @@ Result<size_t> CreditSender::deliver(const std::function<void()>& finished) {
   Credits request{session_.slots().head().group, changes_.until().value + 1};
   request.level = read_terms(session_.core()).best_level;
   if (!credits.empty()) request.settled = std::min(request.settled, credits.front()->attempt);
-  if (auto synced = session_.sync(kCourierPatience); !synced) return synced.error();
+  if (auto synced = session_.sync(kCreditTimeout); !synced) return synced.error();
   size_t decided = 0;
   do {
     const auto done = deliver_batches(request, decided, finished);
@@ -96,7 +96,7 @@ Result<void> CreditSender::deliver_batches(const Credits& head, size_t& decided,
     if (finished) finished();
     return done;
   };
-  return link_.ask_in_order(session_.core(), target_, std::move(batches), kCourierPatience, take);
+  return link_.ask_in_order(session_.core(), target_, std::move(batches), kCreditTimeout, take);
 }
 
 Result<void> CreditSender::finish_batch(const book::PeerIdentity& target, Batch batch,

@@ -130,9 +130,9 @@ Result<void> poll_peer_topology(LeaderBinding<sharding::CreditSender>& binding, 
 }
 
 // The work of the thread that deals with one group.
-class Courier {
+class CreditWorker {
  public:
-  Courier(SharedPeerState& peer_state, uint32_t group, const std::function<void()>& wake_loop)
+  CreditWorker(SharedPeerState& peer_state, uint32_t group, const std::function<void()>& wake_loop)
       : peer_state_(peer_state), group_(group), wake_loop_(wake_loop) {}
 
   // Returns how long the thread may sleep.
@@ -276,8 +276,8 @@ void PeerThreads::start_missing(const api::Core& core) {
 }
 
 void PeerThreads::run_peer_thread(uint32_t group) {
-  Courier courier(peer_state_, group, wake_loop_);
-  for (auto delay = 0ms; peer_state_.wait_for_work(group, delay);) delay = courier.work();
+  CreditWorker credit_worker(peer_state_, group, wake_loop_);
+  for (auto delay = 0ms; peer_state_.wait_for_work(group, delay);) delay = credit_worker.work();
 }
 
 void PeerThreads::run_mover() {

@@ -92,7 +92,7 @@ Result<Answer> HostHistory::answer_question(const Question& question) {
   if constexpr (std::is_same_v<Question, ReadHistoryExport>) {
     return as_answer(read_history_export(*past_, question));
   } else if constexpr (std::is_same_v<Question, DescribeHistory>) {
-    return Answer(HistoryTerms{past_->timeline().contents().is_archive_active});
+    return Answer(HistorySettings{past_->timeline().contents().is_archive_active});
   } else if constexpr (requires(GroupHistory & history) { ask_history(history, question); }) {
     const TimedPast search{*past_, base::monotonic_ns() + timeout_.count() * base::kNsPerMs};
     const book::SlotTable table(core_->store);

@@ -86,12 +86,12 @@ struct ReadPastBalance {
 
 // The rest is for the removal of a group, which inheritance.h describes.
 
-struct HistoryTerms {
+struct HistorySettings {
   bool has_archive = false;
 };
 
 struct DescribeHistory {
-  using Answer = HistoryTerms;
+  using Answer = HistorySettings;
 };
 
 // What one inherited record says.

@@ -160,7 +160,7 @@ CASBOOK_FIELDS(PastRecord, of.kind, of.position, of.time_ms, of.payment, of.befo
 CASBOOK_FIELDS(ExportItem, of.number, of.group, of.tags, of.past_record)
 CASBOOK_FIELDS(ExportPage, of.edition, of.items, of.next_lsn, of.missing_records)
 CASBOOK_FIELDS(ReadHistoryExport, of.first_lsn)
-CASBOOK_FIELDS(HistoryTerms, of.has_archive)
+CASBOOK_FIELDS(HistorySettings, of.has_archive)
 CASBOOK_FIELDS(Inherited, of.number)
 CASBOOK_FIELDS(Inherit, of.group, of.edition, of.after, of.items)
 

@@ -238,10 +238,10 @@ using Request =
                  Admit, CancelAttempt, EndAttempt, RepairBookings, FindPayment, ListBookings,
                  TakeCheckpoint, CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListOwnership,
                  ReadLines, FindCut, ReadPastBalance, DescribeHistory, ReadHistoryExport, Inherit>;
-using Answer =
-    std::variant<Done, Description, Decisions, book::SlotWeights, BookReport, TransitReport,
-                 FoundPayment, Bookings, BackupState, MovedSumsReport, PastPayments,
-                 book::OwnershipHistory, TimeCut, PastBalance, HistoryTerms, ExportPage, Inherited>;
+using Answer = std::variant<Done, Description, Decisions, book::SlotWeights, BookReport,
+                            TransitReport, FoundPayment, Bookings, BackupState, MovedSumsReport,
+                            PastPayments, book::OwnershipHistory, TimeCut, PastBalance,
+                            HistorySettings, ExportPage, Inherited>;
 
 template <class... Question>
 bool is_one_of(const Request& request) {

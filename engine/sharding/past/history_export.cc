@@ -36,18 +36,18 @@ class HistoryExporter {
 
   void add_gap(const past::Gap& gap) {
     number_ = (gap.last_lsn + 1) * kItemsPerRecord;
-    add_item({PastRecord::Kind::gap, gap.last_lsn + 1, gap.behind_ms},
+    add_item({InheritedRecord::Kind::gap, gap.last_lsn + 1, gap.behind_ms},
              {make_tag(group_, ExportTag::extent)});
   }
 
   Result<void> add(const log::Record& record) {
     number_ = record.position.lsn() * kItemsPerRecord + 1;
-    PastRecord past{PastRecord::Kind::opening, record.position.value, record.time_ms};
+    InheritedRecord past{InheritedRecord::Kind::opening, record.position.value, record.time_ms};
     if (record.kind == log::Kind::open_account) add_openings(record, past);
     if (auto item = read_inherited_item(record);
         item && inherited_[item->group].has(record.position.lsn()))
       page_.items.emplace_back(std::move(*item)).number = number_++;
-    past.kind = PastRecord::Kind::handover;
+    past.kind = InheritedRecord::Kind::handover;
     for (const book::Handover& handover : table_.list_handovers(record)) {
       past.handover = handover;
       if (had_accounts_in(handover.slot))
@@ -62,7 +62,7 @@ class HistoryExporter {
 
   void add_end(Position end) {
     number_ = (end.lsn() + 1) * kItemsPerRecord - 1;
-    add_item({PastRecord::Kind::end, end.value}, {make_tag(group_, ExportTag::extent)});
+    add_item({InheritedRecord::Kind::end, end.value}, {make_tag(group_, ExportTag::extent)});
   }
 
  private:
@@ -75,11 +75,11 @@ class HistoryExporter {
     return used_slots_->test(slot);
   }
 
-  void add_item(const PastRecord& past, std::vector<uint64_t> tags) {
+  void add_item(const InheritedRecord& past, std::vector<uint64_t> tags) {
     page_.items.push_back({number_++, group_, std::move(tags), encode(past)});
   }
 
-  void add_openings(const log::Record& record, const PastRecord& past) {
+  void add_openings(const log::Record& record, const InheritedRecord& past) {
     for (const log::Change& change : std::span(record.changes, record.change_count))
       if (const uint64_t account = core_.tables.account_of(change.unit());
           account != UINT64_MAX && change.word() == book::kTraits)
@@ -93,8 +93,9 @@ class HistoryExporter {
     auto described = describe_past(core_, payment);
     if (!described) return described.error();
     if (auto added = add_refund_facts(core_, record, *described); !added) return added;
-    PastRecord past{is_shown ? PastRecord::Kind::payment : PastRecord::Kind::internal_step,
-                    record.position.value, record.time_ms};
+    InheritedRecord past{
+        is_shown ? InheritedRecord::Kind::payment : InheritedRecord::Kind::internal_step,
+        record.position.value, record.time_ms};
     std::vector<uint64_t> tags;
     if (is_shown) tags.push_back(make_tag(group_, ExportTag::payment_id, payment.id.value));
     for (const PastPayment::Line& line : described->lines) {

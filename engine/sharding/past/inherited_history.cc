@@ -10,7 +10,7 @@ namespace casbook::sharding {
 
 namespace {
 
-uint64_t original_lsn_of(const PastRecord& record) { return Position{record.position}.lsn(); }
+uint64_t original_lsn_of(const InheritedRecord& record) { return Position{record.position}.lsn(); }
 
 class InheritedHistory final : public GroupHistory {
  public:
@@ -22,8 +22,8 @@ class InheritedHistory final : public GroupHistory {
     if (!search_.past.timeline().has(records_)) return gap();
     bool has_end = false;
     auto done = read(make_tag(group_, ExportTag::extent), records_,
-                     [&](uint64_t, const PastRecord& record) {
-                       has_end = record.kind == PastRecord::Kind::end;
+                     [&](uint64_t, const InheritedRecord& record) {
+                       has_end = record.kind == InheritedRecord::Kind::end;
                        (has_end ? end_ : behind_gap_) = record;
                        return true;
                      });
@@ -33,7 +33,7 @@ class InheritedHistory final : public GroupHistory {
   Result<PastPayments> find_uses(const ExternalId& id, const IsEnough&) override {
     PastPayments uses{.may_have_more = unbroken_after() != 0};
     const auto done = read(make_tag(group_, ExportTag::payment_id, id), records_,
-                           [&](uint64_t, const PastRecord& record) {
+                           [&](uint64_t, const InheritedRecord& record) {
                              for (const PastPayment& use : record.payment)
                                if (use.id == id && book::has_own_id(use.as_info()))
                                  uses.payments.insert(uses.payments.begin(), use);
@@ -46,7 +46,7 @@ class InheritedHistory final : public GroupHistory {
     if (auto found = find_opening(request.account); !found) return found.error();
     book::OwnershipHistory ownership{{}, unbroken_after(), unbroken_after()};
     const uint64_t tag = make_tag(group_, ExportTag::slot, slot_of(AccountId{request.account}));
-    const auto done = read(tag, records_, [&](uint64_t, const PastRecord& record) {
+    const auto done = read(tag, records_, [&](uint64_t, const InheritedRecord& record) {
       if (record.handover.lsn > std::max(opened_lsn_, unbroken_after()))
         ownership.add(group_, record.handover);
       return true;
@@ -73,9 +73,9 @@ class InheritedHistory final : public GroupHistory {
   Result<TimeCut> answer(const FindCut& request) override {
     if (auto found = find_opening(request.account); !found) return found.error();
     if (unbroken_after() != 0 && request.time_ms <= behind_gap_.time_ms) return gap();
-    const auto later =
-        find_first(make_tag(group_, ExportTag::available, request.account),
-                   [&](const PastRecord& record) { return record.time_ms >= request.time_ms; });
+    const auto later = find_first(
+        make_tag(group_, ExportTag::available, request.account),
+        [&](const InheritedRecord& record) { return record.time_ms >= request.time_ms; });
     return later ? Result(TimeCut{original_lsn_of(later->record) - 1}) : later.error();
   }
 
@@ -88,7 +88,7 @@ class InheritedHistory final : public GroupHistory {
       const auto later =
           find_after(make_tag(group_, ExportTag{word}, request.account), request.lsn);
       if (!later) return later.error();
-      const PastRecord& record = later->record;
+      const InheritedRecord& record = later->record;
       balance.position = record.position - 1;
       const size_t line =
           record.payment.empty() ? SIZE_MAX : record.payment[0].find_line(request.account);
@@ -101,13 +101,13 @@ class InheritedHistory final : public GroupHistory {
  private:
   struct Found {
     uint64_t lsn;  // in this book
-    PastRecord record;
+    InheritedRecord record;
   };
 
   Result<void> find_opening(const ExternalId& account) {
     opened_lsn_ = 0;
     return read(make_tag(group_, ExportTag::opening, account), records_,
-                [this](uint64_t, const PastRecord& record) {
+                [this](uint64_t, const InheritedRecord& record) {
                   opened_lsn_ = original_lsn_of(record);
                   return false;
                 });
@@ -125,12 +125,12 @@ class InheritedHistory final : public GroupHistory {
   }
 
   Result<void> read(uint64_t tag, past::Range records,
-                    const std::function<bool(uint64_t lsn, const PastRecord&)>& sink) const {
+                    const std::function<bool(uint64_t lsn, const InheritedRecord&)>& sink) const {
     Result<void> decoded;
     const auto done = search_.read(past::key_of_tag(tag), records, [&](const log::Record& record) {
       if (std::ranges::count(book::list_inherited_tags(record), tag) == 0) return true;
       const auto item = read_inherited_item(record);
-      const auto past = item ? decode_past_record(item->past_record) : Code::damaged;
+      const auto past = item ? decode_inherited_record(item->inherited_record) : Code::damaged;
       if (!past) decoded = past.error();
       return past && sink(record.position.lsn(), *past);
     });
@@ -140,14 +140,14 @@ class InheritedHistory final : public GroupHistory {
   // Bisects for the first record with the tag that `is_late`. Without one, it returns the end.
   // The first probe starts at the beginning, and is the only one for an account with few records.
   Result<Found> find_first(uint64_t tag,
-                           const std::function<bool(const PastRecord&)>& is_late) const {
+                           const std::function<bool(const InheritedRecord&)>& is_late) const {
     constexpr int kRecordsPerProbe = 32;
     Found found{records_.last + 1, end_};
     for (past::Range rest = records_, upper = rest; !rest.is_empty();
          upper = {std::midpoint(rest.first, rest.last), rest.last}) {
       rest.last = upper.first - 1;
       int early = 0;
-      const auto done = read(tag, upper, [&](uint64_t lsn, const PastRecord& record) {
+      const auto done = read(tag, upper, [&](uint64_t lsn, const InheritedRecord& record) {
         if (is_late(record)) {
           found = {lsn, record};
           return false;
@@ -163,7 +163,7 @@ class InheritedHistory final : public GroupHistory {
 
   Result<Found> find_after(uint64_t tag, uint64_t original_lsn) const {
     return find_first(
-        tag, [&](const PastRecord& record) { return original_lsn_of(record) > original_lsn; });
+        tag, [&](const InheritedRecord& record) { return original_lsn_of(record) > original_lsn; });
   }
 
   // Returns false, and adds nothing, if the page is full.
@@ -177,8 +177,9 @@ class InheritedHistory final : public GroupHistory {
 
   Result<PastPayments> read_forward(uint64_t tag, past::Range records, size_t count) const {
     PastPayments page;
-    const auto done = read(tag, records, [&](uint64_t, const PastRecord& record) {
-      return record.kind != PastRecord::Kind::payment || add_line(page, record.payment[0], count);
+    const auto done = read(tag, records, [&](uint64_t, const InheritedRecord& record) {
+      return record.kind != InheritedRecord::Kind::payment ||
+             add_line(page, record.payment[0], count);
     });
     return done ? Result(page) : done.error();
   }
@@ -205,8 +206,8 @@ class InheritedHistory final : public GroupHistory {
   const TimedPast search_;
   const uint32_t group_;
   past::Range records_{1, 0};
-  PastRecord behind_gap_;  // for the last gap
-  PastRecord end_;
+  InheritedRecord behind_gap_;  // for the last gap
+  InheritedRecord end_;
   uint64_t opened_lsn_ = 0;  // of the account of the request, if it is known
 };
 

@@ -95,7 +95,7 @@ struct DescribeHistory {
 };
 
 // What one inherited record says.
-struct PastRecord {
+struct InheritedRecord {
   enum class Kind { payment, internal_step, handover, opening, gap, end } kind = Kind::payment;
   uint64_t position = 0;  // of the original record, or of the first one after a gap
   int64_t time_ms = 0;
@@ -106,14 +106,14 @@ struct PastRecord {
 };
 
 // These define a stored format, which can grow only as messages do. Errors: damaged.
-std::vector<std::byte> encode(const PastRecord& past_record);
-Result<PastRecord> decode_past_record(std::span<const std::byte> bytes);
+std::vector<std::byte> encode(const InheritedRecord& inherited_record);
+Result<InheritedRecord> decode_inherited_record(std::span<const std::byte> bytes);
 
 struct ExportItem {
   uint64_t number = 0;  // It grows with the LSN of the record from which the item was made.
   uint32_t group = 0;
   std::vector<uint64_t> tags{};
-  std::vector<std::byte> past_record{};
+  std::vector<std::byte> inherited_record{};
 };
 
 struct ExportPage {

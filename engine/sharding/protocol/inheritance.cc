@@ -16,16 +16,16 @@ enum InheritanceWord : uint32_t { kEdition = 1, kLastItem = 2 };
 book::HoldKey key_of_inheritance(uint32_t group) { return {{group}, book::kInheritanceState}; }
 
 size_t count_note_words(const ExportItem& item) {
-  return 2 + item.tags.size() + (item.past_record.size() + 7) / 8;
+  return 2 + item.tags.size() + (item.inherited_record.size() + 7) / 8;
 }
 
 void note_item(commit::WriteSet& set, const ExportItem& item) {
   CASBOOK_ASSERT(!item.tags.empty() && count_note_words(item) <= kWideNoteWordsMax);
   set.note(item.tags.size());
   set.note(item.tags);
-  set.note(uint64_t{item.group} << 32 | item.past_record.size());
-  std::vector<uint64_t> words((item.past_record.size() + 7) / 8);
-  std::ranges::copy(item.past_record, std::as_writable_bytes(std::span(words)).begin());
+  set.note(uint64_t{item.group} << 32 | item.inherited_record.size());
+  std::vector<uint64_t> words((item.inherited_record.size() + 7) / 8);
+  std::ranges::copy(item.inherited_record, std::as_writable_bytes(std::span(words)).begin());
   set.note(words);
 }
 
@@ -40,7 +40,8 @@ Result<void> check_inheritance(const book::SlotTable& table, const Inherit& requ
     return base::bad_argument("group: expected another group that has not been removed");
   // The original is deleted after the removal, so an unreadable item has to fail the copy.
   for (const ExportItem& item : request.items)
-    if (const auto read = decode_past_record(item.past_record); !read) return read.error();
+    if (const auto read = decode_inherited_record(item.inherited_record); !read)
+      return read.error();
   return {};
 }
 

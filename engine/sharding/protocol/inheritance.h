@@ -3,7 +3,7 @@
 //
 // Each item is one commit, with these notes:
 //
-//   the number of tags, the tags, the word {group << 32 | size}, and the encoded PastRecord
+//   the number of tags, the tags, the word {group << 32 | size}, and the encoded InheritedRecord
 //
 // The commit also writes the item's number into a cell of the table of holds, so no item is stored
 // twice or out of order. A later edition starts the copy afresh. Readers use only the records from

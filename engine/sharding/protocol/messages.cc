@@ -156,8 +156,9 @@ CASBOOK_FIELDS(TimeCut, of.lsn)
 CASBOOK_FIELDS(FindCut, of.group, of.account, of.time_ms)
 CASBOOK_FIELDS(PastBalance, of.available, of.held, of.position)
 CASBOOK_FIELDS(ReadPastBalance, of.group, of.account, of.lsn)
-CASBOOK_FIELDS(PastRecord, of.kind, of.position, of.time_ms, of.payment, of.before, of.handover)
-CASBOOK_FIELDS(ExportItem, of.number, of.group, of.tags, of.past_record)
+CASBOOK_FIELDS(InheritedRecord, of.kind, of.position, of.time_ms, of.payment, of.before,
+               of.handover)
+CASBOOK_FIELDS(ExportItem, of.number, of.group, of.tags, of.inherited_record)
 CASBOOK_FIELDS(ExportPage, of.edition, of.items, of.next_lsn, of.missing_records)
 CASBOOK_FIELDS(ReadHistoryExport, of.first_lsn)
 CASBOOK_FIELDS(HistorySettings, of.has_archive)
@@ -234,8 +235,8 @@ json from_bytes(std::string_view bytes) {
   return message;
 }
 
-bool is_sound(const PastRecord& record) {
-  using Kind = PastRecord::Kind;
+bool is_sound(const InheritedRecord& record) {
+  using Kind = InheritedRecord::Kind;
   if (record.kind != Kind::payment && record.kind != Kind::internal_step)
     return record.kind >= Kind::handover && record.kind <= Kind::end && record.payment.empty();
   return record.payment.size() == 1 && record.payment[0].is_sound() &&
@@ -301,15 +302,15 @@ Result<Answer> decode_answer(std::string_view bytes) try {
   return bad_message(failure);
 }
 
-std::vector<std::byte> encode(const PastRecord& past_record) {
-  const std::string text = to_bytes(past_record);
+std::vector<std::byte> encode(const InheritedRecord& inherited_record) {
+  const std::string text = to_bytes(inherited_record);
   const auto bytes = std::as_bytes(std::span(text));
   return {bytes.begin(), bytes.end()};
 }
 
-Result<PastRecord> decode_past_record(std::span<const std::byte> bytes) try {
-  auto record =
-      from_bytes({reinterpret_cast<const char*>(bytes.data()), bytes.size()}).get<PastRecord>();
+Result<InheritedRecord> decode_inherited_record(std::span<const std::byte> bytes) try {
+  auto record = from_bytes({reinterpret_cast<const char*>(bytes.data()), bytes.size()})
+                    .get<InheritedRecord>();
   if (!is_sound(record)) throw std::invalid_argument("its parts do not fit its kind");
   return record;
 } catch (const std::exception& failure) {

@@ -10,7 +10,7 @@ namespace {
 
 using namespace test_support;
 using sharding::ExportItem;
-using sharding::PastRecord;
+using sharding::InheritedRecord;
 
 constexpr uint32_t kHeir = 1;
 constexpr uint32_t kRemoved = 2;
@@ -135,12 +135,12 @@ TEST(Heir, DoesNotAnswerFromAnIncompleteCopy) {
 TEST(Heir, RefusesARecordWhosePartsDoNotFitItsKind) {
   DrainedGroup drained;
   ExportItem item = drained.page.items.at(0);
-  const PastRecord records[] = {{.kind = PastRecord::Kind::payment},
-                                {.kind = PastRecord::Kind::opening, .payment = {{}}},
-                                {.kind = static_cast<PastRecord::Kind>(99)}};
-  for (PastRecord record : records) {
+  const InheritedRecord records[] = {{.kind = InheritedRecord::Kind::payment},
+                                     {.kind = InheritedRecord::Kind::opening, .payment = {{}}},
+                                     {.kind = static_cast<InheritedRecord::Kind>(99)}};
+  for (InheritedRecord record : records) {
     for (sharding::PastPayment& payment : record.payment) payment.id = payment_id("p").value;
-    item.past_record = sharding::encode(record);
+    item.inherited_record = sharding::encode(record);
     EXPECT_EQ(drained.inherit(item), Code::damaged);
   }
 }
@@ -157,7 +157,7 @@ TEST(Heir, StoresTheLargestPayment) {
   payment.lines.assign(kPaymentPostingsMax,
                        {id, std::string(40, 'L'), 2, Side::debit, INT64_MAX, INT64_MAX});
   payment.refunded.fill(INT64_MAX);
-  PastRecord record{.payment = {payment}};
+  InheritedRecord record{.payment = {payment}};
   record.before.assign(kPaymentPostingsMax, {INT64_MAX, INT64_MAX});
   const std::vector<uint64_t> tags(2 * kPaymentPostingsMax + 1, 1);
   EXPECT_EQ(drained.inherit({1, kRemoved, tags, sharding::encode(record)}), kDone);
@@ -172,7 +172,7 @@ TEST(Heir, CanReadEachDamagedRecordThatItHasAccepted) {
     DrainedGroup drained;
     for (const ExportItem& item : drained.page.items) {
       ExportItem spoiled = item;
-      std::vector<std::byte>& bytes = spoiled.past_record;
+      std::vector<std::byte>& bytes = spoiled.inherited_record;
       if (&item != &drained.page.items.back())
         bytes[random.below(bytes.size())] = static_cast<std::byte>(random.below(256));
       ++(drained.inherit(spoiled) == kDone ? accepted : refused);

@@ -42,8 +42,8 @@ Result<void> check_book(const CommandContext& context, uint32_t group,
                             " already has a different book. Choose an unused group number");
 }
 
-void warn_of_differences(uint32_t group, const sharding::Terms& terms, uint32_t other_group,
-                         const sharding::Terms& other) {
+void warn_of_differences(uint32_t group, const sharding::GroupSettings& terms, uint32_t other_group,
+                         const sharding::GroupSettings& other) {
   const std::string pair =
       "groups " + std::to_string(group) + " and " + std::to_string(other_group);
   if (!terms.is_known() || !other.is_known())

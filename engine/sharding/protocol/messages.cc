@@ -101,7 +101,8 @@ CASBOOK_GROWN_FIELDS(SlotWeights, 2, of.accounts, of.payments, of.holds, of.form
 namespace sharding {
 
 CASBOOK_FIELDS(SlotRun, of.first, of.last, of.group, of.epoch)
-CASBOOK_GROWN_FIELDS(Terms, 4, of.window_ms, of.best_level, of.is_replicated, of.scales, of.format)
+CASBOOK_GROWN_FIELDS(GroupSettings, 4, of.window_ms, of.best_level, of.is_replicated, of.scales,
+                     of.format)
 CASBOOK_FIELDS(AdmissionState, of.incarnation, of.is_admitted, of.own, of.known)
 CASBOOK_FIELDS(Admit, of.groups, of.admissions, of.incarnation)
 CASBOOK_GROWN_FIELDS(Description, 9, of.cluster, of.changes, of.accounts, of.group, of.membership,

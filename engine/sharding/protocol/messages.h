@@ -10,10 +10,10 @@
 
 #include "crossing/crossings.h"
 #include "protocol/history_messages.h"
+#include "slots/group_settings.h"
 #include "slots/layout.h"
 #include "slots/slot_contents.h"
 #include "slots/slot_weights.h"
-#include "slots/terms.h"
 
 namespace casbook::sharding {
 
@@ -38,8 +38,8 @@ struct Description {
   book::Move move;
   Directory groups;  // this and the next: unless the asker knows them
   std::vector<SlotRun> runs;
-  std::string trouble;  // why its last move failed
-  Terms terms{};        // with the scales, unless the asker knows as many ledgers
+  std::string trouble;    // why its last move failed
+  GroupSettings terms{};  // with the scales, unless the asker knows as many ledgers
   AdmissionState admission{};
 };
 // Any book answers this request, whichever cluster and group it was addressed to.
@@ -87,7 +87,7 @@ struct MoveStep {
   std::vector<uint32_t> slots{};  // of receive and adopt
   uint32_t page = 0;              // of write: counts up
   book::SlotContents contents{};
-  Terms terms{};  // of the source, without the scales
+  GroupSettings terms{};  // of the source, without the scales
 };
 
 // Asks a group to start no moves, or no crossings, for a time. Correctness does not depend on it.

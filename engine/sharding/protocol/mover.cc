@@ -142,7 +142,7 @@ Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
   constexpr book::LaterFeature kValues{"the slots of an upgraded group", book::kZeroAmounts.format};
   if (book::is_feature_enabled(session_.core().store, session_.core().tables, kValues))
     if (auto known = check_group_knows(target, theirs->terms.format, kValues); !known) return known;
-  Terms own = read_terms(session_.core());
+  GroupSettings own = read_terms(session_.core());
   own.scales = read_scales(session_.core());
   return check_same_terms(head.group, own, target, theirs->terms);
 }

@@ -1,4 +1,4 @@
-// The terms of a group: the settings that decide what its answers promise. All groups of a sharded
+// The settings of a group that decide what its answers promise. All groups of a sharded
 // deployment need the same terms, because accounts and payment ids move between them.
 #pragma once
 
@@ -10,7 +10,7 @@
 
 namespace casbook::sharding {
 
-struct Terms {
+struct GroupSettings {
   uint64_t window_ms = 0;  // 0: the group runs release 0.2, which does not report its terms
   Level best_level = Level::memory;
   bool is_replicated = false;
@@ -21,23 +21,23 @@ struct Terms {
 };
 
 // Returns the book's terms without its ledgers.
-Terms read_terms(const api::Core& core);
+GroupSettings read_terms(const api::Core& core);
 std::map<std::string, uint32_t> read_scales(const api::Core& core);
 
 // Returns one sentence for each difference that could pay twice, lose money or strand an account.
 // Terms that are not known differ from none.
-std::vector<std::string> list_mismatches(uint32_t group, const Terms& terms, uint32_t other_group,
-                                         const Terms& other);
+std::vector<std::string> list_mismatches(uint32_t group, const GroupSettings& terms,
+                                         uint32_t other_group, const GroupSettings& other);
 // Fails with bad_argument, naming each mismatch.
-Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other_group,
-                              const Terms& other);
+Result<void> check_same_terms(uint32_t group, const GroupSettings& terms, uint32_t other_group,
+                              const GroupSettings& other);
 
-// Fails with format_older unless a group with that Terms::format understands the feature.
+// Fails with format_older unless a group with that GroupSettings::format understands the feature.
 Result<void> check_group_knows(uint32_t group, uint32_t format, book::LaterFeature feature);
 
 // Opens the ledgers that another group has, so that a later attempt to open one of them with
 // another scale fails. Leaves half of the ledger table to the book's own users, and asks for a
 // larger table if that is not enough. Returns whether this book now has them all.
-Result<bool> learn_ledgers(PinnedSession& session, const Terms& other);
+Result<bool> learn_ledgers(PinnedSession& session, const GroupSettings& other);
 
 }  // namespace casbook::sharding

@@ -1,4 +1,4 @@
-#include "slots/terms.h"
+#include "slots/group_settings.h"
 
 #include "api/core.h"
 #include "base/clock.h"
@@ -10,17 +10,17 @@ namespace casbook::sharding {
 
 namespace {
 
-std::string describe_window(const Terms& terms) {
+std::string describe_window(const GroupSettings& terms) {
   return base::format_window(std::chrono::milliseconds(terms.window_ms));
 }
 
-std::string describe_level(const Terms& terms) {
+std::string describe_level(const GroupSettings& terms) {
   return terms.best_level == Level::memory ? "memory (no journal)" : "durable";
 }
 
 }  // namespace
 
-Terms read_terms(const api::Core& core) {
+GroupSettings read_terms(const api::Core& core) {
   const auto accepted = book::check_feature(core.store, core.tables, book::kZeroAmounts);
   return {.window_ms = core.mapping->geometry().window_ms,
           .best_level = api::best_level(core),
@@ -35,8 +35,8 @@ std::map<std::string, uint32_t> read_scales(const api::Core& core) {
   return scales;
 }
 
-std::vector<std::string> list_mismatches(uint32_t group, const Terms& terms, uint32_t other_group,
-                                         const Terms& other) {
+std::vector<std::string> list_mismatches(uint32_t group, const GroupSettings& terms,
+                                         uint32_t other_group, const GroupSettings& other) {
   std::vector<std::string> mismatches;
   if (!terms.is_known() || !other.is_known()) return mismatches;
   const auto compare = [&](const std::string& what, const std::string& one,
@@ -54,8 +54,8 @@ std::vector<std::string> list_mismatches(uint32_t group, const Terms& terms, uin
   return mismatches;
 }
 
-Result<void> check_same_terms(uint32_t group, const Terms& terms, uint32_t other_group,
-                              const Terms& other) {
+Result<void> check_same_terms(uint32_t group, const GroupSettings& terms, uint32_t other_group,
+                              const GroupSettings& other) {
   std::string text;
   for (const std::string& mismatch : list_mismatches(group, terms, other_group, other))
     text += (text.empty() ? "" : ", and ") + mismatch;
@@ -71,7 +71,7 @@ Result<void> check_group_knows(uint32_t group, uint32_t format, book::LaterFeatu
                             " yet. Upgrade its book, and start all its hosts with this release");
 }
 
-Result<bool> learn_ledgers(PinnedSession& session, const Terms& other) {
+Result<bool> learn_ledgers(PinnedSession& session, const GroupSettings& other) {
   const api::Core& core = session.core();
   for (const auto& [name, scale] : other.scales) {
     if (core.accounts.find_ledger(name)) continue;

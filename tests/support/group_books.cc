@@ -2,7 +2,7 @@
 
 #include "log/log_reader.h"
 #include "protocol/audit.h"
-#include "protocol/member.h"
+#include "protocol/group_server.h"
 #include "protocol/original_search.h"
 #include "protocol/reconciliation.h"
 

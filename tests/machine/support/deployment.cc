@@ -7,7 +7,7 @@
 #include "protocol/admission.h"
 #include "protocol/audit.h"
 #include "protocol/credit_sender.h"
-#include "protocol/member.h"
+#include "protocol/group_server.h"
 #include "protocol/mover.h"
 #include "protocol/reconciliation.h"
 #include "support/group_reading.h"

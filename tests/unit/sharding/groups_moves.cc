@@ -3,7 +3,7 @@
 
 #include <gmock/gmock.h>
 
-#include "protocol/member.h"
+#include "protocol/group_server.h"
 #include "service/message_lock.h"
 #include "support/group_books.h"
 #include "unit/support/aging.h"

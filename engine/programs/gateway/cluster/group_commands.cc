@@ -6,7 +6,7 @@
 #include "gateway/peers/history_answers.h"
 #include "gateway/protocol/config.h"
 #include "maintenance/host/backup_place.h"
-#include "protocol/member.h"
+#include "protocol/group_server.h"
 #include "protocol/messages.h"
 
 namespace casbook::gateway {

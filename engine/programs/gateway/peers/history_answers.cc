@@ -4,7 +4,7 @@
 #include "history/past.h"
 #include "history/timeline.h"
 #include "past/host_history.h"
-#include "protocol/member.h"
+#include "protocol/group_server.h"
 #include "protocol/reconciliation.h"
 
 namespace casbook::gateway {

@@ -8,7 +8,7 @@
 #include "gateway/peers/history_answers.h"
 #include "protocol/admission.h"
 #include "protocol/credit_sender.h"
-#include "protocol/member.h"
+#include "protocol/group_server.h"
 #include "protocol/mover.h"
 #include "slots/slot_contents.h"
 #include "support/event_log.h"

@@ -1,4 +1,4 @@
-#include "protocol/member.h"
+#include "protocol/group_server.h"
 
 #include "base/assert.h"
 #include "base/error.h"

@@ -33,9 +33,9 @@ std::set<HistoryFile> ScrubPass::list_archive_files() const {
     add_files_of(past::archive_path(storage_.describe()), files);
     return files;
   }
-  for (const past::Stretch& stretch : (*stored)->stretches())
-    if (past::parse_archive_name(stretch.name))
-      files.insert({stretch.name, stretch.storage->describe()});
+  for (const past::Extent& extent : (*stored)->extents())
+    if (past::parse_archive_name(extent.name))
+      files.insert({extent.name, extent.storage->describe()});
   return files;
 }
 

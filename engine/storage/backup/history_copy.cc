@@ -80,29 +80,29 @@ Result<void> HistoryCopy::salvage_run(HistoryReader& from, RecordCursor& cursor)
   return {};
 }
 
-Result<ListedFile> HistoryCopy::copy_whole(const past::Stretch& stretch) {
-  const bool is_cold = places_.cold && stretch.file->dates.max_ms < places_.cold_before_ms;
+Result<ListedFile> HistoryCopy::copy_whole(const past::Extent& extent) {
+  const bool is_cold = places_.cold && extent.file->dates.max_ms < places_.cold_before_ms;
   journal::Storage& to = is_cold ? *places_.cold : *archive_;
-  const std::string path = stretch.storage->describe() + "/" + stretch.name;
-  if (places_.may_link && past::check_archive_file(*stretch.storage, *stretch.file) &&
-      journal::DirectoryStorage::at("").link(path, to.describe() + "/" + stretch.name))
-    return ListedFile{.bytes = stretch.file->file_bytes};
-  return copy_archive_file(*stretch.storage, *stretch.file, to);
+  const std::string path = extent.storage->describe() + "/" + extent.name;
+  if (places_.may_link && past::check_archive_file(*extent.storage, *extent.file) &&
+      journal::DirectoryStorage::at("").link(path, to.describe() + "/" + extent.name))
+    return ListedFile{.bytes = extent.file->file_bytes};
+  return copy_archive_file(*extent.storage, *extent.file, to);
 }
 
 Result<void> HistoryCopy::fill_gap(HistoryReader& from, past::Range gap) {
-  // The stretches and the reader's retries bound this loop.
+  // The extents and the reader's retries bound this loop.
   while (!gap.is_empty()) {
     const auto found = from.find(gap.first);
     if (!found) return found.error();
-    const past::Stretch* const stretch = *found;
-    if (!stretch || stretch->range.first > gap.last) break;
+    const past::Extent* const extent = *found;
+    if (!extent || extent->range.first > gap.last) break;
     if (auto opened = open_archive(); !opened) return opened;
-    const past::Range range = past::intersect(gap, stretch->range);
-    if (auto copied = copy(from, *stretch, range); !copied) {
+    const past::Range range = past::intersect(gap, extent->range);
+    if (auto copied = copy(from, *extent, range); !copied) {
       const Error& error = copied.error();
       if (from.should_retry(error)) continue;
-      if (!stretch->fault && !journal::is_damage(error.code) && error.error_number != EIO)
+      if (!extent->fault && !journal::is_damage(error.code) && error.error_number != EIO)
         return copied;
       if (damage_) damage_ = copied;
     }
@@ -111,25 +111,25 @@ Result<void> HistoryCopy::fill_gap(HistoryReader& from, past::Range gap) {
   return {};
 }
 
-Result<void> HistoryCopy::copy(const HistoryReader& from, const past::Stretch& stretch,
+Result<void> HistoryCopy::copy(const HistoryReader& from, const past::Extent& extent,
                                past::Range range) {
-  if (stretch.fault) return *stretch.fault;
-  if (stretch.file && stretch.range == range) {
-    if (book_ && log::Ancestry(*book_).excludes(stretch.file->incarnation, stretch.file->last))
-      return base::error_of(Code::damaged, stretch.name + " is not part of this book's history");
-    const auto copied = copy_whole(stretch);
+  if (extent.fault) return *extent.fault;
+  if (extent.file && extent.range == range) {
+    if (book_ && log::Ancestry(*book_).excludes(extent.file->incarnation, extent.file->last))
+      return base::error_of(Code::damaged, extent.name + " is not part of this book's history");
+    const auto copied = copy_whole(extent);
     if (!copied) return copied.error();
-    files_[kArchiveFolder + stretch.name] = describe_for_merge(*copied, *stretch.file);
+    files_[kArchiveFolder + extent.name] = describe_for_merge(*copied, *extent.file);
     return {};
   }
-  auto written = write(stretch.layout, [&](const past::WordSink& sink) -> Result<void> {
+  auto written = write(extent.layout, [&](const past::WordSink& sink) -> Result<void> {
     Position last;
-    auto read = from.read(stretch, range, [&](std::span<const uint64_t> record) {
+    auto read = from.read(extent, range, [&](std::span<const uint64_t> record) {
       last = past::position_in(record);
       return sink(record);
     });
     // A follower's disk can still have entries that its log has replaced.
-    if (read && book_ && !stretch.file && last.value != 0 &&
+    if (read && book_ && !extent.file && last.value != 0 &&
         log::standing_of(*book_, last) == log::Standing::undone)
       return base::error_of(Code::undone, "the journal has records that the cluster has replaced");
     return read;

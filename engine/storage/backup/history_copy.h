@@ -35,8 +35,8 @@ class HistoryCopy {
 
   Result<void> open_archive();
   Result<void> fill_gap(HistoryReader& from, past::Range gap);
-  Result<void> copy(const HistoryReader& from, const past::Stretch& stretch, past::Range range);
-  Result<ListedFile> copy_whole(const past::Stretch& stretch);
+  Result<void> copy(const HistoryReader& from, const past::Extent& extent, past::Range range);
+  Result<ListedFile> copy_whole(const past::Extent& extent);
   Result<void> salvage_run(HistoryReader& from, RecordCursor& cursor);
   Result<FileList> write(const arena::FixedHeader& layout, const ReadRecords& read);
   Result<FileList> name_written_files(const journal::Storage& unfinished);

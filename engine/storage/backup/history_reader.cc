@@ -24,28 +24,28 @@ bool wants_more(const RecordCursor& cursor) {
 
 }  // namespace
 
-Result<const past::Stretch*> HistoryReader::find(uint64_t lsn) {
+Result<const past::Extent*> HistoryReader::find(uint64_t lsn) {
   if (!stored_) {
     auto stored = past::Stored::open(directory_, last_, cache_);
     if (!stored) return stored.error();
     stored_ = std::move(*stored);
     listed_by_last_lsn_.clear();
-    for (const past::Stretch& stretch : stored_->stretches())
-      if (listed_ && listed_->contains(kArchiveFolder + stretch.name))
-        listed_by_last_lsn_[stretch.range.last] = &stretch;
+    for (const past::Extent& extent : stored_->extents())
+      if (listed_ && listed_->contains(kArchiveFolder + extent.name))
+        listed_by_last_lsn_[extent.range.last] = &extent;
   }
   if (!listed_) return stored_->find(lsn);
   const auto found = listed_by_last_lsn_.lower_bound(lsn);
   return found == listed_by_last_lsn_.end() ? nullptr : found->second;
 }
 
-Result<void> HistoryReader::read(const past::Stretch& stretch, past::Range range,
+Result<void> HistoryReader::read(const past::Extent& extent, past::Range range,
                                  const past::WordSink& sink) const {
   CASBOOK_ASSERT(stored_ != nullptr);
-  const std::span<const past::Stretch> known = stored_->stretches();
-  CASBOOK_ASSERT(known.data() <= &stretch && &stretch < known.data() + known.size());
+  const std::span<const past::Extent> known = stored_->extents();
+  CASBOOK_ASSERT(known.data() <= &extent && &extent < known.data() + known.size());
   past::Selection wanted(range);
-  return stored_->read(stretch, wanted, sink);
+  return stored_->read(extent, wanted, sink);
 }
 
 bool HistoryReader::should_retry(const Error& error) {
@@ -90,10 +90,10 @@ Result<void> HistoryReader::read_on(RecordCursor& cursor, const LaidOutSink& sin
     const uint64_t lsn = cursor.rest.first;
     const auto found = find(lsn);
     if (!found) return found.error();
-    const past::Stretch* const stretch = *found;
-    if (!stretch || !stretch->range.has(lsn)) return {};
-    auto done = read(*stretch, cursor.rest, [&](std::span<const uint64_t> record) {
-      return try_pass(record, &stretch->layout, cursor, sink);
+    const past::Extent* const extent = *found;
+    if (!extent || !extent->range.has(lsn)) return {};
+    auto done = read(*extent, cursor.rest, [&](std::span<const uint64_t> record) {
+      return try_pass(record, &extent->layout, cursor, sink);
     });
     if (cursor.rest.first != lsn || cursor.is_stopped || (!done && should_retry(done.error())))
       continue;
@@ -108,9 +108,9 @@ std::optional<uint64_t> HistoryReader::find_record_after(uint64_t lsn) {
   const bool is_damaged = !read_on(probe, [](auto, const auto*) { return false; });
   if (!stored_) return std::nullopt;
   uint64_t next = UINT64_MAX;
-  for (const past::Stretch& stretch : stored_->stretches())
-    if (stretch.range.first > lsn && (!listed_ || listed_->contains(kArchiveFolder + stretch.name)))
-      next = std::min(next, stretch.range.first);
+  for (const past::Extent& extent : stored_->extents())
+    if (extent.range.first > lsn && (!listed_ || listed_->contains(kArchiveFolder + extent.name)))
+      next = std::min(next, extent.range.first);
   // After a torn tail, intact entries were never acknowledged.
   if (is_damaged)
     if (const auto entry =

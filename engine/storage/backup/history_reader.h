@@ -22,10 +22,10 @@ class HistoryReader {
                 past::ListingCache* cache = nullptr)
       : directory_(std::move(directory)), last_(last), listed_(listed), cache_(cache) {}
 
-  // Returns the stretch that has `lsn`, or else the next one, or null.
-  Result<const past::Stretch*> find(uint64_t lsn);
-  // Precondition: the stretch is the last result of find().
-  Result<void> read(const past::Stretch& stretch, past::Range range,
+  // Returns the extent that has `lsn`, or else the next one, or null.
+  Result<const past::Extent*> find(uint64_t lsn);
+  // Precondition: the extent is the last result of find().
+  Result<void> read(const past::Extent& extent, past::Range range,
                     const past::WordSink& sink) const;
   // Returns true if `error` only says that a file has gone. The caller then calls find() again.
   bool should_retry(const Error& error);
@@ -45,7 +45,7 @@ class HistoryReader {
   const FileList* const listed_;
   past::ListingCache* const cache_;
   std::unique_ptr<past::Stored> stored_;
-  std::map<uint64_t, const past::Stretch*> listed_by_last_lsn_;
+  std::map<uint64_t, const past::Extent*> listed_by_last_lsn_;
   uint32_t retries_ = 0;
 };
 

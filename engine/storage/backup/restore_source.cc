@@ -109,8 +109,8 @@ Result<void> find_surviving_end(RestoreSource& source) {
   constexpr Position kNoEnd{UINT64_MAX - 1};
   const auto stored = past::Stored::open(source.directory(), kNoEnd);
   if (!stored) return stored.error();
-  for (const past::Stretch& stretch : (*stored)->files())
-    source.last = std::max(source.last, stretch.file->last);
+  for (const past::Extent& extent : (*stored)->files())
+    source.last = std::max(source.last, extent.file->last);
   HistoryReader reader(source.directory(), kNoEnd, nullptr);
   for (std::optional next = source.last.lsn() + 1; next;) {
     RecordCursor cursor{{*next, kNoEnd.lsn()}};
@@ -127,8 +127,8 @@ Result<void> find_surviving_end(RestoreSource& source) {
 Result<void> find_archive_end(RestoreSource& source) {
   const auto stored = past::Stored::open(source.directory(), source.last);
   if (!stored) return stored.error();
-  for (const past::Stretch& stretch : (*stored)->files())
-    if (stretch.range.has(source.last.lsn() + 1)) source.last = stretch.file->last;
+  for (const past::Extent& extent : (*stored)->files())
+    if (extent.range.has(source.last.lsn() + 1)) source.last = extent.file->last;
   return {};
 }
 

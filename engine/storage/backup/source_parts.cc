@@ -51,12 +51,12 @@ void merge_notes(std::vector<journal::ResizeNote>& notes,
 Result<std::vector<past::Range>> list_source_gaps(const RestoreSource& source, uint64_t last_lsn) {
   past::RangeSet held;
   for (const RestoreSource* const part : source.parts()) {
-    // Each turn passes a stretch.
+    // Each turn passes an extent.
     for (uint64_t lsn = commit::kFirstLsn; lsn <= std::min(last_lsn, part->own_last.lsn());) {
-      const auto stretch = part->history->find(lsn);
-      if (!stretch) return stretch.error();
-      if (!*stretch) break;
-      const past::Range range = past::intersect((*stretch)->range, {lsn, part->own_last.lsn()});
+      const auto extent = part->history->find(lsn);
+      if (!extent) return extent.error();
+      if (!*extent) break;
+      const past::Range range = past::intersect((*extent)->range, {lsn, part->own_last.lsn()});
       if (range.is_empty()) break;
       held.push_back(range);
       lsn = range.last + 1;

@@ -54,13 +54,13 @@ class SourceDates {
     for (const RestoreSource* const part : source_.parts()) {
       const auto found = part->history->find(lsn);
       if (!found) return found.error();
-      const past::Stretch* const stretch = *found;
-      if (!stretch || !stretch->file || !stretch->range.has(lsn)) continue;
-      if (stretch->range.first == lsn && stretch->range.last <= source_.last.lsn()) {
-        if (stretch->file->dates.count != 0) spans_.push_back({stretch->file->dates});
-        return stretch->range.last + 1;
+      const past::Extent* const extent = *found;
+      if (!extent || !extent->file || !extent->range.has(lsn)) continue;
+      if (extent->range.first == lsn && extent->range.last <= source_.last.lsn()) {
+        if (extent->file->dates.count != 0) spans_.push_back({extent->file->dates});
+        return extent->range.last + 1;
       }
-      cursor.rest.last = std::min(cursor.rest.last, stretch->range.last);
+      cursor.rest.last = std::min(cursor.rest.last, extent->range.last);
     }
     (void)!scan(cursor, spans_);  // What cannot be read is a gap.
     if (cursor.rest.first != lsn) return cursor.rest.first;

@@ -37,10 +37,9 @@ Result<void> verify_unlisted_files(const RestoreSource& source) {
     return runs.error();
   const auto stored = past::Stored::open(source.directory(), source.last);
   if (!stored) return stored.error();
-  for (const past::Stretch& stretch : (*stored)->stretches()) {
-    if (stretch.fault) return *stretch.fault;
-    if (auto sound = past::check_archive_file(*stretch.storage, *stretch.file); !sound)
-      return sound;
+  for (const past::Extent& extent : (*stored)->extents()) {
+    if (extent.fault) return *extent.fault;
+    if (auto sound = past::check_archive_file(*extent.storage, *extent.file); !sound) return sound;
   }
   warn_of_gaps(source, (*stored)->list_gaps(source.last.lsn()));
   return {};

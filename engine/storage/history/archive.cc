@@ -38,51 +38,51 @@ class ArchiveFiller {
 
   Result<void> fill(uint64_t last_lsn, std::span<const ArchiveHeader> pending = {}) {
     const bool is_own = from_.archive() && from_.archive()->describe() == to_.describe();
-    // Progress: each round passes a stretch.
+    // Progress: each round passes an extent.
     for (uint64_t next = from_.dropped_lsn() + 1; next <= last_lsn;) {
-      const Stretch* const stretch = from_.find(next);
-      if (!stretch || stretch->range.first > last_lsn) break;
-      const Range range{std::max(next, stretch->range.first),
-                        std::min(last_lsn, stretch->range.last)};
+      const Extent* const extent = from_.find(next);
+      if (!extent || extent->range.first > last_lsn) break;
+      const Range range{std::max(next, extent->range.first),
+                        std::min(last_lsn, extent->range.last)};
       next = range.last + 1;
-      if (stretch->file && is_own) continue;
+      if (extent->file && is_own) continue;
       // Damage in the archive must not keep the journal's records out of it.
-      if (stretch->fault && is_own && stretch->range.last != UINT64_MAX) continue;
-      if (stretch->fault) return *stretch->fault;
-      if (auto written = write_or_rename(*stretch, range, pending); !written) return written;
+      if (extent->fault && is_own && extent->range.last != UINT64_MAX) continue;
+      if (extent->fault) return *extent->fault;
+      if (auto written = write_or_rename(*extent, range, pending); !written) return written;
     }
     // This also covers a file whose writer died after renaming it and before syncing.
     return to_.sync_directory();
   }
 
  private:
-  Result<void> write_or_rename(const Stretch& stretch, Range rest,
+  Result<void> write_or_rename(const Extent& extent, Range rest,
                                std::span<const ArchiveHeader> pending) const {
     for (const ArchiveHeader& file : pending) {
       if (!rest.has(file.records()) ||
-          journal::digest_cell_layout(file.layout) != journal::digest_cell_layout(stretch.layout))
+          journal::digest_cell_layout(file.layout) != journal::digest_cell_layout(extent.layout))
         continue;
-      if (auto written = write(stretch, {rest.first, file.first.lsn() - 1}); !written)
+      if (auto written = write(extent, {rest.first, file.first.lsn() - 1}); !written)
         return written;
       const auto renamed = to_.rename(kPendingPrefix + file.name(), file.name());
       rest.first = renamed ? file.last.lsn() + 1 : file.first.lsn();
     }
-    return write(stretch, rest);
+    return write(extent, rest);
   }
 
-  Result<void> write(const Stretch& stretch, Range range) const {
+  Result<void> write(const Extent& extent, Range range) const {
     if (range.is_empty()) return {};
     constexpr uint64_t kRecordsBetweenLooks = 4096;
-    const auto as_in_file = [file = stretch.file](Position last) -> uint64_t {
+    const auto as_in_file = [file = extent.file](Position last) -> uint64_t {
       return file && file->last.lsn() == last.lsn() ? file->incarnation : 0;
     };
-    ArchiveWriter writer(to_, stretch.layout, book_ ? find_incarnations_in(*book_) : as_in_file);
+    ArchiveWriter writer(to_, extent.layout, book_ ? find_incarnations_in(*book_) : as_in_file);
     Result<void> added;
     uint64_t next = range.first;
     Selection wanted(range);
-    auto read = from_.read(stretch, wanted, [&](std::span<const uint64_t> record) {
+    auto read = from_.read(extent, wanted, [&](std::span<const uint64_t> record) {
       const bool is_stopped = ++next % kRecordsBetweenLooks == 0 && must_stop_ && must_stop_();
-      if (rewrite_) record = rewrite_record(stretch, record);
+      if (rewrite_) record = rewrite_record(extent, record);
       added = is_stopped ? Result<void>(Code::wait_cancelled) : writer.add(record);
       return static_cast<bool>(added);
     });
@@ -93,10 +93,10 @@ class ArchiveFiller {
     return writer.finish();
   }
 
-  std::span<const uint64_t> rewrite_record(const Stretch& stretch,
+  std::span<const uint64_t> rewrite_record(const Extent& extent,
                                            std::span<const uint64_t> words) const {
     log::unpack(words, *unpacked_);
-    rewrite_(stretch.layout, *unpacked_);
+    rewrite_(extent.layout, *unpacked_);
     log::encode(log::image_of(*unpacked_), *rewritten_);
     return rewritten_->span();
   }
@@ -111,21 +111,21 @@ class ArchiveFiller {
 };
 
 // Skips the files in `verified`, and adds the others.
-Result<ArchiveReport> verify_stretches(const Stored& stored, std::set<std::string>& verified) {
+Result<ArchiveReport> verify_extents(const Stored& stored, std::set<std::string>& verified) {
   ArchiveReport report{.dropped_lsn = stored.dropped_lsn()};
   std::vector<Range> archived;
   uint64_t last_start = 0;
-  for (const Stretch& stretch : stored.stretches()) {
-    if (stretch.fault) return *stretch.fault;
-    last_start = std::max(last_start, stretch.range.first);
-    if (!stretch.file) continue;
-    if (verified.insert(stretch.storage->describe() + "/" + stretch.name).second)
-      if (auto whole = verify_archive_file(*stretch.storage, *stretch.file); !whole)
+  for (const Extent& extent : stored.extents()) {
+    if (extent.fault) return *extent.fault;
+    last_start = std::max(last_start, extent.range.first);
+    if (!extent.file) continue;
+    if (verified.insert(extent.storage->describe() + "/" + extent.name).second)
+      if (auto whole = verify_archive_file(*extent.storage, *extent.file); !whole)
         return whole.error();
-    archived.push_back(stretch.range);
+    archived.push_back(extent.range);
     ++report.files;
-    report.bytes += stretch.file->file_bytes;
-    report.record_bytes += stretch.file->record_bytes;
+    report.bytes += extent.file->file_bytes;
+    report.record_bytes += extent.file->record_bytes;
   }
   for (const Range& run : join_ranges(archived)) report.records += run.count();
   report.gaps = stored.list_gaps(last_start);
@@ -175,8 +175,8 @@ Result<void> archive_ring(const std::string& journal_directory, const commit::St
   ArchiveWriter writer(**archive, book.mapping().header(), find_incarnations_in(book));
   const auto record = std::make_unique<log::EncodedRecord>();
   for (uint64_t lsn = std::max(log::log_floor(book), commit::kFirstLsn); lsn < end_lsn; ++lsn) {
-    const Stretch* const stretch = (*stored)->find(lsn);
-    const bool is_stored = stretch && stretch->range.has(lsn);
+    const Extent* const extent = (*stored)->find(lsn);
+    const bool is_stored = extent && extent->range.has(lsn);
     if (is_stored || log::fetch_encoded(book, lsn, *record) != log::Fetch::got) {
       // A file has no gaps, so the next record begins another.
       if (auto finished = writer.finish(); !finished) return finished;
@@ -191,7 +191,7 @@ Result<void> rewrite_history(const std::string& from, const std::string& to, Pos
                              const RewriteRecord& rewrite) {
   const auto stored = Stored::open(from, last);
   if (!stored) return stored.error();
-  const Stretch* const first = (*stored)->find(commit::kFirstLsn);
+  const Extent* const first = (*stored)->find(commit::kFirstLsn);
   if (!has_archive(from) && (!first || first->range.first > last.lsn())) return {};
   if (auto made = is_archive_active(from) ? activate_archive(to) : ensure_archive(to); !made)
     return made;
@@ -212,7 +212,7 @@ Result<ArchiveReport> verify_archive(const std::string& journal_directory, Posit
   for (ListingCache cache;;) {
     const auto stored = Stored::open(journal_directory, last, &cache);
     if (!stored) return stored.error();
-    auto report = verify_stretches(**stored, verified);
+    auto report = verify_extents(**stored, verified);
     if (report || report.error().code != Code::book_missing) return report;
   }
 }

@@ -20,8 +20,8 @@ Error lacks_record(uint64_t lsn) {
 }
 
 // Sends the records from `next` to `last`, or those before the first damage, and advances `next`.
-Result<void> send_stretch(const Stored& stored, const Stretch& stretch, uint64_t& next,
-                          uint64_t last, const MessageSink& sink) {
+Result<void> send_extent(const Stored& stored, const Extent& extent, uint64_t& next, uint64_t last,
+                         const MessageSink& sink) {
   std::vector<uint64_t> message;
   Result<void> sent;
   const auto flush = [&] {
@@ -30,7 +30,7 @@ Result<void> send_stretch(const Stored& stored, const Stretch& stretch, uint64_t
     return static_cast<bool>(sent);
   };
   Selection wanted(Range{next, last});
-  const auto read = stored.read(stretch, wanted, [&](std::span<const uint64_t> record) {
+  const auto read = stored.read(extent, wanted, [&](std::span<const uint64_t> record) {
     message.push_back(record.size());
     message.insert(message.end(), record.begin(), record.end());
     ++next;
@@ -48,22 +48,22 @@ Result<void> send_records(const std::string& journal_directory, Position committ
   const auto stored = Stored::open(journal_directory, committed);
   if (!stored) return stored.error();
   std::optional<uint64_t> sent_digest;
-  // Each round sends one stretch.
+  // Each round sends one extent.
   while (!wanted.is_empty()) {
-    const Stretch* const stretch = (*stored)->find(wanted.first);
-    if (!stretch || !stretch->range.has(wanted.first)) return lacks_record(wanted.first);
-    if (stretch->fault) return *stretch->fault;
+    const Extent* const extent = (*stored)->find(wanted.first);
+    if (!extent || !extent->range.has(wanted.first)) return lacks_record(wanted.first);
+    if (extent->fault) return *extent->fault;
     // The segments may end with the records of a deposed leader.
     const uint64_t last =
-        std::min({wanted.last, stretch->range.last, stretch->file ? UINT64_MAX : committed.lsn()});
+        std::min({wanted.last, extent->range.last, extent->file ? UINT64_MAX : committed.lsn()});
     if (last < wanted.first) return lacks_record(wanted.first);
-    const uint64_t digest = journal::digest_cell_layout(stretch->layout);
+    const uint64_t digest = journal::digest_cell_layout(extent->layout);
     if (sent_digest && digest != *sent_digest)
       return base::error_of(Code::past_missing,
                             "the layout changes at lsn " + std::to_string(wanted.first));
     if (!std::exchange(sent_digest, digest))
-      if (auto sent = sink(std::as_bytes(std::span(&stretch->layout, 1))); !sent) return sent;
-    if (auto sent = send_stretch(**stored, *stretch, wanted.first, last, sink); !sent) return sent;
+      if (auto sent = sink(std::as_bytes(std::span(&extent->layout, 1))); !sent) return sent;
+    if (auto sent = send_extent(**stored, *extent, wanted.first, last, sink); !sent) return sent;
   }
   return {};
 }

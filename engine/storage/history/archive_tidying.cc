@@ -18,16 +18,16 @@ constexpr uint64_t kSmallRecordBytes = kArchiveRecordBytesMax / 8;
 constexpr size_t kFilesInMergeMin = 8;
 constexpr const char* kTidiedName = "tidied.new";
 
-using ArchiveFiles = std::span<const Stretch* const>;
+using ArchiveFiles = std::span<const Extent* const>;
 
-bool is_small_file(const Stretch& file) { return file.file->record_bytes < kSmallRecordBytes; }
+bool is_small_file(const Extent& file) { return file.file->record_bytes < kSmallRecordBytes; }
 
-bool have_same_layout(const Stretch& a, const Stretch& b) {
+bool have_same_layout(const Extent& a, const Extent& b) {
   return a.layout.format_version == b.layout.format_version &&
          journal::digest_cell_layout(a.layout) == journal::digest_cell_layout(b.layout);
 }
 
-std::string path_of_file(const Stretch& file) { return file.storage->describe() + "/" + file.name; }
+std::string path_of_file(const Extent& file) { return file.storage->describe() + "/" + file.name; }
 
 class ArchiveTidier {
  public:
@@ -40,10 +40,10 @@ class ArchiveTidier {
     const size_t known_damage = damaged_.size();
     has_written_ = false;
     verified_.clear();
-    const std::vector<const Stretch*> files = remove_superfluous(stored);
-    for (const Stretch& file : stored.stretches())
+    const std::vector<const Extent*> files = remove_superfluous(stored);
+    for (const Extent& file : stored.extents())
       if (is_damaged(file)) mend(file);
-    for (const Stretch* const file : files)
+    for (const Extent* const file : files)
       if (file->range.first <= plan_.dropped_lsn) rewrite({&file, 1}, *file->storage);
     if (!has_written_) merge_neighbours(files);
     if (!has_written_ && stored.cold() && plan_.cold_before_ms) move_old(files, *stored.cold());
@@ -56,10 +56,10 @@ class ArchiveTidier {
     if (first_error_) first_error_ = result;
     return static_cast<bool>(result);
   }
-  Range find_kept(const Stretch& file) const {
+  Range find_kept(const Extent& file) const {
     return intersect(file.range, {plan_.dropped_lsn + 1, UINT64_MAX});
   }
-  bool is_sound(const Stretch& file) {
+  bool is_sound(const Extent& file) {
     if (verified_.contains(&file)) return true;
     if (plan_.must_stop() || damaged_.contains(path_of_file(file))) return false;
     if (check_archive_file(*file.storage, *file.file)) return verified_.insert(&file).second;
@@ -68,31 +68,31 @@ class ArchiveTidier {
     listing_->note_damage(file.range.first);
     return false;
   }
-  bool is_damaged(const Stretch& file) const {
+  bool is_damaged(const Extent& file) const {
     if (file.name.empty()) return false;
     return file.fault ? file.fault->code == Code::damaged : damaged_.contains(path_of_file(file));
   }
-  static journal::DirectoryStorage directory_of(const Stretch& file) {
+  static journal::DirectoryStorage directory_of(const Extent& file) {
     return journal::DirectoryStorage::at(file.storage->describe());
   }
 
   // Returns the remaining files in order, without those that are known to be damaged.
-  std::vector<const Stretch*> remove_superfluous(const Stored& stored) {
-    std::vector<const Stretch*> files;
-    for (const Stretch& file : stored.stretches()) {
+  std::vector<const Extent*> remove_superfluous(const Stored& stored) {
+    std::vector<const Extent*> files;
+    for (const Extent& file : stored.extents()) {
       if (!file.name.empty() && find_kept(file).is_empty())
         note(directory_of(file).remove(file.name));
       else if (file.file && !damaged_.contains(path_of_file(file)))
         files.push_back(&file);
     }
     // Of two files with the same kept records, the one without dropped records comes first.
-    std::ranges::stable_sort(files, {}, [this](const Stretch* file) {
+    std::ranges::stable_sort(files, {}, [this](const Extent* file) {
       return std::tuple(find_kept(*file).first, ~file->range.last, ~file->range.first);
     });
-    std::vector<const Stretch*> remaining;
-    const Stretch* durable = nullptr;
-    for (const Stretch* const file : files) {
-      const Stretch* const cover = remaining.empty() ? nullptr : remaining.back();
+    std::vector<const Extent*> remaining;
+    const Extent* durable = nullptr;
+    for (const Extent* const file : files) {
+      const Extent* const cover = remaining.empty() ? nullptr : remaining.back();
       if (!cover || !cover->range.has(find_kept(*file))) {
         remaining.push_back(file);
         continue;
@@ -106,12 +106,12 @@ class ArchiveTidier {
   }
 
   // Writes a damaged file again, if other files have what it has lost.
-  void mend(const Stretch& file) {
-    const auto overlaps = [&](const Stretch& other) {
+  void mend(const Extent& file) {
+    const auto overlaps = [&](const Extent& other) {
       return &other != &file && other.file && !intersect(other.range, file.range).is_empty();
     };
     if (find_kept(file).is_empty() ||
-        std::ranges::none_of(listing_->stored().stretches(), overlaps) ||
+        std::ranges::none_of(listing_->stored().extents(), overlaps) ||
         !is_first_attempt(file.range, *file.storage) || !write(file.range, *file.storage, file))
       return;
     damaged_.erase(path_of_file(file));
@@ -129,8 +129,8 @@ class ArchiveTidier {
       // No file will ever join a closed group.
       bool is_closed = false;
       while (sizes.size() < files.size()) {
-        const Stretch& last = *files[sizes.size() - 1];
-        const Stretch& next = *files[sizes.size()];
+        const Extent& last = *files[sizes.size() - 1];
+        const Extent& next = *files[sizes.size()];
         total += next.file->record_bytes;
         is_closed = !is_small_file(last) || !is_small_file(next) || !have_same_layout(last, next) ||
                     total >= kArchiveRecordBytesMax;
@@ -147,7 +147,7 @@ class ArchiveTidier {
 
   void move_old(ArchiveFiles files, const journal::Storage& cold) {
     bool is_old = false;  // A file without dates goes with the one before it.
-    for (const Stretch* const file : files) {
+    for (const Extent* const file : files) {
       const Dates& dates = file->file->dates;
       if (dates.count != 0) is_old = dates.max_ms < *plan_.cold_before_ms;
       if (!is_old || file->storage == &cold || !is_sound(*file)) continue;
@@ -160,9 +160,9 @@ class ArchiveTidier {
   bool rewrite(ArchiveFiles inputs, const journal::Storage& target) {
     const Range range{find_kept(*inputs.front()).first, inputs.back()->range.last};
     uint64_t bytes = 0;
-    for (const Stretch* const input : inputs) bytes += input->file->file_bytes;
+    for (const Extent* const input : inputs) bytes += input->file->file_bytes;
     if (!note(expect_room_to_merge(target.describe(), bytes)) ||
-        !std::ranges::all_of(inputs, [this](const Stretch* input) { return is_sound(*input); }) ||
+        !std::ranges::all_of(inputs, [this](const Extent* input) { return is_sound(*input); }) ||
         !is_first_attempt(range, target))
       return false;
     const bool is_written = note(write(range, target, *inputs.back()));
@@ -171,7 +171,7 @@ class ArchiveTidier {
   }
 
   // Precondition: the file `last` ends with the range.
-  Result<void> write(Range range, const journal::Storage& target, const Stretch& last) const {
+  Result<void> write(Range range, const journal::Storage& target, const Extent& last) const {
     CASBOOK_ASSERT(!range.is_empty() && range.last == last.range.last);
     const Position end = parse_archive_name(last.name)->last;
     constexpr uint64_t kRecordsBetweenLooks = 4096;
@@ -208,7 +208,7 @@ class ArchiveTidier {
   std::set<std::tuple<std::string, uint64_t, uint64_t>> attempts_;
   // These belong to one round.
   const Listing* listing_ = nullptr;
-  std::set<const Stretch*> verified_;
+  std::set<const Extent*> verified_;
   bool has_written_ = false;
 };
 

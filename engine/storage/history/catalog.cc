@@ -40,11 +40,11 @@ Listing::Listing(std::shared_ptr<const Stored> stored, IndexFiles index, bool is
                    contents_.index_runs.back().records.last < run.records().first);
     contents_.index_runs.push_back({run.records(), run.header().dates});
   }
-  for (const Stretch& stretch : stored_->stretches()) {
-    contents_.stored.push_back(stretch.range);
-    if (stretch.fault) contents_.unreadable.push_back(stretch.range);
-    if (stretch.file && !find_run(stretch.range))
-      contents_.unindexed_files.push_back({stretch.range, stretch.file->dates});
+  for (const Extent& extent : stored_->extents()) {
+    contents_.stored.push_back(extent.range);
+    if (extent.fault) contents_.unreadable.push_back(extent.range);
+    if (extent.file && !find_run(extent.range))
+      contents_.unindexed_files.push_back({extent.range, extent.file->dates});
   }
   contents_.stored = join_ranges(std::move(contents_.stored));
   contents_.unreadable = join_ranges(std::move(contents_.unreadable));
@@ -54,20 +54,20 @@ Result<void> Listing::read(Selection& wanted, const LayoutSink& begin, const Wor
   CASBOOK_ASSERT(!wanted.is_done());
   const uint64_t lsn = wanted.next();
   bool has_passed_any = false;
-  const auto read_from = [&](const Stretch& stretch) {
-    return stored_->read(stretch, wanted, [&](std::span<const uint64_t> record) {
-      if (!std::exchange(has_passed_any, true)) begin(stretch.layout);
+  const auto read_from = [&](const Extent& extent) {
+    return stored_->read(extent, wanted, [&](std::span<const uint64_t> record) {
+      if (!std::exchange(has_passed_any, true)) begin(extent.layout);
       return sink(record);
     });
   };
-  const Stretch* const preferred = stored_->find(lsn);
+  const Extent* const preferred = stored_->find(lsn);
   auto read = preferred ? read_from(*preferred) : Result<void>();
   if (has_passed_any) return {};
   failed_lsn_.store_relaxed(lsn);
   if (preferred && !preferred->name.empty() && !read && read.error().code == Code::damaged)
     note_damage(lsn);
   // The journal or an overlapping file may have what is damaged there.
-  for (const Stretch& other : stored_->stretches()) {
+  for (const Extent& other : stored_->extents()) {
     if (&other != preferred) (void)!read_from(other);
     if (has_passed_any) return {};
   }
@@ -140,7 +140,7 @@ Result<void> Catalog::list_again(int64_t now_ns) {
   listing_ = std::make_shared<Listing>(
       *stored, has_archive ? open_index_files(directory_, records, proven_runs_) : IndexFiles{},
       has_archive && is_archive_active(directory_));
-  const auto is_ahead = [&](const Stretch& file) { return file.range.last > end_lsn; };
+  const auto is_ahead = [&](const Extent& file) { return file.range.last > end_lsn; };
   const bool has_doubts = now_ns < changed_ns_ + kDoubtNs || listing_->index().has_undecided ||
                           !listing_->contents().unreadable.empty() ||
                           std::ranges::any_of((*stored)->files(), is_ahead);

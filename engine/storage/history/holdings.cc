@@ -83,11 +83,11 @@ Result<Holdings> read_holdings(const std::string& journal_directory, Position co
                     .committed_lsn = committed.lsn(),
                     .dropped_lsn = (*stored)->dropped_lsn(),
                     .begins_ms = (*stored)->retention().begins_ms};
-  for (const Stretch& stretch : (*stored)->stretches()) {
-    const Range kept = intersect(stretch.range, {holdings.dropped_lsn + 1, UINT64_MAX});
+  for (const Extent& extent : (*stored)->extents()) {
+    const Range kept = intersect(extent.range, {holdings.dropped_lsn + 1, UINT64_MAX});
     if (kept.is_empty()) continue;
     holdings.held.push_back(kept);
-    if (stretch.fault) holdings.damaged.push_back(kept);
+    if (extent.fault) holdings.damaged.push_back(kept);
   }
   holdings.held = join_ranges(std::move(holdings.held));
   holdings.damaged = join_ranges(std::move(holdings.damaged));

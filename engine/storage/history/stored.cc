@@ -45,7 +45,7 @@ Result<bool> is_of_single_host(const journal::Storage& storage) {
   return state && state->cluster == 0;
 }
 
-Error describe_foreign(const Stretch& file, const std::string& what) {
+Error describe_foreign(const Extent& file, const std::string& what) {
   return base::error_of(Code::foreign_journal, file.storage->describe() + "/" + file.name + " " +
                                                    what + ". Move it out of the archive");
 }
@@ -93,16 +93,16 @@ Result<void> Stored::list_files(const journal::Storage& storage, const ListingCa
     const auto known = cache.headers.find(path);
     const auto header =
         known == cache.headers.end() ? read_archive_header(storage, name) : known->second;
-    Stretch stretch{
+    Extent extent{
         .range = {bounds->first.lsn(), bounds->last.lsn()}, .storage = &storage, .name = name};
     if (header) {
-      stretch.layout = header->layout;
-      stretch.file = &headers_.emplace(path, *header).first->second;
+      extent.layout = header->layout;
+      extent.file = &headers_.emplace(path, *header).first->second;
     } else {
-      stretch.fault = header.error();
+      extent.fault = header.error();
       is_outdated |= has_vanished(header);
     }
-    stretches_.push_back(std::move(stretch));
+    extents_.push_back(std::move(extent));
   }
   if (is_outdated)
     return base::error_of(Code::book_missing, storage.describe() + " keeps changing");
@@ -122,24 +122,24 @@ Result<void> Stored::list_cold_files(const ListingCache& cache) {
 
 // A merged file comes before its inputs, and a cold file before its original.
 void Stored::sort_files() {
-  std::ranges::sort(stretches_, {}, [this](const Stretch& one) {
+  std::ranges::sort(extents_, {}, [this](const Extent& one) {
     return std::tuple(!one.file, one.range.first, ~one.range.last, one.storage != cold_.get());
   });
   uint64_t reach = 0;
-  for (const Stretch& stretch : stretches_) {
-    reach = std::max(reach, stretch.range.last);
-    if (stretch.file) file_reaches_.push_back(reach);
+  for (const Extent& extent : extents_) {
+    reach = std::max(reach, extent.range.last);
+    if (extent.file) file_reaches_.push_back(reach);
   }
 }
 
 // Refuses a file that contradicts a checkpoint or the next file.
 Result<void> Stored::expect_one_history(std::span<const Landmark> checkpoints) const {
   const std::string what = "belongs to another book, or has records that a restore discarded";
-  for (const Stretch& stretch : files()) {
+  for (const Extent& extent : files()) {
     for (const Landmark& checkpoint : checkpoints)
-      if (stretch.layout.geometry.hash_seed != checkpoint.layout.geometry.hash_seed ||
-          !is_of_same_history(stretch.file->last, checkpoint.position))
-        return describe_foreign(stretch, what);
+      if (extent.layout.geometry.hash_seed != checkpoint.layout.geometry.hash_seed ||
+          !is_of_same_history(extent.file->last, checkpoint.position))
+        return describe_foreign(extent, what);
   }
   for (size_t i = 1; i < files().size(); ++i)
     if (!is_of_same_history(files()[i - 1].file->last, files()[i].file->first))
@@ -155,8 +155,7 @@ void Stored::add_resized_journal(Position last, std::vector<Landmark> landmarks,
   bool may_be_kept = true;
   if (!cache.layouts) {
     const auto is_ahead = [&](const Landmark& mark) { return mark.position.lsn() > last.lsn(); };
-    for (const Stretch& stretch : files())
-      landmarks.push_back({stretch.file->last, stretch.layout});
+    for (const Extent& extent : files()) landmarks.push_back({extent.file->last, extent.layout});
     may_be_kept = std::erase_if(landmarks, is_ahead) == 0;
     cache.layouts = find_journal_layouts(*journal_, segments_, {rest.first, last.lsn()}, landmarks);
     may_be_kept &= cache.layouts->searched.last >= last.lsn() && !cache.layouts->parts.empty() &&
@@ -165,9 +164,9 @@ void Stored::add_resized_journal(Position last, std::vector<Landmark> landmarks,
   const JournalLayouts& layouts = *cache.layouts;
   for (const JournalLayouts::Part& part : layouts.parts)
     if (const Range range = intersect(part.range, rest); !range.is_empty())
-      stretches_.push_back({range, part.layout});
+      extents_.push_back({range, part.layout});
   if (!layouts.failure)
-    stretches_.push_back(
+    extents_.push_back(
         {.range = {layouts.searched.last + 1, UINT64_MAX}, .fault = layouts.failure.error()});
   is_provisional_ = !may_be_kept;
   if (is_provisional_) cache.layouts.reset();
@@ -206,28 +205,28 @@ Result<void> Stored::list(Position last, ListingCache& cache) {
   cache.headers = headers_;
   const uint64_t archived_lsn = file_reaches_.empty() ? 0 : file_reaches_.back();
   if (!segments)
-    stretches_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = segments.error()});
+    extents_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = segments.error()});
   else if (may_have_orders && landmarks.empty())
     // The archive alone may end with the layout from before such a resize.
-    stretches_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = header_fault.error()});
+    extents_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = header_fault.error()});
   else if (!is_single)
     // Searching a single host's segments for orders could give them that outdated layout too.
-    stretches_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = is_single.error()});
+    extents_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = is_single.error()});
   else if (may_have_orders && !segments_.empty())
     add_resized_journal(last, std::move(landmarks), cache);
   else if (!segments_.empty())
-    stretches_.push_back(
+    extents_.push_back(
         {{segments_[0].header.next_lsn, UINT64_MAX}, segments_[0].header.shape.header});
   // Any gap may be in the directory that cannot be read.
   if (!cold_state_)
     for (const Range& gap : list_gaps(last.lsn()))
-      stretches_.push_back({.range = gap, .fault = cold_state_.error()});
+      extents_.push_back({.range = gap, .fault = cold_state_.error()});
   return {};
 }
 
 std::vector<Range> Stored::list_gaps(uint64_t last_lsn) const {
   std::vector<Range> ranges{{last_lsn + 1, UINT64_MAX}};
-  for (const Stretch& stretch : stretches_) ranges.push_back(stretch.range);
+  for (const Extent& extent : extents_) ranges.push_back(extent.range);
   std::vector<Range> gaps;
   uint64_t reach = dropped_lsn();
   for (const Range& run : join_ranges(std::move(ranges))) {
@@ -238,48 +237,48 @@ std::vector<Range> Stored::list_gaps(uint64_t last_lsn) const {
 }
 
 uint64_t Stored::find_unarchived(uint64_t lsn) const {
-  for (const Stretch& file : files())
+  for (const Extent& file : files())
     if (file.range.has(lsn)) lsn = file.range.last + 1;
   return lsn;
 }
 
 Result<void> Stored::expect_history_of(const commit::Store& book, Position last) const {
   const log::Ancestry ancestry(book);
-  for (const Stretch& stretch : files()) {
-    const ArchiveHeader& file = *stretch.file;
+  for (const Extent& extent : files()) {
+    const ArchiveHeader& file = *extent.file;
     // A follower may have been given files that are ahead of its book.
     const bool is_reached = file.last.lsn() <= last.lsn();
     if (file.layout.geometry.hash_seed != book.mapping().geometry().hash_seed ||
         ancestry.excludes(is_reached || !book.is_replicated() ? file.incarnation : 0, file.last) ||
         (file.last.term() < last.term() &&
          log::standing_of(book, file.last) == log::Standing::undone))
-      return describe_foreign(stretch, "has records that are not in this book's history");
+      return describe_foreign(extent, "has records that are not in this book's history");
   }
   return {};
 }
 
-const Stretch* Stored::find(uint64_t lsn) const {
+const Extent* Stored::find(uint64_t lsn) const {
   // Files are in the order of their first records, and may overlap.
   const auto file =
       static_cast<size_t>(std::ranges::lower_bound(file_reaches_, lsn) - file_reaches_.begin());
-  const auto rank = [lsn](const Stretch& stretch) {
-    return std::pair(std::max(stretch.range.first, lsn), stretch.fault.has_value());
+  const auto rank = [lsn](const Extent& extent) {
+    return std::pair(std::max(extent.range.first, lsn), extent.fault.has_value());
   };
-  const Stretch* best = file < files().size() ? &stretches_[file] : nullptr;
-  for (const Stretch& stretch : std::span(stretches_).subspan(files().size()))
-    if (stretch.range.last >= lsn && (!best || rank(stretch) < rank(*best))) best = &stretch;
+  const Extent* best = file < files().size() ? &extents_[file] : nullptr;
+  for (const Extent& extent : std::span(extents_).subspan(files().size()))
+    if (extent.range.last >= lsn && (!best || rank(extent) < rank(*best))) best = &extent;
   return best;
 }
 
-Result<void> Stored::read(const Stretch& stretch, Selection& wanted, const WordSink& sink) const {
-  if (!wanted.has_next_in(stretch.range)) return {};
-  CASBOOK_ASSERT(!stretch.file || (stretch.storage && !stretch.fault));
-  if (stretch.fault) return *stretch.fault;
-  if (stretch.file) return read_archive_file(*stretch.storage, *stretch.file, wanted, sink);
+Result<void> Stored::read(const Extent& extent, Selection& wanted, const WordSink& sink) const {
+  if (!wanted.has_next_in(extent.range)) return {};
+  CASBOOK_ASSERT(!extent.file || (extent.storage && !extent.fault));
+  if (extent.fault) return *extent.fault;
+  if (extent.file) return read_archive_file(*extent.storage, *extent.file, wanted, sink);
   journal::EntryReader reader = read_entries_from(*journal_, segments_, wanted.next());
   const auto offsets = journal::EntryOffsets::share(journal_->describe());
   // Never uses the entry behind the last wanted record, which may be half written.
-  while (wanted.has_next_in(stretch.range)) {
+  while (wanted.has_next_in(extent.range)) {
     if (auto jumped = reader.try_jump(offsets->find(wanted.next()), wanted.next()); !jumped)
       return jumped;
     if (auto skipped = reader.skip_to(wanted.next()); !skipped) return skipped;

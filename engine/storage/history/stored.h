@@ -12,7 +12,7 @@
 namespace casbook::past {
 
 // A file of the archive, or the journal's records between two resizes.
-struct Stretch {
+struct Extent {
   Range range;  // the journal's last one has no end
   arena::FixedHeader layout{};
   const ArchiveHeader* file = nullptr;
@@ -46,14 +46,14 @@ class Stored {
   // Errors: foreign_journal.
   Result<void> expect_history_of(const commit::Store& book, Position last) const;
 
-  // Returns a stretch that has `lsn`, or else the next one, or null. It prefers one without a
+  // Returns an extent that has `lsn`, or else the next one, or null. It prefers one without a
   // fault, and among those a file of the archive.
-  const Stretch* find(uint64_t lsn) const;
-  // Passes on wanted records for as long as `stretch` has the next one. The journal may end before
-  // its stretch.
-  Result<void> read(const Stretch& stretch, Selection& wanted, const WordSink& sink) const;
+  const Extent* find(uint64_t lsn) const;
+  // Passes on wanted records for as long as `extent` has the next one. The journal may end before
+  // its extent.
+  Result<void> read(const Extent& extent, Selection& wanted, const WordSink& sink) const;
 
-  const std::vector<Stretch>& stretches() const { return stretches_; }
+  const std::vector<Extent>& extents() const { return extents_; }
   const journal::Storage* archive() const { return archive_.get(); }
   // Returns the directory of old files, or null.
   const journal::Storage* cold() const { return cold_.get(); }
@@ -64,13 +64,11 @@ class Stored {
   uint64_t dropped_lsn() const { return retention_.dropped_lsn; }
   // Returns whether the layouts may be wrong for records after those that were asked for.
   bool is_provisional() const { return is_provisional_; }
-  // Returns the stretches that have a `file`, in the order of their first records.
-  std::span<const Stretch> files() const {
-    return std::span(stretches_).first(file_reaches_.size());
-  }
+  // Returns the extents that have a `file`, in the order of their first records.
+  std::span<const Extent> files() const { return std::span(extents_).first(file_reaches_.size()); }
   // Returns the first LSN from `lsn` on that is in none of files().
   uint64_t find_unarchived(uint64_t lsn) const;
-  // Returns the records up to `last_lsn` that are neither in a stretch nor dropped.
+  // Returns the records up to `last_lsn` that are neither in an extent nor dropped.
   std::vector<Range> list_gaps(uint64_t last_lsn) const;
 
  private:
@@ -89,7 +87,7 @@ class Stored {
   bool is_provisional_ = false;
   std::vector<journal::Segment> segments_;
   std::map<std::string, ArchiveHeader> headers_;  // by path
-  std::vector<Stretch> stretches_;                // begins with files()
+  std::vector<Extent> extents_;                   // begins with files()
   std::vector<uint64_t> file_reaches_;  // the last LSN in each file and all files before it
 };
 

@@ -22,11 +22,11 @@ using book::HoldTable;
 // be refunded twice, because its sums may be gone.
 Result<uint64_t> find_first_above_floor(commit::WordImage floor, const past::Stored& history) {
   uint64_t first = floor.version;
-  for (const past::Stretch& stretch : history.stretches()) {
-    if (stretch.range.first >= Position{first}.lsn()) continue;
-    if (stretch.file && stretch.file->last.value < floor.value) continue;
-    past::Selection wanted({stretch.range.first, Position{first}.lsn()});
-    const auto read = history.read(stretch, wanted, [&](std::span<const uint64_t> record) {
+  for (const past::Extent& extent : history.extents()) {
+    if (extent.range.first >= Position{first}.lsn()) continue;
+    if (extent.file && extent.file->last.value < floor.value) continue;
+    past::Selection wanted({extent.range.first, Position{first}.lsn()});
+    const auto read = history.read(extent, wanted, [&](std::span<const uint64_t> record) {
       const uint64_t position = record[2];
       if (position >= floor.value) first = std::min(first, position);
       return position < floor.value;

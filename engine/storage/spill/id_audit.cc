@@ -62,8 +62,8 @@ class IdAuditor {
     if (auto opened = open_book(); !opened) return opened.error();
     if (auto read = find_duplicates(); !read) return read.error();
     // A read can list the history again.
-    for (const auto stretches = timeline_.runs(); const past::Range& stretch : stretches)
-      if (auto read = compare(past::intersect(stretch, {1, timeline_.end().lsn()})); !read)
+    for (const auto extents = timeline_.runs(); const past::Range& extent : extents)
+      if (auto read = compare(past::intersect(extent, {1, timeline_.end().lsn()})); !read)
         return read.error();
     expired_ = std::max(expired_, core_.ids.age().peek_horizon());
     for (const auto& [position, problem] : problems_)

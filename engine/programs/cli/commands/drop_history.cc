@@ -92,7 +92,7 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
 
 // The file that has both dropped and kept records is written again, which a full disk may prevent.
 Result<void> await_deletion(const Book& book, const HistoryLoss& loss, bool is_disk_full) {
-  const auto is_left = [&](const past::Stretch& file) {
+  const auto is_left = [&](const past::Extent& file) {
     return !file.name.empty() &&
            (is_disk_full ? file.range.last : file.range.first) <= loss.last_lsn;
   };
@@ -101,7 +101,7 @@ Result<void> await_deletion(const Book& book, const HistoryLoss& loss, bool is_d
     const auto stored = past::Stored::open(loss.directory, {}, &cache);
     if (!stored) return stored.error();
     if (!(*stored)->cold_state()) return (*stored)->cold_state();
-    if (std::ranges::none_of((*stored)->stretches(), is_left)) return {};
+    if (std::ranges::none_of((*stored)->extents(), is_left)) return {};
     if (!api::is_daemon_alive(*BookAccess::core_of(book))) break;
     std::this_thread::sleep_for(kDropPause);
   }

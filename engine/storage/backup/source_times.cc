@@ -20,7 +20,7 @@ class SourceDates {
       if (!next) return next.error();
       lsn = *next;
     }
-    add_landmarks();
+    add_layout_points();
     const auto cut =
         past::find_cut_among(spans_, time_ms_, std::bind_front(&SourceDates::split, this));
     if (!cut) return cut.error();
@@ -69,15 +69,15 @@ class SourceDates {
     return next;
   }
 
-  void add_landmarks() {
-    std::map<uint64_t, int64_t> landmarks;
+  void add_layout_points() {
+    std::map<uint64_t, int64_t> layout_points;
     for (const Start& start : source_.starts)
-      landmarks[start.position().lsn()] = static_cast<int64_t>(start.header.created_ms);
+      layout_points[start.position().lsn()] = static_cast<int64_t>(start.header.created_ms);
     if (source_.retention.begins_ms != 0)
-      landmarks[source_.retention.dropped_lsn] = source_.retention.begins_ms - 1;
-    for (const auto& landmark : landmarks)
-      if (std::ranges::any_of(gaps_, [&](past::Range gap) { return gap.has(landmark.first); }))
-        past::add_landmark(spans_, landmark.first, landmark.second);
+      layout_points[source_.retention.dropped_lsn] = source_.retention.begins_ms - 1;
+    for (const auto& layout_point : layout_points)
+      if (std::ranges::any_of(gaps_, [&](past::Range gap) { return gap.has(layout_point.first); }))
+        past::add_layout_point(spans_, layout_point.first, layout_point.second);
   }
 
   const RestoreSource& source_;

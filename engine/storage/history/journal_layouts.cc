@@ -51,11 +51,12 @@ std::optional<arena::FixedHeader> plan_layout(const journal::ResizeOrder& order,
   return journal::shape_of(*request)->header;
 }
 
-std::optional<arena::FixedHeader> find_layout(const Era& era, std::span<const Landmark> landmarks,
+std::optional<arena::FixedHeader> find_layout(const Era& era,
+                                              std::span<const LayoutPoint> layout_points,
                                               const journal::BookShape& of_segments) {
   const Range same{era.range.first - (era.order ? 0 : 1), era.range.last};
-  for (const Landmark& landmark : landmarks)
-    if (same.has(landmark.position.lsn())) return landmark.layout;
+  for (const LayoutPoint& layout_point : layout_points)
+    if (same.has(layout_point.position.lsn())) return layout_point.layout;
   if (era.order) return plan_layout(*era.order, of_segments);
   if (era.range.first <= commit::kFirstLsn) return of_segments.header;
   return {};
@@ -65,7 +66,7 @@ std::optional<arena::FixedHeader> find_layout(const Era& era, std::span<const La
 
 JournalLayouts find_journal_layouts(const journal::Storage& storage,
                                     std::span<const journal::Segment> segments, Range records,
-                                    std::span<const Landmark> landmarks) {
+                                    std::span<const LayoutPoint> layout_points) {
   CASBOOK_ASSERT(!segments.empty() && records.first >= segments.front().header.next_lsn);
   JournalLayouts found{.searched = {records.first, records.first - 1}};
   std::vector<Era> eras{{{records.first, UINT64_MAX}}};
@@ -73,7 +74,7 @@ JournalLayouts find_journal_layouts(const journal::Storage& storage,
                              found.searched, eras);
   if (!found.failure) eras.back().range.last = found.searched.last;
   for (const Era& era : eras) {
-    const auto layout = find_layout(era, landmarks, segments.front().header.shape);
+    const auto layout = find_layout(era, layout_points, segments.front().header.shape);
     if (layout && !era.range.is_empty()) found.parts.push_back({era.range, *layout});
   }
   return found;

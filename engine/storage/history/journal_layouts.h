@@ -9,7 +9,7 @@
 namespace casbook::past {
 
 // A position of this book, and the layout that the book had there.
-struct Landmark {
+struct LayoutPoint {
   Position position;
   arena::FixedHeader layout;
 };
@@ -28,7 +28,7 @@ struct JournalLayouts {
 // Reads the entries that have the committed `records`. Precondition: there is a segment.
 JournalLayouts find_journal_layouts(const journal::Storage& storage,
                                     std::span<const journal::Segment> segments, Range records,
-                                    std::span<const Landmark> landmarks);
+                                    std::span<const LayoutPoint> layout_points);
 
 // Returns a reader that passes over damage before that record.
 journal::EntryReader read_entries_from(const journal::Storage& storage,

@@ -133,10 +133,10 @@ void Stored::sort_files() {
 }
 
 // Refuses a file that contradicts a checkpoint or the next file.
-Result<void> Stored::expect_one_history(std::span<const Landmark> checkpoints) const {
+Result<void> Stored::expect_one_history(std::span<const LayoutPoint> checkpoints) const {
   const std::string what = "belongs to another book, or has records that a restore discarded";
   for (const Extent& extent : files()) {
-    for (const Landmark& checkpoint : checkpoints)
+    for (const LayoutPoint& checkpoint : checkpoints)
       if (extent.layout.geometry.hash_seed != checkpoint.layout.geometry.hash_seed ||
           !is_of_same_history(extent.file->last, checkpoint.position))
         return describe_foreign(extent, what);
@@ -148,16 +148,18 @@ Result<void> Stored::expect_one_history(std::span<const Landmark> checkpoints) c
 }
 
 // Leaves out what is archived, because finding the layouts takes a scan.
-void Stored::add_resized_journal(Position last, std::vector<Landmark> landmarks,
+void Stored::add_resized_journal(Position last, std::vector<LayoutPoint> layout_points,
                                  ListingCache& cache) {
   const Range rest{find_unarchived(segments_.front().header.next_lsn), UINT64_MAX};
   if (cache.layouts && cache.layouts->searched.first > rest.first) cache.layouts.reset();
   bool may_be_kept = true;
   if (!cache.layouts) {
-    const auto is_ahead = [&](const Landmark& mark) { return mark.position.lsn() > last.lsn(); };
-    for (const Extent& extent : files()) landmarks.push_back({extent.file->last, extent.layout});
-    may_be_kept = std::erase_if(landmarks, is_ahead) == 0;
-    cache.layouts = find_journal_layouts(*journal_, segments_, {rest.first, last.lsn()}, landmarks);
+    const auto is_ahead = [&](const LayoutPoint& mark) { return mark.position.lsn() > last.lsn(); };
+    for (const Extent& extent : files())
+      layout_points.push_back({extent.file->last, extent.layout});
+    may_be_kept = std::erase_if(layout_points, is_ahead) == 0;
+    cache.layouts =
+        find_journal_layouts(*journal_, segments_, {rest.first, last.lsn()}, layout_points);
     may_be_kept &= cache.layouts->searched.last >= last.lsn() && !cache.layouts->parts.empty() &&
                    cache.layouts->parts.back().range.last == UINT64_MAX;
   }
@@ -187,7 +189,7 @@ Result<void> Stored::list(Position last, ListingCache& cache) {
     return hot ? cold_state_ : hot;
   }
   sort_files();
-  std::vector<Landmark> landmarks;
+  std::vector<LayoutPoint> layout_points;
   bool may_have_orders = false;
   Result<void> header_fault;
   for (const std::string& name : *checkpoints) {
@@ -195,25 +197,25 @@ Result<void> Stored::list(Position last, ListingCache& cache) {
     if (has_vanished(header)) return header.error();
     if (!header) header_fault = header.error();
     may_have_orders |= !header || header->shape.is_resized();
-    if (header) landmarks.push_back({{header->position}, header->shape.header});
+    if (header) layout_points.push_back({{header->position}, header->shape.header});
   }
   // A single host begins new segments at a resize, and logs no order.
   const auto is_single = may_have_orders ? is_of_single_host(*journal_) : Result(false);
   if (is_single && *is_single) may_have_orders = false;
   cache.headers.clear();
-  if (auto one = expect_one_history(landmarks); !one) return one;
+  if (auto one = expect_one_history(layout_points); !one) return one;
   cache.headers = headers_;
   const uint64_t archived_lsn = file_reaches_.empty() ? 0 : file_reaches_.back();
   if (!segments)
     extents_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = segments.error()});
-  else if (may_have_orders && landmarks.empty())
+  else if (may_have_orders && layout_points.empty())
     // The archive alone may end with the layout from before such a resize.
     extents_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = header_fault.error()});
   else if (!is_single)
     // Searching a single host's segments for orders could give them that outdated layout too.
     extents_.push_back({.range = {archived_lsn + 1, UINT64_MAX}, .fault = is_single.error()});
   else if (may_have_orders && !segments_.empty())
-    add_resized_journal(last, std::move(landmarks), cache);
+    add_resized_journal(last, std::move(layout_points), cache);
   else if (!segments_.empty())
     extents_.push_back(
         {{segments_[0].header.next_lsn, UINT64_MAX}, segments_[0].header.shape.header});

@@ -76,8 +76,9 @@ class Stored {
   Result<void> list_files(const journal::Storage& storage, const ListingCache& cache);
   Result<void> list_cold_files(const ListingCache& cache);
   void sort_files();
-  Result<void> expect_one_history(std::span<const Landmark> checkpoints) const;
-  void add_resized_journal(Position last, std::vector<Landmark> landmarks, ListingCache& cache);
+  Result<void> expect_one_history(std::span<const LayoutPoint> checkpoints) const;
+  void add_resized_journal(Position last, std::vector<LayoutPoint> layout_points,
+                           ListingCache& cache);
 
   std::unique_ptr<journal::Storage> journal_;
   std::unique_ptr<journal::Storage> archive_;

@@ -46,7 +46,7 @@ Result<void> CutSearch::open() {
   }
   const Contents& contents = timeline_.contents();
   if (contents.begins_ms != 0 && !timeline_.has({contents.dropped_lsn, contents.dropped_lsn}))
-    add_landmark(spans_, contents.dropped_lsn, contents.begins_ms - 1);
+    add_layout_point(spans_, contents.dropped_lsn, contents.begins_ms - 1);
   return {};
 }
 
@@ -63,11 +63,11 @@ Result<Cut> CutSearch::find(int64_t time_ms) {
   return cut;
 }
 
-void add_landmark(std::vector<DateSpan>& spans, uint64_t lsn, int64_t time_ms) {
-  DateSpan landmark{.dates = {}, .is_even = true};
-  landmark.dates.add(lsn, time_ms);
+void add_layout_point(std::vector<DateSpan>& spans, uint64_t lsn, int64_t time_ms) {
+  DateSpan layout_point{.dates = {}, .is_even = true};
+  layout_point.dates.add(lsn, time_ms);
   const auto is_later = [lsn](const DateSpan& span) { return span.dates.first_lsn > lsn; };
-  if (time_ms != 0) spans.insert(std::ranges::find_if(spans, is_later), landmark);
+  if (time_ms != 0) spans.insert(std::ranges::find_if(spans, is_later), layout_point);
 }
 
 }  // namespace casbook::past

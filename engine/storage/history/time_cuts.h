@@ -29,6 +29,6 @@ class CutSearch {
 };
 
 // Adds a record that the history lacks, but of which a date is known, in the order of the LSNs.
-void add_landmark(std::vector<DateSpan>& spans, uint64_t lsn, int64_t time_ms);
+void add_layout_point(std::vector<DateSpan>& spans, uint64_t lsn, int64_t time_ms);
 
 }  // namespace casbook::past

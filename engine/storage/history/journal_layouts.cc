@@ -10,14 +10,14 @@ namespace casbook::past {
 namespace {
 
 // The records from an order to resize up to the next one.
-struct Era {
+struct LayoutSection {
   Range range;
   std::optional<journal::ResizeOrder> order{};
 };
 
-// Splits the last era at each order up to `last_lsn`, and extends `searched`.
-Result<void> split_eras(journal::EntryReader reader, uint64_t last_lsn, Range& searched,
-                        std::vector<Era>& eras) {
+// Splits the last section at each order up to `last_lsn`, and extends `searched`.
+Result<void> split_sections(journal::EntryReader reader, uint64_t last_lsn, Range& searched,
+                            std::vector<LayoutSection>& sections) {
   while (searched.last < last_lsn) {
     if (auto skipped = reader.skip_to(searched.last + 1); !skipped) return skipped;
     const auto entry = reader.next();
@@ -25,8 +25,8 @@ Result<void> split_eras(journal::EntryReader reader, uint64_t last_lsn, Range& s
     if (!*entry) break;
     if (reader.end().next_lsn <= searched.first) continue;
     if (const auto order = journal::decode_resize_order((*entry)->body)) {
-      eras.back().range.last = searched.last;
-      eras.push_back({{searched.last + 1, UINT64_MAX}, order});
+      sections.back().range.last = searched.last;
+      sections.push_back({{searched.last + 1, UINT64_MAX}, order});
     }
     searched.last = reader.end().next_lsn - 1;
   }
@@ -51,14 +51,14 @@ std::optional<arena::FixedHeader> plan_layout(const journal::ResizeOrder& order,
   return journal::shape_of(*request)->header;
 }
 
-std::optional<arena::FixedHeader> find_layout(const Era& era,
+std::optional<arena::FixedHeader> find_layout(const LayoutSection& section,
                                               std::span<const LayoutPoint> layout_points,
                                               const journal::BookShape& of_segments) {
-  const Range same{era.range.first - (era.order ? 0 : 1), era.range.last};
+  const Range same{section.range.first - (section.order ? 0 : 1), section.range.last};
   for (const LayoutPoint& layout_point : layout_points)
     if (same.has(layout_point.position.lsn())) return layout_point.layout;
-  if (era.order) return plan_layout(*era.order, of_segments);
-  if (era.range.first <= commit::kFirstLsn) return of_segments.header;
+  if (section.order) return plan_layout(*section.order, of_segments);
+  if (section.range.first <= commit::kFirstLsn) return of_segments.header;
   return {};
 }
 
@@ -69,13 +69,13 @@ JournalLayouts find_journal_layouts(const journal::Storage& storage,
                                     std::span<const LayoutPoint> layout_points) {
   CASBOOK_ASSERT(!segments.empty() && records.first >= segments.front().header.next_lsn);
   JournalLayouts found{.searched = {records.first, records.first - 1}};
-  std::vector<Era> eras{{{records.first, UINT64_MAX}}};
-  found.failure = split_eras(read_entries_from(storage, segments, records.first), records.last,
-                             found.searched, eras);
-  if (!found.failure) eras.back().range.last = found.searched.last;
-  for (const Era& era : eras) {
-    const auto layout = find_layout(era, layout_points, segments.front().header.shape);
-    if (layout && !era.range.is_empty()) found.parts.push_back({era.range, *layout});
+  std::vector<LayoutSection> sections{{{records.first, UINT64_MAX}}};
+  found.failure = split_sections(read_entries_from(storage, segments, records.first), records.last,
+                                 found.searched, sections);
+  if (!found.failure) sections.back().range.last = found.searched.last;
+  for (const LayoutSection& section : sections) {
+    const auto layout = find_layout(section, layout_points, segments.front().header.shape);
+    if (layout && !section.range.is_empty()) found.parts.push_back({section.range, *layout});
   }
   return found;
 }

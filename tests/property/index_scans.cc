@@ -7,11 +7,11 @@
 #include <gtest/gtest.h>
 
 #include "history/account_page.h"
+#include "history/book_history.h"
 #include "history/index/index_files.h"
 #include "history/index/indexer.h"
 #include "history/index/run_part.h"
 #include "history/journal_pass.h"
-#include "history/past.h"
 #include "property/support/random_journal.h"
 #include "support/run_settings.h"
 
@@ -58,7 +58,7 @@ struct Statement {
 
 class IndexScans : public testing::Test {
  protected:
-  past::Past open_past() const {
+  past::BookHistory open_history() const {
     auto timeline = std::make_unique<past::Timeline>(std::make_shared<past::Catalog>(core_));
     must(timeline->open());
     return {journal_.book().attach(), std::move(timeline)};
@@ -84,18 +84,19 @@ class IndexScans : public testing::Test {
     return runs;
   }
 
-  static Statement read_statement(past::Past& past, Account account) {
+  static Statement read_statement(past::BookHistory& history, Account account) {
     Statement statement;
-    must(past.read_records_of(account, past.unbroken(), [&](const LogRecord& record) {
+    must(history.read_records_of(account, history.unbroken(), [&](const LogRecord& record) {
       if (has_posting(record, account)) statement.postings.push_back(record.position.lsn());
       return true;
     }));
-    must(past.read_movements({.account = account}, past.unbroken(), [&](const auto& movement) {
-      statement.movements.push_back(movement.record.position.lsn());
-      return true;
-    }));
-    const past::PageRequest page{account, {1, past.end().lsn()}, true, 500, never_stops};
-    statement.newest_page = must(past::read_account_page(past.timeline(), page)).records;
+    must(
+        history.read_movements({.account = account}, history.unbroken(), [&](const auto& movement) {
+          statement.movements.push_back(movement.record.position.lsn());
+          return true;
+        }));
+    const past::PageRequest page{account, {1, history.end().lsn()}, true, 500, never_stops};
+    statement.newest_page = must(past::read_account_page(history.timeline(), page)).records;
     return statement;
   }
 
@@ -107,7 +108,7 @@ TEST_F(IndexScans, CoverEveryKindOfPayment) {
   std::map<PaymentKind, int> executed;
   int lists = 0;
   int refusals = 0;
-  past::Past unindexed = open_past();
+  past::BookHistory unindexed = open_history();
   must(unindexed.read_records(unindexed.unbroken(), [&](const LogRecord& record) {
     lists += !record.linked.empty();
     for (const PaymentInfo& payment : list_payments(record))
@@ -125,7 +126,7 @@ TEST_F(IndexScans, CoverEveryKindOfPayment) {
 
 TEST_F(IndexScans, GiveTheSameStatements) {
   std::vector<Statement> scanned;
-  past::Past unindexed = open_past();
+  past::BookHistory unindexed = open_history();
   size_t idle_postings = 0;
   for (const Account account : journal_.accounts()) {
     const Statement& statement = scanned.emplace_back(read_statement(unindexed, account));
@@ -136,7 +137,7 @@ TEST_F(IndexScans, GiveTheSameStatements) {
   past::JournalPass pass = make_pass(kNeverParallel);
   for (past::JournalPass* const source : {&pass, static_cast<past::JournalPass*>(nullptr)}) {
     index_anew(source);
-    past::Past indexed = open_past();
+    past::BookHistory indexed = open_history();
     for (const past::IndexPart& part : past::Index(indexed.timeline()).list_parts())
       ASSERT_TRUE(part.is_indexed);
     for (size_t i = 0; i < scanned.size(); ++i)
@@ -172,7 +173,7 @@ class GarbledSource final : public past::Source {
 
 TEST_F(IndexScans, GiveTheSameStatementIfTheIndexAnswersOutOfOrderOrOutOfRange) {
   index_anew(nullptr);
-  past::Past indexed = open_past();
+  past::BookHistory indexed = open_history();
   const Account account = journal_.accounts()[0];
   const Statement expected = read_statement(indexed, account);
   ASSERT_GT(expected.movements.size(), 1u);
@@ -181,7 +182,8 @@ TEST_F(IndexScans, GiveTheSameStatementIfTheIndexAnswersOutOfOrderOrOutOfRange) 
                                                   [](Lsns& lsns) { lsns = {UINT64_MAX}; }};
   for (const auto& garble : garblings) {
     const auto source = std::make_shared<GarbledSource>(listing, garble);
-    past::Past garbled(journal_.book().attach(), std::make_unique<past::Timeline>(core_, source));
+    past::BookHistory garbled(journal_.book().attach(),
+                              std::make_unique<past::Timeline>(core_, source));
     EXPECT_TRUE(read_statement(garbled, account) == expected);
   }
 }
@@ -191,7 +193,7 @@ TEST_F(IndexScans, FindTheSameRecordsOfAnId) {
   for (size_t i = 0; i < journal_.ids().size(); i += journal_.ids().size() / 150)
     ids.push_back(journal_.ids()[i]);
   std::vector<Lsns> scanned(ids.size());
-  past::Past unindexed = open_past();
+  past::BookHistory unindexed = open_history();
   must(unindexed.read_records(unindexed.unbroken(), [&](const LogRecord& record) {
     for (size_t i = 0; i < ids.size(); ++i)
       if (names_id(record, ids[i])) scanned[i].push_back(record.position.lsn());
@@ -200,7 +202,7 @@ TEST_F(IndexScans, FindTheSameRecordsOfAnId) {
   EXPECT_GT(std::ranges::count_if(scanned, [](const Lsns& lsns) { return lsns.size() > 1; }), 10);
   past::JournalPass pass = make_pass(kNeverParallel);
   index_anew(&pass);
-  past::Past indexed = open_past();
+  past::BookHistory indexed = open_history();
   for (size_t i = 0; i < ids.size(); ++i) {
     Lsns found;
     must(indexed.read_records_of(ids[i], indexed.unbroken(), [&](const LogRecord& record) {

@@ -209,19 +209,19 @@ Result<PaymentReport> LocalService::report_payment(const api::PaymentSelector& s
 }
 
 Result<void> LocalService::search_payments(const PaymentQuery& query, const PaymentSink& sink) {
-  auto past = past::Past::open(name_, directory_);
-  if (!past) return past.error();
+  auto history = past::BookHistory::open(name_, directory_);
+  if (!history) return history.error();
   std::optional<Account> account;
   if (query.account) {
-    const auto found = doubt_absence(past->book().find_account(*query.account));
+    const auto found = doubt_absence(history->book().find_account(*query.account));
     if (!found) return found.error();
     account = *found;
   }
-  const auto period = find_period(*past, query.period);
+  const auto period = find_period(*history, query.period);
   if (!period) return period.error();
   sink.begin();
   const PaymentSearch search{query.id, account};
-  return search.read(*past, period->period, [&](const LogRecord& record) {
+  return search.read(*history, period->period, [&](const LogRecord& record) {
     return std::ranges::all_of(api::payments_of(record), [&](const PaymentInfo& payment) {
       if (!payment.executed && sink.note_refusal) sink.note_refusal(payment);
       return !search.takes(payment) || sink.add(payment);
@@ -231,19 +231,19 @@ Result<void> LocalService::search_payments(const PaymentQuery& query, const Paym
 
 Result<void> LocalService::read_statement(const AccountId& id, const AskedPeriod& period,
                                           const StatementSink& sink) {
-  auto past = past::Past::open(name_, directory_);
-  if (!past) return past.error();
-  const auto account = doubt_absence(past->book().find_account(id));
+  auto history = past::BookHistory::open(name_, directory_);
+  if (!history) return history.error();
+  const auto account = doubt_absence(history->book().find_account(id));
   if (!account) return account.error();
-  auto records = find_period(*past, period);
+  auto records = find_period(*history, period);
   if (!records) return records.error();
-  if (auto here = keep_within_ownership(*past, *account, period, records->period); !here)
+  if (auto here = keep_within_ownership(*history, *account, period, records->period); !here)
     return here;
-  const auto opening = read_opening(*past, *account, records->period);
+  const auto opening = read_opening(*history, *account, records->period);
   if (!opening) return opening.error();
   sink.begin(*opening, !period.from_ms && records->period.after != 0);
-  const auto read = past->read_movements(*opening, records->period, sink.add);
-  return read ? read : explain_past(*past, read.error());
+  const auto read = history->read_movements(*opening, records->period, sink.add);
+  return read ? read : explain_past(*history, read.error());
 }
 
 Result<std::vector<HistoryLine>> LocalService::read_history(Account account, Position from,

@@ -11,20 +11,21 @@
 namespace casbook::service {
 namespace {
 
-Position find_omitted_tail(const past::Past& past, uint64_t last_lsn) {
-  return past.has_undurable_tail() && last_lsn >= past.end().lsn() ? past.end() : Position{};
+Position find_omitted_tail(const past::BookHistory& history, uint64_t last_lsn) {
+  return history.has_undurable_tail() && last_lsn >= history.end().lsn() ? history.end()
+                                                                         : Position{};
 }
 
-void warn_of_wrong_dates(const past::Past& past) {
-  for (const uint64_t lsn : past.doubtful_lsns())
+void warn_of_wrong_dates(const past::BookHistory& history) {
+  for (const uint64_t lsn : history.doubtful_lsns())
     notify_user("warning: " + past::describe_doubtful_cut(lsn));
 }
 
-Result<uint64_t> find_lsn(past::Past& past, const AskedMoment& at) {
-  if (at.before_ms) return past.find_cut(*at.before_ms);
-  if (at.position > past.book().position())
+Result<uint64_t> find_lsn(past::BookHistory& history, const AskedMoment& at) {
+  if (at.before_ms) return history.find_cut(*at.before_ms);
+  if (at.position > history.book().position())
     return base::bad_argument("the position is after the end of the log");
-  const auto record = past.fetch(at.position);
+  const auto record = history.fetch(at.position);
   if (!record) return record.error();
   return at.position.lsn();
 }
@@ -44,15 +45,15 @@ void warn_of_omissions(const std::string& gaps, Position durable_end) {
                 " are omitted because they are not durable yet");
 }
 
-Result<PeriodBounds> find_period(past::Past& past, const AskedPeriod& asked) {
+Result<PeriodBounds> find_period(past::BookHistory& history, const AskedPeriod& asked) {
   if (auto checked = check_period(asked); !checked) return checked.error();
-  auto period = past.find_period(asked.from_ms, asked.to_ms);
-  if (!period) return explain_past(past, period.error());
+  auto period = history.find_period(asked.from_ms, asked.to_ms);
+  if (!period) return explain_past(history, period.error());
   const bool is_behind_gap = !asked.from_ms && period->after != 0;
-  PeriodBounds bounds{*period, is_behind_gap ? describe_gaps(past) : "",
-                      find_omitted_tail(past, period->until)};
+  PeriodBounds bounds{*period, is_behind_gap ? describe_gaps(history) : "",
+                      find_omitted_tail(history, period->until)};
   warn_of_omissions(bounds.gaps, bounds.durable_end);
-  warn_of_wrong_dates(past);
+  warn_of_wrong_dates(history);
   return bounds;
 }
 
@@ -64,20 +65,20 @@ bool PaymentSearch::takes(const PaymentInfo& payment) const {
          (!account || book::line_of(payment, account->index));
 }
 
-Result<void> PaymentSearch::read(past::Past& past, past::Period period,
-                                 const past::Past::RecordSink& sink) const {
-  const auto done = id        ? past.read_records_of(*id, period, sink)
-                    : account ? past.read_records_of(*account, period, sink)
-                              : past.read_records(period, sink);
-  return done ? done : explain_past(past, done.error());
+Result<void> PaymentSearch::read(past::BookHistory& history, past::Period period,
+                                 const past::BookHistory::RecordSink& sink) const {
+  const auto done = id        ? history.read_records_of(*id, period, sink)
+                    : account ? history.read_records_of(*account, period, sink)
+                              : history.read_records(period, sink);
+  return done ? done : explain_past(history, done.error());
 }
 
-Result<void> keep_within_ownership(past::Past& past, Account account, const AskedPeriod& asked,
-                                   past::Period& period) {
-  const auto ownership = past::read_ownership(past.timeline(), account);
+Result<void> keep_within_ownership(past::BookHistory& history, Account account,
+                                   const AskedPeriod& asked, past::Period& period) {
+  const auto ownership = past::read_ownership(history.timeline(), account);
   const auto interval =
       ownership ? past::find_ownership_interval(*ownership, period.until + 1) : ownership.error();
-  if (!interval) return explain_past(past, interval.error());
+  if (!interval) return explain_past(history, interval.error());
   if (interval->after <= period.after) return {};
   if (asked.from_ms) return past::find_ownership_interval(*ownership, interval->after).error();
   period.after = interval->after;
@@ -87,36 +88,38 @@ Result<void> keep_within_ownership(past::Past& past, Account account, const Aske
   return {};
 }
 
-Result<AccountBalance> read_opening(past::Past& past, Account account, past::Period period) {
-  const auto before = past.read_balances({&account, 1}, period.after);
-  if (!before) return explain_past(past, before.error());
+Result<AccountBalance> read_opening(past::BookHistory& history, Account account,
+                                    past::Period period) {
+  const auto before = history.read_balances({&account, 1}, period.after);
+  if (!before) return explain_past(history, before.error());
   return before->accounts.empty() ? AccountBalance{account} : before->accounts[0];
 }
 
 Result<BookSnapshot> read_past_balances(const std::string& book, const std::string& directory,
                                         std::span<const Account> accounts, const AskedMoment& at,
                                         bool must_be_served) {
-  auto past = past::Past::open(book, directory);
+  auto history = past::BookHistory::open(book, directory);
   // A caller that cannot read the journal gets the ring's error for a position.
-  if (!past && !at.before_ms) return base::error_of(Code::overrun, base::cause_of(past.error()));
-  if (!past) return past.error();
-  const auto lsn = find_lsn(*past, at);
+  if (!history && !at.before_ms)
+    return base::error_of(Code::overrun, base::cause_of(history.error()));
+  if (!history) return history.error();
+  const auto lsn = find_lsn(*history, at);
   if (lsn && must_be_served)
-    if (auto here = past->check_served(accounts.front(), *lsn); !here)
-      return explain_past(*past, here.error());
-  if (lsn && at.before_ms) warn_of_omissions("", find_omitted_tail(*past, *lsn));
-  warn_of_wrong_dates(*past);
-  auto balances = lsn ? past->read_balances(accounts, *lsn) : lsn.error();
+    if (auto here = history->check_served(accounts.front(), *lsn); !here)
+      return explain_past(*history, here.error());
+  if (lsn && at.before_ms) warn_of_omissions("", find_omitted_tail(*history, *lsn));
+  warn_of_wrong_dates(*history);
+  auto balances = lsn ? history->read_balances(accounts, *lsn) : lsn.error();
   if (balances) return balances;
-  Error error = explain_past(*past, balances.error());
+  Error error = explain_past(*history, balances.error());
   if (error.code == Code::past_missing && !at.before_ms) error.code = Code::overrun;
   return error;
 }
 
-std::string describe_gaps(past::Past& past) {
+std::string describe_gaps(past::BookHistory& history) {
   std::string text;
   bool is_all_dropped = true;
-  for (const past::Gap& gap : past.list_gaps()) {
+  for (const past::Gap& gap : history.list_gaps()) {
     is_all_dropped &= gap.is_dropped;
     text += text.empty() ? "this host is missing the records " : ", and ";
     text += std::to_string(gap.first_lsn) + " to " + std::to_string(gap.last_lsn);
@@ -125,7 +128,7 @@ std::string describe_gaps(past::Past& past) {
   }
   if (text.empty()) return text;
   if (is_all_dropped) return text + ". They were deleted with casbook journal drop-history";
-  if (past.book().activity().cluster.clustered)
+  if (history.book().activity().cluster.clustered)
     return text +
            ". With journal.archive = true, a host fetches the records that another host has, and "
            "casbook health warns until it has them";
@@ -133,9 +136,9 @@ std::string describe_gaps(past::Past& past) {
          ". Old records are kept only with journal.archive = true or casbook serve --archive";
 }
 
-Error explain_past(past::Past& past, Error error) {
+Error explain_past(past::BookHistory& history, Error error) {
   if (error.code != Code::past_missing) return error;
-  if (std::string gaps = describe_gaps(past); !gaps.empty()) error.detail = std::move(gaps);
+  if (std::string gaps = describe_gaps(history); !gaps.empty()) error.detail = std::move(gaps);
   return error;
 }
 

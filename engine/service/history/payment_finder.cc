@@ -20,44 +20,44 @@ Result<T> unless_unserved(Result<T> of_daemon, const Error& of_files) {
 
 }  // namespace
 
-Result<void> PaymentFinder::open_past(bool awaits_tail) {
+Result<void> PaymentFinder::open_history(bool awaits_tail) {
   using Tail = past::Timeline::Tail;
   auto timeline = std::make_unique<past::Timeline>(core_);
   auto opened = timeline->open(awaits_tail ? Tail::awaited : Tail::omitted);
-  if (opened) past_.emplace(BookAccess::wrap(core_), std::move(timeline));
+  if (opened) history_.emplace(BookAccess::wrap(core_), std::move(timeline));
   return opened;
 }
 
 Result<LogRecord> PaymentFinder::fetch(const PaymentId& id, Position position) {
-  if (past_)
-    if (auto record = past_->fetch(position)) return record;
-  if (auto opened = open_past(false); !opened)
+  if (history_)
+    if (auto record = history_->fetch(position)) return record;
+  if (auto opened = open_history(false); !opened)
     return unless_unserved(
         api::DaemonHistory(*core_, std::min(timeout_, Until{}.timeout)).fetch(id, position),
         opened.error());
-  auto record = past_->fetch(position);
-  if (!record && record.error().code == Code::past_missing && past_->is_fetching())
-    return base::error_for(base::Reason::fetching_history, describe_gaps(*past_) + ". ");
-  return record ? record : explain_past(*past_, record.error());
+  auto record = history_->fetch(position);
+  if (!record && record.error().code == Code::past_missing && history_->is_fetching())
+    return base::error_for(base::Reason::fetching_history, describe_gaps(*history_) + ". ");
+  return record ? record : explain_past(*history_, record.error());
 }
 
 Result<api::FoundPayment> PaymentFinder::search(const PaymentId& id) {
   const int64_t until_ns = base::monotonic_ns() + timeout_.count() * base::kNsPerMs;
-  if (auto opened = open_past(true); !opened)
+  if (auto opened = open_history(true); !opened)
     return unless_unserved(
         api::DaemonHistory(*core_, std::min(timeout_, Until{}.timeout)).search(id), opened.error());
-  auto found = past_->find_payment(
+  auto found = history_->find_payment(
       id, [until_ns] { return base::monotonic_ns() > until_ns; }, slot_);
   if (found || found.error().code != Code::past_missing) return found;
   return base::error_of(Code::past_missing,
                         "payment " + base::quoted(id.value.text()) +
-                            " may be in a gap of the history: " + describe_gaps(*past_));
+                            " may be in a gap of the history: " + describe_gaps(*history_));
 }
 
 Result<api::FoundPayment> PaymentFinder::find(const api::PaymentSelector& selector,
                                               const Result<PaymentInfo>& known) {
   const auto core = BookAccess::core_of(book_);
-  if (std::exchange(core_, core) != core) past_.reset();
+  if (std::exchange(core_, core) != core) history_.reset();
   slot_ = selector.slot;
   return api::find_payment(*core_, *this, selector, known);
 }

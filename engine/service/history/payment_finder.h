@@ -1,7 +1,7 @@
 // Runs the search of api/payment_search.h on the journal's files, so it works without a daemon.
 #pragma once
 
-#include "history/past.h"
+#include "history/book_history.h"
 
 namespace casbook::service {
 
@@ -32,13 +32,13 @@ class PaymentFinder final : api::HistorySource {
  private:
   Result<LogRecord> fetch(const PaymentId& id, Position position) override;
   Result<api::FoundPayment> search(const PaymentId& id) override;
-  Result<void> open_past(bool awaits_tail);
+  Result<void> open_history(bool awaits_tail);
   std::optional<std::string> find_lease_name(const Lease& guard);
 
   const Book& book_;
   const std::chrono::milliseconds timeout_;
   std::shared_ptr<api::Core> core_;
-  std::optional<past::Past> past_;
+  std::optional<past::BookHistory> history_;
   book::PayerSlot slot_;  // of the last selector
 };
 

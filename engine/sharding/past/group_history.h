@@ -1,18 +1,18 @@
 // What one group has recorded, as a host reads it. protocol/history_messages.h defines the answers.
 #pragma once
 
-#include "history/past.h"
+#include "history/book_history.h"
 #include "history/timeline.h"
 #include "protocol/messages.h"
 
 namespace casbook::sharding {
 
 // A search of the history that fails with wait_timeout when its time is over.
-struct TimedPast {
-  past::Past& past;
+struct TimedHistory {
+  past::BookHistory& history;
   int64_t until_ns;
 
-  const api::Core& core() const { return past.timeline().core(); }
+  const api::Core& core() const { return history.timeline().core(); }
   bool must_stop() const { return base::monotonic_ns() > until_ns; }
   // Works as past::Index::read() does.
   Result<void> read(past::IndexKey key, past::Range records,
@@ -32,9 +32,9 @@ class GroupHistory {
   virtual Result<PastBalance> answer(const ReadPastBalance& request) = 0;
 };
 
-std::unique_ptr<GroupHistory> open_own_history(const TimedPast& search);
+std::unique_ptr<GroupHistory> open_own_history(const TimedHistory& search);
 // Errors: past_missing unless this host has all that the removed group has handed over.
-Result<std::unique_ptr<GroupHistory>> open_inherited_history(const TimedPast& search,
+Result<std::unique_ptr<GroupHistory>> open_inherited_history(const TimedHistory& search,
                                                              uint32_t group);
 
 }  // namespace casbook::sharding

@@ -42,16 +42,17 @@ class HistoryExporter {
 
   Result<void> add(const log::Record& record) {
     number_ = record.position.lsn() * kItemsPerRecord + 1;
-    InheritedRecord past{InheritedRecord::Kind::opening, record.position.value, record.time_ms};
-    if (record.kind == log::Kind::open_account) add_openings(record, past);
+    InheritedRecord inherited{InheritedRecord::Kind::opening, record.position.value,
+                              record.time_ms};
+    if (record.kind == log::Kind::open_account) add_openings(record, inherited);
     if (auto item = read_inherited_item(record);
         item && inherited_[item->group].has(record.position.lsn()))
       page_.items.emplace_back(std::move(*item)).number = number_++;
-    past.kind = InheritedRecord::Kind::handover;
+    inherited.kind = InheritedRecord::Kind::handover;
     for (const book::Handover& handover : table_.list_handovers(record)) {
-      past.handover = handover;
+      inherited.handover = handover;
       if (had_accounts_in(handover.slot))
-        add_item(past, {make_tag(group_, ExportTag::slot, handover.slot)});
+        add_item(inherited, {make_tag(group_, ExportTag::slot, handover.slot)});
       else
         ++number_;  // The later numbers stay the same if a transit account is opened there.
     }
@@ -75,15 +76,15 @@ class HistoryExporter {
     return used_slots_->test(slot);
   }
 
-  void add_item(const InheritedRecord& past, std::vector<uint64_t> tags) {
-    page_.items.push_back({number_++, group_, std::move(tags), encode(past)});
+  void add_item(const InheritedRecord& inherited, std::vector<uint64_t> tags) {
+    page_.items.push_back({number_++, group_, std::move(tags), encode(inherited)});
   }
 
-  void add_openings(const log::Record& record, const InheritedRecord& past) {
+  void add_openings(const log::Record& record, const InheritedRecord& inherited) {
     for (const log::Change& change : std::span(record.changes, record.change_count))
       if (const uint64_t account = core_.tables.account_of(change.unit());
           account != UINT64_MAX && change.word() == book::kTraits)
-        add_item(past, {make_tag(group_, ExportTag::opening, core_.accounts.id_at(account))});
+        add_item(inherited, {make_tag(group_, ExportTag::opening, core_.accounts.id_at(account))});
   }
 
   Result<void> add_payment(const log::Record& record, PaymentInfo& payment) {
@@ -93,15 +94,15 @@ class HistoryExporter {
     auto described = describe_past(core_, payment);
     if (!described) return described.error();
     if (auto added = add_refund_facts(core_, record, *described); !added) return added;
-    InheritedRecord past{
+    InheritedRecord inherited{
         is_shown ? InheritedRecord::Kind::payment : InheritedRecord::Kind::internal_step,
         record.position.value, record.time_ms};
     std::vector<uint64_t> tags;
     if (is_shown) tags.push_back(make_tag(group_, ExportTag::payment_id, payment.id.value));
     for (const PastPayment::Line& line : described->lines) {
       const commit::Unit unit =
-          core_.tables.account(payment.postings[past.before.size()].account.index);
-      auto& before = past.before.emplace_back();
+          core_.tables.account(payment.postings[inherited.before.size()].account.index);
+      auto& before = inherited.before.emplace_back();
       for (const uint32_t word : {book::kAvailable, book::kHeld}) {
         const log::Change* const change = book::find_change(record, unit, word);
         if (!change || line.is_remote) continue;
@@ -109,8 +110,8 @@ class HistoryExporter {
         tags.push_back(make_tag(group_, ExportTag{word}, line.account));
       }
     }
-    past.payment.push_back(std::move(*described));
-    if (!tags.empty()) add_item(past, std::move(tags));
+    inherited.payment.push_back(std::move(*described));
+    if (!tags.empty()) add_item(inherited, std::move(tags));
     return {};
   }
 
@@ -136,21 +137,22 @@ uint64_t make_tag(uint32_t group, ExportTag what, const ExternalId& id) {
                           make_tag(group, what, static_cast<uint32_t>(canonical.kind())));
 }
 
-Result<ExportPage> read_history_export(past::Past& past, const ReadHistoryExport& request) {
-  past::Timeline& timeline = past.timeline();
+Result<ExportPage> read_history_export(past::BookHistory& history,
+                                       const ReadHistoryExport& request) {
+  past::Timeline& timeline = history.timeline();
   const book::SlotTable table(timeline.core().store);
   ExportPage page{find_edition(timeline.core().store)};
   if (table.head().move.phase != book::MovePhase::none ||
       std::ranges::count(table.states(), table.own_group(), &book::SlotState::group) != 0)
     return base::bad_argument("the group has slots");
-  if (past.is_fetching() || past.end().value < table.version())
+  if (history.is_fetching() || history.end().value < table.version())
     return base::error_of(Code::backpressure, "the leader does not have all of its history yet");
   const uint64_t first = std::max<uint64_t>(request.first_lsn, 1);
   past::Range records{1, 0};
   for (const past::Range& run : timeline.runs())
-    if (records.is_empty()) records = past::intersect(run, {first, past.end().lsn()});
+    if (records.is_empty()) records = past::intersect(run, {first, history.end().lsn()});
   HistoryExporter writer(timeline, page);
-  for (const past::Gap& gap : past.list_gaps()) {
+  for (const past::Gap& gap : history.list_gaps()) {
     page.missing_records += gap.last_lsn + 1 - gap.first_lsn;
     if (gap.first_lsn <= first && first <= gap.last_lsn) writer.add_gap(gap);
   }
@@ -163,11 +165,11 @@ Result<ExportPage> read_history_export(past::Past& past, const ReadHistoryExport
   const auto read = timeline.read(records, [&](const log::Record& record) {
     const uint64_t lsn = record.position.lsn();
     added = writer.add(record);
-    page.next_lsn = lsn == past.end().lsn() ? 0 : lsn + 1;
+    page.next_lsn = lsn == history.end().lsn() ? 0 : lsn + 1;
     return added && page.items.size() < kItemsPerPage && lsn < records.first + kRecordsPerPage;
   });
   if (!read || !added) return read ? added.error() : read.error();
-  if (page.next_lsn == 0) writer.add_end(past.end());
+  if (page.next_lsn == 0) writer.add_end(history.end());
   return page;
 }
 

@@ -75,13 +75,14 @@ auto ask_history(GroupHistory& history, const Question& request)
 
 }  // namespace
 
-Result<void> TimedPast::read(past::IndexKey key, past::Range records,
-                             const past::Timeline::RecordSink& sink) const {
+Result<void> TimedHistory::read(past::IndexKey key, past::Range records,
+                                const past::Timeline::RecordSink& sink) const {
   bool is_stopped = false;
-  auto done = past::Index(past.timeline()).read({&key, 1}, records, [&](const log::Record& record) {
-    is_stopped = must_stop();
-    return !is_stopped && sink(record);
-  });
+  auto done =
+      past::Index(history.timeline()).read({&key, 1}, records, [&](const log::Record& record) {
+        is_stopped = must_stop();
+        return !is_stopped && sink(record);
+      });
   if (!is_stopped) return done;
   return base::error_of(Code::wait_timeout,
                         "the search of the history did not finish. Retry with a longer timeout");
@@ -90,11 +91,11 @@ Result<void> TimedPast::read(past::IndexKey key, past::Range records,
 template <class Question>
 Result<Answer> HostHistory::answer_question(const Question& question) {
   if constexpr (std::is_same_v<Question, ReadHistoryExport>) {
-    return as_answer(read_history_export(*past_, question));
+    return as_answer(read_history_export(*history_, question));
   } else if constexpr (std::is_same_v<Question, DescribeHistory>) {
-    return Answer(HistorySettings{past_->timeline().contents().is_archive_active});
+    return Answer(HistorySettings{history_->timeline().contents().is_archive_active});
   } else if constexpr (requires(GroupHistory & history) { ask_history(history, question); }) {
-    const TimedPast search{*past_, base::monotonic_ns() + timeout_.count() * base::kNsPerMs};
+    const TimedHistory search{*history_, base::monotonic_ns() + timeout_.count() * base::kNsPerMs};
     const book::SlotTable table(core_->store);
     const bool is_own = question.group == 0 || question.group == table.own_group();
     if (!is_own && find_keeper(table, question.group) != table.own_group())
@@ -109,10 +110,10 @@ Result<Answer> HostHistory::answer_question(const Question& question) {
 
 Result<Answer> HostHistory::answer(const Request& request) {
   CASBOOK_ASSERT(is_history_request(request));
-  if (!past_) {
+  if (!history_) {
     auto timeline = std::make_unique<past::Timeline>(core_);
     if (auto opened = timeline->open(); !opened) return opened.error();
-    past_.emplace(BookAccess::wrap(core_), std::move(timeline));
+    history_.emplace(BookAccess::wrap(core_), std::move(timeline));
   }
   auto answer =
       std::visit([this](const auto& question) { return answer_question(question); }, request);

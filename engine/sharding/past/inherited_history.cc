@@ -14,12 +14,12 @@ uint64_t original_lsn_of(const InheritedRecord& record) { return Position{record
 
 class InheritedHistory final : public GroupHistory {
  public:
-  InheritedHistory(const TimedPast& search, uint32_t group) : search_(search), group_(group) {}
+  InheritedHistory(const TimedHistory& search, uint32_t group) : search_(search), group_(group) {}
 
   Result<void> open() {
     if (const auto found = find_inherited_records(search_.core(), group_))
       records_ = {found->first.lsn(), found->last.lsn()};
-    if (!search_.past.timeline().has(records_)) return gap();
+    if (!search_.history.timeline().has(records_)) return gap();
     bool has_end = false;
     auto done = read(make_tag(group_, ExportTag::extent), records_,
                      [&](uint64_t, const InheritedRecord& record) {
@@ -130,9 +130,9 @@ class InheritedHistory final : public GroupHistory {
     const auto done = search_.read(past::key_of_tag(tag), records, [&](const log::Record& record) {
       if (std::ranges::count(book::list_inherited_tags(record), tag) == 0) return true;
       const auto item = read_inherited_item(record);
-      const auto past = item ? decode_inherited_record(item->inherited_record) : Code::damaged;
-      if (!past) decoded = past.error();
-      return past && sink(record.position.lsn(), *past);
+      const auto stored = item ? decode_inherited_record(item->inherited_record) : Code::damaged;
+      if (!stored) decoded = stored.error();
+      return stored && sink(record.position.lsn(), *stored);
     });
     return done ? decoded : done;
   }
@@ -203,7 +203,7 @@ class InheritedHistory final : public GroupHistory {
     return page;
   }
 
-  const TimedPast search_;
+  const TimedHistory search_;
   const uint32_t group_;
   past::Range records_{1, 0};
   InheritedRecord behind_gap_;  // for the last gap
@@ -213,7 +213,7 @@ class InheritedHistory final : public GroupHistory {
 
 }  // namespace
 
-Result<std::unique_ptr<GroupHistory>> open_inherited_history(const TimedPast& search,
+Result<std::unique_ptr<GroupHistory>> open_inherited_history(const TimedHistory& search,
                                                              uint32_t group) {
   auto history = std::make_unique<InheritedHistory>(search, group);
   if (auto opened = history->open(); !opened) return opened.error();

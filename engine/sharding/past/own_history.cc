@@ -11,11 +11,11 @@ namespace {
 
 class OwnHistory final : public GroupHistory {
  public:
-  explicit OwnHistory(const TimedPast& search) : search_(search) {}
+  explicit OwnHistory(const TimedHistory& search) : search_(search) {}
 
   Result<PastPayments> find_uses(const ExternalId& id, const IsEnough& is_enough) override {
-    PastPayments uses{.may_have_more = past_.unbroken().after != 0};
-    auto pieces = past::Index(past_.timeline()).list_pieces();
+    PastPayments uses{.may_have_more = history_.unbroken().after != 0};
+    auto pieces = past::Index(history_.timeline()).list_pieces();
     for (; !pieces.empty() && std::ranges::none_of(uses.payments, is_enough); pieces.pop_back()) {
       Result<void> added;
       const auto read = search_.read(past::key_of_payment({id}), pieces.back().records,
@@ -31,7 +31,7 @@ class OwnHistory final : public GroupHistory {
 
   Result<book::OwnershipHistory> answer(const ListOwnership& request) override {
     const auto account = core_.accounts.find({request.account});
-    return account ? past::read_ownership(past_.timeline(), *account) : book::OwnershipHistory{};
+    return account ? past::read_ownership(history_.timeline(), *account) : book::OwnershipHistory{};
   }
 
   Result<PastPayments> answer(const ReadLines& request) override {
@@ -39,10 +39,10 @@ class OwnHistory final : public GroupHistory {
     if (!account) return account.error();
     const past::Range records =
         past::intersect(past::find_account_records(core_, account->index),
-                        {request.after + 1, std::min(request.until, past_.end().lsn())});
+                        {request.after + 1, std::min(request.until, history_.end().lsn())});
     const auto page = past::read_account_lines(
-        past_.timeline(), {*account, records, request.is_newest_first, request.count,
-                           [this] { return search_.must_stop(); }});
+        history_.timeline(), {*account, records, request.is_newest_first, request.count,
+                              [this] { return search_.must_stop(); }});
     if (!page) return page.error();
     PastPayments answer{.may_have_more = page->may_have_more};
     for (const HistoryLine& line : page->lines) {
@@ -54,13 +54,14 @@ class OwnHistory final : public GroupHistory {
   }
 
   Result<TimeCut> answer(const FindCut& request) override {
-    const auto lsn = past_.find_cut(request.time_ms);
+    const auto lsn = history_.find_cut(request.time_ms);
     return lsn ? Result(TimeCut{*lsn}) : lsn.error();
   }
 
   Result<PastBalance> answer(const ReadPastBalance& request) override {
     const auto account = core_.accounts.find({request.account});
-    const auto then = account ? past_.read_balances({&*account, 1}, request.lsn) : account.error();
+    const auto then =
+        account ? history_.read_balances({&*account, 1}, request.lsn) : account.error();
     if (!then) return then.error();
     if (then->accounts.empty()) return PastBalance{.position = then->position.value};
     return PastBalance{then->accounts[0].available, then->accounts[0].held, then->position.value};
@@ -80,14 +81,14 @@ class OwnHistory final : public GroupHistory {
     return {};
   }
 
-  const TimedPast search_;
-  past::Past& past_ = search_.past;
+  const TimedHistory search_;
+  past::BookHistory& history_ = search_.history;
   const api::Core& core_ = search_.core();
 };
 
 }  // namespace
 
-std::unique_ptr<GroupHistory> open_own_history(const TimedPast& search) {
+std::unique_ptr<GroupHistory> open_own_history(const TimedHistory& search) {
   return std::make_unique<OwnHistory>(search);
 }
 

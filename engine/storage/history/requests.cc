@@ -8,8 +8,8 @@
 #include "base/clock.h"
 #include "history/account_ownership.h"
 #include "history/account_page.h"
+#include "history/book_history.h"
 #include "history/catalog_calls.h"
-#include "history/past.h"
 #include "log/log_reader.h"
 #include "log/terms.h"
 
@@ -21,24 +21,24 @@ using api::HistoryKind;
 using api::HistoryReply;
 using api::HistoryRequest;
 
-Result<HistoryReply> answer_payment(Past& past, const HistoryRequest& request,
+Result<HistoryReply> answer_payment(BookHistory& history, const HistoryRequest& request,
                                     const std::function<bool()>& must_stop) {
   const auto id = PaymentId::parse({request.id, strnlen(request.id, sizeof request.id)});
   if (!id) return id.error();
   Position position = request.position;
   if (position == Position{}) {
-    const auto found = past.find_payment(*id, must_stop);
+    const auto found = history.find_payment(*id, must_stop);
     if (!found) return found.error();
     position = found->payment.position;
   }
   HistoryReply reply;
-  const auto use = api::expect_use(past.fetch(position, &reply.records), *id, position);
+  const auto use = api::expect_use(history.fetch(position, &reply.records), *id, position);
   if (!use) return use.error();
   return reply;
 }
 
-Result<Range> find_page_records(Past& past, const HistoryRequest& request) {
-  const api::Core& core = past.timeline().core();
+Result<Range> find_page_records(BookHistory& history, const HistoryRequest& request) {
+  const api::Core& core = history.timeline().core();
   Range records{1, UINT64_MAX};
   // The library's own cursors have no term, and are not kept.
   const Position cursor = request.position;
@@ -51,64 +51,65 @@ Result<Range> find_page_records(Past& past, const HistoryRequest& request) {
   // Without a start, a statement begins where the history does.
   if (request.from_ms == HistoryRequest::kNoTime &&
       (request.kind != HistoryKind::oldest_first || cursor.lsn() == 0)) {
-    const uint64_t dropped_lsn = past.timeline().contents().dropped_lsn;
+    const uint64_t dropped_lsn = history.timeline().contents().dropped_lsn;
     if (records.last >= dropped_lsn) records.first = dropped_lsn + 1;
   }
   if (request.from_ms != HistoryRequest::kNoTime) {
-    const auto cut = past.find_cut(request.from_ms);
+    const auto cut = history.find_cut(request.from_ms);
     if (!cut) return cut.error();
     records.first = std::max(records.first, *cut + 1);
   }
   if (request.to_ms != HistoryRequest::kNoTime) {
-    const auto cut = past.find_cut(request.to_ms);
+    const auto cut = history.find_cut(request.to_ms);
     if (!cut) return cut.error();
     records.last = std::min(records.last, *cut);
   }
   return records;
 }
 
-Result<HistoryReply> answer_page(Past& past, const HistoryRequest& request,
+Result<HistoryReply> answer_page(BookHistory& history, const HistoryRequest& request,
                                  const std::function<bool()>& must_stop) {
-  if (request.account >= past.timeline().core().tables.account_count())
+  if (request.account >= history.timeline().core().tables.account_count())
     return Code::account_missing;
   if (request.count_max == 0 || request.count_max > kStatementLinesMax)
     return base::bad_argument("count_max: expected 1 to " + std::to_string(kStatementLinesMax));
-  const auto records = find_page_records(past, request);
+  const auto records = find_page_records(history, request);
   if (!records) return records.error();
-  if (records->is_empty()) return HistoryReply{.end = past.end()};
+  if (records->is_empty()) return HistoryReply{.end = history.end()};
   const Account account{static_cast<uint32_t>(request.account), 0};
   const bool is_backward = request.kind == HistoryKind::newest_first;
   // Book::history() shows the whole log of this book, and has a cursor without a term.
   const bool is_statement = request.position.term() != 0 || request.position.lsn() == 0;
-  const auto ownership = is_statement ? read_ownership(past.timeline(), account)
+  const auto ownership = is_statement ? read_ownership(history.timeline(), account)
                                       : book::OwnershipHistory{{book::OwnershipInterval{}}};
   if (!ownership) return ownership.error();
   const auto interval =
       find_ownership_interval(*ownership, is_backward ? records->last : records->first);
   if (!interval) return interval.error();
   const Range here = intersect(*records, {interval->after + 1, interval->until});
-  const Range durable =
-      intersect(find_account_records(past.timeline().core(), account.index), {1, past.end().lsn()});
-  auto page = read_account_page(past.timeline(), {account, intersect(here, durable), is_backward,
-                                                  request.count_max, must_stop});
+  const Range durable = intersect(find_account_records(history.timeline().core(), account.index),
+                                  {1, history.end().lsn()});
+  auto page = read_account_page(history.timeline(), {account, intersect(here, durable), is_backward,
+                                                     request.count_max, must_stop});
   if (!page) return page.error();
-  if (here == *records) return HistoryReply{std::move(page->records), page->next, past.end()};
+  if (here == *records) return HistoryReply{std::move(page->records), page->next, history.end()};
   // The next page reports that the statement continues in another group.
   if (page->last != Position{})
-    return HistoryReply{std::move(page->records), page->last, past.end()};
+    return HistoryReply{std::move(page->records), page->last, history.end()};
   return find_ownership_interval(*ownership, is_backward ? interval->after : interval->until + 1)
       .error();
 }
 
-Result<HistoryReply> answer_held(Past& past, Position at, std::span<const uint64_t> indexes) {
+Result<HistoryReply> answer_held(BookHistory& history, Position at,
+                                 std::span<const uint64_t> indexes) {
   if (indexes.empty()) return base::bad_argument("count_max: expected at least one account");
-  if (at.lsn() > past.end().lsn()) return Code::past_missing;
+  if (at.lsn() > history.end().lsn()) return Code::past_missing;
   std::vector<Account> accounts;
   for (const uint64_t index : indexes) {
-    if (index >= past.timeline().core().tables.account_count()) return Code::account_missing;
+    if (index >= history.timeline().core().tables.account_count()) return Code::account_missing;
     accounts.push_back({static_cast<uint32_t>(index), 0});
   }
-  const auto then = past.read_balances(accounts, at.lsn());
+  const auto then = history.read_balances(accounts, at.lsn());
   if (!then) return then.error();
   std::map<uint64_t, Amount> held;
   for (const AccountBalance& one : then->accounts) held[one.account.index] = one.held;
@@ -121,15 +122,15 @@ bool is_full(const HistoryReply& reply) {
   return reply.records.size() * sizeof(uint64_t) >= api::kHistoryReplyBytesMax / 2;
 }
 
-Result<HistoryReply> answer_records(Past& past, const HistoryRequest& request) {
+Result<HistoryReply> answer_records(BookHistory& history, const HistoryRequest& request) {
   const uint64_t after = request.position.lsn();
   const Range range{
       after + 1,
-      std::min(past.end().lsn(), after + std::min(request.count_max, api::kRecordsInScanMax))};
+      std::min(history.end().lsn(), after + std::min(request.count_max, api::kRecordsInScanMax))};
   HistoryReply reply;
   if (range.is_empty()) return reply;
-  if (!past.timeline().has(range)) return api::records_after_cursor_missing();
-  const auto read = past.timeline().read(range, [&](const log::Record& record) {
+  if (!history.timeline().has(range)) return api::records_after_cursor_missing();
+  const auto read = history.timeline().read(range, [&](const log::Record& record) {
     append_encoded(record, reply.records);
     return !is_full(reply);
   });
@@ -159,23 +160,23 @@ Result<HistoryReply> answer_listed(Timeline& timeline, const HistoryRequest& req
   return reply;
 }
 
-Result<HistoryReply> answer_kind(Past& past, const HistoryRequest& request,
+Result<HistoryReply> answer_kind(BookHistory& history, const HistoryRequest& request,
                                  std::span<const uint64_t> call,
                                  const std::function<bool()>& must_stop) {
-  if (request.kind == HistoryKind::payment) return answer_payment(past, request, must_stop);
-  if (request.kind == HistoryKind::held) return answer_held(past, request.position, call);
-  if (request.kind == HistoryKind::records) return answer_records(past, request);
+  if (request.kind == HistoryKind::payment) return answer_payment(history, request, must_stop);
+  if (request.kind == HistoryKind::held) return answer_held(history, request.position, call);
+  if (request.kind == HistoryKind::records) return answer_records(history, request);
   if (request.kind == HistoryKind::listed)
-    return answer_listed(past.timeline(), request, call, must_stop);
-  return answer_page(past, request, must_stop);
+    return answer_listed(history.timeline(), request, call, must_stop);
+  return answer_page(history, request, must_stop);
 }
 
-Error explain_gap(Past& past, Error error) {
+Error explain_gap(BookHistory& history, Error error) {
   // This comes first, because a later read may list the files again and find the gap filled.
-  if (past.is_fetching())
+  if (history.is_fetching())
     error = base::error_for(base::Reason::fetching_history,
                             error.detail.empty() ? "" : error.detail + ". ");
-  const std::vector<Gap> gaps = past.list_gaps();
+  const std::vector<Gap> gaps = history.list_gaps();
   if (gaps.empty() || gaps.back().behind_ms == 0) return error;
   error.detail += error.detail.empty() ? "" : ". ";
   error.detail += "The history on this host is complete after the time " +
@@ -205,10 +206,10 @@ Result<HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog,
   const auto opened =
       timeline->open(needs_tail ? Timeline::Tail::awaited : Timeline::Tail::omitted);
   if (!opened) return opened.error();
-  Past past(BookAccess::wrap(catalog->core()), std::move(timeline));
-  auto reply = answer_kind(past, request, call, must_stop);
+  BookHistory history(BookAccess::wrap(catalog->core()), std::move(timeline));
+  auto reply = answer_kind(history, request, call, must_stop);
   if (reply || reply.error().code != Code::past_missing) return reply;
-  return explain_gap(past, reply.error());
+  return explain_gap(history, reply.error());
 }
 
 }  // namespace casbook::past

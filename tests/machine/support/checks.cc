@@ -2,8 +2,8 @@
 
 #include "backup/verification.h"
 #include "history/archive.h"
+#include "history/book_history.h"
 #include "history/index/index.h"
-#include "history/past.h"
 #include "history/retention.h"
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
@@ -18,7 +18,7 @@ namespace {
 constexpr uint64_t kIndexedLookups = 4;
 
 // Returns the position of each executed payment, by its ID.
-Result<std::map<std::string, Position>> read_executions(past::Past& history) {
+Result<std::map<std::string, Position>> read_executions(past::BookHistory& history) {
   std::map<std::string, Position> found;
   const auto take = [&](const PaymentInfo& payment) {
     require(!payment.executed || found.emplace(payment.id.value.text(), payment.position).second,
@@ -35,7 +35,7 @@ Result<std::map<std::string, Position>> read_executions(past::Past& history) {
 
 Result<void> compare_history(Site& site) {
   const Host& host = site.client().host();
-  auto history = past::Past::open(host.config().book, host.shared_memory());
+  auto history = past::BookHistory::open(host.config().book, host.shared_memory());
   if (!history) return history.error();
   const past::Period period = history->unbroken();
   require(period.after <= history->timeline().contents().dropped_lsn || site.is_cluster(),

@@ -1,6 +1,6 @@
 #include "machine/support/statements.h"
 
-#include "history/past.h"
+#include "history/book_history.h"
 #include "machine/support/simulation.h"
 
 namespace casbook::machine {
@@ -27,7 +27,7 @@ Statements list_model_statements(const test::LedgerModel& model) {
 }
 
 Result<void> compare_statements(const Host& host, const Statements& expected, uint64_t last_lsn) {
-  auto history = past::Past::open(host.config().book, host.shared_memory());
+  auto history = past::BookHistory::open(host.config().book, host.shared_memory());
   if (!history) return history.error();
   if (history->end().lsn() < last_lsn) return Code::wait_timeout;
   for (const auto& [index, lines] : expected) {

@@ -1,7 +1,7 @@
 // Statements, old balances and old payments: from the journal and its archive, or refused.
 #include <fstream>
 
-#include "history/past.h"
+#include "history/book_history.h"
 #include "support/command_lines.h"
 #include "support/daemon_process.h"
 #include "support/places.h"
@@ -230,7 +230,7 @@ TEST_F(CommandPast, AReaderGoesOnWhenItsSegmentsAreArchivedAndRemoved) {
   EXPECT_EQ(statement(), "0; p1 1; 1");
   fs::remove(place_.arena_file());
   serve();
-  past::Past reader = must(past::Past::open("b", place_.shm));
+  past::BookHistory reader = must(past::BookHistory::open("b", place_.shm));
   for (const int amount : {2, 4}) pay(amount), run("checkpoint b");
   ASSERT_FALSE(has_first_segment());
   int payments = 0;
@@ -250,7 +250,7 @@ TEST(PastCut, AClockThatWasWrongForAMomentMovesNoOtherRecord) {
     base::injected_clock.wall_offset_ms = hours * kHour;
     small.fund(shop, 1);
   }
-  past::Past reader = must(past::Past::open("book", small.directory.path()));
+  past::BookHistory reader = must(past::BookHistory::open("book", small.directory.path()));
   const uint64_t cut = must(reader.find_cut(start + kHour));
   EXPECT_EQ(must(reader.read_balances({&shop, 1}, cut)).accounts.at(0).available, 6);
 }

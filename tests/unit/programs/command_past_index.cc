@@ -2,9 +2,9 @@
 #include <fstream>
 #include <random>
 
+#include "history/book_history.h"
 #include "history/index/index.h"
 #include "history/index/indexer.h"
-#include "history/past.h"
 #include "support/command_lines.h"
 #include "support/daemon_process.h"
 #include "support/places.h"
@@ -95,7 +95,7 @@ class CommandPastIndex : public testing::Test {
   }
   // Returns how many records are read to find the last use of the ID.
   uint64_t count_reads_for(const std::string& id, std::optional<Code> expected = {}) {
-    past::Past reader = must(past::Past::open("b", place_.shm));
+    past::BookHistory reader = must(past::BookHistory::open("b", place_.shm));
     uint64_t reads = 0;
     const auto found = reader.find_last(payment_id(id), [&](const LogRecord& record) {
       ++reads;

@@ -116,15 +116,15 @@ ExitCode get_setting(const ConfigArguments& arguments, const Common& common) {
 
 Result<void> add_past_settings(const ConfigArguments& arguments, const Common& common,
                                std::vector<Setting>& history) {
-  auto past = past::Past::open(arguments.book, common.directory);
-  if (!past) return past.error();
-  const auto period = service::find_period(*past, {});
+  auto book_history = past::BookHistory::open(arguments.book, common.directory);
+  if (!book_history) return book_history.error();
+  const auto period = service::find_period(*book_history, {});
   if (!period) return period.error();
   std::erase_if(history, [&](const Setting& each) {
     return each.position.lsn() > period->period.after &&
            each.position.lsn() <= period->period.until;
   });
-  auto read = past->read_records(period->period, [&](const LogRecord& record) {
+  auto read = book_history->read_records(period->period, [&](const LogRecord& record) {
     for (Setting& each : book::settings_in(record)) history.push_back(std::move(each));
     return true;
   });

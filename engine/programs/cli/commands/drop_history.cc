@@ -63,28 +63,29 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
   if (arguments.before_ms > base::wall_clock_ms())
     return base::bad_argument("--before: expected a time in the past, got " +
                               format_time(arguments.before_ms));
-  auto past = past::Past::open(arguments.book, common.directory);
-  if (!past) return past.error();
-  const past::Timeline& timeline = past->timeline();
+  auto history = past::BookHistory::open(arguments.book, common.directory);
+  if (!history) return history.error();
+  const past::Timeline& timeline = history->timeline();
   if (!timeline.contents().is_archive_active)
     return base::bad_argument(
         "expected a book with journal.archive. Any other book deletes its old "
         "records by itself");
   const uint64_t dropped_lsn = timeline.contents().dropped_lsn;
-  auto cut = past->find_cut(arguments.before_ms);
-  for (const uint64_t lsn : past->doubtful_lsns())
+  auto cut = history->find_cut(arguments.before_ms);
+  for (const uint64_t lsn : history->doubtful_lsns())
     print_error("warning: " + past::describe_doubtful_cut(lsn));
   const bool is_new_beginning = cut && *cut >= dropped_lsn;
   // The time may be within history that was dropped earlier, as when the command is repeated.
   if (!cut && cut.error().code == Code::past_missing &&
-      std::ranges::all_of(past->list_gaps(), &past::Gap::is_dropped))
+      std::ranges::all_of(history->list_gaps(), &past::Gap::is_dropped))
     cut = dropped_lsn;
-  if (!cut) return service::explain_past(*past, cut.error());
+  if (!cut) return service::explain_past(*history, cut.error());
   HistoryLoss loss{.directory = timeline.directory(),
                    .last_lsn = std::max(*cut, dropped_lsn),
                    .begins_ms = is_new_beginning ? arguments.before_ms : 0,
                    .weakens_apply = timeline.core().ids.age().peek_forgotten_horizon() != 0};
-  if (auto ended = expect_no_open_hold(past->book(), loss.last_lsn); !ended) return ended.error();
+  if (auto ended = expect_no_open_hold(history->book(), loss.last_lsn); !ended)
+    return ended.error();
   for (const past::Range& run : timeline.runs())
     loss.records += past::intersect(run, {dropped_lsn + 1, loss.last_lsn}).count();
   return loss;

@@ -85,8 +85,8 @@ struct PastRequest {
   uint32_t count = 0;
   std::optional<past::Period> rest{};
 
-  Result<PageBounds> find_bounds(past::Past& past) const {
-    return rest ? PageBounds{*rest} : service::find_period(past, {from_ms, to_ms});
+  Result<PageBounds> find_bounds(past::BookHistory& history) const {
+    return rest ? PageBounds{*rest} : service::find_period(history, {from_ms, to_ms});
   }
 };
 
@@ -126,9 +126,9 @@ struct SearchJob {
   service::PaymentSearch wanted;
 
   Result<SearchPage> operator()() const {
-    auto past = past::Past::open(request.book, request.directory);
-    if (!past) return past.error();
-    const auto bounds = request.find_bounds(*past);
+    auto history = past::BookHistory::open(request.book, request.directory);
+    if (!history) return history.error();
+    const auto bounds = request.find_bounds(*history);
     if (!bounds) return bounds.error();
     const past::Period period = bounds->period;
     SearchPage page{*bounds};
@@ -142,7 +142,7 @@ struct SearchJob {
       page.bounds.period.after = record.position.lsn();
       return false;
     };
-    if (auto read = wanted.read(*past, period, take); !read) return read.error();
+    if (auto read = wanted.read(*history, period, take); !read) return read.error();
     return page;
   }
 };
@@ -181,22 +181,22 @@ struct MovementPage {
 };
 
 Result<MovementPage> read_movement_page(const PastRequest& request, Account account) {
-  auto past = past::Past::open(request.book, request.directory);
-  if (!past) return past.error();
-  const auto bounds = request.find_bounds(*past);
+  auto history = past::BookHistory::open(request.book, request.directory);
+  if (!history) return history.error();
+  const auto bounds = request.find_bounds(*history);
   if (!bounds) return bounds.error();
-  const auto opening = service::read_opening(*past, account, bounds->period);
+  const auto opening = service::read_opening(*history, account, bounds->period);
   if (!opening) return opening.error();
   MovementPage page{*bounds, *opening};
   page.bounds.period.after = bounds->period.until;
   const auto read =
-      past->read_movements(page.opening, bounds->period, [&](const past::Movement& movement) {
+      history->read_movements(page.opening, bounds->period, [&](const past::Movement& movement) {
         page.movements.push_back(movement);
         if (page.movements.size() < request.count) return true;
         page.bounds.period.after = movement.record.position.lsn();
         return false;
       });
-  if (!read) return service::explain_past(*past, read.error());
+  if (!read) return service::explain_past(*history, read.error());
   return page;
 }
 

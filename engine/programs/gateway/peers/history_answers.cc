@@ -1,7 +1,7 @@
 #include "gateway/peers/history_answers.h"
 
 #include "base/error.h"
-#include "history/past.h"
+#include "history/book_history.h"
 #include "history/timeline.h"
 #include "past/host_history.h"
 #include "protocol/group_server.h"
@@ -15,27 +15,27 @@ constexpr size_t kBookingsPerAnswer = 20'000;
 constexpr uint64_t kRecordsPerAnswer = 1'000'000;
 
 // Returns the LSN of the first record that may be of that time or later.
-uint64_t find_first_lsn(past::Past& past, const sharding::ListBookings& request,
+uint64_t find_first_lsn(past::BookHistory& history, const sharding::ListBookings& request,
                         bool& is_complete) {
-  const uint64_t unbroken = past.unbroken().after;
+  const uint64_t unbroken = history.unbroken().after;
   if (request.is_of_any_peer) return std::max(request.first_lsn, unbroken + 1);
   if (request.first_lsn != 0) return request.first_lsn;
-  const auto cut = request.since_ms > 0 ? past.find_cut(request.since_ms) : Result<uint64_t>(0);
+  const auto cut = request.since_ms > 0 ? history.find_cut(request.since_ms) : Result<uint64_t>(0);
   is_complete = cut && *cut >= unbroken;
   return (is_complete ? *cut : unbroken) + 1;
 }
 
 Result<sharding::Bookings> list_bookings(const HostedBook& hosted,
                                          const sharding::ListBookings& request) {
-  auto past = past::Past::open(hosted.name, hosted.directory);
-  if (!past) return past.error();
+  auto history = past::BookHistory::open(hosted.name, hosted.directory);
+  if (!history) return history.error();
   sharding::Bookings listed;
-  const past::Range range{find_first_lsn(*past, request, listed.is_complete),
-                          request.last_lsn != 0 ? request.last_lsn : past->end().lsn()};
+  const past::Range range{find_first_lsn(*history, request, listed.is_complete),
+                          request.last_lsn != 0 ? request.last_lsn : history->end().lsn()};
   listed.first_lsn = range.first;
   listed.last_lsn = range.last;
   if (range.first > range.last) return listed;
-  past::Timeline& timeline = past->timeline();
+  past::Timeline& timeline = history->timeline();
   const auto read = timeline.read(range, [&](const log::Record& record) {
     listed.first_position = std::min(listed.first_position, record.position.value);
     if (auto booking = sharding::read_booking(timeline.core(), record, request))

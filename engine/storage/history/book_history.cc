@@ -1,4 +1,4 @@
-#include "history/past.h"
+#include "history/book_history.h"
 
 #include <algorithm>
 
@@ -37,31 +37,31 @@ LogRecord show_record(const api::Core& core, const log::Record& record) {
 
 }  // namespace
 
-Past::Past(Book book, std::unique_ptr<Timeline> timeline)
+BookHistory::BookHistory(Book book, std::unique_ptr<Timeline> timeline)
     : book_(std::move(book)), timeline_(std::move(timeline)) {
   CASBOOK_ASSERT(timeline_ && timeline_->is_open());
 }
 
-Past::Past(Past&&) noexcept = default;
-Past::~Past() = default;
+BookHistory::BookHistory(BookHistory&&) noexcept = default;
+BookHistory::~BookHistory() = default;
 
-Result<Past> Past::open(const std::string& book, const std::string& directory) {
+Result<BookHistory> BookHistory::open(const std::string& book, const std::string& directory) {
   const auto core = api::open_core(directory, book, arena::Access::read_only);
   if (!core) return core.error();
   auto timeline = std::make_unique<Timeline>(*core);
   if (auto opened = timeline->open(); !opened) return opened.error();
-  return Past(BookAccess::wrap(*core), std::move(timeline));
+  return BookHistory(BookAccess::wrap(*core), std::move(timeline));
 }
 
-Position Past::end() const { return timeline_->end(); }
+Position BookHistory::end() const { return timeline_->end(); }
 
-bool Past::has_undurable_tail() const { return timeline_->has_undurable_tail(); }
+bool BookHistory::has_undurable_tail() const { return timeline_->has_undurable_tail(); }
 
-Period Past::unbroken() const {
+Period BookHistory::unbroken() const {
   return {std::min(timeline_->runs().back().first - 1, end().lsn()), end().lsn()};
 }
 
-std::vector<Gap> Past::list_gaps() {
+std::vector<Gap> BookHistory::list_gaps() {
   constexpr uint64_t kMarksInRowMax = 64;  // more: the date is not told
   std::vector<Gap> gaps;
   Range before{1, 0};
@@ -86,20 +86,21 @@ std::vector<Gap> Past::list_gaps() {
   return gaps;
 }
 
-Result<uint64_t> Past::find_cut(CutSearch& search, int64_t time_ms) {
+Result<uint64_t> BookHistory::find_cut(CutSearch& search, int64_t time_ms) {
   const auto cut = search.find(time_ms);
   if (!cut) return cut.error();
   if (cut->is_doubtful) doubtful_lsns_.push_back(cut->next_lsn);
   return cut->lsn;
 }
 
-Result<uint64_t> Past::find_cut(int64_t time_ms) {
+Result<uint64_t> BookHistory::find_cut(int64_t time_ms) {
   CutSearch search(*timeline_, {&time_ms, 1});
   if (auto opened = search.open(); !opened) return opened.error();
   return find_cut(search, time_ms);
 }
 
-Result<Period> Past::find_period(std::optional<int64_t> from_ms, std::optional<int64_t> to_ms) {
+Result<Period> BookHistory::find_period(std::optional<int64_t> from_ms,
+                                        std::optional<int64_t> to_ms) {
   if (!from_ms && !to_ms) return unbroken();
   const int64_t times[] = {from_ms.value_or(0), to_ms.value_or(0)};
   CutSearch search(*timeline_, times);
@@ -114,7 +115,7 @@ Result<Period> Past::find_period(std::optional<int64_t> from_ms, std::optional<i
   return Period{*after, *until};
 }
 
-Result<LogRecord> Past::fetch(Position position, std::vector<uint64_t>* encoded) {
+Result<LogRecord> BookHistory::fetch(Position position, std::vector<uint64_t>* encoded) {
   if (position.lsn() == 0 || position.lsn() > book_.position().lsn())
     return base::bad_argument("position " + std::to_string(position.value) + " is outside the log");
   const Range range{position.lsn(), position.lsn()};
@@ -130,18 +131,18 @@ Result<LogRecord> Past::fetch(Position position, std::vector<uint64_t>* encoded)
   return found;
 }
 
-Result<BookSnapshot> Past::read_balances(std::span<const Account> accounts, uint64_t lsn) {
+Result<BookSnapshot> BookHistory::read_balances(std::span<const Account> accounts, uint64_t lsn) {
   return find_balances(*timeline_, accounts, lsn);
 }
 
-Result<void> Past::check_served(Account account, uint64_t lsn) {
+Result<void> BookHistory::check_served(Account account, uint64_t lsn) {
   const auto ownership = read_ownership(*timeline_, account);
   const auto interval =
       ownership ? find_ownership_interval(*ownership, lsn + 1) : ownership.error();
   return interval ? Result<void>() : interval.error();
 }
 
-bool Past::is_fetching() const {
+bool BookHistory::is_fetching() const {
   const Contents& contents = timeline_->contents();
   if (!timeline_->core().store.is_replicated() || !contents.is_archive_active) return false;
   const RangeSet gaps =
@@ -150,7 +151,7 @@ bool Past::is_fetching() const {
   return !subtract_ranges(gaps, read_absent_records(journal)).empty();
 }
 
-Result<void> Past::read_records(Period period, const RecordSink& sink) {
+Result<void> BookHistory::read_records(Period period, const RecordSink& sink) {
   const Range range{period.after + 1, period.until};
   if (auto whole = expect_no_gap(*timeline_, range); !whole) return whole;
   return timeline_->read(range, [&](const log::Record& record) {
@@ -158,8 +159,8 @@ Result<void> Past::read_records(Period period, const RecordSink& sink) {
   });
 }
 
-Result<void> Past::read_listed(std::span<const IndexKey> keys, Period period,
-                               const RecordSink& sink) {
+Result<void> BookHistory::read_listed(std::span<const IndexKey> keys, Period period,
+                                      const RecordSink& sink) {
   const Range range{period.after + 1, period.until};
   if (auto whole = expect_no_gap(*timeline_, range); !whole) return whole;
   return Index(*timeline_).read(keys, range, [&](const log::Record& record) {
@@ -167,18 +168,19 @@ Result<void> Past::read_listed(std::span<const IndexKey> keys, Period period,
   });
 }
 
-Result<void> Past::read_records_of(const PaymentId& id, Period period, const RecordSink& sink) {
+Result<void> BookHistory::read_records_of(const PaymentId& id, Period period,
+                                          const RecordSink& sink) {
   IndexKey keys[] = {key_of_payment(id), key_of_payment(book::make_retry_id(id))};
   std::ranges::sort(keys);
   return read_listed(keys, period, sink);
 }
 
-Result<void> Past::read_records_of(Account account, Period period, const RecordSink& sink) {
+Result<void> BookHistory::read_records_of(Account account, Period period, const RecordSink& sink) {
   return read_listed(list_keys_of_account(account.index), period, sink);
 }
 
-Result<void> Past::read_movements(const AccountBalance& opening, Period period,
-                                  const std::function<bool(const Movement&)>& sink) {
+Result<void> BookHistory::read_movements(const AccountBalance& opening, Period period,
+                                         const std::function<bool(const Movement&)>& sink) {
   const api::Core& core = timeline_->core();
   const commit::Unit unit = core.tables.account(opening.account.index);
   AccountBalance balance = opening;
@@ -211,7 +213,7 @@ Result<void> Past::read_movements(const AccountBalance& opening, Period period,
 
 // After a drop the book itself knows that an ID is unused, unless it has forgotten dropped ones.
 // In a sharded deployment an ID may have moved away instead.
-bool Past::may_be_in_gap(const PaymentId& id) const {
+bool BookHistory::may_be_in_gap(const PaymentId& id) const {
   if (unbroken().after == 0) return false;
   if (unbroken().after > timeline_->contents().dropped_lsn) return true;
   const api::Core& core = timeline_->core();
@@ -223,7 +225,7 @@ bool Past::may_be_in_gap(const PaymentId& id) const {
          !timeline_->has({commit::kFirstLsn, forgotten.lsn()});
 }
 
-Result<std::optional<LogRecord>> Past::find_last(
+Result<std::optional<LogRecord>> BookHistory::find_last(
     const PaymentId& id, const std::function<bool(const LogRecord&)>& is_wanted,
     const std::function<bool()>& must_stop) {
   std::optional<LogRecord> found;
@@ -249,9 +251,9 @@ Result<std::optional<LogRecord>> Past::find_last(
   return found;
 }
 
-Result<api::FoundPayment> Past::find_payment(const PaymentId& id,
-                                             const std::function<bool()>& must_stop,
-                                             book::PayerSlot slot) {
+Result<api::FoundPayment> BookHistory::find_payment(const PaymentId& id,
+                                                    const std::function<bool()>& must_stop,
+                                                    book::PayerSlot slot) {
   const api::Core& core = timeline_->core();
   const bool is_sharded = book::SlotTable(core.store).head().is_placed();
   const std::string name = "payment " + base::quoted(id.value.text());

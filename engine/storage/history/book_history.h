@@ -34,14 +34,14 @@ struct Movement {
   AccountBalance before, after;
 };
 
-class Past {
+class BookHistory {
  public:
   // Errors: those of Book::observe() and of reading the journal.
-  static Result<Past> open(const std::string& book, const std::string& directory);
+  static Result<BookHistory> open(const std::string& book, const std::string& directory);
   // Precondition: the timeline is open, and belongs to this book.
-  Past(Book book, std::unique_ptr<Timeline> timeline);
-  Past(Past&&) noexcept;
-  ~Past();
+  BookHistory(Book book, std::unique_ptr<Timeline> timeline);
+  BookHistory(BookHistory&&) noexcept;
+  ~BookHistory();
 
   const Book& book() const { return book_; }
   Timeline& timeline() { return *timeline_; }

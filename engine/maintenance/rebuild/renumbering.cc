@@ -55,7 +55,7 @@ Result<void> expect_whole_history(const std::string& directory, Position last) {
 Result<void> write_renumbered(const journal::Storage& from, const ArenaSource& source,
                               const commit::Store& store, const journal::Replayed& loaded,
                               journal::Storage& to) {
-  const auto history = past::Stored::open(from.describe(), loaded.last);
+  const auto history = past::StoredRecords::open(from.describe(), loaded.last);
   if (!history) return history.error();
   if (auto own = (*history)->expect_history_of(store, loaded.last); !own) return own;
   const uint64_t spilled = book::read_spill_state(store, book::Tables(store)).spilled;

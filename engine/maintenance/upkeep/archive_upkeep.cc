@@ -61,7 +61,7 @@ Result<void> ArchiveUpkeep::tidy() {
     plan.cold_before_ms = base::wall_clock_ms() - config_.cold_after.count();
   const auto listing = catalog_->list_afresh();
   if (!listing) return listing.error();
-  const past::Stored& stored = (*listing)->stored();
+  const past::StoredRecords& stored = (*listing)->stored();
   if (cold) cold = stored.cold_state();
   const auto keep_spare_runs = [&] {
     return spill::keep_spare_runs(catalog_->core()->store, directory, stored.dropped_lsn(),

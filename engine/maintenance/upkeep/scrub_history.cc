@@ -28,7 +28,8 @@ past::Range HistoryFile::records() const {
 std::set<HistoryFile> ScrubPass::list_archive_files() const {
   std::set<HistoryFile> files;
   if (!past::has_archive(storage_.describe())) return files;
-  const auto stored = past::Stored::open(storage_.describe(), log::durable_position(core_.store));
+  const auto stored =
+      past::StoredRecords::open(storage_.describe(), log::durable_position(core_.store));
   if (!stored) {
     add_files_of(past::archive_path(storage_.describe()), files);
     return files;

@@ -26,7 +26,7 @@ bool wants_more(const RecordCursor& cursor) {
 
 Result<const past::Extent*> HistoryReader::find(uint64_t lsn) {
   if (!stored_) {
-    auto stored = past::Stored::open(directory_, last_, cache_);
+    auto stored = past::StoredRecords::open(directory_, last_, cache_);
     if (!stored) return stored.error();
     stored_ = std::move(*stored);
     listed_by_last_lsn_.clear();

@@ -3,7 +3,7 @@
 #pragma once
 
 #include "backup/manifest.h"
-#include "history/stored.h"
+#include "history/stored_records.h"
 
 namespace casbook::backup {
 
@@ -44,7 +44,7 @@ class HistoryReader {
   const Position last_;
   const FileList* const listed_;
   past::ListingCache* const cache_;
-  std::unique_ptr<past::Stored> stored_;
+  std::unique_ptr<past::StoredRecords> stored_;
   std::map<uint64_t, const past::Extent*> listed_by_last_lsn_;
   uint32_t retries_ = 0;
 };

@@ -107,7 +107,7 @@ Result<void> find_journal_end(RestoreSource& source) {
 // Raises `last` to the last record that can be read, even after damage or a gap.
 Result<void> find_surviving_end(RestoreSource& source) {
   constexpr Position kNoEnd{UINT64_MAX - 1};
-  const auto stored = past::Stored::open(source.directory(), kNoEnd);
+  const auto stored = past::StoredRecords::open(source.directory(), kNoEnd);
   if (!stored) return stored.error();
   for (const past::Extent& extent : (*stored)->files())
     source.last = std::max(source.last, extent.file->last);
@@ -125,7 +125,7 @@ Result<void> find_surviving_end(RestoreSource& source) {
 
 // Raises `last` to the end of the archive files that continue the newest checkpoint.
 Result<void> find_archive_end(RestoreSource& source) {
-  const auto stored = past::Stored::open(source.directory(), source.last);
+  const auto stored = past::StoredRecords::open(source.directory(), source.last);
   if (!stored) return stored.error();
   for (const past::Extent& extent : (*stored)->files())
     if (extent.range.has(source.last.lsn() + 1)) source.last = extent.file->last;

@@ -35,7 +35,7 @@ Result<void> verify_unlisted_files(const RestoreSource& source) {
   if (!spilled) return spilled.error();
   if (const auto runs = spill::verify_runs(book::id_runs_path(source.directory()), *spilled); !runs)
     return runs.error();
-  const auto stored = past::Stored::open(source.directory(), source.last);
+  const auto stored = past::StoredRecords::open(source.directory(), source.last);
   if (!stored) return stored.error();
   for (const past::Extent& extent : (*stored)->extents()) {
     if (extent.fault) return *extent.fault;

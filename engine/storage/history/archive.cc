@@ -28,7 +28,7 @@ ArchiveWriter::IncarnationOf find_incarnations_in(const commit::Store& book) {
 class ArchiveFiller {
  public:
   // Without a `book`, only files that are copied whole keep their incarnation.
-  ArchiveFiller(const Stored& from, journal::Storage& to, const commit::Store* book,
+  ArchiveFiller(const StoredRecords& from, journal::Storage& to, const commit::Store* book,
                 std::function<bool()> must_stop, RewriteRecord rewrite = {})
       : from_(from),
         to_(to),
@@ -101,7 +101,7 @@ class ArchiveFiller {
     return rewritten_->span();
   }
 
-  const Stored& from_;
+  const StoredRecords& from_;
   journal::Storage& to_;
   const commit::Store* const book_;
   const std::function<bool()> must_stop_;
@@ -111,7 +111,7 @@ class ArchiveFiller {
 };
 
 // Skips the files in `verified`, and adds the others.
-Result<ArchiveReport> verify_extents(const Stored& stored, std::set<std::string>& verified) {
+Result<ArchiveReport> verify_extents(const StoredRecords& stored, std::set<std::string>& verified) {
   ArchiveReport report{.dropped_lsn = stored.dropped_lsn()};
   std::vector<Range> archived;
   uint64_t last_start = 0;
@@ -157,7 +157,7 @@ Result<void> ensure_archive(const std::string& journal_directory) {
 
 Result<void> update_archive(const std::string& journal_directory, const commit::Store& book,
                             Position last, const ArchiveUpdate& update) {
-  const auto stored = Stored::open(journal_directory, last, update.cache);
+  const auto stored = StoredRecords::open(journal_directory, last, update.cache);
   if (!stored) return stored.error();
   const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
   if (!archive) return archive.error();
@@ -168,7 +168,7 @@ Result<void> update_archive(const std::string& journal_directory, const commit::
 
 Result<void> archive_ring(const std::string& journal_directory, const commit::Store& book,
                           uint64_t end_lsn) {
-  const auto stored = Stored::open(journal_directory, log::last_position(book));
+  const auto stored = StoredRecords::open(journal_directory, log::last_position(book));
   if (!stored) return stored.error();
   const auto archive = journal::DirectoryStorage::open(archive_path(journal_directory));
   if (!archive) return archive.error();
@@ -189,7 +189,7 @@ Result<void> archive_ring(const std::string& journal_directory, const commit::St
 
 Result<void> rewrite_history(const std::string& from, const std::string& to, Position last,
                              const RewriteRecord& rewrite) {
-  const auto stored = Stored::open(from, last);
+  const auto stored = StoredRecords::open(from, last);
   if (!stored) return stored.error();
   const Extent* const first = (*stored)->find(commit::kFirstLsn);
   if (!has_archive(from) && (!first || first->range.first > last.lsn())) return {};
@@ -210,7 +210,7 @@ Result<ArchiveReport> verify_archive(const std::string& journal_directory, Posit
   std::set<std::string> verified;
   // Each further round follows a merge or a move by the daemon.
   for (ListingCache cache;;) {
-    const auto stored = Stored::open(journal_directory, last, &cache);
+    const auto stored = StoredRecords::open(journal_directory, last, &cache);
     if (!stored) return stored.error();
     auto report = verify_extents(**stored, verified);
     if (report || report.error().code != Code::book_missing) return report;

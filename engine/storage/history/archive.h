@@ -3,7 +3,7 @@
 // resize, an upgrade or a restore would otherwise have dropped. Everything here blocks.
 #pragma once
 
-#include "history/stored.h"
+#include "history/stored_records.h"
 
 namespace casbook::past {
 
@@ -23,7 +23,7 @@ struct ArchiveUpdate {
   std::span<const ArchiveHeader> pending{};
 };
 // Archives the journal's records up to `last`, which is committed and on this disk. The caller
-// holds the journal's lock. Errors: those of Stored::open() and of the disk; wait_cancelled.
+// holds the journal's lock. Errors: those of StoredRecords::open() and of the disk; wait_cancelled.
 Result<void> update_archive(const std::string& journal_directory, const commit::Store& book,
                             Position last, const ArchiveUpdate& update = {});
 // Archives the records before `end_lsn` that only the ring has, because they are older than the

@@ -5,7 +5,7 @@
 #include "arena/header.h"
 #include "base/assert.h"
 #include "base/error.h"
-#include "history/stored.h"
+#include "history/stored_records.h"
 #include "log/record.h"
 
 namespace casbook::past {
@@ -20,8 +20,8 @@ Error lacks_record(uint64_t lsn) {
 }
 
 // Sends the records from `next` to `last`, or those before the first damage, and advances `next`.
-Result<void> send_extent(const Stored& stored, const Extent& extent, uint64_t& next, uint64_t last,
-                         const MessageSink& sink) {
+Result<void> send_extent(const StoredRecords& stored, const Extent& extent, uint64_t& next,
+                         uint64_t last, const MessageSink& sink) {
   std::vector<uint64_t> message;
   Result<void> sent;
   const auto flush = [&] {
@@ -45,7 +45,7 @@ Result<void> send_extent(const Stored& stored, const Extent& extent, uint64_t& n
 
 Result<void> send_records(const std::string& journal_directory, Position committed, Range& wanted,
                           const MessageSink& sink) {
-  const auto stored = Stored::open(journal_directory, committed);
+  const auto stored = StoredRecords::open(journal_directory, committed);
   if (!stored) return stored.error();
   std::optional<uint64_t> sent_digest;
   // Each round sends one extent.

@@ -36,7 +36,7 @@ class ArchiveTidier {
   // Returns whether another round may find more to do.
   bool run_round(const Listing& listing) {
     listing_ = &listing;
-    const Stored& stored = listing.stored();
+    const StoredRecords& stored = listing.stored();
     const size_t known_damage = damaged_.size();
     has_written_ = false;
     verified_.clear();
@@ -77,7 +77,7 @@ class ArchiveTidier {
   }
 
   // Returns the remaining files in order, without those that are known to be damaged.
-  std::vector<const Extent*> remove_superfluous(const Stored& stored) {
+  std::vector<const Extent*> remove_superfluous(const StoredRecords& stored) {
     std::vector<const Extent*> files;
     for (const Extent& file : stored.extents()) {
       if (!file.name.empty() && find_kept(file).is_empty())

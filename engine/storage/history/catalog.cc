@@ -31,7 +31,8 @@ journal::FileStamp read_directory_stamp(const std::string& path) {
 
 }  // namespace
 
-Listing::Listing(std::shared_ptr<const Stored> stored, IndexFiles index, bool is_archive_active)
+Listing::Listing(std::shared_ptr<const StoredRecords> stored, IndexFiles index,
+                 bool is_archive_active)
     : stored_(std::move(stored)),
       index_(std::move(index)),
       contents_{stored_->dropped_lsn(), is_archive_active, stored_->retention().begins_ms} {
@@ -107,10 +108,10 @@ Catalog::Stamps Catalog::read_stamps() const {
           read_directory_stamp(index_path(directory_)), read_directory_stamp(cold_directory_)};
 }
 
-Result<std::shared_ptr<const Stored>> Catalog::open_stored() {
+Result<std::shared_ptr<const StoredRecords>> Catalog::open_stored() {
   const commit::Store& store = core_->store;
   const Position end = find_history_end(store);
-  auto stored = Stored::open(directory_, end, &cache_);
+  auto stored = StoredRecords::open(directory_, end, &cache_);
   if (!stored) return stored.error();
   const uint64_t journal_id = (*stored)->journal_id();
   // A container may have an empty directory at that path, which is not a book without records.
@@ -122,7 +123,7 @@ Result<std::shared_ptr<const Stored>> Catalog::open_stored() {
     cache_ = {};
     return own.error();
   }
-  return std::shared_ptr<const Stored>(std::move(*stored));
+  return std::shared_ptr<const StoredRecords>(std::move(*stored));
 }
 
 Result<void> Catalog::list_again(int64_t now_ns) {

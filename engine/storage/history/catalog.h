@@ -10,7 +10,7 @@
 #include "api/core.h"
 #include "history/index/index_files.h"
 #include "history/source.h"
-#include "history/stored.h"
+#include "history/stored_records.h"
 #include "journal/directory_storage.h"
 
 namespace casbook::past {
@@ -18,9 +18,9 @@ namespace casbook::past {
 // The catalog at one moment.
 class Listing final : public Source {
  public:
-  Listing(std::shared_ptr<const Stored> stored, IndexFiles index, bool is_archive_active);
+  Listing(std::shared_ptr<const StoredRecords> stored, IndexFiles index, bool is_archive_active);
 
-  const Stored& stored() const { return *stored_; }
+  const StoredRecords& stored() const { return *stored_; }
   const IndexFiles& index() const { return index_; }
   // Returns the last record that could not be read, or 0.
   uint64_t failed_lsn() const { return failed_lsn_.load_relaxed(); }
@@ -38,7 +38,7 @@ class Listing final : public Source {
  private:
   const RunFile* find_run(Range records) const;
 
-  const std::shared_ptr<const Stored> stored_;
+  const std::shared_ptr<const StoredRecords> stored_;
   const IndexFiles index_;
   Contents contents_;
   // Relaxed: they order nothing, and only cause another listing or a check of the file.
@@ -51,7 +51,7 @@ class Catalog {
   explicit Catalog(std::shared_ptr<api::Core> core) : core_(std::move(core)) {}
 
   const std::shared_ptr<api::Core>& core() const { return core_; }
-  // Errors: io_error if this process cannot see the journal; any error of Stored::open().
+  // Errors: io_error if this process cannot see the journal; any error of StoredRecords::open().
   Result<std::shared_ptr<const Listing>> list();
   // Does not rely on the directories' stamps. It is for a caller that is about to remove files.
   Result<std::shared_ptr<const Listing>> list_afresh();
@@ -65,7 +65,7 @@ class Catalog {
   using Stamps = std::array<journal::FileStamp, 4>;
 
   Stamps read_stamps() const;
-  Result<std::shared_ptr<const Stored>> open_stored();
+  Result<std::shared_ptr<const StoredRecords>> open_stored();
   Result<void> list_again(int64_t now_ns);
 
   const std::shared_ptr<api::Core> core_;

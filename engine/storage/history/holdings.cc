@@ -77,7 +77,7 @@ RangeSet Holdings::list_sound() const {
 }
 
 Result<Holdings> read_holdings(const std::string& journal_directory, Position committed) {
-  const auto stored = Stored::open(journal_directory, committed);
+  const auto stored = StoredRecords::open(journal_directory, committed);
   if (!stored) return stored.error();
   Holdings holdings{.is_archiving = is_archive_active(journal_directory),
                     .committed_lsn = committed.lsn(),

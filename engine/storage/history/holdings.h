@@ -1,7 +1,7 @@
 // Describes which records of the history a host has, as the hosts of a cluster tell each other.
 #pragma once
 
-#include "history/stored.h"
+#include "history/stored_records.h"
 
 namespace casbook::past {
 
@@ -29,7 +29,8 @@ struct Holdings {
   bool operator==(const Holdings&) const = default;
 };
 
-// Only files with a damaged header count as damaged here. Errors: any error of Stored::open().
+// Only files with a damaged header count as damaged here. Errors: any error of
+// StoredRecords::open().
 Result<Holdings> read_holdings(const std::string& journal_directory, Position committed);
 // A file that cannot be read counts as empty, and the members are then asked again.
 RangeSet read_absent_records(const journal::Storage& journal);

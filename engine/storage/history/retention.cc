@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "history/stored.h"
+#include "history/stored_records.h"
 #include "journal/block_file.h"
 #include "journal/directory_storage.h"
 

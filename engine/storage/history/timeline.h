@@ -4,7 +4,7 @@
 
 #include "api/following.h"
 #include "history/source.h"
-#include "history/stored.h"
+#include "history/stored_records.h"
 #include "log/record.h"
 
 namespace casbook::past {

@@ -20,7 +20,8 @@ using book::HoldTable;
 // The refund floor is any number that a caller gave, so its LSN need not be where it took effect.
 // Returns the first known commit at or above it. A floor that came out too low would let a payment
 // be refunded twice, because its sums may be gone.
-Result<uint64_t> find_first_above_floor(commit::WordImage floor, const past::Stored& history) {
+Result<uint64_t> find_first_above_floor(commit::WordImage floor,
+                                        const past::StoredRecords& history) {
   uint64_t first = floor.version;
   for (const past::Extent& extent : history.extents()) {
     if (extent.range.first >= Position{first}.lsn()) continue;
@@ -97,7 +98,7 @@ Result<void> move_refunded_sums(const commit::Store& store) {
 
 }  // namespace
 
-Result<void> renumber_cells(const commit::Store& store, const past::Stored& history) {
+Result<void> renumber_cells(const commit::Store& store, const past::StoredRecords& history) {
   const book::Tables tables(store);
   if (tables.hold_cells() != 0) {
     const commit::WordImage floor = commit::peek_word(store, tables.hold(0), book::kRefundFloor);

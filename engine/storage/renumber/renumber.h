@@ -19,7 +19,7 @@
 
 #include "arena/layout.h"
 #include "commit/store.h"
-#include "history/stored.h"
+#include "history/stored_records.h"
 #include "log/record.h"
 
 namespace casbook::renumber {
@@ -51,7 +51,7 @@ class PositionWords {
 
 // `history` has the records of this book, before they are renumbered. After an error the cells are
 // unusable. Errors: book_full, if the table of holds is too full; read errors.
-Result<void> renumber_cells(const commit::Store& store, const past::Stored& history);
+Result<void> renumber_cells(const commit::Store& store, const past::StoredRecords& history);
 
 // Writes renumbered copies of a journal's history and ID runs. The originals are only read.
 

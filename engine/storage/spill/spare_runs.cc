@@ -8,7 +8,7 @@
 #include "base/random_word.h"
 #include "book/spill/spill_state.h"
 #include "book/spill/spilled_entries.h"
-#include "history/stored.h"
+#include "history/stored_records.h"
 #include "journal/directory_storage.h"
 #include "log/durable.h"
 #include "log/incarnations.h"

@@ -99,7 +99,7 @@ Result<void> await_deletion(const Book& book, const HistoryLoss& loss, bool is_d
   };
   past::ListingCache cache;
   for (auto left = kDropPatience / kDropPause; left > 0; --left) {
-    const auto stored = past::Stored::open(loss.directory, {}, &cache);
+    const auto stored = past::StoredRecords::open(loss.directory, {}, &cache);
     if (!stored) return stored.error();
     if (!(*stored)->cold_state()) return (*stored)->cold_state();
     if (std::ranges::none_of((*stored)->extents(), is_left)) return {};

@@ -34,13 +34,13 @@ std::string archive_path(const std::string& journal_directory);
 // Returns true also for a link that leads nowhere: such an archive fails, and is not skipped.
 bool has_archive(const std::string& journal_directory);
 
-class Stored {
+class StoredRecords {
  public:
   // Lists what is there up to `last`, which is committed. The directory is "" for a book without a
   // journal. Errors: io_error; foreign_journal for a file of another book, or of a history that a
   // restore gave up.
-  static Result<std::unique_ptr<Stored>> open(const std::string& journal_directory, Position last,
-                                              ListingCache* cache = nullptr);
+  static Result<std::unique_ptr<StoredRecords>> open(const std::string& journal_directory,
+                                                     Position last, ListingCache* cache = nullptr);
 
   // Checks that each file of the archive up to `last` belongs to the history of `book`.
   // Errors: foreign_journal.

@@ -1,4 +1,4 @@
-#include "history/stored.h"
+#include "history/stored_records.h"
 
 #include <algorithm>
 
@@ -60,12 +60,12 @@ bool has_archive(const std::string& journal_directory) {
   return !journal::DirectoryStorage::at(journal_directory).lacks(kArchiveName);
 }
 
-Result<std::unique_ptr<Stored>> Stored::open(const std::string& journal_directory, Position last,
-                                             ListingCache* cache) {
+Result<std::unique_ptr<StoredRecords>> StoredRecords::open(const std::string& journal_directory,
+                                                           Position last, ListingCache* cache) {
   constexpr uint32_t kListTriesMax = 100;
   ListingCache own_cache;
   for (uint32_t tries = 1;; ++tries) {
-    auto stored = std::make_unique<Stored>();
+    auto stored = std::make_unique<StoredRecords>();
     if (journal_directory.empty()) return stored;
     auto storage = journal::DirectoryStorage::observe(journal_directory);
     if (!storage) return base::error_of(Code::io_error, storage.error().detail);
@@ -81,7 +81,7 @@ Result<std::unique_ptr<Stored>> Stored::open(const std::string& journal_director
   }
 }
 
-Result<void> Stored::list_files(const journal::Storage& storage, const ListingCache& cache) {
+Result<void> StoredRecords::list_files(const journal::Storage& storage, const ListingCache& cache) {
   const auto names = list_steady_names(storage);
   if (!names) return names.error();
   if (&storage == archive_.get()) retention_ = find_retention(*names);
@@ -109,7 +109,7 @@ Result<void> Stored::list_files(const journal::Storage& storage, const ListingCa
   return {};
 }
 
-Result<void> Stored::list_cold_files(const ListingCache& cache) {
+Result<void> StoredRecords::list_cold_files(const ListingCache& cache) {
   const auto path = read_cold_path(journal_->describe());
   if (!path) return path.error();
   if (path->empty()) return {};
@@ -121,7 +121,7 @@ Result<void> Stored::list_cold_files(const ListingCache& cache) {
 }
 
 // A merged file comes before its inputs, and a cold file before its original.
-void Stored::sort_files() {
+void StoredRecords::sort_files() {
   std::ranges::sort(extents_, {}, [this](const Extent& one) {
     return std::tuple(!one.file, one.range.first, ~one.range.last, one.storage != cold_.get());
   });
@@ -133,7 +133,7 @@ void Stored::sort_files() {
 }
 
 // Refuses a file that contradicts a checkpoint or the next file.
-Result<void> Stored::expect_one_history(std::span<const LayoutPoint> checkpoints) const {
+Result<void> StoredRecords::expect_one_history(std::span<const LayoutPoint> checkpoints) const {
   const std::string what = "belongs to another book, or has records that a restore discarded";
   for (const Extent& extent : files()) {
     for (const LayoutPoint& checkpoint : checkpoints)
@@ -148,8 +148,8 @@ Result<void> Stored::expect_one_history(std::span<const LayoutPoint> checkpoints
 }
 
 // Leaves out what is archived, because finding the layouts takes a scan.
-void Stored::add_resized_journal(Position last, std::vector<LayoutPoint> layout_points,
-                                 ListingCache& cache) {
+void StoredRecords::add_resized_journal(Position last, std::vector<LayoutPoint> layout_points,
+                                        ListingCache& cache) {
   const Range rest{find_unarchived(segments_.front().header.next_lsn), UINT64_MAX};
   if (cache.layouts && cache.layouts->searched.first > rest.first) cache.layouts.reset();
   bool may_be_kept = true;
@@ -176,7 +176,7 @@ void Stored::add_resized_journal(Position last, std::vector<LayoutPoint> layout_
 
 // Records move from the segments to the archive, and then to the cold directory. A listing in that
 // order misses none.
-Result<void> Stored::list(Position last, ListingCache& cache) {
+Result<void> StoredRecords::list(Position last, ListingCache& cache) {
   const auto segments = journal::list_segments(*journal_, 0);
   if (has_vanished(segments)) return segments.error();
   if (segments) segments_ = *segments;
@@ -226,7 +226,7 @@ Result<void> Stored::list(Position last, ListingCache& cache) {
   return {};
 }
 
-std::vector<Range> Stored::list_gaps(uint64_t last_lsn) const {
+std::vector<Range> StoredRecords::list_gaps(uint64_t last_lsn) const {
   std::vector<Range> ranges{{last_lsn + 1, UINT64_MAX}};
   for (const Extent& extent : extents_) ranges.push_back(extent.range);
   std::vector<Range> gaps;
@@ -238,13 +238,13 @@ std::vector<Range> Stored::list_gaps(uint64_t last_lsn) const {
   return gaps;
 }
 
-uint64_t Stored::find_unarchived(uint64_t lsn) const {
+uint64_t StoredRecords::find_unarchived(uint64_t lsn) const {
   for (const Extent& file : files())
     if (file.range.has(lsn)) lsn = file.range.last + 1;
   return lsn;
 }
 
-Result<void> Stored::expect_history_of(const commit::Store& book, Position last) const {
+Result<void> StoredRecords::expect_history_of(const commit::Store& book, Position last) const {
   const log::Ancestry ancestry(book);
   for (const Extent& extent : files()) {
     const ArchiveHeader& file = *extent.file;
@@ -259,7 +259,7 @@ Result<void> Stored::expect_history_of(const commit::Store& book, Position last)
   return {};
 }
 
-const Extent* Stored::find(uint64_t lsn) const {
+const Extent* StoredRecords::find(uint64_t lsn) const {
   // Files are in the order of their first records, and may overlap.
   const auto file =
       static_cast<size_t>(std::ranges::lower_bound(file_reaches_, lsn) - file_reaches_.begin());
@@ -272,7 +272,8 @@ const Extent* Stored::find(uint64_t lsn) const {
   return best;
 }
 
-Result<void> Stored::read(const Extent& extent, Selection& wanted, const WordSink& sink) const {
+Result<void> StoredRecords::read(const Extent& extent, Selection& wanted,
+                                 const WordSink& sink) const {
   if (!wanted.has_next_in(extent.range)) return {};
   CASBOOK_ASSERT(!extent.file || (extent.storage && !extent.fault));
   if (extent.fault) return *extent.fault;

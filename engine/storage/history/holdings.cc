@@ -68,31 +68,31 @@ std::string describe_ranges(const RangeSet& ranges) {
   return ranges.size() > kNamedMax ? text + " and others" : text;
 }
 
-RangeSet Holdings::list_gaps() const {
+RangeSet StoredRanges::list_gaps() const {
   return subtract_ranges({{dropped_lsn + 1, committed_lsn}}, held);
 }
 
-RangeSet Holdings::list_sound() const {
+RangeSet StoredRanges::list_sound() const {
   return subtract_ranges({{dropped_lsn + 1, committed_lsn}}, unite_ranges(list_gaps(), damaged));
 }
 
-Result<Holdings> read_holdings(const std::string& journal_directory, Position committed) {
+Result<StoredRanges> read_stored_ranges(const std::string& journal_directory, Position committed) {
   const auto stored = StoredRecords::open(journal_directory, committed);
   if (!stored) return stored.error();
-  Holdings holdings{.is_archiving = is_archive_active(journal_directory),
-                    .committed_lsn = committed.lsn(),
-                    .dropped_lsn = (*stored)->dropped_lsn(),
-                    .begins_ms = (*stored)->retention().begins_ms};
+  StoredRanges stored_ranges{.is_archiving = is_archive_active(journal_directory),
+                             .committed_lsn = committed.lsn(),
+                             .dropped_lsn = (*stored)->dropped_lsn(),
+                             .begins_ms = (*stored)->retention().begins_ms};
   for (const Extent& extent : (*stored)->extents()) {
-    const Range kept = intersect(extent.range, {holdings.dropped_lsn + 1, UINT64_MAX});
+    const Range kept = intersect(extent.range, {stored_ranges.dropped_lsn + 1, UINT64_MAX});
     if (kept.is_empty()) continue;
-    holdings.held.push_back(kept);
-    if (extent.fault) holdings.damaged.push_back(kept);
+    stored_ranges.held.push_back(kept);
+    if (extent.fault) stored_ranges.damaged.push_back(kept);
   }
-  holdings.held = join_ranges(std::move(holdings.held));
-  holdings.damaged = join_ranges(std::move(holdings.damaged));
-  holdings.absent = read_absent_records(journal::DirectoryStorage::at(journal_directory));
-  return holdings;
+  stored_ranges.held = join_ranges(std::move(stored_ranges.held));
+  stored_ranges.damaged = join_ranges(std::move(stored_ranges.damaged));
+  stored_ranges.absent = read_absent_records(journal::DirectoryStorage::at(journal_directory));
+  return stored_ranges;
 }
 
 Result<void> write_absent_records(journal::Storage& journal, const RangeSet& absent) {
@@ -103,18 +103,20 @@ Result<void> write_absent_records(journal::Storage& journal, const RangeSet& abs
   return journal::write_block_of(journal, kAbsentFile, block);
 }
 
-std::vector<uint64_t> encode_holdings(const Holdings& holdings) {
-  std::vector<uint64_t> words{holdings.is_archiving, holdings.committed_lsn, holdings.dropped_lsn};
-  for (const RangeSet* ranges : {&holdings.held, &holdings.damaged, &holdings.absent}) {
+std::vector<uint64_t> encode_stored_ranges(const StoredRanges& stored_ranges) {
+  std::vector<uint64_t> words{stored_ranges.is_archiving, stored_ranges.committed_lsn,
+                              stored_ranges.dropped_lsn};
+  for (const RangeSet* ranges :
+       {&stored_ranges.held, &stored_ranges.damaged, &stored_ranges.absent}) {
     words.push_back(ranges->size());
     for (const Range& range : *ranges) words.insert(words.end(), {range.first, range.last});
   }
-  if (holdings.begins_ms != 0) words.push_back(static_cast<uint64_t>(holdings.begins_ms));
+  if (stored_ranges.begins_ms != 0) words.push_back(static_cast<uint64_t>(stored_ranges.begins_ms));
   return words;
 }
 
 // A later release may append words.
-std::optional<Holdings> decode_holdings(std::span<const std::byte> message) {
+std::optional<StoredRanges> decode_stored_ranges(std::span<const std::byte> message) {
   bool is_whole = true;
   const auto take = [&] {
     uint64_t word = 0;
@@ -124,15 +126,17 @@ std::optional<Holdings> decode_holdings(std::span<const std::byte> message) {
     message = message.subspan(sizeof word);
     return word;
   };
-  Holdings holdings{.is_archiving = take() != 0, .committed_lsn = take(), .dropped_lsn = take()};
-  for (RangeSet* ranges : {&holdings.held, &holdings.damaged, &holdings.absent}) {
+  StoredRanges stored_ranges{
+      .is_archiving = take() != 0, .committed_lsn = take(), .dropped_lsn = take()};
+  for (RangeSet* ranges : {&stored_ranges.held, &stored_ranges.damaged, &stored_ranges.absent}) {
     for (uint64_t count = take(); count > 0 && is_whole; --count)
       ranges->push_back({take(), take()});
     if (!is_whole || !is_range_set(*ranges)) return std::nullopt;
   }
-  if (Position{holdings.committed_lsn | holdings.dropped_lsn}.term() != 0) return std::nullopt;
-  holdings.begins_ms = std::max<int64_t>(static_cast<int64_t>(take()), 0);
-  return holdings;
+  if (Position{stored_ranges.committed_lsn | stored_ranges.dropped_lsn}.term() != 0)
+    return std::nullopt;
+  stored_ranges.begins_ms = std::max<int64_t>(static_cast<int64_t>(take()), 0);
+  return stored_ranges;
 }
 
 }  // namespace casbook::past

@@ -13,7 +13,7 @@ RangeSet subtract_ranges(const RangeSet& from, const RangeSet& taken);
 // Returns a text such as "1 to 500, 700 to 900", which names only the first few ranges.
 std::string describe_ranges(const RangeSet& ranges);
 
-struct Holdings {
+struct StoredRanges {
   bool is_archiving = false;
   uint64_t committed_lsn = 0;
   uint64_t dropped_lsn = 0;
@@ -26,18 +26,18 @@ struct Holdings {
   RangeSet list_gaps() const;
   // Returns the committed records of which this host has a sound copy.
   RangeSet list_sound() const;
-  bool operator==(const Holdings&) const = default;
+  bool operator==(const StoredRanges&) const = default;
 };
 
 // Only files with a damaged header count as damaged here. Errors: any error of
 // StoredRecords::open().
-Result<Holdings> read_holdings(const std::string& journal_directory, Position committed);
+Result<StoredRanges> read_stored_ranges(const std::string& journal_directory, Position committed);
 // A file that cannot be read counts as empty, and the members are then asked again.
 RangeSet read_absent_records(const journal::Storage& journal);
-// Stores `absent` for later calls of read_holdings().
+// Stores `absent` for later calls of read_stored_ranges().
 Result<void> write_absent_records(journal::Storage& journal, const RangeSet& absent);
 
-std::vector<uint64_t> encode_holdings(const Holdings& holdings);
-std::optional<Holdings> decode_holdings(std::span<const std::byte> message);
+std::vector<uint64_t> encode_stored_ranges(const StoredRanges& stored_ranges);
+std::optional<StoredRanges> decode_stored_ranges(std::span<const std::byte> message);
 
 }  // namespace casbook::past

@@ -1,4 +1,4 @@
-// What the hosts of a cluster conclude from each other's holdings.
+// What the hosts of a cluster conclude from each other's stored ranges.
 #include "daemon/cluster/history_rules.h"
 
 #include <gtest/gtest.h>
@@ -9,15 +9,15 @@ namespace {
 using daemon::find_absent_records;
 using daemon::find_dropped_lsn;
 using daemon::find_last_copies;
-using past::Holdings;
 using past::RangeSet;
+using past::StoredRanges;
 
-Holdings hold_from(uint64_t lsn) {
+StoredRanges hold_from(uint64_t lsn) {
   return {.is_archiving = true, .committed_lsn = 1000, .held = {{lsn, UINT64_MAX}}};
 }
 
 TEST(HistoryRules, RecordsAreAbsentOnlyIfEveryMemberHasSaidSo) {
-  Holdings other = hold_from(101);
+  StoredRanges other = hold_from(101);
   EXPECT_EQ(find_absent_records(hold_from(500), {other, hold_from(300)}), (RangeSet{{1, 100}}));
   EXPECT_EQ(find_absent_records(hold_from(500), {other, std::nullopt}), RangeSet{});
   other.absent = {{1, 50}};
@@ -26,7 +26,7 @@ TEST(HistoryRules, RecordsAreAbsentOnlyIfEveryMemberHasSaidSo) {
 }
 
 TEST(HistoryRules, AMarkOfDroppedHistoryIsAdoptedOnlyForWhatNoMemberHas) {
-  Holdings dropping = hold_from(301);
+  StoredRanges dropping = hold_from(301);
   dropping.dropped_lsn = 300;
   EXPECT_EQ(find_dropped_lsn(hold_from(500), {dropping, hold_from(400)}), 300u);
   EXPECT_EQ(find_dropped_lsn(hold_from(500), {dropping, hold_from(101)}), 100u);
@@ -36,9 +36,9 @@ TEST(HistoryRules, AMarkOfDroppedHistoryIsAdoptedOnlyForWhatNoMemberHas) {
 }
 
 TEST(HistoryRules, ACopyIsTheLastOneUnlessAnotherIsKnownToBeSound) {
-  Holdings leaving = hold_from(1);
+  StoredRanges leaving = hold_from(1);
   leaving.committed_lsn = 1005;
-  Holdings damaged = hold_from(1);
+  StoredRanges damaged = hold_from(1);
   damaged.damaged = {{40, 200}};
   EXPECT_EQ(find_last_copies(leaving, {hold_from(1), std::nullopt}), RangeSet{});
   EXPECT_EQ(find_last_copies(leaving, {damaged, hold_from(101)}), (RangeSet{{40, 100}}));
@@ -48,7 +48,7 @@ TEST(HistoryRules, ACopyIsTheLastOneUnlessAnotherIsKnownToBeSound) {
 }
 
 TEST(HistoryRules, ASilentHostMayHaveWhateverIsNeitherAbsentNorDropped) {
-  Holdings own = hold_from(101);
+  StoredRanges own = hold_from(101);
   EXPECT_EQ(find_last_copies({}, {own, hold_from(1)}), RangeSet{});
   EXPECT_EQ(find_last_copies({}, {own}), (RangeSet{{1, 100}}));
   own.dropped_lsn = 20;
@@ -59,15 +59,15 @@ TEST(HistoryRules, ASilentHostMayHaveWhateverIsNeitherAbsentNorDropped) {
 }
 
 TEST(HistoryRules, HoldingsAreDecodedOnlyIfTheyAreWholeAndOrdered) {
-  const Holdings sent{true, 900, 4, {{5, 9}, {20, UINT64_MAX}}, {{5, 6}}, {{10, 19}}};
-  std::vector<uint64_t> words = past::encode_holdings(sent);
+  const StoredRanges sent{true, 900, 4, {{5, 9}, {20, UINT64_MAX}}, {{5, 6}}, {{10, 19}}};
+  std::vector<uint64_t> words = past::encode_stored_ranges(sent);
   const auto bytes = std::as_bytes(std::span(words));
-  EXPECT_EQ(past::decode_holdings(bytes), sent);
+  EXPECT_EQ(past::decode_stored_ranges(bytes), sent);
   for (size_t size = 0; size < bytes.size(); ++size)
-    EXPECT_FALSE(past::decode_holdings(bytes.first(size))) << size;
+    EXPECT_FALSE(past::decode_stored_ranges(bytes.first(size))) << size;
   for (const size_t word : {1, 2, 3, 4, 5}) {
     const uint64_t sound = std::exchange(words[word], UINT64_MAX);
-    EXPECT_FALSE(past::decode_holdings(bytes)) << word;
+    EXPECT_FALSE(past::decode_stored_ranges(bytes)) << word;
     words[word] = sound;
   }
 }

@@ -20,7 +20,7 @@ constexpr std::chrono::seconds kHistoryHandshakeTime{2};
 Error describe_silence(const std::vector<HistorySource>& sources) {
   std::string silent;
   for (const HistorySource& source : sources)
-    if (!source.holdings)
+    if (!source.stored_ranges)
       silent += (silent.empty() ? "node " : ", node ") + std::to_string(source.peer.id);
   return base::error_of(Code::past_missing,
                         "the rest may be on a host that is down or runs an earlier release: " +
@@ -82,7 +82,8 @@ RepairPeer ClusterHistory::address(const raft::Server& host, const MustStop& mus
   self.id = host.id;
   self.fetch = [this, must_stop](const RepairRequest& request, const past::MessageSink& sink) {
     RepairSource source{.storage = *catch_up_.node().storage, .history = describe_own()};
-    if (request.kind == RepairRequest::Kind::holdings) return answer_repair(source, request, sink);
+    if (request.kind == RepairRequest::Kind::stored_ranges)
+      return answer_repair(source, request, sink);
     // Only the scrub asks its own host for records, and it knows of the damage.
     source.history.suspect = {};
     return answer_repair(source, request, [&](std::span<const std::byte> message) {
@@ -92,9 +93,9 @@ RepairPeer ClusterHistory::address(const raft::Server& host, const MustStop& mus
   return self;
 }
 
-Result<past::Holdings> ClusterHistory::ask(const raft::Server& host,
-                                           const MustStop& must_stop) const {
-  return ask_for_holdings(address(host, must_stop));
+Result<past::StoredRanges> ClusterHistory::ask(const raft::Server& host,
+                                               const MustStop& must_stop) const {
+  return ask_for_stored_ranges(address(host, must_stop));
 }
 
 std::vector<HistorySource> ClusterHistory::ask_other_members(const MustStop& must_stop) const {
@@ -102,8 +103,8 @@ std::vector<HistorySource> ClusterHistory::ask_other_members(const MustStop& mus
   for (const raft::Server& member : list_members()) {
     if (member.id == config_.cluster.node) continue;
     sources.push_back({address(member, must_stop)});
-    if (auto holdings = ask_for_holdings(sources.back().peer))
-      sources.back().holdings = std::move(*holdings);
+    if (auto stored_ranges = ask_for_stored_ranges(sources.back().peer))
+      sources.back().stored_ranges = std::move(*stored_ranges);
   }
   return sources;
 }
@@ -128,8 +129,8 @@ Result<void> ClusterHistory::mend(const DamagedHistory& damaged, const MustStop&
   const auto archive = journal::DirectoryStorage::open(damaged.directory);
   if (!archive) return archive.error();
   std::vector<HistorySource> sources = ask_other_members(must_stop);
-  sources.push_back(
-      {address({config_.cluster.node, ""}, must_stop), past::Holdings{.held = {damaged.records}}});
+  sources.push_back({address({config_.cluster.node, ""}, must_stop),
+                     past::StoredRanges{.held = {damaged.records}}});
   const past::Lineage lineage(damaged.book);
   const HistoryFetch fetch{**archive, lineage, sources, journal::kReceivedPrefix};
   return damaged.file ? replace_archive_file(fetch, *damaged.file)
@@ -139,7 +140,7 @@ Result<void> ClusterHistory::mend(const DamagedHistory& damaged, const MustStop&
 void ClusterHistory::run_round(const past::Lineage& lineage) {
   const auto own = past::is_archive_active(catch_up_.node().storage->describe())
                        ? ask({config_.cluster.node, ""}, [] { return false; })
-                       : past::Holdings{};
+                       : past::StoredRanges{};
   const Result<void> done = own ? complete(*own, lineage) : own.error();
   if (job_.must_stop()) return;
   if (done) clear_trouble("history_incomplete");
@@ -150,7 +151,7 @@ void ClusterHistory::run_round(const past::Lineage& lineage) {
 }
 
 // It also asks for absent records, because an operator may have put them back on one host.
-Result<void> ClusterHistory::complete(const past::Holdings& own, const past::Lineage& lineage) {
+Result<void> ClusterHistory::complete(const past::StoredRanges& own, const past::Lineage& lineage) {
   const past::RangeSet gaps = own.list_gaps();
   if (gaps.empty() && own.absent.empty()) return {};
   const auto warn_unless_absent = [&](const past::RangeSet& absent) {
@@ -158,8 +159,8 @@ Result<void> ClusterHistory::complete(const past::Holdings& own, const past::Lin
   };
   warn_unless_absent(own.absent);
   const auto sources = ask_other_members([this] { return job_.must_stop(); });
-  MemberHoldings others;
-  for (const HistorySource& source : sources) others.push_back(source.holdings);
+  MemberRanges others;
+  for (const HistorySource& source : sources) others.push_back(source.stored_ranges);
   const past::RangeSet absent = find_absent_records(own, others);
   warn_unless_absent(absent);
   journal::Storage& journal = *catch_up_.node().storage;

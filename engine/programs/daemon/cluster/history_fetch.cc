@@ -39,8 +39,8 @@ class RangeFetch {
     const auto ask_holder = [this](const HistorySource& source) {
       const past::Range rest = receiver_.rest();
       const auto has_next = [&](past::Range held) { return held.has(rest.first); };
-      return !rest.is_empty() && !receiver_.has_failed() && source.holdings &&
-             std::ranges::any_of(source.holdings->held, has_next) &&
+      return !rest.is_empty() && !receiver_.has_failed() && source.stored_ranges &&
+             std::ranges::any_of(source.stored_ranges->held, has_next) &&
              ask(source.peer, {Position::of(0, rest.first), Position::of(0, rest.last)});
     };
     while (std::ranges::any_of(fetch_.sources, ask_holder)) answers_.clear();
@@ -85,8 +85,9 @@ class RangeFetch {
 uint64_t find_next_offer(const std::vector<HistorySource>& sources, uint64_t stuck_lsn) {
   uint64_t next = UINT64_MAX;
   for (const HistorySource& source : sources) {
-    if (!source.holdings) continue;
-    for (const past::RangeSet& offers : {source.holdings->held, source.holdings->list_sound()})
+    if (!source.stored_ranges) continue;
+    for (const past::RangeSet& offers :
+         {source.stored_ranges->held, source.stored_ranges->list_sound()})
       for (const past::Range& offer : offers)
         if (offer.first > stuck_lsn) next = std::min(next, offer.first);
   }
@@ -116,18 +117,18 @@ Result<void> try_replace_file(const HistoryFetch& fetch, past::ArchiveBounds bou
 
 }  // namespace
 
-Result<past::Holdings> ask_for_holdings(const RepairPeer& peer) {
-  std::optional<past::Holdings> holdings;
+Result<past::StoredRanges> ask_for_stored_ranges(const RepairPeer& peer) {
+  std::optional<past::StoredRanges> stored_ranges;
   const Error invalid = base::error_of(Code::damaged, "the host has sent no valid holdings");
   const auto take = [&](std::span<const std::byte> message) -> Result<void> {
-    if (holdings) return invalid;
-    holdings = past::decode_holdings(message);
-    return holdings ? Result<void>() : invalid;
+    if (stored_ranges) return invalid;
+    stored_ranges = past::decode_stored_ranges(message);
+    return stored_ranges ? Result<void>() : invalid;
   };
-  if (auto fetched = peer.fetch({.kind = RepairRequest::Kind::holdings}, take); !fetched)
+  if (auto fetched = peer.fetch({.kind = RepairRequest::Kind::stored_ranges}, take); !fetched)
     return fetched.error();
-  if (!holdings) return invalid;
-  return *holdings;
+  if (!stored_ranges) return invalid;
+  return *stored_ranges;
 }
 
 Result<void> fill_gap(const HistoryFetch& fetch, past::Range gap) {
@@ -150,7 +151,8 @@ Result<void> fill_gap(const HistoryFetch& fetch, past::Range gap) {
 Result<void> replace_archive_file(const HistoryFetch& fetch, past::ArchiveBounds bounds) {
   Result<void> replaced = try_replace_file(fetch, bounds, nullptr);
   for (const HistorySource& source : fetch.sources)
-    if (!replaced && !source.holdings) replaced = try_replace_file(fetch, bounds, &source.peer);
+    if (!replaced && !source.stored_ranges)
+      replaced = try_replace_file(fetch, bounds, &source.peer);
   return replaced;
 }
 

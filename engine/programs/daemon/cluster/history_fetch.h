@@ -11,11 +11,12 @@ namespace casbook::daemon {
 
 struct HistorySource {
   RepairPeer peer;
-  std::optional<past::Holdings> holdings{};  // none if the host is down or runs release 0.3
+  std::optional<past::StoredRanges>
+      stored_ranges{};  // none if the host is down or runs release 0.3
 };
 
 // Errors: any error of RepairPeer::fetch.
-Result<past::Holdings> ask_for_holdings(const RepairPeer& peer);
+Result<past::StoredRanges> ask_for_stored_ranges(const RepairPeer& peer);
 
 struct HistoryFetch {
   journal::DirectoryStorage& archive;

@@ -4,7 +4,7 @@
 
 namespace casbook::daemon {
 
-past::RangeSet find_absent_records(const past::Holdings& own, const MemberHoldings& others) {
+past::RangeSet find_absent_records(const past::StoredRanges& own, const MemberRanges& others) {
   past::RangeSet lacked = own.list_gaps();
   past::RangeSet known_absent = own.absent;
   bool have_all_answered = true;
@@ -18,7 +18,7 @@ past::RangeSet find_absent_records(const past::Holdings& own, const MemberHoldin
   return past::subtract_ranges(lacked, past::subtract_ranges(lacked, known_absent));
 }
 
-uint64_t find_dropped_lsn(const past::Holdings& own, const MemberHoldings& others) {
+uint64_t find_dropped_lsn(const past::StoredRanges& own, const MemberRanges& others) {
   const past::RangeSet absent = find_absent_records(own, others);
   uint64_t dropped_lsn = own.dropped_lsn;
   if (absent.empty() || absent.front().first != dropped_lsn + 1) return dropped_lsn;
@@ -28,9 +28,9 @@ uint64_t find_dropped_lsn(const past::Holdings& own, const MemberHoldings& other
 }
 
 // Consensus keeps the records that are newer than what the remaining members have applied.
-past::RangeSet find_last_copies(const std::optional<past::Holdings>& leaving,
-                                const MemberHoldings& remaining) {
-  past::Holdings together;
+past::RangeSet find_last_copies(const std::optional<past::StoredRanges>& leaving,
+                                const MemberRanges& remaining) {
+  past::StoredRanges together;
   for (const auto& member : remaining) {
     if (!member) continue;
     together.is_archiving |= member->is_archiving;

@@ -13,26 +13,27 @@ Result<void> expect_other_copies(const ClusterHistory& history, uint64_t leaving
   const auto host = std::ranges::find(members, leaving, &raft::Server::id);
   if (host == members.end()) return {};
   std::string silent;
-  const auto ask = [&](const raft::Server& member) -> std::optional<past::Holdings> {
-    if (auto holdings = history.ask(member, must_stop)) return std::move(*holdings);
+  const auto ask = [&](const raft::Server& member) -> std::optional<past::StoredRanges> {
+    if (auto stored_ranges = history.ask(member, must_stop)) return std::move(*stored_ranges);
     silent += (silent.empty() ? "node " : ", node ") + std::to_string(member.id);
     return std::nullopt;
   };
   const uint64_t committed_lsn = history.describe_own().committed.lsn();
-  MemberHoldings remaining;
+  MemberRanges remaining;
   for (const raft::Server& member : members) {
     if (member.id == leaving) continue;
-    const auto& holdings = remaining.emplace_back(ask(member));
-    if (holdings && holdings->list_sound() == past::RangeSet{{1, holdings->committed_lsn}} &&
-        holdings->committed_lsn >= committed_lsn)
+    const auto& stored_ranges = remaining.emplace_back(ask(member));
+    if (stored_ranges &&
+        stored_ranges->list_sound() == past::RangeSet{{1, stored_ranges->committed_lsn}} &&
+        stored_ranges->committed_lsn >= committed_lsn)
       return {};
   }
-  const auto holdings = ask(*host);
-  const past::RangeSet last_copies = find_last_copies(holdings, remaining);
+  const auto stored_ranges = ask(*host);
+  const past::RangeSet last_copies = find_last_copies(stored_ranges, remaining);
   if (last_copies.empty()) return {};
   const std::string id = std::to_string(leaving);
   return base::bad_argument(
-      "ID " + id + ": node " + id + (holdings ? " has" : " may have") +
+      "ID " + id + ": node " + id + (stored_ranges ? " has" : " may have") +
       " the last copy of the records " + past::describe_ranges(last_copies) +
       (silent.empty() ? "" : ". Not answering: " + silent) +
       ". Let it run until another host with an archive has fetched them, or pass --force to lose "
@@ -41,20 +42,20 @@ Result<void> expect_other_copies(const ClusterHistory& history, uint64_t leaving
 
 Json describe_history_of(const ClusterHistory& history, const raft::Server& host,
                          const ControlCommands::MustStop& must_stop) {
-  const auto holdings = history.ask(host, must_stop);
-  if (!holdings) return {{"answers", false}, {"error", holdings.error().message()}};
+  const auto stored_ranges = history.ask(host, must_stop);
+  if (!stored_ranges) return {{"answers", false}, {"error", stored_ranges.error().message()}};
   const auto count_present = [&](const past::RangeSet& ranges) {
     uint64_t count = 0;
-    for (const past::Range& range : past::subtract_ranges(ranges, holdings->absent))
+    for (const past::Range& range : past::subtract_ranges(ranges, stored_ranges->absent))
       count += range.count();
     return count;
   };
-  const past::RangeSet all{{holdings->dropped_lsn + 1, holdings->committed_lsn}};
-  const uint64_t missing = count_present(past::subtract_ranges(all, holdings->list_sound()));
+  const past::RangeSet all{{stored_ranges->dropped_lsn + 1, stored_ranges->committed_lsn}};
+  const uint64_t missing = count_present(past::subtract_ranges(all, stored_ranges->list_sound()));
   return {{"answers", true},
-          {"archives", holdings->is_archiving},
+          {"archives", stored_ranges->is_archiving},
           {"records", count_present(all)},
-          {"missing", holdings->is_archiving ? missing : 0}};
+          {"missing", stored_ranges->is_archiving ? missing : 0}};
 }
 
 }  // namespace casbook::daemon

@@ -45,14 +45,16 @@ void suspect_record(const OwnHistory& history, uint64_t lsn) {
   if (history.suspect && std::ranges::none_of(history.damaged, has_it)) history.suspect(lsn);
 }
 
-Result<void> send_holdings(const RepairSource& source, Position committed,
-                           const past::MessageSink& sink) {
-  auto holdings = past::read_holdings(source.storage.describe(), committed);
-  if (!holdings) return holdings.error();
-  for (const past::Range& range : past::subtract_ranges(holdings->damaged, source.history.damaged))
+Result<void> send_stored_ranges(const RepairSource& source, Position committed,
+                                const past::MessageSink& sink) {
+  auto stored_ranges = past::read_stored_ranges(source.storage.describe(), committed);
+  if (!stored_ranges) return stored_ranges.error();
+  for (const past::Range& range :
+       past::subtract_ranges(stored_ranges->damaged, source.history.damaged))
     suspect_record(source.history, range.first);
-  holdings->damaged = past::unite_ranges(std::move(holdings->damaged), source.history.damaged);
-  const std::vector<uint64_t> words = past::encode_holdings(*holdings);
+  stored_ranges->damaged =
+      past::unite_ranges(std::move(stored_ranges->damaged), source.history.damaged);
+  const std::vector<uint64_t> words = past::encode_stored_ranges(*stored_ranges);
   return sink(std::as_bytes(std::span(words)));
 }
 
@@ -63,7 +65,7 @@ std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> fr
   if (frame.size() != sizeof request) return std::nullopt;
   std::ranges::copy(frame, std::as_writable_bytes(std::span(&request, 1)).begin());
   if (request.kind != RepairRequest::Kind::entry && request.kind != RepairRequest::Kind::records &&
-      request.kind != RepairRequest::Kind::holdings)
+      request.kind != RepairRequest::Kind::stored_ranges)
     return std::nullopt;
   return request;
 }
@@ -73,7 +75,8 @@ Result<void> answer_repair(const RepairSource& source, const RepairRequest& requ
   if (request.kind == RepairRequest::Kind::entry) return send_entry(source, request.index, sink);
   const auto committed = find_committed(source);
   if (!committed) return committed.error();
-  if (request.kind == RepairRequest::Kind::holdings) return send_holdings(source, *committed, sink);
+  if (request.kind == RepairRequest::Kind::stored_ranges)
+    return send_stored_ranges(source, *committed, sink);
   past::Range rest{request.records.first.lsn(), request.records.last.lsn()};
   auto sent = past::send_records(source.storage.describe(), *committed, rest, sink);
   if (!sent && journal::is_damage(sent.error().code)) suspect_record(source.history, rest.first);

@@ -1,7 +1,7 @@
 // Passes what replaces damaged data between two hosts, over a connection to the catch-up server.
 //
 //   client   a RepairRequest
-//   server   the entry as in a copy, the messages of history/archive_repair.h, or its holdings
+//   server   the entry as in a copy, the messages of history/archive_repair.h, or its stored ranges
 //   server   a last frame, which is empty or says why the server could not give everything
 #pragma once
 
@@ -13,9 +13,9 @@ namespace casbook::daemon {
 
 struct RepairRequest {
   enum class Kind : uint64_t {
-    entry = 0x4e454b4f4f4243,     // "CBOOKEN"
-    records = 0x45524b4f4f4243,   // "CBOOKRE"
-    holdings = 0x4f484b4f4f4243,  // "CBOOKHO"
+    entry = 0x4e454b4f4f4243,          // "CBOOKEN"
+    records = 0x45524b4f4f4243,        // "CBOOKRE"
+    stored_ranges = 0x4f484b4f4f4243,  // "CBOOKHO"
   };
   Kind kind = Kind::entry;
   uint64_t shape = 0;  // as in a CatchUpRequest

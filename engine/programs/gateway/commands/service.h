@@ -56,8 +56,8 @@ struct Service {
   Users users{};
   VerifiedPasswords passwords{};
   RateLimiter rates{};
-  std::map<std::pair<std::string, Holding>, HoldingEstimate> holdings{};  // by the user's name
-  std::map<std::string, MarkCount> marks{};                               // likewise
+  std::map<std::pair<std::string, Holding>, HoldingEstimate> stored_ranges{};  // by the user's name
+  std::map<std::string, MarkCount> marks{};                                    // likewise
   uint64_t next_handshake_event_ms = 0;
   Scripts scripts{};
   JobQueue password_jobs{loop}, ring_jobs{loop}, journal_jobs{loop};

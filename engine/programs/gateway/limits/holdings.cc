@@ -79,7 +79,7 @@ struct HoldingCount {
 
 HoldingEstimate& estimate_of(Call& call, Holding kind) {
   CASBOOK_ASSERT(!call.worker);
-  return call.service.holdings[{call.user().name, kind}];
+  return call.service.stored_ranges[{call.user().name, kind}];
 }
 
 // Returns null unless a count for this request is done.

@@ -1,7 +1,7 @@
 #include "maintenance/upkeep/archive_upkeep.h"
 
 #include "base/incarnation_text.h"
-#include "history/archive_tidying.h"
+#include "history/archive_compaction.h"
 #include "history/timeline.h"
 #include "log/incarnations.h"
 #include "maintenance/host/journal_place.h"
@@ -37,7 +37,7 @@ void ArchiveUpkeep::begin_if_due() {
   if (checkpoint == checkpoint_ && base::monotonic_ns() < due_ns_) return;
   job_.begin([this, checkpoint] {
     checkpoint_ = checkpoint;
-    tidy_and_report();
+    compact_and_report();
   });
 }
 
@@ -52,10 +52,10 @@ Result<void> ArchiveUpkeep::prepare_cold_directory(const std::string& directory)
   return past::adopt_cold_directory(directory, config_.cold_directory, name);
 }
 
-Result<void> ArchiveUpkeep::tidy() {
+Result<void> ArchiveUpkeep::compact() {
   const std::string directory = past::find_journal_directory(*catalog_->core());
   if (!past::has_archive(directory)) return {};
-  past::TidyPlan plan{.must_stop = [this] { return job_.must_stop(); }};
+  past::CompactionPlan plan{.must_stop = [this] { return job_.must_stop(); }};
   auto cold = prepare_cold_directory(directory);
   if (cold && !config_.cold_directory.empty())
     plan.cold_before_ms = base::wall_clock_ms() - config_.cold_after.count();
@@ -72,14 +72,14 @@ Result<void> ArchiveUpkeep::tidy() {
   // wait.
   const bool lacks_space = !spared && spared.error().code == Code::no_space;
   if (spared || lacks_space) plan.dropped_lsn = stored.dropped_lsn();
-  auto tidied = past::tidy_archive(*catalog_, plan);
+  auto compacted = past::compact_archive(*catalog_, plan);
   if (lacks_space) spared = keep_spare_runs();
   if (!cold) return cold;
-  return spared ? tidied : spared;
+  return spared ? compacted : spared;
 }
 
-void ArchiveUpkeep::tidy_and_report() {
-  const auto done = tidy();
+void ArchiveUpkeep::compact_and_report() {
+  const auto done = compact();
   const bool is_early = !done && done.error().code == Code::backpressure;
   due_ns_ = base::monotonic_ns() + (is_early ? kUpkeepRetryNs : kUpkeepRestNs);
   if (done || is_early || job_.must_stop()) return clear_troubles("archive_not_tidied");

@@ -1,4 +1,4 @@
-// Decides when the archive is tidied, and tidies it in a thread of its own.
+// Decides when the archive is compacted, and compacts it in a thread of its own.
 #pragma once
 
 #include "history/catalog.h"
@@ -22,8 +22,8 @@ class ArchiveUpkeep {
 
  private:
   Result<void> prepare_cold_directory(const std::string& directory) const;
-  Result<void> tidy();
-  void tidy_and_report();
+  Result<void> compact();
+  void compact_and_report();
 
   const std::shared_ptr<past::Catalog> catalog_;
   const JournalConfig config_;

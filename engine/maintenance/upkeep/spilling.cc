@@ -22,7 +22,7 @@ namespace {
 constexpr double kFirstSpillShare = 0.7;
 constexpr double kSpillShare = 0.4;
 constexpr int64_t kSpillRetryNs = 1'000'000'000;
-constexpr int64_t kTidyRestNs = 1'000'000'000;
+constexpr int64_t kCompactionRestNs = 1'000'000'000;
 // A failed merge or repair may have taken much time and room.
 constexpr int64_t kRestPerFailedTime = 100;
 constexpr int64_t kMergeRetryNsMax = 60'000'000'000;
@@ -74,7 +74,7 @@ Spilling::Spilling(std::shared_ptr<api::Core> core, const std::string& journal_d
 void Spilling::stop() {
   const std::lock_guard lock(mutex_);
   if (std::exchange(is_stopped_, true)) return;
-  tidier_.stop();
+  compactor_.stop();
   writer_.stop();
   ids_.close_removed_runs();
   for (const char* name : {"ids_not_spilled", "ids_not_merged", "ids_unreadable"})
@@ -115,8 +115,8 @@ void Spilling::look(bool may_commit) {
   }
   if (state.begun == 0) return;
   begin_writing(state, false);
-  if (!tidier_.is_running() && base::monotonic_ns() >= next_tidy_ns_)
-    tidier_.begin([this, fetch = fetch_] { look_after_runs(fetch); });
+  if (!compactor_.is_running() && base::monotonic_ns() >= next_compaction_ns_)
+    compactor_.begin([this, fetch = fetch_] { look_after_runs(fetch); });
 }
 
 // A run is written only for a commit that no failover undoes.
@@ -153,7 +153,7 @@ std::vector<book::SpillRange> Spilling::find_gaps() {
 }
 
 Result<void> Spilling::repair(std::span<const book::SpillRange> gaps, const FetchRuns& fetch) {
-  const auto must_stop = [this] { return tidier_.must_stop(); };
+  const auto must_stop = [this] { return compactor_.must_stop(); };
   if (fetch && fetch(gaps, must_stop))
     if (auto published = ids_.publish(must_stop); !published) return published;
   for (const book::SpillRange& gap : find_gaps())
@@ -181,38 +181,39 @@ void Spilling::repair_gaps(const FetchRuns& fetch) {
   if (next_repair_ns_ == 0) report_unreadable(reason);
   const auto repaired = repair(gaps, fetch);
   next_repair_ns_ = base::monotonic_ns() + kRepairRetryNs;
-  if (repaired) next_tidy_ns_ = 0;
+  if (repaired) next_compaction_ns_ = 0;
   if (is_failure(repaired)) report_unreadable(reason + " (" + repaired.error().detail + ")");
 }
 
-void Spilling::tidy() {
+void Spilling::compact() {
   const int64_t begun_ns = base::monotonic_ns();
   if (begun_ns < next_merge_ns_) return;
-  const auto tidied = ids_.tidy(read_expiry(*core_), [this] { return tidier_.must_stop(); });
-  if (tidied) {
-    if (*tidied)
-      next_tidy_ns_ = 0;
+  const auto compacted =
+      ids_.compact(read_expiry(*core_), [this] { return compactor_.must_stop(); });
+  if (compacted) {
+    if (*compacted)
+      next_compaction_ns_ = 0;
     else
       clear_trouble("ids_not_merged");
     return;
   }
   // A damaged run is repaired after the next check.
-  if (tidied.error().code == Code::damaged || tidied.error().code == Code::book_missing ||
-      tidier_.must_stop())
+  if (compacted.error().code == Code::damaged || compacted.error().code == Code::book_missing ||
+      compactor_.must_stop())
     return;
   // A large merge that has no room fails at once, and must not hold up the small ones.
   const int64_t now_ns = base::monotonic_ns();
   next_merge_ns_ = now_ns + std::min(kRestPerFailedTime * (now_ns - begun_ns), kMergeRetryNsMax);
   raise_trouble({.name = "ids_not_merged",
                  .severity = Severity::warn,
-                 .text = tidied.error().message() +
+                 .text = compacted.error().message() +
                          ". Lookups of payment IDs on disk get slower. The daemon retries within "
                          "a minute"});
 }
 
 void Spilling::look_after_runs(const FetchRuns& fetch) {
-  const auto checked = ids_.check([this] { return tidier_.must_stop(); });
-  next_tidy_ns_ = base::monotonic_ns() + kTidyRestNs;
+  const auto checked = ids_.check([this] { return compactor_.must_stop(); });
+  next_compaction_ns_ = base::monotonic_ns() + kCompactionRestNs;
   if (is_failure(checked)) report_unreadable(checked.error().message());
   if (!checked) return;
   const uint64_t set_aside = ids_.state().set_aside;
@@ -221,7 +222,7 @@ void Spilling::look_after_runs(const FetchRuns& fetch) {
     log_event(Severity::warn, "id_filter_repaired",
               {{"entries", mended - std::exchange(reported_mended_, mended)}});
   repair_gaps(fetch);
-  tidy();
+  compact();
 }
 
 Result<void> BuiltBookRuns::before_entry(const commit::Store& store,

@@ -35,7 +35,7 @@ class Spilling {
   void begin_writing(const book::SpillState& state, bool is_known_durable);
   void write_run();
   void look_after_runs(const FetchRuns& fetch);
-  void tidy();
+  void compact();
   void repair_gaps(const FetchRuns& fetch);
   Result<void> repair(std::span<const book::SpillRange> gaps, const FetchRuns& fetch);
   std::vector<book::SpillRange> find_gaps();
@@ -48,13 +48,13 @@ class Spilling {
   bool is_stopped_ = false;
   // Each job owns its own of these while it runs.
   int64_t next_write_ns_ = 0;
-  int64_t next_tidy_ns_ = 0;
+  int64_t next_compaction_ns_ = 0;
   int64_t next_merge_ns_ = 0;
   int64_t next_repair_ns_ = 0;
   uint64_t reported_set_aside_ = 0;
   uint64_t reported_mended_ = 0;
   BackgroundJob writer_{"spiller", Haste::work};
-  BackgroundJob tidier_{"id-merger"};
+  BackgroundJob compactor_{"id-merger"};
 };
 
 // Keeps the runs of a journal in step with a book that is being built from it.

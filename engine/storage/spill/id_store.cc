@@ -118,7 +118,7 @@ Result<IdStore::Filter> IdStore::create_filter(uint64_t entries) const {
 }
 
 // The filter of the last daemon is used again, so that a restart or a failover waits for no run.
-// tidy() verifies it afterwards.
+// compact() verifies it afterwards.
 Result<void> IdStore::attach_filter(std::span<const RunHeader> runs) {
   const auto former = book::FilterFile::open(book_path_, owner_, true);
   if (former && (*former)->runs_directory() == directory()) {
@@ -266,7 +266,7 @@ Result<bool> IdStore::verify_inherited(const Expiry& expiry, const MustStop& mus
   const RunHeader run = *newest;
   lock.unlock();
   const SpillRange range = run.summary.range;
-  const auto verified = verify_run(range, tidy_meanwhile({&run, 1}, expiry, must_stop, 0));
+  const auto verified = verify_run(range, compact_meanwhile({&run, 1}, expiry, must_stop, 0));
   if (!verified && must_stop()) return verified.error();
   if (!verified) mark_suspect(directory(), range);
   lock.lock();
@@ -338,9 +338,9 @@ std::vector<RunHeader> IdStore::choose_inputs(const Expiry& expiry, uint64_t aft
 
 // Work on the largest runs can take hours, in which new runs would fill the filter and the catalog.
 // Returns a `must_stop` for work on `busy` that prevents both. Each nested merge is much smaller
-// than the work around it, which bounds the depth. The next tidy() reports a failure.
-IdStore::MustStop IdStore::tidy_meanwhile(std::span<const RunHeader> busy, const Expiry& expiry,
-                                          const MustStop& must_stop, uint32_t depth) {
+// than the work around it, which bounds the depth. The next compact() reports a failure.
+IdStore::MustStop IdStore::compact_meanwhile(std::span<const RunHeader> busy, const Expiry& expiry,
+                                             const MustStop& must_stop, uint32_t depth) {
   CASBOOK_ASSERT(!busy.empty());
   return [=, this, may_grow = true, may_nest = true]() mutable {
     removed_.close_due(base::monotonic_ns());
@@ -378,7 +378,7 @@ Result<void> IdStore::merge(std::span<const RunHeader> runs, const Expiry& expir
       filter_.reaches[salt] = runs.back().summary.range.until;
   };
   note_result();
-  const MustStop pause = tidy_meanwhile(runs, expiry, must_stop, depth);
+  const MustStop pause = compact_meanwhile(runs, expiry, must_stop, depth);
   const MergeTarget target{**storage, depth == 0 ? "merge" : "merge" + std::to_string(depth), salt};
   const auto merged = merge_id_runs(inputs, target, expiry, [&] {
     const bool is_cancelled = pause();
@@ -411,7 +411,7 @@ bool IdStore::needs_new_filter() {
          listed_.size() == sound_.size();
 }
 
-Result<bool> IdStore::tidy(const Expiry& expiry, const MustStop& must_stop) {
+Result<bool> IdStore::compact(const Expiry& expiry, const MustStop& must_stop) {
   const bool needs_filter = needs_new_filter();
   // A lack of memory for the filter must not hold up the rest.
   const auto replaced = needs_filter ? replace_filter(must_stop) : Result<void>();

@@ -27,7 +27,7 @@ struct IdStoreState {
   uint64_t mended = 0;     // entries that replaced filters had lost, so far
 };
 
-// One thread may spill while another tidies. state() never waits for the disk.
+// One thread may spill while another compacts. state() never waits for the disk.
 class IdStore {
  public:
   using MustStop = std::function<bool()>;
@@ -51,7 +51,7 @@ class IdStore {
   // Replaces a filter that is too full or damaged, merges some runs, or compares a filter that was
   // taken over with one run. Returns whether it did any of these.
   // Precondition: check() has succeeded.
-  Result<bool> tidy(const Expiry& expiry, const MustStop& must_stop);
+  Result<bool> compact(const Expiry& expiry, const MustStop& must_stop);
   // Returns what no sound run covers, up to `spilled` or the end of the last run.
   std::vector<SpillRange> list_gaps(uint64_t spilled);
   // Frees the room of the runs that were removed a moment ago. Otherwise the next check() does.
@@ -87,8 +87,8 @@ class IdStore {
   bool needs_new_filter();
   Result<void> replace_filter(const MustStop& must_stop);
   std::vector<book::RunHeader> choose_inputs(const Expiry& expiry, uint64_t after);
-  MustStop tidy_meanwhile(std::span<const book::RunHeader> busy, const Expiry& expiry,
-                          const MustStop& must_stop, uint32_t depth);
+  MustStop compact_meanwhile(std::span<const book::RunHeader> busy, const Expiry& expiry,
+                             const MustStop& must_stop, uint32_t depth);
   Result<void> merge(std::span<const book::RunHeader> runs, const Expiry& expiry,
                      const MustStop& must_stop, uint32_t depth);
 

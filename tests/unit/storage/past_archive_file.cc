@@ -2,8 +2,8 @@
 #include <gtest/gtest.h>
 
 #include "api/plan.h"
+#include "history/archive_compaction.h"
 #include "history/archive_frames.h"
-#include "history/archive_tidying.h"
 #include "journal/paced_storage.h"
 #include "log/record.h"
 #include "support/faulty_storage.h"

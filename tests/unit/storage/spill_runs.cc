@@ -47,8 +47,8 @@ class Spilled : public SpilledBook {
   bool is_replayed(const std::string& id) {
     return must(session.pay(sale(payment_id(id)))).replayed;
   }
-  void tidy(const spill::Expiry& expiry = {}) {
-    while (must(ids.tidy(expiry, never))) continue;
+  void compact(const spill::Expiry& expiry = {}) {
+    while (must(ids.compact(expiry, never))) continue;
   }
   std::string first_run() const { return ids.directory() + "/" + ids.state().sound.front().name(); }
 };
@@ -73,7 +73,7 @@ TEST(SpilledIds, OfEveryFormKeepTheirFirstAnswer) {
   b.push_out();
   b.fund(b.shop, 1000);
   for (const bool is_merged : {false, true}) {
-    if (is_merged) b.tidy();
+    if (is_merged) b.compact();
     for (size_t i = 0; i < forms.size(); ++i) {
       const Receipt again = must(b.session.pay(b.sale(payment_id(forms[i]))));
       EXPECT_EQ(again.position, first[i].position) << forms[i];
@@ -140,7 +140,7 @@ TEST(SpilledIds, LeaveWithTheWindowButADatedOneIsNeverPaidAgain) {
   b.push_out();
   EXPECT_TRUE(b.is_replayed("plain"));
   const uint64_t before = b.ids.state().published.ids;
-  b.tidy({horizon, base::wall_clock_ms(), 3'600'000});
+  b.compact({horizon, base::wall_clock_ms(), 3'600'000});
   EXPECT_EQ(b.ids.state().published.ids, before - expired);
   EXPECT_EQ(b.pay(dated), Code::payment_too_old);
   EXPECT_FALSE(b.is_replayed("plain"));
@@ -233,7 +233,7 @@ TEST(SpilledIds, AreNotHiddenByAnyBitThatTheFilterLoses) {
   for (const std::string& id : ids) ASSERT_EQ(b.pay(id), kDone);
   for (int number = 2; number < 70; ++number) ASSERT_EQ(b.pay(std::to_string(number)), kDone);
   b.push_out();
-  b.tidy();
+  b.compact();
   const std::string path = arena::id_filter_path(b.core->mapping->path());
   std::ifstream file(path, std::ios::binary);
   for (std::streamoff at = 0; file.peek() != EOF; ++at) {
@@ -253,7 +253,7 @@ TEST(SpilledIds, OutgrowTheirFilter) {
   Spilled b;
   while (b.ids.state().published.ids < 8000) {
     b.push_out();
-    b.tidy();
+    b.compact();
   }
   const auto filter = must(
       book::FilterFile::open(b.core->mapping->path(),
@@ -281,7 +281,7 @@ TEST(IdRuns, OfUnevenSizesThatHaveFilledTheCatalogAreMerged) {
   Spilled b;
   for (size_t i = 0; i < book::kIdRunsMax; ++i) add_run(b, i % 6 == 0 ? 4100 : 100);
   ASSERT_EQ(code_of(b.ids.spill(Spilled::never)), Code::backpressure);
-  b.tidy();
+  b.compact();
   EXPECT_LE(b.ids.state().published.run_count, 21u);
   EXPECT_EQ(must(spill::verify_runs(b.ids.directory())).ids, b.ids.state().reach);
   EXPECT_TRUE(b.ids.spill(Spilled::never));
@@ -291,7 +291,7 @@ TEST(IdRuns, ThatArriveDuringALongMergeDoNotWaitForIt) {
   Spilled b;
   for (int i = 0; i < 8; ++i) add_run(b, 10'000);
   int arrived = 0;
-  EXPECT_TRUE(must(b.ids.tidy({}, [&] {
+  EXPECT_TRUE(must(b.ids.compact({}, [&] {
     for (; arrived < 8; ++arrived) add_run(b, 100);
     return false;
   })));

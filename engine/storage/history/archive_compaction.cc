@@ -1,4 +1,4 @@
-#include "history/archive_tidying.h"
+#include "history/archive_compaction.h"
 
 #include <algorithm>
 #include <filesystem>
@@ -16,7 +16,7 @@ namespace {
 // A file with fewer bytes of records is merged. That is about 100,000 payments.
 constexpr uint64_t kSmallRecordBytes = kArchiveRecordBytesMax / 8;
 constexpr size_t kFilesInMergeMin = 8;
-constexpr const char* kTidiedName = "tidied.new";
+constexpr const char* kCompactedName = "tidied.new";
 
 using ArchiveFiles = std::span<const Extent* const>;
 
@@ -29,9 +29,9 @@ bool have_same_layout(const Extent& a, const Extent& b) {
 
 std::string path_of_file(const Extent& file) { return file.storage->describe() + "/" + file.name; }
 
-class ArchiveTidier {
+class ArchiveCompactor {
  public:
-  explicit ArchiveTidier(const TidyPlan& plan) : plan_(plan) {}
+  explicit ArchiveCompactor(const CompactionPlan& plan) : plan_(plan) {}
 
   // Returns whether another round may find more to do.
   bool run_round(const Listing& listing) {
@@ -181,7 +181,7 @@ class ArchiveTidier {
     };
     std::optional<ArchiveWriter> writer;
     const auto begin = [&](const arena::FixedHeader& layout) {
-      if (!writer) writer.emplace(storage, layout, incarnation_of, kTidiedName);
+      if (!writer) writer.emplace(storage, layout, incarnation_of, kCompactedName);
     };
     Selection wanted(range);
     Result<void> added;
@@ -202,7 +202,7 @@ class ArchiveTidier {
     return written == end ? writer->finish() : Code::undone;
   }
 
-  const TidyPlan& plan_;
+  const CompactionPlan& plan_;
   Result<void> first_error_;
   std::set<std::string> damaged_;  // paths
   std::set<std::tuple<std::string, uint64_t, uint64_t>> attempts_;
@@ -223,16 +223,16 @@ size_t count_files_to_merge(std::span<const uint64_t> sizes) {
   return 0;
 }
 
-Result<void> tidy_archive(Catalog& catalog, const TidyPlan& plan) {
-  ArchiveTidier tidier(plan);
+Result<void> compact_archive(Catalog& catalog, const CompactionPlan& plan) {
+  ArchiveCompactor compactor(plan);
   // Each round writes a file that no earlier one has written, or finds new damage.
   for (bool goes_on = true; goes_on;) {
     const auto listing = catalog.list_afresh();
     if (!listing) return listing.error();
-    goes_on = tidier.run_round(**listing);
+    goes_on = compactor.run_round(**listing);
     if (plan.must_stop()) return Code::wait_cancelled;
   }
-  return tidier.first_error();
+  return compactor.first_error();
 }
 
 Result<void> adopt_cold_directory(const std::string& journal_directory, const std::string& parent,

@@ -9,7 +9,7 @@
 
 namespace casbook::past {
 
-struct TidyPlan {
+struct CompactionPlan {
   uint64_t dropped_lsn = 0;                 // The records up to here may be deleted.
   std::optional<int64_t> cold_before_ms{};  // Files with only earlier records move.
   std::function<bool()> must_stop = [] { return false; };
@@ -18,7 +18,7 @@ struct TidyPlan {
 // Mends a damaged file from the files that overlap it, or else leaves it. After a failure it does
 // what else it can, and then returns the first error. Errors: wait_cancelled, any error of
 // Catalog::list() or the disks.
-Result<void> tidy_archive(Catalog& catalog, const TidyPlan& plan);
+Result<void> compact_archive(Catalog& catalog, const CompactionPlan& plan);
 
 // Returns how many of the last of these neighbours to merge, given their sizes. Each file that
 // stays before them is larger than all later ones together, so their number is logarithmic.

@@ -8,8 +8,8 @@
 #include <casbook/client_requests.h>
 
 #include "book/file_block.h"
-#include "service/history/asked_past.h"
 #include "service/history/forgotten_payments.h"
+#include "service/history/history_query.h"
 #include "service/history/known_ids.h"
 #include "service/history/payment_finder.h"
 #include "service/levels.h"
@@ -21,7 +21,7 @@ namespace casbook::service {
 enum class Access { read, write };
 
 struct BalanceQuery {
-  AskedMoment at;
+  RequestedMoment at;
   bool is_linearizable = false;
   std::chrono::milliseconds timeout = std::chrono::seconds(5);
 };
@@ -39,7 +39,7 @@ struct AccountReading {
 };
 
 struct AccountQuery {
-  AskedMoment at;
+  RequestedMoment at;
   std::function<bool(const AccountInfo&)> takes;
 };
 

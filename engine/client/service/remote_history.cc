@@ -261,7 +261,7 @@ Result<std::vector<HistoryLine>> RemoteService::read_history(Account account, Po
 }
 
 Result<BookSnapshot> RemoteService::read_past_balances(
-    std::span<const service::AccountReading> accounts, service::AskedMoment at) {
+    std::span<const service::AccountReading> accounts, service::RequestedMoment at) {
   std::vector<std::string> ids;
   for (const auto& account : accounts) ids.push_back(account.info.id.value.text());
   BookSnapshot then;

@@ -146,7 +146,7 @@ class RemoteService final : public service::LedgerService {
   service::AccountReading remember_account(const ReplyPart& reply);
   void read_ahead();
   Result<BookSnapshot> read_past_balances(std::span<const service::AccountReading> accounts,
-                                          service::AskedMoment at);
+                                          service::RequestedMoment at);
   Result<std::vector<service::AccountReading>> read_all_accounts(
       const service::AccountQuery& query);
 

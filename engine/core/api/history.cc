@@ -28,12 +28,12 @@ void complete_lines(const Core& core, Account account, std::vector<HistoryLine>&
   }
 }
 
-struct AskedPage {
+struct FetchedPage {
   StatementPage page;
   Position end;  // the last record that the daemon considered
 };
 
-Result<AskedPage> ask_page(const Core& core, Account account, const StatementOptions& options) {
+Result<FetchedPage> ask_page(const Core& core, Account account, const StatementOptions& options) {
   const auto reply = ask_history(
       core,
       {.kind = options.newest_first ? HistoryKind::newest_first : HistoryKind::oldest_first,
@@ -44,7 +44,7 @@ Result<AskedPage> ask_page(const Core& core, Account account, const StatementOpt
        .count_max = options.count_max},
       options.timeout);
   if (!reply) return reply.error();
-  AskedPage asked{{.next = reply->next}, reply->end};
+  FetchedPage asked{{.next = reply->next}, reply->end};
   std::vector<HistoryLine>& lines = asked.page.lines;
   lines.reserve(std::min<size_t>(options.count_max, reply->records.size() / log::kRecordHeadWords));
   const auto read = read_reply(*reply, [&](const log::Record& record) {

@@ -63,7 +63,7 @@ void add_period(CLI::App& command, service::AskedPeriod& period, PeriodText show
   add_time(command, "--to", to, "Last day to include, or first time to exclude");
 }
 
-CLI::Option* add_moment(CLI::App& command, service::AskedMoment& moment) {
+CLI::Option* add_moment(CLI::App& command, service::RequestedMoment& moment) {
   const auto store = [&moment](const std::string& text) {
     if (const auto position = parse_integer<uint64_t>(text)) {
       moment.position = {*position};

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/arguments.h"
-#include "service/history/asked_past.h"
+#include "service/history/history_query.h"
 #include "service/levels.h"
 
 namespace casbook::cli {
@@ -21,6 +21,6 @@ void explain_day(const char* option, const std::string& text, int64_t time_ms);
 enum class PeriodText { printed, explained };
 void add_period(CLI::App& command, service::AskedPeriod& period, PeriodText shown);
 // Adds --at.
-CLI::Option* add_moment(CLI::App& command, service::AskedMoment& moment);
+CLI::Option* add_moment(CLI::App& command, service::RequestedMoment& moment);
 
 }  // namespace casbook::cli

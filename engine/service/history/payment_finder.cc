@@ -6,7 +6,7 @@
 #include "book/accounts/reading.h"
 #include "book/accounts/slot_table.h"
 #include "history/timeline.h"
-#include "service/history/asked_past.h"
+#include "service/history/history_query.h"
 
 namespace casbook::service {
 

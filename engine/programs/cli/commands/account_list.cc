@@ -34,7 +34,7 @@ constexpr CommandText kListAccountsText{
 struct AccountListArguments {
   std::string book, ledger, prefix;
   std::optional<uint64_t> code;
-  service::AskedMoment at;
+  service::RequestedMoment at;
   service::AskedPeriod period;
   bool as_sums = false, as_csv = false;
 

@@ -6,7 +6,7 @@
 #include "gateway/payments/disclosure.h"
 #include "gateway/payments/group_search.h"
 #include "gateway/payments/lookups.h"
-#include "service/history/asked_past.h"
+#include "service/history/history_query.h"
 #include "service/history/payment_finder.h"
 
 namespace casbook::gateway {
@@ -260,7 +260,7 @@ Result<void> run_balances_at(Call& call) {
     if (query.to_ms && may_have_moved(call, *account)) return write_group_balance(query, *account);
     accounts.push_back(account->account);
   }
-  const service::AskedMoment at{query.position.value_or(Position{}), query.to_ms};
+  const service::RequestedMoment at{query.position.value_or(Position{}), query.to_ms};
   const auto read = [&config = call.service.config, accounts, at, slot = call.slot] {
     return read_past_balances(config.book, config.directory, accounts, at, slot.has_value());
   };

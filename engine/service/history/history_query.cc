@@ -1,4 +1,4 @@
-#include "service/history/asked_past.h"
+#include "service/history/history_query.h"
 
 #include "base/error.h"
 #include "book/ids/retry_id.h"
@@ -21,7 +21,7 @@ void warn_of_wrong_dates(const past::BookHistory& history) {
     notify_user("warning: " + past::describe_doubtful_cut(lsn));
 }
 
-Result<uint64_t> find_lsn(past::BookHistory& history, const AskedMoment& at) {
+Result<uint64_t> find_lsn(past::BookHistory& history, const RequestedMoment& at) {
   if (at.before_ms) return history.find_cut(*at.before_ms);
   if (at.position > history.book().position())
     return base::bad_argument("the position is after the end of the log");
@@ -96,8 +96,8 @@ Result<AccountBalance> read_opening(past::BookHistory& history, Account account,
 }
 
 Result<BookSnapshot> read_past_balances(const std::string& book, const std::string& directory,
-                                        std::span<const Account> accounts, const AskedMoment& at,
-                                        bool must_be_served) {
+                                        std::span<const Account> accounts,
+                                        const RequestedMoment& at, bool must_be_served) {
   auto history = past::BookHistory::open(book, directory);
   // A caller that cannot read the journal gets the ring's error for a position.
   if (!history && !at.before_ms)

@@ -41,7 +41,7 @@ Result<void> keep_within_ownership(past::BookHistory& history, Account account,
 Result<AccountBalance> read_opening(past::BookHistory& history, Account account,
                                     past::Period period);
 
-struct AskedMoment {
+struct RequestedMoment {
   Position position;
   std::optional<int64_t> before_ms;
 
@@ -50,8 +50,8 @@ struct AskedMoment {
 // Returns the balances of the accounts that were open at that moment. If `must_be_served`, it fails
 // with slot_moved if another group had the first account then.
 Result<BookSnapshot> read_past_balances(const std::string& book, const std::string& directory,
-                                        std::span<const Account> accounts, const AskedMoment& at,
-                                        bool must_be_served = false);
+                                        std::span<const Account> accounts,
+                                        const RequestedMoment& at, bool must_be_served = false);
 
 // Returns the balance of the only account that was asked for.
 inline Result<Balance> only_balance_of(const Result<BookSnapshot>& then) {

@@ -24,11 +24,11 @@ void spoil(std::vector<std::byte>& bytes, std::mt19937_64& random) {
   std::vector<past::RunBlock> blocks(bytes.size() / sizeof(past::RunBlock));
   for (uint64_t changes = 1 + random() % 3; changes > 0; --changes) {
     const size_t inside =
-        random() % (random() % 2 ? sizeof(past::RunHeader) : journal::kBlockBytes);
+        random() % (random() % 2 ? sizeof(past::IndexRunHeader) : journal::kBlockBytes);
     bytes[random() % blocks.size() * journal::kBlockBytes + inside] =
         static_cast<std::byte>(random());
   }
-  past::RunHeader header;
+  past::IndexRunHeader header;
   std::memcpy(&header, bytes.data(), sizeof header);
   header.checksum = header.sum();
   std::memcpy(blocks.data(), bytes.data(), bytes.size());
@@ -45,7 +45,7 @@ bool search_and_merge(const past::RunFile& run) {
       EXPECT_TRUE(kRecords.has(lsn));
   }
   test::FaultyStorage other(1);
-  const past::RunHeader header{.records = kRecords};
+  const past::IndexRunHeader header{.records = kRecords};
   past::RunWriter writer(other, header);
   const auto merged = past::merge_runs({&run, 1}, writer, [] { return false; });
   EXPECT_EQ(

@@ -103,7 +103,7 @@ TEST(IndexRun, NeverMissesAnEntryBecauseOfDamage) {
   const std::string name = must(disk.list()).at(0);
   std::vector<std::byte> bytes = disk.content(name);
   for (size_t at = 0; at < bytes.size(); at += at % journal::kBlockBytes < 32 ? 1 : 508) {
-    if (at >= sizeof(past::RunHeader) && at < journal::kBlockBytes) continue;  // never read
+    if (at >= sizeof(past::IndexRunHeader) && at < journal::kBlockBytes) continue;  // never read
     bytes[at] ^= std::byte{0x40};
     disk.put(name, bytes);
     bytes[at] ^= std::byte{0x40};
@@ -141,9 +141,9 @@ TEST(IndexRun, MergesIntoTheRunOfAllEntries) {
         records.count() == 1 ? std::vector<IndexEntry>{} : make_index_entries(records);
     all.insert(all.end(), entries.begin(), entries.end());
     must(write_index_run(disk, records, entries));
-    inputs.push_back(must(RunFile::open(disk, past::RunHeader{.records = records}.name())));
+    inputs.push_back(must(RunFile::open(disk, past::IndexRunHeader{.records = records}.name())));
   }
-  const past::RunHeader header{.records = {1, 50'000}};
+  const past::IndexRunHeader header{.records = {1, 50'000}};
   past::RunWriter writer(disk, header);
   must(past::merge_runs(inputs, writer, [] { return false; }));
   const RunFile merged = must(RunFile::open(disk, header.name()));

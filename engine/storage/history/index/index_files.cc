@@ -34,7 +34,8 @@ IndexFiles open_all_runs(const journal::Storage& storage) {
 }
 
 // Fails if that cannot be told now.
-Result<bool> is_run_of_history(const RunHeader& run, Timeline& timeline, const ProvenRuns& proven) {
+Result<bool> is_run_of_history(const IndexRunHeader& run, Timeline& timeline,
+                               const ProvenRuns& proven) {
   // A follower that is being rebuilt may reach this run later.
   if (run.records.last >= log::log_end(timeline.core().store)) return Code::past_missing;
   if (!timeline.has(run.fingerprinted())) return false;

@@ -90,7 +90,7 @@ class Indexer {
     return {};
   }
 
-  Result<void> write(RunHeader header, const std::function<Result<void>(RunWriter&)>& fill) {
+  Result<void> write(IndexRunHeader header, const std::function<Result<void>(RunWriter&)>& fill) {
     const auto fingerprint = fingerprint_records(timeline_, header.fingerprinted());
     if (!fingerprint) return fingerprint.error();
     header.fingerprint = *fingerprint;
@@ -124,7 +124,8 @@ class Indexer {
   }
 
   Result<void> replace(std::span<const RunFile> inputs) {
-    RunHeader header{.records = {inputs.front().records().first, inputs.back().records().last}};
+    IndexRunHeader header{
+        .records = {inputs.front().records().first, inputs.back().records().last}};
     for (const RunFile& input : inputs) header.dates.add(input.header().dates);
     auto merged =
         write(header, [&](RunWriter& to) { return merge_runs(inputs, to, options_.must_stop); });

@@ -16,14 +16,14 @@ class NewRun {
 
   // Lists of payments have many keys, so the number of records does not bound the memory.
   bool is_full() const { return entry_count_ >= kEntriesMax; }
-  const RunHeader& header() const { return header_; }
+  const IndexRunHeader& header() const { return header_; }
   Result<void> write(RunWriter& writer) const;
 
  private:
   static constexpr size_t kEntriesMax = 5'000'000;
 
   const uint64_t chunk_records_;
-  RunHeader header_;
+  IndexRunHeader header_;
   // These have one list for each part.
   std::vector<std::vector<uint64_t>> account_entries_;
   std::vector<std::vector<uint64_t>> id_entries_;

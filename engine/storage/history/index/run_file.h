@@ -11,7 +11,7 @@ class RunFile {
   // Errors: damaged, also for a run of another format; those of the disk.
   static Result<RunFile> open(const journal::Storage& storage, const std::string& name);
 
-  const RunHeader& header() const { return header_; }
+  const IndexRunHeader& header() const { return header_; }
   Range records() const { return header_.records; }
   uint64_t bytes() const { return file_->bytes(); }
 
@@ -42,7 +42,7 @@ class RunFile {
 
   std::unique_ptr<journal::File> file_;
   std::string path_;
-  RunHeader header_;
+  IndexRunHeader header_;
 };
 
 // Returns the names of the runs in an index's directory.

@@ -38,7 +38,7 @@ static_assert(std::has_unique_object_representations_v<RunBlock>);
 constexpr uint64_t kChunksInBlock = 101;
 static_assert(kChunksInBlock * sizeof(Dates) <= sizeof(RunBlock::body));
 
-struct RunHeader {
+struct IndexRunHeader {
   uint64_t magic = kRunMagic;
   uint64_t format = kRunFormat;
   Range records{};
@@ -58,7 +58,9 @@ struct RunHeader {
     std::snprintf(text, sizeof text, "%020" PRIu64 "-%020" PRIu64, records.first, records.last);
     return std::string(kRunPrefix) + text;
   }
-  uint64_t sum() const { return base::hash_bytes(this, offsetof(RunHeader, checksum), kRunMagic); }
+  uint64_t sum() const {
+    return base::hash_bytes(this, offsetof(IndexRunHeader, checksum), kRunMagic);
+  }
   // A block of another run, or from another place in this run, has another sum.
   uint64_t sum_block(const RunBlock& block, uint64_t number) const {
     const uint64_t place[] = {records.first, records.last, fingerprint, number};
@@ -67,7 +69,8 @@ struct RunHeader {
                             base::hash_bytes(place, sizeof place));
   }
 };
-static_assert(offsetof(RunHeader, dates) == 32 && offsetof(RunHeader, fingerprint) == 72);
-static_assert(sizeof(RunHeader) == 104 && std::has_unique_object_representations_v<RunHeader>);
+static_assert(offsetof(IndexRunHeader, dates) == 32 && offsetof(IndexRunHeader, fingerprint) == 72);
+static_assert(sizeof(IndexRunHeader) == 104 &&
+              std::has_unique_object_representations_v<IndexRunHeader>);
 
 }  // namespace casbook::past

@@ -14,7 +14,8 @@ constexpr size_t kLeafFullBytes = sizeof(RunBlock::body) - 2 * base::kVarintByte
 
 }  // namespace
 
-RunWriter::RunWriter(journal::Storage& storage, const RunHeader& header, const char* temporary_name)
+RunWriter::RunWriter(journal::Storage& storage, const IndexRunHeader& header,
+                     const char* temporary_name)
     : storage_(storage), temporary_name_(temporary_name), header_(header) {
   CASBOOK_ASSERT(header.records.first != 0 && !header.records.is_empty());
   CASBOOK_ASSERT(header.leaf_count == 0 && header.chunk_count == 0);

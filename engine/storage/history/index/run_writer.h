@@ -13,7 +13,7 @@ constexpr const char* kUnfinishedRun = "run.new";
 class RunWriter {
  public:
   // Precondition: `header` has the records, the dates and the fingerprint.
-  RunWriter(journal::Storage& storage, const RunHeader& header,
+  RunWriter(journal::Storage& storage, const IndexRunHeader& header,
             const char* temporary_name = kUnfinishedRun);
   // Removes a run that is not finished.
   ~RunWriter();
@@ -32,7 +32,7 @@ class RunWriter {
 
   journal::Storage& storage_;
   const char* const temporary_name_;
-  RunHeader header_;
+  IndexRunHeader header_;
   std::unique_ptr<journal::File> file_;
   std::vector<RunBlock> blocks_;  // not written yet
   uint64_t next_block_ = 1;       // the number of the first of those

@@ -14,7 +14,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "history/catalog_calls.h"
-#include "history/requests.h"
+#include "history/request_handler.h"
 #include "maintenance/host/troubles.h"
 #include "spill/run_copy.h"
 

@@ -1,4 +1,4 @@
-#include "history/requests.h"
+#include "history/request_handler.h"
 
 #include <algorithm>
 #include <cstring>

@@ -49,7 +49,7 @@ void ScrubPass::check_archive_file(const HistoryFile& file, ArchiveProgress& pro
   if (!damage) return;
   const DamagedHistory damaged{core_.store, file.directory, file.records(),
                                past::parse_archive_name(file.name)};
-  if (!plan_.repairs.mend_history || !plan_.repairs.mend_history(damaged, plan_.must_stop))
+  if (!plan_.repairs.repair_history || !plan_.repairs.repair_history(damaged, plan_.must_stop))
     progress.damaged[file] = damage->detail;
 }
 
@@ -113,7 +113,7 @@ void ScrubPass::check_history(ArchiveProgress& progress, int64_t until_ns) {
 // compacted the entry itself, so the records that are not archived yet are fetched instead.
 void ScrubPass::archive_around_damage() {
   const std::string journal = storage_.describe();
-  if (!plan_.repairs.mend_history || !past::is_archive_active(journal)) return;
+  if (!plan_.repairs.repair_history || !past::is_archive_active(journal)) return;
   const auto segments = journal::list_segments(storage_, journal_id_);
   if (!segments || segments->empty()) return;
   std::vector<past::Range> archived{};
@@ -124,8 +124,8 @@ void ScrubPass::archive_around_damage() {
                                              {.from_lsn = rest.first, .end_lsn = rest.last + 1});
     // After a failure, journal_damaged stays, and the next pass tries again.
     if (damage && *damage)
-      (void)!plan_.repairs.mend_history({core_.store, past::archive_path(journal), rest},
-                                        plan_.must_stop);
+      (void)!plan_.repairs.repair_history({core_.store, past::archive_path(journal), rest},
+                                          plan_.must_stop);
   }
 }
 

@@ -113,9 +113,9 @@ void ScrubPass::check_small_files() {
     for (const journal::ResizeNote& note : *notes) names.push_back(note.name());
   std::optional<Error> damage;
   for (const std::string& name : names) {
-    const auto is_mended = journal::mend_block_file(storage_, name);
-    if (is_mended && *is_mended) log_event(Severity::warn, "file_repaired", {{"name", name}});
-    if (!is_mended && is_unreadable(is_mended.error())) damage = is_mended.error();
+    const auto is_repaired = journal::mend_block_file(storage_, name);
+    if (is_repaired && *is_repaired) log_event(Severity::warn, "file_repaired", {{"name", name}});
+    if (!is_repaired && is_unreadable(is_repaired.error())) damage = is_repaired.error();
   }
   if (!damage) return clear_troubles("state_damaged");
   report({.name = "state_damaged",
@@ -151,22 +151,22 @@ std::optional<Position> ScrubPass::check_checkpoints() {
   return sound;
 }
 
-// Mends what the other hosts can replace, and returns the first damage that remains.
+// Repairs what the other hosts can replace, and returns the first damage that remains.
 Result<std::optional<journal::JournalDamage>> ScrubPass::find_lasting_damage(uint64_t from_lsn) {
   const journal::DamageSearch search{.from_lsn = from_lsn, .end_lsn = plan_.end_lsn};
   const journal::PacedStorage unpaced(storage_, [](uint64_t) { return Result<void>(); });
-  uint64_t mended_index = 0;
-  // Each round mends a later entry. Only the first reads slowly, because damage is urgent.
+  uint64_t repaired_index = 0;
+  // Each round repairs a later entry. Only the first reads slowly, because damage is urgent.
   for (auto damage = journal::find_damage(paced_, journal_id_, search); !damage || *damage;) {
     if (!damage && !is_unreadable(damage.error())) return damage;
     damage = journal::find_damage(unpaced, journal_id_, search);
     if (!damage && is_unreadable(damage.error()))
       return std::optional(journal::JournalDamage{damage.error()});
-    if (!damage || !*damage || !(*damage)->after || !plan_.repairs.mend_entry) return damage;
+    if (!damage || !*damage || !(*damage)->after || !plan_.repairs.repair_entry) return damage;
     const journal::JournalEnd after = *(*damage)->after;
-    if (after.index < mended_index || !plan_.repairs.mend_entry(after, plan_.must_stop))
+    if (after.index < repaired_index || !plan_.repairs.repair_entry(after, plan_.must_stop))
       return damage;
-    mended_index = after.index + 1;
+    repaired_index = after.index + 1;
   }
   return std::optional<journal::JournalDamage>();
 }
@@ -199,7 +199,7 @@ void ScrubPass::check_journal() {
        .text =
            "the book could not be rebuilt from this disk, so the daemon is writing a checkpoint: " +
            (*needed)->error.detail});
-  // A checkpoint begins by mending the headers of the segments.
+  // A checkpoint begins by repairing the headers of the segments.
   if (covered_lsn + 1 < plan_.end_lsn || !(*needed)->after) ask_for_checkpoint();
 }
 

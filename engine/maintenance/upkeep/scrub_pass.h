@@ -24,9 +24,9 @@ struct DamagedHistory {
 // How the other hosts of a cluster help. All are empty on a single host.
 struct PeerRepairs {
   using MustStop = std::function<bool()>;
-  std::function<Result<void>(const journal::JournalEnd& after, const MustStop&)> mend_entry;
-  std::function<Result<void>(const DamagedHistory&, const MustStop&)> mend_history;
-  std::function<void(past::RangeSet)> note_damaged_history;  // all that could not be mended
+  std::function<Result<void>(const journal::JournalEnd& after, const MustStop&)> repair_entry;
+  std::function<Result<void>(const DamagedHistory&, const MustStop&)> repair_history;
+  std::function<void(past::RangeSet)> note_damaged_history;  // all that could not be repaired
 };
 
 struct ScrubPlan {

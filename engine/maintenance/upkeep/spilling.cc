@@ -218,9 +218,9 @@ void Spilling::look_after_runs(const FetchRuns& fetch) {
   if (!checked) return;
   const uint64_t set_aside = ids_.state().set_aside;
   report_set_aside(set_aside - std::exchange(reported_set_aside_, set_aside));
-  if (const uint64_t mended = ids_.state().mended; mended != reported_mended_)
+  if (const uint64_t mended = ids_.state().mended; mended != reported_repaired_)
     log_event(Severity::warn, "id_filter_repaired",
-              {{"entries", mended - std::exchange(reported_mended_, mended)}});
+              {{"entries", mended - std::exchange(reported_repaired_, mended)}});
   repair_gaps(fetch);
   compact();
 }

@@ -52,7 +52,7 @@ class Spilling {
   int64_t next_merge_ns_ = 0;
   int64_t next_repair_ns_ = 0;
   uint64_t reported_set_aside_ = 0;
-  uint64_t reported_mended_ = 0;
+  uint64_t reported_repaired_ = 0;
   BackgroundJob writer_{"spiller", Haste::work};
   BackgroundJob compactor_{"id-merger"};
 };

@@ -15,7 +15,7 @@ struct CompactionPlan {
   std::function<bool()> must_stop = [] { return false; };
 };
 
-// Mends a damaged file from the files that overlap it, or else leaves it. After a failure it does
+// Repairs a damaged file from the files that overlap it, or else leaves it. After a failure it does
 // what else it can, and then returns the first error. Errors: wait_cancelled, any error of
 // Catalog::list() or the disks.
 Result<void> compact_archive(Catalog& catalog, const CompactionPlan& plan);

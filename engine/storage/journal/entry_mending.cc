@@ -144,8 +144,8 @@ uint64_t read_term_after(const Storage& storage, uint64_t journal_id, const Jour
   return is_intact && header.index == after.index + 1 ? header.term : 0;
 }
 
-Result<bool> mend_entry(Storage& storage, uint64_t journal_id, const JournalEnd& after,
-                        const CopyEntry& copy) {
+Result<bool> repair_entry(Storage& storage, uint64_t journal_id, const JournalEnd& after,
+                          const CopyEntry& copy) {
   return write_entry_again(storage, journal_id, after, copy, true);
 }
 

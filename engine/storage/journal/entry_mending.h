@@ -1,7 +1,7 @@
 // Finds damage in a journal's segments, and writes a damaged entry again from another node's copy.
 //
 // The copy is not trusted. It is used only if the header that is made from it has a checksum which
-// this journal still knows, so the mended entry has exactly the bytes that it had before. A crash
+// this journal still knows, so the repaired entry has exactly the bytes that it had before. A crash
 // during the write leaves the entry damaged, and its intact blocks are not written.
 #pragma once
 
@@ -40,8 +40,8 @@ uint64_t read_term_after(const Storage& storage, uint64_t journal_id, const Jour
 
 // Writes and syncs the entry that follows `after`. Returns false, and changes nothing, unless the
 // journal proves that `copy` is that entry. Errors: those of the storage.
-Result<bool> mend_entry(Storage& storage, uint64_t journal_id, const JournalEnd& after,
-                        const CopyEntry& copy);
+Result<bool> repair_entry(Storage& storage, uint64_t journal_id, const JournalEnd& after,
+                          const CopyEntry& copy);
 // Does the same without that proof, and returns false only if the segment has no room for `copy`.
 // Precondition: a torn tail follows `after`, and `copy` continues the log.
 Result<bool> overwrite_torn_entry(Storage& storage, uint64_t journal_id, const JournalEnd& after,

@@ -217,7 +217,7 @@ Result<void> IdStore::publish_locked(const MustStop& must_stop) {
   }
   const std::lock_guard lock(state_mutex_);
   state_ = {reach,  catalog.head, sound,
-            damage, set_aside_,   filter_.is_damaged ? state_.mended : mended_};
+            damage, set_aside_,   filter_.is_damaged ? state_.mended : repaired_};
   return {};
 }
 
@@ -250,7 +250,7 @@ Result<void> IdStore::verify_run(SpillRange range, const MustStop& must_stop) {
     if (file->has_intact(hash) || base::mutated(base::Mutant::filter_unverified)) return;
     const std::lock_guard no_insert(changing_);
     filter_.is_damaged |= file == filter_.file && !file->has_intact(hash);
-    mended_ += file->count_missing_bits(hash) != 0;
+    repaired_ += file->count_missing_bits(hash) != 0;
     file->insert(hash);
   };
   return run->scan(mend, must_stop);

@@ -108,7 +108,7 @@ class IdStore {
   RemovedRuns removed_;
   std::mutex changing_;  // of the next six
   uint64_t set_aside_ = 0;
-  uint64_t mended_ = 0;
+  uint64_t repaired_ = 0;
   Filter filter_;
   std::vector<book::RunHeader> sound_;   // a chain
   std::vector<book::RunHeader> listed_;  // those, and the damaged or lost runs between them

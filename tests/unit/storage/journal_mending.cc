@@ -54,7 +54,7 @@ class JournalMending : public testing::Test {
   }
   bool mend(const JournalEnd& after) {
     const FoundEntry copy = must(find_intact_entry(peer_, after.index + 1)).value();
-    return must(mend_entry(own_, kOwn, after, copy_of(copy.header, copy.body)));
+    return must(repair_entry(own_, kOwn, after, copy_of(copy.header, copy.body)));
   }
 
   FaultyStorage own_{1};
@@ -96,10 +96,10 @@ TEST_F(JournalMending, RefusesAnotherEntryOfThatIndex) {
   const FoundEntry right = must(find_intact_entry(peer_, 45)).value();
   CopyEntry other_term = copy_of(right.header, right.body);
   other_term.term = 2;
-  EXPECT_FALSE(must(mend_entry(own_, kOwn, after, other_term)));
+  EXPECT_FALSE(must(repair_entry(own_, kOwn, after, other_term)));
   Bytes body = right.body;
   body.back() ^= std::byte{1};
-  EXPECT_FALSE(must(mend_entry(own_, kOwn, after, copy_of(right.header, body))));
+  EXPECT_FALSE(must(repair_entry(own_, kOwn, after, copy_of(right.header, body))));
   EXPECT_TRUE(own_.content(segment_name(after.segment)) == damaged);
 }
 

@@ -111,12 +111,12 @@ std::vector<HistorySource> ClusterHistory::ask_other_members(const MustStop& mus
 
 PeerRepairs ClusterHistory::offer_repairs() {
   PeerRepairs repairs;
-  repairs.mend_entry = [this](const journal::JournalEnd& after, const MustStop& must_stop) {
+  repairs.repair_entry = [this](const journal::JournalEnd& after, const MustStop& must_stop) {
     const CatchUp::Node& node = catch_up_.node();
-    return mend_entry_from_peers(address_repair_peers(catch_up_, must_stop), *node.storage,
-                                 node.state.journal_id, after);
+    return repair_entry_from_peers(address_repair_peers(catch_up_, must_stop), *node.storage,
+                                   node.state.journal_id, after);
   };
-  repairs.mend_history = std::bind_front(&ClusterHistory::mend, this);
+  repairs.repair_history = std::bind_front(&ClusterHistory::mend, this);
   repairs.note_damaged_history = [this](past::RangeSet damaged) {
     const std::lock_guard lock(mutex_);
     own_.damaged = std::move(damaged);

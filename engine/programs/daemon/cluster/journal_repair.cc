@@ -30,7 +30,7 @@ struct TornTail {
   bool has_bad_block = false;
 };
 
-// What to do with a tail that cannot be mended.
+// What to do with a tail that cannot be repaired.
 struct TailVerdict {
   enum class Action {
     cut,        // the entry was never committed, or no other voter has it
@@ -173,7 +173,7 @@ Result<std::optional<JournalRepair>> JournalRepair::begin(journal::Storage& stor
 
 Result<std::optional<Error>> JournalRepair::run_round(const RepairPeers& peers) {
   CASBOOK_ASSERT(!is_done());
-  const auto repaired = is_at_torn_tail() ? settle_torn_tail(peers) : mend_or_replace(peers);
+  const auto repaired = is_at_torn_tail() ? settle_torn_tail(peers) : repair_or_replace(peers);
   if (peers.must_stop()) return Code::wait_cancelled;
   // An installation that has failed halfway is finished before anything else is tried.
   const auto is_finished = journal::finish_installation(*storage_);
@@ -203,16 +203,16 @@ Result<void> JournalRepair::find_obstacle() {
   return {};
 }
 
-// An entry that is damaged again after it was mended needs another place on the disk.
+// An entry that is damaged again after it was repaired needs another place on the disk.
 Result<void> JournalRepair::mend(const RepairPeers& peers) {
   const std::optional<journal::JournalEnd>& after = damage_->after;
-  if (!after || after->index < mended_index_) return damage_->error;
-  auto mended = mend_entry_from_peers(peers, *storage_, journal_id_, *after);
-  if (mended) mended_index_ = after->index + 1;
+  if (!after || after->index < repaired_index_) return damage_->error;
+  auto mended = repair_entry_from_peers(peers, *storage_, journal_id_, *after);
+  if (mended) repaired_index_ = after->index + 1;
   return mended;
 }
 
-Result<void> JournalRepair::mend_or_replace(const RepairPeers& peers) {
+Result<void> JournalRepair::repair_or_replace(const RepairPeers& peers) {
   return mend(peers) ? Result<void>() : replace_journal(peers, own_);
 }
 
@@ -226,7 +226,7 @@ Result<void> JournalRepair::settle_torn_tail(const RepairPeers& peers) {
   const TailVerdict verdict = judge_torn_tail(peers, *storage_, tail);
   using Action = TailVerdict::Action;
   if (auto mended = mend(peers); mended || verdict.action == Action::wait) return mended;
-  if (verdict.action == Action::replace || after.index < mended_index_)
+  if (verdict.action == Action::replace || after.index < repaired_index_)
     return replace_journal(peers, own_);
   if (verdict.action == Action::overwrite) {
     const raft::LogEntry& entry = verdict.entry;
@@ -238,7 +238,7 @@ Result<void> JournalRepair::settle_torn_tail(const RepairPeers& peers) {
     if (!fits) return fits.error();
     // An entry that does not fit into the segment cannot be the one that was written there.
     if (*fits) {
-      mended_index_ = entry.index;
+      repaired_index_ = entry.index;
       log_event(Severity::warn, "entry_repaired", {{"index", entry.index}});
       return {};
     }

@@ -18,7 +18,7 @@ class JournalRepair {
                                                     const journal::JournalState& state,
                                                     const arena::CreateRequest& book);
 
-  // Mends one entry, cuts a torn tail or installs a copy, and then looks for more damage. Returns
+  // Repairs one entry, cuts a torn tail or installs a copy, and then looks for more damage. Returns
   // the other hosts' answers if none of them could help. An error ends the repair.
   // Precondition: !is_done().
   Result<std::optional<Error>> run_round(const RepairPeers& peers);
@@ -35,7 +35,7 @@ class JournalRepair {
   JournalRepair(journal::Storage& storage, uint64_t journal_id, arena::CreateRequest book);
   Result<void> find_obstacle();
   Result<void> mend(const RepairPeers& peers);
-  Result<void> mend_or_replace(const RepairPeers& peers);
+  Result<void> repair_or_replace(const RepairPeers& peers);
   Result<void> settle_torn_tail(const RepairPeers& peers);
 
   journal::Storage* storage_;
@@ -44,7 +44,7 @@ class JournalRepair {
   journal::BookShape shape_{};
   journal::OwnLog own_;
   std::optional<journal::JournalDamage> damage_;
-  uint64_t mended_index_ = 0;
+  uint64_t repaired_index_ = 0;
   bool has_cut_tail_ = false;
 };
 

@@ -47,14 +47,14 @@ RepairPeers address_repair_peers(CatchUp& catch_up, const MustStop& must_stop) {
   return peers;
 }
 
-Result<void> mend_entry_from_peers(const RepairPeers& peers, journal::Storage& storage,
-                                   uint64_t journal_id, const journal::JournalEnd& after) {
+Result<void> repair_entry_from_peers(const RepairPeers& peers, journal::Storage& storage,
+                                     uint64_t journal_id, const journal::JournalEnd& after) {
   const auto from = try_each_peer(peers, [&](const RepairPeer& peer) {
     Result<void> mended = base::error_of(Code::past_missing, "it has sent no entry");
     const auto mend = [&](std::span<const std::byte> frame) -> Result<void> {
       const auto message = journal::decode_copy_message(frame);
       const auto* const entry = message ? std::get_if<journal::CopyEntry>(&*message) : nullptr;
-      const auto fits = entry ? journal::mend_entry(storage, journal_id, after, *entry) : false;
+      const auto fits = entry ? journal::repair_entry(storage, journal_id, after, *entry) : false;
       if (!fits) return fits.error();
       if (!*fits) return base::error_of(Code::damaged, "its entry cannot be proven to be the same");
       mended = {};

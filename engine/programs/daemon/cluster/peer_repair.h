@@ -28,9 +28,9 @@ struct RepairPeers {
 RepairPeers address_repair_peers(CatchUp& catch_up, const std::function<bool()>& must_stop);
 RepairPeer address_repair_peer(CatchUp& catch_up, const CatchUpQuestion& question);
 
-// Mends the entry that follows `after`.
-Result<void> mend_entry_from_peers(const RepairPeers& peers, journal::Storage& storage,
-                                   uint64_t journal_id, const journal::JournalEnd& after);
+// Repairs the entry that follows `after`.
+Result<void> repair_entry_from_peers(const RepairPeers& peers, journal::Storage& storage,
+                                     uint64_t journal_id, const journal::JournalEnd& after);
 
 // Replaces the whole journal by a copy, if the installation rule proves that `own` loses nothing.
 // Precondition: the node is closed.

@@ -77,7 +77,7 @@ bool has_lost_its_end(const File& segment) {
 }
 
 // Each written block after the last intact header's entry may be an entry with a damaged header.
-Result<void> add_unreadable_end(const File& segment, uint64_t offset, LogRemains& remains) {
+Result<void> add_unreadable_end(const File& segment, uint64_t offset, IntactLog& remains) {
   static constexpr EntryHeader kUnwritten{};
   for (uint64_t at = offset; at + kBlockBytes <= segment.bytes(); at += kBlockBytes) {
     EntryHeader header;
@@ -164,10 +164,10 @@ Result<bool> is_entry_compacted(const Storage& storage, uint64_t index) {
 }
 
 // An intact segment header ends everything before it, so older segments need no look.
-Result<LogRemains> survey_remains(const Storage& storage, uint64_t journal_id) {
+Result<IntactLog> survey_remains(const Storage& storage, uint64_t journal_id) {
   const auto numbers = list_newest_first(storage);
   if (!numbers) return numbers.error();
-  LogRemains remains;
+  IntactLog remains;
   const auto reach = [&](uint64_t index, uint64_t term) {
     remains.last_index = std::max(remains.last_index, index);
     remains.last_term = std::max(remains.last_term, term);

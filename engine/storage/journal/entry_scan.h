@@ -21,7 +21,7 @@ Result<std::optional<FoundEntry>> find_intact_entry(const Storage& storage, uint
 // Returns whether the oldest segment begins after that entry. It passes storage errors on.
 Result<bool> is_entry_compacted(const Storage& storage, uint64_t index);
 
-struct LogRemains {
+struct IntactLog {
   // The log ends at or before this index and this term. The index is UINT64_MAX if a segment has
   // lost its end, and the term then says nothing.
   uint64_t last_index = 0;
@@ -31,7 +31,7 @@ struct LogRemains {
 };
 
 // Errors: those of the storage.
-Result<LogRemains> survey_remains(const Storage& storage, uint64_t journal_id);
+Result<IntactLog> survey_remains(const Storage& storage, uint64_t journal_id);
 
 // Returns the lowest LSN above `lsn` at which an entry with an intact header begins, or 0.
 Result<uint64_t> find_entry_after(const Storage& storage, uint64_t lsn);

@@ -131,7 +131,7 @@ TEST_F(JournalMending, CountsALastEntryWhoseHeaderIsDamaged) {
 
 TEST_F(JournalMending, NeverUnderestimatesWhereTheLogEnded) {
   const auto expect_end = [&](uint64_t index) {
-    const LogRemains remains = must(survey_remains(own_, kOwn));
+    const IntactLog remains = must(survey_remains(own_, kOwn));
     EXPECT_EQ(remains.last_index, index);
     EXPECT_EQ(remains.last_term, 3u);
   };

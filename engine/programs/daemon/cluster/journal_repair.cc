@@ -140,7 +140,7 @@ TailVerdict judge_torn_tail(const RepairPeers& peers, const journal::Storage& st
   return unknown.empty() && !is_ambiguous ? settle_on(std::move(candidate)) : otherwise;
 }
 
-journal::OwnLog bound_own_log(const journal::LogRemains& remains,
+journal::OwnLog bound_own_log(const journal::IntactLog& remains,
                               const journal::JournalState& state) {
   const uint64_t term = std::max(state.reserved_term, remains.last_term);
   const bool is_end_lost = remains.last_index == UINT64_MAX;

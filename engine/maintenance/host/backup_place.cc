@@ -20,11 +20,12 @@ bool may_skip_syncs(const Mount& mount) {
 
 }  // namespace
 
-backup::Keeping judge_backup_place(const std::string& target, const std::string& journal_directory,
-                                   const backup::Warn& warn) {
+backup::TargetDurability judge_backup_place(const std::string& target,
+                                            const std::string& journal_directory,
+                                            const backup::Warn& warn) {
   const auto refuse = [&](const std::string& where) {
     warn(target + " is " + where + ". It does not count for the age of the last backup");
-    return backup::Keeping::unsafe;
+    return backup::TargetDurability::unsafe;
   };
   const std::string path = resolve_path(target);
   const std::string missing = journal::find_missing_parent(path + "/any");
@@ -43,7 +44,8 @@ backup::Keeping judge_backup_place(const std::string& target, const std::string&
     warn(target + " is on a mount (" + mount->type +
          ") that may report a sync before the data is safe. Back up to a disk, and copy the "
          "backup from there");
-  return mount && is_remote(*mount) ? backup::Keeping::remote : backup::Keeping::local;
+  return mount && is_remote(*mount) ? backup::TargetDurability::remote
+                                    : backup::TargetDurability::local;
 }
 
 }  // namespace casbook::daemon

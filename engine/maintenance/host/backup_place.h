@@ -7,7 +7,8 @@ namespace casbook::daemon {
 
 // Warns of a target that is in memory, inside the journal, below a mount point whose disk is not
 // mounted, or on a mount that may not sync. The target need not exist.
-backup::Keeping judge_backup_place(const std::string& target, const std::string& journal_directory,
-                                   const backup::Warn& warn);
+backup::TargetDurability judge_backup_place(const std::string& target,
+                                            const std::string& journal_directory,
+                                            const backup::Warn& warn);
 
 }  // namespace casbook::daemon

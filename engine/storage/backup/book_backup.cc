@@ -434,7 +434,7 @@ Result<BackupReport> BackupWriter::try_update(const Original& original) {
 void BackupWriter::note_time(const std::string& journal_directory, int64_t time_ms) {
   if (time_ms >= noted_ms_ && time_ms < noted_ms_ + kNoteIntervalMs) return;
   const std::string place =
-      keeping_ == Keeping::local ? std::filesystem::absolute(path_).string() : "";
+      durability_ == TargetDurability::local ? std::filesystem::absolute(path_).string() : "";
   const auto noted = write_backup_time(journal_directory, time_ms, place);
   if (std::exchange(noted_ms_, time_ms) == 0 && !noted)
     warn_("the metric casbook_backup_age_seconds will not show this backup: " +
@@ -455,7 +455,7 @@ Result<BackupReport> BackupWriter::update(const Original& original) {
     return base::reword(history_damage_.error(),
                         "the book was copied completely to " + path_ +
                             ", but its archive was not: " + history_damage_.error().detail);
-  if (report->last == original.last && keeping_ != Keeping::unsafe)
+  if (report->last == original.last && durability_ != TargetDurability::unsafe)
     note_time(original.directory, original.current_ms.value_or(begun_ms));
   return report;
 }

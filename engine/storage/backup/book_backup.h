@@ -30,7 +30,7 @@ struct Original {
 };
 
 // How far the target can be trusted to keep a backup.
-enum class Keeping {
+enum class TargetDurability {
   local,   // The backup's age is shown for as long as its files exist.
   remote,  // Only the writer looks for the files.
   unsafe,  // It would not outlast the journal, so it does not count as a backup of the book.
@@ -50,7 +50,7 @@ class BackupWriter {
 
   // Makes the next update add a text file, padded with blanks.
   void attach(const std::string& name, std::string text);
-  void set_keeping(Keeping keeping) { keeping_ = keeping; }
+  void set_keeping(TargetDurability durability) { durability_ = durability; }
   // Makes the updates keep the files that they replace (backup_lock.h).
   void keep_replaced_files() { replaced_.emplace(); }
   // Says that the caller has found the backup of release 0.4 in the target to be one history.
@@ -97,7 +97,7 @@ class BackupWriter {
   Result<void> history_damage_;
   past::ListingCache cache_;
   uint64_t cached_arena_ = 0;
-  Keeping keeping_ = Keeping::remote;
+  TargetDurability durability_ = TargetDurability::remote;
   std::optional<ReplacedFiles> replaced_;
   bool is_trusted_ = false;
   bool may_reuse_runs_ = true;

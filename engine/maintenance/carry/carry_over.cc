@@ -31,7 +31,7 @@ Result<uint64_t> find_common_lsn(const backup::RestoreSource& from, past::Timeli
   };
   const uint64_t lsn =
       backup::find_fork(from.marks(), own, std::min(from.last.lsn(), timeline.end().lsn()));
-  if (backup::compare_histories(from.marks(), own, lsn) == backup::Likeness::same) return lsn;
+  if (backup::compare_histories(from.marks(), own, lsn) == backup::HistoryMatch::same) return lsn;
   // Without those records, only a restore says where the book has left its parent.
   const log::Ancestry ancestry(timeline.core().store);
   const std::vector<Incarnation> all = ancestry.list();

@@ -224,12 +224,13 @@ Result<void> BackupWriter::compare_last_record(const Original& original) {
   if (found) return found == witness ? Result<void>() : refuse_target(kHasOtherRecords);
   const auto runs = compare_runs(original.directory, path_, manifest_.files);
   if (!runs) return runs.error();
-  may_reuse_runs_ = *runs == Likeness::same;
+  may_reuse_runs_ = *runs == HistoryMatch::same;
   const book::Tables tables(original.book);
   const bool has_forgotten = book::Age(original.book, tables).peek_forgotten_horizon() != 0;
   if (has_forgotten) return {};
   HistoryReader saved(path_, manifest_.head.last, &manifest_.files);
-  if (*runs == Likeness::different || lacks_last_payment(original.book, saved, manifest_.head.last))
+  if (*runs == HistoryMatch::different ||
+      lacks_last_payment(original.book, saved, manifest_.head.last))
     return refuse_target(kHasOtherRecords);
   return {};
 }

@@ -23,24 +23,25 @@ std::optional<RecordMark> find_dated_mark(const ReadMark& read, uint64_t lsn) {
   return std::nullopt;
 }
 
-Likeness compare_histories(const ReadMark& one, const ReadMark& other, uint64_t lsn) {
+HistoryMatch compare_histories(const ReadMark& one, const ReadMark& other, uint64_t lsn) {
   for (uint64_t at = lsn; lsn - at < kUndatedInRowMax; --at) {
-    if (at == 0) return Likeness::same;
+    if (at == 0) return HistoryMatch::same;
     const auto mark = one(at);
     const auto other_mark = mark ? other(at) : std::nullopt;
     if (!other_mark) break;
-    if (mark != other_mark) return Likeness::different;
-    if (mark->time_ms != 0) return Likeness::same;
+    if (mark != other_mark) return HistoryMatch::different;
+    if (mark->time_ms != 0) return HistoryMatch::same;
   }
-  return Likeness::unknown;
+  return HistoryMatch::unknown;
 }
 
 uint64_t find_fork(const ReadMark& one, const ReadMark& other, uint64_t lsn) {
-  if (compare_histories(one, other, lsn) != Likeness::different) return lsn;
+  if (compare_histories(one, other, lsn) != HistoryMatch::different) return lsn;
   uint64_t common = 0;
   for (uint64_t different = lsn; different - common > 1;) {
     const uint64_t middle = common + (different - common) / 2;
-    (compare_histories(one, other, middle) == Likeness::different ? different : common) = middle;
+    (compare_histories(one, other, middle) == HistoryMatch::different ? different : common) =
+        middle;
   }
   return common;
 }

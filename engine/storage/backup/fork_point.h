@@ -27,9 +27,9 @@ using ReadMark = std::function<std::optional<RecordMark>(uint64_t lsn)>;
 // Returns the last dated record up to `lsn`, if it can be read.
 std::optional<RecordMark> find_dated_mark(const ReadMark& read, uint64_t lsn);
 
-enum class Likeness { same, different, unknown };
+enum class HistoryMatch { same, different, unknown };
 // Compares the histories up to `lsn`.
-Likeness compare_histories(const ReadMark& one, const ReadMark& other, uint64_t lsn);
+HistoryMatch compare_histories(const ReadMark& one, const ReadMark& other, uint64_t lsn);
 // Returns the highest LSN up to `lsn` at which the histories are not known to differ.
 uint64_t find_fork(const ReadMark& one, const ReadMark& other, uint64_t lsn);
 

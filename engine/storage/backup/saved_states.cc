@@ -80,8 +80,8 @@ Result<void> save_runs(const std::string& from, const std::string& to, Position 
   return {};
 }
 
-Result<Likeness> compare_runs(const std::string& from, const std::string& to,
-                              const FileList& files) {
+Result<HistoryMatch> compare_runs(const std::string& from, const std::string& to,
+                                  const FileList& files) {
   const std::vector<Position> checkpoints = checkpoints_in(files);
   const auto ranges =
       checkpoints.empty() ? std::vector<book::SpillRange>() : runs_of(files, checkpoints.back());
@@ -93,9 +93,9 @@ Result<Likeness> compare_runs(const std::string& from, const std::string& to,
           (words.empty() || entry.position() > book::SpillEntry(words.data()).position()))
         words.assign(entry.words().begin(), entry.words().end());
     };
-    if (!saved || !saved->scan(keep_newest)) return Likeness::unknown;
+    if (!saved || !saved->scan(keep_newest)) return HistoryMatch::unknown;
   }
-  if (words.empty()) return Likeness::unknown;
+  if (words.empty()) return HistoryMatch::unknown;
   const book::SpillEntry newest(words.data());
   const auto chain = spill::open_chain(book::id_runs_path(from));
   if (!chain) return chain.error();
@@ -105,9 +105,9 @@ Result<Likeness> compare_runs(const std::string& from, const std::string& to,
     const auto read = run.find(newest.hash(run.header().hash_seed), [&](const auto& entry) {
       is_found |= entry.position() == newest.position() && entry.time_ms() == newest.time_ms();
     });
-    if (read) return is_found ? Likeness::same : Likeness::different;
+    if (read) return is_found ? HistoryMatch::same : HistoryMatch::different;
   }
-  return Likeness::unknown;
+  return HistoryMatch::unknown;
 }
 
 void thin_checkpoints(FileList& files) {

@@ -17,8 +17,8 @@ Result<void> save_runs(const std::string& from, const std::string& to, Position 
 
 // Compares the newest entry in the runs of the backup's newest checkpoint with the journal's runs.
 // An entry that has left a finite window counts as different. Errors: any disk error.
-Result<Likeness> compare_runs(const std::string& from, const std::string& to,
-                              const FileList& files);
+Result<HistoryMatch> compare_runs(const std::string& from, const std::string& to,
+                                  const FileList& files);
 
 // Takes checkpoints off the list, so that their distance grows with their age, and then the runs
 // that no checkpoint needs. The oldest and the newest two stay, and so does one that is the only

@@ -20,9 +20,9 @@ AlignedBytes allocate_blocks(uint64_t bytes) {
   return AlignedBytes(static_cast<std::byte*>(std::aligned_alloc(journal::kBlockBytes, bytes)));
 }
 
-class Measure {
+class RunningChecksum {
  public:
-  Measure() { XXH3_64bits_reset(&state_); }
+  RunningChecksum() { XXH3_64bits_reset(&state_); }
 
   void add(std::span<const std::byte> bytes) {
     XXH3_64bits_update(&state_, bytes.data(), bytes.size());
@@ -70,7 +70,7 @@ class NewFile {
   }
 
  private:
-  Measure measure_;
+  RunningChecksum measure_;
   journal::Storage& to_;
   journal::PrefixedStorage unfinished_{to_, kUnfinishedPrefix};
   const std::string name_;
@@ -191,7 +191,7 @@ Result<ListedFile> copy_checkpoint(const journal::File& from, Position position,
 Result<ListedFile> measure_file(const journal::Storage& storage, const std::string& path) {
   const auto file = storage.open(path, journal::Storage::Access::read);
   if (!file) return file.error();
-  Measure measure;
+  RunningChecksum measure;
   const auto read = read_pieces(**file, [&](std::span<std::byte> piece) {
     measure.add(piece);
     return Result<void>();

@@ -13,7 +13,7 @@ struct RestoreOptions {
   std::optional<journal::Owner> owner{};
   ReplayLimit limit{};  // A time keeps what history/calendar.h places up to it.
   std::optional<Position> until{};
-  backup::HistoryPlaces places{};
+  backup::HistoryDirectories places{};
   Position start_max{UINT64_MAX};  // Later checkpoints are not trusted.
 };
 

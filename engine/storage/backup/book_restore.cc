@@ -90,9 +90,8 @@ Result<spill::OpenChain> open_runs_of(const RestoreSource& from, const Start& st
 }
 
 // Returns null if the history has no other place.
-Result<std::unique_ptr<journal::DirectoryStorage>> make_cold_directory(const RestoreSource& from,
-                                                                       const HistoryPlaces& places,
-                                                                       const std::string& to) {
+Result<std::unique_ptr<journal::DirectoryStorage>> make_cold_directory(
+    const RestoreSource& from, const HistoryDirectories& places, const std::string& to) {
   if (places.cold_directory.empty()) return std::unique_ptr<journal::DirectoryStorage>();
   if (!journal::DirectoryStorage::at(places.cold_directory).has(".")) {
     from.warn("journal.cold_directory is missing, so all history goes to the journal's disk");
@@ -161,7 +160,8 @@ Result<past::Retention> restore_drop(const RestoreSource& from, const FileList& 
 }
 
 Result<void> restore_records(const RestoreSource& from, past::Range wanted,
-                             const HistoryPlaces& places, const std::string& to, FileList& files) {
+                             const HistoryDirectories& places, const std::string& to,
+                             FileList& files) {
   const auto cold = make_cold_directory(from, places, to);
   if (!cold) return cold.error();
   HistoryCopy copy(to, files);
@@ -274,7 +274,7 @@ Result<void> adopt_last_run(const commit::Store& book, const std::string& direct
 
 Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
                                                  const journal::CheckpointHeader& checkpoint,
-                                                 const HistoryPlaces& places,
+                                                 const HistoryDirectories& places,
                                                  journal::Storage& to) {
   const std::string directory = to.describe();
   const uint64_t last_lsn = Position{checkpoint.position}.lsn();

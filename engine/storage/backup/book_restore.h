@@ -21,7 +21,7 @@ Result<void> clear_earlier_restore(journal::DirectoryStorage& journal);
 // Removes the mark. Precondition: `state` is synced.
 void end_restore(journal::Storage& journal);
 
-struct HistoryPlaces {
+struct HistoryDirectories {
   std::string cold_directory{};  // as configured. The restore creates a directory in it.
   int64_t cold_before_ms = 0;
   std::string replaced_journal{};  // It is given up, so the restored journal may share its files.
@@ -38,7 +38,8 @@ Result<void> adopt_last_run(const commit::Store& book, const std::string& direct
 // Copies the history up to a checkpoint, and returns the records that are missing or dropped.
 Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
                                                  const journal::CheckpointHeader& checkpoint,
-                                                 const HistoryPlaces& places, journal::Storage& to);
+                                                 const HistoryDirectories& places,
+                                                 journal::Storage& to);
 
 // Warns if a source whose history should be complete lacks a part of it.
 void warn_of_gaps(const RestoreSource& source, std::span<const past::Range> gaps);

@@ -6,7 +6,7 @@
 namespace casbook::backup {
 
 // Where a restore puts whole archive files.
-struct FilePlaces {
+struct FileTargets {
   journal::Storage* cold = nullptr;  // for the files whose records are all before that time
   int64_t cold_before_ms = 0;
   bool may_link = false;  // A file on the same disk gets a second name, and takes no more space.
@@ -24,7 +24,7 @@ class HistoryCopy {
   Result<void> fill(HistoryReader& from, past::Range wanted);
   // Adds the wanted records that can still be read in damaged files.
   Result<void> salvage(HistoryReader& from, past::Range wanted);
-  void place_files(FilePlaces places) { places_ = places; }
+  void place_files(FileTargets places) { places_ = places; }
   // Returns the first damage that fill() has passed over.
   const Result<void>& damage() const { return damage_; }
   // Merges small neighbours by tiers. The inputs leave the list, but stay on the disk.
@@ -46,7 +46,7 @@ class HistoryCopy {
   FileList& files_;
   const commit::Store* const book_;
   std::unique_ptr<journal::Storage> archive_;
-  FilePlaces places_;
+  FileTargets places_;
   Result<void> damage_;
 };
 

@@ -58,7 +58,7 @@ Result<void> UnfinishedRun::take_name(book::SpillRange range) {
   return storage_.sync_directory();
 }
 
-IdRunWriter::IdRunWriter(journal::Storage& storage, const std::string& purpose, const NewRun& run)
+IdRunWriter::IdRunWriter(journal::Storage& storage, const std::string& purpose, const NewIdRun& run)
     : file_(storage, purpose), expired_until_(run.expired_until) {
   CASBOOK_ASSERT(run.range.after < run.range.until);
   header_.hash_seed = run.hash_seed;

@@ -31,7 +31,7 @@ class UnfinishedRun {
   std::unique_ptr<journal::File> file_;
 };
 
-struct NewRun {
+struct NewIdRun {
   book::SpillRange range{};
   uint64_t hash_seed = 0;
   uint64_t incarnation = 0;
@@ -41,7 +41,7 @@ struct NewRun {
 
 class IdRunWriter {
  public:
-  IdRunWriter(journal::Storage& storage, const std::string& purpose, const NewRun& run);
+  IdRunWriter(journal::Storage& storage, const std::string& purpose, const NewIdRun& run);
 
   // A merge passes on the entries of files, so it fails with damaged unless the hashes ascend and a
   // lookup can find the entry. Precondition: the entry is within the range.

@@ -416,7 +416,7 @@ TEST(IdRuns, WithMalformedEntriesAreDamageAndNotADefect) {
   ASSERT_GE(entries.size(), 3u);
   const ScratchDirectory directory;
   auto storage = journal::DirectoryStorage::at(directory.path());
-  const spill::NewRun run{range, b.core->store.mapping().geometry().hash_seed};
+  const spill::NewIdRun run{range, b.core->store.mapping().geometry().hash_seed};
   spill::IdRunWriter reversed(storage, "reversed", run);
   for (auto words = entries.rbegin(); words != entries.rend(); ++words)
     must(reversed.add(book::SpillEntry(words->data()), 0));

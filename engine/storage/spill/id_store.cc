@@ -122,7 +122,7 @@ Result<IdStore::Filter> IdStore::create_filter(uint64_t entries) const {
 Result<void> IdStore::attach_filter(std::span<const RunHeader> runs) {
   const auto former = book::FilterFile::open(book_path_, owner_, true);
   if (former && (*former)->runs_directory() == directory()) {
-    const book::Catalog catalog = (*former)->read_catalog();
+    const book::RunCatalog catalog = (*former)->read_catalog();
     filter_ = {
         .file = *former, .inserted = catalog.head.inserted, .unverified = catalog.head.covered};
     for (const book::RunSummary& run : catalog.runs) filter_.reaches[run.salt] = run.range.until;
@@ -159,8 +159,8 @@ Result<std::vector<RunHeader>> IdStore::read_headers(std::vector<SpillRange>& li
   return runs;
 }
 
-book::Catalog IdStore::make_catalog() const {
-  book::Catalog catalog;
+book::RunCatalog IdStore::make_catalog() const {
+  book::RunCatalog catalog;
   book::CatalogHead& head = catalog.head;
   for (const RunHeader& run : listed_) {
     if (run.summary.range.after > head.covered || !filter_.has(run) ||
@@ -201,7 +201,7 @@ Result<void> IdStore::publish_locked(const MustStop& must_stop) {
   listed_.insert(listed_.end(), sound_.begin(), sound_.end());
   std::ranges::sort(listed_, {}, [](const RunHeader& run) { return run.summary.range.after; });
   base::fault_point(base::FaultPoint::spill_before_publish);
-  const book::Catalog catalog = make_catalog();
+  const book::RunCatalog catalog = make_catalog();
   filter_.file->publish(catalog);
   arena::share_like_book(filter_.file->path(), book_path_);
   if (auto named = filter_.file->take_name(); !named) return named;

@@ -98,7 +98,7 @@ class IdStore {
                                                     std::string& damage);
   Result<void> attach_filter(std::span<const book::RunHeader> runs);
   void note_damage(SpillRange range, const Error& error);
-  book::Catalog make_catalog() const;
+  book::RunCatalog make_catalog() const;
 
   const commit::Store& store_;
   const std::string book_path_;

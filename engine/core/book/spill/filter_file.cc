@@ -30,7 +30,7 @@ struct CatalogSums {
   uint64_t head = 0;
   uint64_t runs = 0;
 
-  static CatalogSums of(const Catalog& catalog, uint64_t generation) {
+  static CatalogSums of(const RunCatalog& catalog, uint64_t generation) {
     return {generation, base::hash_bytes(&catalog.head, sizeof catalog.head),
             base::hash_bytes(catalog.runs.data(), std::span(catalog.runs).size_bytes())};
   }
@@ -163,8 +163,8 @@ uint64_t FilterFile::generation() const {
   return layout_->generation.load_acquire();  // [catalog] With it come its copy and its bits.
 }
 
-Catalog FilterFile::read(bool with_runs) const {
-  Catalog catalog;
+RunCatalog FilterFile::read(bool with_runs) const {
+  RunCatalog catalog;
   // Progress: another round means that the daemon has published a catalog.
   for (;;) {
     catalog.generation = generation();
@@ -210,7 +210,7 @@ void FilterFile::insert(uint64_t hash) {
   }
 }
 
-void FilterFile::publish(const Catalog& catalog) {
+void FilterFile::publish(const RunCatalog& catalog) {
   CASBOOK_ASSERT(catalog.runs.size() == catalog.head.run_count);
   CASBOOK_ASSERT(catalog.runs.size() <= kIdRunsMax);
   const uint64_t next = generation() + 1;

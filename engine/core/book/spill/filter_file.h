@@ -32,7 +32,7 @@ struct CatalogHead {
   NumberRanges numbers{};
 };
 
-struct Catalog {
+struct RunCatalog {
   CatalogHead head{};
   std::vector<RunSummary> runs{};  // oldest first, without a gap up to `covered`
   uint64_t generation = 0;
@@ -85,12 +85,12 @@ class FilterFile {
   }
   void prefetch(uint64_t hash) const { base::prefetch(block_of(hash)); }
   CatalogHead read_head() const { return read(false).head; }
-  Catalog read_catalog() const { return read(true); }
+  RunCatalog read_catalog() const { return read(true); }
   uint64_t generation() const;
 
   // For one thread of the daemon at a time.
   void insert(uint64_t hash);
-  void publish(const Catalog& catalog);
+  void publish(const RunCatalog& catalog);
 
  private:
   struct Layout;
@@ -98,7 +98,7 @@ class FilterFile {
 
   FilterFile() = default;
   Result<void> map(const arena::OsFile& file, bool is_writer);
-  Catalog read(bool with_runs) const;
+  RunCatalog read(bool with_runs) const;
   bool has_odd_block(uint64_t hash) const;
   base::AtomicU64* block_of(uint64_t hash) const {
     return blocks_ + kBlockWords * base::reduce(hash, block_count_);

@@ -69,7 +69,7 @@ class RunWalk {
 
   bool is_ready() const { return filter_ && catalog_.head.covered >= spilled_; }
   const FilterFile& filter() const { return *filter_; }
-  const Catalog& catalog() const { return catalog_; }
+  const RunCatalog& catalog() const { return catalog_; }
   int64_t forgotten_ms() const { return std::max(forgotten_ms_, catalog_.head.forgotten_ms); }
 
   // Returns false if the walk has to go on with a newer catalog, or is not ready any more.
@@ -106,7 +106,7 @@ class RunWalk {
   bool take_newer_catalog() {
     if (!filter_->has_name())
       if (Filter named = reopen_filter(store_)) filter_ = std::move(named);
-    const Catalog former = std::exchange(catalog_, filter_->read_catalog());
+    const RunCatalog former = std::exchange(catalog_, filter_->read_catalog());
     const auto is_listed = [this](const RunSummary& run) {
       return std::ranges::count(catalog_.runs, run.range, &RunSummary::range) != 0;
     };
@@ -117,7 +117,7 @@ class RunWalk {
   const std::shared_ptr<OpenRuns> open_runs_ = SharedSpill::of(store_.mapping()).runs.lock();
   const uint64_t spilled_;
   Filter filter_;
-  Catalog catalog_;
+  RunCatalog catalog_;
   int64_t forgotten_ms_ = -1;
 };
 

@@ -82,14 +82,14 @@ Result<void> install_received_runs(const std::string& journal_directory,
 }
 
 void serve_pages(const arena::OsFile& socket, const std::string& directory,
-                 book::PageRequest request) {
+                 book::RunPageRequest request) {
   const SpillRange range = request.range;
   const auto run = book::RunReader::open(directory, range);
   std::vector<book::RunPage> pages;
   while (run && request.magic == book::kIdRunMagic && request.range == range) {
     const uint64_t end = run->header().pages + 1;
     if (request.first >= end ||
-        request.count > std::min(end - request.first, book::PageRequest::kPagesMax))
+        request.count > std::min(end - request.first, book::RunPageRequest::kPagesMax))
       return;
     pages.resize(request.count);
     if (!run->read(request.first, pages)) return mark_suspect(directory, range);

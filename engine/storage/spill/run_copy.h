@@ -38,6 +38,6 @@ Result<void> install_received_runs(const std::string& journal_directory,
 
 // Answers PageRequests, beginning with `request`, until the peer closes or is silent.
 void serve_pages(const arena::OsFile& socket, const std::string& directory,
-                 book::PageRequest request);
+                 book::RunPageRequest request);
 
 }  // namespace casbook::spill

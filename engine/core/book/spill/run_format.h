@@ -131,7 +131,7 @@ Result<RunHeader> decode_run_header(const RunPage& page, SpillRange range);
 
 // Asks the daemon for pages, on arena::history_socket_path(). The daemon sends them, or closes the
 // connection. More requests for the same run may follow.
-struct PageRequest {
+struct RunPageRequest {
   static constexpr uint64_t kPagesMax = 256;
 
   uint64_t magic = kIdRunMagic;

@@ -39,7 +39,7 @@ Result<arena::OsFile> connect_for_pages(const std::string& book_path) {
   return arena::connect_to_daemon(arena::history_socket_path(book_path), book_path);
 }
 
-Result<void> ask_for_pages(const arena::OsFile& socket, const PageRequest& request,
+Result<void> ask_for_pages(const arena::OsFile& socket, const RunPageRequest& request,
                            std::span<std::byte> into) {
   const int64_t until_ns = base::monotonic_ns() + kPageTimeoutNs;
   const bool has_come = arena::send_all(socket, std::as_bytes(std::span(&request, 1)), until_ns) &&
@@ -89,7 +89,7 @@ Result<void> RunReader::read_header(SpillRange range) {
 Result<void> RunReader::fetch(uint64_t first, std::span<RunPage> pages) const {
   const std::span<std::byte> into = std::as_writable_bytes(pages);
   if (!book_path_.empty()) {
-    const PageRequest request{.range = range(), .first = first, .count = pages.size()};
+    const RunPageRequest request{.range = range(), .first = first, .count = pages.size()};
     if (file_.is_open()) return ask_for_pages(file_, request, into);
     const auto socket = connect_for_pages(book_path_);
     return socket ? ask_for_pages(*socket, request, into) : socket.error();
@@ -106,7 +106,7 @@ Result<void> RunReader::fetch(uint64_t first, std::span<RunPage> pages) const {
 }
 
 Result<void> RunReader::read(uint64_t first, std::span<RunPage> pages) const {
-  CASBOOK_ASSERT(pages.size() <= PageRequest::kPagesMax);
+  CASBOOK_ASSERT(pages.size() <= RunPageRequest::kPagesMax);
   if (auto fetched = fetch(first, pages); !fetched) return fetched;
   for (uint64_t i = first == 0 ? 1 : 0; i < pages.size(); ++i)
     if (!pages[i].is_sound(header_, first + i))

@@ -186,7 +186,7 @@ bool HistoryService::serve_request(const arena::OsFile& socket,
   };
   if (!receive(first_word, 0)) return false;
   if (first_word == book::kIdRunMagic) {
-    book::PageRequest request;
+    book::RunPageRequest request;
     if (receive(request, sizeof first_word)) spill::serve_pages(socket, runs_directory_, request);
     return false;
   }

@@ -36,12 +36,12 @@ Filter find_filter(const commit::Store& store, uint64_t spilled, CatalogHead& he
 }
 
 // The three ways in which a key can be on disk.
-struct Suspicion {
+struct DiskCandidates {
   bool is_in_filter = false;
   int64_t date_ms = -1;
   std::optional<IdNumber> number;
 
-  Suspicion(const FilterFile& filter, const CatalogHead& head, const SpillKey& key)
+  DiskCandidates(const FilterFile& filter, const CatalogHead& head, const SpillKey& key)
       : is_in_filter(head.inserted != 0 && filter.may_have(key.hash)) {
     if (!key.form) return;
     if (key.form->kind == kNumberKind) {
@@ -124,7 +124,7 @@ class RunWalk {
 // Returns false if the search has to begin again.
 bool search_runs(RunWalk& walk, const SpillKey& key, const RunReader::Visit& visit,
                  const SpillSearch& search) {
-  const Suspicion suspicion(walk.filter(), walk.catalog().head, key);
+  const DiskCandidates suspicion(walk.filter(), walk.catalog().head, key);
   const std::vector<RunSummary> runs = walk.catalog().runs;
   for (size_t i = runs.size(); i-- > 0 && search.entry.empty();)
     if (suspicion.falls_on(runs[i]) && !walk.find(runs[i], key.hash, visit)) return false;
@@ -144,7 +144,7 @@ void SpillView::refresh_slow() {
 
 bool SpillView::rules_out_slow(const SpillKey& key) const {
   if (!filter_) return base::mutated(base::Mutant::spill_filter_optional);
-  return Suspicion(*filter_, head_, key).is_none();
+  return DiskCandidates(*filter_, head_, key).is_none();
 }
 
 Result<SpillSearch> find_spilled(const commit::Store& store, const SpillKey& key,
@@ -155,7 +155,7 @@ Result<SpillSearch> find_spilled(const commit::Store& store, const SpillKey& key
   CatalogHead head;
   Filter filter = find_filter(store, spilled, head);
   if (!filter) return spill_unreadable();
-  if (Suspicion(*filter, head, key).is_none()) return search;
+  if (DiskCandidates(*filter, head, key).is_none()) return search;
   const auto visit = [&](const SpillEntry& entry) {
     const uint64_t newest = search.entry.empty() ? 0 : SpillEntry(search.entry.data()).position();
     if (entry.position() > newest && entry.position() <= spilled && is_wanted(entry))

@@ -14,7 +14,7 @@
 #include "maintenance/rebuild/new_incarnation.h"
 #include "maintenance/rebuild/next_file.h"
 #include "maintenance/upkeep/clock_watch.h"
-#include "maintenance/upkeep/spilling.h"
+#include "maintenance/upkeep/spill_scheduler.h"
 #include "node/announce.h"
 #include "support/event_log.h"
 

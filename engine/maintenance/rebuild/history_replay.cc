@@ -11,7 +11,7 @@
 #include "journal/resize_order.h"
 #include "maintenance/rebuild/next_file.h"
 #include "maintenance/rebuild/point_in_time.h"
-#include "maintenance/upkeep/spilling.h"
+#include "maintenance/upkeep/spill_scheduler.h"
 
 namespace casbook::daemon {
 namespace {

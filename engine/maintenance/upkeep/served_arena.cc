@@ -69,7 +69,7 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
   archive_upkeep_ = std::make_unique<ArchiveUpkeep>(catalog, config_.journal);
   indexing_ = std::make_unique<Indexing>(catalog, storage.describe(), checkpoints_->pass());
   scrub_ = std::make_unique<Scrub>(core(), storage, journal_id, config_);
-  spilling_ = std::make_unique<Spilling>(core(), storage.describe(), journal_id);
+  spilling_ = std::make_unique<SpillScheduler>(core(), storage.describe(), journal_id);
 }
 
 void ServedArena::look_after(uint64_t bytes_written, bool may_commit) {

@@ -19,7 +19,7 @@
 #include "maintenance/upkeep/indexing.h"
 #include "maintenance/upkeep/limit_warnings.h"
 #include "maintenance/upkeep/scrub.h"
-#include "maintenance/upkeep/spilling.h"
+#include "maintenance/upkeep/spill_scheduler.h"
 
 namespace casbook::daemon {
 
@@ -79,7 +79,7 @@ class ServedArena {
   // Null before begin_service() and after end_checkpoints(). Only their thread may call it.
   Checkpoints* checkpoints() { return checkpoints_.get(); }
   // Null before begin_service().
-  Spilling* spilling() const { return spilling_.get(); }
+  SpillScheduler* spilling() const { return spilling_.get(); }
   arena::EventLine& demand() const { return store().own_event(arena::kDemandEvent); }
   uint64_t term() const { return gate() >> 1; }
   bool is_open() const { return gate() & 1; }
@@ -97,7 +97,7 @@ class ServedArena {
   HoldExpiry hold_expiry_{*locked_.core};
   WindowWatch window_watch_;
   TermWatch term_watch_;
-  std::unique_ptr<Spilling> spilling_;
+  std::unique_ptr<SpillScheduler> spilling_;
   bool was_demanded_ = false;  // the collector's last wait was ended by a caller
 
   base::PrivateAtomic<uint64_t> history_lag_{};  // Relaxed: it only paces the journal.

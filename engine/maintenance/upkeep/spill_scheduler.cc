@@ -1,4 +1,4 @@
-#include "maintenance/upkeep/spilling.h"
+#include "maintenance/upkeep/spill_scheduler.h"
 
 #include <algorithm>
 
@@ -66,12 +66,12 @@ void report_unreadable(const std::string& reason) {
 
 }  // namespace
 
-Spilling::Spilling(std::shared_ptr<api::Core> core, const std::string& journal_directory,
-                   uint64_t journal_id)
+SpillScheduler::SpillScheduler(std::shared_ptr<api::Core> core,
+                               const std::string& journal_directory, uint64_t journal_id)
     : core_(std::move(core)),
       ids_(core_->store, core_->mapping->path(), journal_directory, journal_id) {}
 
-void Spilling::stop() {
+void SpillScheduler::stop() {
   const std::lock_guard lock(mutex_);
   if (std::exchange(is_stopped_, true)) return;
   compactor_.stop();
@@ -81,12 +81,12 @@ void Spilling::stop() {
     clear_trouble(name);
 }
 
-void Spilling::repair_from(FetchRuns fetch) {
+void SpillScheduler::repair_from(FetchRuns fetch) {
   const std::lock_guard lock(mutex_);
   fetch_ = std::move(fetch);
 }
 
-bool Spilling::is_spill_due(const book::SpillState& state) {
+bool SpillScheduler::is_spill_due(const book::SpillState& state) {
   const commit::Store& store = core_->store;
   const uint64_t end = log::log_end(store);
   if (std::exchange(sampled_end_, end) == end) return false;
@@ -97,7 +97,7 @@ bool Spilling::is_spill_due(const book::SpillState& state) {
   return is_due;
 }
 
-void Spilling::look(bool may_commit) {
+void SpillScheduler::look(bool may_commit) {
   const std::unique_lock lock(mutex_, std::try_to_lock);
   if (!lock || is_stopped_) return;
   const api::Core& core = *core_;
@@ -120,13 +120,13 @@ void Spilling::look(bool may_commit) {
 }
 
 // A run is written only for a commit that no failover undoes.
-void Spilling::begin_writing(const book::SpillState& state, bool is_known_durable) {
+void SpillScheduler::begin_writing(const book::SpillState& state, bool is_known_durable) {
   if (!state.is_under_way() || writer_.is_running() || ids_.state().reach >= state.begun) return;
   if (!is_known_durable && log::durable_position(core_->store).value < state.begun) return;
   if (base::monotonic_ns() >= next_write_ns_) writer_.begin([this] { write_run(); });
 }
 
-bool Spilling::may_apply(std::span<const std::byte> body) {
+bool SpillScheduler::may_apply(std::span<const std::byte> body) {
   const book::SpillState state = book::read_spill_state(core_->store, core_->tables);
   if (!state.is_under_way() || ids_.state().reach >= state.begun) return true;
   if (!spill::ends_spill(core_->store, body)) return true;
@@ -135,7 +135,7 @@ bool Spilling::may_apply(std::span<const std::byte> body) {
   return false;
 }
 
-void Spilling::write_run() {
+void SpillScheduler::write_run() {
   const auto done = ids_.spill([this] { return writer_.must_stop(); });
   next_write_ns_ = done ? 0 : base::monotonic_ns() + kSpillRetryNs;
   if (!is_failure(done)) {
@@ -148,11 +148,12 @@ void Spilling::write_run() {
                          "table is full. The daemon retries every second"});
 }
 
-std::vector<book::SpillRange> Spilling::find_gaps() {
+std::vector<book::SpillRange> SpillScheduler::find_gaps() {
   return ids_.list_gaps(book::read_spill_state(core_->store, core_->tables).spilled);
 }
 
-Result<void> Spilling::repair(std::span<const book::SpillRange> gaps, const FetchRuns& fetch) {
+Result<void> SpillScheduler::repair(std::span<const book::SpillRange> gaps,
+                                    const FetchRuns& fetch) {
   const auto must_stop = [this] { return compactor_.must_stop(); };
   if (fetch && fetch(gaps, must_stop))
     if (auto published = ids_.publish(must_stop); !published) return published;
@@ -167,7 +168,7 @@ Result<void> Spilling::repair(std::span<const book::SpillRange> gaps, const Fetc
   return ids_.publish(must_stop);
 }
 
-void Spilling::repair_gaps(const FetchRuns& fetch) {
+void SpillScheduler::repair_gaps(const FetchRuns& fetch) {
   const std::vector<book::SpillRange> gaps = find_gaps();
   if (gaps.empty()) {
     next_repair_ns_ = 0;
@@ -185,7 +186,7 @@ void Spilling::repair_gaps(const FetchRuns& fetch) {
   if (is_failure(repaired)) report_unreadable(reason + " (" + repaired.error().detail + ")");
 }
 
-void Spilling::compact() {
+void SpillScheduler::compact() {
   const int64_t begun_ns = base::monotonic_ns();
   if (begun_ns < next_merge_ns_) return;
   const auto compacted =
@@ -211,7 +212,7 @@ void Spilling::compact() {
                          "a minute"});
 }
 
-void Spilling::look_after_runs(const FetchRuns& fetch) {
+void SpillScheduler::look_after_runs(const FetchRuns& fetch) {
   const auto checked = ids_.check([this] { return compactor_.must_stop(); });
   next_compaction_ns_ = base::monotonic_ns() + kCompactionRestNs;
   if (is_failure(checked)) report_unreadable(checked.error().message());

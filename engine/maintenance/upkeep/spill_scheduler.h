@@ -14,13 +14,13 @@ using FetchRuns = std::function<Result<void>(std::span<const book::SpillRange> g
                                              const std::function<bool()>& must_stop)>;
 
 // All functions are thread-safe, and only stop() blocks.
-class Spilling {
+class SpillScheduler {
  public:
-  Spilling(std::shared_ptr<api::Core> core, const std::string& journal_directory,
-           uint64_t journal_id);
-  ~Spilling() { stop(); }
-  Spilling(const Spilling&) = delete;
-  Spilling& operator=(const Spilling&) = delete;
+  SpillScheduler(std::shared_ptr<api::Core> core, const std::string& journal_directory,
+                 uint64_t journal_id);
+  ~SpillScheduler() { stop(); }
+  SpillScheduler(const SpillScheduler&) = delete;
+  SpillScheduler& operator=(const SpillScheduler&) = delete;
 
   // Takes the next step of a spill, and begins the background work that is due.
   void look(bool may_commit);

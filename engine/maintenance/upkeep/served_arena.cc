@@ -67,7 +67,7 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
   checkpoints_->tell_kept();
   const auto catalog = std::make_shared<past::Catalog>(core());
   archive_upkeep_ = std::make_unique<ArchiveUpkeep>(catalog, config_.journal);
-  indexing_ = std::make_unique<Indexing>(catalog, storage.describe(), checkpoints_->pass());
+  indexing_ = std::make_unique<IndexScheduler>(catalog, storage.describe(), checkpoints_->pass());
   scrub_ = std::make_unique<Scrub>(core(), storage, journal_id, config_);
   spilling_ = std::make_unique<SpillScheduler>(core(), storage.describe(), journal_id);
 }
@@ -115,7 +115,7 @@ void ServedArena::end_checkpoints() {
   // They are destroyed without the mutex, because they wait for their threads.
   std::unique_ptr<Checkpoints> ended;
   std::unique_ptr<ArchiveUpkeep> ended_upkeep;
-  std::unique_ptr<Indexing> ended_indexing;
+  std::unique_ptr<IndexScheduler> ended_indexing;
   std::unique_ptr<Scrub> ended_scrub;
   const std::lock_guard lock(mutex_);
   ended = std::move(checkpoints_);

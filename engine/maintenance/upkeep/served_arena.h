@@ -16,7 +16,7 @@
 #include "maintenance/upkeep/checkpoints.h"
 #include "maintenance/upkeep/clock_watch.h"
 #include "maintenance/upkeep/hold_expiry.h"
-#include "maintenance/upkeep/indexing.h"
+#include "maintenance/upkeep/index_scheduler.h"
 #include "maintenance/upkeep/limit_warnings.h"
 #include "maintenance/upkeep/scrub.h"
 #include "maintenance/upkeep/spill_scheduler.h"
@@ -106,7 +106,7 @@ class ServedArena {
   mutable std::mutex mutex_;  // guards the members below
   std::unique_ptr<Checkpoints> checkpoints_;
   std::unique_ptr<ArchiveUpkeep> archive_upkeep_;
-  std::unique_ptr<Indexing> indexing_;
+  std::unique_ptr<IndexScheduler> indexing_;
   std::unique_ptr<Scrub> scrub_;
   std::array<uint64_t, 3> segments_kept_for_{};
 };

@@ -7,14 +7,14 @@
 
 namespace casbook::daemon {
 
-class Indexing {
+class IndexScheduler {
  public:
-  Indexing(std::shared_ptr<past::Catalog> catalog, std::string journal_directory,
-           past::JournalPass& pass);
+  IndexScheduler(std::shared_ptr<past::Catalog> catalog, std::string journal_directory,
+                 past::JournalPass& pass);
   // Gives up the update that is running.
-  ~Indexing();
-  Indexing(const Indexing&) = delete;
-  Indexing& operator=(const Indexing&) = delete;
+  ~IndexScheduler();
+  IndexScheduler(const IndexScheduler&) = delete;
+  IndexScheduler& operator=(const IndexScheduler&) = delete;
 
   // Begins an update if enough records are new, a checkpoint was taken, or the last update failed.
   // May be called at any rate, and never blocks.

@@ -1,4 +1,4 @@
-#include "maintenance/upkeep/indexing.h"
+#include "maintenance/upkeep/index_scheduler.h"
 
 #include "base/clock.h"
 #include "history/archive.h"
@@ -31,8 +31,8 @@ int64_t report_index_work(const Result<void>& done, const char* subject) {
 
 }  // namespace
 
-Indexing::Indexing(std::shared_ptr<past::Catalog> catalog, std::string journal_directory,
-                   past::JournalPass& pass)
+IndexScheduler::IndexScheduler(std::shared_ptr<past::Catalog> catalog,
+                               std::string journal_directory, past::JournalPass& pass)
     : catalog_(std::move(catalog)), directory_(std::move(journal_directory)) {
   options_.new_records_min /= base::tuning.file_size_divisor;
   options_.must_stop = [this] { return job_.must_stop(); };
@@ -46,19 +46,19 @@ Indexing::Indexing(std::shared_ptr<past::Catalog> catalog, std::string journal_d
   indexed_lsn_.store_relaxed(UINT64_MAX);
 }
 
-Indexing::~Indexing() {
+IndexScheduler::~IndexScheduler() {
   job_.stop();
   merger_.stop();
   clear_trouble("index_failed");
   clear_trouble("index_failed", "merge");
 }
 
-uint64_t Indexing::count_lag() const {
+uint64_t IndexScheduler::count_lag() const {
   const uint64_t durable_lsn = log::durable_position(core_->store).lsn();
   return durable_lsn - std::min(durable_lsn, indexed_lsn_.load_relaxed());
 }
 
-void Indexing::begin_merging_if_due(uint64_t durable_lsn) {
+void IndexScheduler::begin_merging_if_due(uint64_t durable_lsn) {
   if (durable_lsn < options_.large_records_min || merger_.is_running()) return;
   const uint64_t change_count = change_count_.load_relaxed();
   if (change_count == merged_change_count_ || base::monotonic_ns() < merge_rest_until_ns_) return;
@@ -69,7 +69,7 @@ void Indexing::begin_merging_if_due(uint64_t durable_lsn) {
   });
 }
 
-void Indexing::begin_if_due() {
+void IndexScheduler::begin_if_due() {
   const uint64_t durable_lsn = log::durable_position(core_->store).lsn();
   begin_merging_if_due(durable_lsn);
   if (job_.is_running() || durable_lsn < options_.new_records_min) return;
@@ -86,7 +86,7 @@ void Indexing::begin_if_due() {
   });
 }
 
-void Indexing::update() {
+void IndexScheduler::update() {
   Result<void> done;
   uint64_t indexed_lsn = UINT64_MAX;
   if (past::is_archive_active(directory_)) {

@@ -11,9 +11,9 @@ namespace {
 // A daemon that is restarted often still gets a pass.
 constexpr std::chrono::milliseconds kFirstPassAfterMax = std::chrono::minutes(10);
 constexpr std::chrono::milliseconds kRecheckAfterMax = std::chrono::minutes(1);
-constexpr int64_t kHurryRestNs = 5000 * base::kNsPerMs;
+constexpr int64_t kUrgentRestNs = 5000 * base::kNsPerMs;
 // A host that keeps failing must not make this one read its disk all the time.
-constexpr int64_t kRestPerHurriedTime = 10;
+constexpr int64_t kRestPerUrgentTime = 10;
 
 int64_t find_due_ns(std::chrono::milliseconds delay) {
   return delay.count() == 0 ? INT64_MAX : base::monotonic_ns() + delay.count() * base::kNsPerMs;
@@ -47,24 +47,26 @@ void Scrub::begin_if_due(const std::function<uint64_t()>& find_end_lsn) {
   // A file that is known to be damaged is checked again in any case.
   for (const auto& file : archive_.damaged)
     std::erase_if(suspect_lsns_, [&](uint64_t lsn) { return file.first.records().has(lsn); });
-  const bool is_hurried = (is_hurry_wanted_ || !suspect_lsns_.empty()) && now_ns >= next_hurry_ns_;
-  const bool is_whole = !is_hurried && now_ns >= next_pass_ns_;
+  const bool is_urgent =
+      (is_urgent_pass_wanted_ || !suspect_lsns_.empty()) && now_ns >= next_urgent_ns_;
+  const bool is_whole = !is_urgent && now_ns >= next_pass_ns_;
   const bool is_recheck =
       has_damage_ && (now_ns >= next_recheck_ns_ || checkpoint_ms != checkpoint_ms_);
-  if (!is_hurried && !is_whole && !is_recheck) return;
+  if (!is_urgent && !is_whole && !is_recheck) return;
   const ScrubPlan plan{.end_lsn = find_end_lsn(),
-                       .bytes_per_second = is_hurried ? 0 : config_.scrub.bytes_per_second,
+                       .bytes_per_second = is_urgent ? 0 : config_.scrub.bytes_per_second,
                        .repairs = repairs_,
                        .must_stop = [this] { return job_.must_stop(); }};
   const bool is_begun = job_.begin([=, this, suspect_lsns = suspect_lsns_] {
     checkpoint_ms_ = checkpoint_ms;
     run_pass(plan, is_whole, suspect_lsns);
     const int64_t ended_ns = base::monotonic_ns();
-    if (is_hurried)
-      next_hurry_ns_ = ended_ns + std::max(kHurryRestNs, kRestPerHurriedTime * (ended_ns - now_ns));
+    if (is_urgent)
+      next_urgent_ns_ =
+          ended_ns + std::max(kUrgentRestNs, kRestPerUrgentTime * (ended_ns - now_ns));
   });
   if (is_begun) suspect_lsns_.clear();
-  if (is_begun && is_hurried) is_hurry_wanted_ = false;
+  if (is_begun && is_urgent) is_urgent_pass_wanted_ = false;
 }
 
 void Scrub::run_pass(const ScrubPlan& plan, bool is_whole, const std::set<uint64_t>& suspect_lsns) {

@@ -21,7 +21,7 @@ class Scrub {
 
   void repair_from(PeerRepairs repairs) { repairs_ = std::move(repairs); }
   // Has the journal and the checkpoints read soon and without a limit, because a reader has failed.
-  void hurry() { is_hurry_wanted_ = true; }
+  void hurry() { is_urgent_pass_wanted_ = true; }
   // Has the archive's file with that record checked soon, because a reader has failed there.
   void suspect_history(uint64_t lsn);
   // `find_end_lsn` returns the LSN before which all records are committed and on this disk.
@@ -35,10 +35,10 @@ class Scrub {
   const uint64_t journal_id_;
   const Config& config_;
   PeerRepairs repairs_;
-  bool is_hurry_wanted_ = false;
+  bool is_urgent_pass_wanted_ = false;
   std::set<uint64_t> suspect_lsns_;
   // The job owns the following while it runs.
-  int64_t next_hurry_ns_ = 0;
+  int64_t next_urgent_ns_ = 0;
   int64_t next_pass_ns_;
   int64_t next_recheck_ns_ = INT64_MAX;
   bool has_damage_ = false;

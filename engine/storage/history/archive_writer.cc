@@ -16,7 +16,7 @@ constexpr int kCompressionLevel = 1;
 // Packed records shrink by only a third, at 100 MB/s. A book that fills a section of 512 KiB in
 // less than this time needs the processor more than the space, so its next section is not
 // compressed. That applies only to new records. Any later copy is compressed.
-constexpr int64_t kHurriedSectionMs = 125;
+constexpr int64_t kUrgentSectionMs = 125;
 
 }  // namespace
 
@@ -58,8 +58,8 @@ class ArchiveWriter::Section {
     }
     directory_.checksum = directory_.sum(first_lsn_);
     std::memcpy(bytes.data(), &directory_, directory_.bytes());
-    const bool is_hurried = dates_.count != 0 && dates_.max_ms - dates_.min_ms < kHurriedSectionMs;
-    if (is_full()) level_ = is_hurried ? ZSTD_minCLevel() : kCompressionLevel;
+    const bool is_urgent = dates_.count != 0 && dates_.max_ms - dates_.min_ms < kUrgentSectionMs;
+    if (is_full()) level_ = is_urgent ? ZSTD_minCLevel() : kCompressionLevel;
     dates_ = {};
     directory_.count = 0;
     used_ = sizeof directory_;

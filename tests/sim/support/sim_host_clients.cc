@@ -75,8 +75,8 @@ void SimHostClients::step(Client& client) {
   const bool may_act = payers_.is_set_up() && client.caller.host().is_powered() &&
                        (client.caller.is_idle() || client.pipeline_left > 0);
   if (const api::Core* const core = may_act ? client.caller.attach() : nullptr) act(client, *core);
-  const bool is_hurried = client.pipeline_left > 0 && random_.one_in(2);
-  events_.after(some(is_hurried ? kSimMs : kHostClientPauseNs), [this, &client] { step(client); });
+  const bool is_urgent = client.pipeline_left > 0 && random_.one_in(2);
+  events_.after(some(is_urgent ? kSimMs : kHostClientPauseNs), [this, &client] { step(client); });
 }
 
 void SimHostClients::act(Client& client, const api::Core& core) {

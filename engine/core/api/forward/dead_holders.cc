@@ -7,17 +7,16 @@ namespace casbook::api {
 namespace {
 
 constexpr uint64_t kCellsInLook = 1024;
-constexpr uint64_t kCellsInHurriedLook = 32 * kCellsInLook;
+constexpr uint64_t kCellsInUrgentScan = 32 * kCellsInLook;
 
 }  // namespace
 
 void DeadHolders::look(const Core& core) {
   const lease::Table table(core.store);
-  hurried_cells_ = std::min(hurried_cells_, table.count());
-  uint64_t cells =
-      std::min(table.count(), hurried_cells_ != 0 ? kCellsInHurriedLook : kCellsInLook);
+  urgent_cells_ = std::min(urgent_cells_, table.count());
+  uint64_t cells = std::min(table.count(), urgent_cells_ != 0 ? kCellsInUrgentScan : kCellsInLook);
   if (role_of(core) != arena::ReplicaRole::following) cells = 0;
-  hurried_cells_ -= std::min(hurried_cells_, cells);
+  urgent_cells_ -= std::min(urgent_cells_, cells);
   std::optional<arena::HolderProbe> probe;
   lease::Slot slot;
   for (; cells > 0; --cells) {

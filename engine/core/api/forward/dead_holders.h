@@ -14,13 +14,13 @@ class DeadHolders {
   // Examines the next part of the table of leases, and asks the leader to free what it finds.
   void look(const Core& core);
   // Makes the next pass faster, because a process may have died.
-  void hurry() { hurried_cells_ = UINT64_MAX; }
+  void hurry() { urgent_cells_ = UINT64_MAX; }
 
  private:
   Caller caller_;
   std::map<std::pair<uint64_t, Position>, CallPtr> freeing_;  // by the lease's place and token
   uint64_t next_cell_ = 0;
-  uint64_t hurried_cells_ = 0;
+  uint64_t urgent_cells_ = 0;
 };
 
 }  // namespace casbook::api

@@ -101,7 +101,7 @@ Result<void> checkpoint_resized_book(const Config& config, const commit::Store& 
                     "release on this host");
   return arena::create_unnamed(*planned, [&](arena::Mapping& next) -> Result<void> {
     const auto filled =
-        fill_next_file(old, next, entry.last(), book::CarryTime{order.date_ms, order.horizon});
+        fill_next_file(old, next, entry.last(), book::MigrationTime{order.date_ms, order.horizon});
     if (!filled) return filled.error();
     // The new file would not be quarantined, and its checkpoint would preserve the damage.
     if (old.closed_code() == Code::quarantined) return Code::quarantined;

@@ -77,8 +77,8 @@ class HistoryReplay {
     header().shape.header = resize_->layout;
     last_ = resize_->after;
     return with_book([&](arena::Mapping& next) {
-      const auto filled =
-          fill_next_file(store, next, last_, book::CarryTime{resize_->date_ms, resize_->horizon});
+      const auto filled = fill_next_file(store, next, last_,
+                                         book::MigrationTime{resize_->date_ms, resize_->horizon});
       const bool is_single_host = resize_->written_ms != 0;
       if (filled && is_single_host) book::carry_shorter_window(store, commit::Store(next));
       return filled ? write_checkpoint(commit::Store(next)) : filled.error();

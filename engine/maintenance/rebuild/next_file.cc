@@ -53,17 +53,18 @@ Result<arena::CreateRequest> plan_next_file(const arena::Mapping& old, const std
   return request;
 }
 
-Result<book::CarryTime> fill_next_file(const commit::Store& old, arena::Mapping& next,
-                                       Position last, const std::optional<book::CarryTime>& time) {
+Result<book::MigrationTime> fill_next_file(const commit::Store& old, arena::Mapping& next,
+                                           Position last,
+                                           const std::optional<book::MigrationTime>& time) {
   commit::Store::format_cells(next);
   return fill_formatted_file(old, next, last, time);
 }
 
-Result<book::CarryTime> fill_formatted_file(const commit::Store& old, arena::Mapping& next,
-                                            Position last,
-                                            const std::optional<book::CarryTime>& time) {
+Result<book::MigrationTime> fill_formatted_file(const commit::Store& old, arena::Mapping& next,
+                                                Position last,
+                                                const std::optional<book::MigrationTime>& time) {
   const commit::Store store(next);
-  auto carried = book::carry_over(old, store, time);
+  auto carried = book::migrate_book(old, store, time);
   if (!carried) return carried;
   const auto leases =
       book::copy_table_unless(lease::carry_over(old, store), old, store, arena::CellTable::leases);

@@ -2,7 +2,7 @@
 // cluster (group_resize.h) share these steps.
 #pragma once
 
-#include "book/audit/carry_over.h"
+#include "book/audit/migration.h"
 #include "journal/checkpoint.h"
 #include "maintenance/rebuild/resize.h"
 
@@ -19,15 +19,15 @@ Result<arena::CreateRequest> plan_next_file(const arena::Mapping& old, const std
                                             const std::string& book, const NewLimits& limits);
 
 // Copies all cells into `next`, whose log continues after `last` with the gate closed in that term.
-// See book::carry_over() for `time` and the errors.
-Result<book::CarryTime> fill_next_file(const commit::Store& old, arena::Mapping& next,
-                                       Position last,
-                                       const std::optional<book::CarryTime>& time = {});
+// See book::migrate_book() for `time` and the errors.
+Result<book::MigrationTime> fill_next_file(const commit::Store& old, arena::Mapping& next,
+                                           Position last,
+                                           const std::optional<book::MigrationTime>& time = {});
 
 // Does the same for a file whose cells are already formatted.
-Result<book::CarryTime> fill_formatted_file(const commit::Store& old, arena::Mapping& next,
-                                            Position last,
-                                            const std::optional<book::CarryTime>& time = {});
+Result<book::MigrationTime> fill_formatted_file(
+    const commit::Store& old, arena::Mapping& next, Position last,
+    const std::optional<book::MigrationTime>& time = {});
 
 // Writes and verifies a checkpoint of a newly filled file. Journal entry `index` ends with `last`.
 Result<void> checkpoint_next_file(const commit::Store& next, journal::Storage& storage,

@@ -19,7 +19,7 @@ constexpr auto kResizeKind = static_cast<log::Kind>(66);
 struct ResizeOrder {
   uint64_t accounts, payments, leases, ledgers, window_ms;
   uint64_t sessions, records;  // with 0, each host keeps its own value
-  int64_t date_ms;             // with `horizon`, the book::CarryTime
+  int64_t date_ms;             // with `horizon`, the book::MigrationTime
   uint64_t horizon;
   uint64_t layout_digest;  // digest_cell_layout() of the result
   uint64_t holds;          // with 0, it is derived from `payments`

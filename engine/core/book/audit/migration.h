@@ -13,8 +13,8 @@
 
 namespace casbook::book {
 
-// The only time input of carry_over(). With equal times, hosts with equal books make equal cells.
-struct CarryTime {
+// The only time input of migrate_book(). With equal times, hosts with equal books make equal cells.
+struct MigrationTime {
   int64_t date_ms = 0;   // the date that the book expects from its age
   uint64_t horizon = 0;  // everything up to this position is older than the new window
 };
@@ -23,13 +23,13 @@ struct CarryTime {
 // meanwhile. `to` must be private to the caller, with its cells formatted but not its log.
 // Errors: bad_argument if a table is too small; payment_window_full if a wrong clock caused the
 // eviction of future-dated IDs, whose buckets must stay known for one more window.
-Result<CarryTime> carry_over(const commit::Store& from, const commit::Store& to,
-                             const std::optional<CarryTime>& time = {});
+Result<MigrationTime> migrate_book(const commit::Store& from, const commit::Store& to,
+                                   const std::optional<MigrationTime>& time = {});
 
 // Lets the next tick in `to` see that `from` had a shorter window, even if no tick has recorded
 // that window (age.h). That happens when a stopped book is resized. A cluster is resized only while
 // it runs, and its hosts must not call this, because release 0.3 would make other cells.
-// Precondition: carry_over() has succeeded.
+// Precondition: migrate_book() has succeeded.
 void carry_shorter_window(const commit::Store& from, const commit::Store& to);
 
 // A crowded table need not fit into one of the same size when it is entered in another order. If

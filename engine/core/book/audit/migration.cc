@@ -1,4 +1,4 @@
-#include "book/audit/carry_over.h"
+#include "book/audit/migration.h"
 
 #include <algorithm>
 
@@ -22,12 +22,12 @@ using arena::CellTable;
 using commit::CellImage;
 using commit::put_word;
 
-class CarryOver {
+class Migration {
  public:
-  CarryOver(const commit::Store& from, const commit::Store& to)
+  Migration(const commit::Store& from, const commit::Store& to)
       : from_(from), to_(to), old_(from), new_(to), ids_(to, new_), executor_(from) {}
 
-  Result<CarryTime> run(const std::optional<CarryTime>& time);
+  Result<MigrationTime> run(const std::optional<MigrationTime>& time);
 
  private:
   struct StoredId {
@@ -41,8 +41,8 @@ class CarryOver {
     return image;
   }
   void copy(Unit from, Unit to, CellTable table) { put_cell(to_, to, read(from, table)); }
-  CarryTime read_time() const;
-  void set_time(const CarryTime& time);
+  MigrationTime read_time() const;
+  void set_time(const MigrationTime& time);
   Result<void> carry_directory();
   bool enter_account(uint64_t hash, uint64_t account_1, uint64_t version);
   Result<void> carry_ids();
@@ -66,7 +66,7 @@ class CarryOver {
   uint64_t gone_ = 0, gone_version_ = 0;
 };
 
-Result<CarryTime> CarryOver::run(const std::optional<CarryTime>& time) {
+Result<MigrationTime> Migration::run(const std::optional<MigrationTime>& time) {
   copy(old_.book(), new_.book(), CellTable::book);
   // Also copy the time at which this host saw the last tick.
   const base::AtomicPair& seen = from_.control().tick_seen;
@@ -97,16 +97,16 @@ Result<CarryTime> CarryOver::run(const std::optional<CarryTime>& time) {
   if (auto carried = carry_settings(from_, to_); !carried) return carried.error();
   carry_slots(from_, to_);
   log::carry_incarnations(from_, to_);
-  return CarryTime{date_ms_, horizon_};
+  return MigrationTime{date_ms_, horizon_};
 }
 
-CarryTime CarryOver::read_time() const {
+MigrationTime Migration::read_time() const {
   const Age age(to_, new_);
   const int64_t now_ms = base::wall_clock_ms();
   return {now_ms - age.clock_ahead_ms(now_ms), age.peek_horizon()};
 }
 
-void CarryOver::set_time(const CarryTime& time) {
+void Migration::set_time(const MigrationTime& time) {
   date_ms_ = time.date_ms, horizon_ = time.horizon;
   horizon_date_ms_ = date_ms_ - static_cast<int64_t>(to_.mapping().geometry().window_ms);
   if (horizon_ != 0) return;
@@ -116,7 +116,7 @@ void CarryOver::set_time(const CarryTime& time) {
     if (book.word_version[i] != 0) first_tick_ = std::min(first_tick_, book.word_version[i]);
 }
 
-Result<void> CarryOver::carry_directory() {
+Result<void> Migration::carry_directory() {
   for (uint64_t b = 0; b < old_.directory_buckets(); ++b) {
     const CellImage bucket = read(old_.directory(b), CellTable::directory);
     for (uint32_t i = 0; i < kDirectoryEntries; ++i) {
@@ -131,7 +131,7 @@ Result<void> CarryOver::carry_directory() {
 }
 
 // Inserts an account where Accounts::locate() will search. Its hash is the same in both books.
-bool CarryOver::enter_account(uint64_t hash, uint64_t account_1, uint64_t version) {
+bool Migration::enter_account(uint64_t hash, uint64_t account_1, uint64_t version) {
   const uint64_t buckets = new_.directory_buckets(), home = base::reduce(hash, buckets);
   for (uint64_t k = 0; k < std::min<uint64_t>(kDirectoryChainMax, buckets); ++k) {
     const Unit unit = new_.directory((home + k) % buckets);
@@ -145,7 +145,7 @@ bool CarryOver::enter_account(uint64_t hash, uint64_t account_1, uint64_t versio
   return false;
 }
 
-Result<void> CarryOver::carry_ids() {
+Result<void> Migration::carry_ids() {
   for (const bool takes_expired : {false, true})
     for (uint64_t b = 0; b < old_.payment_buckets(); ++b)
       if (from_.cell(old_.payments(b)).state.load_relaxed() != 0)
@@ -155,7 +155,7 @@ Result<void> CarryOver::carry_ids() {
   return {};
 }
 
-Result<void> CarryOver::carry_bucket(Unit unit, bool takes_expired) {
+Result<void> Migration::carry_bucket(Unit unit, bool takes_expired) {
   const commit::IdBucket& shape = old_.id_bucket();
   const CellImage bucket = read(unit, CellTable::payments);
   if (!takes_expired)
@@ -181,7 +181,7 @@ Result<void> CarryOver::carry_bucket(Unit unit, bool takes_expired) {
   return {};
 }
 
-Result<void> CarryOver::note_gone(const CellImage& bucket) {
+Result<void> Migration::note_gone(const CellImage& bucket) {
   uint64_t gone = bucket.value[kGone];
   if (gone == 0) return {};
   const uint64_t version = bucket.word_version[kGone];
@@ -199,7 +199,7 @@ Result<void> CarryOver::note_gone(const CellImage& bucket) {
   return {};
 }
 
-bool CarryOver::has_expired(const StoredId& id) const {
+bool Migration::has_expired(const StoredId& id) const {
   if (id.position <= spill_.spilled) return true;
   if (spill_.first != 0 && id.position > spill_.first) return false;
   const int64_t date = date_of(id.form, date_ms_ + kFutureToleranceMs);
@@ -209,7 +209,7 @@ bool CarryOver::has_expired(const StoredId& id) const {
 
 // Inserts an ID where PaymentIds::plan() will search: in the first bucket of its chain that has
 // room. Sets OVER in the buckets before that one.
-bool CarryOver::enter_id(const StoredId& id) {
+bool Migration::enter_id(const StoredId& id) {
   const commit::IdBucket& shape = new_.id_bucket();
   PaymentIds::Key key;
   key.form = id.form;
@@ -253,9 +253,9 @@ bool CarryOver::enter_id(const StoredId& id) {
 
 }  // namespace
 
-Result<CarryTime> carry_over(const commit::Store& from, const commit::Store& to,
-                             const std::optional<CarryTime>& time) {
-  return CarryOver(from, to).run(time);
+Result<MigrationTime> migrate_book(const commit::Store& from, const commit::Store& to,
+                                   const std::optional<MigrationTime>& time) {
+  return Migration(from, to).run(time);
 }
 
 void carry_shorter_window(const commit::Store& from, const commit::Store& to) {

@@ -207,7 +207,7 @@ Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_
     return base::bad_argument(
         "BOOK: expected a book that remembers all payment IDs since the histories parted, but its "
         "window has passed, so payments could be made twice");
-  auto later = LaterWork::read(timeline, *fork_lsn);
+  auto later = WorkSinceFork::read(timeline, *fork_lsn);
   if (!later) return later.error();
   CarryTarget target{book,         *session,          report,
                      grant->lease, std::move(*later), {.fork_lsn = *fork_lsn}};

@@ -8,7 +8,7 @@
 #include "api/book_impl.h"
 #include "base/clock.h"
 #include "maintenance/carry/carry_over.h"
-#include "maintenance/carry/later_work.h"
+#include "maintenance/carry/work_since_fork.h"
 
 namespace casbook::daemon {
 
@@ -36,7 +36,7 @@ struct CarryTarget {
   Session& session;
   const ReportChange& report_change;
   Lease lease_of_runs;
-  LaterWork later;
+  WorkSinceFork later;
   CarryTotals totals{};
 
   std::shared_ptr<api::Core> core() const { return BookAccess::core_of(book); }

@@ -1,4 +1,4 @@
-#include "maintenance/carry/later_work.h"
+#include "maintenance/carry/work_since_fork.h"
 
 #include "base/hash.h"
 #include "book/accounts/payment_record.h"
@@ -25,8 +25,8 @@ uint64_t find_row_key(const PaymentId& id) {
 
 }  // namespace
 
-Result<LaterWork> LaterWork::read(past::Timeline& timeline, uint64_t fork_lsn) {
-  LaterWork work;
+Result<WorkSinceFork> WorkSinceFork::read(past::Timeline& timeline, uint64_t fork_lsn) {
+  WorkSinceFork work;
   const api::Core& core = timeline.core();
   const past::Range later{fork_lsn + 1, timeline.end().lsn()};
   work.is_complete_ = later.is_empty() || timeline.has(later);
@@ -42,7 +42,7 @@ Result<LaterWork> LaterWork::read(past::Timeline& timeline, uint64_t fork_lsn) {
   return work;
 }
 
-void LaterWork::add(const book::Tables& tables, const log::Record& record) {
+void WorkSinceFork::add(const book::Tables& tables, const log::Record& record) {
   for (const PaymentInfo& payment : book::read_payments(tables, record)) {
     if (payment.executed && payment.kind == PaymentKind::refund)
       paid_rows_.erase(find_row_key(payment.related));
@@ -56,7 +56,7 @@ void LaterWork::add(const book::Tables& tables, const log::Record& record) {
     if (book::is_withdrawal_series(key.series)) add_withdrawals(book::decode_withdrawals(bytes));
 }
 
-void LaterWork::add_withdrawals(const book::WithdrawalBlock& block) {
+void WorkSinceFork::add_withdrawals(const book::WithdrawalBlock& block) {
   for (const uint64_t key : block.keys) {
     if (block.by.version != 0)
       withdrawn_keys_.insert(key);
@@ -65,21 +65,21 @@ void LaterWork::add_withdrawals(const book::WithdrawalBlock& block) {
   }
 }
 
-bool LaterWork::has_withdrawn(const PaymentId& id) const {
+bool WorkSinceFork::has_withdrawn(const PaymentId& id) const {
   return !withdrawn_keys_.empty() && withdrawn_keys_.contains(find_row_key(id));
 }
 
-std::optional<Position> LaterWork::find_paid_row(uint64_t key) const {
+std::optional<Position> WorkSinceFork::find_paid_row(uint64_t key) const {
   const auto paid = paid_rows_.find(key);
   if (paid == paid_rows_.end() || withdrawn_keys_.contains(key)) return std::nullopt;
   return paid->second;
 }
 
-bool LaterWork::has_paid_order_of(const PaymentId& retry_id) const {
+bool WorkSinceFork::has_paid_order_of(const PaymentId& retry_id) const {
   return retry_hashes_.contains(hash_payment_id(retry_id));
 }
 
-bool LaterWork::take_change(uint32_t account, const ChangedAccount& change) {
+bool WorkSinceFork::take_change(uint32_t account, const ChangedAccount& change) {
   const auto found = changes_.find({account, change.key()});
   if (found == changes_.end()) return false;
   changes_.erase(found);

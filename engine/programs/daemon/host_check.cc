@@ -99,12 +99,12 @@ uint64_t find_book_bytes(const Config& config) {
 struct AddressUse {
   uint64_t books, threads, heap_bytes;
 };
-constexpr AddressUse kAddressUseAlone{2, 8, 96 << 20}, kAddressUseOfNode{3, 16, 384 << 20};
+constexpr AddressUse kAddressUseOfStandalone{2, 8, 96 << 20}, kAddressUseOfNode{3, 16, 384 << 20};
 constexpr unsigned kRecoveryThreadsMax = 16;
 constexpr uint64_t kThreadHeapBytes = 4 << 20;  // reserved by the allocator per thread
 
 uint64_t estimate_address_bytes(const Config& config) {
-  const AddressUse& use = config.cluster.is_set() ? kAddressUseOfNode : kAddressUseAlone;
+  const AddressUse& use = config.cluster.is_set() ? kAddressUseOfNode : kAddressUseOfStandalone;
   uint64_t program_pages = 0;
   std::ifstream("/proc/self/statm") >> program_pages;
   size_t stack_bytes = 0;

@@ -25,9 +25,10 @@ namespace {
 constexpr long kLookNs = 20'000'000;
 constexpr uint64_t kLooksBetweenRoomLooks = 50;
 
-class LoneHost {
+class StandaloneHost {
  public:
-  LoneHost(const Config& config, journal::DirectoryStorage& storage, Opened opened, Legacy& legacy)
+  StandaloneHost(const Config& config, journal::DirectoryStorage& storage, Opened opened,
+                 Legacy& legacy)
       : config_(config), storage_(storage), opened_(std::move(opened)), legacy_(legacy) {}
 
   Result<Left> run(const StopSignal& stop) {
@@ -73,7 +74,7 @@ class LoneHost {
   void open_control() {
     ControlCommands commands;
     for (const char* name : {"try_to_grow", "grow"})
-      commands.add(name, std::bind_front(&LoneHost::handle_growth, this));
+      commands.add(name, std::bind_front(&StandaloneHost::handle_growth, this));
     commands.add("resize", std::bind_front(&ResizeMailbox::handle_request, &resizes_));
     for (const char* name : {"add", "remove", "promote", "transfer", "move"})
       commands.add(name, [](const auto&...) -> Result<Json> {
@@ -347,7 +348,7 @@ Result<Left> serve_alone(const Config& config, journal::DirectoryStorage& storag
                          const StopSignal& stop, Legacy& legacy) {
   auto opened = open_alone(config, storage, legacy.resized.incarnation);
   if (!opened) return opened.error();
-  return LoneHost(config, storage, std::move(*opened), legacy).run(stop);
+  return StandaloneHost(config, storage, std::move(*opened), legacy).run(stop);
 }
 
 }  // namespace casbook::daemon

@@ -45,7 +45,7 @@ Error superseded(const journal::Storage& storage) {
 }  // namespace
 
 Result<void> bootstrap_cluster(journal::Storage& storage, const ClusterConfig& cluster,
-                               const Founding& founding) {
+                               const ClusterBootstrap& founding) {
   const raft::Configuration members = founders_of(cluster, founding.role_of_others);
   if (auto sound = raft::check(members); !sound) return sound;
   const uint64_t id = founding.state.journal_id, term = founding.entry_term();
@@ -98,12 +98,12 @@ Result<void> found_on_backup(journal::Storage& storage, const Config& config,
   const journal::CheckpointHeader& backup = source->header;
   const Position position{backup.position};
   // Raft's log has a base only from index 1 and term 1 on.
-  Founding founding{.state = state,
-                    .end = {.index = std::max<uint64_t>(backup.index, 1),
-                            .term = std::max<uint64_t>(position.term(), 1),
-                            .next_lsn = position.lsn() + 1},
-                    .shape = backup.shape,
-                    .role_of_others = raft::ServerRole::voter};
+  ClusterBootstrap founding{.state = state,
+                            .end = {.index = std::max<uint64_t>(backup.index, 1),
+                                    .term = std::max<uint64_t>(position.term(), 1),
+                                    .next_lsn = position.lsn() + 1},
+                            .shape = backup.shape,
+                            .role_of_others = raft::ServerRole::voter};
   const auto members = encode(founders_of(config.cluster, founding.role_of_others));
   const uint64_t same[] = {journal::digest_cell_layout(backup.shape.header),
                            backup.shape.founding_digest,

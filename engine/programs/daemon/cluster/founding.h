@@ -16,7 +16,7 @@
 
 namespace casbook::daemon {
 
-struct Founding {
+struct ClusterBootstrap {
   journal::JournalState state;
   journal::JournalEnd end;   // all up to here is synced
   journal::BookShape shape;  // with the new founding digest
@@ -30,7 +30,7 @@ struct Founding {
 // Founds the cluster of `cluster.nodes`. The caller must hold the journal's lock and not write to
 // it. Errors: bad_argument for invalid members, book_full if no term is left, storage errors.
 Result<void> bootstrap_cluster(journal::Storage& storage, const ClusterConfig& cluster,
-                               const Founding& founding);
+                               const ClusterBootstrap& founding);
 // Fails with bad_argument if a host with a restored journal is configured to join. Two such hosts
 // could form the majority of a second cluster, and accept payments alongside the first.
 Result<void> expect_founder_on_backup(const ClusterConfig& cluster,

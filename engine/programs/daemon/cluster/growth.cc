@@ -161,7 +161,8 @@ Result<void> found_on_own_book(journal::Storage& storage, const ClusterConfig& c
     return synced;
   // A cluster could not lift the quarantine.
   if (arena.is_quarantined()) return Code::quarantined;
-  Founding founding{.state = opened.state, .end = opened.appender->end(), .shape = arena.shape()};
+  ClusterBootstrap founding{
+      .state = opened.state, .end = opened.appender->end(), .shape = arena.shape()};
   founding.shape.founding_digest = random_number();
   // The journal has every record of the arena, so the node can keep using the arena.
   replicate::announce_role(arena.store(), arena::ReplicaRole::following);

@@ -148,7 +148,7 @@ Result<Survey> recover_cluster(const Config& config) {
     return sound.error();
   const auto end = sync_tail(config, storage, *own);
   if (!end) return end.error();
-  Founding founding{.state = own->state, .end = *end, .shape = own->shape};
+  ClusterBootstrap founding{.state = own->state, .end = *end, .shape = own->shape};
   // Fencing tokens must exceed those of any term that the lost majority opened without this disk.
   founding.state.reserved_term =
       journal::last_term_to_skip(own->last.term(), founding.state.reserved_term + kTermStarts / 2);

@@ -56,7 +56,7 @@ constexpr const char* kMemoryInACluster =
     "in a cluster, a payment acknowledged at the level memory can be lost if the leader's daemon "
     "crashes. Use quorum or durable";
 
-struct FoundingArguments {
+struct BootstrapArguments {
   std::string file;
   std::chrono::milliseconds timeout = std::chrono::seconds(60);
   bool is_sure = false;
@@ -67,7 +67,7 @@ std::string advise_daemon_start(const std::string& file) {
          std::filesystem::path(file).stem().string() + ", or casbook serve " + file + ")";
 }
 
-ExitCode grow_book(const FoundingArguments& arguments, const Common& common) {
+ExitCode grow_book(const BootstrapArguments& arguments, const Common& common) {
   const auto answer = daemon::grow(arguments.file, arguments.timeout);
   if (!answer) {
     if (answer.error().code == Code::wait_timeout) print_error(kMemoryInACluster);
@@ -88,7 +88,7 @@ Json member_log_json(const daemon::MemberLog& member) {
           {"error", member.error ? Json(member.error->detail) : Json()}};
 }
 
-std::string next_step(const daemon::Survey& survey, const FoundingArguments& arguments) {
+std::string next_step(const daemon::Survey& survey, const BootstrapArguments& arguments) {
   if (!survey.objection.empty()) return survey.objection;
   if (arguments.is_sure)
     return advise_daemon_start(arguments.file) +
@@ -99,7 +99,7 @@ std::string next_step(const daemon::Survey& survey, const FoundingArguments& arg
          arguments.file + " --yes";
 }
 
-ExitCode recover_book(const FoundingArguments& arguments, const Common& common) {
+ExitCode recover_book(const BootstrapArguments& arguments, const Common& common) {
   if (auto linked = raft::expect_libraft(); !linked) return refuse(common, linked.error());
   const auto config = daemon::read_config(arguments.file);
   if (!config) return refuse(common, config.error());
@@ -125,7 +125,7 @@ ExitCode recover_book(const FoundingArguments& arguments, const Common& common) 
 }  // namespace
 
 void add_founding_commands(Menu& menu, CLI::App& group) {
-  auto arguments = std::make_shared<FoundingArguments>();
+  auto arguments = std::make_shared<BootstrapArguments>();
   const auto add = [&](const CommandText& text, auto run) -> CLI::App& {
     CLI::App& command = menu.plain_command(
         group, text, [arguments, run](const Common& common) { return run(*arguments, common); });

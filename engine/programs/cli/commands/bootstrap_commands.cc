@@ -88,7 +88,7 @@ Json member_log_json(const daemon::MemberLog& member) {
           {"error", member.error ? Json(member.error->detail) : Json()}};
 }
 
-std::string next_step(const daemon::Survey& survey, const BootstrapArguments& arguments) {
+std::string next_step(const daemon::RecoverySurvey& survey, const BootstrapArguments& arguments) {
   if (!survey.objection.empty()) return survey.objection;
   if (arguments.is_sure)
     return advise_daemon_start(arguments.file) +

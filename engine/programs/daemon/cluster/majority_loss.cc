@@ -18,7 +18,7 @@ namespace {
 
 constexpr std::chrono::milliseconds kMemberPatience{3'000};
 
-struct OwnDisk {
+struct LocalJournal {
   journal::JournalState state;
   journal::BookShape shape{};
   journal::JournalEnd end;
@@ -27,7 +27,7 @@ struct OwnDisk {
   int64_t last_time_ms = 0;
 };
 
-void note_entry(const journal::Entry& entry, OwnDisk& own) {
+void note_entry(const journal::Entry& entry, LocalJournal& own) {
   if (entry.header.type == static_cast<uint8_t>(journal::EntryType::change))
     if (auto members = raft::decode_configuration(entry.body)) own.members = *members;
   journal::for_each_record(entry, [&](std::span<const uint64_t> words) {
@@ -36,7 +36,7 @@ void note_entry(const journal::Entry& entry, OwnDisk& own) {
   });
 }
 
-Result<OwnDisk> read_own_disk(const ClusterConfig& cluster, const journal::Storage& storage) {
+Result<LocalJournal> read_own_disk(const ClusterConfig& cluster, const journal::Storage& storage) {
   if (!cluster.is_set())
     return base::bad_argument("cluster: expected this node's [cluster] table in the configuration");
   const auto state = journal::read_state(storage);
@@ -49,7 +49,8 @@ Result<OwnDisk> read_own_disk(const ClusterConfig& cluster, const journal::Stora
     return base::error_of(
         Code::book_missing,
         storage.describe() + " contains no log, because this node never joined the cluster");
-  OwnDisk own{.state = *state, .shape = segments->back().header.shape, .members = {cluster.nodes}};
+  LocalJournal own{
+      .state = *state, .shape = segments->back().header.shape, .members = {cluster.nodes}};
   if (const auto kept = journal::read_configuration(storage))
     if (auto members = raft::decode_configuration(kept->body)) own.members = *members;
   if (const auto names = journal::list_checkpoints(storage); names && !names->empty())
@@ -65,7 +66,7 @@ Result<OwnDisk> read_own_disk(const ClusterConfig& cluster, const journal::Stora
   return own;
 }
 
-MemberLog ask_member(const raft::Server& server, const OwnDisk& own,
+MemberLog ask_member(const raft::Server& server, const LocalJournal& own,
                      const transport::ClusterKeys& keys) {
   if (server.id == own.state.node) return {server, own.end.term, own.end.index};
   // A daemon that is frozen, or too busy to answer, is not gone and may have a longer log.
@@ -84,7 +85,7 @@ MemberLog ask_member(const raft::Server& server, const OwnDisk& own,
   return {server, offer->end_term, offer->end_index};
 }
 
-std::string find_objection(const std::vector<MemberLog>& members, const OwnDisk& own) {
+std::string find_objection(const std::vector<MemberLog>& members, const LocalJournal& own) {
   uint32_t voters = 0;
   MemberLog most{.term = own.end.term, .index = own.end.index};
   for (const MemberLog& member : members) {
@@ -106,10 +107,10 @@ std::string find_objection(const std::vector<MemberLog>& members, const OwnDisk&
          " has the most recent log. Run this command on that host";
 }
 
-Result<Survey> ask_members(const ClusterConfig& cluster, const OwnDisk& own) {
+Result<RecoverySurvey> ask_members(const ClusterConfig& cluster, const LocalJournal& own) {
   const auto keys = transport::read_keys(cluster.key_file);
   if (!keys) return keys.error();
-  Survey survey{.last = own.last, .last_time_ms = own.last_time_ms};
+  RecoverySurvey survey{.last = own.last, .last_time_ms = own.last_time_ms};
   for (const raft::Server& server : own.members.servers)
     survey.members.push_back(ask_member(server, own, *keys));
   survey.objection = find_objection(survey.members, own);
@@ -118,7 +119,7 @@ Result<Survey> ask_members(const ClusterConfig& cluster, const OwnDisk& own) {
 
 // Rewrites the log's tail, which a daemon may have left unsynced, and returns the end of the log.
 Result<journal::JournalEnd> sync_tail(const Config& config, journal::Storage& storage,
-                                      const OwnDisk& own) {
+                                      const LocalJournal& own) {
   const auto log = raft::Log::open(storage, own.state.journal_id, own.shape, {},
                                    {.appender = {.segment_bytes = config.journal.segment_bytes}});
   if (!log) return log.error();
@@ -127,7 +128,7 @@ Result<journal::JournalEnd> sync_tail(const Config& config, journal::Storage& st
 
 }  // namespace
 
-Result<Survey> survey_cluster(const Config& config) {
+Result<RecoverySurvey> survey_cluster(const Config& config) {
   const auto storage = journal::DirectoryStorage::observe(config.journal.directory);
   if (!storage) return storage.error();
   const auto own = read_own_disk(config.cluster, **storage);
@@ -135,7 +136,7 @@ Result<Survey> survey_cluster(const Config& config) {
   return ask_members(config.cluster, *own);
 }
 
-Result<Survey> recover_cluster(const Config& config) {
+Result<RecoverySurvey> recover_cluster(const Config& config) {
   const auto locked = lock_own_journal(config.journal.directory);
   if (!locked) return locked.error();
   journal::Storage& storage = *locked->storage;

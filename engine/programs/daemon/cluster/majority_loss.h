@@ -13,7 +13,7 @@ struct MemberLog {
   bool is_gone = false;          // no process listens at its address
 };
 
-struct Survey {
+struct RecoverySurvey {
   std::vector<MemberLog> members;
   Position last;             // of the last record on this disk; later records are lost
   int64_t last_time_ms = 0;  // 0 if unknown
@@ -22,9 +22,9 @@ struct Survey {
 
 // Reads this host's journal and asks the other members about theirs, without changing anything.
 // Blocks for a few seconds per missing host. Errors: foreign_journal, and journal errors.
-Result<Survey> survey_cluster(const Config& config);
+Result<RecoverySurvey> survey_cluster(const Config& config);
 // Founds the cluster again on this disk, with this host as its only voter. Fails like
 // survey_cluster(), with already_served, or with bad_argument if the survey has an objection.
-Result<Survey> recover_cluster(const Config& config);
+Result<RecoverySurvey> recover_cluster(const Config& config);
 
 }  // namespace casbook::daemon

@@ -14,7 +14,7 @@
 namespace casbook::daemon {
 
 // The parts of an HTTP request that the daemon's pages depend on.
-struct PageRequest {
+struct HttpRequest {
   std::string method;
   std::string path;      // without the query
   std::string host;      // in lower case and without the port; empty if the request names none
@@ -23,9 +23,9 @@ struct PageRequest {
 
 // Parses the request line and the headers, and accepts any input. If the target is a whole URL,
 // its host takes precedence over the Host header (RFC 9112, section 3.2.2).
-PageRequest parse_page_request(const std::string& text);
+HttpRequest parse_page_request(const std::string& text);
 
-// Returns a host name in the form that PageRequest::host has.
+// Returns a host name in the form that HttpRequest::host has.
 std::string normalize_host_name(std::string name);
 
 struct Page {
@@ -42,7 +42,7 @@ class PageServer {
   static constexpr size_t kRequestBytesMax = 16 * 1024;
   static constexpr int64_t kPatienceNs = 5'000'000'000;
 
-  using Pages = std::function<Page(const PageRequest&)>;
+  using Pages = std::function<Page(const HttpRequest&)>;
   explicit PageServer(Pages pages) : pages_(std::move(pages)) {}
 
   Result<void> listen(const std::string& address);

@@ -104,7 +104,7 @@ Reporter::Reporter(const Config& config, PageAccess access)
       troubles_(directory_, book_),
       scrapes_(std::make_unique<Scrapes>()),
       access_(std::move(access)),
-      server_([this](const PageRequest& request) { return make_page(request); }),
+      server_([this](const HttpRequest& request) { return make_page(request); }),
       stop_(eventfd(0, EFD_CLOEXEC)) {}
 
 Result<std::unique_ptr<Reporter>> Reporter::start(const Config& config,
@@ -176,7 +176,7 @@ void Reporter::watch_journal(const api::Core& core) {
 }
 
 // Scrapers and probes reach a host under many names, so only the page checks the name.
-Page Reporter::make_page(const PageRequest& request) const {
+Page Reporter::make_page(const HttpRequest& request) const {
   const std::string& path = request.path;
   if (path == "/healthz") return {.text = "alive\n" + list_troubles_as_text()};
   if (path == "/readyz") return make_readiness_page();
@@ -200,7 +200,7 @@ Page Reporter::make_readiness_page() const {
 
 // Returns /metrics or /ui.json. A daemon without a password ignores credentials, because they may
 // be meant for a proxy.
-Page Reporter::make_figures_page(const PageRequest& request) const {
+Page Reporter::make_figures_page(const HttpRequest& request) const {
   const int64_t began_ns = base::monotonic_ns();
   PageContext context = read_page_context(directory_, book_);
   context.offers_login = access_.has_password();

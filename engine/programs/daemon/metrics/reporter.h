@@ -35,9 +35,9 @@ class Reporter {
   void listen();
   void watch_book();
   void watch_journal(const api::Core& core);
-  Page make_page(const PageRequest& request) const;
+  Page make_page(const HttpRequest& request) const;
   Page make_readiness_page() const;
-  Page make_figures_page(const PageRequest& request) const;
+  Page make_figures_page(const HttpRequest& request) const;
   const char* explain_not_ready(const Result<std::shared_ptr<api::Core>>& core) const;
 
   const std::string directory_, book_, address_;

@@ -4,7 +4,7 @@
 
 #include "arena/arena.h"
 #include "daemon/metrics/gateway_status.h"
-#include "daemon/metrics/host_room.h"
+#include "daemon/metrics/host_capacity.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -35,7 +35,7 @@ void add_host_status(const BookStatus& status, const Common& common, Json& objec
   object["gateways"] = Json::array();
   for (const auto& gateway : daemon::read_gateway_statuses(common.directory, status.name))
     object["gateways"].push_back({{"address", gateway.name}, {"pid", gateway.get("process_id")}});
-  const daemon::HostRoom room = daemon::read_host_room(common.directory, journal.directory);
+  const daemon::HostCapacity room = daemon::read_host_capacity(common.directory, journal.directory);
   object[common.json ? "memory_free_bytes" : "memory_free"] =
       describe_free_bytes(room.memory_free_bytes, common.json);
   if (!journal.journaled && !common.json) return;

@@ -113,7 +113,7 @@ Look look_at_tables(const api::Core& core, const BookActivity& activity,
 Look look_at_room(const arena::Mapping& mapping, const PageContext& context) {
   const auto show = [](const auto& figure) { return figure ? Look(*figure) : Look(); };
   const uint64_t book_bytes = arena::count_used_bytes(mapping);
-  const HostRoom& room = context.room;
+  const HostCapacity& room = context.room;
   return {{"book_bytes", book_bytes},
           {"book_bytes_max", context.memory_bytes_max},
           {"memory_free_bytes", show(room.memory_free_bytes)},

@@ -5,14 +5,14 @@
 #include <vector>
 
 #include "daemon/metrics/gateway_status.h"
-#include "daemon/metrics/host_room.h"
+#include "daemon/metrics/host_capacity.h"
 
 namespace casbook::daemon {
 
 struct PageContext {
   std::string cluster_id{};  // empty on a single host
   std::vector<GatewayStatus> gateways{};
-  HostRoom room{};
+  HostCapacity room{};
   uint64_t memory_bytes_max = 0;  // arena.memory_max
   bool offers_login = false;
   bool is_logged_in = false;  // only then may the values of leases be shown

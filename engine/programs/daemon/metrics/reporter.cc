@@ -211,7 +211,7 @@ Page Reporter::make_figures_page(const HttpRequest& request) const {
   const std::shared_ptr<api::Core> core = opened ? *opened : nullptr;
   if (request.path == "/metrics")
     return {.text = scrapes_->complete(format_metrics(book_, core, context), began_ns)};
-  context.room = read_host_room(directory_, journal_directory_);
+  context.room = read_host_capacity(directory_, journal_directory_);
   context.memory_bytes_max = memory_bytes_max_;
   return make_live_state(book_, core, context, history_, explain_not_ready(opened));
 }

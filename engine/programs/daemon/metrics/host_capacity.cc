@@ -1,4 +1,4 @@
-#include "daemon/metrics/host_room.h"
+#include "daemon/metrics/host_capacity.h"
 
 #include <algorithm>
 
@@ -9,8 +9,9 @@
 
 namespace casbook::daemon {
 
-HostRoom read_host_room(const std::string& arena_directory, const std::string& journal_directory) {
-  HostRoom room{.memory_free_bytes = arena::available_memory_bytes()};
+HostCapacity read_host_capacity(const std::string& arena_directory,
+                                const std::string& journal_directory) {
+  HostCapacity room{.memory_free_bytes = arena::available_memory_bytes()};
   const auto in_directory = journal::DirectoryStorage::at(arena_directory).find_free_bytes();
   // A tmpfs without a limit reports no free space, although it has some.
   const bool is_unlimited =

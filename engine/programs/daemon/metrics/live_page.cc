@@ -25,12 +25,12 @@ constexpr const char* kLivePage =
 #include "daemon/metrics/live_page.inc"
     ;
 
-Look look_at_durations(const arena::DurationLine& line,
-                       std::chrono::nanoseconds unit = arena::kMicrosecondUnit) {
+Look render_durations(const arena::DurationLine& line,
+                      std::chrono::nanoseconds unit = arena::kMicrosecondUnit) {
   return {{"unit_ns", unit.count()}, {"buckets", arena::read_durations(line, unit).buckets}};
 }
 
-Look look_at_refusals(const arena::Mapping& mapping) {
+Look render_refusals(const arena::Mapping& mapping) {
   Look counts = Look::object();
   // Relaxed: statistics.
   for (const Code code : arena::kCountedDenials)
@@ -45,7 +45,7 @@ Look look_at_refusals(const arena::Mapping& mapping) {
 constexpr double kTableWarningShare = 0.8, kRingWarningShare = 0.4;
 constexpr std::chrono::hours kForecastWarningTime{2};
 
-struct TableLook {
+struct TableStatus {
   uint64_t used, max;
   std::optional<std::chrono::milliseconds> full_in{};
   double warning_share = kTableWarningShare;
@@ -53,7 +53,7 @@ struct TableLook {
 };
 
 // Returns "warn" or "error" if the table needs attention, and otherwise "ok".
-const char* judge_table_look(const TableLook& table) {
+const char* judge_table(const TableStatus& table) {
   if (table.max == 0) return "ok";  // a book of an old format has no table of holds
   if (table.grows) return "ok";
   if (table.used >= table.max) return "error";
@@ -64,29 +64,29 @@ const char* judge_table_look(const TableLook& table) {
 
 // The growth is spread over the whole span even if the daemon has run for less, so that a few new
 // entries just after a start do not look like a trend.
-TableLook forecast_table(uint64_t used_earlier, uint64_t used, uint64_t max) {
+TableStatus forecast_table(uint64_t used_earlier, uint64_t used, uint64_t max) {
   if (used <= used_earlier || used >= max) return {used, max};
   const uint64_t left_ms = (max - used) * PageHistory::kForecastSpanMs / (used - used_earlier);
   return {used, max, std::chrono::milliseconds(left_ms)};
 }
 
 // Tables whose use goes up and down within seconds have no forecast.
-Look look_at_tables(const api::Core& core, const BookActivity& activity,
-                    const PageHistory& history) {
+Look render_tables(const api::Core& core, const BookActivity& activity,
+                   const PageHistory& history) {
   const arena::Geometry& geometry = core.mapping->geometry();
   Look tables;
-  const auto add = [&](const char* name, const TableLook& table) {
+  const auto add = [&](const char* name, const TableStatus& table) {
     tables[name] = {{"used", table.used},
                     {"max", table.max},
                     {"full_in_ms", table.full_in ? Look(table.full_in->count()) : Look()},
                     {"grows", table.grows},
-                    {"severity", judge_table_look(table)}};
+                    {"severity", judge_table(table)}};
   };
   const auto add_growing = [&](const char* name, arena::GrowingTable table, uint64_t used_earlier,
                                uint64_t used) {
     const uint64_t max = core.mapping->capacity(table);
     add(name, log::is_growth_offered(core.store, table)
-                  ? TableLook{.used = used, .max = max, .grows = true}
+                  ? TableStatus{.used = used, .max = max, .grows = true}
                   : forecast_table(used_earlier, used, max));
   };
   const auto use = PageHistory::read_table_use(core);
@@ -110,7 +110,7 @@ Look look_at_tables(const api::Core& core, const BookActivity& activity,
 }
 
 // The daemon can delete old segments only after two checkpoints, each up to the size of the book.
-Look look_at_room(const arena::Mapping& mapping, const PageContext& context) {
+Look render_capacity(const arena::Mapping& mapping, const PageContext& context) {
   const auto show = [](const auto& figure) { return figure ? Look(*figure) : Look(); };
   const uint64_t book_bytes = arena::count_used_bytes(mapping);
   const HostCapacity& room = context.room;
@@ -122,7 +122,7 @@ Look look_at_room(const arena::Mapping& mapping, const PageContext& context) {
           {"backup_age_ms", show(room.backup_age_ms)}};
 }
 
-Look look_at_gateways(const PageContext& context) {
+Look render_gateways(const PageContext& context) {
   Look gateways = Look::array();
   for (const GatewayStatus& gateway : context.gateways)
     gateways += Look{{"name", base::visible(gateway.name)},
@@ -132,14 +132,14 @@ Look look_at_gateways(const PageContext& context) {
   return gateways;
 }
 
-Look look_at_feeds(const arena::Mapping& mapping, uint64_t durable_lsn) {
+Look render_feeds(const arena::Mapping& mapping, uint64_t durable_lsn) {
   Look feeds = Look::array();
   for (const FeedStatus& feed : read_feed_marks(mapping))
     feeds += Look{{"name", name_of(feed.target)}, {"lag", feed.count_lag(durable_lsn)}};
   return feeds;
 }
 
-Look look_at_hosts(const ClusterStatus& cluster) {
+Look render_hosts(const ClusterStatus& cluster) {
   Look hosts = Look::array();
   for (const NodeStatus& node : cluster.nodes)
     hosts +=
@@ -154,7 +154,7 @@ Look look_at_hosts(const ClusterStatus& cluster) {
 
 // A Redis client can release a detached lease by presenting its value. Without a login, the process
 // is therefore shown only if that leaves a client's random suffix secret.
-Look look_at_holder(const ListedHolder& holder, bool shows_values) {
+Look render_holder(const ListedHolder& holder, bool shows_values) {
   const LeaseInfo& info = holder.lease;
   const bool has_suffix = holder.description != holder.value;
   const bool shows_process = holder.pid != 0 && (shows_values || !info.detached || has_suffix);
@@ -169,7 +169,7 @@ Look look_at_holder(const ListedHolder& holder, bool shows_values) {
 }
 
 // Lists the holders with the most waiters first.
-void add_holders_to_look(Look& book, const api::Core& core, bool shows_values) {
+void add_holders(Look& book, const api::Core& core, bool shows_values) {
   constexpr size_t kLookedAtMax = 4096, kShownMax = 20;
   auto leases = lease::Listing(core.store, core.lives).all(kLookedAtMax);
   book["are_all_holders_counted"] = leases.size() < kLookedAtMax;
@@ -182,11 +182,11 @@ void add_holders_to_look(Look& book, const api::Core& core, bool shows_values) {
                            [](const ListedHolder& holder) { return holder.lease.waiters; });
   holders.resize(std::min(holders.size(), kShownMax));
   book["leases"] = Look::array();
-  for (const ListedHolder& holder : holders) book["leases"] += look_at_holder(holder, shows_values);
+  for (const ListedHolder& holder : holders) book["leases"] += render_holder(holder, shows_values);
 }
 
-Look look_at_book(const std::shared_ptr<api::Core>& core, const PageContext& context,
-                  const PageHistory& history) {
+Look render_book(const std::shared_ptr<api::Core>& core, const PageContext& context,
+                 const PageHistory& history) {
   const BookActivity activity = BookAccess::wrap(core).activity();
   const arena::Mapping& mapping = *core->mapping;
   // The page needs "file" because the counters restart with each file.
@@ -197,20 +197,20 @@ Look look_at_book(const std::shared_ptr<api::Core>& core, const PageContext& con
             {"durable_lsn", activity.durable.lsn()},
             {"payments", activity.payments},
             {"latency",
-             {{"commit", look_at_durations(mapping.commit_times().pay, arena::kCommitTimeUnit)},
-              {"wait for quorum", look_at_durations(mapping.replication().wait)},
-              {"wait for durable", look_at_durations(mapping.journal().wait)},
-              {"disk sync", look_at_durations(mapping.journal().sync)}}},
-            {"refusals", look_at_refusals(mapping)},
-            {"tables", look_at_tables(*core, activity, history)},
-            {"room", look_at_room(mapping, context)},
-            {"gateways", look_at_gateways(context)},
-            {"feeds", look_at_feeds(mapping, activity.durable.lsn())},
+             {{"commit", render_durations(mapping.commit_times().pay, arena::kCommitTimeUnit)},
+              {"wait for quorum", render_durations(mapping.replication().wait)},
+              {"wait for durable", render_durations(mapping.journal().wait)},
+              {"disk sync", render_durations(mapping.journal().sync)}}},
+            {"refusals", render_refusals(mapping)},
+            {"tables", render_tables(*core, activity, history)},
+            {"room", render_capacity(mapping, context)},
+            {"gateways", render_gateways(context)},
+            {"feeds", render_feeds(mapping, activity.durable.lsn())},
             {"leads", activity.cluster.leads},
-            {"hosts", look_at_hosts(activity.cluster)},
+            {"hosts", render_hosts(activity.cluster)},
             {"lease_waiters", activity.lease_waiters},
             {"waiters_known", !activity.cluster.clustered || activity.cluster.leads}};
-  add_holders_to_look(book, *core, context.is_logged_in);
+  add_holders(book, *core, context.is_logged_in);
   return book;
 }
 
@@ -227,7 +227,7 @@ Page make_live_state(const std::string& book, const std::shared_ptr<api::Core>& 
              {"offers_login", context.offers_login},
              {"is_logged_in", context.is_logged_in},
              {"not_ready", why_not_ready ? why_not_ready : ""},
-             {"book", core ? look_at_book(core, context, history) : Look()},
+             {"book", core ? render_book(core, context, history) : Look()},
              {"events", recent_events()},
              {"troubles", Look::array()}};
   for (const Trouble& trouble : standing_troubles())

@@ -36,12 +36,12 @@ void NodeHealth::look(const replicate::Node& node, int64_t now_ns) {
                .severity = Severity::warn,
                .text = "the cluster has held too many elections, so this host waits for up to a "
                        "minute before it stands again. Look for restarts and packet loss"});
-  look_at_membership(node);
-  look_at_own_lag(node, now_ns);
-  look_at_followers(node, now_ns);
+  check_membership(node);
+  check_own_lag(node, now_ns);
+  check_followers(node, now_ns);
 }
 
-void NodeHealth::look_at_membership(const replicate::Node& node) {
+void NodeHealth::check_membership(const replicate::Node& node) {
   const uint64_t self = config_.cluster.node;
   const raft::Configuration committed = node.consensus().last_committed_configuration();
   const bool is_member = node.rules().configuration().find(self) || committed.find(self);
@@ -60,7 +60,7 @@ void NodeHealth::look_at_membership(const replicate::Node& node) {
                            "`casbook cluster add` on the leader"});
 }
 
-void NodeHealth::look_at_own_lag(const replicate::Node& node, int64_t now_ns) {
+void NodeHealth::check_own_lag(const replicate::Node& node, int64_t now_ns) {
   const auto leader = node.leader();
   const bool is_following = leader && leader->id != config_.cluster.node &&
                             node.standing() == replicate::Standing::following;
@@ -75,7 +75,7 @@ void NodeHealth::look_at_own_lag(const replicate::Node& node, int64_t now_ns) {
 }
 
 // A follower that is silent has its own trouble.
-void NodeHealth::look_at_followers(const replicate::Node& node, int64_t now_ns) {
+void NodeHealth::check_followers(const replicate::Node& node, int64_t now_ns) {
   auto before = std::exchange(goals_, {});
   const bool leads = node.rules().role() == raft::Role::leader;
   for (const replicate::Node::MemberState& member : node.nodes()) {

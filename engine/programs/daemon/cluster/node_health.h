@@ -19,9 +19,9 @@ class NodeHealth {
   void look(const replicate::Node& node, int64_t now_ns);
 
  private:
-  void look_at_membership(const replicate::Node& node);
-  void look_at_own_lag(const replicate::Node& node, int64_t now_ns);
-  void look_at_followers(const replicate::Node& node, int64_t now_ns);
+  void check_membership(const replicate::Node& node);
+  void check_own_lag(const replicate::Node& node, int64_t now_ns);
+  void check_followers(const replicate::Node& node, int64_t now_ns);
 
   // What a follower is expected to sync, and since when it has been.
   struct Goal {

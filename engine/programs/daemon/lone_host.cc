@@ -6,7 +6,7 @@
 #include "arena/sparse_file.h"
 #include "base/error.h"
 #include "commit/executor.h"
-#include "daemon/cluster/growth.h"
+#include "daemon/cluster/cluster_growth.h"
 #include "daemon/serving/keeper.h"
 #include "daemon/serving/resize_request.h"
 #include "log/durable.h"

@@ -4,7 +4,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/commands/cluster_commands.h"
-#include "daemon/cluster/growth.h"
+#include "daemon/cluster/cluster_growth.h"
 #include "daemon/cluster/majority_loss.h"
 #include "raft/libraft.h"
 #include "support/time_text.h"

@@ -1,4 +1,4 @@
-#include "daemon/cluster/growth.h"
+#include "daemon/cluster/cluster_growth.h"
 
 #include <filesystem>
 #include <thread>

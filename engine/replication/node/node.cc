@@ -332,7 +332,7 @@ Task Node::next_task() {
 
 Result<void> Node::finish(const Task& task, const Result<void>& done, int64_t now_ns) {
   parts_.now_ns = now_ns;
-  BookStanding& standing = parts_.standing;
+  ReplicaState& standing = parts_.standing;
   if (!done) {
     const Code code = done.error().code;
     if (task.kind == Task::Kind::rebuild || (code != Code::quarantined && code != Code::damaged))

@@ -106,7 +106,7 @@ class Node {
   };
   const Counts& counts() const { return counts_; }
   Standing standing() const { return parts_.standing.get(); }
-  const BookStanding& book() const { return parts_.standing; }
+  const ReplicaState& book() const { return parts_.standing; }
   const raft::Consensus& consensus() const { return parts_.consensus; }
   const raft::Rules& rules() const { return parts_.rules(); }
   bool are_members_current() const { return parts_.are_members_current(); }

@@ -4,9 +4,9 @@
 #include <algorithm>
 
 #include "base/clock.h"
-#include "node/book_standing.h"
 #include "node/laggards.h"
 #include "node/membership.h"
+#include "node/replica_state.h"
 #include "transport/disk_runs.h"
 #include "transport/transport.h"
 
@@ -59,7 +59,7 @@ struct NodeParts {
   HostedBook& book;
   raft::Consensus consensus;
   transport::DiskRuns runs;
-  BookStanding standing{book, log, consensus};
+  ReplicaState standing{book, log, consensus};
   Membership membership{};
   std::unique_ptr<transport::Transport> transport{};
   int64_t now_ns = 0;  // the time of the current event

@@ -1,4 +1,4 @@
-#include "node/book_standing.h"
+#include "node/replica_state.h"
 
 #include "base/assert.h"
 #include "base/clock.h"
@@ -6,7 +6,7 @@
 
 namespace casbook::replicate {
 
-Task BookStanding::next_task() {
+Task ReplicaState::next_task() {
   CASBOOK_ASSERT(standing_ == Standing::following);
   if (has_entry()) {
     EntryPtr entry = log_.at_hand(applied_ + 1);
@@ -22,18 +22,18 @@ Task BookStanding::next_task() {
   return {.kind = Task::Kind::promote, .term = led_term_, .clock_shift_ns = clock_shift_ns_};
 }
 
-void BookStanding::note_lease_clock(const LeaseClock& clock) {
+void ReplicaState::note_lease_clock(const LeaseClock& clock) {
   CASBOOK_ASSERT(clock.clock_ns >= 0);
   shifted_position_ = clock.last;
   clock_shift_ns_ = base::boot_clock_ns() - clock.clock_ns;
 }
 
-void BookStanding::note_applied(uint64_t index) {
+void ReplicaState::note_applied(uint64_t index) {
   CASBOOK_ASSERT(index == applied_ + 1);
   applied_ = index;
 }
 
-void BookStanding::note_promoted() {
+void ReplicaState::note_promoted() {
   CASBOOK_ASSERT(standing_ == Standing::promoting);
   standing_ = Standing::leading;
   // If the node was deposed meanwhile, the seal may have preceded the opening, so seal again.
@@ -41,13 +41,13 @@ void BookStanding::note_promoted() {
     step_down();
 }
 
-void BookStanding::follow_from(uint64_t applied) {
+void ReplicaState::follow_from(uint64_t applied) {
   CASBOOK_ASSERT(!is_open());
   if (standing_ == Standing::sealed) standing_ = Standing::following;
   applied_ = applied, published_ = {};
 }
 
-void BookStanding::step_down() {
+void ReplicaState::step_down() {
   book_.tell_leading_until(0);
   if (is_open() && !base::mutated(base::Mutant::seal_skipped)) book_.seal(led_term_);
   if (standing_ != Standing::leading) return;
@@ -58,7 +58,7 @@ void BookStanding::step_down() {
 }
 
 // Returns the entry that has the sealed arena's last record, if that entry is committed.
-std::optional<uint64_t> BookStanding::find_committed_seal() const {
+std::optional<uint64_t> ReplicaState::find_committed_seal() const {
   const uint64_t index = log_.index_of(book_.end_lsn() - 1);
   const bool is_committed =
       index <= consensus_.rules().commit_index() && log_.term_at(index) == led_term_;
@@ -66,7 +66,7 @@ std::optional<uint64_t> BookStanding::find_committed_seal() const {
 }
 
 // B4: a follower's arena holds only records that this node has synced.
-void BookStanding::resume_if_synced() {
+void ReplicaState::resume_if_synced() {
   if (!seal_index_ || *seal_index_ > consensus_.synced_index()) return;
   CASBOOK_ASSERT(standing_ == Standing::sealed);
   seal_index_.reset();
@@ -74,7 +74,7 @@ void BookStanding::resume_if_synced() {
   follow_from(log_.applied_index(book_.end_lsn()));
 }
 
-void BookStanding::enter_quarantine(Quarantine quarantine) {
+void ReplicaState::enter_quarantine(Quarantine quarantine) {
   if (standing_ == Standing::promoting && quarantine.error) standing_ = Standing::following;
   if (quarantine_ || (standing_ != Standing::leading && standing_ != Standing::following)) return;
   quarantine_ = std::move(quarantine);
@@ -83,21 +83,21 @@ void BookStanding::enter_quarantine(Quarantine quarantine) {
   if (standing_ == Standing::following) standing_ = Standing::quarantined;
 }
 
-void BookStanding::leave_quarantine(uint64_t applied) {
+void ReplicaState::leave_quarantine(uint64_t applied) {
   CASBOOK_ASSERT(standing_ == Standing::quarantined);
   quarantine_.reset();
   standing_ = Standing::sealed;
   follow_from(applied);
 }
 
-void BookStanding::publish_committed() {
+void ReplicaState::publish_committed() {
   const uint64_t index = consensus_.settled_index();
   is_behind_ = needs_rebuild() || (is_behind_ && has_entry());
   if (is_behind_ && std::exchange(published_.committed_index, index) != index)
     book_.tell_committed(log_, index);
 }
 
-void BookStanding::publish_reached(uint64_t quorum_index) {
+void ReplicaState::publish_reached(uint64_t quorum_index) {
   resume_if_synced();
   publish_committed();
   if (standing_ == Standing::sealed) return;
@@ -114,7 +114,7 @@ void BookStanding::publish_reached(uint64_t quorum_index) {
   log_.used(index);
 }
 
-void BookStanding::publish_leader(const std::optional<Server>& leader) {
+void ReplicaState::publish_leader(const std::optional<Server>& leader) {
   const uint64_t term = consensus_.rules().term();
   if (leader == published_.leader && term == published_.term) return;
   published_.leader = leader, published_.term = term;

@@ -44,9 +44,9 @@ struct Task {
   Comparison compared{};
 };
 
-class BookStanding {
+class ReplicaState {
  public:
-  BookStanding(HostedBook& book, raft::Log& log, const raft::Consensus& consensus)
+  ReplicaState(HostedBook& book, raft::Log& log, const raft::Consensus& consensus)
       : book_(book), log_(log), consensus_(consensus) {}
 
   Standing get() const { return standing_; }

@@ -21,7 +21,7 @@ class CallRelay {
   // Of the unanswered calls of all callers together.
   static constexpr uint32_t kCostMax = 32 * base::kCallerCostMax;
 
-  explicit CallRelay(NodeParts& node) : node_(node) {}
+  explicit CallRelay(NodeContext& node) : node_(node) {}
 
   // Ends the link if it goes to another leader or term. `leader` is 0 if none is known.
   void aim_at(uint64_t leader, uint64_t term);
@@ -43,7 +43,7 @@ class CallRelay {
   void take_answer(const base::CallHead& head, std::span<const std::byte> body);
   void end_link();
 
-  NodeParts& node_;
+  NodeContext& node_;
   uint64_t leader_ = 0, term_ = 0;
   uint64_t link_ = 0;  // counts the links of this run of the daemon
   std::optional<CallStream> stream_;

@@ -15,7 +15,7 @@ namespace casbook::replicate {
 
 class CallServer {
  public:
-  CallServer(NodeParts& node, uint64_t term) : node_(node), term_(term) {}
+  CallServer(NodeContext& node, uint64_t term) : node_(node), term_(term) {}
 
   void receive(uint64_t from, const CallData& frame);
   // Closes the links of hosts that have fallen silent, which ends their waits for leases.
@@ -66,7 +66,7 @@ class CallServer {
   void close(Link& link);
   uint64_t committed_lsn() const;
 
-  NodeParts& node_;
+  NodeContext& node_;
   const uint64_t term_;
   std::map<uint64_t, Link> links_;  // by node
   uint64_t last_link_id_ = 0;

@@ -4,14 +4,14 @@
 #pragma once
 
 #include "base/call_frame.h"
-#include "node/node_parts.h"
+#include "node/node_context.h"
 
 namespace casbook::replicate {
 
 class CallStream {
  public:
   // `label` has the fields that name the link, which all frames of this end carry.
-  CallStream(NodeParts& node, uint64_t peer, const CallData& label)
+  CallStream(NodeContext& node, uint64_t peer, const CallData& label)
       : node_(node), peer_(peer), label_(label) {}
 
   // The owner appends to the first, and takes from the front of the second.
@@ -28,7 +28,7 @@ class CallStream {
   void take_acknowledgement(const CallData& frame);
   void take_bytes(const CallData& frame);
 
-  NodeParts& node_;
+  NodeContext& node_;
   const uint64_t peer_;
   CallData label_;
   // Offsets count from the link's first byte. out_ has the bytes from out_begin_ on.

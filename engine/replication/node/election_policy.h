@@ -5,7 +5,7 @@
 #include <cstdint>
 
 #include "base/clock.h"
-#include "node/node_parts.h"
+#include "node/node_context.h"
 
 namespace casbook::replicate {
 
@@ -62,7 +62,7 @@ class DiskWatch {
 // and that node reaches every member that the leader reaches.
 class PreferredLeader {
  public:
-  explicit PreferredLeader(NodeParts& node) : node_(node) {}
+  explicit PreferredLeader(NodeContext& node) : node_(node) {}
 
   // Asks `leader` once this node has been able to lead, and current, for the whole settling time.
   void tick_as_follower(uint64_t leader, bool is_fit);
@@ -73,7 +73,7 @@ class PreferredLeader {
   int64_t settling_ns() const;
   uint64_t find_unreached() const;
 
-  NodeParts& node_;
+  NodeContext& node_;
   std::pair<uint64_t, uint64_t> followed_{};  // leader and term, since fit_since_ns_
   int64_t fit_since_ns_ = 0, next_request_ns_ = 0;
   // Each failed transfer pauses payments, so the next one waits twice as long.

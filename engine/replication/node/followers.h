@@ -4,13 +4,13 @@
 
 #include <map>
 
-#include "node/node_parts.h"
+#include "node/node_context.h"
 
 namespace casbook::replicate {
 
 class Followers {
  public:
-  explicit Followers(NodeParts& node) : node_(node), laggards_(node.options.lag) {}
+  explicit Followers(NodeContext& node) : node_(node), laggards_(node.options.lag) {}
 
   // Applies changes of membership and detects restarts. A restarted follower does not count until
   // it acknowledges again, because its disk may have been rolled back.
@@ -55,7 +55,7 @@ class Followers {
   void note_lag(uint64_t from, const Follower& follower);
   void prove_contact(uint64_t from, Follower& follower);
 
-  NodeParts& node_;
+  NodeContext& node_;
   std::map<uint64_t, Follower> followers_;
   std::map<uint64_t, Leaving> leaving_;
   Laggards laggards_;

@@ -3,13 +3,13 @@
 #pragma once
 
 #include "node/digest_check.h"
-#include "node/node_parts.h"
+#include "node/node_context.h"
 
 namespace casbook::replicate {
 
 class Following {
  public:
-  Following(NodeParts& node, uint64_t leader)
+  Following(NodeContext& node, uint64_t leader)
       : node_(node), leader_(leader), term_(node.rules().term()) {}
 
   bool is_of(uint64_t leader, uint64_t term) const { return leader == leader_ && term == term_; }
@@ -43,7 +43,7 @@ class Following {
   void note_if_current();
   void take_digest(Digest&& digest);
 
-  NodeParts& node_;
+  NodeContext& node_;
   const uint64_t leader_, term_;
   uint64_t round_ = 0, matched_ = 0;
   uint64_t goal_ = 0;  // the leader's commit index that this node must reach to be caught up

@@ -8,13 +8,13 @@
 
 #include <map>
 
-#include "node/node_parts.h"
+#include "node/node_context.h"
 
 namespace casbook::replicate {
 
 class HistoryCheck {
  public:
-  explicit HistoryCheck(NodeParts& node) : node_(node) {}
+  explicit HistoryCheck(NodeContext& node) : node_(node) {}
 
   // Returns whether the Rules may receive the message. Otherwise holds it and queries the leader.
   bool admit(uint64_t from, const AppendEntries& append);
@@ -45,7 +45,7 @@ class HistoryCheck {
   EntryMark mark_at(uint64_t index) const;
   bool is_fork(const HistoryAnswer& answer) const;
 
-  NodeParts& node_;
+  NodeContext& node_;
   Leader asked_, trusted_, refused_;
   AppendEntries held_;
   DiskNotice own_;

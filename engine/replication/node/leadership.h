@@ -12,7 +12,7 @@ namespace casbook::replicate {
 
 class Leadership {
  public:
-  explicit Leadership(NodeParts& node)
+  explicit Leadership(NodeContext& node)
       : node_(node),
         term_(node.rules().term()),
         followers_(node),
@@ -76,7 +76,7 @@ class Leadership {
   void send_lease_clock();
   void judge(uint64_t from, const DigestAnswer& answer);
 
-  NodeParts& node_;
+  NodeContext& node_;
   const uint64_t term_;
   Followers followers_;
   CallServer calls_;

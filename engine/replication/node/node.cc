@@ -40,7 +40,7 @@ Result<std::unique_ptr<Node>> Node::open(const NodeOptions& options, const NodeS
   auto disks = transport::PeerDisks::open(start.storage);
   if (!disks) return disks.error();
   auto node = std::unique_ptr<Node>(new Node(options, start, std::move(*disks)));
-  NodeParts& parts = node->parts_;
+  NodeContext& parts = node->parts_;
   parts.now_ns = now_ns;
   auto done = parts.runs.open(start.state.cluster, start.state.storage_id, options.transport.boot);
   if (done)

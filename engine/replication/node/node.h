@@ -148,7 +148,7 @@ class Node {
   MembershipView membership_view() const;
 
   transport::PeerDisks disks_;
-  NodeParts parts_;
+  NodeContext parts_;
   std::optional<Leadership> leadership_;
   std::optional<Following> following_;
   HistoryCheck history_{parts_};

@@ -29,7 +29,7 @@ struct NodeOptions {
   uint64_t preferred_leader = 0;                  // 0: none
 };
 
-struct NodeParts {
+struct NodeContext {
   const raft::Rules& rules() const { return consensus.rules(); }
   int64_t heartbeat_ns() const { return options.consensus.heartbeat_ms * base::kNsPerMs; }
   int64_t election_timeout_ns() const {

@@ -1,5 +1,5 @@
 // One host of a cluster. It passes events to consensus and to the object for its current role, a
-// Leadership or a Following. A candidate has no such object, because the Rules hold its state.
+// Leadership or a FollowerState. A candidate has no such object, because the Rules hold its state.
 //
 //   collect()    leader: records of the book -> an entry -> consensus -> network, disk
 //   receive()    datagrams -> consensus, acknowledgements -> what is reached
@@ -13,7 +13,7 @@
 
 #include "node/call_relay.h"
 #include "node/election_policy.h"
-#include "node/following.h"
+#include "node/follower_state.h"
 #include "node/history_check.h"
 #include "node/leadership.h"
 #include "transport/peer_disks.h"
@@ -150,7 +150,7 @@ class Node {
   transport::PeerDisks disks_;
   NodeContext parts_;
   std::optional<Leadership> leadership_;
-  std::optional<Following> following_;
+  std::optional<FollowerState> following_;
   HistoryCheck history_{parts_};
   CallRelay relay_{parts_};
   PreferredLeader preferred_{parts_};

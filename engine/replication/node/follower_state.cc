@@ -1,4 +1,4 @@
-#include "node/following.h"
+#include "node/follower_state.h"
 
 namespace casbook::replicate {
 
@@ -10,7 +10,7 @@ constexpr uint64_t kReportsInSoftLimit = 64;
 
 }  // namespace
 
-void Following::receive(Message&& message) {
+void FollowerState::receive(Message&& message) {
   if (const auto* const append = std::get_if<AppendEntries>(&message)) {
     acknowledge(*append);
     report_applied();
@@ -37,7 +37,7 @@ void Following::receive(Message&& message) {
 }
 
 // Acknowledges that entries are in memory. The Rules acknowledge them again once they are synced.
-void Following::acknowledge(const AppendEntries& append) {
+void FollowerState::acknowledge(const AppendEntries& append) {
   round_ = std::max(round_, append.round);
   if (goal_ <= matched_ && node_.log.term_at(goal_) != term_) goal_ = append.commit;
   // The Rules may have accepted only a prefix of the entries.
@@ -53,12 +53,12 @@ void Following::acknowledge(const AppendEntries& append) {
     send_received();
 }
 
-void Following::send_received() {
+void FollowerState::send_received() {
   answer_due_ns_ = INT64_MAX;
   node_.send({leader_, Received{term_, matched_, round_}});
 }
 
-void Following::report_applied() {
+void FollowerState::report_applied() {
   const uint64_t applied = node_.standing.applied_index();
   const uint64_t bytes = node_.log.bytes_behind(std::min(applied, reported_applied_)) -
                          node_.log.bytes_behind(std::max(applied, reported_applied_));
@@ -67,12 +67,12 @@ void Following::report_applied() {
   node_.send({leader_, Applied{term_, applied}});
 }
 
-void Following::note_commit(uint64_t index) {
+void FollowerState::note_commit(uint64_t index) {
   announced_commit_ = std::max(announced_commit_, index);
   node_.consensus.note_announced_commit(std::min(announced_commit_, matched_));
 }
 
-void Following::note_if_current() {
+void FollowerState::note_if_current() {
   if (!awaited_commit_ || node_.standing.get() != Standing::following ||
       node_.standing.applied_index() < awaited_commit_->first)
     return;
@@ -80,23 +80,23 @@ void Following::note_if_current() {
   awaited_commit_.reset();
 }
 
-void Following::tick() {
+void FollowerState::tick() {
   note_if_current();
   if (node_.consensus.synced_index() >= matched_) answer_due_ns_ = INT64_MAX;
   if (node_.now_ns >= answer_due_ns_) send_received();
 }
 
-bool Following::has_caught_up() const {
+bool FollowerState::has_caught_up() const {
   return node_.consensus.synced_index() >= goal_ && node_.log.term_at(goal_) == term_;
 }
 
-uint64_t Following::missing_base() const {
+uint64_t FollowerState::missing_base() const {
   const bool has_it = node_.log.base_index() >= offer_.base_index ||
                       node_.log.term_at(offer_.base_index) == offer_.base_term;
   return has_it ? 0 : offer_.base_index;
 }
 
-void Following::take_digest(Digest&& digest) {
+void FollowerState::take_digest(Digest&& digest) {
   if (node_.standing.get() == Standing::following) return check_.add(std::move(digest));
   // Report an entry that this book could not apply, because the fault may be the leader's.
   const auto& quarantine = node_.standing.quarantine();
@@ -107,11 +107,11 @@ void Following::take_digest(Digest&& digest) {
                                       .sums = {.plain = node_.standing.applied_index() + 1}}});
 }
 
-Task Following::next_comparison() {
+Task FollowerState::next_comparison() {
   return {.kind = Task::Kind::compare, .digest = check_.take_due(node_.standing.applied_index())};
 }
 
-void Following::send_comparison(const Comparison& comparison) {
+void FollowerState::send_comparison(const Comparison& comparison) {
   if (comparison.answer.term != term_) return;
   check_.note(comparison);
   node_.send({leader_, comparison.answer});

@@ -7,9 +7,9 @@
 
 namespace casbook::replicate {
 
-class Following {
+class FollowerState {
  public:
-  Following(NodeContext& node, uint64_t leader)
+  FollowerState(NodeContext& node, uint64_t leader)
       : node_(node), leader_(leader), term_(node.rules().term()) {}
 
   bool is_of(uint64_t leader, uint64_t term) const { return leader == leader_ && term == term_; }

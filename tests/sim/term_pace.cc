@@ -6,7 +6,7 @@
 namespace casbook::test::term_pace_test {
 namespace {
 
-using replicate::TermPace;
+using replicate::ElectionRateLimiter;
 
 class FlappingNetwork : public SimScene, public testing::Test {
  protected:
@@ -26,11 +26,11 @@ class FlappingNetwork : public SimScene, public testing::Test {
 TEST_F(FlappingNetwork, GetsOneElectionAMinuteAfterABurst) {
   const uint64_t first_term = leader()->replicator().rules().term();
   int64_t elections = 0;
-  while (elections < 2 * TermPace::kBurst && leader() && depose_leader(15)) ++elections;
+  while (elections < 2 * ElectionRateLimiter::kBurst && leader() && depose_leader(15)) ++elections;
   ASSERT_TRUE(run_until([&] { return leader() != nullptr; }, 130));
   const uint64_t used = leader()->replicator().rules().term() - first_term;
-  EXPECT_GE(used, TermPace::kBurst - 1);
-  EXPECT_LT(used, TermPace::kBurst + 20);
+  EXPECT_GE(used, ElectionRateLimiter::kBurst - 1);
+  EXPECT_LT(used, ElectionRateLimiter::kBurst + 20);
   EXPECT_TRUE(leader()->replicator().is_pacing_elections());
   EXPECT_EQ(violation(), "");
 }

@@ -11,7 +11,7 @@ namespace casbook::replicate {
 
 // Limits how fast a node's elections use up the book's terms. It is a token bucket: each change of
 // term that the node sees takes a token, and a node without one does not stand for election.
-class TermPace {
+class ElectionRateLimiter {
  public:
   static constexpr int64_t kBurst = 200;
   static constexpr int64_t kRefillNs = 60'000 * base::kNsPerMs;

@@ -155,7 +155,7 @@ class Node {
   CallRelay relay_{parts_};
   PreferredLeader preferred_{parts_};
   DiskWatch disk_watch_;
-  TermPace term_pace_;
+  ElectionRateLimiter term_pace_;
   int64_t current_ns_ = 0;
   std::vector<std::pair<uint64_t, Message>> inbox_;
   Counts counts_;

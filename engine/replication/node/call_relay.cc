@@ -26,7 +26,7 @@ void CallRelay::aim_at(uint64_t leader, uint64_t term) {
 void CallRelay::end_link() {
   for (auto& [caller, cost] : costs_) {
     cost = kCostOfDismissedCaller;
-    mail_[caller].must_close = true;
+    output_[caller].must_close = true;
   }
   stream_.reset();
   cost_ = 0;
@@ -36,7 +36,7 @@ void CallRelay::submit(uint32_t caller, base::Bytes& frames) {
   CASBOOK_ASSERT(caller != base::kAllCallers);
   const bool is_sound = base::take_call_frames(
       frames, [&](const CallHead& head, auto body) { relay(caller, head, body); });
-  if (!is_sound) mail_[caller].must_close = true;
+  if (!is_sound) output_[caller].must_close = true;
 }
 
 void CallRelay::relay(uint32_t caller, CallHead head, std::span<const std::byte> body) {
@@ -53,12 +53,12 @@ void CallRelay::relay(uint32_t caller, CallHead head, std::span<const std::byte>
   }
   if (head.kind != CallKind::call || leader_ == 0) {
     if (leader_ == 0) costs_[caller] = kCostOfDismissedCaller;
-    mail_[caller].must_close = true;
+    output_[caller].must_close = true;
     return;
   }
   if (cost_ >= kCostMax || (known != costs_.end() && known->second >= base::kCallerCostMax)) {
     head.kind = CallKind::queue_full;
-    return base::append_call_frame(mail_[caller].frames, head);
+    return base::append_call_frame(output_[caller].frames, head);
   }
   base::fault_point(base::FaultPoint::forward_before_relay);
   if (!stream_)
@@ -71,7 +71,7 @@ void CallRelay::relay(uint32_t caller, CallHead head, std::span<const std::byte>
 }
 
 void CallRelay::forget(uint32_t caller) {
-  mail_.erase(caller);
+  output_.erase(caller);
   const auto known = costs_.extract(caller);
   if (!known || known.mapped() == 0 || known.mapped() == kCostOfDismissedCaller) return;
   base::append_call_frame(stream_->outgoing(),
@@ -96,7 +96,7 @@ void CallRelay::take_answer(const CallHead& head, std::span<const std::byte> bod
   const auto known = costs_.find(head.caller);
   if (known == costs_.end() || known->second == kCostOfDismissedCaller) return;
   known->second -= std::min<uint32_t>(known->second, head.cost);
-  base::append_call_frame(mail_[head.caller].frames, head, body);
+  base::append_call_frame(output_[head.caller].frames, head, body);
 }
 
 // While calls wait, a frame in each heartbeat finds out whether the leader has closed the link.

@@ -10,11 +10,11 @@
 namespace casbook::replicate {
 
 // What the daemon has to do with the connection of one caller.
-struct CallerMail {
+struct CallerOutput {
   base::Bytes frames;
   bool must_close = false;
 };
-using CallerMails = std::map<uint32_t, CallerMail>;
+using CallerMails = std::map<uint32_t, CallerOutput>;
 
 class CallRelay {
  public:
@@ -29,7 +29,7 @@ class CallRelay {
   void submit(uint32_t caller, base::Bytes& frames);
   // Cancels the waits of a caller whose connection has ended.
   void forget(uint32_t caller);
-  CallerMails take_mail() { return std::exchange(mail_, {}); }
+  CallerMails take_mail() { return std::exchange(output_, {}); }
 
   void receive(uint64_t from, const CallData& frame);
   void collect(std::vector<Outgoing>& frames);
@@ -51,7 +51,7 @@ class CallRelay {
   uint32_t cost_ = 0;                   // also of callers that are gone
   uint64_t answered_lsn_ = 0;
   int64_t probe_ns_ = 0;
-  CallerMails mail_;
+  CallerMails output_;
 };
 
 }  // namespace casbook::replicate

@@ -44,14 +44,15 @@ void SimNode::on_callers() {
 }
 
 void SimNode::deliver_mail() {
-  for (const auto& [caller, mail] : node_->take_mail()) {
+  for (const auto& [caller, output] : node_->take_mail()) {
     const auto found = connections_.find(caller);
     if (found == connections_.end() || found->second->is_closed) continue;
     SimConnection& connection = *found->second;
-    connection.to_caller.insert(connection.to_caller.end(), mail.frames.begin(), mail.frames.end());
-    connection.is_closed = mail.must_close;
+    connection.to_caller.insert(connection.to_caller.end(), output.frames.begin(),
+                                output.frames.end());
+    connection.is_closed = output.must_close;
     connection.wake_caller();
-    if (mail.must_close) notice_callers();
+    if (output.must_close) notice_callers();
   }
 }
 

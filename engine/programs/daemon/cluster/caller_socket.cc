@@ -148,12 +148,12 @@ void CallerSocket::send_unsent(uint32_t caller, Connection& connection) const {
 
 void CallerSocket::deliver(replicate::CallerMails&& mails) {
   const std::lock_guard lock(mutex_);
-  for (const auto& [caller, mail] : mails) {
+  for (const auto& [caller, output] : mails) {
     const auto found = connections_.find(caller);
     if (found == connections_.end()) continue;
     Connection& connection = found->second;
-    connection.unsent.insert(connection.unsent.end(), mail.frames.begin(), mail.frames.end());
-    connection.is_cut_off |= mail.must_close;
+    connection.unsent.insert(connection.unsent.end(), output.frames.begin(), output.frames.end());
+    connection.is_cut_off |= output.must_close;
     send_unsent(caller, connection);
   }
 }

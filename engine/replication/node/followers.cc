@@ -8,7 +8,7 @@ using base::Mutant;
 using base::mutated;
 
 namespace {
-constexpr int64_t kFarewells = 10;  // election timeouts
+constexpr int64_t kRemovalNotices = 10;  // election timeouts
 }  // namespace
 
 void Followers::refresh() {
@@ -18,7 +18,7 @@ void Followers::refresh() {
     leaving_[follower.first] = {
         .match = follower.second.result.last_index,
         .index = node_.log.last_index(),
-        .until_ns = node_.now_ns + kFarewells * node_.election_timeout_ns()};
+        .until_ns = node_.now_ns + kRemovalNotices * node_.election_timeout_ns()};
     return true;
   });
   bool has_stale_match = false;
@@ -131,7 +131,7 @@ void Followers::offer_copies(std::vector<Outgoing>& messages) const {
   }
 }
 
-void Followers::bid_farewell(uint64_t round) {
+void Followers::notify_removed(uint64_t round) {
   std::erase_if(leaving_, [this](const auto& one) {
     return one.second.until_ns <= node_.now_ns || followers_.contains(one.first);
   });

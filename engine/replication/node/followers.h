@@ -34,7 +34,7 @@ class Followers {
   const Laggards& laggards() const { return laggards_; }
 
   // Resends the removal entry to removed members for a limited time, which the Rules do not do.
-  void bid_farewell(uint64_t round);
+  void notify_removed(uint64_t round);
   std::vector<uint64_t> leaving() const;
 
  private:

@@ -72,7 +72,7 @@ std::optional<AppendEntries> HistoryCheck::judge(uint64_t from, const HistoryAns
   return std::nullopt;
 }
 
-uint64_t HistoryCheck::deaf_leader() const {
+uint64_t HistoryCheck::unresponsive_leader() const {
   const int64_t timeout_ns = node_.election_timeout_ns();
   const bool is_overdue = last_asked_ns_ - first_asked_ns_ >= timeout_ns;
   return is_overdue && node_.now_ns - last_asked_ns_ < timeout_ns ? asked_.id : 0;

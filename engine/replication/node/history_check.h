@@ -26,7 +26,7 @@ class HistoryCheck {
   bool is_refusing() const { return own_.refused_leader && node_.is_there(own_.refused_leader); }
   // Returns the leader whose answer is overdue, or 0. That leader cannot hear this node, but
   // sessions are still redirected to it.
-  uint64_t deaf_leader() const;
+  uint64_t unresponsive_leader() const;
 
   // Periodically tells the peers about any problem with this node's disk or leader.
   void tick();

@@ -39,7 +39,7 @@ int64_t Leadership::deadline_ns() const {
 
 void Leadership::tick() {
   if (node_.now_ns >= next_round_ns_ || is_round_wanted()) begin_round();
-  followers_.bid_farewell(sent_.number);
+  followers_.notify_removed(sent_.number);
   calls_.tick();
 }
 

@@ -71,10 +71,10 @@ Result<void> Node::tick(int64_t now_ns) {
   if (leadership_) leadership_->tick();
   if (following_) following_->tick();
   history_.tick();
-  tend_preferred_leader();
+  maintain_preferred_leader();
   note_progress_of_disk();
   forgive_removed();
-  if (auto done = tend_members(); !done) return done;
+  if (auto done = maintain_members(); !done) return done;
   replace_sealed_term();
   return end_event();
 }
@@ -272,7 +272,7 @@ void Node::replace_sealed_term() {
   (void)parts_.consensus.stand_again(parts_.now_ns);  // settle() reports a failure.
 }
 
-void Node::tend_preferred_leader() {
+void Node::maintain_preferred_leader() {
   const bool is_current = parts_.now_ns - current_ns_ < 2 * parts_.election_timeout_ns();
   preferred_.tick_as_follower(following_ ? following_->leader() : 0,
                               is_current && wants_to_lead() && standing() == Standing::following);
@@ -409,7 +409,7 @@ Result<uint64_t> Node::ask(const MemberRequest& request, int64_t now_ns) {
   return parts_.membership.ask(request, membership_view());
 }
 
-Result<void> Node::tend_members() {
+Result<void> Node::maintain_members() {
   // Progress: each step is executed or refused, and the number of waiting requests is bounded.
   while (leadership_ || !parts_.membership.is_idle()) {
     const MembershipStep step = parts_.membership.next(membership_view());
@@ -452,7 +452,8 @@ MembershipView Node::membership_view() const {
 std::optional<Server> Node::leader() const {
   if (leadership_) return parts_.options.self;
   auto leader = rules().leader();
-  if (!leader && history_.deaf_leader() != 0) leader = Server{history_.deaf_leader(), {}};
+  if (!leader && history_.unresponsive_leader() != 0)
+    leader = Server{history_.unresponsive_leader(), {}};
   if (!leader) return leader;
   // The log may not have the leader yet, or not its new address.
   if (std::string address = transport().address_of(leader->id); !address.empty())

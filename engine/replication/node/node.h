@@ -133,7 +133,7 @@ class Node {
   void deliver_call_data(uint64_t from, const CallData& frame);
   Result<void> send_answers(int64_t now_ns);
   void exchange_calls(std::vector<Outgoing>& messages);
-  void tend_preferred_leader();
+  void maintain_preferred_leader();
   Result<void> settle();
   Result<void> end_event();
   void change_role();
@@ -144,7 +144,7 @@ class Node {
   void note_progress_of_disk();
   Result<void> name_peers();
   void forgive_removed();
-  Result<void> tend_members();
+  Result<void> maintain_members();
   MembershipView membership_view() const;
 
   transport::PeerDisks disks_;

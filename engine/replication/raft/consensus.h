@@ -33,16 +33,16 @@ class ElectionTimeout {
 
   void note_vote_synced(uint64_t term, int64_t duration_ms) {
     CASBOOK_ASSERT(term >= term_ && duration_ms >= 0);
-    if (term != term_) fruitless_terms_ = std::min(fruitless_terms_ + 1, kDoublingsMax + 1);
+    if (term != term_) failed_terms_ = std::min(failed_terms_ + 1, kDoublingsMax + 1);
     term_ = term;
     vote_ms_ = duration_ms;
   }
-  void note_commit_in_term() { fruitless_terms_ = 0; }
-  bool is_electing() const { return fruitless_terms_ != 0; }
+  void note_commit_in_term() { failed_terms_ = 0; }
+  bool is_electing() const { return failed_terms_ != 0; }
 
   uint32_t choose_ms(bool is_transferring) const {
     if (!is_electing() && !is_transferring) return configured_ms_;
-    const int64_t doubled_ms = int64_t{configured_ms_} << std::max(fruitless_terms_ - 1, 0);
+    const int64_t doubled_ms = int64_t{configured_ms_} << std::max(failed_terms_ - 1, 0);
     const int64_t wanted_ms = std::max(std::min(doubled_ms, kDoubledMsMax),
                                        std::min(kVotesInTimeout * vote_ms_, kMeasuredMsMax));
     return std::max(configured_ms_, static_cast<uint32_t>(wanted_ms));
@@ -57,7 +57,7 @@ class ElectionTimeout {
 
   uint32_t configured_ms_;
   uint64_t term_ = 0;
-  int fruitless_terms_ = 0;  // including the present one
+  int failed_terms_ = 0;  // including the present one
   int64_t vote_ms_ = 0;
 };
 

@@ -9,9 +9,9 @@ namespace {
 constexpr int64_t kCallerWakeNs = 30 * kSimUs;
 constexpr int64_t kCallerPollNs = 4 * kSimMs;
 
-class SimLine final : public api::DaemonLine {
+class SimDaemonConnection final : public api::DaemonConnection {
  public:
-  SimLine(SimNode& host, SimCallTraffic& traffic, std::function<void()> wake_caller)
+  SimDaemonConnection(SimNode& host, SimCallTraffic& traffic, std::function<void()> wake_caller)
       : host_(host), traffic_(traffic), wake_caller_(std::move(wake_caller)) {}
 
   Result<void> open(const api::Core& /*core*/) override {
@@ -62,9 +62,9 @@ std::string describe_call_position(Position position) {
 
 }  // namespace
 
-std::unique_ptr<api::DaemonLine> make_sim_line(SimNode& host, SimCallTraffic& traffic,
-                                               std::function<void()> wake_caller) {
-  return std::make_unique<SimLine>(host, traffic, std::move(wake_caller));
+std::unique_ptr<api::DaemonConnection> make_sim_line(SimNode& host, SimCallTraffic& traffic,
+                                                     std::function<void()> wake_caller) {
+  return std::make_unique<SimDaemonConnection>(host, traffic, std::move(wake_caller));
 }
 
 SimCaller::SimCaller(SimEvents& events, SimTruth& truth, SimNode& host, SimCallTraffic& traffic)
@@ -75,8 +75,8 @@ SimCaller::SimCaller(SimEvents& events, SimTruth& truth, SimNode& host, SimCallT
 void SimCaller::restart() {
   open_.clear();
   core_.reset();
-  caller_.emplace(
-      std::make_unique<SimLine>(host_, traffic_, [this] { wake_after(kCallerWakeNs); }));
+  caller_.emplace(std::make_unique<SimDaemonConnection>(host_, traffic_,
+                                                        [this] { wake_after(kCallerWakeNs); }));
 }
 
 // As a Book does, it stays in a retired file until the next one is there.

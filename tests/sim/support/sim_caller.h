@@ -17,8 +17,8 @@ struct SimCallTraffic {
 };
 
 // Returns a line to the host's daemon, which calls `wake_caller` when it has sent something.
-std::unique_ptr<api::DaemonLine> make_sim_line(SimNode& host, SimCallTraffic& traffic,
-                                               std::function<void()> wake_caller);
+std::unique_ptr<api::DaemonConnection> make_sim_line(SimNode& host, SimCallTraffic& traffic,
+                                                     std::function<void()> wake_caller);
 
 class SimCaller {
  public:

@@ -14,7 +14,7 @@
 
 #include "api/book_impl.h"
 #include "api/forward/calls.h"
-#include "api/forward/daemon_line.h"
+#include "api/forward/daemon_connection.h"
 
 namespace casbook::api {
 
@@ -94,7 +94,8 @@ void read_payment_answers(const ForwardedCall& call, std::span<Result<Receipt>> 
 
 class Caller {
  public:
-  explicit Caller(std::unique_ptr<DaemonLine> line = make_socket_line()) : line_(std::move(line)) {}
+  explicit Caller(std::unique_ptr<DaemonConnection> line = make_socket_connection())
+      : line_(std::move(line)) {}
 
   // The next advance() sends it.
   CallPtr submit(const AnyCall& call, const CallOptions& options);
@@ -145,7 +146,7 @@ class Caller {
   void send(ForwardedCall& call, int64_t now_ns);
   void sleep(const Core& core) const;
 
-  const std::unique_ptr<DaemonLine> line_;
+  const std::unique_ptr<DaemonConnection> line_;
   bool is_line_open_ = false;
   uint64_t lines_opened_ = 0;
   Bytes out_, in_;

@@ -1,4 +1,4 @@
-#include "api/forward/daemon_line.h"
+#include "api/forward/daemon_connection.h"
 
 #include "arena/local_socket.h"
 #include "base/assert.h"
@@ -7,7 +7,7 @@ namespace casbook::api {
 
 namespace {
 
-class SocketLine final : public DaemonLine {
+class SocketConnection final : public DaemonConnection {
  public:
   Result<void> open(const Core& core) override {
     const std::string& book_path = core.mapping->path();
@@ -33,6 +33,8 @@ class SocketLine final : public DaemonLine {
 
 }  // namespace
 
-std::unique_ptr<DaemonLine> make_socket_line() { return std::make_unique<SocketLine>(); }
+std::unique_ptr<DaemonConnection> make_socket_connection() {
+  return std::make_unique<SocketConnection>();
+}
 
 }  // namespace casbook::api

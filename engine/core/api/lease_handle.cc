@@ -70,7 +70,7 @@ class LeaseHandle::Impl {
   Result<Grant> acquire_safely(const AcquireOptions& options);
   Result<void> renew_in_background();
   std::chrono::nanoseconds plan_pause();
-  Result<Released> release_by_line(api::RenewalLine& line, const Lease& lease);
+  Result<Released> release_by_line(api::RenewalContext& line, const Lease& lease);
   void report(LeaseState state, bool is_new);
   // The caller of these holds the mutex.
   void renew(int64_t now_ns);
@@ -205,7 +205,7 @@ void LeaseHandle::Impl::advance_forwarded_renewal() {
 
 // It waits for no other host, so that the holder learns in time that the lease has ended.
 void LeaseHandle::Impl::renew(int64_t now_ns) {
-  api::RenewalLine* const line = renewal_.line();
+  api::RenewalContext* const line = renewal_.line();
   const auto lock = line ? std::unique_lock(line->mutex) : std::unique_lock<std::mutex>();
   api::Caller& caller = line ? line->caller : caller_;
   Session::Impl& session = *session_->impl_;
@@ -297,7 +297,7 @@ void LeaseHandle::Impl::report(LeaseState state, bool is_new) {
 }
 
 // Works like Session::release(), but does not keep the shared session while it waits.
-Result<Released> LeaseHandle::Impl::release_by_line(api::RenewalLine& line, const Lease& lease) {
+Result<Released> LeaseHandle::Impl::release_by_line(api::RenewalContext& line, const Lease& lease) {
   BookAccess::Impl& book = BookAccess::impl_of(book_);
   const auto release_here = [&] {
     const std::lock_guard lock(line.mutex);
@@ -330,7 +330,7 @@ Result<Released> LeaseHandle::Impl::release() {
     if (!has_ended(state_)) state_ = judge(base::boot_clock_ns());
     if (!has_ended(state_)) state_ = LeaseState::released;
   }
-  api::RenewalLine* const line = renewal_.line();
+  api::RenewalContext* const line = renewal_.line();
   auto released = line ? release_by_line(*line, lease()) : session_->release(lease());
   must_release_ = !released;
   turn.unlock();

@@ -17,7 +17,7 @@ class Renewer {
   static Result<std::shared_ptr<Renewer>> share();
   ~Renewer();
 
-  Result<std::shared_ptr<RenewalLine>> share_line(Book& book);
+  Result<std::shared_ptr<RenewalContext>> share_line(Book& book);
   void add(Renewal& renewal, std::chrono::nanoseconds pause);
   void hurry(Renewal& renewal);
   void remove(Renewal& renewal);
@@ -34,9 +34,9 @@ class Renewer {
   std::mutex mutex_;
   base::Condition added_;
   base::Condition tended_;
-  std::map<const BookAccess::Impl*, std::weak_ptr<RenewalLine>> lines_;
-  std::multimap<int64_t, Renewal*> renewals_;  // by the time at which each is due
-  std::map<RenewalLine*, size_t> used_lines_;  // with the number of their renewals
+  std::map<const BookAccess::Impl*, std::weak_ptr<RenewalContext>> lines_;
+  std::multimap<int64_t, Renewal*> renewals_;     // by the time at which each is due
+  std::map<RenewalContext*, size_t> used_lines_;  // with the number of their renewals
   const Renewal* running_ = nullptr;
   int64_t wake_ns_ = 0;
   bool must_end_ = false;
@@ -72,14 +72,14 @@ Renewer::~Renewer() {
   if (thread_.joinable()) thread_.join();
 }
 
-Result<std::shared_ptr<RenewalLine>> Renewer::share_line(Book& book) {
-  std::shared_ptr<RenewalLine> line;
+Result<std::shared_ptr<RenewalContext>> Renewer::share_line(Book& book) {
+  std::shared_ptr<RenewalContext> line;
   {
     const std::lock_guard lock(mutex_);
     std::erase_if(lines_, [](const auto& entry) { return entry.second.expired(); });
-    std::weak_ptr<RenewalLine>& known = lines_[&BookAccess::impl_of(book)];
+    std::weak_ptr<RenewalContext>& known = lines_[&BookAccess::impl_of(book)];
     line = known.lock();
-    if (!line) known = line = std::make_shared<RenewalLine>();
+    if (!line) known = line = std::make_shared<RenewalContext>();
   }
   const std::lock_guard lock(line->mutex);
   if (line->session) return line;

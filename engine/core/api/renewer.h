@@ -19,7 +19,7 @@
 namespace casbook::api {
 
 // What the renewed leases of one Book share. No thread waits while it holds the mutex.
-struct RenewalLine {
+struct RenewalContext {
   std::mutex mutex;
   std::optional<Session> session;
   Caller caller;
@@ -47,13 +47,13 @@ class Renewal {
   // Waits for a call of `tend` that is running. The line stays usable.
   void stop();
   // Returns null before open().
-  RenewalLine* line() const { return line_.get(); }
+  RenewalContext* line() const { return line_.get(); }
 
  private:
   friend class Renewer;
 
   std::shared_ptr<Renewer> renewer_;
-  std::shared_ptr<RenewalLine> line_;
+  std::shared_ptr<RenewalContext> line_;
   Tend tend_;
   std::optional<std::multimap<int64_t, Renewal*>::iterator> place_;  // under the renewer's mutex
 };

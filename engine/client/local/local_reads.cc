@@ -83,36 +83,36 @@ Result<PaymentView> PaymentViewer::view(const PaymentInfo& payment, Effects effe
 }
 
 // Most pages need few records, so the first request to the daemon is small.
-Result<void> sift_history(const api::Core& core, api::PaymentSieve& sieve, uint64_t last_lsn,
-                          std::chrono::milliseconds timeout) {
+Result<void> collect_history(const api::Core& core, api::PaymentCollector& collector,
+                             uint64_t last_lsn, std::chrono::milliseconds timeout) {
   if (!log::is_journaled(core.store)) return api::records_after_cursor_missing();
   if (timeout.count() == 0) return Code::backpressure;
-  for (uint64_t count = 256; !sieve.is_full() && sieve.last().lsn() < last_lsn;
+  for (uint64_t count = 256; !collector.is_full() && collector.last().lsn() < last_lsn;
        count = std::min(4 * count, api::kRecordsInScanMax)) {
     const auto reply =
         api::ask_history(core,
                          {.kind = api::HistoryKind::records,
-                          .position = sieve.last(),
-                          .count_max = std::min(count, last_lsn - sieve.last().lsn())},
+                          .position = collector.last(),
+                          .count_max = std::min(count, last_lsn - collector.last().lsn())},
                          timeout);
     if (!reply) return reply.error();
     if (reply->records.empty()) return Code::wait_timeout;
     auto read = api::read_reply(*reply, [&](const log::Record& record) {
-      if (!sieve.is_full()) sieve.take(record);
+      if (!collector.is_full()) collector.take(record);
     });
     if (!read) return read;
   }
   return {};
 }
 
-Result<api::ScannedPayments> sift(const api::Core& core, api::PaymentSieve& sieve, Position end,
-                                  std::chrono::milliseconds timeout) {
-  const uint64_t last_lsn = std::min(end.lsn(), sieve.last().lsn() + api::kRecordsInScanMax);
-  Result<void> read = sieve.read_ring(last_lsn);
-  if (read && !sieve.is_full() && sieve.last().lsn() < last_lsn)
-    read = sift_history(core, sieve, last_lsn, timeout);
+Result<api::ScannedPayments> collect(const api::Core& core, api::PaymentCollector& collector,
+                                     Position end, std::chrono::milliseconds timeout) {
+  const uint64_t last_lsn = std::min(end.lsn(), collector.last().lsn() + api::kRecordsInScanMax);
+  Result<void> read = collector.read_ring(last_lsn);
+  if (read && !collector.is_full() && collector.last().lsn() < last_lsn)
+    read = collect_history(core, collector, last_lsn, timeout);
   if (!read) return read.error();
-  api::ScannedPayments page = sieve.finish([&](std::span<const Account> accounts, Position at) {
+  api::ScannedPayments page = collector.finish([&](std::span<const Account> accounts, Position at) {
     auto held = api::ask_held(core, accounts, at, timeout);
     if (!held && is_temporary(held.error()) && log::is_journaled(core.store)) read = held.error();
     return held ? *held : api::HeldBalances{};
@@ -216,10 +216,11 @@ Result<PaymentPage> LocalReader::follow(const FollowPayments& request, const std
     if (!account) return account.error();
     followed.push_back(account->account.index);
   }
-  api::PaymentSieve sieve(core, from.position, request.count, [&](const AccountInfo& account) {
-    return followed.empty() || std::ranges::count(followed, account.account.index) != 0;
-  });
-  const auto found = sift(core, sieve, end, search_time);
+  api::PaymentCollector collector(
+      core, from.position, request.count, [&](const AccountInfo& account) {
+        return followed.empty() || std::ranges::count(followed, account.account.index) != 0;
+      });
+  const auto found = collect(core, collector, end, search_time);
   if (!found) return found.error();
   if (found->payments.empty() && found->last == end && file.book.staleness())
     return host_is_stale();

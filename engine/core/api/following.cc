@@ -65,13 +65,13 @@ std::optional<HeldBalances> read_held_in_ring(const Core& core, std::span<const 
   return held;
 }
 
-PaymentSieve::PaymentSieve(const Core& core, Position after, size_t count_max,
-                           std::function<bool(const AccountInfo&)> accepts)
+PaymentCollector::PaymentCollector(const Core& core, Position after, size_t count_max,
+                                   std::function<bool(const AccountInfo&)> accepts)
     : core_(core), count_max_(count_max), accepts_(std::move(accepts)), found_{.last = after} {
   CASBOOK_ASSERT(count_max != 0);
 }
 
-bool PaymentSieve::take(const log::Record& record) {
+bool PaymentCollector::take(const log::Record& record) {
   const std::vector<PaymentInfo> payments = book::read_shown_payments(core_.tables, record);
   for (uint32_t item = 0; item < payments.size() && payments[item].executed; ++item) {
     std::map<uint32_t, size_t> places;
@@ -86,7 +86,7 @@ bool PaymentSieve::take(const log::Record& record) {
   return !is_full();
 }
 
-Result<void> PaymentSieve::read_ring(uint64_t last_lsn) {
+Result<void> PaymentCollector::read_ring(uint64_t last_lsn) {
   const auto record = std::make_unique<log::Record>();
   for (uint64_t lsn = last().lsn() + 1; lsn <= last_lsn; ++lsn) {
     const bool is_there = log::fetch(core_.store, lsn, *record) == log::Fetch::got;
@@ -99,7 +99,7 @@ Result<void> PaymentSieve::read_ring(uint64_t last_lsn) {
 
 // One read at the last position serves all accounts, unless the book is sharded and has holds
 // without a line.
-ScannedPayments PaymentSieve::finish(const HeldReader& read_held) {
+ScannedPayments PaymentCollector::finish(const HeldReader& read_held) {
   const bool is_sharded = book::SlotTable(core_.store).version() != 0;
   std::vector<Account> changed;
   for (const auto& [index, lines] : found_.lines)
@@ -115,7 +115,7 @@ ScannedPayments PaymentSieve::finish(const HeldReader& read_held) {
   return std::move(found_);
 }
 
-bool PaymentSieve::is_wanted(Account account) {
+bool PaymentCollector::is_wanted(Account account) {
   const auto [known, is_new] = verdicts_.try_emplace(account.index);
   if (!is_new) return known->second;
   const auto info = core_.accounts.info(account);

@@ -48,10 +48,10 @@ struct ScannedPayments {
 };
 
 // Collects the executed payments of some accounts from consecutive records.
-class PaymentSieve {
+class PaymentCollector {
  public:
-  PaymentSieve(const Core& core, Position after, size_t count_max,
-               std::function<bool(const AccountInfo&)> accepts);
+  PaymentCollector(const Core& core, Position after, size_t count_max,
+                   std::function<bool(const AccountInfo&)> accepts);
 
   // Returns whether it wants the next record.
   bool take(const log::Record& record);

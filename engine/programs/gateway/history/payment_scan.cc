@@ -23,13 +23,13 @@ past::Range range_of(const PaymentScan& scan) {
   return range_of(scan.after, scan.last_lsn);
 }
 
-api::PaymentSieve make_sieve(const PaymentScan& scan) {
+api::PaymentCollector make_collector(const PaymentScan& scan) {
   return {*scan.core, scan.after, scan.count_max,
           [&scan](const AccountInfo& account) { return scan.filter.accepts(account); }};
 }
 
-ScannedPayments finish_scan(const PaymentScan& scan, api::PaymentSieve& sieve) {
-  return sieve.finish([&](std::span<const Account> accounts, Position at) {
+ScannedPayments finish_scan(const PaymentScan& scan, api::PaymentCollector& collector) {
+  return collector.finish([&](std::span<const Account> accounts, Position at) {
     return service::read_held(scan.core, accounts, at);
   });
 }
@@ -49,9 +49,9 @@ bool PaymentFilter::accepts(const AccountInfo& account) const {
 }
 
 Result<ScannedPayments> scan_ring(const PaymentScan& scan) {
-  api::PaymentSieve sieve = make_sieve(scan);
-  if (auto read = sieve.read_ring(range_of(scan).last); !read) return read.error();
-  return finish_scan(scan, sieve);
+  api::PaymentCollector collector = make_collector(scan);
+  if (auto read = collector.read_ring(range_of(scan).last); !read) return read.error();
+  return finish_scan(scan, collector);
 }
 
 Result<ScannedPayments> scan_history(const PaymentScan& scan) {
@@ -59,10 +59,11 @@ Result<ScannedPayments> scan_history(const PaymentScan& scan) {
   if (auto opened = timeline.open(past::Timeline::Tail::omitted); !opened) return opened.error();
   const past::Range range = range_of(scan);
   if (!timeline.has(range)) return api::records_after_cursor_missing();
-  api::PaymentSieve sieve = make_sieve(scan);
-  const auto read = timeline.read(range, [&](const log::Record& one) { return sieve.take(one); });
+  api::PaymentCollector collector = make_collector(scan);
+  const auto read =
+      timeline.read(range, [&](const log::Record& one) { return collector.take(one); });
   if (!read) return read.error();
-  return finish_scan(scan, sieve);
+  return finish_scan(scan, collector);
 }
 
 std::optional<PaidAccounts> find_paid_accounts(const api::Core& core, const UserList& users,

@@ -2,7 +2,7 @@
 
 #include <numeric>
 
-#include "api/following.h"
+#include "api/subscription_pages.h"
 #include "base/probe.h"
 #include "client/calls/capture_debit.h"
 #include "client/calls/resolution.h"

@@ -1,6 +1,6 @@
 #include "client/calls/validation.h"
 
-#include "api/following.h"
+#include "api/subscription_pages.h"
 #include "base/limits.h"
 #include "book/pay/compound.h"
 #include "client/calls/capture_debit.h"

@@ -6,8 +6,8 @@
 
 #include "api/attempts.h"
 #include "api/fetched_payments.h"
-#include "api/following.h"
 #include "api/renewer.h"
+#include "api/subscription_pages.h"
 #include "book/accounts/slot_table.h"
 #include "client/calls/holding.h"
 #include "client/calls/request.h"

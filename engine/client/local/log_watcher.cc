@@ -1,7 +1,7 @@
 #include "client/local/log_watcher.h"
 
-#include "api/following.h"
 #include "api/measured_waits.h"
+#include "api/subscription_pages.h"
 #include "base/sleep.h"
 #include "client/calls/resolution.h"
 #include "client/local/local_round.h"

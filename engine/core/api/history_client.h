@@ -3,8 +3,8 @@
 
 #include <functional>
 
-#include "api/following.h"
 #include "api/history_protocol.h"
+#include "api/subscription_pages.h"
 #include "log/record.h"
 
 namespace casbook::api {

@@ -3,8 +3,8 @@
 
 #include <casbook/book.h>
 
-#include "api/following.h"
 #include "api/payment_search.h"
+#include "api/subscription_pages.h"
 #include "history/selection.h"
 
 namespace casbook::service {

@@ -2,7 +2,7 @@
 // writes nothing, does not keep records from being removed, and is not thread-safe.
 #pragma once
 
-#include "api/following.h"
+#include "api/subscription_pages.h"
 #include "history/source.h"
 #include "history/stored_records.h"
 #include "log/record.h"

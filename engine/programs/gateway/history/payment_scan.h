@@ -8,7 +8,7 @@
 
 #include <casbook/payment.h>
 
-#include "api/following.h"
+#include "api/subscription_pages.h"
 #include "base/older_ids.h"
 #include "gateway/protocol/users.h"
 #include "service/history/account_history.h"

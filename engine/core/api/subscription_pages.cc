@@ -1,4 +1,4 @@
-#include "api/following.h"
+#include "api/subscription_pages.h"
 
 #include <charconv>
 

@@ -5,7 +5,7 @@
 // earlier ones. An answer that its file has lost is tried again, whether it was a receipt or not.
 #pragma once
 
-#include "api/run_keeper.h"
+#include "api/open_runs_owner.h"
 #include "base/condition.h"
 #include "client/local/receipt_ring.h"
 
@@ -61,7 +61,7 @@ class LogWatcher {
   FilePtr failed_file_;  // It gets no further, or has lost a position.
   int64_t due_ns_ = 0;
   int64_t next_check_ns_ = 0;
-  api::RunKeeper run_keeper_;
+  api::OpenRunsOwner run_keeper_;
 
   std::mutex mutex_;  // of what is below
   base::Condition woken_;

@@ -6,7 +6,7 @@
 
 #include <sys/resource.h>
 
-#include "api/run_keeper.h"
+#include "api/open_runs_owner.h"
 #include "base/clock.h"
 #include "daemon/metrics/gateway_status.h"
 #include "gateway/access.h"
@@ -74,7 +74,7 @@ class GatewayServer {
   Loop loop_;
   Handle<uv_async_t> wake_{loop_, this, uv_async_init, nullptr};
   Service service_;
-  api::RunKeeper run_keeper_;
+  api::OpenRunsOwner run_keeper_;
   SharedBuffers buffers_{RequestBuffers(config().request), [this] { shed_memory(); }};
   ParallelTurn parallel_turn_{service_, buffers_};
   WaitWatch wait_watch_{service_};

@@ -4,7 +4,7 @@
 
 #include <gtest/gtest.h>
 
-#include "api/run_keeper.h"
+#include "api/open_runs_owner.h"
 #include "book/spill/open_runs.h"
 #include "support/spilled_book.h"
 
@@ -36,7 +36,7 @@ class KeptBook : public SpilledBook {
     file.seekp(kAt).put(static_cast<char>(byte ^ 1));
   }
 
-  api::RunKeeper keeper;
+  api::OpenRunsOwner keeper;
 };
 
 TEST(OpenRuns, AreNotOpenedAgainWhileTheyHaveAKeeper) {

@@ -1,4 +1,4 @@
-#include "api/run_keeper.h"
+#include "api/open_runs_owner.h"
 
 #include <bit>
 #include <chrono>
@@ -26,7 +26,7 @@ std::optional<book::OpenRuns::Entries> ask_spilled(const Core& core, const book:
 
 }  // namespace
 
-void RunKeeper::tend(const Core* core) {
+void OpenRunsOwner::tend(const Core* core) {
   if (!core) return runs_.reset();
   book::SharedSpill shared = book::SharedSpill::of(*core->mapping);
   if (!runs_ || shared.runs.lock() != runs_) {

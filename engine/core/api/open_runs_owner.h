@@ -15,7 +15,7 @@ class OpenRuns;
 namespace casbook::api {
 
 // One thread at a time. Its destruction closes the runs.
-class RunKeeper {
+class OpenRunsOwner {
  public:
   // Keeps the runs of `core`, and closes those that are no longer needed. Null closes all of them.
   // Call it at least once a second.

@@ -73,7 +73,7 @@ Result<HistoryReply> ask_history(const Core& core, HistoryRequest request,
   if (!log::is_journaled(core.store))
     return base::error_of(Code::not_served, "a book without a daemon has only its record ring");
   timeout = std::clamp(timeout, {}, kHistoryTimeoutMax);
-  request.book = BookMark::of(core);
+  request.book = BookFingerprint::of(core);
   request.timeout_ms = static_cast<uint64_t>(timeout.count());
   const int64_t until_ns = base::monotonic_ns() + timeout.count() * base::kNsPerMs;
   std::vector<uint64_t> message(sizeof request / sizeof(uint64_t));

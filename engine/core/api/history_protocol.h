@@ -21,16 +21,16 @@ constexpr std::chrono::milliseconds kHistoryTimeoutMax = std::chrono::hours(24);
 constexpr uint64_t kHistoryReplyBytesMax = uint64_t{64} << 20;
 
 // Records name cells, so both ends must have the same book with the same place for its accounts.
-struct BookMark {
+struct BookFingerprint {
   uint64_t hash_seed = 0;
   uint64_t first_account_unit = 0;
   uint64_t account_count = 0;
 
-  static BookMark of(const Core& core) {
+  static BookFingerprint of(const Core& core) {
     return {core.mapping->geometry().hash_seed, core.tables.account(0),
             core.tables.reserved_accounts()};
   }
-  bool operator==(const BookMark&) const = default;
+  bool operator==(const BookFingerprint&) const = default;
 };
 
 enum class HistoryKind : uint64_t {
@@ -65,7 +65,7 @@ struct HistoryRequest {
 
   uint64_t protocol = kHistoryProtocol;
   HistoryKind kind{};
-  BookMark book{};
+  BookFingerprint book{};
   uint64_t timeout_ms = 0;
   Position position{};
   uint64_t account = 0;

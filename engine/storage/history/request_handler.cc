@@ -196,7 +196,7 @@ Result<HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog,
     if (!words) return words.error();
     return HistoryReply{std::move(*words)};
   }
-  if (request.book != api::BookMark::of(*catalog->core())) return Code::book_moved;
+  if (request.book != api::BookFingerprint::of(*catalog->core())) return Code::book_moved;
   if (request.kind < HistoryKind::payment || request.kind > HistoryKind::listed)
     return base::bad_argument("kind: expected 1 to 8");
   const bool needs_tail = request.kind == HistoryKind::payment

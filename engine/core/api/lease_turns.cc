@@ -17,7 +17,7 @@ LeaseTurns::Route LeaseTurns::find_route(const Core& core) const {
 }
 
 uint64_t LeaseTurns::join(const std::shared_ptr<Core>& core, uint32_t session,
-                          const lease::WaitTerms& terms) {
+                          const lease::WaitOptions& terms) {
   CASBOOK_ASSERT(core && core->attachment);
   const Route route = find_route(*core);
   if (core != core_ || route != route_) {

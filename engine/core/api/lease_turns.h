@@ -21,7 +21,8 @@ class LeaseTurns {
 
   // Returns the ID of the wait. `session` is one in `core` that never blocks for a lease, and that
   // stays open for as long as the file has the book's name.
-  uint64_t join(const std::shared_ptr<Core>& core, uint32_t session, const lease::WaitTerms& terms);
+  uint64_t join(const std::shared_ptr<Core>& core, uint32_t session,
+                const lease::WaitOptions& terms);
   // Ends a wait without a turn, and returns its arrival if that is known.
   lease::Arrival leave(uint64_t id);
   // Lets the next waiter try, after the caller has got the lease or has given up.
@@ -61,7 +62,7 @@ class LeaseTurns {
   Route route_ = Route::here;
   std::unique_ptr<lease::WaitQueues> queues_;
   std::map<uint64_t, OpenWait> waits_;
-  std::map<std::pair<lease::Arrival, uint64_t>, lease::WaitTerms> deferred_;  // by arrival and ID
+  std::map<std::pair<lease::Arrival, uint64_t>, lease::WaitOptions> deferred_;  // by arrival and ID
   std::vector<lease::EndedWait> ended_;
   uint64_t last_id_ = 0;
   int64_t check_ns_ = 0;

@@ -108,7 +108,7 @@ void WaitQueues::plan_sweep(int64_t now_ns) {
   if (uses_lines_) lines_.waiters_[session_].due_ns.store_relaxed(static_cast<uint64_t>(due_ns_));
 }
 
-Arrival WaitQueues::join(uint64_t id, const WaitTerms& terms) {
+Arrival WaitQueues::join(uint64_t id, const WaitOptions& terms) {
   CASBOOK_ASSERT(!contains(id));
   if (queues_.empty()) {
     plan_sweep(base::monotonic_ns());
@@ -248,9 +248,9 @@ void WaitQueues::offer_turn(const std::string& name, Queue& queue) {
 }
 
 void WaitQueues::take_turn_back(Queue& queue) {
-  const WaitTerms& missed = queue.members.begin()->second.terms;
+  const WaitOptions& missed = queue.members.begin()->second.terms;
   const bool is_host_silent = missed.host != 0 && !silent_hosts_.insert(missed.host).second;
-  const auto is_paused = [&](const WaitTerms& of) {
+  const auto is_paused = [&](const WaitOptions& of) {
     return is_host_silent ? of.host == missed.host : missed.party != 0 && of.party == missed.party;
   };
   for (auto& [name, other] : queues_) send_back(other, is_paused);
@@ -282,7 +282,7 @@ void WaitQueues::sweep(const std::string& name, Queue& queue, int64_t now_ns) {
       table_.find({name, queue.hash}, nullptr, slot) && slot.has_holder() && !slot.is_revoking()) {
     const uint64_t holder = identify_holder(slot);
     send_back(queue,
-              [holder](const WaitTerms& of) { return holder != 0 && of.identity == holder; });
+              [holder](const WaitOptions& of) { return holder != 0 && of.identity == holder; });
   }
 }
 

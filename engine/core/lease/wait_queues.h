@@ -28,7 +28,7 @@ namespace casbook::lease {
 constexpr int64_t kSweepNs = 50'000'000;
 constexpr int64_t kTurnNs = 500'000'000;
 
-struct WaitTerms {
+struct WaitOptions {
   std::string name;
   Arrival arrival = 0;  // of an earlier wait, whose place it takes again
   uint32_t permits = 1;
@@ -64,7 +64,7 @@ class WaitQueues {
   WaitQueues& operator=(const WaitQueues&) = delete;
 
   // Precondition: no waiter has this `id`.
-  Arrival join(uint64_t id, const WaitTerms& terms);
+  Arrival join(uint64_t id, const WaitOptions& terms);
   // Ends the wait or its turn, if there still is one.
   void leave(uint64_t id);
   bool contains(uint64_t id) const { return members_.contains(id); }
@@ -87,7 +87,7 @@ class WaitQueues {
  private:
   struct Member {
     uint64_t id;
-    WaitTerms terms;
+    WaitOptions terms;
     PooledEntry* pooled = nullptr;
     int64_t turn_ends_ns = 0;  // 0 while it waits
     uint64_t turn_lsn = 0;

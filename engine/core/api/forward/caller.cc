@@ -102,7 +102,7 @@ CallPtr Caller::submit(const AnyCall& call, const CallOptions& options) {
   return submit_encoded(encode_call(call), options);
 }
 
-CallPtr Caller::submit_wait(const lease::WaitTerms& terms, int64_t deadline_ns) {
+CallPtr Caller::submit_wait(const lease::WaitOptions& terms, int64_t deadline_ns) {
   return submit(AwaitTurnCall{terms},
                 {.deadline_ns = deadline_ns, .is_measured = false, .is_hint = true});
 }

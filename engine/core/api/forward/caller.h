@@ -102,7 +102,7 @@ class Caller {
   CallPtr submit_encoded(Bytes body, const CallOptions& options);
   // Submits a call that only asks for a position which a majority confirms as the latest.
   CallPtr submit_read(int64_t deadline_ns);
-  CallPtr submit_wait(const lease::WaitTerms& terms, int64_t deadline_ns);
+  CallPtr submit_wait(const lease::WaitOptions& terms, int64_t deadline_ns);
   CallPtr submit_end_of_turn(std::string_view name, lease::Arrival arrival);
   // Ends the call's wait for a lease. If the lease was granted before that, the call still has it.
   void cancel(ForwardedCall& call);

@@ -208,7 +208,7 @@ struct LeaseStepCall {
 // Waits in the line of a lease until it is the caller's turn to try, or until it is cancelled.
 struct AwaitTurnCall {
   using Answer = lease::Arrival;
-  lease::WaitTerms terms;
+  lease::WaitOptions terms;
   CASBOOK_CALL_FIELDS(of.terms)
 };
 

@@ -33,10 +33,10 @@ std::optional<Result<std::vector<Grant>>> acquire_in_turn(SessionAccess::Impl& s
                                                           CallOptions options) {
   const AcquireOptions& asked = call.options;
   const uint64_t holder_word = asked.detached ? lease::kDetached : call.holder.word;
-  lease::WaitTerms terms{.name = call.names[0],
-                         .permits = asked.permits,
-                         .owner_id = asked.owner_id,
-                         .identity = lease::identify_by_owner(holder_word, asked.owner_id)};
+  lease::WaitOptions terms{.name = call.names[0],
+                           .permits = asked.permits,
+                           .owner_id = asked.owner_id,
+                           .identity = lease::identify_by_owner(holder_word, asked.owner_id)};
   call.options.wait = {};
   // Bounded by `until_ns`.
   for (;;) {

@@ -43,7 +43,7 @@ void TurnServer::answer_turns(Lock& lock) {
   for (const auto& [call, arrival] : ended) answer_(call.link, call.head, arrival);
 }
 
-void TurnServer::join(uint64_t link, const base::CallHead& head, lease::WaitTerms terms) {
+void TurnServer::join(uint64_t link, const base::CallHead& head, lease::WaitOptions terms) {
   const uint64_t party[] = {link, head.caller, terms.party};
   terms.party = base::hash_bytes(party, sizeof party);
   terms.host = link + 1;

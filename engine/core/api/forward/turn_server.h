@@ -26,7 +26,7 @@ class TurnServer {
   TurnServer& operator=(const TurnServer&) = delete;
 
   Result<void> start(const std::function<Result<std::thread>(std::function<void()>)>& start_thread);
-  void join(uint64_t link, const base::CallHead& head, lease::WaitTerms terms);
+  void join(uint64_t link, const base::CallHead& head, lease::WaitOptions terms);
   // Answers the calls that the cancellation names with wait_cancelled. If the answer has crossed
   // the cancellation, it ends the turn.
   void cancel(uint64_t link, const base::CallHead& cancellation);

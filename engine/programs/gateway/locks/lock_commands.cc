@@ -13,10 +13,10 @@ namespace casbook::gateway {
 namespace {
 
 // CASBOOK.LOCK with WAIT. The request stands in the book's line (lock_turns.h), and sleeps.
-lease::WaitTerms write_terms(const LockClaim& claim, const std::string& lease,
-                             lease::Arrival arrival) {
+lease::WaitOptions write_terms(const LockClaim& claim, const std::string& lease,
+                               lease::Arrival arrival) {
   const Client& client = claim.call.client;
-  lease::WaitTerms terms{.name = lease, .arrival = arrival, .permits = claim.permits};
+  lease::WaitOptions terms{.name = lease, .arrival = arrival, .permits = claim.permits};
   if (claim.ticket) terms.party = client.id;
   if (claim.ticket || claim.permits != 1) return terms;
   // The owner may get the lock through another request, such as an earlier copy of this one.

@@ -32,7 +32,7 @@ std::shared_ptr<LockTurn> LockTurns::resume(Client& client, const std::string& l
 }
 
 std::shared_ptr<LockTurn> LockTurns::join(const BookFile& file, Client& client,
-                                          const lease::WaitTerms& terms) {
+                                          const lease::WaitOptions& terms) {
   std::shared_ptr<LockTurn> wait = share({client, terms.name});
   wait->id = turns_.join(file.share_core(), file.session_slot(), terms);
   waiting_.emplace(wait->id, wait.get());

@@ -29,7 +29,7 @@ class LockTurns {
 
   // The wait, or its turn, ends when the result is destroyed, which must be before this object is.
   std::shared_ptr<LockTurn> join(const BookFile& file, Client& client,
-                                 const lease::WaitTerms& terms);
+                                 const lease::WaitOptions& terms);
   // Stands for a turn that the client has been told of, and ends it in the same way.
   std::shared_ptr<LockTurn> resume(Client& client, const std::string& lease,
                                    lease::Arrival arrival);

@@ -5,8 +5,8 @@
 namespace casbook::client {
 
 AttachedBook::AttachedBook(Identity identity, const ClientOptions& options)
-    : identity_(std::move(identity)), directory_(options.directory), seats_(options.sessions) {
-  CASBOOK_ASSERT(!seats_.empty());
+    : identity_(std::move(identity)), directory_(options.directory), pool_(options.sessions) {
+  CASBOOK_ASSERT(!pool_.empty());
 }
 
 FilePtr AttachedBook::known_file() {
@@ -51,7 +51,7 @@ void AttachedBook::leave_replaced_file() {
   if (known_file() == file) replace_file(nullptr);
 }
 
-// An idle seat would keep the memory of the old file in use.
+// An idle session would keep the memory of the old file in use.
 void AttachedBook::replace_file(FilePtr next) {
   std::unique_ptr<api::Renewal> renewal;
   {
@@ -59,55 +59,55 @@ void AttachedBook::replace_file(FilePtr next) {
     idle_renewal_.swap(renewal);
     file_.swap(next);
   }
-  for (Seat& seat : seats_) {
-    const std::lock_guard lock(seat.mutex);
-    seat.session.reset();
-    seat.names.reset();
-    seat.file.reset();
+  for (PooledSession& pooled : pool_) {
+    const std::lock_guard lock(pooled.mutex);
+    pooled.session.reset();
+    pooled.names.reset();
+    pooled.file.reset();
   }
 }
 
-Result<void> AttachedBook::open_session(Seat& seat, const FilePtr& file) {
+Result<void> AttachedBook::open_session(PooledSession& pooled, const FilePtr& file) {
   if (!file || file != known_file()) return Code::book_moved;
   auto session = file->book.open_session();
   if (!session) return session.error();
-  seat.session.reset();
-  seat.file.reset();
-  seat.names.emplace(*file->core);
-  seat.session = std::move(*session);
-  seat.file = file;
+  pooled.session.reset();
+  pooled.file.reset();
+  pooled.names.emplace(*file->core);
+  pooled.session = std::move(*session);
+  pooled.file = file;
   return {};
 }
 
-Result<AttachedBook::LockedSeat> AttachedBook::take_seat(const FilePtr& file) {
+Result<AttachedBook::LockedSession> AttachedBook::take_session(const FilePtr& file) {
   Error failure{Code::sessions_full};
-  // In a full book, another seat may have got the last session.
-  for (Seat& seat : seats_) {
-    std::unique_lock lock(seat.mutex);
-    const auto opened = seat.file == file ? Result<void>() : open_session(seat, file);
-    if (opened) return LockedSeat{std::move(lock), &seat};
+  // In a full book, another thread may have got the last session.
+  for (PooledSession& pooled : pool_) {
+    std::unique_lock lock(pooled.mutex);
+    const auto opened = pooled.file == file ? Result<void>() : open_session(pooled, file);
+    if (opened) return LockedSession{std::move(lock), &pooled};
     failure = opened.error();
   }
   return failure;
 }
 
-// A thread begins at the seat that it had last, so threads on different cores keep to their own
+// A thread begins at the session that it had last, so threads on different cores keep to their own
 // cache lines. A commit takes about a microsecond, which is far less than the slow path would.
-std::optional<AttachedBook::LockedSeat> AttachedBook::try_take_seat() {
+std::optional<AttachedBook::LockedSession> AttachedBook::try_take_session() {
   constexpr size_t kRetriesMax = 100;
   thread_local size_t last_index = 0;
-  size_t index = last_index < seats_.size() ? last_index : 0;
-  for (size_t tries = 0; tries < seats_.size() + kRetriesMax; ++tries) {
-    Seat& seat = seats_[index];
-    if (std::unique_lock lock(seat.mutex, std::try_to_lock); lock) {
-      // In a full book, only the first seats have a session.
-      const bool is_open = seat.session || open_session(seat, known_file());
+  size_t index = last_index < pool_.size() ? last_index : 0;
+  for (size_t tries = 0; tries < pool_.size() + kRetriesMax; ++tries) {
+    PooledSession& pooled = pool_[index];
+    if (std::unique_lock lock(pooled.mutex, std::try_to_lock); lock) {
+      // In a full book, only the first sessions of the pool are open.
+      const bool is_open = pooled.session || open_session(pooled, known_file());
       last_index = is_open ? index : 0;
       if (!is_open) return std::nullopt;
-      return LockedSeat{std::move(lock), &seat};
+      return LockedSession{std::move(lock), &pooled};
     }
-    index = (index + 1) % seats_.size();
-    if (tries >= seats_.size()) base::spin_pause();
+    index = (index + 1) % pool_.size();
+    if (tries >= pool_.size()) base::spin_pause();
   }
   return std::nullopt;
 }

@@ -23,16 +23,16 @@ using FilePtr = std::shared_ptr<AttachedFile>;
 
 class AttachedBook {
  public:
-  // No thread waits for anything while it has locked a seat.
-  struct alignas(64) Seat {
+  // No thread waits for anything while it has locked a session.
+  struct alignas(64) PooledSession {
     std::mutex mutex;
     FilePtr file;
     std::optional<Session> session;    // in `file`
     std::optional<CachedNames> names;  // in `file`
   };
-  struct LockedSeat {
+  struct LockedSession {
     std::unique_lock<std::mutex> lock;
-    Seat* seat = nullptr;
+    PooledSession* pooled = nullptr;
   };
 
   struct Identity {
@@ -51,10 +51,10 @@ class AttachedBook {
   // book has the name.
   Result<FilePtr> find_file();
   // Errors: those of Book::open_session().
-  Result<LockedSeat> take_seat(const FilePtr& file);
-  // Returns a seat in the file that was found last, if one is free within a few microseconds.
-  std::optional<LockedSeat> try_take_seat();
-  size_t index_of(const LockedSeat& taken) const { return taken.seat - seats_.data(); }
+  Result<LockedSession> take_session(const FilePtr& file);
+  // Returns a session in the file that was found last, if one is free within a few microseconds.
+  std::optional<LockedSession> try_take_session();
+  size_t index_of(const LockedSession& taken) const { return taken.pooled - pool_.data(); }
   // Returns the file that was found last, or null.
   FilePtr known_file();
   // Keeps the thread and the session that renew leases for as long as this file has the name, so
@@ -66,7 +66,7 @@ class AttachedBook {
 
  private:
   void replace_file(FilePtr next);
-  Result<void> open_session(Seat& seat, const FilePtr& file);
+  Result<void> open_session(PooledSession& pooled, const FilePtr& file);
 
   Identity identity_;
   const std::string directory_;
@@ -75,7 +75,7 @@ class AttachedBook {
   std::mutex mutex_;  // of the next two
   FilePtr file_;
   std::unique_ptr<api::Renewal> idle_renewal_;
-  std::vector<Seat> seats_;
+  std::vector<PooledSession> pool_;
 };
 
 }  // namespace casbook::client

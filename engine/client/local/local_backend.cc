@@ -42,40 +42,41 @@ Result<Receipt> commit_resolved(const PaymentRequest& request, Session& session)
 }
 
 // With a `refusal`, it only words that one.
-[[gnu::noinline]] Result<AnyAnswer> commit_with_lookups(AttachedBook::Seat& seat,
+[[gnu::noinline]] Result<AnyAnswer> commit_with_lookups(AttachedBook::PooledSession& pooled,
                                                         const AnyRequest& request,
                                                         const Error* refusal, bool& needs_search) {
-  LocalTransfer transfer(*seat.file, request);
-  FileView view(*seat.file, false, {});
+  LocalTransfer transfer(*pooled.file, request);
+  FileView view(*pooled.file, false, {});
   const auto resolved = transfer.resolve(view);
   needs_search = view.is_postponed();
   if (needs_search) return Code::backpressure;
   if (!resolved) return resolved.error();
-  return refusal ? transfer.explain(*refusal) : transfer.commit(*seat.session);
+  return refusal ? transfer.explain(*refusal) : transfer.commit(*pooled.session);
 }
 
 // It needs no stamp, because its request cannot end meanwhile.
-Result<AnyAnswer> commit_in_seat(AttachedBook::Seat& seat, const AnyRequest& request,
-                                 bool& needs_search) {
+Result<AnyAnswer> commit_in_session(AttachedBook::PooledSession& pooled, const AnyRequest& request,
+                                    bool& needs_search) {
   const Transfer* const single = std::get_if<Transfer>(&request);
-  const PaymentRequest* const resolved = single ? seat.names->try_resolve(*single) : nullptr;
-  if (!resolved) return commit_with_lookups(seat, request, nullptr, needs_search);
-  const Result<Receipt> receipt = commit_resolved(*resolved, *seat.session);
+  const PaymentRequest* const resolved = single ? pooled.names->try_resolve(*single) : nullptr;
+  if (!resolved) return commit_with_lookups(pooled, request, nullptr, needs_search);
+  const Result<Receipt> receipt = commit_resolved(*resolved, *pooled.session);
   if (receipt) return AnyAnswer(Paid{receipt->position, receipt->time_ms, receipt->replayed});
   const bool is_final = !may_depend_on_lookup(*resolved, receipt.error());
-  return commit_with_lookups(seat, request, is_final ? &receipt.error() : nullptr, needs_search);
+  return commit_with_lookups(pooled, request, is_final ? &receipt.error() : nullptr, needs_search);
 }
 
 Ended DirectCommitter::commit(Backend::Submission& sent) {
-  auto taken = is_one_of<Transfer, Linked>(sent.request) ? attached_.try_take_seat() : std::nullopt;
+  auto taken =
+      is_one_of<Transfer, Linked>(sent.request) ? attached_.try_take_session() : std::nullopt;
   if (!taken) return std::nullopt;
-  const api::Core& core = *taken->seat->file->core;
+  const api::Core& core = *taken->pooled->file->core;
   if (!api::check_leading(core) || !api::check_level(core, level_)) return std::nullopt;
   const int64_t began_ns = level_ == Level::memory ? 0 : base::monotonic_ns();
   bool needs_search = false;
-  Result<AnyAnswer> answer = commit_in_seat(*taken->seat, sent.request, needs_search);
+  Result<AnyAnswer> answer = commit_in_session(*taken->pooled, sent.request, needs_search);
   if (!answer) {
-    Ended ended = continue_refused(sent, taken->seat->file, answer.error());
+    Ended ended = continue_refused(sent, taken->pooled->file, answer.error());
     if (needs_search) sent.begun->step = Step::search;
     return ended;
   }
@@ -85,7 +86,7 @@ Ended DirectCommitter::commit(Backend::Submission& sent) {
     sent.is_kept =
         watcher_.try_keep(*taken, commitment, {*sent.tag, std::get<Paid>(*answer)}, *single);
   if (sent.is_kept) return std::nullopt;
-  const FilePtr file = taken->seat->file;
+  const FilePtr file = taken->pooled->file;
   taken.reset();
   if (!sent.tag && api::wait_unmeasured(core, commitment.awaited, level_,
                                         std::min(kDirectWaitMax, sent.timeout))) {

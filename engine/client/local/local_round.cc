@@ -186,10 +186,10 @@ api::CallOptions LocalRound::forwarding_of(const Request& request) const {
 template <class Commit>
 void LocalRound::commit_here(Request& request, Commit commit) {
   const auto given = api::check_level(*file_.core, level_for(request.asked, file_, setting_.level));
-  const auto taken = given ? setting_.attached.take_seat(setting_.file) : given.error();
+  const auto taken = given ? setting_.attached.take_session(setting_.file) : given.error();
   if (!taken) return fail_attempt(request, taken.error());
-  const auto stamp = api::stamp_session(*taken->seat->session, {request.stamp});
-  Result<AnyAnswer> result = commit(*taken->seat->session);
+  const auto stamp = api::stamp_session(*taken->pooled->session, {request.stamp});
+  Result<AnyAnswer> result = commit(*taken->pooled->session);
   if (result) request.add_doubt(begun_ns_);
   finish(request, std::move(result));
 }

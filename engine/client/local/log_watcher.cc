@@ -58,13 +58,13 @@ void LogWatcher::add(Requests requests) {
   wake();
 }
 
-bool LogWatcher::try_keep(const AttachedBook::LockedSeat& taken, const Commitment& commitment,
+bool LogWatcher::try_keep(const AttachedBook::LockedSession& taken, const Commitment& commitment,
                           const TaggedReceipt& receipt, const Transfer& transfer) {
   auto& [mutex, ring, is_closed] = rings_[attached_.index_of(taken)];
   std::unique_lock lock(mutex);
   const bool was_empty = !ring.file();
-  if (is_closed || (!was_empty && ring.file() != taken.seat->file)) return false;
-  ring.push(taken.seat->file, commitment, receipt, transfer);
+  if (is_closed || (!was_empty && ring.file() != taken.pooled->file)) return false;
+  ring.push(taken.pooled->file, commitment, receipt, transfer);
   lock.unlock();
   if (was_empty) wake();
   return true;

@@ -19,8 +19,8 @@ class LogWatcher {
   Result<void> start(AttemptListener& listener);
   void stop();
 
-  // Puts a transfer into the ring of its seat. Returns false if it has to take the slow path.
-  bool try_keep(const AttachedBook::LockedSeat& taken, const Commitment& commitment,
+  // Puts a transfer into the ring of its session. Returns false if it has to take the slow path.
+  bool try_keep(const AttachedBook::LockedSession& taken, const Commitment& commitment,
                 const TaggedReceipt& receipt, const Transfer& transfer);
   // Works like Backend::return_kept().
   void return_kept(bool is_last);

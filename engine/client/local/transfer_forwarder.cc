@@ -65,10 +65,10 @@ bool TransferForwarder::try_keep(const Backend::Submission& sent) {
   if (!is_on_follower_.load_relaxed() || !sent.tag || level_ == Level::memory ||
       sent.timeout <= kKeptDeadlineLead || !is_one_of<Transfer>(sent.request))
     return false;
-  const auto taken = attached_.try_take_seat();
+  const auto taken = attached_.try_take_session();
   if (!taken) return false;
-  const FilePtr& file = taken->seat->file;
-  const auto* const resolved = taken->seat->names->try_resolve(std::get<Transfer>(sent.request));
+  const FilePtr& file = taken->pooled->file;
+  const auto* const resolved = taken->pooled->names->try_resolve(std::get<Transfer>(sent.request));
   // Only a follower's book has no openings that a failover could drop.
   if (api::role_of(*file->core) != arena::ReplicaRole::following) return stop_keeping();
   if (!resolved) return false;

@@ -10,8 +10,8 @@ bool TurnWatcher::try_add(const RequestPtr& request) {
   const FilePtr file = attached_.known_file();
   if (!file) return false;
   uint32_t session = 0;
-  if (const auto taken = attached_.take_seat(file))
-    session = SessionAccess::impl_of(*taken->seat->session).place->writer.session();
+  if (const auto taken = attached_.take_session(file))
+    session = SessionAccess::impl_of(*taken->pooled->session).place->writer.session();
   else
     return false;
   const std::lock_guard lock(mutex_);

@@ -81,7 +81,7 @@ Ended DirectCommitter::commit(Backend::Submission& sent) {
     return ended;
   }
   if (level_ == Level::memory) return Resolved<AnyAnswer>{std::move(answer), Resolution::paid};
-  const Commitment commitment{find_awaited(core, answer), began_ns, sent.timeout};
+  const PendingReceipt commitment{find_awaited(core, answer), began_ns, sent.timeout};
   if (const auto* const single = std::get_if<Transfer>(&sent.request); single && sent.tag)
     sent.is_kept =
         watcher_.try_keep(*taken, commitment, {*sent.tag, std::get<Paid>(*answer)}, *single);

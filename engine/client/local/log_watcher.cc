@@ -58,8 +58,9 @@ void LogWatcher::add(Requests requests) {
   wake();
 }
 
-bool LogWatcher::try_keep(const AttachedBook::LockedSession& taken, const Commitment& commitment,
-                          const TaggedReceipt& receipt, const Transfer& transfer) {
+bool LogWatcher::try_keep(const AttachedBook::LockedSession& taken,
+                          const PendingReceipt& commitment, const TaggedReceipt& receipt,
+                          const Transfer& transfer) {
   auto& [mutex, ring, is_closed] = rings_[attached_.index_of(taken)];
   std::unique_lock lock(mutex);
   const bool was_empty = !ring.file();

@@ -20,7 +20,7 @@ class LogWatcher {
   void stop();
 
   // Puts a transfer into the ring of its session. Returns false if it has to take the slow path.
-  bool try_keep(const AttachedBook::LockedSession& taken, const Commitment& commitment,
+  bool try_keep(const AttachedBook::LockedSession& taken, const PendingReceipt& commitment,
                 const TaggedReceipt& receipt, const Transfer& transfer);
   // Works like Backend::return_kept().
   void return_kept(bool is_last);

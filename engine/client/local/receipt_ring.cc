@@ -4,7 +4,7 @@
 
 namespace casbook::client {
 
-RequestPtr Commitment::make_request(AnyRequest asked, AnyAnswer answer, FilePtr file) const {
+RequestPtr PendingReceipt::make_request(AnyRequest asked, AnyAnswer answer, FilePtr file) const {
   auto request = std::make_shared<Request>(std::move(asked), timeout, began_ns);
   request->last = {std::move(answer)};
   request->add_doubt(base::boot_clock_ns() - (base::monotonic_ns() - began_ns));
@@ -14,7 +14,7 @@ RequestPtr Commitment::make_request(AnyRequest asked, AnyAnswer answer, FilePtr 
   return request;
 }
 
-[[gnu::flatten]] void ReceiptRing::push(const FilePtr& file, const Commitment& commitment,
+[[gnu::flatten]] void ReceiptRing::push(const FilePtr& file, const PendingReceipt& commitment,
                                         const TaggedReceipt& receipt, const Transfer& transfer) {
   CASBOOK_ASSERT(!file_ || file_ == file);
   const size_t bytes = flat_size(transfer);

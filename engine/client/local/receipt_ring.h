@@ -10,7 +10,7 @@
 namespace casbook::client {
 
 // A transfer or a list that has been paid in memory.
-struct Commitment {
+struct PendingReceipt {
   Position awaited;
   int64_t began_ns = 0;
   std::chrono::milliseconds timeout{};
@@ -24,11 +24,11 @@ class ReceiptRing {
   // Returns null while the ring is empty.
   const FilePtr& file() const { return file_; }
   // Precondition of these two: the ring is not empty.
-  const Commitment& oldest() const { return entries_.front().commitment; }
+  const PendingReceipt& oldest() const { return entries_.front().commitment; }
   int64_t earliest_deadline_ns() const { return oldest().began_ns + bounded_ns(timeout_min_); }
 
   // Precondition: the ring is empty or has the same file.
-  void push(const FilePtr& file, const Commitment& commitment, const TaggedReceipt& receipt,
+  void push(const FilePtr& file, const PendingReceipt& commitment, const TaggedReceipt& receipt,
             const Transfer& transfer);
   // Removes the receipts up to that LSN.
   void take_reached(uint64_t lsn, std::vector<TaggedReceipt>& into);
@@ -36,7 +36,7 @@ class ReceiptRing {
 
  private:
   struct Entry {
-    Commitment commitment;
+    PendingReceipt commitment;
     TaggedReceipt receipt;
     size_t bytes;
   };

@@ -61,7 +61,7 @@ bool GatewayConnection::has_room(const GatewayRequest& request) const {
          (request.is_search ? kSentSearchesMax : kSentRequestsMax);
 }
 
-void GatewayConnection::send(Exchange&& exchange, const std::string& level) {
+void GatewayConnection::send(GatewayCall&& exchange, const std::string& level) {
   CASBOOK_ASSERT(login_.facts && exchange.done);
   if (options_.level != level) send_own({"CASBOOK.LEVEL", options_.level = level});
   const GatewayRequest& request = exchange.request;
@@ -96,9 +96,9 @@ void GatewayConnection::cancel_abandoned_waits() {
   }
 }
 
-std::vector<Exchange> GatewayConnection::take_unanswered() {
-  std::vector<Exchange> all;
-  for (Exchange& exchange : std::exchange(in_order_, {}))
+std::vector<GatewayCall> GatewayConnection::take_unanswered() {
+  std::vector<GatewayCall> all;
+  for (GatewayCall& exchange : std::exchange(in_order_, {}))
     if (exchange.done) all.push_back(std::move(exchange));
   for (auto& [tag, exchange] : std::exchange(tagged_, {})) all.push_back(std::move(exchange));
   return all;
@@ -152,7 +152,7 @@ Result<void> GatewayConnection::take_reply(RespValue& reply, Replies& replies) {
     waiting_count_ -= open.mapped().request.wait.count() != 0;
     replies.emplace_back(std::move(open.mapped()), std::move(reply.items[2]));
   } else {
-    Exchange exchange = std::move(in_order_.front());
+    GatewayCall exchange = std::move(in_order_.front());
     in_order_.pop_front();
     if (!exchange.done) return take_own_reply(exchange.request.words[0], reply);
     replies.emplace_back(std::move(exchange), std::move(reply));
@@ -202,7 +202,7 @@ Result<int64_t> GatewayConnection::flush() {
   }
   if (in_order_.empty()) return ping_ns;
   // Under a low rate, the requests that are sent again would time out behind those of before.
-  const Exchange& first = in_order_.front();
+  const GatewayCall& first = in_order_.front();
   if (in_order_.size() > kAbandonedBacklogMax && first.is_abandoned() &&
       in_order_[kAbandonedBacklogMax].is_abandoned() &&
       base::boot_clock_ns() > first.sent_ns + kBusyKeepAliveNs)

@@ -30,7 +30,7 @@ struct Login {
 
 class GatewayConnection {
  public:
-  using Replies = std::vector<std::pair<Exchange, RespValue>>;
+  using Replies = std::vector<std::pair<GatewayCall, RespValue>>;
 
   // The URL must outlive the object.
   GatewayConnection(arena::OsFile socket, GatewayPtr gateway, const GatewayUrl& url,
@@ -44,10 +44,10 @@ class GatewayConnection {
   bool is_busy() const { return !in_order_.empty() || tagged_.size() > waiting_count_; }
   bool has_room(const GatewayRequest& request) const;
   // Precondition: the login has ended.
-  void send(Exchange&& exchange, const std::string& level);
+  void send(GatewayCall&& exchange, const std::string& level);
   void set_stamp(Position stamp) { stamp_ = stamp; }
   void cancel_abandoned_waits();
-  std::vector<Exchange> take_unanswered();
+  std::vector<GatewayCall> take_unanswered();
 
   pollfd awaited_events() const;
   // After an error of these two, the connection must be closed. Errors: io_error, or another code
@@ -73,8 +73,8 @@ class GatewayConnection {
   Position stamp_;  // the latest position that this gateway has shown
   std::string output_;
   RespParser parser_;
-  std::deque<Exchange> in_order_;
-  std::map<int64_t, Exchange> tagged_;
+  std::deque<GatewayCall> in_order_;
+  std::map<int64_t, GatewayCall> tagged_;
   size_t waiting_count_ = 0;  // of tagged_
   int64_t last_tag_ = 0;
   int64_t silent_since_ns_ = 0;

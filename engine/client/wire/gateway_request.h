@@ -46,7 +46,7 @@ struct GatewayReply {
   GatewayPtr gateway{};
 };
 
-struct Exchange {
+struct GatewayCall {
   GatewayRequest request;
   std::function<void(GatewayReply&)> done{};
   // Once this is set, the request is not sent, and its wait is cancelled. `done` keeps it alive.

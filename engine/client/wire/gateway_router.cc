@@ -27,7 +27,7 @@ GatewayRouter::GatewayRouter(GatewayUrl url, const RouterOptions& options)
   CASBOOK_ASSERT(!url_.addresses.empty());
 }
 
-void GatewayRouter::send(Exchange exchange) {
+void GatewayRouter::send(GatewayCall exchange) {
   const GatewayRequest& request = exchange.request;
   const size_t group = request.slot ? groups_of_slots_[*request.slot] : request.group;
   Queue& queue = groups_[group % groups_.size()]->queues[static_cast<size_t>(request.lane)];
@@ -55,7 +55,7 @@ void GatewayRouter::send_queued(const GroupPtr& group, Lane lane) {
   if (!connection) return dial(group, lane);
   const std::string level = level_of(lane);
   for (; !queue.unsent.empty(); queue.unsent.pop_front()) {
-    Exchange& next = queue.unsent.front();
+    GatewayCall& next = queue.unsent.front();
     if (!connection->has_room(next.request)) break;
     if (next.is_abandoned())
       ended_.emplace_back(std::move(next.done), GatewayReply{Code::wait_cancelled});
@@ -164,7 +164,7 @@ void GatewayRouter::cancel_abandoned_waits() {
 }
 
 void GatewayRouter::fail_queued(Queue& queue, const Error& error, Verdict verdict) {
-  for (Exchange& exchange : std::exchange(queue.unsent, {}))
+  for (GatewayCall& exchange : std::exchange(queue.unsent, {}))
     ended_.emplace_back(std::move(exchange.done), GatewayReply{error, verdict});
   queue.dialing_since_ns = 0;
   due_ns_ = 0;
@@ -173,7 +173,7 @@ void GatewayRouter::fail_queued(Queue& queue, const Error& error, Verdict verdic
 void GatewayRouter::close(Connection& connection, const Error& cause) {
   const Error error = base::error_of(
       Code::io_error, connection.gateway()->name.text() + ": " + base::cause_of(cause));
-  for (Exchange& exchange : connection.take_unanswered())
+  for (GatewayCall& exchange : connection.take_unanswered())
     ended_.emplace_back(std::move(exchange.done),
                         GatewayReply{error, Verdict::repeat, exchange.request.is_change,
                                      connection.is_of_older_release(), exchange.sent_ns});

@@ -42,7 +42,7 @@ class GatewayRouter {
   // Returns whether the description still holds, except for the time at which the book has worked.
   bool is_described_by(const KnownBook& known) const;
   // Only advance() calls `done`.
-  void send(Exchange exchange);
+  void send(GatewayCall exchange);
   // Sends and receives. It first waits for work, until `until_ns` or until `wake` is readable.
   void advance(int64_t until_ns, int wake = -1);
   void cancel_abandoned_waits();
@@ -67,7 +67,7 @@ class GatewayRouter {
 
  private:
   struct Queue {
-    std::deque<Exchange> unsent;
+    std::deque<GatewayCall> unsent;
     int64_t dialing_since_ns = 0;
     int64_t next_dial_ns = 0;
     int64_t borrows_until_ns = 0;  // It uses another lane's connection, because it got none.
@@ -125,7 +125,7 @@ class GatewayRouter {
   std::vector<uint8_t> groups_of_slots_;
   uint64_t last_group_number_ = 0;
   std::list<Connection> connections_;
-  std::deque<std::pair<decltype(Exchange::done), GatewayReply>> ended_;
+  std::deque<std::pair<decltype(GatewayCall::done), GatewayReply>> ended_;
   int64_t due_ns_ = 0;
   int64_t outage_ns_ = kNever;  // when a gateway first failed after the last login
   int64_t next_refresh_ns_ = kNever;

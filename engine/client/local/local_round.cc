@@ -116,7 +116,7 @@ Position find_awaited(const api::Core& core, const Result<AnyAnswer>& answer) {
   return log::last_position(core.store);
 }
 
-void finish_in_file(const RoundSetting& setting, Request& request, Result<AnyAnswer> result) {
+void finish_in_file(const RoundContext& setting, Request& request, Result<AnyAnswer> result) {
   const bool is_lease_held = !result && result.error().code == Code::lease_held;
   request.last = make_attempt(std::move(result));
   request.step = Step::done;
@@ -148,7 +148,7 @@ void finish_forwarded(Request& request, const ForwardedAttempt& attempt, const R
   try_defer_refusal(attempt.is_current, request);
 }
 
-LocalRound::LocalRound(const RoundSetting& setting, api::Caller& caller,
+LocalRound::LocalRound(const RoundContext& setting, api::Caller& caller,
                        TransferForwarder& forwarder)
     : setting_(setting),
       file_(*setting.file),

@@ -18,7 +18,7 @@ namespace casbook::client {
 // The longest that an attempt waits for another host.
 constexpr std::chrono::milliseconds kRoundTimeout{2000};
 
-struct RoundSetting {
+struct RoundContext {
   Backend& backend;
   AttachedBook& attached;
   const FilePtr& file;
@@ -34,7 +34,7 @@ Level level_for(const AnyRequest& request, const AttachedFile& file, Level level
 // Returns the position that has to reach the level before the answer may be given.
 Position find_awaited(const api::Core& core, const Result<AnyAnswer>& answer);
 // These two set the result of an attempt, and the step in which it continues.
-void finish_in_file(const RoundSetting& setting, Request& request, Result<AnyAnswer> result);
+void finish_in_file(const RoundContext& setting, Request& request, Result<AnyAnswer> result);
 void fail_attempt(Request& request, const Error& error);
 
 struct ForwardedAttempt {
@@ -50,7 +50,7 @@ class TransferForwarder;
 
 class LocalRound {
  public:
-  LocalRound(const RoundSetting& setting, api::Caller& caller, TransferForwarder& forwarder);
+  LocalRound(const RoundContext& setting, api::Caller& caller, TransferForwarder& forwarder);
 
   bool is_forwarded() const { return is_forwarded_; }
   // Passes each request back to the backend as soon as its own step is over.
@@ -88,7 +88,7 @@ class LocalRound {
   std::chrono::milliseconds search_time(const Request& request) const;
   FileView make_view(const Request& request) const;
 
-  const RoundSetting setting_;
+  const RoundContext setting_;
   AttachedFile& file_;
   api::Caller& caller_;
   TransferForwarder& forwarder_;

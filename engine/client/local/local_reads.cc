@@ -3,8 +3,8 @@
 #include "api/history_client.h"
 #include "api/refusal.h"
 #include "book/accounts/reading.h"
+#include "client/calls/answer_views.h"
 #include "client/calls/resolution.h"
-#include "client/calls/views.h"
 #include "log/log_reader.h"
 #include "service/requests/hold_page.h"
 

@@ -2,8 +2,8 @@
 
 #include "base/clock.h"
 #include "base/older_ids.h"
+#include "client/calls/answer_views.h"
 #include "client/calls/resolution.h"
-#include "client/calls/views.h"
 #include "client/remote/remote_protocol.h"
 
 namespace casbook::client {

@@ -1,8 +1,8 @@
 // The client's answers, from the replies that docs/gateway.md describes.
 #include "client/remote/remote_protocol.h"
 
+#include "client/calls/answer_views.h"
 #include "client/calls/validation.h"
-#include "client/calls/views.h"
 
 namespace casbook::client {
 

@@ -12,7 +12,7 @@
 #include <jni.h>
 
 #include "java/answer_writer.h"
-#include "java/request_reader.h"
+#include "java/request_decoder.h"
 
 namespace casbook::java {
 namespace {
@@ -154,7 +154,7 @@ jbyteArray open_client(JNIEnv* env, jbyteArray array, jint size) {
   std::string book;
   client::ClientOptions options;
   copy_from_java(env, array, size, bytes);
-  RequestReader(bytes).read(book, options);
+  RequestDecoder(bytes).read(book, options);
   Result<Client> opened = Client::open(book, options);
   if (!opened) {
     AnswerWriter(bytes).write(0, opened.error());
@@ -171,7 +171,7 @@ jbyteArray submit(JNIEnv* env, jlong address, jlong tag, jbyteArray array, jint 
   client::AnyRequest& request = scratch.request;
   client::Timeout timeout;
   copy_from_java(env, array, size, bytes);
-  RequestReader(bytes).read(timeout, request);
+  RequestDecoder(bytes).read(timeout, request);
   const auto ended = run_with_enough_stack([&] {
     return std::bit_cast<Client*>(address)->submit(request, static_cast<uint64_t>(tag), timeout);
   });

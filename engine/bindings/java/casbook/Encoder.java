@@ -8,7 +8,7 @@ import java.util.Objects;
 import java.util.function.BiConsumer;
 
 /**
- * Writes a request for request_reader.h. Answers have the same format.
+ * Writes a request for request_decoder.h. Answers have the same format.
  *
  * <p>A number has 7 bits in each byte, lowest first, and the top bit says that another byte
  * follows. A text or a list begins with its length. An optional value begins with 1, or is only 0.

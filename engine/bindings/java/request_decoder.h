@@ -9,9 +9,9 @@
 namespace casbook::java {
 
 // Throws std::out_of_range if the bytes end early.
-class RequestReader {
+class RequestDecoder {
  public:
-  explicit RequestReader(std::string_view bytes) : rest_(bytes) {}
+  explicit RequestDecoder(std::string_view bytes) : rest_(bytes) {}
 
   template <class... Fields>
   void read(Fields&... fields) {

@@ -11,7 +11,7 @@
 
 #include <jni.h>
 
-#include "java/answer_writer.h"
+#include "java/answer_encoder.h"
 #include "java/request_decoder.h"
 
 namespace casbook::java {
@@ -157,11 +157,11 @@ jbyteArray open_client(JNIEnv* env, jbyteArray array, jint size) {
   RequestDecoder(bytes).read(book, options);
   Result<Client> opened = Client::open(book, options);
   if (!opened) {
-    AnswerWriter(bytes).write(0, opened.error());
+    AnswerEncoder(bytes).write(0, opened.error());
     return copy_to_java(env, bytes);
   }
   auto owned = std::make_unique<Client>(std::move(*opened));
-  AnswerWriter(bytes).write(std::bit_cast<jlong>(owned.release()));
+  AnswerEncoder(bytes).write(std::bit_cast<jlong>(owned.release()));
   return copy_to_java(env, bytes, array, size);
 }
 
@@ -180,7 +180,7 @@ jbyteArray submit(JNIEnv* env, jlong address, jlong tag, jbyteArray array, jint 
     std::string().swap(bytes);
   }
   if (!ended) return nullptr;
-  AnswerWriter(bytes).write(*ended);
+  AnswerEncoder(bytes).write(*ended);
   return copy_to_java(env, bytes, array, size);
 }
 
@@ -191,14 +191,14 @@ jbyteArray submit_loss_wait(JNIEnv* env, jlong address, jlong tag, jlong lease) 
   });
   if (!ended) return nullptr;
   std::string bytes;
-  AnswerWriter(bytes).write(*ended);
+  AnswerEncoder(bytes).write(*ended);
   return copy_to_java(env, bytes);
 }
 
 jbyteArray collect(JNIEnv* env, jlong address, jlong wait_ms) {
   const std::chrono::milliseconds wait(wait_ms);
   std::string bytes;
-  AnswerWriter(bytes).write(std::bit_cast<Client*>(address)->collect(wait, kCollectedCountMax));
+  AnswerEncoder(bytes).write(std::bit_cast<Client*>(address)->collect(wait, kCollectedCountMax));
   return copy_to_java(env, bytes);
 }
 

@@ -12,7 +12,7 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 import java.util.function.Function;
 
-/** Reads what answer_writer.h writes, in the format of {@link Encoder}. */
+/** Reads what answer_encoder.h writes, in the format of {@link Encoder}. */
 final class Decoder {
   private final byte[] bytes;
   private int offset;

@@ -15,7 +15,7 @@ import java.util.OptionalInt;
  */
 public record Failure(Code code, String message, boolean recorded, boolean replayed, long position,
     OptionalInt posting, OptionalInt payment) {
-  // Ends the message of an unresolved request that must not be retried, as in answer_writer.h. A
+  // Ends the message of an unresolved request that must not be retried, as in answer_encoder.h. A
   // further component, here or in Unresolved, would break the record patterns of existing programs.
   static final String RETRY_USELESS = "; a retry cannot help";
 

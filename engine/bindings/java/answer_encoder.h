@@ -7,10 +7,10 @@
 
 namespace casbook::java {
 
-class AnswerWriter {
+class AnswerEncoder {
  public:
   // Replaces the content of `bytes`.
-  explicit AnswerWriter(std::string& bytes) : bytes_(bytes) { bytes_.clear(); }
+  explicit AnswerEncoder(std::string& bytes) : bytes_(bytes) { bytes_.clear(); }
 
   template <class... Fields>
   void write(const Fields&... fields) {

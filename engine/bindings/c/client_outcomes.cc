@@ -50,9 +50,9 @@ void describe_paid(const client::Paid& paid, casbook_outcome& into) {
 const int64_t* point_to(const std::optional<Amount>& amount) { return amount ? &*amount : nullptr; }
 
 // Owns an answer of the client, and the views of C that point into it.
-class StoredAnswer {
+class OwnedAnswer {
  public:
-  explicit StoredAnswer(client::AnyAnswer answer) : answer_(std::move(answer)) {}
+  explicit OwnedAnswer(client::AnyAnswer answer) : answer_(std::move(answer)) {}
 
   // Leaves `into` unchanged if it throws.
   void describe(casbook_outcome& into) {
@@ -203,7 +203,7 @@ void describe_answer(client::AnyAnswer&& answer, casbook_outcome& into) {
   if (const auto* const paid = std::get_if<client::Paid>(&answer))
     return describe_paid(*paid, into);
   if (!std::holds_alternative<client::Done>(answer)) {
-    auto stored = std::make_unique<StoredAnswer>(std::move(answer));
+    auto stored = std::make_unique<OwnedAnswer>(std::move(answer));
     stored->describe(into);
     into.storage = stored.release();
   }
@@ -238,7 +238,7 @@ void describe_current_exception(casbook_outcome& into) noexcept {
 
 extern "C" CASBOOK_EXPORT void casbook_outcome_free(casbook_outcome* outcome) {
   if (!outcome || !has_valid_size(*outcome)) return;
-  delete static_cast<StoredAnswer*>(outcome->storage);
+  delete static_cast<OwnedAnswer*>(outcome->storage);
   outcome->count = 0;
   outcome->linked = nullptr;
   outcome->holds = nullptr;

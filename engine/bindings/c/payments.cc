@@ -69,7 +69,7 @@ struct ListUntil {
   }
 };
 
-struct PaymentList : ListUntil {
+struct PaymentArray : ListUntil {
   std::vector<Payment> payments;
 };
 
@@ -77,8 +77,8 @@ struct RequestList : ListUntil {
   std::vector<PaymentRequest> requests;
 };
 
-PaymentList list_of(casbook_session* session, const casbook_payment* payments, uint32_t count) {
-  PaymentList list;
+PaymentArray list_of(casbook_session* session, const casbook_payment* payments, uint32_t count) {
+  PaymentArray list;
   list.payments.reserve(count);
   for (uint32_t i = 0; i < count; ++i) {
     const casbook_payment asked = take(payments, "payments", i);
@@ -145,7 +145,7 @@ CASBOOK_EXPORT int casbook_pay(casbook_session* session, const casbook_payment* 
 CASBOOK_EXPORT int casbook_pay_linked(casbook_session* session, const casbook_payment* payments,
                                       uint32_t count, casbook_receipt* receipts) {
   return send_linked(count, "payments", receipts, [&] {
-    const PaymentList list = list_of(session, payments, count);
+    const PaymentArray list = list_of(session, payments, count);
     return session->session.pay_linked(list.payments, list.until);
   });
 }
@@ -181,7 +181,7 @@ CASBOOK_EXPORT int casbook_pay_batch(casbook_session* session, const casbook_pay
       out.put({.code = CASBOOK_OUTCOME_UNKNOWN, .posting = -1}, i);
     if (session) throw_if_forked(*session->book);
     if (count == 0) return;
-    const PaymentList list = list_of(session, payments, count);
+    const PaymentArray list = list_of(session, payments, count);
     std::vector<Result<Receipt>> paid(count, Code::outcome_unknown);
     session->session.pay_batch(list.payments, paid, list.until);
     for (uint32_t i = 0; i < count; ++i) out.put(result_for_c(paid[i]), i);

@@ -11,9 +11,9 @@ void free_lease(PyObject* capsule) {
 }
 
 // The arguments of each class are in the order of its fields in answers.py.
-class Converter {
+class AnswerConverter {
  public:
-  explicit Converter(const Package& package) : package_(package) {}
+  explicit AnswerConverter(const Package& package) : package_(package) {}
 
   template <class... Values>
   Object call(const Object& function, const Values&... values) const {
@@ -137,7 +137,7 @@ Retry advise_retry(const Outcome& outcome) {
 }  // namespace
 
 Object deliver_outcome(const Package& package, const Outcome& outcome) {
-  const Converter converter(package);
+  const AnswerConverter converter(package);
   if (outcome) return converter.convert(*outcome);
   const Error& error = outcome.error();
   const bool is_declined = outcome.resolution == client::Resolution::declined;
@@ -154,8 +154,9 @@ Object deliver_outcome(const Package& package, const Outcome& outcome) {
 }
 
 void raise_opening_error(const Package& package, const Error& error) {
-  raise_exception(Converter(package).call(package.bridge.attribute("opening_error"),
-                                          static_cast<uint32_t>(error.code), error.message()));
+  raise_exception(AnswerConverter(package).call(package.bridge.attribute("opening_error"),
+                                                static_cast<uint32_t>(error.code),
+                                                error.message()));
 }
 
 }  // namespace casbook::python

@@ -2,7 +2,7 @@
 
 #include "base/error.h"
 #include "book/ids/retry_id.h"
-#include "files/forecast/dry_book.h"
+#include "files/forecast/dry_run_book.h"
 #include "files/plan/id_uses.h"
 #include "files/sending/apply_worker.h"
 #include "service/requests/commit_request.h"
@@ -11,7 +11,7 @@ namespace casbook::files {
 
 namespace {
 
-// Answers the ids of each step, and passes the steps whose ids are new to the DryBook.
+// Answers the ids of each step, and passes the steps whose ids are new to the DryRunBook.
 class Forecaster {
  public:
   Forecaster(const Plan& plan, service::LedgerService& book,
@@ -198,8 +198,8 @@ class Forecaster {
 
   const Plan& plan_;
   service::LedgerService& book_;
-  const std::unique_ptr<DrySource> source_;
-  DryBook dry_;
+  const std::unique_ptr<DryRunSource> source_;
+  DryRunBook dry_;
   const StepSink& sink_;
   SpoolMap ids_;  // {content, code or kNotKept, line}
   Forecast forecast_;

@@ -1,7 +1,7 @@
-#include "files/forecast/dry_source.h"
+#include "files/forecast/dry_run_source.h"
 
 #include "api/retry_search.h"
-#include "files/forecast/dry_book.h"
+#include "files/forecast/dry_run_book.h"
 #include "files/plan/id_uses.h"
 
 namespace casbook::files {
@@ -23,7 +23,7 @@ Error repeat_refusal(Code code, const Payment& payment) {
 
 }  // namespace
 
-Result<void> DrySource::read_answers(const Plan& plan) {
+Result<void> DryRunSource::read_answers(const Plan& plan) {
   std::vector<PaymentId> ids;
   auto read = read_steps(plan, [&](const Step& step) {
     for (const PlannedRow& row : step.rows)
@@ -34,7 +34,7 @@ Result<void> DrySource::read_answers(const Plan& plan) {
   return read ? keep_answers(ids) : read;
 }
 
-book::AccountState DrySource::read_account(uint32_t index) {
+book::AccountState DryRunSource::read_account(uint32_t index) {
   const auto account = book_.recall_account({index, 0});
   if (!account) return {};
   const AccountInfo& info = account->info;
@@ -47,7 +47,7 @@ book::AccountState DrySource::read_account(uint32_t index) {
   return state;
 }
 
-Result<book::HoldCell> DrySource::recall_hold(const PaymentId& id) {
+Result<book::HoldCell> DryRunSource::recall_hold(const PaymentId& id) {
   const auto hold = book_.hold(id);
   if (!hold && hold.error().code == Code::hold_missing) return book::HoldCell{};
   if (!hold) return hold.error();
@@ -59,7 +59,7 @@ Result<book::HoldCell> DrySource::recall_hold(const PaymentId& id) {
   return cell;
 }
 
-Result<std::deque<PaymentId>> DrySource::list_due_holds(uint32_t account) {
+Result<std::deque<PaymentId>> DryRunSource::list_due_holds(uint32_t account) {
   std::deque<PaymentId> due;
   const auto reading = book_.recall_account({account, 0});
   if (!reading || reading->balance.held == 0) return due;
@@ -70,7 +70,7 @@ Result<std::deque<PaymentId>> DrySource::list_due_holds(uint32_t account) {
   return due;
 }
 
-Result<PaymentInfo> DrySource::find_original(const Refund& refund) {
+Result<PaymentInfo> DryRunSource::find_original(const Refund& refund) {
   const auto found = api::find_order(book_, {refund.of});
   if (!found) return found.error();
   if (auto refundable = book::check_refundable(found->payment); !refundable)
@@ -78,15 +78,15 @@ Result<PaymentInfo> DrySource::find_original(const Refund& refund) {
   return found->payment;
 }
 
-Result<book::Refunded> DrySource::find_refunded(const PaymentInfo& original) {
+Result<book::Refunded> DryRunSource::find_refunded(const PaymentInfo& original) {
   const auto report = book_.report_payment({original.id, original.position});
   if (!report) return report.error();
   return report->refunded ? Result(*report->refunded) : book::refunds_forgotten();
 }
 
-Result<std::optional<book::IdAnswer>> DrySource::find_answer(const book::Compound& request,
-                                                             size_t index,
-                                                             const book::HoldCell& hold) {
+Result<std::optional<book::IdAnswer>> DryRunSource::find_answer(const book::Compound& request,
+                                                                size_t index,
+                                                                const book::HoldCell& hold) {
   const Payment& payment = request.payments[index];
   const auto kept = answers_.find(key_of(payment.id()));
   if (!kept) return kept.error();
@@ -107,8 +107,8 @@ Result<std::optional<book::IdAnswer>> DrySource::find_answer(const book::Compoun
                                       .content = is_same ? content : ~content});
 }
 
-Result<Receipt> DrySource::answer_again(const book::SentPayment& sent,
-                                        const book::IdAnswer& answer) {
+Result<Receipt> DryRunSource::answer_again(const book::SentPayment& sent,
+                                           const book::IdAnswer& answer) {
   if (answer.content == sent.content && answer.code == 0) return Receipt{};
   if (answer.content == sent.content)
     return repeat_refusal(static_cast<Code>(answer.code), sent.payment);
@@ -119,7 +119,7 @@ Result<Receipt> DrySource::answer_again(const book::SentPayment& sent,
   return conflict;
 }
 
-Result<void> DrySource::keep_answers(std::span<const PaymentId> ids) {
+Result<void> DryRunSource::keep_answers(std::span<const PaymentId> ids) {
   const auto answers = book_.find_answers(ids);
   if (!answers) return answers.error();
   for (size_t i = 0; i < ids.size(); ++i) {

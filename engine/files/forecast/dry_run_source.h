@@ -12,10 +12,10 @@
 namespace casbook::files {
 
 // It reads through the ledger service. A subclass adds what only the tables of a local book show.
-class DrySource {
+class DryRunSource {
  public:
-  explicit DrySource(service::LedgerService& book) : book_(book) {}
-  virtual ~DrySource() = default;
+  explicit DryRunSource(service::LedgerService& book) : book_(book) {}
+  virtual ~DryRunSource() = default;
 
   // Reads the answers to the plan's IDs at once.
   virtual Result<void> read_answers(const Plan& plan);
@@ -56,6 +56,6 @@ book::HoldCell make_hold_cell(const PaymentId& id, const SpoolMap::Value& words)
 void set_dry_limits(book::AccountState& state, const AccountLimits& limits);
 
 // `book` must outlive the result.
-std::unique_ptr<DrySource> open_dry_source(service::LedgerService& book);
+std::unique_ptr<DryRunSource> open_dry_source(service::LedgerService& book);
 
 }  // namespace casbook::files

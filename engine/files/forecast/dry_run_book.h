@@ -6,7 +6,7 @@
 
 #include "book/pay/refunds.h"
 #include "book/pay/request_plan.h"
-#include "files/forecast/dry_source.h"
+#include "files/forecast/dry_run_source.h"
 #include "files/formats/spool.h"
 #include "files/plan/apply_step.h"
 
@@ -16,7 +16,7 @@ namespace casbook::files {
 // temporary files, so memory does not grow with the number of rows.
 
 // Errors of all calls: io_error.
-class DryPayments {
+class DryRunPayments {
  public:
   Result<void> put(const Payment& payment, PaymentKind kind);
   Result<void> put_refusal(const PaymentId& id);
@@ -34,10 +34,10 @@ class DryPayments {
 };
 
 // NOLINTNEXTLINE(cppcoreguidelines-virtual-class-destructor): the class is final
-class DryBook final : book::PlanSource {
+class DryRunBook final : book::PlanSource {
  public:
-  DryBook(const Plan& plan, service::LedgerService& book, DrySource& source,
-          std::span<const AccountOptions> opening);
+  DryRunBook(const Plan& plan, service::LedgerService& book, DryRunSource& source,
+             std::span<const AccountOptions> opening);
 
   // Also finds the accounts that the run would open.
   Result<Account> find_account(const AccountId& id) const;
@@ -68,7 +68,7 @@ class DryBook final : book::PlanSource {
 
   const Plan& plan_;
   service::LedgerService& book_;
-  DrySource& source_;
+  DryRunSource& source_;
   const std::span<const AccountOptions> opening_;
   const int64_t age_ms_;
   std::unordered_map<uint32_t, book::AccountState> accounts_;
@@ -76,7 +76,7 @@ class DryBook final : book::PlanSource {
   SpoolMap holds_;                                                 // as make_hold_cell() takes them
   SpoolMap captured_;                                              // of those holds
   book::RequestPlan request_plan_;
-  DryPayments payments_;
+  DryRunPayments payments_;
 };
 
 }  // namespace casbook::files

@@ -1,19 +1,19 @@
-// The DrySource of a book on this host, which reads the book's own tables.
+// The DryRunSource of a book on this host, which reads the book's own tables.
 #include "api/book_impl.h"
 #include "book/accounts/accounts.h"
 #include "book/ids/long_ids.h"
 #include "book/pay/pay.h"
 #include "book/pay/refunded_sums.h"
-#include "files/forecast/dry_source.h"
+#include "files/forecast/dry_run_source.h"
 
 namespace casbook::files {
 
 namespace {
 
-class LocalDrySource final : public DrySource {
+class LocalDryRunSource final : public DryRunSource {
  public:
-  explicit LocalDrySource(service::LedgerService& book)
-      : DrySource(book),
+  explicit LocalDryRunSource(service::LedgerService& book)
+      : DryRunSource(book),
         core_(BookAccess::core_of(*book.local())),
         hold_table_(core_->store, core_->tables),
         slots_(core_->store, core_->tables),
@@ -41,7 +41,7 @@ class LocalDrySource final : public DrySource {
   }
 
   Result<PaymentInfo> find_original(const Refund& refund) override {
-    const auto found = DrySource::find_original(refund);
+    const auto found = DryRunSource::find_original(refund);
     if (!found) return found.error();
     return book::find_original(core_->store, core_->tables, core_->ids, {found->id, {}, *found});
   }
@@ -116,8 +116,9 @@ class LocalDrySource final : public DrySource {
 
 }  // namespace
 
-std::unique_ptr<DrySource> open_dry_source(service::LedgerService& book) {
-  return book.local() ? std::make_unique<LocalDrySource>(book) : std::make_unique<DrySource>(book);
+std::unique_ptr<DryRunSource> open_dry_source(service::LedgerService& book) {
+  return book.local() ? std::make_unique<LocalDryRunSource>(book)
+                      : std::make_unique<DryRunSource>(book);
 }
 
 }  // namespace casbook::files

@@ -1,4 +1,4 @@
-#include "files/forecast/dry_book.h"
+#include "files/forecast/dry_run_book.h"
 
 #include <map>
 
@@ -23,7 +23,7 @@ constexpr uint32_t kDryCell = 1;                    // any index but 0, which me
 
 }  // namespace
 
-Result<void> DryPayments::put(const Payment& payment, PaymentKind kind) {
+Result<void> DryRunPayments::put(const Payment& payment, PaymentKind kind) {
   const auto postings = book::postings_of(payment);
   for (uint32_t i = 0; i < postings.size(); ++i) {
     const Posting& posting = postings[i];
@@ -35,9 +35,9 @@ Result<void> DryPayments::put(const Payment& payment, PaymentKind kind) {
   return heads_.put(key_of(payment.id()), {1, static_cast<uint64_t>(kind), postings.size()});
 }
 
-Result<void> DryPayments::put_refusal(const PaymentId& id) { return heads_.put(key_of(id), {}); }
+Result<void> DryRunPayments::put_refusal(const PaymentId& id) { return heads_.put(key_of(id), {}); }
 
-Result<std::optional<PaymentInfo>> DryPayments::find(const PaymentId& id) {
+Result<std::optional<PaymentInfo>> DryRunPayments::find(const PaymentId& id) {
   const auto head = heads_.find(key_of(id));
   if (!head) return head.error();
   if (!*head) return std::optional<PaymentInfo>();
@@ -60,14 +60,14 @@ Result<std::optional<PaymentInfo>> DryPayments::find(const PaymentId& id) {
   return std::optional(payment);
 }
 
-Result<void> DryPayments::put_refunded(const PaymentInfo& original, const book::Refunded& sums) {
+Result<void> DryRunPayments::put_refunded(const PaymentInfo& original, const book::Refunded& sums) {
   for (uint32_t i = 0; i < original.posting_count; ++i)
     if (auto put = sums_.put(sum_key(original, i), {static_cast<uint64_t>(sums[i])}); !put)
       return put;
   return {};
 }
 
-Result<std::optional<book::Refunded>> DryPayments::find_refunded(const PaymentInfo& original) {
+Result<std::optional<book::Refunded>> DryRunPayments::find_refunded(const PaymentInfo& original) {
   book::Refunded sums{};
   for (uint32_t i = 0; i < original.posting_count; ++i) {
     const auto sum = sums_.find(sum_key(original, i));
@@ -93,17 +93,17 @@ book::HoldCell make_hold_cell(const PaymentId& id, const SpoolMap::Value& words)
   return hold;
 }
 
-DryBook::DryBook(const Plan& plan, service::LedgerService& book, DrySource& source,
-                 std::span<const AccountOptions> opening)
+DryRunBook::DryRunBook(const Plan& plan, service::LedgerService& book, DryRunSource& source,
+                       std::span<const AccountOptions> opening)
     : plan_(plan), book_(book), source_(source), opening_(opening), age_ms_(source.age_ms()) {}
 
-Result<Account> DryBook::find_account(const AccountId& id) const {
+Result<Account> DryRunBook::find_account(const AccountId& id) const {
   const auto place = plan_.new_account_places.find(id.value);
   if (opening_.empty() || place == plan_.new_account_places.end()) return book_.find_account(id);
   return Account{kLastNewIndex - place->second, 0};
 }
 
-book::AccountState& DryBook::find_state(uint32_t index) {
+book::AccountState& DryRunBook::find_state(uint32_t index) {
   const auto [entry, is_new] = accounts_.try_emplace(index);
   book::AccountState& state = entry->second;
   if (!is_new) return state;
@@ -117,7 +117,7 @@ book::AccountState& DryBook::find_state(uint32_t index) {
   return state;
 }
 
-Result<book::HoldCell> DryBook::find_hold(const PaymentId& id) {
+Result<book::HoldCell> DryRunBook::find_hold(const PaymentId& id) {
   const auto own = holds_.find(key_of(id));
   if (!own) return own.error();
   if (!*own) return source_.recall_hold(id);
@@ -128,7 +128,7 @@ Result<book::HoldCell> DryBook::find_hold(const PaymentId& id) {
   return hold;
 }
 
-Result<void> DryBook::put_hold(const book::HoldCell& hold) {
+Result<void> DryRunBook::put_hold(const book::HoldCell& hold) {
   const uint64_t* const words = hold.image.value;
   const std::string key = key_of(hold.id());
   if (hold.captured() != 0)
@@ -137,7 +137,7 @@ Result<void> DryBook::put_hold(const book::HoldCell& hold) {
                     {words[book::kHoldInfo], words[book::kHoldAmount], words[book::kHoldContent]});
 }
 
-Result<void> DryBook::return_hold(const book::HoldCell& hold, HoldState state) {
+Result<void> DryRunBook::return_hold(const book::HoldCell& hold, HoldState state) {
   book::AccountState& account = find_state(hold.account());
   if (auto fits = book::judge_return(hold, account.available); !fits) return fits;
   account.available += hold.held();
@@ -147,7 +147,7 @@ Result<void> DryBook::return_hold(const book::HoldCell& hold, HoldState state) {
   return put_hold(ended);
 }
 
-Result<bool> DryBook::void_hold(const PaymentId& id) {
+Result<bool> DryRunBook::void_hold(const PaymentId& id) {
   const auto hold = find_hold(id);
   if (!hold) return hold.error();
   if (auto allowed = book::judge_void(*hold, id); !allowed) return allowed.error();
@@ -160,7 +160,7 @@ Result<bool> DryBook::void_hold(const PaymentId& id) {
 
 // Like the book, ends a due hold only when a payment needs its money: until then it does not count
 // towards the account's ceiling.
-Result<bool> DryBook::expire_first_due(uint32_t account) {
+Result<bool> DryRunBook::expire_first_due(uint32_t account) {
   const auto [entry, is_new] = due_holds_.try_emplace(account);
   std::deque<PaymentId>& due = entry->second;
   if (is_new) {
@@ -178,7 +178,7 @@ Result<bool> DryBook::expire_first_due(uint32_t account) {
   return false;
 }
 
-Result<book::HoldCell> DryBook::read_hold(const book::PlannedPayment& step) {
+Result<book::HoldCell> DryRunBook::read_hold(const book::PlannedPayment& step) {
   const PaymentId& id = step.terms->related;
   auto hold = find_hold(id);
   if (!hold || !hold->is_due(age_ms_)) return hold;
@@ -186,11 +186,11 @@ Result<book::HoldCell> DryBook::read_hold(const book::PlannedPayment& step) {
   return find_hold(id);
 }
 
-uint32_t DryBook::read_ledger(uint32_t account) {
+uint32_t DryRunBook::read_ledger(uint32_t account) {
   return find_state(account).traits & book::kLedgerMask;
 }
 
-Result<PaymentInfo> DryBook::read_original(const Refund& refund) {
+Result<PaymentInfo> DryRunBook::read_original(const Refund& refund) {
   const auto own = payments_.find(refund.of);
   if (!own) return own.error();
   if (*own && (*own)->executed) {
@@ -203,7 +203,7 @@ Result<PaymentInfo> DryBook::read_original(const Refund& refund) {
   return original;
 }
 
-Result<void> DryBook::read_refunds(book::PlannedRefunds& refunds) {
+Result<void> DryRunBook::read_refunds(book::PlannedRefunds& refunds) {
   const auto own = payments_.find_refunded(refunds.original);
   if (!own) return own.error();
   const bool is_row = refunds.original.position == Position{};
@@ -214,7 +214,7 @@ Result<void> DryBook::read_refunds(book::PlannedRefunds& refunds) {
   return {};
 }
 
-Result<void> DryBook::move_money(const book::Compound& request) {
+Result<void> DryRunBook::move_money(const book::Compound& request) {
   const auto payments = request_plan_.payments();
   std::map<uint32_t, book::RunningAccount> running;
   const auto find = [&](uint32_t index) -> book::RunningAccount& {
@@ -245,7 +245,7 @@ Result<void> DryBook::move_money(const book::Compound& request) {
   return {};
 }
 
-Result<void> DryBook::remember(const book::Compound& request) {
+Result<void> DryRunBook::remember(const book::Compound& request) {
   for (const book::PlannedHold& hold : request_plan_.holds())
     if (auto kept = put_hold(hold.after); !kept) return kept;
   for (const book::PlannedRefunds& refunds : request_plan_.refunds())
@@ -263,7 +263,7 @@ Result<void> DryBook::remember(const book::Compound& request) {
   return kept;
 }
 
-Result<void> DryBook::execute(const book::Compound& request) {
+Result<void> DryRunBook::execute(const book::Compound& request) {
   Result<void> done = request_plan_.make(request, *this);
   for (size_t p = 0; p < request.payments.size(); ++p) {
     const auto admitted = source_.admit(request_plan_.payments()[p].payment());

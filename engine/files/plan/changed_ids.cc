@@ -13,7 +13,7 @@ constexpr std::string_view kDigits = "0123456789";
 constexpr size_t kDigitsKept = 15;  // of a number, by spreadsheets
 
 // The appearance of an ID. The first four values are in the order in which they are reported.
-enum class Look {
+enum class IdShape {
   error_value,
   shortened,
   with_zero_decimals,
@@ -22,7 +22,7 @@ enum class Look {
   long_number,
   ordinary
 };
-constexpr size_t kLooks = static_cast<size_t>(Look::ordinary) + 1;
+constexpr size_t kIdShapeCount = static_cast<size_t>(IdShape::ordinary) + 1;
 
 constexpr const char* kCauses[] = {
     "is a spreadsheet's error value",
@@ -66,33 +66,33 @@ bool is_exponent(std::string_view text, size_t decimals) {
   return digits > 1 ? has_sign || decimals > 0 : !has_sign && decimals >= 4;
 }
 
-Look look_at_text(std::string_view text) {
-  if (is_error_value(text)) return Look::error_value;
+IdShape look_at_text(std::string_view text) {
+  if (is_error_value(text)) return IdShape::error_value;
   const std::string_view whole = take_digits(text);
   const bool has_point = text.starts_with('.') || text.starts_with(',');
-  if (whole.empty() || (whole.size() > 1 && whole[0] == '0')) return Look::ordinary;
+  if (whole.empty() || (whole.size() > 1 && whole[0] == '0')) return IdShape::ordinary;
   if (has_point) text.remove_prefix(1);
   const std::string_view decimals = has_point ? take_digits(text) : std::string_view();
-  if (has_point && decimals.empty()) return Look::ordinary;
+  if (has_point && decimals.empty()) return IdShape::ordinary;
   if (has_point && text.empty())
-    return is_zeros(decimals) ? Look::with_zero_decimals : Look::with_decimals;
+    return is_zeros(decimals) ? IdShape::with_zero_decimals : IdShape::with_decimals;
   const bool is_short = whole.size() == 1 && is_exponent(text, decimals.size());
-  return is_short ? Look::shortened : Look::ordinary;
+  return is_short ? IdShape::shortened : IdShape::ordinary;
 }
 
 // A time in milliseconds that is written in nanoseconds has 13 digits before its zeros, not 15.
-Look look_at_number(std::string_view digits) {
-  if (digits.size() <= kDigitsKept) return Look::ordinary;
-  if (!is_zeros(digits.substr(kDigitsKept))) return Look::long_number;
-  return digits[kDigitsKept - 1] == '0' ? Look::ordinary : Look::cut_to_zeros;
+IdShape look_at_number(std::string_view digits) {
+  if (digits.size() <= kDigitsKept) return IdShape::ordinary;
+  if (!is_zeros(digits.substr(kDigitsKept))) return IdShape::long_number;
+  return digits[kDigitsKept - 1] == '0' ? IdShape::ordinary : IdShape::cut_to_zeros;
 }
 
-Look look_at(const ExternalId& id) {
+IdShape look_at(const ExternalId& id) {
   if (id.kind() == ExternalId::Kind::text) return look_at_text(id.text());
-  return id.kind() == ExternalId::Kind::number ? look_at_number(id.text()) : Look::ordinary;
+  return id.kind() == ExternalId::Kind::number ? look_at_number(id.text()) : IdShape::ordinary;
 }
 
-Error changed(uint64_t line, const char* column, const ExternalId& id, Look look) {
+Error changed(uint64_t line, const char* column, const ExternalId& id, IdShape look) {
   return {.code = Code::bad_argument,
           .detail = "line " + std::to_string(line) + ", column " + column + ": " +
                     base::quoted(id.text()) + " " + kCauses[static_cast<size_t>(look)] +
@@ -108,16 +108,16 @@ class ChangedIds::IdColumn {
   // Counts up to `zeros_per_id` zeros of each ID. Six in total occur by chance once in a million.
   explicit IdColumn(size_t zeros_per_id) : zeros_per_id_(zeros_per_id) {}
 
-  void add(uint64_t line, const char* column, const ExternalId& id, Look look) {
+  void add(uint64_t line, const char* column, const ExternalId& id, IdShape look) {
     if (!has(look)) first_[static_cast<size_t>(look)] = {line, column, id};
-    if (look != Look::cut_to_zeros || zeros_ >= kZerosMin) return;
+    if (look != IdShape::cut_to_zeros || zeros_ >= kZerosMin) return;
     zeros_ += std::min(id.text().size() - kDigitsKept, zeros_per_id_);
     counted_.push_back(id);
   }
   bool has_counted(const ExternalId& id) const { return std::ranges::count(counted_, id) != 0; }
   Result<void> check() const {
-    const Look look = judge();
-    if (look == Look::ordinary) return {};
+    const IdShape look = judge();
+    if (look == IdShape::ordinary) return {};
     const First& first = first_[static_cast<size_t>(look)];
     return changed(first.line, first.column, first.id, look);
   }
@@ -130,18 +130,19 @@ class ChangedIds::IdColumn {
     ExternalId id;
   };
 
-  // Returns how the IDs were changed, or Look::ordinary if they were not.
-  Look judge() const {
-    if (has(Look::error_value)) return Look::error_value;
-    if (has(Look::shortened)) return Look::shortened;
-    if (has(Look::with_zero_decimals) && !has(Look::with_decimals)) return Look::with_zero_decimals;
-    if (zeros_ >= kZerosMin && !has(Look::long_number)) return Look::cut_to_zeros;
-    return Look::ordinary;
+  // Returns how the IDs were changed, or IdShape::ordinary if they were not.
+  IdShape judge() const {
+    if (has(IdShape::error_value)) return IdShape::error_value;
+    if (has(IdShape::shortened)) return IdShape::shortened;
+    if (has(IdShape::with_zero_decimals) && !has(IdShape::with_decimals))
+      return IdShape::with_zero_decimals;
+    if (zeros_ >= kZerosMin && !has(IdShape::long_number)) return IdShape::cut_to_zeros;
+    return IdShape::ordinary;
   }
-  bool has(Look look) const { return first_[static_cast<size_t>(look)].column; }
+  bool has(IdShape look) const { return first_[static_cast<size_t>(look)].column; }
 
   size_t zeros_per_id_, zeros_ = 0;
-  std::array<First, kLooks> first_{};
+  std::array<First, kIdShapeCount> first_{};
   std::vector<ExternalId> counted_;
 };
 
@@ -160,8 +161,9 @@ void ChangedIds::add(uint64_t line, const service::NamedRequest& order) {
 }
 
 void ChangedIds::add_account(uint64_t line, const char* column, const AccountId& id) {
-  const Look look = look_at(id.value);
-  if (look > Look::cut_to_zeros || (!accounts_->has_counted(id.value) && !book_.find_account(id)))
+  const IdShape look = look_at(id.value);
+  if (look > IdShape::cut_to_zeros ||
+      (!accounts_->has_counted(id.value) && !book_.find_account(id)))
     accounts_->add(line, column, id.value, look);
 }
 

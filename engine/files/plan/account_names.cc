@@ -69,21 +69,21 @@ bool is_valid_iban(std::string_view text) {
   return has_iban_shape(compact) && has_iban_checksum(compact);
 }
 
-Likeness compare_with_bank_codes(std::string_view text) {
-  if (text.size() < 3 || text.size() > 11) return Likeness::none;
+Certainty compare_with_bank_codes(std::string_view text) {
+  if (text.size() < 3 || text.size() > 11) return Certainty::none;
   std::string shape;
   for (const unsigned char c : text)
     shape += std::isdigit(c) ? '9' : std::isupper(c) ? 'A' : static_cast<char>(c);
   int sum = 0;
   for (size_t i = 0; i < text.size(); ++i) sum += (text[i] - '0') * std::array{3, 7, 1}[i % 3];
-  if (shape == "99-99-99" || (shape == "999999999" && sum % 10 == 0)) return Likeness::certain;
-  if (shape.find_first_not_of("9- ") == shape.npos) return Likeness::possible;
-  if (shape.find_first_not_of("A9") != shape.npos) return Likeness::none;
-  if (shape.size() == 11 && shape.starts_with("AAAA") && text[4] == '0') return Likeness::certain;
+  if (shape == "99-99-99" || (shape == "999999999" && sum % 10 == 0)) return Certainty::certain;
+  if (shape.find_first_not_of("9- ") == shape.npos) return Certainty::possible;
+  if (shape.find_first_not_of("A9") != shape.npos) return Certainty::none;
+  if (shape.size() == 11 && shape.starts_with("AAAA") && text[4] == '0') return Certainty::certain;
   if ((shape.size() != 8 && shape.size() != 11) || !shape.starts_with("AAAAAA"))
-    return Likeness::none;
-  return shape.find('9') != shape.npos || text.ends_with("XXX") ? Likeness::certain
-                                                                : Likeness::possible;
+    return Certainty::none;
+  return shape.find('9') != shape.npos || text.ends_with("XXX") ? Certainty::certain
+                                                                : Certainty::possible;
 }
 
 bool AccountNames::is_open(std::string_view account) const {

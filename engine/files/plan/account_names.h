@@ -23,8 +23,8 @@ bool is_valid_iban(std::string_view text);
 
 // A value is certainly a bank's code if it is a sort code, an IFSC, a routing number with
 // its check digit, or a BIC that cannot be a name. It possibly is one if it is a short number.
-enum class Likeness { none, possible, certain };
-Likeness compare_with_bank_codes(std::string_view text);
+enum class Certainty { none, possible, certain };
+Certainty compare_with_bank_codes(std::string_view text);
 
 class AccountNames {
  public:

@@ -96,27 +96,27 @@ class BankColumn {
 
   // `account` is empty if it needs no bank.
   void add(std::string_view cell, uint64_t line, const std::string& account, bool is_opened) {
-    likeness_ = std::min(likeness_, compare_with_bank_codes(cell));
-    if (account.empty() || (likeness_ == Likeness::none && !says_bank_)) return;
+    certainty_ = std::min(certainty_, compare_with_bank_codes(cell));
+    if (account.empty() || (certainty_ == Certainty::none && !says_bank_)) return;
     const auto& [code, first_line] = firsts_.try_emplace(account, cell, line).first->second;
     std::string& clash = is_opened ? clash_in_new_ : clash_in_open_;
     if (code == cell || !clash.empty()) return;
     // Two numbers of one series begin alike, and the codes of two banks mostly do not.
-    if (code.starts_with(cell.substr(0, 2))) likeness_ = std::min(likeness_, Likeness::possible);
+    if (code.starts_with(cell.substr(0, 2))) certainty_ = std::min(certainty_, Certainty::possible);
     clash = cite(code, first_line) + " and " + cite(cell, line) +
             ", but both rows pay the account " + base::quoted(account);
   }
 
   Finding judge() const {
-    const bool is_clear = says_bank_ || likeness_ == Likeness::certain;
-    if (!is_clear && likeness_ == Likeness::none) return {};
+    const bool is_clear = says_bank_ || certainty_ == Certainty::certain;
+    if (!is_clear && certainty_ == Certainty::none) return {};
     if (!clash_in_new_.empty()) return {clash_in_new_, is_clear};
     return {is_clear ? clash_in_open_ : ""};
   }
 
  private:
   bool says_bank_;
-  Likeness likeness_ = Likeness::certain;
+  Certainty certainty_ = Certainty::certain;
   std::unordered_map<std::string, std::pair<std::string, uint64_t>> firsts_;  // by account
   std::string clash_in_new_;
   std::string clash_in_open_;

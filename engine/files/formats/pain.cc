@@ -10,7 +10,7 @@
 #include "base/hash.h"
 #include "base/quote.h"
 #include "files/formats/currency_signs.h"
-#include "files/formats/foreign.h"
+#include "files/formats/foreign_formats.h"
 #include "files/formats/remittance.h"
 #include "service/history/file_payment_ids.h"
 #include "support/amount_text.h"

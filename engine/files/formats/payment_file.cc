@@ -5,7 +5,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "files/formats/currency_signs.h"
-#include "files/formats/foreign.h"
+#include "files/formats/foreign_formats.h"
 #include "files/formats/headings.h"
 #include "files/formats/pain.h"
 #include "files/formats/supplied_columns.h"

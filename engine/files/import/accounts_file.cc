@@ -4,7 +4,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "files/formats/currency_signs.h"
-#include "files/formats/foreign.h"
+#include "files/formats/foreign_formats.h"
 #include "files/formats/headings.h"
 #include "files/formats/local_forms.h"
 #include "files/formats/table_reader.h"

@@ -1,4 +1,4 @@
-#include "files/formats/foreign.h"
+#include "files/formats/foreign_formats.h"
 
 #include <algorithm>
 

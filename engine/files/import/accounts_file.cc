@@ -6,7 +6,7 @@
 #include "files/formats/currency_signs.h"
 #include "files/formats/foreign_formats.h"
 #include "files/formats/headings.h"
-#include "files/formats/local_forms.h"
+#include "files/formats/regional_formats.h"
 #include "files/formats/table_reader.h"
 #include "files/plan/changed_ids.h"
 #include "support/csv_cell.h"

@@ -4,7 +4,7 @@
 
 #include "base/quote.h"
 #include "files/formats/headings.h"
-#include "files/formats/local_forms.h"
+#include "files/formats/regional_formats.h"
 #include "files/plan/due_rows.h"
 #include "support/time_text.h"
 

@@ -4,7 +4,7 @@
 
 #include "base/error.h"
 #include "base/quote.h"
-#include "files/formats/local_forms.h"
+#include "files/formats/regional_formats.h"
 #include "support/time_text.h"
 
 namespace casbook::files {

@@ -1,7 +1,7 @@
 // Parses the rows of a file and decides whether each can be sent.
 #pragma once
 
-#include "files/formats/local_forms.h"
+#include "files/formats/regional_formats.h"
 #include "files/plan/apply_plan.h"
 #include "files/plan/batch_ids.h"
 #include "files/plan/due_rows.h"

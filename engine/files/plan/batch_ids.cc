@@ -10,7 +10,7 @@
 #include "base/hash.h"
 #include "base/quote.h"
 #include "files/formats/headings.h"
-#include "files/formats/local_forms.h"
+#include "files/formats/regional_formats.h"
 #include "service/history/file_payment_ids.h"
 
 namespace casbook::files {

@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 #include "files/formats/currency_signs.h"
-#include "files/formats/local_forms.h"
+#include "files/formats/regional_formats.h"
 #include "files/plan/account_names.h"
 
 namespace casbook::files {

@@ -6,7 +6,7 @@
 #include "base/quote.h"
 #include "files/formats/currency_signs.h"
 #include "files/formats/headings.h"
-#include "files/formats/local_forms.h"
+#include "files/formats/regional_formats.h"
 
 namespace casbook::files {
 

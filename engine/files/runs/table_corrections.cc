@@ -3,7 +3,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
-#include "files/formats/local_forms.h"
+#include "files/formats/regional_formats.h"
 #include "files/plan/account_names.h"
 #include "files/plan/id_uses.h"
 #include "files/record/file_records.h"

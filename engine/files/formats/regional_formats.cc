@@ -1,4 +1,4 @@
-#include "files/formats/local_forms.h"
+#include "files/formats/regional_formats.h"
 
 #include <algorithm>
 #include <cstdio>

@@ -110,7 +110,7 @@ struct Client {
   // What the request's searches of the journal have found, by their keys. A list may need several.
   std::map<std::string, Result<api::FoundPayment>> found_payments;
   std::shared_ptr<const SoughtOriginal> sought_original{};  // of a refund, see across.cc
-  uint32_t claimed_room = 0;                                // see claim_room()
+  uint32_t claimed_quota = 0;                               // see claim_quota()
   api::CallPtr share_call{};
   std::shared_ptr<Wait> wait{};
   std::shared_ptr<LockTurn> lock_turn{};
@@ -147,7 +147,7 @@ struct Client {
     finished_steps = 0;
     split_script.reset();
     skips_signals = false;
-    claimed_room = 0;
+    claimed_quota = 0;
     share_call.reset();
     wait.reset();
     lock_turn.reset();

@@ -56,14 +56,14 @@ struct Service {
   Users users{};
   VerifiedPasswords passwords{};
   RateLimiter rates{};
-  std::map<std::pair<std::string, Holding>, HoldingEstimate> stored_ranges{};  // by the user's name
+  std::map<std::pair<std::string, QuotaKind>, UsageEstimate> stored_ranges{};  // by the user's name
   std::map<std::string, MarkCount> marks{};                                    // likewise
   uint64_t next_handshake_event_ms = 0;
   Scripts scripts{};
   JobQueue password_jobs{loop}, ring_jobs{loop}, journal_jobs{loop};
   JobQueue subscription_jobs{loop};  // those that read the disk
   JobQueue search_jobs{loop};        // they may read the whole history
-  JobQueue holding_jobs{loop};
+  JobQueue usage_jobs{loop};
   JobQueue peer_jobs{loop}, statement_jobs{loop};  // they may wait for other groups
   JobQueue backup_jobs{loop};
 
@@ -84,7 +84,7 @@ struct Service {
   bool has_jobs() const {
     return !std::ranges::all_of(
         std::array{&password_jobs, &ring_jobs, &journal_jobs, &subscription_jobs, &search_jobs,
-                   &holding_jobs, &peer_jobs, &statement_jobs, &backup_jobs},
+                   &usage_jobs, &peer_jobs, &statement_jobs, &backup_jobs},
         &JobQueue::is_idle);
   }
   AnswerQueue::WaitObserver wait_recorder() const {

@@ -5,7 +5,7 @@
 #include "gateway/keys/counters.h"
 #include "gateway/keys/key_access.h"
 #include "gateway/keys/split_script.h"
-#include "gateway/limits/holdings.h"
+#include "gateway/limits/usage_quotas.h"
 #include "gateway/locks/lock_attempt.h"
 
 namespace casbook::gateway {
@@ -172,7 +172,7 @@ Result<void> run_work(Call& call, const std::function<Result<void>(Call&)>& work
   call.changes = nullptr;
   if (!keys.outcome()) done = keys.outcome();
   const int32_t added = changes->added_keys = keys.count_added_keys();
-  if (done && added > 0) done = claim_room(call, Holding::locks, static_cast<uint32_t>(added));
+  if (done && added > 0) done = claim_quota(call, QuotaKind::locks, static_cast<uint32_t>(added));
   return done;
 }
 
@@ -182,7 +182,7 @@ void finish_step(Call& call, const StepChanges& changes, Position position) {
   for (const auto& [key, number] : changes.incremented_keys)
     service.counted.remember(call.client.lease_of(key), number, position);
   if (changes.added_keys < 0)
-    return_room(call, Holding::locks, static_cast<uint32_t>(-changes.added_keys));
+    return_quota(call, QuotaKind::locks, static_cast<uint32_t>(-changes.added_keys));
   for (const std::string& lease : changes.news.leases) service.lines.call_first(lease);
   for (const auto& [channel, message] : changes.news.messages)
     service.channels.publish(channel, message);
@@ -285,7 +285,7 @@ Result<void> run_step(Call& call, const std::function<Result<void>(Call&)>& work
     return continue_split_script(call, done);
   if (done) return done;
   if (done.error().code == Code::quota_exceeded)
-    done = confirm_over_quota(call, Holding::locks, done.error());
+    done = confirm_over_quota(call, QuotaKind::locks, done.error());
   const Code code = done.error().code;
   const bool is_growth_late =
       code == Code::backpressure && call.service.loop.now_ms() >= call.half_time_ms();

@@ -44,10 +44,10 @@ class RateLimiter {
   std::map<std::string, Schedule> schedules_;  // by name, so that a reload grants no new burst
 };
 
-enum class Holding { locks, holds };
+enum class QuotaKind { locks, holds };
 
-// What this gateway knows of one user's locks or open holds (holdings.h).
-struct HoldingEstimate {
+// What this gateway knows of one user's locks or open holds (usage_quotas.h).
+struct UsageEstimate {
   uint64_t held = 0;     // the last count, plus all claims since it was ordered
   uint64_t claimed = 0;  // all claims so far
   uint64_t valid_until_ms = 0;

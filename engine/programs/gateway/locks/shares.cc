@@ -5,7 +5,7 @@
 #include "gateway/cluster/forwarding.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/commands.h"
-#include "gateway/limits/holdings.h"
+#include "gateway/limits/usage_quotas.h"
 #include "gateway/locks/lock_attempt.h"
 
 namespace casbook::gateway {
@@ -112,8 +112,8 @@ Result<void> try_share(const LockClaim& claim, bool is_first) {
     if (!own) return own.error();
     if (!is_first && !own->claimed && own->other_entries == 0) return answered(call.reply.nil());
     if (!own->claimed && call.user().quotas.locks != 0)
-      if (auto claimed = claim_room(call, Holding::locks, 1); !claimed)
-        return confirm_over_quota(call, Holding::locks, claimed.error());
+      if (auto claimed = claim_quota(call, QuotaKind::locks, 1); !claimed)
+        return confirm_over_quota(call, QuotaKind::locks, claimed.error());
     const api::AcquireCall request = plan_share(claim);
     // An owner enters again past all waiters, which may be waiting for it.
     if (own->other_entries != 0) call.turn = {request.names[0], 1};

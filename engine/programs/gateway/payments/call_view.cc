@@ -5,7 +5,7 @@
 #include "gateway/cluster/routing.h"
 #include "gateway/keys/counters.h"
 #include "gateway/keys/key_access.h"
-#include "gateway/limits/holdings.h"
+#include "gateway/limits/usage_quotas.h"
 #include "gateway/payments/disclosure.h"
 #include "gateway/payments/lookups.h"
 #include "log/durable.h"
@@ -170,13 +170,13 @@ Result<void> check_hold_quota(Call& call, std::span<const NamedRequest> requests
   const auto first = std::ranges::find(requests, PaymentKind::hold, kind_of);
   if (first == requests.end()) return {};
   const auto count = std::ranges::count(requests, PaymentKind::hold, kind_of);
-  const auto claimed = claim_room(call, Holding::holds, static_cast<uint32_t>(count));
+  const auto claimed = claim_quota(call, QuotaKind::holds, static_cast<uint32_t>(count));
   const Book& book = call.file->book();
   if (claimed || api::read_hold(book, first->id(), call.slot)) return {};
   const api::Lookup earlier(api::look_up(book, first->id(), call.slot));
   if (earlier.is_unknown()) return earlier.error();
   if (earlier.is_found()) return {};
-  return confirm_over_quota(call, Holding::holds, claimed.error());
+  return confirm_over_quota(call, QuotaKind::holds, claimed.error());
 }
 
 }  // namespace casbook::gateway

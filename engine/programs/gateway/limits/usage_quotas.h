@@ -18,11 +18,11 @@ inline uint32_t lock_tag_of(const User& user) {
 
 // Adds `count` to the estimate, at most once for each request. Errors: quota_exceeded, which is not
 // final before confirm_over_quota(). Precondition: the user has this quota.
-Result<void> claim_room(Call& call, Holding kind, uint32_t count);
+Result<void> claim_quota(Call& call, QuotaKind kind, uint32_t count);
 // Takes `count` off the estimate. Calling it is optional, and only makes counts rarer.
-void return_room(Call& call, Holding kind, uint32_t count);
+void return_quota(Call& call, QuotaKind kind, uint32_t count);
 // Returns `refusal` if a count for this request has confirmed it. Otherwise it orders a count, and
 // postpones the request.
-Error confirm_over_quota(Call& call, Holding kind, const Error& refusal);
+Error confirm_over_quota(Call& call, QuotaKind kind, const Error& refusal);
 
 }  // namespace casbook::gateway

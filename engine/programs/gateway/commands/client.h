@@ -7,7 +7,7 @@
 #include "api/payment_search.h"
 #include "gateway/commands/job_queue.h"
 #include "gateway/keys/key_form.h"
-#include "gateway/locks/wait_lines.h"
+#include "gateway/locks/request_wait_queues.h"
 #include "gateway/protocol/config.h"
 #include "gateway/protocol/reply.h"
 #include "gateway/protocol/request_reader.h"

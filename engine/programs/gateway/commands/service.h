@@ -70,8 +70,8 @@ struct Service {
   std::map<uint64_t, Client*> clients{};
   GrantMemory grants{clients};
   CounterMemory counted{};
-  WaitLines lines{};       // of those that wait for an element of a list
-  WaitLines lock_waits{};  // only to count and cancel them, because `turns` has their order
+  RequestWaitQueues lines{};       // of those that wait for an element of a list
+  RequestWaitQueues lock_waits{};  // only to count and cancel them, because `turns` has their order
   LockTurns turns{loop};
   Subscriptions subscriptions{ring_jobs};
   Channels channels{};

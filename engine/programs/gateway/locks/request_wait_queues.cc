@@ -1,4 +1,4 @@
-#include "gateway/locks/wait_lines.h"
+#include "gateway/locks/request_wait_queues.h"
 
 #include <utility>
 
@@ -6,7 +6,7 @@
 
 namespace casbook::gateway {
 
-std::shared_ptr<Wait> WaitLines::join(Wait wait) {
+std::shared_ptr<Wait> RequestWaitQueues::join(Wait wait) {
   const auto line = lines_.try_emplace(wait.lease).first;
   const auto place = line->second.insert(line->second.end(), std::move(wait));
   const auto leave = [this, line, place](Wait*) {
@@ -20,22 +20,23 @@ std::shared_ptr<Wait> WaitLines::join(Wait wait) {
   return {&*place, leave};
 }
 
-size_t WaitLines::count(const std::string& lease) const {
+size_t RequestWaitQueues::count(const std::string& lease) const {
   const auto line = lines_.find(lease);
   return line == lines_.end() ? 0 : line->second.size();
 }
 
-bool WaitLines::has_earlier(const std::string& lease, const Wait* wait) const {
+bool RequestWaitQueues::has_earlier(const std::string& lease, const Wait* wait) const {
   const auto line = lines_.find(lease);
   return line != lines_.end() && &line->second.front() != wait;
 }
 
-void WaitLines::call_first(const std::string& lease) {
+void RequestWaitQueues::call_first(const std::string& lease) {
   if (const auto line = lines_.find(lease); line != lines_.end())
     line->second.front().client.wake();
 }
 
-size_t WaitLines::cancel(const std::string& lease, std::string_view owner, std::string_view entry) {
+size_t RequestWaitQueues::cancel(const std::string& lease, std::string_view owner,
+                                 std::string_view entry) {
   const auto line = lines_.find(lease);
   if (line == lines_.end()) return 0;
   size_t count = 0;

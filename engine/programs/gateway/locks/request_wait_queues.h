@@ -33,7 +33,7 @@ struct Wait {
   std::shared_ptr<Subscription> subscription{};  // A subscriber is in no line.
 };
 
-class WaitLines {
+class RequestWaitQueues {
  public:
   // The wait leaves its line when it is destroyed, which must happen before this object is.
   std::shared_ptr<Wait> join(Wait wait);

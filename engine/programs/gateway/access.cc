@@ -62,7 +62,7 @@ void install_users(Service& service, Users users) {
     if (user && user->credentials == client->user->credentials)
       client->user = std::move(user);
     else
-      client->is_dismissed = true;
+      client->is_closing = true;
   }
 }
 

@@ -42,7 +42,7 @@ Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel
   client_.wake = [this] { wake(); };
   client_.add_tagged = [this](uint64_t tag, Words words) { return tagged_.add(tag, words); };
   client_.cancel_tagged = [this](uint64_t tag) { return tagged_.cancel(tag); };
-  client_.list_sought_ids = [this] { return look_far_ahead(); };
+  client_.list_sought_ids = [this] { return prefetch_ids(); };
   update_poll();
 }
 
@@ -63,8 +63,8 @@ uint64_t Connection::resume_ms() const {
 }
 
 bool Connection::can_read_in_parallel() const {
-  return service_.config.threads > 1 && state_ == State::serving && has_spoken_ && client_.user &&
-         !client_.is_dismissed;
+  return service_.config.threads > 1 && state_ == State::serving && has_sent_request_ &&
+         client_.user && !client_.is_closing;
 }
 
 bool Connection::try_begin_parallel_slice() {
@@ -112,12 +112,12 @@ void Connection::resume() {
 
 bool Connection::settle(const Watermarks& watermarks) {
   if (state_ != State::serving) return false;
-  if (client_.is_dismissed || client_.has_left) tagged_.drop_postponed();
+  if (client_.is_closing || client_.has_left) tagged_.drop_postponed();
   tagged_.settle(watermarks, answers_);
-  if (client_.is_dismissed || client_.has_left || !client_.can_restart_request())
+  if (client_.is_closing || client_.has_left || !client_.can_restart_request())
     answers_.forbid_repeats();
   if (!answers_.settle(watermarks, service_.loop.now_ms(), service_.wait_recorder()))
-    client_.is_dismissed = true;
+    client_.is_closing = true;
   repeat_void_requests();
   return !answers_.sendable().empty();
 }
@@ -137,13 +137,13 @@ void Connection::write_answers() {
 void Connection::finish_sending() {
   if (state_ != State::serving) return;
   if (has_write_failed_) return close();
-  if (client_.is_dismissed) {
+  if (client_.is_closing) {
     input_.clear();
     resume_ms_.reset();
     client_.wait.reset();
     client_.turn.reset();
   }
-  if (client_.is_dismissed && answers_.is_empty() && tagged_.is_empty()) {
+  if (client_.is_closing && answers_.is_empty() && tagged_.is_empty()) {
     if (has_hung_up_) return close();
     channel_.end_writing();
     state_ = State::draining;
@@ -153,13 +153,13 @@ void Connection::finish_sending() {
   update_poll();
 }
 
-bool Connection::try_leave_agenda() {
+bool Connection::try_unschedule() {
   const uint64_t now_ms = service_.loop.now_ms();
   const bool is_asleep = client_.is_asleep && resume_ms_ > now_ms;
   is_pending_ = (resume_ms_ && !is_asleep) || answers_.awaited() || tagged_.is_active();
   if (is_pending_ || !is_asleep) return !is_pending_;
   if (!sleep_timer_) sleep_timer_.emplace(service_.loop, this, uv_timer_init);
-  const auto end_sleep = [](uv_timer_t* timer) { owner_of<Connection>(timer).join_agenda(); };
+  const auto end_sleep = [](uv_timer_t* timer) { owner_of<Connection>(timer).schedule(); };
   uv_timer_start(sleep_timer_->get(), end_sleep, resume_ms_.value_or(now_ms) - now_ms, 0);
   return true;
 }
@@ -167,7 +167,7 @@ bool Connection::try_leave_agenda() {
 void Connection::wake() {
   if (!resume_ms_) return;
   resume_ms_ = 0;
-  join_agenda();
+  schedule();
 }
 
 // Requeues the void requests ahead of any postponed request, which then starts again.
@@ -181,44 +181,44 @@ void Connection::repeat_void_requests() {
   pause_request(began_ms.front());
 }
 
-void Connection::check_standing() {
+void Connection::check_deadlines() {
   const uint64_t now_ms = service_.loop.now_ms();
-  if (!client_.user && (has_spoken_ || !find_implicit_user()) &&
+  if (!client_.user && (has_sent_request_ || !find_implicit_user()) &&
       now_ms > opened_ms_ + kLoginTimeMax.count())
     return close();
   const uint64_t idle_max_ms =
       state_ == State::draining ? kDrainMs : service_.config.idle_max.count();
   const bool is_listening =
-      (client_.count_topics() != 0 || !tagged_.is_empty()) && !client_.is_dismissed;
+      (client_.count_topics() != 0 || !tagged_.is_empty()) && !client_.is_closing;
   if (!is_pending_ && !resume_ms_ && !is_listening && now_ms > active_ms_ + idle_max_ms)
     return close();
-  if (client_.is_dismissed) join_agenda();
+  if (client_.is_closing) schedule();
 }
 
 void Connection::evict() {
   // With answers pending, the client could mistake an error for the refusal of a request that ran.
-  if (!answers_.is_empty() || !tagged_.is_empty() || client_.is_dismissed) return close();
+  if (!answers_.is_empty() || !tagged_.is_empty() || client_.is_closing) return close();
   input_.clear();
   client_.transaction = {};
   service_.channels.unsubscribe_all(client_);
   refuse("OOM the gateway has reached max_memory and is closing this connection");
   update_memory();
-  join_agenda();
+  schedule();
 }
 
 void Connection::check_certificate(SSL_CTX* tls) {
-  if (state_ != State::serving || client_.is_dismissed) return;
+  if (state_ != State::serving || client_.is_closing) return;
   const char* const reason = channel_.verify_client_again(tls);
   if (!reason) return;
-  client_.is_dismissed = true;
-  join_agenda();
+  client_.is_closing = true;
+  schedule();
   daemon::log_event(daemon::Severity::warn, "client_distrusted",
                     {{"from", client_.there.text()}, {"reason", reason}});
 }
 
 void Connection::handle_readiness(int status, int events) {
   if (status != 0) return close();
-  join_agenda();
+  schedule();
   if ((events & UV_DISCONNECT) != 0) note_hang_up();
   if (((events & UV_READABLE) == 0 && !channel_.must_write_to_read()) || resume_ms_) return;
   is_read_due_ = can_read_in_parallel();
@@ -229,7 +229,7 @@ void Connection::handle_readiness(int status, int events) {
 void Connection::note_hang_up() {
   client_.has_left = true;
   // A client that has left must not be granted the lock that it waited for.
-  if (client_.wait) has_hung_up_ = client_.is_dismissed = true;
+  if (client_.wait) has_hung_up_ = client_.is_closing = true;
   if (client_.job) client_.job->stale_ms = 0;
   wake();
 }
@@ -237,9 +237,9 @@ void Connection::note_hang_up() {
 // Returns whether there is input to run.
 bool Connection::try_accept_input(const Channel::Transfer& got) {
   if (got.handshake_failure && !has_hung_up_) report_refused_handshake(got.handshake_failure);
-  if (got.has_ended) has_hung_up_ = client_.is_dismissed = true;
-  if (got.bytes == 0 || client_.is_dismissed) return false;
-  if (!std::exchange(has_spoken_, true)) log_in_implicitly();
+  if (got.has_ended) has_hung_up_ = client_.is_closing = true;
+  if (got.bytes == 0 || client_.is_closing) return false;
+  if (!std::exchange(has_sent_request_, true)) log_in_implicitly();
   client_.read_since_input.reset();
   return true;
 }
@@ -304,7 +304,7 @@ size_t Connection::run_slice(std::string_view input, RequestBuffers& buffers, Wo
   size_t consumed = 0, answer_bytes = 0;
   client_.waits_began_ns = 0;
   resume_ms_.reset();
-  while (consumed < input.size() && !client_.is_dismissed) {
+  while (consumed < input.size() && !client_.is_closing) {
     if (answer_bytes > kSliceAnswerBytes ||
         (consumed != 0 && static_cast<uint64_t>(base::wall_clock_ms() - began_ms) > kSliceMs)) {
       resume_ms_ = now_ms;
@@ -384,7 +384,7 @@ std::span<const RequestReader> Connection::read_ahead(std::string_view input,
 
 // Also reads what is waiting in the socket, so that one search serves a long pipeline. It takes
 // only a part of the memory that is free, and so causes no eviction.
-std::vector<PaymentId> Connection::look_far_ahead() {
+std::vector<PaymentId> Connection::prefetch_ids() {
   constexpr size_t kAheadBytesMax = 512 << 10;
   const size_t limit = service_.config.memory_bytes_max;
   const size_t budget =
@@ -417,18 +417,18 @@ void Connection::end_slice() {
 
 // It may be called while any connection runs a request, so it must not close this one at once.
 void Connection::deliver(std::string_view message) {
-  if (state_ != State::serving || client_.is_dismissed) return;
+  if (state_ != State::serving || client_.is_closing) return;
   if (answers_.memory_bytes() > kUnreadMessageBytesMax)
-    client_.is_dismissed = true;
+    client_.is_closing = true;
   else
     answers_.push(message);
   count_memory();
-  join_agenda();
+  schedule();
 }
 
 void Connection::refuse(std::string_view error) {
   answers_.push(Reply().error(error).bytes());
-  client_.is_dismissed = true;
+  client_.is_closing = true;
 }
 
 // Keeps reading while answers accumulate, because clients send a whole pipeline before reading.
@@ -459,7 +459,7 @@ void Connection::count_memory() {
   service_.client_bytes += bytes - std::exchange(memory_bytes_, bytes);
 }
 
-void Connection::join_agenda() {
+void Connection::schedule() {
   if (!std::exchange(is_pending_, true)) buffers_.pending.push_back(this);
 }
 
@@ -476,7 +476,7 @@ void Connection::close() {
   client_.turn.reset();
   service_.channels.unsubscribe_all(client_);
   update_memory();
-  join_agenda();
+  schedule();
 }
 
 }  // namespace casbook::gateway

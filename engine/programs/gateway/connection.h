@@ -59,9 +59,9 @@ class Connection {
 
   // Returns whether it is no longer pending, because only its socket, its timer or Client::wake()
   // can give it work again.
-  bool try_leave_agenda();
+  bool try_unschedule();
   // Ends the connection after a dismissal or a login or idle timeout. Call it periodically.
-  void check_standing();
+  void check_deadlines();
   // Frees its memory at once. Its unsent answers are lost, as when the network fails.
   void evict();
   // Dismisses the client if the authorities and revocation lists of `tls` refuse its certificate.
@@ -94,14 +94,14 @@ class Connection {
   void wake();
   std::span<const RequestReader> read_ahead(std::string_view input, RequestBuffers& buffers,
                                             BookFile* file);
-  std::vector<PaymentId> look_far_ahead();
+  std::vector<PaymentId> prefetch_ids();
   void end_slice();
   void deliver(std::string_view message);
   void refuse(std::string_view error);
   void update_poll();
   void update_memory();
   void count_memory();
-  void join_agenda();
+  void schedule();
   void close();
 
   Service& service_;
@@ -115,7 +115,7 @@ class Connection {
   std::string_view running_input_;
   std::string early_input_;
   AnswerQueue answers_;
-  TaggedRequests tagged_{service_, client_, [this] { join_agenda(); }};
+  TaggedRequests tagged_{service_, client_, [this] { schedule(); }};
   std::optional<uint64_t> resume_ms_;
   std::optional<Handle<uv_timer_t>> sleep_timer_;
   // When the requests that are to be run again were first tried. The next one is the last element.
@@ -124,7 +124,7 @@ class Connection {
   uint64_t active_ms_ = opened_ms_;
   size_t memory_bytes_ = 0;
   int polled_events_ = 0;
-  bool has_spoken_ = false, has_hung_up_ = false, is_pending_ = false;
+  bool has_sent_request_ = false, has_hung_up_ = false, is_pending_ = false;
   bool is_read_due_ = false;  // in this turn's parallel phase
   bool has_write_failed_ = false;
   std::optional<ParallelSlice> parallel_slice_;

@@ -244,7 +244,7 @@ void GatewayServer::end_turn() {
   service_.turns.advance(service_.file());
   std::erase_if(buffers_.pending, [this](Connection* connection) {
     return connection->is_closed() ? connections_.erase(connection->id()) != 0
-                                   : connection->try_leave_agenda();
+                                   : connection->try_unschedule();
   });
   arrange_wake(seen);
   buffers_.turn_began_ns = 0;
@@ -311,7 +311,7 @@ void GatewayServer::tick() {
   run_keeper_.tend(service_.file() ? &service_.file()->core() : nullptr);
   for (Listener& listener : listeners_) listener.resume();
   for (auto& [id, connection] : connections_) {
-    connection.check_standing();
+    connection.check_deadlines();
     if (stop_ms_ && loop_.now_ms() > *stop_ms_) connection.evict();
   }
   publish_status();
@@ -346,7 +346,7 @@ void GatewayServer::handle_signal(int number) {
   stop_ms_ = stop_ms_ ? 0 : loop_.now_ms() + config().timeout.count();
   daemon::notify_stopping();
   listeners_.clear();
-  for (const auto& [id, client] : service_.clients) client->is_dismissed = true;
+  for (const auto& [id, client] : service_.clients) client->is_closing = true;
   tick();
 }
 

@@ -73,7 +73,7 @@ void TaggedRequests::run(Request& request, Reply& buffer) {
 }
 
 void TaggedRequests::resume(Reply& buffer) {
-  if (owner_.is_dismissed) return;
+  if (owner_.is_closing) return;
   for (const auto& [tag, request] : active_)
     if (request->resume_ms &&
         (*request->resume_ms <= service_.loop.now_ms() || request->client.has_news()))

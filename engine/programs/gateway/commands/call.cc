@@ -18,7 +18,7 @@ uint64_t Call::deadline_ms() const {
 Error Call::refuse_without_login(std::string_view line) {
   CASBOOK_ASSERT(!client.user);
   if (!client.is_over_quota) return redis_error(line);
-  client.is_dismissed = true;
+  client.is_closing = true;
   ++service.counters.connections_refused;
   return too_many_connections();
 }

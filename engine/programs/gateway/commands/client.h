@@ -65,7 +65,7 @@ struct Client {
   WaitPolicy wait_policy{};
   bool accepts_stale_reads = false;   // READONLY
   bool is_asking = false;             // the request before this one was ASKING
-  bool is_dismissed = false;          // no further request is read
+  bool is_closing = false;            // no further request is read
   bool is_over_quota = false;         // its implicit user had no connection left
   bool has_forgotten_grants = false;  // set by GrantMemory
   bool has_read_slot_map = false;     // so it follows MOVED

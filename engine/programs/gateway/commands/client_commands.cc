@@ -26,7 +26,7 @@ Result<void> log_in(Call& call, std::string_view name, std::string_view password
   const auto matches = check_password(call, user ? user->credentials : Credentials{}, password);
   if (!matches) return matches.error();
   if (*matches && lacks_connection(call.service.clients, *user, call.client)) {
-    call.client.is_dismissed = true;
+    call.client.is_closing = true;
     ++call.service.counters.connections_refused;
     return too_many_connections();
   }
@@ -111,7 +111,7 @@ Result<void> run_on_other_clients(Call& call) {
   uint64_t id = 0;
   if (auto parsed = parse_within("ID", call.words[3], 1, INT64_MAX, id); !parsed) return parsed;
   const auto found = clients.find(id);
-  if (found != clients.end()) found->second->is_dismissed = true;
+  if (found != clients.end()) found->second->is_closing = true;
   return answered(call.reply.integer(found != clients.end()));
 }
 
@@ -145,12 +145,12 @@ Result<void> run_select(Call& call) {
   if (parse_within("database", call.words[1], 0, kDatabaseCount - 1, call.client.database))
     return answered(call.reply.ok());
   // Disconnect, because clients ignore the error and would release another database's locks.
-  call.client.is_dismissed = true;
+  call.client.is_closing = true;
   return redis_error("ERR DB index is out of range: casbook has the databases 0 to 15");
 }
 
 Result<void> run_quit(Call& call) {
-  call.client.is_dismissed = true;
+  call.client.is_closing = true;
   return answered(call.reply.ok());
 }
 

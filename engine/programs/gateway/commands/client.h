@@ -41,8 +41,8 @@ struct Transaction {
   std::map<std::string, Watch, std::less<>> next_watches;  // while WATCH runs
   std::vector<std::vector<std::string>> queue;
   size_t queue_bytes = 0;
-  bool is_open = false;    // MULTI was sent
-  bool is_spoilt = false;  // a command was refused after MULTI
+  bool is_open = false;     // MULTI was sent
+  bool is_aborted = false;  // a command was refused after MULTI
 };
 
 struct ForwardedStep;

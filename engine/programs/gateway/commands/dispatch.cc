@@ -128,7 +128,7 @@ std::optional<Condition> dispatch(Service& service, Client& client, Words words,
   call.counters().requests += !client.is_tagged;  // Its CASBOOK.ASYNC has been counted.
   if (!outcome) write_refusal(call, outcome.error());
   if (Transaction& transaction = client.transaction; transaction.is_open) {
-    transaction.is_spoilt |= !outcome;
+    transaction.is_aborted |= !outcome;
     if (command && (*command)->is(kEndsTransaction)) transaction = {};
   }
   Condition condition = condition_of(call);

@@ -103,7 +103,7 @@ Result<void> run_queue(Call& call) {
 Result<void> run_exec(Call& call) {
   const Transaction& transaction = call.client.transaction;
   if (!transaction.is_open) return redis_error("ERR EXEC without MULTI");
-  if (transaction.is_spoilt)
+  if (transaction.is_aborted)
     return redis_error("EXECABORT Transaction discarded because of previous errors.");
   for (const auto& request : transaction.queue) {
     const std::vector<std::string_view> words(request.begin(), request.end());

@@ -140,7 +140,7 @@ TEST(HeldAnswers, WaitForTheirRoundAtAnyLevel) {
   EXPECT_THAT(std::string(answers.sendable()), testing::StartsWith("ab-CLUSTERDOWN"));
 }
 
-Condition forward_for(const std::optional<LateAnswer>& answer) {
+Condition forward_for(const std::optional<DeferredAnswer>& answer) {
   return {.deadline_ms = UINT64_MAX,
           .promise = std::make_shared<Promise>([&answer] { return answer; }),
           .is_forwarded = true,
@@ -150,8 +150,8 @@ Condition forward_for(const std::optional<LateAnswer>& answer) {
 TEST(HeldAnswers, AVoidRequestIsRepeatedOnlyInTimeAndIfNoLaterOneHasOvertakenIt) {
   for (const auto& [is_void, now_ms, sent, repeated] :
        {std::tuple{true, 2u, "", "AB"}, {false, 2u, "ab", ""}, {true, 1000u, "ab", ""}}) {
-    const std::optional<LateAnswer> first{{.bytes = "a", .is_void = true}};
-    std::optional<LateAnswer> second;
+    const std::optional<DeferredAnswer> first{{.bytes = "a", .is_void = true}};
+    std::optional<DeferredAnswer> second;
     AnswerQueue answers;
     answers.push("", forward_for(first), "A");
     answers.push("", forward_for(second), "B");

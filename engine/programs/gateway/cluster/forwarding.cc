@@ -131,17 +131,17 @@ void answer_when_forwarded(Call& call, std::function<Result<void>(Reply&)> write
   CASBOOK_ASSERT(!calls.empty());
   auto answer = [calls = std::move(calls), write = std::move(write),
                  protocol = call.client.protocol,
-                 &counters = call.service.counters]() -> std::optional<LateAnswer> {
+                 &counters = call.service.counters]() -> std::optional<DeferredAnswer> {
     if (!std::ranges::all_of(calls, &api::ForwardedCall::is_done)) return std::nullopt;
     Reply reply;
     reply.set_protocol(protocol);
     const auto written = write(reply);
-    if (written) return LateAnswer{std::string(reply.bytes())};
+    if (written) return DeferredAnswer{std::string(reply.bytes())};
     reply.clear();
     reply.error(error_line(without_redirect(written.error())));
     const bool is_void = written.error().code == Code::backpressure;
     counters.errors += !is_void;
-    return LateAnswer{.bytes = std::string(reply.bytes()), .is_void = is_void};
+    return DeferredAnswer{.bytes = std::string(reply.bytes()), .is_void = is_void};
   };
   call.condition = {.effect = Effect::pays,
                     .deadline_ms = UINT64_MAX,

@@ -32,12 +32,12 @@ enum class Effect : uint8_t {
 };
 
 // An answer that becomes known only after its request has run. The loop polls for it on each turn.
-struct LateAnswer {
+struct DeferredAnswer {
   std::string bytes;
   uint64_t lsn = 0;
   bool is_void = false;
 };
-using Promise = std::function<std::optional<LateAnswer>()>;
+using Promise = std::function<std::optional<DeferredAnswer>()>;
 
 // The time in which a request may be run again (A4). It is zero for one that must not be.
 struct RepeatSpan {

@@ -49,7 +49,7 @@ struct AwaitedCrossing {
   bool is_replay;
   WantedDetails details;
 
-  std::optional<LateAnswer> operator()() const {
+  std::optional<DeferredAnswer> operator()() const {
     auto answer = sharding::find_answer(core, order);
     if (!answer || is_crossing(*answer)) return give_up_if_down();
     Reply reply;
@@ -59,13 +59,13 @@ struct AwaitedCrossing {
       refusal.replayed &= is_replay;
       // Once the money is held, only the payee's group can refuse the payment.
       if (refusal.recorded) refusal.detail = describe_payee(core, order);
-      return LateAnswer{std::string(reply.error(error_line(refusal)).bytes()),
-                        lsn_of({refusal.position})};
+      return DeferredAnswer{std::string(reply.error(error_line(refusal)).bytes()),
+                            lsn_of({refusal.position})};
     }
     Receipt& receipt = **answer;
     receipt.replayed = is_replay;
     write_receipt(reply, receipt, level, book::SlotTable(core.store).own_group(), details);
-    return LateAnswer{std::string(reply.bytes()), lsn_of(receipt.position)};
+    return DeferredAnswer{std::string(reply.bytes()), lsn_of(receipt.position)};
   }
 
   // The hold and the payee's decision are durable, so a crash can only delay the last commit. A
@@ -73,14 +73,14 @@ struct AwaitedCrossing {
   uint64_t lsn_of(Position finished) const { return is_replay ? finished.lsn() : 0; }
 
   // The later replies of the connection would otherwise wait for this one's timeout.
-  std::optional<LateAnswer> give_up_if_down() const {
+  std::optional<DeferredAnswer> give_up_if_down() const {
     if (!peer_state.is_any_down()) return std::nullopt;
     const book::HoldCell cell = find_crossing(core, hold);
     if (!cell.is_crossing() || !peer_state.is_down(cell.payee_group())) return std::nullopt;
     const Error unknown = base::error_of(
         Code::outcome_unknown, "the money is held until the payee's group " +
                                    std::to_string(cell.payee_group()) + " is available again");
-    return LateAnswer{std::string(Reply().error(error_line(unknown)).bytes()), 0};
+    return DeferredAnswer{std::string(Reply().error(error_line(unknown)).bytes()), 0};
   }
 };
 

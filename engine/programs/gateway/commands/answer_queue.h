@@ -40,7 +40,7 @@ struct DeferredAnswer {
 using Promise = std::function<std::optional<DeferredAnswer>()>;
 
 // The time in which a request may be run again (A4). It is zero for one that must not be.
-struct RepeatSpan {
+struct RetryWindow {
   uint64_t began_ms = 0;
   uint64_t until_ms = 0;
 };
@@ -55,7 +55,7 @@ struct Condition {
   bool is_forwarded = false;           // the promise resolves in time, even if the file is replaced
   bool is_lasting = false;             // once durable, the answer holds even without its round
   int64_t began_ns = 0;                // when the request was run, if its wait is to be measured
-  RepeatSpan repeat{};
+  RetryWindow repeat{};
 
   bool is_immediate() const { return level == Level::memory && !promise && round == 0; }
 };

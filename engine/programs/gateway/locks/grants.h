@@ -63,7 +63,7 @@ class GrantMemory {
 };
 
 // The notifications that other clients get when a step has committed.
-struct StepNews {
+struct StepEvents {
   std::set<std::string> leases;                               // whose first waiter is called
   std::vector<std::pair<std::string, std::string>> messages;  // with their channels
 };
@@ -85,7 +85,7 @@ class StepChanges {
   // Completes the tokens in `reply`, and updates `memory`. `position` is that of the commit.
   void finish(Position position, Reply& reply, GrantMemory& memory) const;
 
-  StepNews news;
+  StepEvents news;
   int32_t added_keys = 0;                  // see KeyStep::count_added_keys()
   std::set<std::string> keys_set_if_free;  // by a script or transaction, for bind_counters()
   std::map<std::string, int64_t> incremented_keys;  // with the highest number of each

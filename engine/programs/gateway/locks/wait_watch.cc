@@ -33,8 +33,8 @@ void WaitWatch::advance() {
   const uint64_t now_ms = service_.loop.now_ms();
   if (now_ms < due_ms()) return;
   look_ms_ = now_ms + kWatchPeriodMs;
-  const Circumstances present = read_circumstances();
-  const bool has_changed = std::exchange(circumstances_, present) != present || !service_.file();
+  const WatchedState present = read_watched_state();
+  const bool has_changed = std::exchange(watched_, present) != present || !service_.file();
   if (has_changed || now_ms >= lease_look_ms_) look_at_leases(has_changed);
   if (has_changed)
     service_.subscriptions.wake_all();
@@ -55,7 +55,7 @@ void WaitWatch::look_at_leases(bool wakes_all) {
   });
 }
 
-WaitWatch::Circumstances WaitWatch::read_circumstances() const {
+WaitWatch::WatchedState WaitWatch::read_watched_state() const {
   const BookFile* const file = service_.file();
   if (!file) return {};
   return {service_.file_number, file->slots().version(), file->leads(), file->core().has_diverged(),

@@ -25,21 +25,21 @@ class WaitWatch {
 
  private:
   // Every request has to look for itself if one of these changes.
-  struct Circumstances {
+  struct WatchedState {
     uint64_t file_number = 0;
     uint64_t slots_version = 0;
     bool leads = false;
     bool has_diverged = false;
     bool is_stale = false;
-    bool operator==(const Circumstances&) const = default;
+    bool operator==(const WatchedState&) const = default;
   };
 
-  Circumstances read_circumstances() const;
+  WatchedState read_watched_state() const;
   bool is_due(const Wait& wait) const;
   void look_at_leases(bool wakes_all);
 
   Service& service_;
-  Circumstances circumstances_;
+  WatchedState watched_;
   uint64_t look_ms_ = 0;
   uint64_t lease_look_ms_ = 0;
 };

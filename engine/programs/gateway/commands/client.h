@@ -48,7 +48,7 @@ struct Transaction {
 struct ForwardedStep;
 struct RateTurn;
 class SplitScript;
-struct SoughtOriginal;
+struct OriginalLookup;
 
 struct ForwardedPayments {
   api::CallPtr call;
@@ -109,8 +109,9 @@ struct Client {
   bool skips_signals = false;  // see run_step()
   // What the request's searches of the journal have found, by their keys. A list may need several.
   std::map<std::string, Result<api::FoundPayment>> found_payments;
-  std::shared_ptr<const SoughtOriginal> sought_original{};  // of a refund, see across.cc
-  uint32_t claimed_quota = 0;                               // see claim_quota()
+  std::shared_ptr<const OriginalLookup>
+      original_lookup{};       // of a refund, see cross_group_requests.cc
+  uint32_t claimed_quota = 0;  // see claim_quota()
   api::CallPtr share_call{};
   std::shared_ptr<Wait> wait{};
   std::shared_ptr<LockTurn> lock_turn{};
@@ -142,7 +143,7 @@ struct Client {
     awaited.reset();
     found_payments.clear();
     has_fetched = false;
-    sought_original.reset();
+    original_lookup.reset();
     step.reset();
     finished_steps = 0;
     split_script.reset();

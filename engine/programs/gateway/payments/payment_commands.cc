@@ -1,7 +1,7 @@
 // CASBOOK.PAY, .HOLD, .CAPTURE, .CHANGEHOLD, .REFUND, .VOID and .PAYLINKED, and their routing.
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/commands.h"
-#include "gateway/payments/across.h"
+#include "gateway/payments/cross_group_requests.h"
 #include "gateway/payments/disclosure.h"
 #include "gateway/payments/lookups.h"
 #include "service/requests/request_fields.h"

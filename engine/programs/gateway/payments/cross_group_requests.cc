@@ -1,4 +1,4 @@
-#include "gateway/payments/across.h"
+#include "gateway/payments/cross_group_requests.h"
 
 #include "book/accounts/reading.h"
 #include "book/pay/attempt_floors.h"
@@ -7,7 +7,7 @@
 
 namespace casbook::gateway {
 
-struct SoughtOriginal {
+struct OriginalLookup {
   Result<std::optional<sharding::Original>> found;
   uint64_t file_number = 0;
 };
@@ -113,9 +113,9 @@ Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& orde
 }
 
 // Searches once for each request, unless the book changes its file or the account its group.
-Result<const SoughtOriginal*> seek_original(Call& call, const NamedRequest& request) {
+Result<const OriginalLookup*> seek_original(Call& call, const NamedRequest& request) {
   Service& service = call.service;
-  auto& sought = call.client.sought_original;
+  auto& sought = call.client.original_lookup;
   if (sought && sought->file_number == service.file_number) return sought.get();
   const sharding::FindPayment wanted{request.terms.related.value, request.find_payer()->value,
                                      request.original_at.value_or(Position{}).value};
@@ -125,13 +125,13 @@ Result<const SoughtOriginal*> seek_original(Call& call, const NamedRequest& requ
     const auto find = [&](const auto& reader) {
       return sharding::find_original(reader, wanted, order);
     };
-    return Result(SoughtOriginal{groups.run(find), number});
+    return Result(OriginalLookup{groups.run(find), number});
   };
   const auto done = call.offload(service.peer_jobs, "original " + std::to_string(number), search);
   if (!done) return done.error();
   call.client.job.reset();
   if (!done->found && done->found.error().code == Code::slot_moving) return done->found.error();
-  sought = std::make_shared<const SoughtOriginal>(*done);
+  sought = std::make_shared<const OriginalLookup>(*done);
   return sought.get();
 }
 
@@ -285,7 +285,7 @@ std::optional<Result<void>> try_refund_across(Submission& sent) {
   if (!answered && answered.error().code == Code::refund_exceeded)
     if (const auto earlier = find_refund_of_other_payee(core, order))
       return answer_payment(call, *earlier, sent.make_details(request));
-  if (!answered && book::is_slot_refusal(answered.error())) call.client.sought_original.reset();
+  if (!answered && book::is_slot_refusal(answered.error())) call.client.original_lookup.reset();
   return answered;
 }
 

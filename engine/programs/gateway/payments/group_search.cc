@@ -20,7 +20,7 @@ void GroupSearch::visit(const std::function<void(const sharding::GroupReader&)>&
        check_reachable});
 }
 
-GroupSearch GroupSearch::make_impatient() const {
+GroupSearch GroupSearch::with_short_timeout() const {
   constexpr std::chrono::milliseconds kPatience{2000};
   GroupSearch impatient = *this;
   impatient.timeout_ = std::min(timeout_ / 4, kPatience);
@@ -28,14 +28,14 @@ GroupSearch GroupSearch::make_impatient() const {
 }
 
 std::optional<book::Refunded> GroupSearch::sum_refunds(const sharding::PastPayment& payment) const {
-  const auto sums = make_impatient().run(
+  const auto sums = with_short_timeout().run(
       [&](const auto& groups) { return sharding::sum_refunds(groups, payment); });
   return sums ? std::optional(*sums) : std::nullopt;
 }
 
 std::optional<sharding::PastPayment> GroupSearch::find_moved_record(const PaymentInfo& answer,
                                                                     book::PayerSlot slot) const {
-  return make_impatient().run(
+  return with_short_timeout().run(
       [&](const auto& groups) { return sharding::find_moved_record(groups, answer, slot); });
 }
 

@@ -29,7 +29,7 @@ class GroupSearch {
                                                          book::PayerSlot slot) const;
 
  private:
-  GroupSearch make_impatient() const;
+  GroupSearch with_short_timeout() const;
   void visit(const std::function<void(const sharding::GroupReader&)>& use) const;
 
   SharedPeerState& peer_state_;

@@ -8,7 +8,7 @@ namespace casbook::gateway {
 
 namespace {
 
-struct AccountPage {
+struct AccountListPage {
   std::vector<AccountInfo> accounts{};
   std::vector<Balance> balances{};
   Position position;
@@ -23,8 +23,8 @@ struct AccountListing {
   uint32_t count = 0;
   Position at;
 
-  Result<AccountPage> operator()() const {
-    AccountPage page{.position = at == Position{} ? book->position() : at};
+  Result<AccountListPage> operator()() const {
+    AccountListPage page{.position = at == Position{} ? book->position() : at};
     std::vector<Account> handles;
     const uint64_t end = core->accounts.accounts_opened();
     for (uint32_t index = first_index; index < end && page.is_last; ++index) {

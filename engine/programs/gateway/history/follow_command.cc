@@ -17,7 +17,7 @@ namespace {
 constexpr size_t kFollowedPaymentsDefault = 100;
 constexpr size_t kFollowedPaymentsMax = 1000;
 
-struct Following {
+struct FollowRequest {
   Call& call;
   std::optional<Position> cursor{};  // none: from now on
   uint64_t incarnation = 0;
@@ -29,7 +29,7 @@ struct Following {
   PaymentFilter make_filter() const { return {call.client.user, accounts}; }
 };
 
-Result<void> parse_cursor(std::string_view word, Following& into) {
+Result<void> parse_cursor(std::string_view word, FollowRequest& into) {
   if (is_keyword(word, "now")) return {};
   const auto cursor = api::parse_follow_cursor(word);
   if (!cursor)
@@ -39,15 +39,15 @@ Result<void> parse_cursor(std::string_view word, Following& into) {
   return {};
 }
 
-Result<void> take_followed_account(Following& into, Words values) {
+Result<void> take_followed_account(FollowRequest& into, Words values) {
   return parse_id("ACCOUNT", values[0], into.accounts.emplace_back());
 }
 
-Result<void> take_followed_count(Following& into, Words values) {
+Result<void> take_followed_count(FollowRequest& into, Words values) {
   return parse_within("COUNT", values[0], 1, kFollowedPaymentsMax, into.count);
 }
 
-Result<void> take_following_wait(Following& into, Words values) {
+Result<void> take_following_wait(FollowRequest& into, Words values) {
   return parse_wait(values[0], into.wait);
 }
 
@@ -70,7 +70,7 @@ Result<void> write_followed_page(Call& call, const ScannedPayments& page) {
 }
 
 // A request whose cursor this host has not reached yet has to look for itself.
-void subscribe(const Following& following) {
+void subscribe(const FollowRequest& following) {
   constexpr uint64_t kLaggingLookMs = 20;
   Service& service = following.call.service;
   Client& client = following.call.client;
@@ -82,7 +82,7 @@ void subscribe(const Following& following) {
 }
 
 // A subscriber of a sharded deployment names the same accounts to each group.
-Result<void> check_followed_accounts(const Following& following) {
+Result<void> check_followed_accounts(const FollowRequest& following) {
   for (const AccountId& id : following.accounts) {
     const auto account = find_account(following.call, id, Right::read);
     if (account) continue;
@@ -94,7 +94,7 @@ Result<void> check_followed_accounts(const Following& following) {
 }
 
 // Answers nil if there is nothing to show and nothing more to read.
-Result<void> look_for_payments(Following& following) {
+Result<void> look_for_payments(FollowRequest& following) {
   Call& call = following.call;
   if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
   const commit::Store& store = call.file->core().store;
@@ -127,10 +127,10 @@ Result<void> look_for_payments(Following& following) {
 }
 
 Result<void> run_follow(Call& call) {
-  static constexpr Option<Following> kOptions[] = {{"account", 1, take_followed_account, true},
-                                                   {"count", 1, take_followed_count},
-                                                   {"wait", 1, take_following_wait}};
-  Following following{call};
+  static constexpr Option<FollowRequest> kOptions[] = {{"account", 1, take_followed_account, true},
+                                                       {"count", 1, take_followed_count},
+                                                       {"wait", 1, take_following_wait}};
+  FollowRequest following{call};
   if (auto parsed = parse_cursor(call.words[1], following); !parsed) return parsed;
   if (auto parsed = parse_options(call.words.subspan(2), kOptions, following); !parsed)
     return parsed;

@@ -46,25 +46,25 @@ Result<void> begin_asking_for_ids(Query& query) {
                             expect_right(user, user.has(Right::pay) ? Right::pay : Right::read));
 }
 
-struct IdUse {
+struct IdUseReport {
   book::IdAnswer answer;
   bool is_in_window = false;
   bool is_readable = false;
   book::PayerSlot slot{};
 };
 
-Result<std::vector<std::optional<IdUse>>> find_uses(const api::Core& core, const Book& book,
-                                                    const User& user, std::string_view list) {
+Result<std::vector<std::optional<IdUseReport>>> find_uses(const api::Core& core, const Book& book,
+                                                          const User& user, std::string_view list) {
   const auto ids = parse_id_list<PaymentId>("payment id", list);
   if (!ids) return ids.error();
-  std::vector<std::optional<IdUse>> uses;
+  std::vector<std::optional<IdUseReport>> uses;
   for (const PaymentId& id : *ids) {
     const auto answer = core.ids.find(id);
     if (book::is_unreadable(answer)) return book::spill_unreadable();
     uses.emplace_back();
     if (!answer) continue;
-    IdUse use{*answer, answer->position > core.ids.age().peek_horizon(),
-              user.has_everywhere(Right::read)};
+    IdUseReport use{*answer, answer->position > core.ids.age().peek_horizon(),
+                    user.has_everywhere(Right::read)};
     if (!use.is_readable)
       if (const auto known = book.lookup(id); known && known->position.value == answer->position)
         use.is_readable = may_read_payment(core, user, *known);
@@ -85,7 +85,7 @@ Result<void> run_used(Call& call) {
           const auto& core, const User& user) { return find_uses(*core, *book, user, list); });
   if (!uses) return uses.error();
   Reply& reply = call.reply.array(uses->size());
-  for (const std::optional<IdUse>& use : *uses) {
+  for (const std::optional<IdUseReport>& use : *uses) {
     if (!use || !use->is_readable) {
       reply.integer(use.has_value());
       continue;

@@ -32,7 +32,7 @@ bool is_tls_over(int status) {
          status != SSL_ERROR_WANT_WRITE;
 }
 
-Result<void> set_up_tls(SSL_CTX* tls, const TlsFiles& files) {
+Result<void> set_up_tls(SSL_CTX* tls, const ServerTlsFiles& files) {
   ERR_clear_error();
   SSL_CTX_set_min_proto_version(tls, TLS1_2_VERSION);
   // Resumption is off, so that each connection is verified against the current authorities.
@@ -75,7 +75,7 @@ const char* explain_handshake_failure(const SSL* tls) {
 
 }  // namespace
 
-Result<TlsContext> load_tls(const TlsFiles& files) {
+Result<TlsContext> load_tls(const ServerTlsFiles& files) {
   if (files.certificate.empty()) return TlsContext();
   TlsContext context(SSL_CTX_new(TLS_server_method()), SSL_CTX_free);
   SSL_CTX* const tls = context.get();
@@ -90,7 +90,7 @@ Result<TlsContext> load_tls(const TlsFiles& files) {
   return context;
 }
 
-Result<TlsContext> load_client_tls(const TlsFiles& files, const std::string& authorities) {
+Result<TlsContext> load_client_tls(const ServerTlsFiles& files, const std::string& authorities) {
   if (files.certificate.empty() && authorities.empty()) return TlsContext();
   TlsContext context(SSL_CTX_new(TLS_client_method()), SSL_CTX_free);
   SSL_CTX* const tls = context.get();

@@ -13,10 +13,10 @@ namespace casbook::gateway {
 using TlsContext = std::shared_ptr<SSL_CTX>;
 
 // Returns null where no TLS is configured. bad_argument names the file and OpenSSL's reason.
-Result<TlsContext> load_tls(const TlsFiles& files);
+Result<TlsContext> load_tls(const ServerTlsFiles& files);
 // Returns the context for links to other gateways, or null if neither a certificate nor
 // `authorities` is configured. Without `authorities`, it trusts those of the system.
-Result<TlsContext> load_client_tls(const TlsFiles& files, const std::string& authorities);
+Result<TlsContext> load_client_tls(const ServerTlsFiles& files, const std::string& authorities);
 
 class Channel {
  public:

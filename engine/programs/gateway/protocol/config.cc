@@ -174,7 +174,7 @@ Result<GatewayConfig> read_gateway_config(const std::string& target, const std::
   for (const auto& [key, texts] : options)
     for (const std::string& text : texts)
       if (auto applied = apply_key(key, text, config); !applied) return applied.error();
-  const TlsFiles& tls = config.tls;
+  const ServerTlsFiles& tls = config.tls;
   if (tls.certificate.empty() != tls.key.empty() || (tls.key.empty() && !tls.client_ca.empty()))
     return base::bad_argument("TLS needs both tls_certificate and tls_key");
   if (tls.client_ca.empty() && !tls.client_crl.empty())

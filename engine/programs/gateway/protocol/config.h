@@ -20,7 +20,7 @@ struct Endpoint {
   std::string text() const { return host + ":" + std::to_string(port); }
 };
 
-struct TlsFiles {
+struct ServerTlsFiles {
   std::string certificate, key, client_ca, client_crl;
 };
 
@@ -32,7 +32,7 @@ struct GatewayConfig {
   std::map<uint64_t, Endpoint> peers;       // by node
   std::map<uint64_t, std::string> daemons;  // cluster.nodes
   std::string users_file;
-  TlsFiles tls;
+  ServerTlsFiles tls;
   std::chrono::milliseconds timeout{5000}, idle_max = std::chrono::hours(1);
   RequestLimits request;
   size_t threads = 1;

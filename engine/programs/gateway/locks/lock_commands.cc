@@ -6,7 +6,7 @@
 #include "gateway/commands/options.h"
 #include "gateway/keys/key_access.h"
 #include "gateway/keys/steps.h"
-#include "gateway/locks/shares.h"
+#include "gateway/locks/shared_locks.h"
 #include "gateway/locks/waiting.h"
 
 namespace casbook::gateway {

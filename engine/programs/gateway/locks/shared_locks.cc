@@ -1,4 +1,4 @@
-#include "gateway/locks/shares.h"
+#include "gateway/locks/shared_locks.h"
 
 #include "base/hash.h"
 #include "base/random_word.h"

@@ -5,7 +5,7 @@
 #include "gateway/commands/options.h"
 #include "gateway/history/payment_reply.h"
 #include "gateway/history/payment_scan.h"
-#include "gateway/locks/waiting.h"
+#include "gateway/locks/blocking_request.h"
 #include "gateway/payments/lookups.h"
 #include "history/timeline.h"
 #include "log/log_reader.h"

@@ -6,7 +6,7 @@
 #include "gateway/keys/counters.h"
 #include "gateway/keys/key_access.h"
 #include "gateway/keys/steps.h"
-#include "gateway/locks/waiting.h"
+#include "gateway/locks/blocking_request.h"
 
 namespace casbook::gateway {
 

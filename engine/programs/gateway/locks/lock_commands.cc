@@ -6,8 +6,8 @@
 #include "gateway/commands/options.h"
 #include "gateway/keys/key_access.h"
 #include "gateway/keys/steps.h"
+#include "gateway/locks/blocking_request.h"
 #include "gateway/locks/shared_locks.h"
-#include "gateway/locks/waiting.h"
 
 namespace casbook::gateway {
 namespace {

@@ -1,4 +1,4 @@
-#include "gateway/locks/waiting.h"
+#include "gateway/locks/blocking_request.h"
 
 #include <algorithm>
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "gateway/commands/query.h"
-#include "gateway/payments/disclosure.h"
 #include "gateway/payments/group_search.h"
+#include "gateway/payments/visibility.h"
 #include "service/history/payment_finder.h"
 
 namespace casbook::gateway {

@@ -6,7 +6,7 @@
 #include "book/spill/spill_view.h"
 #include "gateway/commands/query.h"
 #include "gateway/history/payment_reply.h"
-#include "gateway/payments/disclosure.h"
+#include "gateway/payments/visibility.h"
 #include "service/history/forgotten_payments.h"
 #include "service/history/known_ids.h"
 #include "service/ledger_service.h"

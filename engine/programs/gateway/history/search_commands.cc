@@ -3,9 +3,9 @@
 #include "gateway/commands/query.h"
 #include "gateway/history/cross_group_reads.h"
 #include "gateway/history/payment_reply.h"
-#include "gateway/payments/disclosure.h"
 #include "gateway/payments/group_search.h"
 #include "gateway/payments/lookups.h"
+#include "gateway/payments/visibility.h"
 #include "service/history/history_query.h"
 #include "service/history/payment_finder.h"
 

@@ -11,8 +11,8 @@
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/options.h"
 #include "gateway/limits/outage.h"
-#include "gateway/payments/disclosure.h"
 #include "gateway/payments/lookups.h"
+#include "gateway/payments/visibility.h"
 
 namespace casbook::gateway {
 

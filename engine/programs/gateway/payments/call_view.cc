@@ -6,8 +6,8 @@
 #include "gateway/keys/counters.h"
 #include "gateway/keys/key_access.h"
 #include "gateway/limits/usage_quotas.h"
-#include "gateway/payments/disclosure.h"
 #include "gateway/payments/lookups.h"
+#include "gateway/payments/visibility.h"
 #include "log/durable.h"
 
 namespace casbook::gateway {

@@ -2,8 +2,8 @@
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/commands.h"
 #include "gateway/payments/cross_group_requests.h"
-#include "gateway/payments/disclosure.h"
 #include "gateway/payments/lookups.h"
+#include "gateway/payments/visibility.h"
 #include "service/requests/request_fields.h"
 
 namespace casbook::gateway {

@@ -4,7 +4,7 @@
 #include "gateway/cluster/forwarding.h"
 #include "gateway/commands/options.h"
 #include "gateway/keys/key_access.h"
-#include "gateway/payments/disclosure.h"
+#include "gateway/payments/visibility.h"
 #include "service/requests/commit_request.h"
 #include "service/requests/request_fields.h"
 

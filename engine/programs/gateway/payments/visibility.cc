@@ -1,4 +1,4 @@
-#include "gateway/payments/disclosure.h"
+#include "gateway/payments/visibility.h"
 
 #include "gateway/payments/lookups.h"
 

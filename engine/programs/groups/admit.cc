@@ -1,7 +1,7 @@
 // casbook groups admit, reconcile and restore. Each may be run again at any step.
 #include "base/incarnation_text.h"
+#include "groups/backup_cut.h"
 #include "groups/command_context.h"
-#include "groups/cut.h"
 #include "protocol/admission.h"
 #include "protocol/reconciliation.h"
 #include "shared/output.h"
@@ -127,7 +127,7 @@ class Admission {
     repairs_.emplace();
     return run();
   }
-  Result<cli::ExitCode> restore(const Cut& cut) {
+  Result<cli::ExitCode> restore(const BackupCut& cut) {
     cut_ = &cut;
     return run();
   }
@@ -344,7 +344,7 @@ class Admission {
   CommandContext& context_;
   sharding::Layout& layout_;
   const Candidates candidates_;
-  const Cut* cut_ = nullptr;
+  const BackupCut* cut_ = nullptr;
   std::optional<sharding::RepairPlan> repairs_;  // set if the books are to be reconciled
   bool is_repaired_ = false;
   sharding::DeploymentAudit audit_;
@@ -370,7 +370,7 @@ Result<cli::ExitCode> reconcile_groups(CommandContext& context) {
 
 // The layout gets exactly the groups of the backup, whichever were added or removed since.
 Result<cli::ExitCode> restore_groups(CommandContext& context) {
-  const auto cut = Cut::read(context.operands.at(0));
+  const auto cut = BackupCut::read(context.operands.at(0));
   const auto named = cut ? parse_named_groups(std::span(context.operands).subspan(1)) : cut.error();
   if (!named) return named.error();
   sharding::Layout& layout = context.layout;

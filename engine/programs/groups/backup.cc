@@ -2,8 +2,8 @@
 #include <future>
 
 #include "base/clock.h"
+#include "groups/backup_cut.h"
 #include "groups/command_context.h"
-#include "groups/cut.h"
 #include "protocol/admission.h"
 #include "shared/output.h"
 
@@ -41,7 +41,7 @@ Result<Parts> ask_together(CommandContext& context, Make make,
 }
 
 // What changes if anything passes between the groups.
-struct Exchange {
+struct GroupTraffic {
   std::map<uint32_t, sharding::Description> books;
   std::map<uint32_t, sharding::TransitReport> transits;
 
@@ -49,7 +49,7 @@ struct Exchange {
     return std::ranges::any_of(
         books, [](const auto& book) { return book.second.move.phase != book::MovePhase::none; });
   }
-  bool equals(const Exchange& other) const {
+  bool equals(const GroupTraffic& other) const {
     return std::ranges::all_of(books, [&](const auto& book) {
       const sharding::TransitReport& one = transits.at(book.first);
       const sharding::TransitReport& another = other.transits.at(book.first);
@@ -59,16 +59,16 @@ struct Exchange {
   }
 };
 
-class CutTaker {
+class BackupCoordinator {
  public:
-  explicit CutTaker(CommandContext& context) : context_(context) {}
-  ~CutTaker() {
+  explicit BackupCoordinator(CommandContext& context) : context_(context) {}
+  ~BackupCoordinator() {
     for (const auto& [group, hosts] : context_.layout.groups)
       (void)context_.link.ask(context_.layout.cluster, group, sharding::Pause{},
                               kShortAnswerTimeout);
   }
-  CutTaker(const CutTaker&) = delete;
-  CutTaker& operator=(const CutTaker&) = delete;
+  BackupCoordinator(const BackupCoordinator&) = delete;
+  BackupCoordinator& operator=(const BackupCoordinator&) = delete;
 
   Result<Parts> take() {
     constexpr uint32_t kCheckpointTriesMax = 3;
@@ -96,19 +96,20 @@ class CutTaker {
     return sharding::ask_all(context_.link, context_.layout, question, kAnswerTimeout);
   }
 
-  Result<Exchange> read_exchange() {
+  Result<GroupTraffic> read_exchange() {
     const auto books = ask(sharding::Describe{});
     const auto transits = books ? ask(sharding::ReadTransit{true}) : books.error();
     if (!transits) return transits.error();
     for (const auto& [group, book] : *books)
       if (const std::string why = sharding::describe_exclusion(group, *books); !why.empty())
         return base::error_of(Code::not_admitted, why);
-    return Exchange{*books, *transits};
+    return GroupTraffic{*books, *transits};
   }
 
   // Lets the move and the messages that are under way end.
-  Result<Exchange> wait_until_still(Clock::time_point deadline) {
-    for (std::optional<Exchange> last; Clock::now() < deadline; std::this_thread::sleep_for(20ms)) {
+  Result<GroupTraffic> wait_until_still(Clock::time_point deadline) {
+    for (std::optional<GroupTraffic> last; Clock::now() < deadline;
+         std::this_thread::sleep_for(20ms)) {
       const bool pauses_all = last && !last->is_moving();
       if (auto paused = ask(pauses_all ? kAllPaused : kMovesPaused); !paused) return paused.error();
       auto now = read_exchange();
@@ -125,9 +126,9 @@ class CutTaker {
 
 Result<cli::ExitCode> back_up_groups(CommandContext& context) {
   if (context.operands.size() != 1) return base::bad_argument("expected one name for the backup");
-  const auto checkpoints = CutTaker(context).take();
+  const auto checkpoints = BackupCoordinator(context).take();
   if (!checkpoints) return checkpoints.error();
-  Cut cut{context.operands[0], context.layout.cluster, base::wall_clock_ms(), {}};
+  BackupCut cut{context.operands[0], context.layout.cluster, base::wall_clock_ms(), {}};
   for (const auto& [group, part] : *checkpoints) cut.positions[group] = part.position;
   const auto parts = ask_together(
       context,

@@ -1,4 +1,4 @@
-#include "groups/cut.h"
+#include "groups/backup_cut.h"
 
 #include <filesystem>
 #include <fstream>
@@ -16,7 +16,7 @@ constexpr size_t kCutBytesMax = 64 << 10;
 
 }  // namespace
 
-std::string Cut::text() const {
+std::string BackupCut::text() const {
   nlohmann::ordered_json json{{"format", kCutFormat},
                               {"name", name},
                               {"cluster", std::to_string(cluster)},
@@ -26,7 +26,7 @@ std::string Cut::text() const {
   return json.dump();
 }
 
-Result<Cut> Cut::read(std::string path) {
+Result<BackupCut> BackupCut::read(std::string path) {
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored)) path += "/cut.json";
   const Error wrong = base::bad_argument(
@@ -39,7 +39,7 @@ Result<Cut> Cut::read(std::string path) {
     const auto read_number = [](const nlohmann::json& digits) {
       return std::stoull(digits.get<std::string>());
     };
-    Cut cut{json.at("name"), read_number(json.at("cluster")), json.at("time_ms"), {}};
+    BackupCut cut{json.at("name"), read_number(json.at("cluster")), json.at("time_ms"), {}};
     for (const auto& entry : json.at("groups"))
       cut.positions[entry.at("group").get<uint32_t>()] = read_number(entry.at("position"));
     return cut;

@@ -9,7 +9,7 @@
 
 namespace casbook::groups {
 
-struct Cut {
+struct BackupCut {
   std::string name;
   uint64_t cluster = 0;
   int64_t time_ms = 0;
@@ -17,7 +17,7 @@ struct Cut {
 
   std::string text() const;
   // `path` is the file, or the directory that has it. Errors: bad_argument.
-  static Result<Cut> read(std::string path);
+  static Result<BackupCut> read(std::string path);
 };
 
 }  // namespace casbook::groups

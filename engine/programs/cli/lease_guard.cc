@@ -25,7 +25,7 @@ constexpr std::chrono::milliseconds kStragglerTime{100};
 
 class LeaseGuard {
  public:
-  explicit LeaseGuard(GuardSetting setting) : setting_(std::move(setting)) {}
+  explicit LeaseGuard(GuardOptions setting) : setting_(std::move(setting)) {}
 
   int run() {
     if (!start()) {
@@ -149,7 +149,7 @@ class LeaseGuard {
     kill(-command_, SIGCONT);
   }
 
-  GuardSetting setting_;
+  GuardOptions setting_;
   const pid_t runner_group_ = getpgrp();
   pid_t command_ = -1;
   std::optional<int> exit_code_;
@@ -159,6 +159,6 @@ class LeaseGuard {
 
 }  // namespace
 
-void run_lease_guard(GuardSetting setting) { _exit(LeaseGuard(std::move(setting)).run()); }
+void run_lease_guard(GuardOptions setting) { _exit(LeaseGuard(std::move(setting)).run()); }
 
 }  // namespace casbook::cli

@@ -17,7 +17,7 @@ namespace casbook::cli {
 
 constexpr int kJobSignalled = 128;  // plus the signal, as a shell reports it
 
-struct GuardSetting {
+struct GuardOptions {
   std::vector<std::string> command;
   int orders = -1;  // a socket: a byte asks for SIGTERM to all, and its end for SIGKILL
   int timer = -1;   // a timerfd
@@ -25,6 +25,6 @@ struct GuardSetting {
 };
 
 // Runs in a child of the runner, which has one thread.
-[[noreturn]] void run_lease_guard(GuardSetting setting);
+[[noreturn]] void run_lease_guard(GuardOptions setting);
 
 }  // namespace casbook::cli

@@ -81,7 +81,7 @@ std::chrono::nanoseconds LeaseJob::now() {
 
 Result<void> LeaseJob::start(std::vector<std::string> command, std::chrono::nanoseconds deadline) {
   ::signal(SIGCHLD, SIG_DFL);  // if it is ignored, the kernel drops the exit code
-  GuardSetting setting{.command = std::move(command)};
+  GuardOptions setting{.command = std::move(command)};
   sigemptyset(&setting.forwarded);
   for (const int signal :
        {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGALRM, SIGWINCH, SIGCONT})

@@ -41,13 +41,13 @@ Result<std::string> find_config_file(const std::string& word) {
   return is_here ? here : of_service;
 }
 
-Result<BookPlace> locate_book(const std::string& word, const std::string& directory) {
+Result<BookLocation> locate_book(const std::string& word, const std::string& directory) {
   const auto book_path = arena::book_path(directory, word);
   if (!is_config_path(word) || !is_plain_file(word) || (book_path && is_plain_file(*book_path)))
-    return BookPlace{word, directory};
+    return BookLocation{word, directory};
   const auto config = daemon::read_config(word);
   if (!config) return config.error();
-  return BookPlace{config->book, config->create.directory};
+  return BookLocation{config->book, config->create.directory};
 }
 
 }  // namespace casbook::cli

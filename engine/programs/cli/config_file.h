@@ -17,13 +17,13 @@ bool is_config_path(const std::string& word);
 // both do, because the wrong one could serve another journal under the book's name.
 Result<std::string> find_config_file(const std::string& word);
 
-struct BookPlace {
+struct BookLocation {
   std::string name;
   std::string directory;
 };
 
 // Returns the book that `word` configures if that is a file and no book in `directory` has its
 // name. Otherwise returns its arguments. Errors: those of daemon::read_config().
-Result<BookPlace> locate_book(const std::string& word, const std::string& directory);
+Result<BookLocation> locate_book(const std::string& word, const std::string& directory);
 
 }  // namespace casbook::cli

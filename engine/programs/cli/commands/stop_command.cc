@@ -102,7 +102,7 @@ struct StopArguments {
 };
 
 struct StoppedBook {
-  BookPlace place;
+  BookLocation place;
   std::string journal;
 };
 

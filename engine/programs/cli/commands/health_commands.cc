@@ -63,14 +63,14 @@ void judge_service(const BookStatus& status, Health& health) {
 
 constexpr double kNearlyFull = 0.9;
 
-struct TableRoom {
+struct TableUsage {
   const char* content;
   const char* resize_option;
   uint64_t used;
   uint64_t capacity;
 };
 
-void judge_table(const TableRoom& table, Health& health) {
+void judge_table(const TableUsage& table, Health& health) {
   if (table.capacity == 0 ||
       static_cast<double>(table.used) < kNearlyFull * static_cast<double>(table.capacity))
     return;
@@ -93,7 +93,7 @@ void judge_window(const Book& book, const BookStatus& status, Health& health) {
         "the window of payment IDs is nearly full. Enlarge it with casbook resize");
 }
 
-void judge_room(const BookStatus& status, Health& health) {
+void judge_capacity(const BookStatus& status, Health& health) {
   judge_table({"accounts", "--accounts", status.accounts, status.accounts_max}, health);
   judge_table({"ledgers", "--ledgers", status.ledgers, status.ledgers_max}, health);
   judge_table({"holds and refunds", "--holds", status.holds_used, status.holds_max}, health);
@@ -168,7 +168,7 @@ Health judge_health(const Book& book, const BookStatus& status, const Common& co
   judge_service(status, health);
   judge_admission(status, common, health);
   judge_window(book, status, health);
-  judge_room(status, health);
+  judge_capacity(status, health);
   judge_groups(book, status, common, health);
   judge_logins(status, common, health);
   for (const daemon::Trouble& trouble : daemon::read_troubles(common.directory, status.name))

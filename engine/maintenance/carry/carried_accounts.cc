@@ -42,7 +42,7 @@ Result<Account> CarriedAccounts::translate(uint32_t index) {
 }
 
 Result<void> CarriedAccounts::open_ledger(Position position, const LedgerInfo& ledger) {
-  const auto opened = call_patiently(
+  const auto opened = call_with_retries(
       [&] { return target_.session.open_ledger(ledger.name, ledger.scale, kCarriedChange); });
   if (opened) return {};
   if (!is_answer(opened.error())) return opened.error();
@@ -58,7 +58,7 @@ Result<void> CarriedAccounts::open_account(Position position, uint32_t index) {
     return target_.session.open_account(old.id, {ledger->name, old.limits, old.code, old.user_data},
                                         kCarriedChange);
   };
-  const auto opened = ledger ? call_patiently(open) : ledger.error();
+  const auto opened = ledger ? call_with_retries(open) : ledger.error();
   if (!opened && !is_answer(opened.error())) return opened.error();
   if (translate(index))
     wanted_[index] = {{{old.limits, old.code}}, position};
@@ -70,7 +70,7 @@ Result<void> CarriedAccounts::open_account(Position position, uint32_t index) {
 
 Result<void> CarriedAccounts::apply(Account account, const AccountProperties& after) {
   Session& session = target_.session;
-  const auto done = call_patiently([&] {
+  const auto done = call_with_retries([&] {
     if (!after.is_closed) return session.change_account(account, after.change, kCarriedChange);
     return *after.is_closed ? session.close_account(account, kCarriedChange)
                             : session.reopen_account(account, kCarriedChange);

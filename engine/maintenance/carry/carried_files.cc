@@ -24,14 +24,14 @@ bool names_lease_of_runs(const log::Record& record) {
 
 Result<std::vector<book::FileBlock>> CarriedFiles::read(book::FileBlockKey first,
                                                         size_t count_max) const {
-  return call_patiently([&] {
+  return call_with_retries([&] {
     const auto core = target_.core();
     return book::read_file_blocks(core->store, core->tables, first, count_max);
   });
 }
 
 Result<void> CarriedFiles::write(book::FileBlockKey key, const std::string& bytes) {
-  return call_patiently([&] {
+  return call_with_retries([&] {
     return SessionAccess::impl_of(target_.session).write_file_blocks(key, bytes, kCarriedUntil);
   });
 }

@@ -167,7 +167,7 @@ Result<void> CarriedPayments::report_refusal(std::span<const PaymentInfo> paymen
 }
 
 Result<std::optional<PaymentInfo>> CarriedPayments::find_answer(const PaymentId& id) const {
-  const auto known = call_patiently([&] { return target_.book.lookup(id); });
+  const auto known = call_with_retries([&] { return target_.book.lookup(id); });
   if (known) return std::optional(*known);
   if (known.error().code != Code::payment_missing) return known.error();
   return std::optional<PaymentInfo>();
@@ -224,7 +224,7 @@ Result<CarriedPayments::Requests> CarriedPayments::rebuild(const log::Record& re
 Result<void> CarriedPayments::send(const Requests& requests,
                                    std::span<const PaymentInfo> payments) {
   std::vector<Receipt> receipts(payments.size());
-  const auto sent = call_patiently([&]() -> Result<void> {
+  const auto sent = call_with_retries([&]() -> Result<void> {
     if (requests.is_list || !book::is_plain(requests.terms[0]))
       return SessionAccess::impl_of(target_.session)
           .submit(requests.compound(), kCarriedUntil, receipts);
@@ -238,7 +238,7 @@ Result<void> CarriedPayments::send(const Requests& requests,
     const PaymentInfo& old = payments[i];
     // The book chooses these amounts.
     if (old.kind != PaymentKind::refund && old.balanced == BalancedSide::none) continue;
-    const auto now = target_.book.find_payment(old.id, receipts[i].position, kCarryPatience);
+    const auto now = target_.book.find_payment(old.id, receipts[i].position, kCarryTimeout);
     if (now && now->record_held &&
         !std::ranges::equal(book::postings_of(*now), book::postings_of(old), {}, &Posting::amount,
                             &Posting::amount))
@@ -251,7 +251,7 @@ Result<void> CarriedPayments::refuse_again(const Requests& requests,
                                            std::span<const PaymentInfo> payments) {
   std::vector<Code> codes;
   for (const PaymentInfo& payment : payments) codes.push_back(payment.refusal);
-  const auto is_recorded = call_patiently(
+  const auto is_recorded = call_with_retries(
       [&] { return record_refusal(target_.session, requests.compound(), requests.booked, codes); });
   if (!is_recorded) return report_refusal(payments, is_recorded.error());
   target_.totals.refusals += *is_recorded ? payments.size() : 0;
@@ -272,7 +272,7 @@ Result<void> CarriedPayments::end_hold(const PaymentInfo& step) {
     const auto hold = target_.book.hold(step.id);
     if (!hold || !hold->remaining || hold->remaining->count() <= 1) return {};
   }
-  const auto ended = call_patiently(
+  const auto ended = call_with_retries(
       [&] { return target_.session.void_hold(step.id, kCarriedUntil, step.user()); });
   return ended ? Result<void>() : report_refusal({&step, 1}, ended.error());
 }

@@ -145,8 +145,8 @@ class CarryOver {
       if (now.value == old.value) continue;
       const SettingChange change{key, old.value};
       const auto set = [&] { return target_.session.configure({&change, 1}, kCarriedUntil); };
-      const auto changed =
-          now.position.lsn() > target_.totals.fork_lsn ? Code::bad_argument : call_patiently(set);
+      const auto changed = now.position.lsn() > target_.totals.fork_lsn ? Code::bad_argument
+                                                                        : call_with_retries(set);
       if (changed) continue;
       if (!is_answer(changed.error())) return changed.error();
       target_.report(
@@ -193,10 +193,10 @@ Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_
   if (!session) return session.error();
   // It is free again when this process ends.
   const auto grant =
-      session->wait_acquire(book::kMessageLease, {.ttl = kLeaseTtlMax}, kCarryPatience);
+      session->wait_acquire(book::kMessageLease, {.ttl = kLeaseTtlMax}, kCarryTimeout);
   if (!grant) return grant.error();
   // The timeline shows only what is durable.
-  if (auto safe = book.wait(book.position(), book.best_level(), kCarryPatience); !safe)
+  if (auto safe = book.wait(book.position(), book.best_level(), kCarryTimeout); !safe)
     return safe.error();
   past::Timeline timeline(core);
   if (auto opened = timeline.open(); !opened) return opened.error();
@@ -213,7 +213,7 @@ Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_
                      grant->lease, std::move(*later), {.fork_lsn = *fork_lsn}};
   const auto carried = CarryOver(from, from_lsn, target).run();
   (void)!session->release(grant->lease);
-  const auto safe = book.wait(book.position(), book.best_level(), kCarryPatience);
+  const auto safe = book.wait(book.position(), book.best_level(), kCarryTimeout);
   if (!carried || !safe) return carried ? safe.error() : carried.error();
   return target.totals;
 }

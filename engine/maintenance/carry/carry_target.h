@@ -12,18 +12,18 @@
 
 namespace casbook::daemon {
 
-constexpr std::chrono::milliseconds kCarryPatience = std::chrono::minutes(1);
+constexpr std::chrono::milliseconds kCarryTimeout = std::chrono::minutes(1);
 // The run waits for the disk once, at its end.
-constexpr Until kCarriedUntil{Level::memory, kCarryPatience};
-inline const ChangeOptions kCarriedChange{Level::memory, kCarryPatience};
+constexpr Until kCarriedUntil{Level::memory, kCarryTimeout};
+inline const ChangeOptions kCarriedChange{Level::memory, kCarryTimeout};
 
 // Returns whether an error is the book's answer to the request, and not a failure of the run.
 bool is_answer(const Error& error);
 
 // Repeats a call for as long as the book has no room for it.
 template <class Call>
-auto call_patiently(Call call) -> decltype(call()) {
-  const int64_t until_ns = base::monotonic_ns() + std::chrono::nanoseconds(kCarryPatience).count();
+auto call_with_retries(Call call) -> decltype(call()) {
+  const int64_t until_ns = base::monotonic_ns() + std::chrono::nanoseconds(kCarryTimeout).count();
   for (;; std::this_thread::sleep_for(std::chrono::milliseconds(5))) {
     auto answer = call();
     if (answer || answer.error().code != Code::backpressure || base::monotonic_ns() >= until_ns)

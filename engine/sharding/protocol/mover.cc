@@ -16,7 +16,7 @@ using book::SlotState;
 
 namespace {
 
-constexpr std::chrono::milliseconds kMoverPatience{2000};
+constexpr std::chrono::milliseconds kMoverTimeout{2000};
 constexpr size_t kContentBytesPerMessage = 40 << 10;
 // Copying repeats before the fence until a pass has at most kFewChanges, up to kCopiesMax times.
 constexpr size_t kFewChanges = 200, kCopiesMax = 8;
@@ -135,7 +135,7 @@ std::vector<uint32_t> Mover::choose_slots(const Layout& wanted, const book::Slot
 }
 
 Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
-  const auto theirs = link_.ask(session_.core(), target, Describe{}, kMoverPatience);
+  const auto theirs = link_.ask(session_.core(), target, Describe{}, kMoverTimeout);
   if (!theirs) return theirs.error();
   is_target_current_ = theirs->terms.is_known();
   // Such a target would refuse the retry of a payment that was made here.
@@ -317,7 +317,7 @@ std::vector<uint32_t> Mover::list_moving() const {
 }
 
 std::chrono::milliseconds Mover::remaining_timeout() const {
-  if (move_.phase != MovePhase::fenced) return kMoverPatience;
+  if (move_.phase != MovePhase::fenced) return kMoverTimeout;
   const auto left =
       std::chrono::ceil<std::chrono::milliseconds>(fenced_at_ + fence_max_ - Clock::now());
   return std::max(left, std::chrono::milliseconds(0));

@@ -19,7 +19,7 @@ constexpr std::chrono::milliseconds kDurableWait{2000};  // for what was paid a 
 constexpr uint32_t kReadTriesMax = 6;
 constexpr std::chrono::milliseconds kReadPause{20};
 // A paused daemon delays a reader that can see the files by no more than this.
-constexpr std::chrono::seconds kDaemonPatience{2};
+constexpr std::chrono::seconds kDaemonTimeout{2};
 
 // Ledgers and accounts keep their numbers across a resize. A cell of a hashed table is mapped to
 // the right table, but not to its actual place.
@@ -72,7 +72,7 @@ Result<void> Timeline::open(Tail tail) {
 }
 
 Result<std::shared_ptr<const Source>> Timeline::find_source() const {
-  auto asked = asks_daemon_ ? ask_daemon(core_, kDaemonPatience) : Code::not_served;
+  auto asked = asks_daemon_ ? ask_daemon(core_, kDaemonTimeout) : Code::not_served;
   if (asked) return asked;
   const auto listing = catalog_->list();
   if (listing) return std::shared_ptr<const Source>(*listing);

@@ -12,7 +12,7 @@ namespace casbook::spill {
 namespace {
 
 constexpr uint64_t kPagesInCopy = 128;
-constexpr int64_t kPagePatienceNs = 2'000'000'000;
+constexpr int64_t kPageTimeoutNs = 2'000'000'000;
 
 // These are relative to the journal's directory.
 std::string own_run_name(SpillRange range) { return book::id_runs_path(".") + "/" + range.name(); }
@@ -93,7 +93,7 @@ void serve_pages(const arena::OsFile& socket, const std::string& directory,
       return;
     pages.resize(request.count);
     if (!run->read(request.first, pages)) return mark_suspect(directory, range);
-    const int64_t until_ns = base::monotonic_ns() + kPagePatienceNs;
+    const int64_t until_ns = base::monotonic_ns() + kPageTimeoutNs;
     if (!arena::send_all(socket, std::as_bytes(std::span(pages)), until_ns) ||
         !arena::receive_all(socket, std::as_writable_bytes(std::span(&request, 1)), until_ns))
       return;

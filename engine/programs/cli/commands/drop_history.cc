@@ -30,7 +30,7 @@ constexpr CommandText kDropText{
     "  casbook journal drop-history demo --before 2020-01-01\n"
     "  casbook journal drop-history demo --before 2020-01-01 --yes"};
 
-constexpr std::chrono::minutes kDropPatience{10};
+constexpr std::chrono::minutes kDropTimeout{10};
 constexpr std::chrono::milliseconds kDropPause{100};
 
 struct DropArguments {
@@ -98,7 +98,7 @@ Result<void> await_deletion(const Book& book, const HistoryLoss& loss, bool is_d
            (is_disk_full ? file.range.last : file.range.first) <= loss.last_lsn;
   };
   past::ListingCache cache;
-  for (auto left = kDropPatience / kDropPause; left > 0; --left) {
+  for (auto left = kDropTimeout / kDropPause; left > 0; --left) {
     const auto stored = past::StoredRecords::open(loss.directory, {}, &cache);
     if (!stored) return stored.error();
     if (!(*stored)->cold_state()) return (*stored)->cold_state();
@@ -113,7 +113,7 @@ Result<void> mark_and_await(Book& book, const HistoryLoss& loss, bool is_disk_fu
   if (auto marked = past::mark_dropped(loss.directory, {loss.last_lsn, loss.begins_ms}); !marked)
     return marked;
   // The request wakes the daemon's upkeep, even if the checkpoint fails.
-  const bool has_failed = !book.request_checkpoint(is_disk_full ? kDropPause : kDropPatience);
+  const bool has_failed = !book.request_checkpoint(is_disk_full ? kDropPause : kDropTimeout);
   const auto deleted = await_deletion(book, loss, is_disk_full || has_failed);
   if (deleted) return {};
   return base::reword(deleted.error(),
@@ -133,7 +133,7 @@ void warn_of_lost_reach(const Result<void>& beginning) {
 Result<void> drop_history(const HistoryLoss& loss, const DropArguments& arguments,
                           const Common& common) {
   // This checkpoint archives the records.
-  const auto taken = backup::checkpoint_if_served(arguments.book, common.directory, kDropPatience);
+  const auto taken = backup::checkpoint_if_served(arguments.book, common.directory, kDropTimeout);
   auto book = taken ? Book::attach(arguments.book, common.directory) : taken.error();
   if (!book) return book.error();
   if (!api::is_daemon_alive(*BookAccess::core_of(*book))) return Code::not_served;

@@ -128,7 +128,7 @@ void judge_admission(const BookStatus& status, const Common& common, Health& hea
 // These are warnings, because the accounts of this group are still served.
 void judge_groups(const Book& book, const BookStatus& status, const Common& common,
                   Health& health) {
-  constexpr int64_t kCrossingPatienceMs = 10'000;
+  constexpr int64_t kCrossingTimeoutMs = 10'000;
   const auto core = BookAccess::core_of(book);
   if (!book::SlotTable(core->store).head().is_member()) return;
   const book::HoldCounts holds = book::count_holds(core->store, core->tables);
@@ -144,7 +144,7 @@ void judge_groups(const Book& book, const BookStatus& status, const Common& comm
   health.figures = {{"crossings_open", holds.crossings},
                     {"oldest_crossing_seconds", age_ms / 1000},
                     {"slots_to_move", slots}};
-  if (age_ms >= kCrossingPatienceMs)
+  if (age_ms >= kCrossingTimeoutMs)
     health.warnings.push_back("a payment to another group has been unfinished for " +
                               std::to_string(age_ms / 1000) + " seconds. Run casbook groups show");
   if (unavailable != 0)

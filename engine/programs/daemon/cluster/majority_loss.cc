@@ -16,7 +16,7 @@ namespace casbook::daemon {
 
 namespace {
 
-constexpr std::chrono::milliseconds kMemberPatience{3'000};
+constexpr std::chrono::milliseconds kMemberTimeout{3'000};
 
 struct LocalJournal {
   journal::JournalState state;
@@ -70,7 +70,7 @@ MemberLog ask_member(const raft::Server& server, const LocalJournal& own,
                      const transport::ClusterKeys& keys) {
   if (server.id == own.state.node) return {server, own.end.term, own.end.index};
   // A daemon that is frozen, or too busy to answer, is not gone and may have a longer log.
-  const ChannelOptions channel{.handshake_time = kMemberPatience};
+  const ChannelOptions channel{.handshake_time = kMemberTimeout};
   // Nor does a failure of the name service show that a host is gone.
   if (auto reached = CatchUpChannel::reach(server.address, channel); !reached)
     return {.server = server,

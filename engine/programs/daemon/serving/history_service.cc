@@ -27,7 +27,7 @@ constexpr int kIdleConnectionMs = 60'000;
 constexpr size_t kSearchesMax = 8;
 constexpr int kHistoryBacklog = 128;
 // For receiving a request, and for sending a reply.
-constexpr int64_t kHistoryPatienceNs = 2'000'000'000;
+constexpr int64_t kHistoryTimeoutNs = 2'000'000'000;
 
 std::string find_book_path(const Config& config) {
   const auto path = arena::book_path(config.create.directory, config.book);
@@ -53,7 +53,7 @@ bool send_history_reply(const arena::OsFile& socket, const Result<api::HistoryRe
   std::vector<std::byte> first(sizeof head + joined_bytes);
   std::memcpy(first.data(), &head, sizeof head);
   if (joined_bytes != 0) std::memcpy(&first[sizeof head], body.data(), joined_bytes);
-  const int64_t until_ns = base::monotonic_ns() + kHistoryPatienceNs;
+  const int64_t until_ns = base::monotonic_ns() + kHistoryTimeoutNs;
   return arena::send_all(socket, first, until_ns) &&
          arena::send_all(socket, body.subspan(joined_bytes), until_ns);
 }
@@ -178,7 +178,7 @@ void HistoryService::serve(const arena::OsFile& socket, const Acceptor::MustStop
 
 bool HistoryService::serve_request(const arena::OsFile& socket,
                                    const Acceptor::MustStop& must_stop) {
-  const int64_t until_ns = base::monotonic_ns() + kHistoryPatienceNs;
+  const int64_t until_ns = base::monotonic_ns() + kHistoryTimeoutNs;
   uint64_t first_word = 0;
   const auto receive = [&](auto& value, size_t known_bytes) {
     const auto bytes = std::as_writable_bytes(std::span(&value, 1)).subspan(known_bytes);

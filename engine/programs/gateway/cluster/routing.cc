@@ -5,7 +5,7 @@ namespace casbook::gateway {
 namespace {
 
 // Clients do not know a new group's hosts, and some cannot follow an ASK there, so wait briefly.
-constexpr uint64_t kHandOverPatienceMs = 100;
+constexpr uint64_t kHandOverTimeoutMs = 100;
 
 // `casbook groups add 1` writes the first layout, and only then tells the book in use to join.
 constexpr std::chrono::seconds kFoundingTimeMax{5};
@@ -125,7 +125,7 @@ Error reroute(Call& call, const Error& refusal) {
     return call.postpone({.code = Code::slot_moving});
   const bool is_handed_over = !state.is_moving || head.move.phase != book::MovePhase::given;
   const uint64_t now_ms = call.service.loop.now_ms();
-  if (!is_handed_over && now_ms < call.client.postponed_ms.value_or(now_ms) + kHandOverPatienceMs)
+  if (!is_handed_over && now_ms < call.client.postponed_ms.value_or(now_ms) + kHandOverTimeoutMs)
     return call.postpone({.code = Code::slot_moving});
   return send_to_group(call, *table, state.group, is_handed_over);
 }

@@ -15,7 +15,7 @@ struct OriginalLookup {
 namespace {
 
 // A table of holds that crossings have filled has room again when they end.
-constexpr uint64_t kRoomPatienceMs = 5000;
+constexpr uint64_t kRoomTimeoutMs = 5000;
 
 bool is_crossing(const Result<Receipt>& answer) {
   return !answer && answer.error().code == Code::outcome_unknown;
@@ -108,7 +108,7 @@ Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& orde
   const Error& error = outcome.error();
   if (api::is_shut(error)) return api::why_shut(core, error);
   const bool may_get_room = error.code == Code::book_full &&
-                            service.loop.now_ms() < service.crossing_begun_ms + kRoomPatienceMs;
+                            service.loop.now_ms() < service.crossing_begun_ms + kRoomTimeoutMs;
   return may_get_room || awaits_first_poll ? call.postpone(error) : error;
 }
 

@@ -15,7 +15,7 @@ constexpr size_t kResolvedTransfersMax = 4096;
 // The thread sleeps for less than this while it has a batch.
 constexpr std::chrono::milliseconds kKeptDeadlineLead{20};
 // While the thread polls its line, it notices this late that earlier answers have been applied.
-constexpr std::chrono::milliseconds kAppliedLookPeriod{2};
+constexpr std::chrono::milliseconds kAppliedPollPeriod{2};
 
 arena::EventLine& applied_event_of(const api::Core& core) {
   return core.store.own_event(arena::kDurableEvent);
@@ -211,7 +211,7 @@ void TransferForwarder::sleep(const std::shared_ptr<api::Core>& core) {
     arena::wait(applied_event_of(*core), ticket, api::deadline_after(time));
     return;
   }
-  if (caller_.awaited_position()) time = std::min(time, kAppliedLookPeriod);
+  if (caller_.awaited_position()) time = std::min(time, kAppliedPollPeriod);
   std::array<pollfd, 2> sources{{{wake_event_.fd(), POLLIN, 0}, line}};
   poll(sources.data(), sources.size(), static_cast<int>(time.count()));
   if (eventfd_t wakes = 0; sources[0].revents != 0) eventfd_read(wake_event_.fd(), &wakes);

@@ -20,7 +20,7 @@ std::string trouble_path(const std::string& directory, const std::string& book) 
   return directory + "/.casbook-troubles." + book;
 }
 
-OsFile open_to_look(const std::string& path) {
+OsFile open_read_only(const std::string& path) {
   return OsFile(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
 }
 
@@ -62,7 +62,7 @@ void TroubleFile::write(std::string_view text) {
 
 std::string read_trouble_file(const std::string& directory, const std::string& book) {
   constexpr int kAttemptsMax = 100;
-  const OsFile file = open_to_look(trouble_path(directory, book));
+  const OsFile file = open_read_only(trouble_path(directory, book));
   struct stat own, of_book;
   if (!file.is_open() || !is_byte_locked(file, 0) || fstat(file.fd(), &own) != 0) return {};
   // Any user can create a file in /dev/shm, so ignore one whose owner is unrelated to the book.
@@ -81,7 +81,7 @@ std::string read_trouble_file(const std::string& directory, const std::string& b
 
 bool remove_stale_trouble_file(const std::string& directory, const std::string& book) {
   const std::string path = trouble_path(directory, book);
-  const OsFile file = open_to_look(path);
+  const OsFile file = open_read_only(path);
   if (is_byte_locked(file, 0)) return false;
   if (file.is_open()) unlink(path.c_str());
   return true;

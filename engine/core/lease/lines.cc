@@ -116,7 +116,7 @@ bool Lines::is_overdue(uint32_t session) const {
   // Relaxed: if this is of a later wait, the CAS that removes the entry fails.
   const auto due = static_cast<int64_t>(waiters_[session].due_ns.load_relaxed());
   const int64_t now = base::monotonic_ns();
-  const bool is_damaged = due > now + line_time(2 * kLookNsMax);
+  const bool is_damaged = due > now + line_time(2 * kPollNsMax);
   return is_damaged || due < now - line_time(kPatienceNs);
 }
 
@@ -221,7 +221,7 @@ void Waiter::stand_in(uint64_t hash) {
 int64_t Waiter::plan_look(int64_t now_ns) {
   const uint32_t ahead = lines_.find_first(*hash_, ticket_).count;
   if (ahead == 0) lines_.bucket(*hash_).first.store_relaxed(ticket_);  // validated when read
-  const int64_t due = now_ns + line_time(std::clamp(ahead * kLookNs, kLookNs, kLookNsMax));
+  const int64_t due = now_ns + line_time(std::clamp(ahead * kLookNs, kLookNs, kPollNsMax));
   own_.due_ns.store_relaxed(static_cast<uint64_t>(due));
   return due;
 }

@@ -39,7 +39,7 @@ Arrival arrival_after(Arrival last);
 
 // The nth waiter polls every n * kLookNs, in case the holder and all earlier waiters have died.
 constexpr int64_t kLookNs = 10'000'000;
-constexpr int64_t kLookNsMax = 500'000'000;
+constexpr int64_t kPollNsMax = 500'000'000;
 constexpr int64_t kPatienceNs = 50'000'000;
 #ifdef CASBOOK_INSTRUMENTED
 // Tests of order and wake-ups lengthen these durations, so that no timeout hides a fault.

@@ -66,7 +66,7 @@ bool is_exponent(std::string_view text, size_t decimals) {
   return digits > 1 ? has_sign || decimals > 0 : !has_sign && decimals >= 4;
 }
 
-IdShape look_at_text(std::string_view text) {
+IdShape classify_text(std::string_view text) {
   if (is_error_value(text)) return IdShape::error_value;
   const std::string_view whole = take_digits(text);
   const bool has_point = text.starts_with('.') || text.starts_with(',');
@@ -81,15 +81,15 @@ IdShape look_at_text(std::string_view text) {
 }
 
 // A time in milliseconds that is written in nanoseconds has 13 digits before its zeros, not 15.
-IdShape look_at_number(std::string_view digits) {
+IdShape classify_number(std::string_view digits) {
   if (digits.size() <= kDigitsKept) return IdShape::ordinary;
   if (!is_zeros(digits.substr(kDigitsKept))) return IdShape::long_number;
   return digits[kDigitsKept - 1] == '0' ? IdShape::ordinary : IdShape::cut_to_zeros;
 }
 
 IdShape look_at(const ExternalId& id) {
-  if (id.kind() == ExternalId::Kind::text) return look_at_text(id.text());
-  return id.kind() == ExternalId::Kind::number ? look_at_number(id.text()) : IdShape::ordinary;
+  if (id.kind() == ExternalId::Kind::text) return classify_text(id.text());
+  return id.kind() == ExternalId::Kind::number ? classify_number(id.text()) : IdShape::ordinary;
 }
 
 Error changed(uint64_t line, const char* column, const ExternalId& id, IdShape look) {

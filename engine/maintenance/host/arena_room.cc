@@ -14,8 +14,8 @@ namespace casbook::daemon {
 
 namespace {
 
-constexpr std::chrono::milliseconds kRoomLook{20};
-constexpr uint32_t kRoomLooksInSilence = 50;
+constexpr std::chrono::milliseconds kRoomPollPeriod{20};
+constexpr uint32_t kSilentRoomPolls = 50;
 constexpr std::chrono::milliseconds kDescriptorRetry{100};
 
 std::string text_of_lack(const std::string& directory, uint64_t bytes) {
@@ -66,9 +66,9 @@ bool await_room(const arena::CreateRequest& book, arena::Doublings doublings,
                 const std::function<bool()>& must_stop) {
   const uint64_t bytes = count_book_bytes(book, doublings);
   for (uint32_t looks = 0; !must_stop(); ++looks) {
-    std::this_thread::sleep_for(kRoomLook);
+    std::this_thread::sleep_for(kRoomPollPeriod);
     if (has_room(book.directory, bytes)) break;
-    if (looks == kRoomLooksInSilence)
+    if (looks == kSilentRoomPolls)
       raise_trouble(
           {.name = "no_room_for_book",
            .text = text_of_lack(book.directory, bytes) +

@@ -28,8 +28,8 @@ void ClockWatch::look(const api::Core& core, bool may_commit) {
   book::Age age(core.store, core.tables);
   // Notes when this host first saw the last tick. A follower counts from then when it is elected.
   (void)age.now_ms();
-  if (now_ns < next_look_ns_) return;
-  next_look_ns_ = now_ns + kLookNs;
+  if (now_ns < next_check_ns_) return;
+  next_check_ns_ = now_ns + kLookNs;
   const book::HostClock clock = read_host_clock();
   tell(age.clock_ahead_ms(clock.date_ms), clock.is_synchronised);
   if (!may_commit || now_ns < next_tick_ns_) return;

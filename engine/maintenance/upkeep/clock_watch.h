@@ -21,7 +21,7 @@ class ClockWatch {
  private:
   static void tell(int64_t ahead_ms, bool is_synchronised);
 
-  int64_t next_look_ns_ = 0, next_tick_ns_ = 0;
+  int64_t next_check_ns_ = 0, next_tick_ns_ = 0;
 };
 
 }  // namespace casbook::daemon

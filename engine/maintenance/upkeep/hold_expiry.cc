@@ -9,7 +9,7 @@ namespace casbook::daemon {
 
 void HoldExpiry::look() {
   if (core_.tables.hold_cells() == 0) return;
-  due_.follow(kCellsPerLook);
+  due_.follow(kCellsPerScan);
   const int64_t age_ms = book::Age(core_.store, core_.tables).now_ms();
   if (due_.may_have_due(age_ms)) expire_due(age_ms);
 }
@@ -27,7 +27,7 @@ void HoldExpiry::expire_due(int64_t age_ms) {
       // Whatever has kept the hold from ending, such as a move of its slot, the next look tries
       // again.
       if (hold.is_due(durable_ms)) (void)holds.expire_if_due(hold.index, durable_ms);
-      return base::monotonic_ns() - begun_ns < kLookBudgetNs;
+      return base::monotonic_ns() - begun_ns < kScanBudgetNs;
     });
     if (!needs_tick || begun_ns < next_tick_ns_) return;
     next_tick_ns_ = begun_ns + kTickGapNs;

@@ -14,8 +14,8 @@ class HoldExpiry {
   // Holds that fall due within this time share one tick.
   static constexpr int64_t kTickGapNs = 100'000'000;
   // These two bound the time for which one look keeps the daemon from its other duties.
-  static constexpr int64_t kLookBudgetNs = 50'000'000;
-  static constexpr uint32_t kCellsPerLook = 1 << 16;
+  static constexpr int64_t kScanBudgetNs = 50'000'000;
+  static constexpr uint32_t kCellsPerScan = 1 << 16;
 
   // `core` must outlive this.
   explicit HoldExpiry(const api::Core& core) : core_(core), due_(core.store, core.tables) {}

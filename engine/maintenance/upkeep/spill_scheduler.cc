@@ -116,7 +116,7 @@ void SpillScheduler::look(bool may_commit) {
   if (state.begun == 0) return;
   begin_writing(state, false);
   if (!compactor_.is_running() && base::monotonic_ns() >= next_compaction_ns_)
-    compactor_.begin([this, fetch = fetch_] { look_after_runs(fetch); });
+    compactor_.begin([this, fetch = fetch_] { maintain_runs(fetch); });
 }
 
 // A run is written only for a commit that no failover undoes.
@@ -212,7 +212,7 @@ void SpillScheduler::compact() {
                          "a minute"});
 }
 
-void SpillScheduler::look_after_runs(const FetchRuns& fetch) {
+void SpillScheduler::maintain_runs(const FetchRuns& fetch) {
   const auto checked = ids_.check([this] { return compactor_.must_stop(); });
   next_compaction_ns_ = base::monotonic_ns() + kCompactionRestNs;
   if (is_failure(checked)) report_unreadable(checked.error().message());

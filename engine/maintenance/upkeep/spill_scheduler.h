@@ -34,7 +34,7 @@ class SpillScheduler {
   bool is_spill_due(const book::SpillState& state);
   void begin_writing(const book::SpillState& state, bool is_known_durable);
   void write_run();
-  void look_after_runs(const FetchRuns& fetch);
+  void maintain_runs(const FetchRuns& fetch);
   void compact();
   void repair_gaps(const FetchRuns& fetch);
   Result<void> repair(std::span<const book::SpillRange> gaps, const FetchRuns& fetch);

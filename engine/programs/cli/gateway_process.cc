@@ -28,8 +28,8 @@ std::string read_until_closed(const arena::OsFile& pipe) {
 
 // The daemon of a cluster is ready before it has built its book. The wait ends with the daemon.
 void await_book(const daemon::Config& config) {
-  constexpr std::chrono::milliseconds kLookEvery{20};
-  for (;; std::this_thread::sleep_for(kLookEvery)) {
+  constexpr std::chrono::milliseconds kPollPeriod{20};
+  for (;; std::this_thread::sleep_for(kPollPeriod)) {
     const auto book = Book::observe(config.book, config.create.directory);
     if (book || book.error().code != Code::book_missing) return;
     if (!daemon::LockFile::find_holder(config.journal.directory)) return;

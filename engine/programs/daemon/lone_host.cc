@@ -23,7 +23,7 @@ namespace casbook::daemon {
 namespace {
 
 constexpr long kLookNs = 20'000'000;
-constexpr uint64_t kLooksBetweenRoomLooks = 50;
+constexpr uint64_t kPollsBetweenRoomChecks = 50;
 
 class StandaloneHost {
  public:
@@ -145,7 +145,7 @@ class StandaloneHost {
       resizes_.answer(resize(*request));
     } else {
       const auto plan = legacy_.table_growth.look(*arena_.core());
-      if (config_.memory_bytes_max != 0 && (plan || room_looks_++ % kLooksBetweenRoomLooks == 0))
+      if (config_.memory_bytes_max != 0 && (plan || room_looks_++ % kPollsBetweenRoomChecks == 0))
         report_room_for_second(store_.mapping(), config_.create.directory,
                                legacy_.table_growth.foresee_doublings(store_.mapping(), plan));
       if (plan) grow_table(*plan);

@@ -38,13 +38,13 @@ class Standby {
   std::optional<Activity> last_;
 };
 
-constexpr std::chrono::milliseconds kLookPause{250};
-// These looks take three seconds, in which a working feed sends three heartbeats.
-constexpr uint32_t kIdleLookCountMax = 12;
+constexpr std::chrono::milliseconds kStandbyPollPause{250};
+// These polls take three seconds, in which a working feed sends three heartbeats.
+constexpr uint32_t kIdlePollCountMax = 12;
 
 Result<std::optional<Position>> Standby::await_other_feed() {
-  for (uint32_t count = 0; count < kIdleLookCountMax; ++count) {
-    if (last_) std::this_thread::sleep_for(kLookPause);
+  for (uint32_t count = 0; count < kIdlePollCountMax; ++count) {
+    if (last_) std::this_thread::sleep_for(kStandbyPollPause);
     if (api::is_over(core_)) return Code::book_moved;
     const auto looked = target_.read_activity();
     if (!looked) return looked.error();

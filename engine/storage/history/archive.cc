@@ -72,7 +72,7 @@ class ArchiveFiller {
 
   Result<void> write(const Extent& extent, Range range) const {
     if (range.is_empty()) return {};
-    constexpr uint64_t kRecordsBetweenLooks = 4096;
+    constexpr uint64_t kRecordsBetweenChecks = 4096;
     const auto as_in_file = [file = extent.file](Position last) -> uint64_t {
       return file && file->last.lsn() == last.lsn() ? file->incarnation : 0;
     };
@@ -81,7 +81,7 @@ class ArchiveFiller {
     uint64_t next = range.first;
     Selection wanted(range);
     auto read = from_.read(extent, wanted, [&](std::span<const uint64_t> record) {
-      const bool is_stopped = ++next % kRecordsBetweenLooks == 0 && must_stop_ && must_stop_();
+      const bool is_stopped = ++next % kRecordsBetweenChecks == 0 && must_stop_ && must_stop_();
       if (rewrite_) record = rewrite_record(extent, record);
       added = is_stopped ? Result<void>(Code::wait_cancelled) : writer.add(record);
       return static_cast<bool>(added);

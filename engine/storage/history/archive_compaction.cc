@@ -174,7 +174,7 @@ class ArchiveCompactor {
   Result<void> write(Range range, const journal::Storage& target, const Extent& last) const {
     CASBOOK_ASSERT(!range.is_empty() && range.last == last.range.last);
     const Position end = parse_archive_name(last.name)->last;
-    constexpr uint64_t kRecordsBetweenLooks = 4096;
+    constexpr uint64_t kRecordsBetweenChecks = 4096;
     auto storage = journal::DirectoryStorage::at(target.describe());
     const auto incarnation_of = [&](Position at) {
       return last.file && at == end ? last.file->incarnation : 0;
@@ -187,7 +187,7 @@ class ArchiveCompactor {
     Result<void> added;
     Position written;
     const auto add = [&](std::span<const uint64_t> record) {
-      const bool is_stopped = wanted.next() % kRecordsBetweenLooks == 0 && plan_.must_stop();
+      const bool is_stopped = wanted.next() % kRecordsBetweenChecks == 0 && plan_.must_stop();
       added = is_stopped ? Result<void>(Code::wait_cancelled) : writer->add(record);
       written = position_in(record);
       return static_cast<bool>(added);

@@ -26,7 +26,7 @@ constexpr int64_t kSlicesInWindow = 8;
 constexpr size_t kSlicedRunsMax = book::kIdRunsMax * 3 / 4;
 // Sizes of 64 bits have 22 tiers, so the catalog has room for the merged runs of any book.
 static_assert(kIdMergeWidth == 8 && 22 * (kIdMergeWidth - 1) < kSlicedRunsMax);
-constexpr uint64_t kMergedBetweenLooks = 1 << 16;
+constexpr uint64_t kMergedBetweenChecks = 1 << 16;
 
 // A book that is rebuilt to a position before an incarnation does not know that incarnation yet,
 // and would take a run that reaches into it for another book's.
@@ -123,7 +123,7 @@ Result<RunHeader> merge_id_runs(std::span<const book::RunReader> inputs, const M
   IdRunWriter writer(target.storage, target.purpose,
                      {range, hash_seed, incarnation, target.salt, expiry.horizon});
   for (uint64_t count = 0; !open.empty(); ++count) {
-    if (count % kMergedBetweenLooks == 0 && must_stop()) return Code::wait_cancelled;
+    if (count % kMergedBetweenChecks == 0 && must_stop()) return Code::wait_cancelled;
     const auto least = std::ranges::min_element(open, {}, &IdMergeInput::hash);
     const SpillEntry entry = least->cursor.entry();
     if (entry.position() <= range.until && !may_drop(entry, expiry, forgotten_ms))

@@ -27,7 +27,7 @@ constexpr size_t kNumberBlocksMax = 4096;
 constexpr int64_t kDateAheadMsMax = 1000;
 constexpr size_t kPrefetchDistance = 8;
 constexpr size_t kShortEntryWords = 5;  // Even these often span two cache lines.
-constexpr size_t kAddsBetweenLooks = 1 << 16;
+constexpr size_t kAddsBetweenChecks = 1 << 16;
 constexpr size_t kChunkWords = 1 << 15;
 
 bool needs_filter(const SpillEntry& entry, const book::NumberRanges& running) {
@@ -127,7 +127,7 @@ Result<void> write_spill(const commit::Store& store, const std::string& director
   RunBuilder builder(store, known_numbers);
   const auto gone_ms = book::scan_tables(store, range, [&](const SpillEntry& entry) {
     builder.add(entry);
-    const bool is_cancelled = builder.size() % kAddsBetweenLooks == 0 && must_stop && must_stop();
+    const bool is_cancelled = builder.size() % kAddsBetweenChecks == 0 && must_stop && must_stop();
     return is_cancelled ? Code::wait_cancelled : Result<void>();
   });
   if (!gone_ms) return gone_ms.error();

@@ -15,7 +15,7 @@ namespace casbook::spill {
 namespace {
 
 constexpr size_t kEntriesInPiece = 4'000'000;
-constexpr uint64_t kRebuiltBetweenLooks = 4096;
+constexpr uint64_t kRebuiltBetweenChecks = 4096;
 
 bool places_hold(const PaymentInfo& payment) {
   return payment.executed && payment.kind == PaymentKind::hold;
@@ -37,7 +37,7 @@ Result<std::vector<past::IndexKey>> list_earlier_holds(past::Timeline& timeline,
       else if (book::hold_state_after(step) != HoldState::open && open.erase(hold) == 0)
         keys.push_back(past::key_of_payment(id));
     }
-    return record.position.lsn() % kRebuiltBetweenLooks != 0 || !must_stop();
+    return record.position.lsn() % kRebuiltBetweenChecks != 0 || !must_stop();
   });
   if (!read) return read.error();
   if (must_stop()) return Code::wait_cancelled;
@@ -91,7 +91,7 @@ Result<void> rebuild_runs(past::Timeline& timeline, book::SpillRange gap,
       builder.add(book::SpillEntry(words.data()));
     if (done && builder.size() >= kEntriesInPiece && position < gap.until)
       done = builder.write(**storage, "rebuild", {std::exchange(written, position), position}, -1);
-    if (done && position % kRebuiltBetweenLooks == 0 && must_stop()) done = Code::wait_cancelled;
+    if (done && position % kRebuiltBetweenChecks == 0 && must_stop()) done = Code::wait_cancelled;
     return static_cast<bool>(done);
   };
   if (auto read = timeline.read_unmoved(past::Selection(records), take); !read) return read;

@@ -6,15 +6,15 @@ namespace casbook::api {
 
 namespace {
 
-constexpr uint64_t kCellsInLook = 1024;
-constexpr uint64_t kCellsInUrgentScan = 32 * kCellsInLook;
+constexpr uint64_t kCellsPerScan = 1024;
+constexpr uint64_t kCellsInUrgentScan = 32 * kCellsPerScan;
 
 }  // namespace
 
 void DeadHolders::look(const Core& core) {
   const lease::Table table(core.store);
   urgent_cells_ = std::min(urgent_cells_, table.count());
-  uint64_t cells = std::min(table.count(), urgent_cells_ != 0 ? kCellsInUrgentScan : kCellsInLook);
+  uint64_t cells = std::min(table.count(), urgent_cells_ != 0 ? kCellsInUrgentScan : kCellsPerScan);
   if (role_of(core) != arena::ReplicaRole::following) cells = 0;
   urgent_cells_ -= std::min(urgent_cells_, cells);
   std::optional<arena::HolderProbe> probe;

@@ -11,7 +11,7 @@ namespace casbook::book {
 
 namespace {
 
-const char* look_at_hold(const commit::Store& store, const Tables& tables, uint32_t index) {
+const char* inspect_hold(const commit::Store& store, const Tables& tables, uint32_t index) {
   const HoldTable table(store, tables);
   const HoldCell cell = table.read(index);
   if (cell.state() >= kHoldStatesEnd) return "has an invalid state";
@@ -155,7 +155,7 @@ Result<void> audit_holds(const commit::Store& store, const Tables& tables, const
 void check_holds(const commit::Store& store, const Tables& tables, base::Findings& findings) {
   HoldTable(store, tables).visit_all([&](const HoldCell& cell) {
     findings.check([&] {
-      const char* const wrong = look_at_hold(store, tables, cell.index);
+      const char* const wrong = inspect_hold(store, tables, cell.index);
       return wrong ? "hold cell " + std::to_string(cell.index) + " " + wrong : std::string();
     });
     return !findings.is_full();

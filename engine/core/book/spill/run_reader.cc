@@ -19,7 +19,7 @@ constexpr int64_t kPageTimeoutNs = 1'000'000'000;
 // After this many probes the search bisects, so that skewed hashes cannot make it linear.
 constexpr uint32_t kInterpolationsMax = 6;
 constexpr uint64_t kPagesInScan = 64;
-constexpr uint64_t kEntriesBetweenLooks = 1 << 16;
+constexpr uint64_t kEntriesBetweenChecks = 1 << 16;
 
 // The pages that may be the first to end with at least a certain hash, and the hashes around them.
 struct PageBounds {
@@ -148,7 +148,7 @@ Result<void> RunReader::find(uint64_t hash, const Visit& visit) const {
 Result<void> RunReader::scan(const Visit& visit, const std::function<bool()>& must_stop) const {
   RunCursor cursor(*this);
   for (uint64_t count = 0;; ++count) {
-    if (count % kEntriesBetweenLooks == 0 && must_stop && must_stop()) return Code::wait_cancelled;
+    if (count % kEntriesBetweenChecks == 0 && must_stop && must_stop()) return Code::wait_cancelled;
     if (auto advanced = cursor.advance(); !advanced) return advanced;
     if (cursor.is_done()) return {};
     visit(cursor.entry());

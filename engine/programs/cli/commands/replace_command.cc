@@ -110,9 +110,9 @@ class HostReplacement {
   }
 
   Result<void> await_new_host(bool needs_history) {
-    constexpr std::chrono::milliseconds kLookEvery{500};
+    constexpr std::chrono::milliseconds kPollPeriod{500};
     const std::string node = name_node(arguments_.new_id);
-    for (; find_time_left().count() > 0; std::this_thread::sleep_for(kLookEvery)) {
+    for (; find_time_left().count() > 0; std::this_thread::sleep_for(kPollPeriod)) {
       if (auto asked = ask_history(arguments_.new_id, arguments_.address); !asked) return asked;
       if (!answer_.value("answers", false)) {
         show("waiting for " + node + " to start and copy the book: " + answer_.value("error", ""));

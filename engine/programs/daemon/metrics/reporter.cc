@@ -21,7 +21,7 @@ namespace casbook::daemon {
 namespace {
 
 constexpr int64_t kReportEveryNs = 1'000'000'000;
-constexpr uint32_t kStalledLooks = 5;
+constexpr uint32_t kStalledPolls = 5;
 
 // Relaxed: the next check corrects a stale value.
 bool is_served_here(const api::Core& core) {
@@ -167,8 +167,8 @@ void Reporter::watch_journal(const api::Core& core) {
   const bool is_stalled = is_served_here(core) &&
                           api::role_of(core) != arena::ReplicaRole::sealed &&
                           durable_seen_ == before && before.lsn() + 1 < log::log_end(store);
-  stalled_looks_ = is_stalled ? stalled_looks_ + 1 : 0;
-  if (stalled_looks_ < kStalledLooks) return clear_troubles("journal_stalled");
+  stalled_polls_ = is_stalled ? stalled_polls_ + 1 : 0;
+  if (stalled_polls_ < kStalledPolls) return clear_troubles("journal_stalled");
   raise_trouble({.name = "journal_stalled",
                  .text = std::string("commits have been waiting at least 5 seconds to become "
                                      "durable. Check the journal's disk (dmesg, iostat)") +
@@ -220,7 +220,7 @@ Page Reporter::make_figures_page(const HttpRequest& request) const {
 const char* Reporter::explain_not_ready(const Result<std::shared_ptr<api::Core>>& core) const {
   if (!core) return code_text(core.error().code);
   if (const char* const why = why_not_ready(**core)) return why;
-  if (stalled_looks_ >= kStalledLooks) return "the journal is stalled";
+  if (stalled_polls_ >= kStalledPolls) return "the journal is stalled";
   // With one of these, a load balancer does better to send its clients to another host.
   for (const Trouble& trouble : standing_troubles())
     for (const char* name :

@@ -51,7 +51,7 @@ class Reporter {
   PageServer server_;
   uint16_t port_ = 0;
   Position durable_seen_{};
-  uint32_t stalled_looks_ = 0;
+  uint32_t stalled_polls_ = 0;
   std::function<void()> each_second_;
   const arena::OsFile stop_;
   std::thread thread_;

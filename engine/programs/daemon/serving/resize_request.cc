@@ -163,7 +163,7 @@ Result<Resized> upgrade(const std::string& directory, const std::string& book, H
 
 Result<Json> ResizeMailbox::handle_request(const Json& request,
                                            const ControlCommands::MustStop& must_stop) {
-  constexpr std::chrono::milliseconds kStopLook{20};
+  constexpr std::chrono::milliseconds kStopPollPeriod{20};
   const auto wanted = read_host_resize(request);
   if (!wanted) return wanted.error();
   std::unique_lock lock(mutex_);
@@ -173,7 +173,7 @@ Result<Json> ResizeMailbox::handle_request(const Json& request,
   state_ = State::waiting;
   // Progress: the main thread answers what it has taken before it ends.
   while (state_ == State::taken || (state_ == State::waiting && !must_stop()))
-    answered_.wait_for(lock, kStopLook);
+    answered_.wait_for(lock, kStopPollPeriod);
   if (std::exchange(state_, State::empty) == State::waiting)
     return base::error_of(Code::book_closed,
                           "the daemon is stopping, or has just resized the book by itself. This "

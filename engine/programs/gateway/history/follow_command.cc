@@ -71,14 +71,14 @@ Result<void> write_followed_page(Call& call, const ScannedPayments& page) {
 
 // A request whose cursor this host has not reached yet has to look for itself.
 void subscribe(const FollowRequest& following) {
-  constexpr uint64_t kLaggingLookMs = 20;
+  constexpr uint64_t kLaggingPollMs = 20;
   Service& service = following.call.service;
   Client& client = following.call.client;
   CASBOOK_ASSERT(client.is_asleep && client.wait);
   if (following.is_cursor_checked)
     client.wait->subscription = service.subscriptions.add(client, following.make_filter());
   else
-    client.retry_ms = std::min(client.wait->until_ms, service.loop.now_ms() + kLaggingLookMs);
+    client.retry_ms = std::min(client.wait->until_ms, service.loop.now_ms() + kLaggingPollMs);
 }
 
 // A subscriber of a sharded deployment names the same accounts to each group.

@@ -8,7 +8,7 @@ namespace {
 
 constexpr uint64_t kWatchPeriodMs = 20;
 // With many awaited leases, it looks less often, so that its work in a second stays the same.
-constexpr uint64_t kLeaseLooksPerMs = 10;
+constexpr uint64_t kLeaseChecksPerMs = 10;
 constexpr uint64_t kWaiterSleepMsMax = 2000;
 
 // Returns a number that changes with each commit to the lease.
@@ -29,13 +29,13 @@ Wait::Alarm plan_alarm(const Service& service, const std::string& lease, Awaited
 }
 
 void WaitWatch::advance() {
-  if (service_.subscriptions.finish_scan()) look_ms_ = 0;
+  if (service_.subscriptions.finish_scan()) poll_ms_ = 0;
   const uint64_t now_ms = service_.loop.now_ms();
   if (now_ms < due_ms()) return;
-  look_ms_ = now_ms + kWatchPeriodMs;
+  poll_ms_ = now_ms + kWatchPeriodMs;
   const WatchedState present = read_watched_state();
   const bool has_changed = std::exchange(watched_, present) != present || !service_.file();
-  if (has_changed || now_ms >= lease_look_ms_) look_at_leases(has_changed);
+  if (has_changed || now_ms >= lease_poll_ms_) check_leases(has_changed);
   if (has_changed)
     service_.subscriptions.wake_all();
   else
@@ -43,11 +43,11 @@ void WaitWatch::advance() {
 }
 
 uint64_t WaitWatch::due_ms() const {
-  return service_.lines.is_empty() && service_.subscriptions.is_empty() ? UINT64_MAX : look_ms_;
+  return service_.lines.is_empty() && service_.subscriptions.is_empty() ? UINT64_MAX : poll_ms_;
 }
 
-void WaitWatch::look_at_leases(bool wakes_all) {
-  lease_look_ms_ = service_.loop.now_ms() + service_.lines.count_lines() / kLeaseLooksPerMs;
+void WaitWatch::check_leases(bool wakes_all) {
+  lease_poll_ms_ = service_.loop.now_ms() + service_.lines.count_lines() / kLeaseChecksPerMs;
   service_.lines.for_each_first([&](Wait& wait) {
     if (!wakes_all && !is_due(wait)) return;
     wait.alarm = {};

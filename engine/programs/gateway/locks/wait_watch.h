@@ -36,12 +36,12 @@ class WaitWatch {
 
   WatchedState read_watched_state() const;
   bool is_due(const Wait& wait) const;
-  void look_at_leases(bool wakes_all);
+  void check_leases(bool wakes_all);
 
   Service& service_;
   WatchedState watched_;
-  uint64_t look_ms_ = 0;
-  uint64_t lease_look_ms_ = 0;
+  uint64_t poll_ms_ = 0;
+  uint64_t lease_poll_ms_ = 0;
 };
 
 }  // namespace casbook::gateway

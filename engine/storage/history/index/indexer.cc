@@ -58,7 +58,7 @@ class Indexer {
     if (options_.pass) options_.pass->read(piece, add, options_.must_stop);
     if (run.is_full()) return {};
     const auto begin_part = [&](uint64_t lsn) {
-      return RunPart(piece.first, {lsn, std::min(lsn + kRecordsBetweenLooks - 1, piece.last)});
+      return RunPart(piece.first, {lsn, std::min(lsn + kRecordsBetweenChecks - 1, piece.last)});
     };
     const Range rest{run.header().records.last + 1, piece.last};
     RunPart part = begin_part(rest.first);
@@ -137,7 +137,7 @@ class Indexer {
     return merged;
   }
 
-  static constexpr uint64_t kRecordsBetweenLooks = 4096;
+  static constexpr uint64_t kRecordsBetweenChecks = 4096;
   static constexpr uint64_t kRunsBetweenMerges = 16;
 
   Catalog& catalog_;

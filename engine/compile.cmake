@@ -10,7 +10,7 @@ if(memory_mib_per_job GREATER_EQUAL 2048)
 endif()
 
 # No payment waits for the code in these folders, so a release compiles them with -O1, which takes less time.
-set(casbook_cold_folders feed past protocol slots tls)
+set(casbook_cold_folders feed shard_history protocol slots tls)
 
 # The level of the instrumented parts above the library, and of the tests' models and simulators.
 set(casbook_twin_options -O1 -g1)

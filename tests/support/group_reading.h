@@ -1,7 +1,7 @@
 #pragma once
 
-#include "past/host_history.h"
 #include "protocol/group_reader.h"
+#include "shard_history/host_history.h"
 
 namespace casbook::test_support {
 

@@ -1,5 +1,5 @@
 #include "gateway/payments/group_search.h"
-#include "past/host_history.h"
+#include "shard_history/host_history.h"
 
 namespace casbook::gateway {
 

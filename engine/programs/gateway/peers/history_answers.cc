@@ -3,9 +3,9 @@
 #include "base/error.h"
 #include "history/book_history.h"
 #include "history/timeline.h"
-#include "past/host_history.h"
 #include "protocol/group_server.h"
 #include "protocol/reconciliation.h"
+#include "shard_history/host_history.h"
 
 namespace casbook::gateway {
 

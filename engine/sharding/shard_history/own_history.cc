@@ -3,7 +3,7 @@
 #include "history/account_ownership.h"
 #include "history/account_page.h"
 #include "history/index/index.h"
-#include "past/group_history.h"
+#include "shard_history/group_history.h"
 
 namespace casbook::sharding {
 

@@ -3,8 +3,8 @@
 
 #include "base/assert.h"
 #include "base/error.h"
-#include "past/history_export.h"
 #include "protocol/inheritance.h"
+#include "shard_history/history_export.h"
 
 namespace casbook::sharding {
 

@@ -1,12 +1,12 @@
-#include "past/host_history.h"
+#include "shard_history/host_history.h"
 
 #include <set>
 
 #include "api/book_impl.h"
 #include "api/held_balances.h"
 #include "history/index/index.h"
-#include "past/history_export.h"
 #include "protocol/inheritance.h"
+#include "shard_history/history_export.h"
 
 namespace casbook::sharding {
 

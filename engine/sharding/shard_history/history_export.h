@@ -1,7 +1,7 @@
 // Turns the history of a drained group into the items that its heir stores.
 #pragma once
 
-#include "past/group_history.h"
+#include "shard_history/group_history.h"
 
 namespace casbook::sharding {
 

@@ -1,7 +1,7 @@
 // Answers the requests of protocol/history_messages.h from this host's ring, journal and archive.
 #pragma once
 
-#include "past/group_history.h"
+#include "shard_history/group_history.h"
 
 namespace casbook::sharding {
 

@@ -1,4 +1,4 @@
-#include "past/history_export.h"
+#include "shard_history/history_export.h"
 
 #include <bitset>
 

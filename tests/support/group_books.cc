@@ -187,7 +187,7 @@ std::string GroupBooks::answer(uint32_t group, const std::string& request) {
   return sharding::encode(
       sharding::is_slow(envelope->request)
           ? sharding::answer_slow(pinned_session.core(), envelope->request,
-                                  book::records_in_ring(pinned_session.core().store))
+                                  sharding::records_in_ring(pinned_session.core().store))
           : sharding::answer_quick(pinned_session, *envelope));
 }
 

@@ -13,7 +13,7 @@ namespace {
 using Kind = sharding::Repair::Kind;
 
 // Under release 0.3, the other group has recorded only its own posting.
-const char* explain_unbooked(const book::Credit& credit) {
+const char* explain_unbooked(const sharding::Credit& credit) {
   if (credit.refunded) return "it is a refund";
   if (credit.payer_debit < credit.amount) return "it had several payers";
   if (credit.payer_debit > credit.amount) return "it had further postings";
@@ -29,7 +29,7 @@ cli::Json describe_repair(const sharding::Repair& repair) {
     line["payment"] = repair.open.payment.value_or(ExternalId{}).text();
     return line;
   }
-  const book::Credit& credit = repair.booking.credit;
+  const sharding::Credit& credit = repair.booking.credit;
   line.update({{"payment", credit.id.text()},
                {"payer", credit.payer.value_or(ExternalId{}).text()},
                {"payee", credit.payee.text()},

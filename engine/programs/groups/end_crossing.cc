@@ -64,8 +64,8 @@ Result<StuckPayment> find_stuck(CommandContext& context, const WantedPayment& wa
 
 // The payee's group has forgotten its decision, so the groups' histories have to tell. The payment
 // may have been sent on to any of them.
-Result<book::Decision> find_decision_in_history(CommandContext& context,
-                                                const StuckPayment& stuck) {
+Result<sharding::Decision> find_decision_in_history(CommandContext& context,
+                                                    const StuckPayment& stuck) {
   const sharding::ListBookings request{stuck.group, stuck.open.since_ms - sharding::kClockMarginMs,
                                        0, stuck.open.payment};
   std::optional<uint32_t> incomplete;
@@ -79,7 +79,8 @@ Result<book::Decision> find_decision_in_history(CommandContext& context,
       return booking.is_credit && (booking.peer == 0 || stuck.open.may_have_led_to(booking.credit));
     };
     const auto credit = std::ranges::find_if(found->bookings, is_its_credit);
-    if (credit != found->bookings.end()) return book::Decision{{}, group, credit->credit.attempt};
+    if (credit != found->bookings.end())
+      return sharding::Decision{{}, group, credit->credit.attempt};
     if (!found->is_complete) incomplete = group;
   }
   if (incomplete && context.assumed.empty())
@@ -88,10 +89,10 @@ Result<book::Decision> find_decision_in_history(CommandContext& context,
         "group " + std::to_string(*incomplete) +
             " may have credited the payee in a gap of its history. Find that out from "
             "its feed or a backup, and pass --assume paid or --assume refused");
-  return book::Decision{incomplete && context.assumed == "paid" ? Code{} : Code::payee_missing};
+  return sharding::Decision{incomplete && context.assumed == "paid" ? Code{} : Code::payee_missing};
 }
 
-Result<book::Decision> obtain_decision(CommandContext& context, const StuckPayment& stuck) {
+Result<sharding::Decision> obtain_decision(CommandContext& context, const StuckPayment& stuck) {
   if (!context.layout.groups.contains(stuck.open.peer))
     return find_decision_in_history(context, stuck);
   const auto answer =

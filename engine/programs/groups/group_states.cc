@@ -6,7 +6,7 @@ namespace casbook::groups {
 
 namespace {
 
-bool has_room_figures(const book::SlotWeights& weights) {
+bool has_room_figures(const sharding::SlotWeights& weights) {
   return weights.room.is_known && weights.holds.size() == kSlotCount &&
          weights.former_accounts.size() == kSlotCount && weights.accounts.size() == kSlotCount &&
          weights.payments.size() == kSlotCount;
@@ -20,7 +20,7 @@ struct Arrivals {
 
 // IDs from before the source joined do not say their slot, so all of its IDs are divided as those
 // are that do, or else as its accounts.
-void add_arrivals(const book::SlotWeights& source, const book::SlotWeights& target,
+void add_arrivals(const sharding::SlotWeights& source, const sharding::SlotWeights& target,
                   const std::vector<uint32_t>& slots, Arrivals& arrivals) {
   const bool has_payments =
       std::ranges::any_of(source.payments, [](uint64_t count) { return count != 0; });
@@ -64,7 +64,7 @@ GroupStates read_group_states(CommandContext& context, bool weighs) {
     const auto weights = !book    ? book.error()
                          : weighs ? context.link.ask(context.layout.cluster, group,
                                                      sharding::MeasureSlots{}, context.timeout)
-                                  : book::SlotWeights{};
+                                  : sharding::SlotWeights{};
     if (!weights) {
       found.failures.emplace(group, weights.error());
       continue;
@@ -84,7 +84,7 @@ GroupStates read_group_states(CommandContext& context, bool weighs) {
 MoveObstacles find_obstacles(uint32_t group, const GroupStates& found, const Owners& planned) {
   MoveObstacles obstacles;
   if (!has_room_figures(found.own_weights.at(group))) return obstacles;
-  const book::FreeCapacity& room = found.own_weights.at(group).room;
+  const sharding::FreeCapacity& room = found.own_weights.at(group).room;
   Arrivals needed = count_arrivals(group, found, planned);
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) {
     if (found.owners[slot] != group || planned[slot] == group) continue;

@@ -11,8 +11,9 @@ struct GroupStates {
   Books books;
   std::map<uint32_t, Error> failures;
   Owners owners;
-  std::map<uint32_t, book::SlotWeights> own_weights;
-  book::SlotWeights weights{std::vector<uint64_t>(kSlotCount), std::vector<uint64_t>(kSlotCount)};
+  std::map<uint32_t, sharding::SlotWeights> own_weights;
+  sharding::SlotWeights weights{std::vector<uint64_t>(kSlotCount),
+                                std::vector<uint64_t>(kSlotCount)};
 };
 GroupStates read_group_states(CommandContext& context, bool weighs);
 

@@ -5,7 +5,7 @@
 #include "book/posting_sums.h"
 #include "book/user_names.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 namespace {
 
@@ -18,9 +18,9 @@ bool is_id(const ExternalId& id) { return id.kind() != ExternalId::Kind::none; }
 
 bool are_lines_sound(std::span<const CreditLine> lines) {
   const auto is_sound = [&](const CreditLine& line) {
-    WideAmount sum = 0;
+    book::WideAmount sum = 0;
     for (const CreditLine& other : lines)
-      if (other.ledger == line.ledger) sum += signed_amount({{}, other.side, other.amount});
+      if (other.ledger == line.ledger) sum += book::signed_amount({{}, other.side, other.amount});
     return sum == 0 && is_id(line.account) && line.amount >= 0 &&
            line.account.size() <= kAccountIdBytesMax &&
            (line.side == Side::debit || line.side == Side::credit);
@@ -118,7 +118,7 @@ bool Credit::is_sound() const {
     if (*other && !is_id(**other)) return false;
   if (!is_id(id) || !is_id(payee)) return false;
   if (amount < 0 || reference.size() > kReferenceBytesMax ||
-      reference.find('\0') != std::string::npos || defect_of_user(user) ||
+      reference.find('\0') != std::string::npos || book::defect_of_user(user) ||
       (payer && payer->size() > kAccountIdBytesMax) || payee.size() > kAccountIdBytesMax)
     return false;
   if (!is_whole()) return lines.empty() && !hold;
@@ -170,4 +170,4 @@ std::optional<std::vector<Credit>> unpack_credits(std::span<const std::byte> byt
   return read.is_complete() ? std::optional(std::move(credits)) : std::nullopt;
 }
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

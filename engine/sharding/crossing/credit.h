@@ -14,7 +14,7 @@
 #include "book/accounts/hold_table.h"
 #include "book/accounts/payment_record.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 struct CreditLine {
   ExternalId account;
@@ -27,7 +27,7 @@ struct CreditLine {
 
 // The refunded sum to which one posting of a refund is added.
 struct RefundShare {
-  HoldKey key{};  // all zeros if the posting is not counted
+  book::HoldKey key{};  // all zeros if the posting is not counted
   uint32_t index = 0;
   bool is_of_target = false;
   // The target lets the sum rise to the limit, which is right only while the slot has that epoch.
@@ -36,7 +36,7 @@ struct RefundShare {
   Amount limit = 0;
 
   // Returns the position of the payment's record, or 0 if the sum moves with a slot.
-  uint64_t position() const { return key.words[0] < kMovedRefundsKey ? key.words[0] : 0; }
+  uint64_t position() const { return key.words[0] < book::kMovedRefundsKey ? key.words[0] : 0; }
   uint64_t pack_place() const;
   void unpack_place(uint64_t word);
 };
@@ -104,4 +104,4 @@ struct Credit {
 std::vector<std::byte> pack_credits(std::span<const Credit* const> credits);
 std::optional<std::vector<Credit>> unpack_credits(std::span<const std::byte> bytes);
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

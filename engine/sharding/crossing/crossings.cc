@@ -7,21 +7,21 @@
 #include "book/pay/refunded_sums.h"
 #include "crossing/transit.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
-Result<void> Crossings::begin_attempt(const PeerIdentity& identity) {
+Result<void> Crossings::begin_attempt(const book::PeerIdentity& identity) {
   set_.clear();
   slots_.begin();
   slots_.add_to(set_);
-  return SlotTable(store_).check_current(identity);
+  return book::SlotTable(store_).check_current(identity);
 }
 
 Result<Crossings::NoteForm> Crossings::admit_note() {
   if (note_form_ == NoteForm::whole) return note_form_;
-  const Result<bool> has_names = admit_users(writer_, tables_);
+  const Result<bool> has_names = book::admit_users(writer_, tables_);
   if (!has_names) return has_names.error();
   if (!*has_names) return NoteForm::none;
-  const auto whole = enable_feature(writer_, tables_, kWholeCrossings);
+  const auto whole = book::enable_feature(writer_, tables_, kWholeCrossings);
   if (!whole && whole.error().code != Code::format_older) return whole.error();
   note_form_ = whole ? NoteForm::whole : NoteForm::half;
   return note_form_;
@@ -56,10 +56,10 @@ Result<Account> Crossings::resolve_account(const CreditLine& line, bool is_own) 
   return base::error_of(Code::account_missing, "account " + base::quoted(line.account.text()));
 }
 
-CrossingNote Crossings::make_note(const Credit& credit, std::span<const CreditLine> lines,
-                                  uint32_t peer, bool is_target) {
+book::CrossingNote Crossings::make_note(const Credit& credit, std::span<const CreditLine> lines,
+                                        uint32_t peer, bool is_target) {
   const ExternalId party = is_target ? credit.payer.value_or(ExternalId{}) : credit.payee;
-  CrossingNote note{{{party}, peer}, credit.attempt, credit.content, credit.payer_debit};
+  book::CrossingNote note{{{party}, peer}, credit.attempt, credit.content, credit.payer_debit};
   if (!credit.is_whole()) return note;
   note.details = credit.unpack_details().pack(credit.kind(), is_target);
   for (size_t i = 0; i < lines.size(); ++i)
@@ -68,57 +68,59 @@ CrossingNote Crossings::make_note(const Credit& credit, std::span<const CreditLi
 }
 
 // The available balance is written even if it stays, because a statement reads it from the record.
-Result<void> Crossings::add_funds(uint32_t account, WideAmount net, Amount held_change) {
-  const WideAmount change = net - held_change;
-  if (!fits_amount(change) || !can_take(store_, tables_, {account, 0}, static_cast<Amount>(change)))
+Result<void> Crossings::add_funds(uint32_t account, book::WideAmount net, Amount held_change) {
+  const book::WideAmount change = net - held_change;
+  if (!book::fits_amount(change) ||
+      !can_take(store_, tables_, {account, 0}, static_cast<Amount>(change)))
     return Code::amount_overflow;
-  set_.add(tables_.account(account), kAvailable, static_cast<Amount>(change), INT64_MIN, INT64_MAX);
-  if (held_change != 0) set_.add(tables_.account(account), kHeld, held_change, 0, INT64_MAX);
+  set_.add(tables_.account(account), book::kAvailable, static_cast<Amount>(change), INT64_MIN,
+           INT64_MAX);
+  if (held_change != 0) set_.add(tables_.account(account), book::kHeld, held_change, 0, INT64_MAX);
   return {};
 }
 
 Result<void> Crossings::add_postings(const Payment& payment, const HoldEffect& hold,
-                                     std::span<const HoldCell> legs) {
-  const auto postings = postings_of(payment);
+                                     std::span<const book::HoldCell> legs) {
+  const auto postings = book::postings_of(payment);
   for (uint32_t i = 0; i < postings.size(); ++i) {
-    if (!is_first_of_account(payment, i)) continue;
+    if (!book::is_first_of_account(payment, i)) continue;
     const uint32_t account = postings[i].account.index;
     Amount held_change = account == hold.account.index ? hold.held_change : 0;
-    for (const HoldCell& leg : legs)
+    for (const book::HoldCell& leg : legs)
       if (leg.account() == account) held_change = -leg.held();
-    if (auto added = add_funds(account, net_of(postings, account), held_change); !added)
+    if (auto added = add_funds(account, book::net_of(postings, account), held_change); !added)
       return added;
   }
   return {};
 }
 
-Result<std::vector<SumsCell>> Crossings::count_shares(const Payment& refund,
-                                                      std::span<const RefundShare> shares,
-                                                      bool is_target, Amount sign) const {
+Result<std::vector<book::SumsCell>> Crossings::count_shares(const Payment& refund,
+                                                            std::span<const RefundShare> shares,
+                                                            bool is_target, Amount sign) const {
   CASBOOK_ASSERT(shares.empty() || shares.size() == refund.posting_count());
-  std::vector<SumsCell> cells;
+  std::vector<book::SumsCell> cells;
   for (size_t i = 0; i < shares.size(); ++i) {
     const RefundShare& share = shares[i];
-    if (share.is_of_target != is_target || share.key == HoldKey{}) continue;
-    auto cell = std::ranges::find(cells, share.key, &SumsCell::key);
+    if (share.is_of_target != is_target || share.key == book::HoldKey{}) continue;
+    auto cell = std::ranges::find(cells, share.key, &book::SumsCell::key);
     if (cell == cells.end()) {
-      const auto read = read_sums(holds_.table(), share.key);
+      const auto read = book::read_sums(holds_.table(), share.key);
       if (!read) return read.error();
-      if (sign < 0 && read->sums == Refunded{}) continue;  // The book has discarded them.
+      if (sign < 0 && read->sums == book::Refunded{}) continue;  // The book has discarded them.
       cell = cells.insert(cell, *read);
     }
-    Refunded change{};
+    book::Refunded change{};
     change[share.index] = sign * refund.postings()[i].amount;
-    cell->sums = add_sums(cell->sums, change);
+    cell->sums = book::add_sums(cell->sums, change);
   }
   return cells;
 }
 
-Result<void> Crossings::add_sums_cells(const Result<std::vector<SumsCell>>& cells) {
+Result<void> Crossings::add_sums_cells(const Result<std::vector<book::SumsCell>>& cells) {
   if (!cells) return cells.error();
-  for (const SumsCell& cell : *cells)
-    if (auto written = write_sums(holds_, set_, cell); !written) return written;
+  for (const book::SumsCell& cell : *cells)
+    if (auto written = book::write_sums(holds_, set_, cell); !written) return written;
   return {};
 }
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

@@ -22,11 +22,11 @@
 #include "crossing/order_cells.h"
 #include "crossing/transit.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 enum DecisionWord : uint32_t { kDecided = 1, kDecidedAmount, kDecidedLedger };
 
-constexpr LaterFeature kWholeCrossings{"whole payments across groups", 10};
+constexpr book::LaterFeature kWholeCrossings{"whole payments across groups", 10};
 
 struct Decision {
   // Code{}: credited. slot_moved: this attempt is void; ask `group`. Else a recorded refusal.
@@ -45,7 +45,7 @@ enum class DecisionPolicy {
 
 class Crossings {
  public:
-  Crossings(log::LogWriter& writer, const Tables& tables)
+  Crossings(log::LogWriter& writer, const book::Tables& tables)
       : writer_(writer),
         store_(writer.store()),
         tables_(tables),
@@ -68,24 +68,25 @@ class Crossings {
   // replaced, and their commits guard against its replacement.
 
   // Ends the attempt, or begins the next. Does nothing where it is over.
-  Result<void> finish(const PeerIdentity& target, const Credit& credit, const Decision& decision);
+  Result<void> finish(const book::PeerIdentity& target, const Credit& credit,
+                      const Decision& decision);
   // Books the payer's booking of a payment that `target` has credited and this book has lost. Does
   // nothing if the ID has been executed. Errors: account_missing, and the window's errors.
-  Result<void> restore_debit(const PeerIdentity& target, const Credit& credit);
+  Result<void> restore_debit(const book::PeerIdentity& target, const Credit& credit);
 
   // Returns the same for each call with one attempt. Errors, after which it is undecided:
   // slot_moving, book_full; payment_too_old: the source has finished it; for DecisionPolicy::credit
   // also account_missing.
-  Result<Decision> decide(const PeerIdentity& identity, const Credit& credit,
+  Result<Decision> decide(const book::PeerIdentity& identity, const Credit& credit,
                           DecisionPolicy policy = DecisionPolicy::by_limits);
   bool has_decided(uint32_t source, uint64_t attempt) const;
   // Lets the decisions below that attempt be forgotten.
-  Result<void> settle(const PeerIdentity& source, uint64_t below);
+  Result<void> settle(const book::PeerIdentity& source, uint64_t below);
 
  private:
   enum class NoteForm { none, half, whole };  // that of release 0.2, of 0.3, or of today
 
-  Result<void> begin_attempt(const PeerIdentity& identity);
+  Result<void> begin_attempt(const book::PeerIdentity& identity);
   // Returns the latest form that all hosts of this group can read.
   Result<NoteForm> admit_note();
   // Returns the payment with the transit account in place of the other group's accounts.
@@ -93,57 +94,59 @@ class Crossings {
   Result<Payment> resolve(const Credit& credit, std::span<const CreditLine> lines, bool is_target);
   Result<Account> resolve_account(const CreditLine& line, bool is_own);
   // The note points into `lines`.
-  static CrossingNote make_note(const Credit& credit, std::span<const CreditLine> lines,
-                                uint32_t peer, bool is_target);
+  static book::CrossingNote make_note(const Credit& credit, std::span<const CreditLine> lines,
+                                      uint32_t peer, bool is_target);
   // These two add at any version of an account, whatever its limits. Errors: amount_overflow.
-  Result<void> add_funds(uint32_t account, WideAmount net, Amount held_change);
+  Result<void> add_funds(uint32_t account, book::WideAmount net, Amount held_change);
   Result<void> add_postings(const Payment& payment, const HoldEffect& hold = {},
-                            std::span<const HoldCell> legs = {});
+                            std::span<const book::HoldCell> legs = {});
   // Returns one group's cells of refunded sums, after its shares are added with that sign.
-  Result<std::vector<SumsCell>> count_shares(const Payment& refund,
-                                             std::span<const RefundShare> shares, bool is_target,
-                                             Amount sign) const;
-  Result<void> add_sums_cells(const Result<std::vector<SumsCell>>& cells);
+  Result<std::vector<book::SumsCell>> count_shares(const Payment& refund,
+                                                   std::span<const RefundShare> shares,
+                                                   bool is_target, Amount sign) const;
+  Result<void> add_sums_cells(const Result<std::vector<book::SumsCell>>& cells);
 
-  std::vector<uint64_t> pack_details(const HoldCell& hold, const CrossingOrder& order) const;
-  Result<std::optional<CrossingNote>> make_note(const HoldCell& hold, const CrossingOrder& order,
-                                                const Decision& decision);
-  Result<bool> try_finish(const HoldCell& hold, const Decision& decision);
-  Result<bool> try_answer(const PaymentId& id, const IdAnswer& answer);
-  Result<std::vector<HoldCell>> find_legs(const HoldCell& hold, const CrossingOrder& order) const;
-  Result<void> add_payment(const HoldCell& hold, const CrossingOrder& order,
-                           std::span<const HoldCell> legs, const CrossingNote* note);
-  void add_captured_state(const HoldCell& hold, const HoldEffect& effect, HoldState state);
-  Result<void> add_refusal(const HoldCell& hold, const CrossingOrder& order, Code code,
-                           const CrossingNote* note);
-  Result<void> add_release(const HoldCell& hold, std::string_view user);
+  std::vector<uint64_t> pack_details(const book::HoldCell& hold, const CrossingOrder& order) const;
+  Result<std::optional<book::CrossingNote>> make_note(const book::HoldCell& hold,
+                                                      const CrossingOrder& order,
+                                                      const Decision& decision);
+  Result<bool> try_finish(const book::HoldCell& hold, const Decision& decision);
+  Result<bool> try_answer(const PaymentId& id, const book::IdAnswer& answer);
+  Result<std::vector<book::HoldCell>> find_legs(const book::HoldCell& hold,
+                                                const CrossingOrder& order) const;
+  Result<void> add_payment(const book::HoldCell& hold, const CrossingOrder& order,
+                           std::span<const book::HoldCell> legs, const book::CrossingNote* note);
+  void add_captured_state(const book::HoldCell& hold, const HoldEffect& effect, HoldState state);
+  Result<void> add_refusal(const book::HoldCell& hold, const CrossingOrder& order, Code code,
+                           const book::CrossingNote* note);
+  Result<void> add_release(const book::HoldCell& hold, std::string_view user);
 
   static Error name_lost_payment(Error error, const Credit& credit);
   Result<bool> try_restore_debit(uint32_t target, const Credit& credit);
   Result<bool> try_restore_hold(const PaymentId& id, Account account, const CapturedHold& lost,
-                                const HoldCell& home);
-  HoldEffect add_restored_capture(const HoldCell& hold, const Payment& capture, Amount amount,
+                                const book::HoldCell& home);
+  HoldEffect add_restored_capture(const book::HoldCell& hold, const Payment& capture, Amount amount,
                                   bool keeps_hold);
 
   Result<Decision> judge_credit(uint32_t source, const Credit& credit, DecisionPolicy policy,
                                 NoteForm form);
   Result<Decision> judge_slots(const Credit& credit, std::span<const CreditLine> lines) const;
-  Code judge_shares(std::span<const RefundShare> shares, std::span<const SumsCell> after);
+  Code judge_shares(std::span<const RefundShare> shares, std::span<const book::SumsCell> after);
   Result<Decision> judge_balances(const Payment& payment);
   Result<void> add_decision(uint32_t source, const Credit& credit, const Decision& decision,
-                            const HoldCell& home);
+                            const book::HoldCell& home);
 
   log::LogWriter& writer_;
   const commit::Store& store_;
-  const Tables& tables_;
-  const Accounts accounts_;
-  PaymentIds ids_;
-  Holds holds_;
-  RunningBalances balances_;
-  SlotCheck slots_;
+  const book::Tables& tables_;
+  const book::Accounts accounts_;
+  book::PaymentIds ids_;
+  book::Holds holds_;
+  book::RunningBalances balances_;
+  book::SlotCheck slots_;
   TransitAccounts transits_;
   NoteForm note_form_ = NoteForm::none;
   commit::WriteSet set_;
 };
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

@@ -6,7 +6,7 @@
 #include "base/error.h"
 #include "base/hash.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 namespace {
 
@@ -23,11 +23,11 @@ static_assert(kOrderText + count_words(kReferenceBytesMax + kUserNameBytesMax) +
                   (8 + count_words(kAccountIdBytesMax)) * kPaymentPostingsMax <=
               kOrderWordsMax);
 
-HoldKey key_of_order(const PaymentId& id, uint32_t part) {
-  const HoldKey hold = HoldKey::of_hold(id);
+book::HoldKey key_of_order(const PaymentId& id, uint32_t part) {
+  const book::HoldKey hold = book::HoldKey::of_hold(id);
   return {{base::hash_bytes(&hold, sizeof hold, 0),
            (base::hash_bytes(&hold, sizeof hold, 1) << 2) + part},
-          kOrderState};
+          book::kOrderState};
 }
 
 // Steps through the words of an order. Past their end it stays at a word of its own.
@@ -75,7 +75,7 @@ void put_extension(OrderCursor& cursor, const CrossingOrder& order) {
   cursor.next() = order.content;
   cursor.put_id(payment.id().value);
   cursor.put_id(order.related.value, order.details.original_lsn);
-  for (const Posting& posting : postings_of(payment)) {
+  for (const Posting& posting : book::postings_of(payment)) {
     cursor.next() = uint64_t{posting.account.index} << 32 | posting.account.ledger << 1 |
                     static_cast<uint64_t>(posting.side);
     cursor.next() = static_cast<uint64_t>(posting.amount);
@@ -132,12 +132,13 @@ CrossingOrder take_extension(OrderCursor& cursor, uint32_t end) {
   return order;
 }
 
-CrossingOrder order_of_hold(const commit::Store& store, const Tables& tables,
-                            const HoldTable& table, const HoldCell& hold) {
-  const uint64_t traits = commit::peek_word(store, tables.account(hold.account()), kTraits).value;
-  const auto ledger = static_cast<uint32_t>(traits & kLedgerMask);
+CrossingOrder order_of_hold(const commit::Store& store, const book::Tables& tables,
+                            const book::HoldTable& table, const book::HoldCell& hold) {
+  const uint64_t traits =
+      commit::peek_word(store, tables.account(hold.account()), book::kTraits).value;
+  const auto ledger = static_cast<uint32_t>(traits & book::kLedgerMask);
   CrossingOrder order{.payment = Payment(table.id_of(hold)),
-                      .content = hold.image.value[kHoldContent]};
+                      .content = hold.image.value[book::kHoldContent]};
   order.payment.debit({hold.account(), ledger}, hold.amount());
   order.payment.credit({Account{}.index, ledger}, hold.amount()).code(hold.code());
   return order;
@@ -170,12 +171,12 @@ bool CrossingOrder::is_more_than_credit() const {
 CrossingOrder::Indexes CrossingOrder::list_debited() const {
   Indexes debited;
   for (uint32_t i = 0; i < payment.posting_count(); ++i)
-    if (is_first_of_account(payment, i) && debit_of(i) > 0) debited.push_back(i);
+    if (book::is_first_of_account(payment, i) && debit_of(i) > 0) debited.push_back(i);
   return debited;
 }
 
 uint32_t CrossingOrder::find_payer() const {
-  const auto postings = postings_of(payment);
+  const auto postings = book::postings_of(payment);
   for (uint32_t i = 0; i < postings.size(); ++i)
     if (postings[i].account.ledger == postings[remote].account.ledger && debit_of(i) > 0) return i;
   const Indexes debited = list_debited();
@@ -185,7 +186,7 @@ uint32_t CrossingOrder::find_payer() const {
 Amount CrossingOrder::debit_of(uint32_t posting) const {
   if (find_remote_account(posting)) return 0;
   return static_cast<Amount>(
-      -net_of(postings_of(payment), payment.postings()[posting].account.index));
+      -book::net_of(book::postings_of(payment), payment.postings()[posting].account.index));
 }
 
 PaymentId CrossingOrder::id_of_leg(uint32_t posting) const {
@@ -195,20 +196,20 @@ PaymentId CrossingOrder::id_of_leg(uint32_t posting) const {
   return *PaymentId::parse(text);
 }
 
-Result<void> add_keyed(Holds& holds, commit::WriteSet& set, const HoldKey& key,
-                       const HoldCell& home, std::span<const uint64_t> words) {
-  CASBOOK_ASSERT(words.size() < kHoldKey);  // They lie between the first word and the key.
-  const auto cell =
-      holds.take_cell(set, key, home, key.kind == kOrderState ? Room::of_crossings : Room::all);
+Result<void> add_keyed(book::Holds& holds, commit::WriteSet& set, const book::HoldKey& key,
+                       const book::HoldCell& home, std::span<const uint64_t> words) {
+  CASBOOK_ASSERT(words.size() < book::kHoldKey);  // They lie between the first word and the key.
+  const auto cell = holds.take_cell(
+      set, key, home, key.kind == book::kOrderState ? book::Room::of_crossings : book::Room::all);
   if (!cell) return cell.error();
-  holds.put(set, *cell, kHoldInfo, key.kind);
-  for (uint32_t i = 0; i < 2; ++i) holds.put(set, *cell, kHoldKey + i, key.words[i]);
+  holds.put(set, *cell, book::kHoldInfo, key.kind);
+  for (uint32_t i = 0; i < 2; ++i) holds.put(set, *cell, book::kHoldKey + i, key.words[i]);
   for (uint32_t i = 0; i < words.size(); ++i)
     if (words[i] != 0) holds.put(set, *cell, 1 + i, words[i]);
   return {};
 }
 
-Result<uint32_t> add_order(Holds& holds, commit::WriteSet& set, const PaymentId& hold,
+Result<uint32_t> add_order(book::Holds& holds, commit::WriteSet& set, const PaymentId& hold,
                            const CrossingOrder& order) {
   CASBOOK_ASSERT(order.remote < order.payment.posting_count());
   CASBOOK_ASSERT(order.kind != PaymentKind::refund ||
@@ -229,13 +230,13 @@ Result<uint32_t> add_order(Holds& holds, commit::WriteSet& set, const PaymentId&
   std::ranges::copy(payee.words(), &words[kOrderPayee]);
   std::ranges::copy(payment.user_data(), &words[kOrderUserData]);
   const uint32_t parts = (cursor.at() + kPartWords - 1) / kPartWords;
-  if (!set.has_room(size_t{parts} * kHoldWords, 0))
+  if (!set.has_room(size_t{parts} * book::kHoldWords, 0))
     return base::bad_argument(
         "the payment is too large to cross groups: use fewer debited accounts, or shorter IDs and "
         "a shorter reference");
   for (uint32_t part = 0; part < parts; ++part) {
-    const HoldKey key = key_of_order(hold, part);
-    HoldCell home;
+    const book::HoldKey key = key_of_order(hold, part);
+    book::HoldCell home;
     if (holds.table().find(key, home).index != 0)
       return base::error_of(Code::slot_moving,
                             "another payment with this ID is on its way to another group");
@@ -245,11 +246,11 @@ Result<uint32_t> add_order(Holds& holds, commit::WriteSet& set, const PaymentId&
   return parts;
 }
 
-std::optional<StoredOrder> read_order(const commit::Store& store, const Tables& tables,
-                                      const HoldTable& table, const HoldCell& hold) {
+std::optional<StoredOrder> read_order(const commit::Store& store, const book::Tables& tables,
+                                      const book::HoldTable& table, const book::HoldCell& hold) {
   CASBOOK_ASSERT(hold.is_crossing());
   if (hold.account() >= tables.account_count()) return std::nullopt;
-  std::vector<HoldCell> cells;
+  std::vector<book::HoldCell> cells;
   OrderWords words{};
   for (uint32_t at = 0; at < OrderSizes(words[kOrderInfo]).end; at += kPartWords) {
     cells.push_back(table.find(key_of_order(hold.id(), at / kPartWords)));
@@ -268,7 +269,8 @@ std::optional<StoredOrder> read_order(const commit::Store& store, const Tables& 
           : ExternalId::of_words(static_cast<ExternalId::Kind>(info), bytes, short_payee);
   CrossingOrder order = sizes.end > cursor.at() ? take_extension(cursor, sizes.end)
                                                 : order_of_hold(store, tables, table, hold);
-  if (table.read(hold.index).image.word_version[kHoldInfo] != hold.image.word_version[kHoldInfo])
+  if (table.read(hold.index).image.word_version[book::kHoldInfo] !=
+      hold.image.word_version[book::kHoldInfo])
     return std::nullopt;
   order.payee = {payee};
   const char* const text = reinterpret_cast<const char*>(&words[kOrderText]);
@@ -277,4 +279,4 @@ std::optional<StoredOrder> read_order(const commit::Store& store, const Tables& 
   return StoredOrder{std::move(order), std::move(cells)};
 }
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

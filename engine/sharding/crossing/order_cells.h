@@ -24,7 +24,7 @@
 #include "book/pay/holds.h"
 #include "crossing/credit.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 struct CrossingOrder {
   using Indexes = boost::container::static_vector<uint32_t, kPaymentPostingsMax>;
@@ -57,19 +57,19 @@ struct CrossingOrder {
 
 struct StoredOrder {
   CrossingOrder order;
-  std::vector<HoldCell> cells{};
+  std::vector<book::HoldCell> cells{};
 };
 
 // Adds the order to the commit that begins its crossing, and returns the number of its cells.
 // Errors: book_full; bad_argument if it does not fit into the commit.
-Result<uint32_t> add_order(Holds& holds, commit::WriteSet& set, const PaymentId& hold,
+Result<uint32_t> add_order(book::Holds& holds, commit::WriteSet& set, const PaymentId& hold,
                            const CrossingOrder& order);
 // Returns nothing if the crossing has ended, or has gone on, since its hold was read.
-std::optional<StoredOrder> read_order(const commit::Store& store, const Tables& tables,
-                                      const HoldTable& table, const HoldCell& hold);
+std::optional<StoredOrder> read_order(const commit::Store& store, const book::Tables& tables,
+                                      const book::HoldTable& table, const book::HoldCell& hold);
 
 // Takes a cell for a key that is no hold's, and writes `words` from its word 1 on.
-Result<void> add_keyed(Holds& holds, commit::WriteSet& set, const HoldKey& key,
-                       const HoldCell& home, std::span<const uint64_t> words);
+Result<void> add_keyed(book::Holds& holds, commit::WriteSet& set, const book::HoldKey& key,
+                       const book::HoldCell& home, std::span<const uint64_t> words);
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

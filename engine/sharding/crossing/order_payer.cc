@@ -287,15 +287,15 @@ OrderPayer::Tried OrderPayer::commit_here(Attempt& now) {
   set_.describe(is_refused ? commit::Kind::refusal : commit::Kind::payment, now.date_ms);
   book::CrossingNote note{now.payee, 0, now.content};
   if (!now.further_remote.empty() &&
-      book::is_feature_enabled(core_.store, core_.tables, book::kWholeCrossings)) {
+      book::is_feature_enabled(core_.store, core_.tables, kWholeCrossings)) {
     note.remote_accounts[*now.remote] = &now.payee.account.value;
     for (const auto& [posting, account] : now.further_remote)
       note.remote_accounts[posting] = &account;
   }
-  book::note_plainly(set_, now.payment, code,
-                     {.terms = now.terms,
-                      .crossing = now.remote && now.may_note_names ? &note : nullptr,
-                      .original_lsn = now.order.original_lsn()});
+  note_plainly(set_, now.payment, code,
+               {.terms = now.terms,
+                .crossing = now.remote && now.may_note_names ? &note : nullptr,
+                .original_lsn = now.order.original_lsn()});
   if (is_refused) {
     balances_.add_refusal(set_, code);
     if (now.captured.index != 0) guard(now.captured);
@@ -320,10 +320,9 @@ OrderPayer::Tried OrderPayer::commit_here(Attempt& now) {
 
 OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now, const AdmitCrossing& admit) {
   CASBOOK_ASSERT(now.verdict.code == Code{} && now.remote && now.payee.group != 0);
-  book::CrossingOrder order{
-      now.payment,       now.terms.kind,    now.terms.related, now.terms.keeps_hold,
-      *now.remote,       now.payee.account, now.content,       {},
-      now.further_remote};
+  CrossingOrder order{now.payment,       now.terms.kind,    now.terms.related, now.terms.keeps_hold,
+                      *now.remote,       now.payee.account, now.content,       {},
+                      now.further_remote};
   if (order.list_debited().empty()) return cannot_cross("a payment that changes no balance");
   if (now.refund)
     order.details = {{},
@@ -332,7 +331,7 @@ OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now, const AdmitCrossing&
                      now.refund->shares};
   auto feature = find_feature_to_cross(now.refund ? now.refund->made : now.order, *now.remote);
   if (order.is_more_than_credit()) {
-    feature = book::kWholeCrossings;
+    feature = kWholeCrossings;
     if (auto admitted = book::enable_feature(writer_, core_.tables, *feature); !admitted)
       return admitted.error();
   }
@@ -357,7 +356,7 @@ OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now, const AdmitCrossing&
   if (!is_held) return is_held.error();
   if (!*is_held) return std::optional<OrderOutcome>();
   const auto cells =
-      book::add_order(holds_, set_, is_capture ? now.terms.related : now.payment.id(), order);
+      add_order(holds_, set_, is_capture ? now.terms.related : now.payment.id(), order);
   if (!cells) return cells.error();
   const auto result = commit();
   if (!result) return result.error();
@@ -368,7 +367,7 @@ OrderPayer::Tried OrderPayer::commit_crossing(Attempt& now, const AdmitCrossing&
 
 // Returns false if an account has changed since it was judged. The hold with the payment's own ID
 // is noted last.
-Result<bool> OrderPayer::add_holds(const Attempt& now, const book::CrossingOrder& order) {
+Result<bool> OrderPayer::add_holds(const Attempt& now, const CrossingOrder& order) {
   static const PaymentTerms hold_terms{.kind = PaymentKind::hold, .ttl = kHoldForever};
   const bool is_capture = order.kind == PaymentKind::capture;
   const auto debited = order.list_debited();
@@ -400,7 +399,7 @@ Result<bool> OrderPayer::add_holds(const Attempt& now, const book::CrossingOrder
                 now.date_ms);
   if (is_list) set_.note(holds.size());
   for (const book::PlannedPayment& hold : planned)
-    book::note_plainly(set_, *hold.sent, {}, {hold_terms, hold.hold, 0, is_list});
+    note_plainly(set_, *hold.sent, {}, {hold_terms, hold.hold, 0, is_list});
   return true;
 }
 

@@ -62,7 +62,7 @@ class OrderPayer {
   Result<void> add_sums(const Attempt& now);
   Tried commit_here(Attempt& now);
   Tried commit_crossing(Attempt& now, const AdmitCrossing& admit);
-  Result<bool> add_holds(const Attempt& now, const book::CrossingOrder& order);
+  Result<bool> add_holds(const Attempt& now, const CrossingOrder& order);
   Result<void> add_hold(const Attempt& now, const Payment& hold, uint32_t payee_group);
   Result<std::optional<commit::CommitResult>> commit();
 
@@ -73,7 +73,7 @@ class OrderPayer {
   book::Holds holds_;
   book::RunningBalances balances_, held_balances_;
   book::SlotCheck slots_;
-  book::TransitAccounts transits_;
+  TransitAccounts transits_;
   commit::WriteSet set_;
 };
 

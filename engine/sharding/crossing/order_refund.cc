@@ -40,7 +40,7 @@ class RefundPlanner {
     if (order_.payment.posting_count() == 0)
       if (auto named = name_postings(); !named) return named.error();
     for (const Posting& posting : book::postings_of(refund_)) {
-      const auto share = posting.amount == 0 ? book::RefundShare{} : count(posting);
+      const auto share = posting.amount == 0 ? RefundShare{} : count(posting);
       if (!share) return share.error();
       plan_.shares.push_back(*share);
     }
@@ -110,16 +110,16 @@ class RefundPlanner {
     return debit->account.index;
   }
 
-  Result<book::RefundShare> count(const Posting& posting) {
+  Result<RefundShare> count(const Posting& posting) {
     const uint32_t line = posting.account.index;
     const uint32_t owner = find_owner(posting);
     const RecordedPayment& record = *original_.find_booking(owner);
     const book::SlotState slot = slots_.state(slot_of_line(owner));
     const bool has_moved = slot.group != record.group;
-    book::RefundShare share{.key = has_moved ? record.key_of_moved_sums(whole_.lines[owner].account)
-                                             : book::HoldKey::of_refunds(record.as_info()),
-                            .index = record.find_line(whole_.lines[line].account),
-                            .is_of_target = slot.group != head_.group};
+    RefundShare share{.key = has_moved ? record.key_of_moved_sums(whole_.lines[owner].account)
+                                       : book::HoldKey::of_refunds(record.as_info()),
+                      .index = record.find_line(whole_.lines[line].account),
+                      .is_of_target = slot.group != head_.group};
     if (share.index == record.lines.size()) return refund_in_parts();
     if (!share.is_of_target) return count_here(share, posting.amount);
     const book::Refunded* const there =
@@ -132,7 +132,7 @@ class RefundPlanner {
     return share;
   }
 
-  Result<book::RefundShare> count_here(const book::RefundShare& share, Amount amount) {
+  Result<RefundShare> count_here(const RefundShare& share, Amount amount) {
     auto cell = std::ranges::find(plan_.cells, share.key, &book::SumsCell::key);
     if (cell == plan_.cells.end()) {
       const auto read = std::ranges::find(sums_.own, share.key, &book::SumsCell::key);

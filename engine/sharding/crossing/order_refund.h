@@ -14,7 +14,7 @@ struct RefundPlan {
   Order made;                               // with the postings that the request has left out
   std::vector<book::SumsCell> cells{};      // that change in this book, with their new sums
   std::optional<uint64_t> floor_version{};  // of the cell with the refund floor, if that applies
-  std::vector<book::RefundShare> shares{};  // for each posting
+  std::vector<RefundShare> shares{};        // for each posting
 };
 
 // Precondition: the order has its original, and `head` was read before the call.

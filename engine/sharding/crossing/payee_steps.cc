@@ -8,25 +8,26 @@
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
-Result<Decision> Crossings::decide(const PeerIdentity& identity, const Credit& credit,
+Result<Decision> Crossings::decide(const book::PeerIdentity& identity, const Credit& credit,
                                    DecisionPolicy policy) {
   const uint32_t source = identity.group;
   CASBOOK_ASSERT(source != 0 && source <= kGroupsMax);
   const auto form = admit_note();
   if (!form) return form.error();
-  const SlotTable table(store_);
+  const book::SlotTable table(store_);
   // Progress: another round follows a commit on the payee, or on one of the two tables.
   for (;;) {
     if (auto begun = begin_attempt(identity); !begun) return begun.error();
     // Before the decision, whose cell another key may take as soon as this has passed it.
     const auto settled = commit::read_cell<1>(store_, writer_.executor(), table.unit(source));
-    if (credit.attempt < settled.value[kSettled] &&
+    if (credit.attempt < settled.value[book::kSettled] &&
         !base::mutated(base::Mutant::credit_stale_taken))
       return Code::payment_too_old;
-    HoldCell home;
-    const HoldCell found = holds_.table().find({{source, credit.attempt}, kDecisionState}, home);
+    book::HoldCell home;
+    const book::HoldCell found =
+        holds_.table().find({{source, credit.attempt}, book::kDecisionState}, home);
     if (const uint64_t word = found.image.value[kDecided]; found.index != 0)
       return Decision{static_cast<Code>(word & 0xffff), static_cast<uint32_t>(word >> 16)};
     auto decision = judge_credit(source, credit, policy, *form);
@@ -36,15 +37,15 @@ Result<Decision> Crossings::decide(const PeerIdentity& identity, const Credit& c
                             "the payee of payment " + base::quoted(credit.id.text()));
     if (auto added = add_decision(source, credit, *decision, home); !added) return added.error();
     set_.guard(table.unit(source), settled.version);
-    const auto done = try_commit(writer_, set_);
+    const auto done = book::try_commit(writer_, set_);
     if (!done) return done.error();
     if (*done) return decision;
   }
 }
 
 bool Crossings::has_decided(uint32_t source, uint64_t attempt) const {
-  return holds_.table().find({{source, attempt}, kDecisionState}).index != 0 ||
-         attempt < SlotTable(store_).group_word(source, kSettled);
+  return holds_.table().find({{source, attempt}, book::kDecisionState}).index != 0 ||
+         attempt < book::SlotTable(store_).group_word(source, book::kSettled);
 }
 
 // Plans this group's postings, or what makes their refusal true at the commit.
@@ -90,7 +91,7 @@ Result<Decision> Crossings::judge_credit(uint32_t source, const Credit& credit,
     return decision;
   }
   const PaymentTerms terms = credit.terms();
-  const CrossingNote note = make_note(credit, lines, source, true);
+  const book::CrossingNote note = make_note(credit, lines, source, true);
   note_plainly(set_, *payment, decision->code, {.terms = terms, .crossing = &note});
   return decision;
 }
@@ -101,10 +102,10 @@ Result<Decision> Crossings::judge_slots(const Credit& credit,
                                         std::span<const CreditLine> lines) const {
   for (const CreditLine& line : lines) {
     if (!line.is_of_target) continue;
-    const SlotState slot = SlotTable(store_).state(slot_of(AccountId{line.account}));
-    const SlotStatus standing = standing_of(slots_.head(), slot);
-    if (standing == SlotStatus::fenced) return Code::slot_moving;
-    if (standing == SlotStatus::served) continue;
+    const book::SlotState slot = book::SlotTable(store_).state(slot_of(AccountId{line.account}));
+    const book::SlotStatus standing = book::standing_of(slots_.head(), slot);
+    if (standing == book::SlotStatus::fenced) return Code::slot_moving;
+    if (standing == book::SlotStatus::served) continue;
     return credit.is_more_than_credit() ? Decision{Code::payee_missing}
                                         : Decision{Code::slot_moved, slot.group};
   }
@@ -112,17 +113,18 @@ Result<Decision> Crossings::judge_slots(const Credit& credit,
 }
 
 // The floor is read after the sums, so it has passed any that were missed because they are gone.
-Code Crossings::judge_shares(std::span<const RefundShare> shares, std::span<const SumsCell> after) {
+Code Crossings::judge_shares(std::span<const RefundShare> shares,
+                             std::span<const book::SumsCell> after) {
   if (after.empty()) return {};
-  const HoldCell floor = holds_.table().read(0);
+  const book::HoldCell floor = holds_.table().read(0);
   set_.guard(tables_.hold(0), floor.image.version);
   for (const RefundShare& share : shares) {
-    const auto cell = std::ranges::find(after, share.key, &SumsCell::key);
+    const auto cell = std::ranges::find(after, share.key, &book::SumsCell::key);
     if (!share.is_of_target || cell == after.end()) continue;
     const uint64_t position = share.position();
-    const bool is_gone = position != 0 && (position < floor.image.value[kRefundFloor] ||
+    const bool is_gone = position != 0 && (position < floor.image.value[book::kRefundFloor] ||
                                            log::Ancestry(store_).has_dropped({position}));
-    if (is_gone || SlotTable(store_).state(share.slot).epoch != share.epoch)
+    if (is_gone || book::SlotTable(store_).state(share.slot).epoch != share.epoch)
       return Code::payee_missing;
     if (cell->sums[share.index] > share.limit) return Code::refund_exceeded;
   }
@@ -131,21 +133,22 @@ Code Crossings::judge_shares(std::span<const RefundShare> shares, std::span<cons
 
 // Adds nothing to the commit if the decision is amount_overflow.
 Result<Decision> Crossings::judge_balances(const Payment& payment) {
-  PlannedPayment planned(payment, kPlainTerms);
-  Verdict verdict;
+  book::PlannedPayment planned(payment, book::kPlainTerms);
+  book::Verdict verdict;
   balances_.clear();
   // Progress: another round follows the end of a hold.
   for (Result<bool> was_due = true; *was_due;) {
     verdict = balances_.judge({&planned, 1});
-    was_due = expire_needed_hold({&planned, 1}, verdict,
-                                 [&](uint32_t index) { return holds_.expire_first_due(index); });
+    was_due = book::expire_needed_hold(
+        {&planned, 1}, verdict, [&](uint32_t index) { return holds_.expire_first_due(index); });
     if (!was_due) return was_due.error();
   }
-  for (const Posting& posting : postings_of(payment)) {
+  for (const Posting& posting : book::postings_of(payment)) {
     const uint32_t account = posting.account.index;
-    const WideAmount net = net_of(postings_of(payment), account);
+    const book::WideAmount net = book::net_of(book::postings_of(payment), account);
     if (net >= 0 || !tables_.is_transit(account)) continue;
-    const uint64_t owed = commit::peek_word(store_, tables_.account(account), kAvailable).value;
+    const uint64_t owed =
+        commit::peek_word(store_, tables_.account(account), book::kAvailable).value;
     if (static_cast<Amount>(owed) + net < kTransitMin) return Decision{Code::amount_overflow};
   }
   if (verdict.code == Code{})
@@ -157,31 +160,31 @@ Result<Decision> Crossings::judge_balances(const Payment& payment) {
 
 // Money crosses only in the ledger of the payee.
 Result<void> Crossings::add_decision(uint32_t source, const Credit& credit,
-                                     const Decision& decision, const HoldCell& home) {
-  WideAmount received = credit.lines.empty() ? credit.amount : 0;
+                                     const Decision& decision, const book::HoldCell& home) {
+  book::WideAmount received = credit.lines.empty() ? credit.amount : 0;
   for (const CreditLine& line : credit.lines)
     if (line.is_of_target && line.ledger == credit.ledger)
-      received += signed_amount({{}, line.side, line.amount});
+      received += book::signed_amount({{}, line.side, line.amount});
   const auto ledger = accounts_.find_ledger(credit.ledger);
   const uint64_t words[] = {static_cast<uint64_t>(decision.code) | decision.group << 16,
                             static_cast<uint64_t>(received), ledger ? ledger->index : 0};
-  return add_keyed(holds_, set_, {{source, credit.attempt}, kDecisionState}, home, words);
+  return add_keyed(holds_, set_, {{source, credit.attempt}, book::kDecisionState}, home, words);
 }
 
-Result<void> Crossings::settle(const PeerIdentity& source, uint64_t below) {
+Result<void> Crossings::settle(const book::PeerIdentity& source, uint64_t below) {
   CASBOOK_ASSERT(source.group != 0 && source.group <= kGroupsMax);
-  const Unit unit = SlotTable(store_).unit(source.group);
+  const book::Unit unit = book::SlotTable(store_).unit(source.group);
   // Progress: a conflict means that another call changed the cell.
   for (;;) {
     const auto cell = commit::read_cell<1>(store_, writer_.executor(), unit);
     if (auto begun = begin_attempt(source); !begun) return begun;
-    if (cell.value[kSettled] >= below) return {};
+    if (cell.value[book::kSettled] >= below) return {};
     set_.describe(commit::Kind::place_slots, base::wall_clock_ms());
-    set_.set(unit, kSettled, cell.version, below, cell.value[kSettled]);
-    const auto done = try_commit(writer_, set_);
+    set_.set(unit, book::kSettled, cell.version, below, cell.value[book::kSettled]);
+    const auto done = book::try_commit(writer_, set_);
     if (!done) return done.error();
     if (*done) return {};
   }
 }
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

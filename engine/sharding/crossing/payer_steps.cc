@@ -9,7 +9,7 @@
 #include "crossing/crossings.h"
 #include "crossing/transit.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 namespace {
 
@@ -18,7 +18,7 @@ uint64_t with_payee_group(uint64_t info, uint32_t group) {
 }
 
 // Earlier releases read a payment only as the capture of the hold that has its ID.
-PaymentTerms recorded_terms_of(const CrossingOrder& order, const CrossingNote* note) {
+PaymentTerms recorded_terms_of(const CrossingOrder& order, const book::CrossingNote* note) {
   if (order.kind == PaymentKind::payment && (!note || note->details.empty()))
     return {PaymentKind::capture, order.payment.id()};
   return {.kind = order.kind, .related = order.related, .keeps_hold = order.keeps_hold};
@@ -27,7 +27,7 @@ PaymentTerms recorded_terms_of(const CrossingOrder& order, const CrossingNote* n
 }  // namespace
 
 std::optional<Crossings::OpenCredit> Crossings::read_credit(uint32_t cell, uint32_t group) const {
-  const HoldCell hold = holds_.table().read(cell);
+  const book::HoldCell hold = holds_.table().read(cell);
   if (!hold.is_crossing() || hold.payee_group() != group) return std::nullopt;
   const auto stored = read_order(store_, tables_, holds_.table(), hold);
   if (!stored) return std::nullopt;
@@ -37,7 +37,7 @@ std::optional<Crossings::OpenCredit> Crossings::read_credit(uint32_t cell, uint3
   const auto ledger = accounts_.ledger_at(payment.postings()[order.remote].account.ledger);
   if (!ledger) return std::nullopt;
   OpenCredit open{
-      .credit = {.attempt = hold.image.word_version[kHoldInfo],
+      .credit = {.attempt = hold.image.word_version[book::kHoldInfo],
                  .id = payment.id().value,
                  .payee = order.payee.value,
                  .ledger = ledger->name,
@@ -69,30 +69,32 @@ std::optional<Crossings::OpenCredit> Crossings::read_credit(uint32_t cell, uint3
   return open;
 }
 
-std::vector<uint64_t> Crossings::pack_details(const HoldCell& hold,
+std::vector<uint64_t> Crossings::pack_details(const book::HoldCell& hold,
                                               const CrossingOrder& order) const {
   if (order.kind != PaymentKind::capture) return order.details.pack(order.kind, false);
   const uint64_t* const words = hold.image.value;
-  CreditDetails details{.hold = {first_posting_of(postings_of(order.payment), hold.account()),
-                                 hold.amount(), words[kHoldContent], words[kHoldCode]}};
-  if (words[kHoldDue] != kNeverDue)
+  CreditDetails details{
+      .hold = {book::first_posting_of(book::postings_of(order.payment), hold.account()),
+               hold.amount(), words[book::kHoldContent], words[book::kHoldCode]}};
+  if (words[book::kHoldDue] != book::kNeverDue)
     details.hold.expires_ms =
-        base::wall_clock_ms() + (static_cast<int64_t>(words[kHoldDue]) - ids_.age().now_ms());
+        base::wall_clock_ms() + (static_cast<int64_t>(words[book::kHoldDue]) - ids_.age().now_ms());
   return details.pack(order.kind, false);
 }
 
 // The note points into `order`.
-Result<std::optional<CrossingNote>> Crossings::make_note(const HoldCell& hold,
-                                                         const CrossingOrder& order,
-                                                         const Decision& decision) {
+Result<std::optional<book::CrossingNote>> Crossings::make_note(const book::HoldCell& hold,
+                                                               const CrossingOrder& order,
+                                                               const Decision& decision) {
   const auto form = admit_note();
   if (!form) return form.error();
-  if (*form == NoteForm::none && !order.has_extension()) return std::optional<CrossingNote>();
+  if (*form == NoteForm::none && !order.has_extension()) return std::optional<book::CrossingNote>();
   const bool is_later = decision.later_attempt != 0;
-  CrossingNote note{{order.payee, is_later ? decision.group : hold.payee_group()},
-                    is_later ? decision.later_attempt : hold.image.word_version[kHoldInfo],
-                    order.content,
-                    order.debit_of(order.find_payer())};
+  book::CrossingNote note{
+      {order.payee, is_later ? decision.group : hold.payee_group()},
+      is_later ? decision.later_attempt : hold.image.word_version[book::kHoldInfo],
+      order.content,
+      order.debit_of(order.find_payer())};
   if (*form == NoteForm::whole) {
     note.details = pack_details(hold, order);
     for (uint32_t i = 0; i < order.payment.posting_count(); ++i)
@@ -101,14 +103,15 @@ Result<std::optional<CrossingNote>> Crossings::make_note(const HoldCell& hold,
   return std::optional(std::move(note));
 }
 
-Result<void> Crossings::finish(const PeerIdentity& target, const Credit& credit,
+Result<void> Crossings::finish(const book::PeerIdentity& target, const Credit& credit,
                                const Decision& decision) {
   const PaymentId id{credit.hold.value_or(credit.id)};
   // Progress: another round follows a commit on the account's holds, or on the id's bucket.
   for (;;) {
     ids_.keep_age(writer_, base::wall_clock_ms());
-    const HoldCell hold = holds_.table().find_crossing(id);
-    if (!hold.is_crossing() || hold.image.word_version[kHoldInfo] != credit.attempt) return {};
+    const book::HoldCell hold = holds_.table().find_crossing(id);
+    if (!hold.is_crossing() || hold.image.word_version[book::kHoldInfo] != credit.attempt)
+      return {};
     if (auto begun = begin_attempt(target); !begun) return begun;
     const auto done = try_finish(hold, decision);
     if (!done) return done.error();
@@ -117,14 +120,14 @@ Result<void> Crossings::finish(const PeerIdentity& target, const Credit& credit,
 }
 
 // No slot is checked: none moves while a crossing has a posting to one of its accounts.
-Result<bool> Crossings::try_finish(const HoldCell& hold, const Decision& decision) {
+Result<bool> Crossings::try_finish(const book::HoldCell& hold, const Decision& decision) {
   CASBOOK_ASSERT(hold.is_crossing());
   if (decision.code == Code::slot_moved) {
     if (decision.group == 0 || decision.group > kGroupsMax) return Code::damaged;
-    holds_.put(set_, hold, kHoldInfo,
-               with_payee_group(hold.image.value[kHoldInfo], decision.group));
+    holds_.put(set_, hold, book::kHoldInfo,
+               with_payee_group(hold.image.value[book::kHoldInfo], decision.group));
     set_.describe(commit::Kind::place_slots, base::wall_clock_ms());
-    return try_commit(writer_, set_);
+    return book::try_commit(writer_, set_);
   }
   auto stored = read_order(store_, tables_, holds_.table(), hold);
   const auto legs = stored ? find_legs(hold, stored->order) : Code::damaged;
@@ -136,45 +139,48 @@ Result<bool> Crossings::try_finish(const HoldCell& hold, const Decision& decisio
   CrossingOrder& order = stored->order;
   if (!is_paid && !legs->empty()) {
     if (auto added = add_release(legs->front(), order.payment.user()); !added) return added.error();
-    const auto released = try_commit(writer_, set_);
+    const auto released = book::try_commit(writer_, set_);
     return released ? Result<bool>(false) : released;
   }
   auto postings = order.payment.postings();
   const auto transit = transits_.open(postings[order.remote].account.ledger);
   if (!transit) return transit.error();
   postings[order.remote].account = *transit;
-  order.payment = with_postings(order.payment, {postings.data(), order.payment.posting_count()});
+  order.payment =
+      book::with_postings(order.payment, {postings.data(), order.payment.posting_count()});
   const auto made = make_note(hold, order, decision);
   if (!made) return made.error();
-  const CrossingNote* const note = *made ? &**made : nullptr;
+  const book::CrossingNote* const note = *made ? &**made : nullptr;
   const auto added = is_paid ? add_payment(hold, order, *legs, note)
                              : add_refusal(hold, order, decision.code, note);
   if (!added) return added.error();
-  for (const HoldCell& part : stored->cells) holds_.put(set_, part, kHoldInfo, kSpentState);
+  for (const book::HoldCell& part : stored->cells)
+    holds_.put(set_, part, book::kHoldInfo, book::kSpentState);
   return try_answer(order.payment.id(), {.code = static_cast<uint8_t>(decision.code),
                                          .time_ms = static_cast<int64_t>(set_.time_ms()),
                                          .content = order.content});
 }
 
-Result<bool> Crossings::try_answer(const PaymentId& id, const IdAnswer& answer) {
-  PaymentIds::Key key;
+Result<bool> Crossings::try_answer(const PaymentId& id, const book::IdAnswer& answer) {
+  book::PaymentIds::Key key;
   ids_.make_key(id, key);
   const auto planned = ids_.put(writer_.executor(), key, slots_.head().placed, answer, set_);
-  if (planned == IdPlan::Kind::window_full) return window_full(writer_, tables_);
-  return planned == IdPlan::Kind::fresh ? try_commit(writer_, set_) : false;
+  if (planned == book::IdPlan::Kind::window_full) return book::window_full(writer_, tables_);
+  return planned == book::IdPlan::Kind::fresh ? book::try_commit(writer_, set_) : false;
 }
 
 // Returns the further holds of the payment that are still open.
-Result<std::vector<HoldCell>> Crossings::find_legs(const HoldCell& hold,
-                                                   const CrossingOrder& order) const {
-  std::vector<HoldCell> legs;
+Result<std::vector<book::HoldCell>> Crossings::find_legs(const book::HoldCell& hold,
+                                                         const CrossingOrder& order) const {
+  std::vector<book::HoldCell> legs;
   for (const uint32_t posting : order.list_debited()) {
     const uint32_t account = order.payment.postings()[posting].account.index;
     if (account >= tables_.account_count()) return Code::damaged;
     if (account == hold.account()) continue;
-    const HoldCell leg = holds_.table().find(HoldKey::of_hold(order.id_of_leg(posting)));
-    if (leg.is_open() && leg.payee_group() == kFurtherLeg &&
-        leg.image.value[kHoldContent] == order.content)
+    const book::HoldCell leg =
+        holds_.table().find(book::HoldKey::of_hold(order.id_of_leg(posting)));
+    if (leg.is_open() && leg.payee_group() == book::kFurtherLeg &&
+        leg.image.value[book::kHoldContent] == order.content)
       legs.push_back(leg);
   }
   return legs;
@@ -182,12 +188,13 @@ Result<std::vector<HoldCell>> Crossings::find_legs(const HoldCell& hold,
 
 // The accounts were judged when the money was held, so no limit binds now. The record is a list if
 // there are further legs, whose voids then precede the payment.
-Result<void> Crossings::add_payment(const HoldCell& hold, const CrossingOrder& order,
-                                    std::span<const HoldCell> legs, const CrossingNote* note) {
+Result<void> Crossings::add_payment(const book::HoldCell& hold, const CrossingOrder& order,
+                                    std::span<const book::HoldCell> legs,
+                                    const book::CrossingNote* note) {
   const Payment& payment = order.payment;
-  const auto postings = postings_of(payment);
+  const auto postings = book::postings_of(payment);
   const int64_t date_ms = base::wall_clock_ms();
-  const auto debited = static_cast<Amount>(-net_of(postings, hold.account()));
+  const auto debited = static_cast<Amount>(-book::net_of(postings, hold.account()));
   const HoldEffect effect{{hold.account(), 0},
                           order.keeps_hold ? -debited : -hold.held(),
                           hold.amount(),
@@ -197,11 +204,12 @@ Result<void> Crossings::add_payment(const HoldCell& hold, const CrossingOrder& o
   set_.describe(is_list ? commit::Kind::linked_payments : commit::Kind::payment, date_ms);
   if (is_list) set_.note(legs.size() + 1);
   const PaymentTerms void_terms{PaymentKind::hold_void};
-  for (const HoldCell& leg : legs) {
+  for (const book::HoldCell& leg : legs) {
     holds_.add_end(set_, leg, HoldState::voided, date_ms);
-    holds_.put(set_, leg, kHoldInfo, kSpentState);
-    const HoldEffect back = effect_of_return(leg);
-    note_plainly(set_, Payment(leg.id()).add(posting_of(back)), {}, {void_terms, back, 0, true});
+    holds_.put(set_, leg, book::kHoldInfo, book::kSpentState);
+    const HoldEffect back = book::effect_of_return(leg);
+    note_plainly(set_, Payment(leg.id()).add(book::posting_of(back)), {},
+                 {void_terms, back, 0, true});
   }
   const PaymentTerms terms = recorded_terms_of(order, note);
   note_plainly(set_, payment, {},
@@ -211,29 +219,29 @@ Result<void> Crossings::add_payment(const HoldCell& hold, const CrossingOrder& o
                 .crossing = note,
                 .original_lsn = order.details.original_lsn});
   if (hold.is_being_captured()) {
-    add_captured_state(hold, effect, hold_state_after(order.kind, order.keeps_hold, effect));
+    add_captured_state(hold, effect, book::hold_state_after(order.kind, order.keeps_hold, effect));
     return {};
   }
   holds_.add_end(set_, hold, HoldState::captured, date_ms);
-  holds_.put(set_, hold, kHoldInfo, kSpentState);
+  holds_.put(set_, hold, book::kHoldInfo, book::kSpentState);
   return {};
 }
 
 // Gives a hold that was being captured back to its owner.
-void Crossings::add_captured_state(const HoldCell& hold, const HoldEffect& effect,
+void Crossings::add_captured_state(const book::HoldCell& hold, const HoldEffect& effect,
                                    HoldState state) {
   CASBOOK_ASSERT(hold.is_being_captured());
-  HoldCell after = hold;
-  uint64_t& info = after.image.value[kHoldInfo];
-  info = with_payee_group(with_state(info, state), 0);
-  after.image.value[kHoldCaptured] = static_cast<uint64_t>(effect.captured);
-  holds_.put(set_, hold, kHoldEndedMs, 0);
+  book::HoldCell after = hold;
+  uint64_t& info = after.image.value[book::kHoldInfo];
+  info = with_payee_group(book::with_state(info, state), 0);
+  after.image.value[book::kHoldCaptured] = static_cast<uint64_t>(effect.captured);
+  holds_.put(set_, hold, book::kHoldEndedMs, 0);
   holds_.add_update(set_, hold, after, std::nullopt);
-  holds_.put(set_, hold, kHoldInfo, info);
+  holds_.put(set_, hold, book::kHoldInfo, info);
 }
 
-Result<void> Crossings::add_refusal(const HoldCell& hold, const CrossingOrder& order, Code code,
-                                    const CrossingNote* note) {
+Result<void> Crossings::add_refusal(const book::HoldCell& hold, const CrossingOrder& order,
+                                    Code code, const book::CrossingNote* note) {
   if (!hold.is_being_captured()) {
     if (auto added = add_release(hold, order.payment.user()); !added) return added;
     return add_sums_cells(count_shares(order.payment, order.details.shares, false, -1));
@@ -245,11 +253,11 @@ Result<void> Crossings::add_refusal(const HoldCell& hold, const CrossingOrder& o
   return {};
 }
 
-Result<void> Crossings::add_release(const HoldCell& hold, std::string_view user) {
+Result<void> Crossings::add_release(const book::HoldCell& hold, std::string_view user) {
   if (!can_take(store_, tables_, {hold.account(), 0}, hold.held())) return Code::amount_overflow;
   holds_.add_return(set_, hold, HoldState::voided, user);
-  holds_.put(set_, hold, kHoldInfo, kSpentState);
+  holds_.put(set_, hold, book::kHoldInfo, book::kSpentState);
   return {};
 }
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

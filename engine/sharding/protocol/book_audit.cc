@@ -39,7 +39,7 @@ void read_marks(const commit::Store& store, TransitReport& report) {
 
 CrossingLine describe_open(const api::Core& core, const book::HoldTable& table,
                            const book::HoldCell& cell) {
-  const auto stored = book::read_order(core.store, core.tables, table, cell);
+  const auto stored = read_order(core.store, core.tables, table, cell);
   const PaymentId id = stored ? stored->order.payment.id() : table.id_of(cell);
   return {.peer = cell.payee_group(),
           .attempt = cell.image.word_version[book::kHoldInfo],
@@ -57,11 +57,11 @@ void note_decision(const book::HoldCell& cell, const std::vector<std::string>& l
   const auto source = static_cast<uint32_t>(words[book::kHoldKey]);
   const uint64_t attempt = words[book::kHoldKey + 1];
   report.heard[source] = std::max(report.heard[source], attempt);
-  const auto code = static_cast<Code>(words[book::kDecided] & UINT16_MAX);
+  const auto code = static_cast<Code>(words[kDecided] & UINT16_MAX);
   if (code == Code::slot_moved) report.redirected.push_back({source, attempt});
-  if (code == Code{} && words[book::kDecidedLedger] < ledgers.size())
-    report.credited.push_back({source, attempt, ledgers[words[book::kDecidedLedger]],
-                               static_cast<Amount>(words[book::kDecidedAmount])});
+  if (code == Code{} && words[kDecidedLedger] < ledgers.size())
+    report.credited.push_back({source, attempt, ledgers[words[kDecidedLedger]],
+                               static_cast<Amount>(words[kDecidedAmount])});
 }
 
 }  // namespace

@@ -13,7 +13,7 @@ namespace {
 constexpr size_t kNamedDifferencesMax = 20;
 
 // Groups may spell an ID differently, and only the source knows the state of a hold.
-uint64_t hash_payment(const book::Credit& credit) {
+uint64_t hash_payment(const Credit& credit) {
   uint64_t hash = credit.content;
   const auto add_text = [&](std::string_view text) {
     hash = base::hash_bytes(text.data(), text.size(), hash);
@@ -28,7 +28,7 @@ uint64_t hash_payment(const book::Credit& credit) {
   if (credit.is_whole()) add_text(credit.user);
   add_numbers(credit.kind(), credit.keeps_hold, credit.code, credit.user_data[0],
               credit.user_data[1]);
-  for (const book::CreditLine& line : credit.list_lines()) {
+  for (const CreditLine& line : credit.list_lines()) {
     add_text(line.account.canonical().text());
     add_text(line.ledger);
     add_numbers(line.scale, line.side, line.amount, line.is_of_target);
@@ -46,7 +46,7 @@ class BookingComparer {
   void take(uint32_t group, const Bookings& page) {
     first_read_.emplace(group, page.first_lsn == 1 ? 0 : page.first_position);
     for (const Booking& booking : page.bookings) {
-      const book::Credit& credit = booking.credit;
+      const Credit& credit = booking.credit;
       if (booking.peer == 0) {
         unnamed_.emplace(group, credit.id.text());
         continue;
@@ -139,7 +139,7 @@ Result<BookingComparison> compare_bookings(Link& link, uint64_t cluster,
     ListBookings request{.first_lsn = last_lsn - std::min(last_lsn, records_max) + 1,
                          .is_of_any_peer = true,
                          .reads_lines = true};
-    if (audit.books.at(group).terms.format < book::kWholeCrossings.format) continue;
+    if (audit.books.at(group).terms.format < kWholeCrossings.format) continue;
     while (request.first_lsn != 0) {
       const auto page = link.ask(cluster, group, request, timeout);
       if (!page) return page.error();

@@ -10,8 +10,8 @@ namespace casbook::sharding {
 namespace {
 
 // Returns none if the payment has no posting to a transit account.
-std::vector<book::CreditLine> read_lines(const api::Core& core, const PaymentInfo& payment,
-                                         const book::CrossingNote& note, bool& is_target) {
+std::vector<CreditLine> read_lines(const api::Core& core, const PaymentInfo& payment,
+                                   const book::CrossingNote& note, bool& is_target) {
   const auto postings = book::postings_of(payment);
   const auto is_remote = [&](const Posting& one) {
     return core.tables.is_transit(one.account.index);
@@ -19,7 +19,7 @@ std::vector<book::CreditLine> read_lines(const api::Core& core, const PaymentInf
   const auto transit = std::ranges::find_if(postings, is_remote);
   if (transit == postings.end()) return {};
   is_target = note.details.empty() ? transit->side == Side::debit : note.details[0] != 0;
-  std::vector<book::CreditLine> lines;
+  std::vector<CreditLine> lines;
   for (const Posting& posting : postings) {
     const auto account = core.accounts.info(posting.account);
     if (!account) return {};
@@ -34,8 +34,7 @@ std::vector<book::CreditLine> read_lines(const api::Core& core, const PaymentInf
 }
 
 // Chooses the payee and the payer as the source has done.
-void name_parties(book::Credit& credit) {
-  using book::CreditLine;
+void name_parties(Credit& credit) {
   const auto sum = [&](auto is_counted) {
     book::WideAmount net = 0;
     for (const CreditLine& line : credit.lines)
@@ -77,19 +76,19 @@ std::optional<Booking> read_booking(const api::Core& core, const log::Record& re
   const book::CrossingNote note =
       peer == 0 ? book::CrossingNote{} : *book::read_crossing_note(core.tables, record);
   bool is_target = false;
-  std::vector<book::CreditLine> lines = read_lines(core, payment, note, is_target);
+  std::vector<CreditLine> lines = read_lines(core, payment, note, is_target);
   if (lines.empty()) return std::nullopt;
-  book::Credit credit{.attempt = note.attempt,
-                      .id = payment.id.value,
-                      .code = payment.code,
-                      .user_data = payment.user_data,
-                      .reference = std::string(payment.reference()),
-                      .user = std::string(payment.user()),
-                      .content = note.content,
-                      .payer_debit = note.payer_debit,
-                      .keeps_hold = payment.keeps_hold,
-                      .lines = std::move(lines),
-                      .details = note.details};
+  Credit credit{.attempt = note.attempt,
+                .id = payment.id.value,
+                .code = payment.code,
+                .user_data = payment.user_data,
+                .reference = std::string(payment.reference()),
+                .user = std::string(payment.user()),
+                .content = note.content,
+                .payer_debit = note.payer_debit,
+                .keeps_hold = payment.keeps_hold,
+                .lines = std::move(lines),
+                .details = note.details};
   name_parties(credit);
   if (payment.kind == PaymentKind::refund) credit.refunded = payment.related.value;
   if (payment.kind == PaymentKind::capture) credit.hold = payment.related.value;
@@ -98,7 +97,7 @@ std::optional<Booking> read_booking(const api::Core& core, const log::Record& re
 }
 
 bool determines_other_booking(const Booking& booking) {
-  const book::Credit& credit = booking.credit;
+  const Credit& credit = booking.credit;
   if (!booking.is_credit || credit.is_whole()) return true;
   if (!credit.payer) return false;
   const AccountId payer{*credit.payer};
@@ -117,7 +116,7 @@ Result<Bookings> ask_for_bookings(Link& link, uint64_t cluster, uint32_t group,
   do {
     const auto page = link.ask(cluster, group, request, timeout);
     if (!page) return page.error();
-    if (!std::ranges::all_of(page->bookings, &book::Credit::is_sound, &Booking::credit))
+    if (!std::ranges::all_of(page->bookings, &Credit::is_sound, &Booking::credit))
       return base::error_of(Code::damaged,
                             "group " + std::to_string(group) + " has described a payment wrongly");
     all.bookings.insert(all.bookings.end(), page->bookings.begin(), page->bookings.end());

@@ -36,8 +36,8 @@ CreditSender::Backlog CreditSender::collect() {
     return false;
   });
   credits_.clear();
-  for (const book::Credit& credit : found_) credits_.push_back(&credit);
-  std::ranges::sort(credits_, {}, &book::Credit::attempt);
+  for (const Credit& credit : found_) credits_.push_back(&credit);
+  std::ranges::sort(credits_, {}, &Credit::attempt);
   is_collected_ = true;
   return backlog;
 }
@@ -83,9 +83,9 @@ Result<void> CreditSender::deliver_batches(const Credits& head, size_t& decided,
     batch.after = parts.empty() ? 0 : parts.back().back()->attempt;
     parts.push_back(rest.first(count));
     if (takes_pipelines_)
-      batch.packed = book::pack_credits(parts.back());
+      batch.packed = pack_credits(parts.back());
     else
-      for (const book::Credit* credit : parts.back()) batch.credits.push_back(*credit);
+      for (const Credit* credit : parts.back()) batch.credits.push_back(*credit);
     rest = rest.subspan(count);
   } while (!rest.empty() && takes_pipelines_ && batches.size() < kBatchesInFlightMax);
   takes_pipelines_ = false;

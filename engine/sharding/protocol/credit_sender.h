@@ -28,7 +28,7 @@ class CreditSender {
   Result<size_t> deliver(const std::function<void()>& finished = {});
 
  private:
-  using Batch = std::span<const book::Credit* const>;
+  using Batch = std::span<const Credit* const>;
 
   Result<void> deliver_batches(const Credits& head, size_t& decided,
                                const std::function<void()>& finished);
@@ -38,10 +38,10 @@ class CreditSender {
   PinnedSession& session_;
   Link& link_;
   const uint32_t target_;
-  book::CellChanges changes_;
+  CellChanges changes_;
   std::set<uint32_t> cells_;  // the hold cells that may have a crossing to the target
-  std::vector<book::Credit> found_;
-  std::vector<const book::Credit*> credits_;  // those, oldest first
+  std::vector<Credit> found_;
+  std::vector<const Credit*> credits_;  // those, oldest first
   std::chrono::steady_clock::time_point asked_at_;
   // The target has settled the attempts up to this one. If a restore has brought such an attempt
   // back, it cannot be decided again. The audit reports it, and it must not hold up later ones.

@@ -78,7 +78,7 @@ Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
 
 Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_t admission) {
   const book::PeerIdentity source{request.source, admission};
-  if (!is_cluster(request.source) || !std::ranges::all_of(request.credits, &book::Credit::is_sound))
+  if (!is_cluster(request.source) || !std::ranges::all_of(request.credits, &Credit::is_sound))
     return base::bad_argument("malformed list of credits from another group");
   if (auto done = session.crossings().settle(source, request.settled); !done) return done.error();
   if (!request.credits.empty() && read_terms(session.core()).best_level < request.level)
@@ -88,7 +88,7 @@ Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_
   Decisions answer{.takes_pipelines = true};
   if (request.after != 0 && !session.crossings().has_decided(request.source, request.after))
     return Decisions{{}, Code::backpressure, true};
-  for (const book::Credit& credit : request.credits) {
+  for (const Credit& credit : request.credits) {
     const auto decision = session.crossings().decide(source, credit);
     if (!decision) return answer.stop_reason = decision.error().code, answer;
     answer.decided.push_back(*decision);
@@ -103,9 +103,8 @@ book::PeerIdentity identify(const PinnedSession& session, uint32_t group) {
 
 Result<Decisions> cancel(PinnedSession& session, const CancelAttempt& request) {
   if (!is_cluster(request.source)) return base::bad_argument("group: expected 1 to 32");
-  const auto decision =
-      session.crossings().decide(identify(session, request.source), {.attempt = request.attempt},
-                                 book::DecisionPolicy::refuse);
+  const auto decision = session.crossings().decide(
+      identify(session, request.source), {.attempt = request.attempt}, DecisionPolicy::refuse);
   if (!decision) return Decisions{{}, decision.error().code};
   return Decisions{{*decision}};
 }
@@ -133,7 +132,7 @@ Bookings read_open_credit(PinnedSession& session, const CrossingLine& open) {
 
 Result<void> mend(PinnedSession& session, const RepairBookings& request) {
   if (!is_cluster(request.peer) ||
-      !std::ranges::all_of(request.bookings, &book::Credit::is_sound, &Booking::credit))
+      !std::ranges::all_of(request.bookings, &Credit::is_sound, &Booking::credit))
     return base::bad_argument("malformed list of payments to reconcile");
   if (!std::ranges::all_of(request.bookings, determines_other_booking))
     return base::bad_argument(
@@ -141,12 +140,12 @@ Result<void> mend(PinnedSession& session, const RepairBookings& request) {
   if (book::check_admitted(session.core().store))
     return base::bad_argument("only a book that has not been admitted can be reconciled");
   const book::PeerIdentity peer = identify(session, request.peer);
-  book::Crossings& crossings = session.crossings();
+  Crossings& crossings = session.crossings();
   if (auto settled = crossings.settle(peer, request.settled); !settled) return settled;
   for (const Booking& booking : request.bookings) {
     if (booking.is_credit) {
       if (auto booked = crossings.restore_debit(peer, booking.credit); !booked) return booked;
-    } else if (auto booked = crossings.decide(peer, booking.credit, book::DecisionPolicy::credit);
+    } else if (auto booked = crossings.decide(peer, booking.credit, DecisionPolicy::credit);
                !booked) {
       return booked.error();
     }
@@ -193,10 +192,9 @@ bool is_slow(const Request& request) {
 }
 
 Result<Answer> answer_slow(const api::Core& core, const Request& request,
-                           const book::RecordSource& records) {
+                           const RecordSource& records) {
   CASBOOK_ASSERT(is_slow(request));
-  if (std::holds_alternative<MeasureSlots>(request))
-    return Answer(book::weigh_slots(core, records));
+  if (std::holds_alternative<MeasureSlots>(request)) return Answer(weigh_slots(core, records));
   if (std::holds_alternative<AuditBook>(request)) return as_answer(audit_book(core));
   if (std::holds_alternative<ReadTransit>(request)) return Answer(read_transit(core, true));
   return base::bad_argument("only a gateway can answer this request");

@@ -16,7 +16,7 @@ bool is_slow(const Request& request);
 // the log has reached the best level, carry out a Pause, and fill Description::trouble. The slow
 // requests that messages.h leaves to the gateway fail here with bad_argument.
 Result<Answer> answer_slow(const api::Core& core, const Request& request,
-                           const book::RecordSource& records);
+                           const RecordSource& records);
 Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope);
 
 // These store newer information about the groups' gateways and the owners of other slots in the

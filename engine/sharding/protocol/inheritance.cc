@@ -57,7 +57,7 @@ uint32_t find_keeper(const book::SlotTable& table, uint32_t group) {
 }
 
 // An heir passes on what it has inherited, so the items came with the last group of that chain.
-std::optional<book::RecordRange> find_inherited_records(const api::Core& core, uint32_t group) {
+std::optional<RecordRange> find_inherited_records(const api::Core& core, uint32_t group) {
   const book::SlotTable table(core.store);
   const uint32_t own = table.own_group();
   if (group == own || find_keeper(table, group) != own) return std::nullopt;
@@ -65,7 +65,7 @@ std::optional<book::RecordRange> find_inherited_records(const api::Core& core, u
   const book::HoldCell cell =
       book::HoldTable(core.store, core.tables).find(key_of_inheritance(group));
   if (cell.index == 0) return std::nullopt;
-  return book::RecordRange{{cell.image.word_version[kEdition]}, {cell.last_change()}};
+  return RecordRange{{cell.image.word_version[kEdition]}, {cell.last_change()}};
 }
 
 std::optional<ExportItem> read_inherited_item(const log::Record& record) {
@@ -98,7 +98,7 @@ Result<Inherited> inherit(PinnedSession& session, const Inherit& request) {
     const uint64_t last = cell.image.value[kLastItem];
     const auto next = std::ranges::upper_bound(request.items, last, {}, &ExportItem::number);
     if (cell.index == 0) {
-      if (auto added = book::add_keyed(holds, set, key, home, {&request.edition, 1}); !added)
+      if (auto added = add_keyed(holds, set, key, home, {&request.edition, 1}); !added)
         return added.error();
     } else if (edition < request.edition) {
       holds.put(set, cell, kEdition, request.edition);

@@ -26,7 +26,7 @@ constexpr uint64_t kItemsPerRecord = 512;
 uint32_t find_keeper(const book::SlotTable& table, uint32_t group);
 
 // Returns the records of this book that have the items of a removed group, among others.
-std::optional<book::RecordRange> find_inherited_records(const api::Core& core, uint32_t group);
+std::optional<RecordRange> find_inherited_records(const api::Core& core, uint32_t group);
 // Returns the item of an inherited record, without its number.
 std::optional<ExportItem> read_inherited_item(const log::Record& record);
 

@@ -75,6 +75,11 @@ CASBOOK_FIELDS(Handover, of.slot, of.is_arrival, of.peer, of.former_epoch, of.ep
 CASBOOK_FIELDS(OwnershipInterval, of.group, of.epoch, of.after, of.until, of.source, of.began_ms,
                of.next_epoch)
 CASBOOK_FIELDS(OwnershipHistory, of.known, of.unknown_until, of.unbroken_after)
+
+}  // namespace book
+
+namespace sharding {
+
 CASBOOK_FIELDS(CreditLine, of.account, of.ledger, of.scale, of.side, of.amount, of.is_of_target)
 CASBOOK_GROWN_FIELDS(Credit, 9, of.attempt, of.id, of.payee, of.ledger, of.scale, of.amount,
                      of.code, of.user_data, of.reference, of.user, of.payer, of.content,
@@ -95,11 +100,6 @@ CASBOOK_FIELDS(FreeCapacity, of.is_known, of.free_accounts, of.free_holds, of.fr
                of.ledgers, of.transits, of.wait)
 CASBOOK_GROWN_FIELDS(SlotWeights, 2, of.accounts, of.payments, of.holds, of.former_accounts,
                      of.room)
-
-}  // namespace book
-
-namespace sharding {
-
 CASBOOK_FIELDS(SlotRun, of.first, of.last, of.group, of.epoch)
 CASBOOK_GROWN_FIELDS(GroupSettings, 4, of.window_ms, of.best_level, of.is_replicated, of.scales,
                      of.format)
@@ -201,7 +201,7 @@ Request unpack_request(const json& message) {
   auto request = unpack_message<Request>(message);
   auto* const batch = std::get_if<Credits>(&request);
   if (!batch || batch->packed.empty()) return request;
-  auto credits = book::unpack_credits(std::exchange(batch->packed, {}));
+  auto credits = sharding::unpack_credits(std::exchange(batch->packed, {}));
   if (!credits) throw std::invalid_argument("the packed credits cannot be read");
   batch->credits = std::move(*credits);
   return request;

@@ -64,7 +64,7 @@ struct Admit {
 // The decisions are in order, and stop at the first credit that cannot be decided. Later ones would
 // be kept until it has ended, and might take the room that its decision needs.
 struct Decisions {
-  std::vector<book::Decision> decided;
+  std::vector<Decision> decided;
   Code stop_reason{};
   bool takes_pipelines = false;  // It knows Credits::after and ::packed, unlike release 0.3.
 };
@@ -72,7 +72,7 @@ struct Credits {
   using Answer = Decisions;
   uint32_t source = 0;
   uint64_t settled = 0;
-  std::vector<book::Credit> credits;
+  std::vector<Credit> credits;
   Level level = Level::memory;      // the source's best level, which its receipts promise
   uint64_t after = 0;               // Nothing is decided unless this attempt has been.
   std::vector<std::byte> packed{};  // sent in place of `credits`, and unpacked by the decoder
@@ -86,7 +86,7 @@ struct MoveStep {
   uint64_t attempt = 0;
   std::vector<uint32_t> slots{};  // of receive and adopt
   uint32_t page = 0;              // of write: counts up
-  book::SlotContents contents{};
+  SlotContents contents{};
   GroupSettings terms{};  // of the source, without the scales
 };
 
@@ -97,7 +97,7 @@ struct Pause {
 };
 
 struct MeasureSlots {
-  using Answer = book::SlotWeights;
+  using Answer = SlotWeights;
 };
 
 struct BookReport {
@@ -129,7 +129,7 @@ struct CrossingLine {
   uint64_t hold_content = 0;
 
   // Returns whether the credit may be from this attempt, or from a later one of the same payment.
-  bool may_have_led_to(const book::Credit& credit) const {
+  bool may_have_led_to(const Credit& credit) const {
     return payment == credit.id && attempt <= credit.attempt &&
            (content == 0 || credit.content == 0 || content == credit.content);
   }
@@ -160,14 +160,14 @@ struct CancelAttempt {
 struct EndAttempt {
   using Answer = Done;
   CrossingLine open;
-  book::Decision decision;
+  Decision decision;
 };
 
 // What one group has booked of a payment across groups.
 struct Booking {
   bool is_credit = false;  // It is the target's.
   uint32_t peer = 0;       // 0: the record does not name it, and has only the ID and the amount
-  book::Credit credit;
+  Credit credit;
   uint64_t position = 0;  // of the record
 };
 
@@ -187,7 +187,7 @@ struct ReadMovedSums {
   using Answer = MovedSumsReport;
   uint32_t slot = 0;
   uint32_t epoch = 0;
-  uint64_t hash = 0;  // as in book::MovedSums
+  uint64_t hash = 0;  // as in MovedSums
 };
 
 // The gateway answers those of the following that need the book's history or its daemon.
@@ -238,10 +238,10 @@ using Request =
                  Admit, CancelAttempt, EndAttempt, RepairBookings, FindPayment, ListBookings,
                  TakeCheckpoint, CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListOwnership,
                  ReadLines, FindCut, ReadPastBalance, DescribeHistory, ReadHistoryExport, Inherit>;
-using Answer = std::variant<Done, Description, Decisions, book::SlotWeights, BookReport,
-                            TransitReport, FoundPayment, Bookings, BackupState, MovedSumsReport,
-                            PastPayments, book::OwnershipHistory, TimeCut, PastBalance,
-                            HistorySettings, ExportPage, Inherited>;
+using Answer =
+    std::variant<Done, Description, Decisions, SlotWeights, BookReport, TransitReport, FoundPayment,
+                 Bookings, BackupState, MovedSumsReport, PastPayments, book::OwnershipHistory,
+                 TimeCut, PastBalance, HistorySettings, ExportPage, Inherited>;
 
 template <class... Question>
 bool is_one_of(const Request& request) {

@@ -77,7 +77,7 @@ Result<void> write(PinnedSession& session, const MoveStep& step) {
     return std::exchange(head.move, move) != move;
   });
   if (!begun) return begun;
-  book::SlotStore store(session.writer(), session.core().tables, move);
+  SlotStore store(session.writer(), session.core().tables, move);
   if (auto done = store.write(step.contents); !done) return done;
   return write_leases(session, move, step.contents.leases);
 }
@@ -86,17 +86,17 @@ Result<void> write(PinnedSession& session, const MoveStep& step) {
 
 Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32_t admission) {
   const auto is_slot = [](uint32_t slot) { return slot < kSlotCount; };
-  const auto is_id = [](const book::MovedId& id) {
+  const auto is_id = [](const MovedId& id) {
     return id.form.kind != 0 && id.form.kind <= book::kUlidKind && id.form.bytes <= kIdBytesMax;
   };
-  const auto is_hold = [](const book::MovedHold& hold) {
+  const auto is_hold = [](const MovedHold& hold) {
     return hold.state >= HoldState::open && hold.state <= HoldState::expired && hold.amount >= 0;
   };
   if (step.source == 0 || step.source > kGroupsMax || step.epoch > book::kEpochMax ||
       step.page >> 24 != 0 || step.slots.size() > kSlotsPerMoveMax ||
       !std::ranges::all_of(step.slots, is_slot) || !std::ranges::all_of(step.contents.ids, is_id) ||
       !std::ranges::all_of(step.contents.holds, is_hold) ||
-      !std::ranges::all_of(step.contents.refunds, is_slot, &book::MovedSums::slot))
+      !std::ranges::all_of(step.contents.refunds, is_slot, &MovedSums::slot))
     return base::bad_argument("malformed step of a slot move");
   // Check with every page too, because a resize may change the window during the copy.
   if (step.kind == MoveStep::Kind::receive || step.kind == MoveStep::Kind::write) {

@@ -11,7 +11,6 @@
 namespace casbook::sharding {
 
 using book::MovePhase;
-using book::SlotContents;
 using book::SlotState;
 
 namespace {
@@ -39,8 +38,8 @@ std::vector<SlotContents> split_contents(const SlotContents& contents) {
   return pages;
 }
 
-book::SlotSet set_of(const std::vector<uint32_t>& slots) {
-  book::SlotSet set;
+SlotSet set_of(const std::vector<uint32_t>& slots) {
+  SlotSet set;
   for (const uint32_t slot : slots) set.set(slot);
   return set;
 }
@@ -88,8 +87,7 @@ Result<bool> Mover::advance(const Layout* wanted) {
 }
 
 Result<void> Mover::join() {
-  if (auto named = book::name_accounts(session_.writer(), session_.core().tables); !named)
-    return named;
+  if (auto named = name_accounts(session_.writer(), session_.core().tables); !named) return named;
   return session_.edit([](book::SlotEdit& edit) {
     return std::exchange(edit.head().membership, book::Membership::placed) !=
            book::Membership::placed;
@@ -112,8 +110,8 @@ uint32_t Mover::count_leaving(const Layout& wanted) const {
 
 // Returns the leaving slots that no lease holds back, so that the others are not fenced in vain.
 // Fails with lease_held if only such others remain.
-Result<book::SlotSet> Mover::find_movable(const Layout& wanted, uint32_t group) {
-  book::SlotSet slots;
+Result<SlotSet> Mover::find_movable(const Layout& wanted, uint32_t group) {
+  SlotSet slots;
   for (uint32_t slot = 0; slot < kSlotCount; ++slot) slots[slot] = is_leaving(wanted, slot, group);
   if (slots.none()) return slots;
   const auto unmovable = sweep_unmovable_leases(session_, slots);
@@ -124,7 +122,7 @@ Result<book::SlotSet> Mover::find_movable(const Layout& wanted, uint32_t group) 
 }
 
 std::vector<uint32_t> Mover::choose_slots(const Layout& wanted, const book::SlotHead& head,
-                                          const book::SlotSet& movable) const {
+                                          const SlotSet& movable) const {
   std::vector<uint32_t> slots;
   for (uint32_t i = 0; i < kSlotCount && slots.size() < slots_per_move_; ++i) {
     const uint32_t slot = (next_slot_ + i) % kSlotCount, target = wanted.owners[slot];
@@ -188,7 +186,7 @@ Result<bool> Mover::move_next(const Layout& wanted) {
 Result<void> Mover::copy_and_give(const std::vector<uint32_t>& slots) {
   CASBOOK_ASSERT(move_.phase == MovePhase::copying);
   CASBOOK_ASSERT(!slots.empty() && slots.size() <= kSlotsPerMoveMax);
-  book::SlotLoader loader(session_.writer(), session_.core().tables, set_of(slots), records_);
+  SlotLoader loader(session_.writer(), session_.core().tables, set_of(slots), records_);
   for (size_t copy = 0; copy < kCopiesMax; ++copy) {
     SlotContents contents;
     if (auto loaded = loader.load(contents); !loaded) return loaded.error();
@@ -205,7 +203,7 @@ Result<void> Mover::copy_and_give(const std::vector<uint32_t>& slots) {
 
 // Only crossings that were open at the fence can still change these slots. If one ends during the
 // first load, the second load sees it.
-Result<void> Mover::copy_behind_fence(book::SlotLoader& loader, const book::SlotSet& slots) {
+Result<void> Mover::copy_behind_fence(SlotLoader& loader, const SlotSet& slots) {
   CASBOOK_ASSERT(move_.phase == MovePhase::fenced);
   SlotContents first;
   if (auto loaded = loader.load(first); !loaded) return loaded.error();
@@ -233,12 +231,12 @@ Result<void> Mover::copy_behind_fence(book::SlotLoader& loader, const book::Slot
 Result<void> Mover::open_transits(const SlotContents& contents) {
   const api::Core& core = session_.core();
   std::set<std::string> ledgers;
-  for (const book::MovedAccount& account : contents.accounts)
+  for (const MovedAccount& account : contents.accounts)
     if (account.available != 0 || account.held != 0) ledgers.insert(account.ledger);
   for (const std::string& name : ledgers) {
     const auto ledger = core.accounts.find_ledger(name);
     if (!ledger) return ledger.error();
-    if (auto opened = book::open_transit(session_.writer(), core.tables, ledger->index); !opened)
+    if (auto opened = open_transit(session_.writer(), core.tables, ledger->index); !opened)
       return opened.error();
   }
   return {};
@@ -277,8 +275,8 @@ Result<void> Mover::hand_over() {
 
 Result<void> Mover::clear() {
   CASBOOK_ASSERT(move_.phase == MovePhase::clearing);
-  const book::SlotSet slots = set_of(list_moving());
-  book::SlotStore store(session_.writer(), session_.core().tables, move_);
+  const SlotSet slots = set_of(list_moving());
+  SlotStore store(session_.writer(), session_.core().tables, move_);
   if (auto emptied = store.empty(slots); !emptied) return emptied;
   const std::vector<uint32_t> moving = list_moving();
   const bool was_withdrawn =

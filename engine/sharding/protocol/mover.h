@@ -17,11 +17,11 @@ class Mover {
   // A move is withdrawn unless it is decided within `fence_max` after its slots stop accepting
   // payments. Without `records`, the mover can read only the records in the ring.
   Mover(PinnedSession& session, Link& link, std::chrono::milliseconds fence_max,
-        const book::RecordSource& records = {})
+        const RecordSource& records = {})
       : session_(session),
         link_(link),
         fence_max_(fence_max),
-        records_(records ? records : book::records_in_ring(session.core().store)) {}
+        records_(records ? records : records_in_ring(session.core().store)) {}
 
   // Takes the next step, which may start a new move if `wanted` is given. Returns false if there
   // was nothing to do. After an error, the next call continues from the recorded phase.
@@ -41,17 +41,17 @@ class Mover {
   using Clock = std::chrono::steady_clock;
 
   bool is_leaving(const Layout& wanted, uint32_t slot, uint32_t group) const;
-  Result<book::SlotSet> find_movable(const Layout& wanted, uint32_t group);
+  Result<SlotSet> find_movable(const Layout& wanted, uint32_t group);
   std::vector<uint32_t> choose_slots(const Layout& wanted, const book::SlotHead& head,
-                                     const book::SlotSet& movable) const;
+                                     const SlotSet& movable) const;
   Result<void> compare_terms(const book::SlotHead& head, uint32_t target);
   Result<bool> move_next(const Layout& wanted);
   Result<void> copy_and_give(const std::vector<uint32_t>& slots);
-  Result<void> copy_behind_fence(book::SlotLoader& loader, const book::SlotSet& slots);
-  Result<void> open_transits(const book::SlotContents& contents);
-  Result<void> send_contents(const book::SlotContents& contents);
+  Result<void> copy_behind_fence(SlotLoader& loader, const SlotSet& slots);
+  Result<void> open_transits(const SlotContents& contents);
+  Result<void> send_contents(const SlotContents& contents);
   Result<void> tell(MoveStep::Kind kind, std::vector<uint32_t> slots = {},
-                    book::SlotContents contents = {});
+                    SlotContents contents = {});
   Result<void> hand_over();
   Result<void> clear();
   Result<void> join();
@@ -64,7 +64,7 @@ class Mover {
   PinnedSession& session_;
   Link& link_;
   const std::chrono::milliseconds fence_max_;
-  const book::RecordSource records_;
+  const RecordSource records_;
   bool is_target_current_ = false;  // It does not run release 0.2.
   book::Move move_;                 // as recorded in the book
   uint32_t pages_ = 0;              // pages sent in this move

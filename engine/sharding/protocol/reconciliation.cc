@@ -73,7 +73,7 @@ class RepairPlanner {
       return line.peer == source && line.attempt == open.attempt;
     };
     const auto is_its_refund = [&](const Repair& repair) {
-      const book::Credit& credit = repair.booking.credit;
+      const Credit& credit = repair.booking.credit;
       return repair.group == group_ && credit.refunded && credit.refunded == open.payment &&
              credit.unpack_details().original_attempt == open.attempt;
     };

@@ -30,8 +30,7 @@ class RepairSender {
       if (repair.group != group_) continue;
       const uint32_t format = audit_.books.at(group_).terms.format;
       if (repair.booking.credit.is_more_than_credit())
-        if (auto known = check_group_knows(group_, format, book::kWholeCrossings); !known)
-          return known;
+        if (auto known = check_group_knows(group_, format, kWholeCrossings); !known) return known;
       if (repair.kind == Repair::Kind::debit || repair.kind == Repair::Kind::credit)
         queues[repair.kind == Repair::Kind::debit ? 0 : repair.peer].push_back(&repair);
       else if (auto ended = end_crossing(repair); !ended)
@@ -56,14 +55,14 @@ class RepairSender {
   using Queue = std::deque<const Repair*>;
   using Name = std::pair<std::string, uint64_t>;  // the ID and the attempt of a payment
 
-  static Name name_of(const book::Credit& credit) {
+  static Name name_of(const Credit& credit) {
     return {credit.id.canonical().text(), credit.attempt};
   }
 
   Result<void> end_crossing(const Repair& repair) {
     const auto decision = repair.kind == Repair::Kind::capture
-                              ? book::Decision{{}, repair.peer, repair.booking.credit.attempt}
-                              : book::Decision{Code::payee_missing};
+                              ? Decision{{}, repair.peer, repair.booking.credit.attempt}
+                              : Decision{Code::payee_missing};
     const auto ended = link_.ask(cluster_, group_, EndAttempt{repair.open, decision}, timeout_);
     return ended ? Result<void>() : ended.error();
   }
@@ -105,8 +104,8 @@ class RepairSender {
   // Points the shares of a refund at the new record of its original. Returns false if that has yet
   // to be booked. If it is lost for good, nothing can refund it, and the shares stay as they are.
   Result<bool> move_shares(Booking& booking) {
-    book::CreditDetails details = booking.credit.unpack_details();
-    for (book::RefundShare& share : details.shares) {
+    CreditDetails details = booking.credit.unpack_details();
+    for (RefundShare& share : details.shares) {
       if (share.is_of_target == booking.is_credit || share.position() <= shared_position_) continue;
       const Name original{booking.credit.refunded->canonical().text(), details.original_attempt};
       if (unsent_.contains(original)) return false;

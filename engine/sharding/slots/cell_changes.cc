@@ -5,7 +5,7 @@
 
 #include "log/log_reader.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 void CellChanges::look(const IsWanted& is_wanted) {
   since_ = std::exchange(until_, std::max(until_, log::last_position(store_)));
@@ -45,4 +45,4 @@ void CellChanges::visit(arena::CellTable table, const std::function<void(uint64_
     if (store_.cell(cells.first_unit + i * step).state.load_relaxed() > since_.value) each(i);
 }
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

@@ -8,7 +8,7 @@
 
 #include "log/log_reader.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 class CellChanges {
  public:
@@ -34,4 +34,4 @@ class CellChanges {
   std::optional<std::vector<commit::Unit>> units_;  // sorted; absent if versions must be scanned
 };
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

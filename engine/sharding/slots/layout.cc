@@ -114,7 +114,7 @@ std::vector<std::string> split_hosts(const std::string& hosts) {
   return parts;
 }
 
-std::vector<double> share_load(const book::SlotWeights& weights) {
+std::vector<double> share_load(const SlotWeights& weights) {
   CASBOOK_ASSERT(weights.accounts.size() == kSlotCount && weights.payments.size() == kSlotCount);
   std::vector<double> loads(kSlotCount, kEvenPart / kSlotCount);
   double sum = kEvenPart;

@@ -39,7 +39,7 @@ std::vector<std::string> split_hosts(const std::string& hosts);
 
 // Returns each slot's fraction of the total load. Accounts and payments have equal weight, and a
 // tenth is spread evenly to allow for future accounts.
-std::vector<double> share_load(const book::SlotWeights& weights);
+std::vector<double> share_load(const SlotWeights& weights);
 
 // Returns new owners that give each of `groups` about the same load, and other groups none. Nothing
 // moves if each is within 5% of its share. Precondition: `groups` is not empty.

@@ -9,7 +9,7 @@ namespace casbook::sharding {
 
 namespace {
 
-std::vector<LeaseInfo> list_holders(const api::Core& core, const book::SlotSet& slots) {
+std::vector<LeaseInfo> list_holders(const api::Core& core, const SlotSet& slots) {
   std::vector<LeaseInfo> holders = lease::Listing(core.store, core.lives).all();
   std::erase_if(holders, [&](const LeaseInfo& holder) { return !slots[slot_of(holder.name)]; });
   return holders;
@@ -62,7 +62,7 @@ Result<Position> change_moved_lease(PinnedSession& session, const book::Move& mo
 }  // namespace
 
 Result<std::map<uint32_t, Error>> sweep_unmovable_leases(PinnedSession& session,
-                                                         const book::SlotSet& slots) {
+                                                         const SlotSet& slots) {
   const lease::Table& table = session.leases().table();
   std::map<uint32_t, Error> refusals;
   lease::Slot cell;
@@ -78,12 +78,11 @@ Result<std::map<uint32_t, Error>> sweep_unmovable_leases(PinnedSession& session,
   return refusals;
 }
 
-Result<std::vector<book::MovedLease>> load_leases(PinnedSession& session,
-                                                  const book::SlotSet& slots) {
+Result<std::vector<MovedLease>> load_leases(PinnedSession& session, const SlotSet& slots) {
   const auto unmovable = sweep_unmovable_leases(session, slots);
   if (!unmovable) return unmovable.error();
   if (!unmovable->empty()) return unmovable->begin()->second;
-  std::vector<book::MovedLease> leases;
+  std::vector<MovedLease> leases;
   for (const LeaseInfo& holder : list_holders(session.core(), slots)) {
     const std::string& name = holder.name;
     if (holder.shared) continue;
@@ -102,8 +101,8 @@ Result<std::vector<book::MovedLease>> load_leases(PinnedSession& session,
 }
 
 Result<void> write_leases(PinnedSession& session, const book::Move& move,
-                          const std::vector<book::MovedLease>& leases) {
-  for (const book::MovedLease& moved : leases) {
+                          const std::vector<MovedLease>& leases) {
+  for (const MovedLease& moved : leases) {
     const auto grant = [&](LeaseStep& step, const LeaseView& view) -> Result<void> {
       if (view.held && view.native)
         return base::error_of(
@@ -125,8 +124,7 @@ Result<void> write_leases(PinnedSession& session, const book::Move& move,
   return {};
 }
 
-Result<void> release_leases(PinnedSession& session, const book::Move& move,
-                            const book::SlotSet& slots) {
+Result<void> release_leases(PinnedSession& session, const book::Move& move, const SlotSet& slots) {
   for (const LeaseInfo& holder : list_holders(session.core(), slots)) {
     if (holder.shared) continue;
     const std::string& name = holder.name;

@@ -13,16 +13,14 @@ namespace casbook::sharding {
 // Returns lease_held for each of these slots that a held lease keeps from moving. Evicts the lapsed
 // holders of such leases, whose tokens would otherwise pay beside a holder in the target group.
 Result<std::map<uint32_t, Error>> sweep_unmovable_leases(PinnedSession& session,
-                                                         const book::SlotSet& slots);
+                                                         const SlotSet& slots);
 
 // Call it after the fence, since it reads only once. Fails with lease_held if a lease cannot move.
-Result<std::vector<book::MovedLease>> load_leases(PinnedSession& session,
-                                                  const book::SlotSet& slots);
+Result<std::vector<MovedLease>> load_leases(PinnedSession& session, const SlotSet& slots);
 // Both fail with undone if `move` has ended. write_leases() fails with lease_held if a process in
 // this group holds a lease of the same name.
 Result<void> write_leases(PinnedSession& session, const book::Move& move,
-                          const std::vector<book::MovedLease>& leases);
-Result<void> release_leases(PinnedSession& session, const book::Move& move,
-                            const book::SlotSet& slots);
+                          const std::vector<MovedLease>& leases);
+Result<void> release_leases(PinnedSession& session, const book::Move& move, const SlotSet& slots);
 
 }  // namespace casbook::sharding

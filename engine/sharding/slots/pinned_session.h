@@ -21,7 +21,7 @@ class PinnedSession {
   const book::SlotTable& slots() const { return slots_; }
   log::LogWriter& writer() { return writer_; }
   lease::Leases& leases() { return leases_; }
-  book::Crossings& crossings() { return crossings_; }
+  Crossings& crossings() { return crossings_; }
   // As OrderPayer::pay(), with the payment's own guards.
   Result<OrderOutcome> pay(const Order& order, const AdmitCrossing& admit);
 
@@ -39,7 +39,7 @@ class PinnedSession {
   const book::SlotTable slots_;
   log::LogWriter writer_;
   lease::Leases leases_;
-  book::Crossings crossings_;
+  Crossings crossings_;
   OrderPayer payer_;
 };
 

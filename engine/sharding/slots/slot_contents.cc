@@ -10,7 +10,7 @@
 #include "book/spill/spilled_entries.h"
 #include "crossing/order_cells.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 using arena::CellTable;
 
@@ -34,7 +34,7 @@ Result<bool> SlotLoader::load(SlotContents& contents) {
   const bool had_crossings = !crossings_.empty();
   age_.tick(writer_, {base::wall_clock_ms()});
   changes_.look();
-  const SlotHead head = SlotTable(store_).head();
+  const book::SlotHead head = book::SlotTable(store_).head();
   contents.date_floor_ms = head.date_floor_ms;
   // Read holds first, so that the account of each hold exists when the accounts are read.
   changes_.visit(CellTable::holds, [&](uint64_t index) { load_hold(index, contents); });
@@ -62,8 +62,9 @@ Result<bool> SlotLoader::load(SlotContents& contents) {
 
 bool SlotLoader::is_loaded(uint32_t account) const {
   if (account >= tables_.account_count()) return false;
-  const uint64_t traits = commit::peek_word(store_, tables_.account(account), kTraits).value;
-  return (traits & (kNamed | kTransit)) == kNamed && slots_[slot_in_traits(traits)];
+  const uint64_t traits = commit::peek_word(store_, tables_.account(account), book::kTraits).value;
+  return (traits & (book::kNamed | book::kTransit)) == book::kNamed &&
+         slots_[book::slot_in_traits(traits)];
 }
 
 // The reads need not be atomic, because anything that changes afterwards is loaded again.
@@ -76,19 +77,19 @@ bool SlotLoader::load_account(uint32_t index, SlotContents& contents) const {
                                .ledger = info->ledger,
                                .scale = info->scale,
                                .code = info->code,
-                               .traits = hot.value[kTraits] & ~uint64_t{kLedgerMask},
+                               .traits = hot.value[book::kTraits] & ~uint64_t{book::kLedgerMask},
                                .min_available = info->limits.min_available.value_or(0),
                                .max_available = info->limits.max_available.value_or(0),
-                               .available = static_cast<Amount>(hot.value[kAvailable]),
-                               .held = static_cast<Amount>(hot.value[kHeld]),
+                               .available = static_cast<Amount>(hot.value[book::kAvailable]),
+                               .held = static_cast<Amount>(hot.value[book::kHeld]),
                                .user_data = info->user_data,
                                .opened_ms = info->opened_ms});
   return true;
 }
 
 void SlotLoader::load_hold(uint32_t index, SlotContents& contents) {
-  const HoldTable table(store_, tables_, &writer_.executor());
-  const HoldCell cell = table.read(index);
+  const book::HoldTable table(store_, tables_, &writer_.executor());
+  const book::HoldCell cell = table.read(index);
   crossings_.erase(index);
   if (index == 0 || table.is_free(cell, age_.horizon())) return;
   if (cell.is_crossing() && concerns_slots(cell)) crossings_.insert(index);
@@ -98,23 +99,23 @@ void SlotLoader::load_hold(uint32_t index, SlotContents& contents) {
 }
 
 // A crossing that has just ended counts too. The next look has its cell.
-bool SlotLoader::concerns_slots(const HoldCell& crossing) const {
+bool SlotLoader::concerns_slots(const book::HoldCell& crossing) const {
   const auto stored =
-      read_order(store_, tables_, HoldTable(store_, tables_, &writer_.executor()), crossing);
-  return !stored ||
-         std::ranges::any_of(postings_of(stored->order.payment), [this](const Posting& posting) {
-           return is_loaded(posting.account.index);
-         });
+      read_order(store_, tables_, book::HoldTable(store_, tables_, &writer_.executor()), crossing);
+  return !stored || std::ranges::any_of(book::postings_of(stored->order.payment),
+                                        [this](const Posting& posting) {
+                                          return is_loaded(posting.account.index);
+                                        });
 }
 
-void SlotLoader::load_refunds(const HoldCell& cell, std::vector<MovedSums>& refunds) const {
+void SlotLoader::load_refunds(const book::HoldCell& cell, std::vector<MovedSums>& refunds) const {
   if (const auto slot = cell.slot_of_refunds(); slot && slots_[*slot])
-    refunds.push_back({*slot, cell.image.value[kHoldKey + 1], refunded_in(cell)});
+    refunds.push_back({*slot, cell.image.value[book::kHoldKey + 1], book::refunded_in(cell)});
 }
 
-MovedHold SlotLoader::describe_hold(const HoldCell& cell) const {
+MovedHold SlotLoader::describe_hold(const book::HoldCell& cell) const {
   const HoldInfo hold =
-      HoldTable(store_, tables_, &writer_.executor()).describe(cell, age_.now_ms());
+      book::HoldTable(store_, tables_, &writer_.executor()).describe(cell, age_.now_ms());
   const Amount parts = cell.is_open() ? hold.captured : 0;
   return {.id = hold.id.value,
           .account = accounts_.id_at(cell.account()),
@@ -125,24 +126,24 @@ MovedHold SlotLoader::describe_hold(const HoldCell& cell) const {
           .placed_ms = hold.placed_ms,
           .ended_ms = hold.ended_ms,
           .code = hold.code,
-          .content = cell.image.value[kHoldContent],
+          .content = cell.image.value[book::kHoldContent],
           .user_tag = cell.user_tag(),
           .captured_in_parts = parts};
 }
 
 bool SlotLoader::has_expired(const MovedId& id) const {
   return id.answer.position <= age_.horizon() &&
-         date_of(id.form, age_.date_ms() + kFutureToleranceMs) < age_.horizon_date_ms();
+         book::date_of(id.form, age_.date_ms() + kFutureToleranceMs) < age_.horizon_date_ms();
 }
 
 void SlotLoader::load_id(const MovedId& id, uint64_t placed, SlotContents& contents) {
   if (has_expired(id)) {
-    const int64_t date_ms = date_of(id.form, age_.date_ms() + kFutureToleranceMs);
+    const int64_t date_ms = book::date_of(id.form, age_.date_ms() + kFutureToleranceMs);
     contents.date_floor_ms = std::max(contents.date_floor_ms, date_ms);
   } else if (id.answer.position <= placed) {
     if (changes_.since().value == 0) unplaced_.add(id.answer.position);
-  } else if (slots_[slot_in_content(id.answer.content)] && id.answer.code != kCrossing &&
-             id.answer.position > changes_.since().value &&
+  } else if (slots_[book::slot_in_content(id.answer.content)] &&
+             id.answer.code != book::kCrossing && id.answer.position > changes_.since().value &&
              !base::mutated(base::Mutant::ids_left_behind)) {
     contents.ids.push_back(id);
   }
@@ -153,10 +154,10 @@ Result<bool> SlotLoader::load_unplaced(uint64_t placed, SlotContents& contents) 
   if (changes_.since().value != 0 || unplaced_.count == 0) return true;
   std::vector<MovedId> ids;
   uint64_t count = 0;
-  const auto take = [&](const IdForm& form, const IdAnswer& answer) {
+  const auto take = [&](const book::IdForm& form, const book::IdAnswer& answer) {
     if (has_expired({form, answer})) return;
     ++count;
-    if (slots_[slot_in_content(answer.content)]) ids.push_back({form, answer});
+    if (slots_[book::slot_in_content(answer.content)]) ids.push_back({form, answer});
   };
   const auto read = place_ids(store_, tables_, records_, {unplaced_.oldest, {placed}}, take);
   if (!read) return read.error().code == Code::past_missing ? Result<bool>(false) : read.error();
@@ -170,29 +171,31 @@ bool SlotLoader::load_bucket(uint64_t index, uint64_t placed, SlotContents& cont
   commit::CellImage bucket;
   commit::peek_cell(store_, tables_.payments(index), shape.words, bucket);
   const int64_t latest_ms = age_.date_ms() + kFutureToleranceMs;
-  const auto own_gone_ms = static_cast<int64_t>(bucket.value[kGone]);
+  const auto own_gone_ms = static_cast<int64_t>(bucket.value[book::kGone]);
   // GONE may date from a clock that was far ahead. After a window, treat it as PaymentIds does.
   const bool is_ahead = own_gone_ms > latest_ms;
-  const uint64_t spilled = find_spilled_word(store_, tables_).load_relaxed();
-  const bool knows_all = !is_ahead || spilled != 0 || bucket.word_version[kGone] <= age_.horizon();
+  const uint64_t spilled = book::find_spilled_word(store_, tables_).load_relaxed();
+  const bool knows_all =
+      !is_ahead || spilled != 0 || bucket.word_version[book::kGone] <= age_.horizon();
   gone_ms = std::max(gone_ms, is_ahead && spilled == 0 ? age_.horizon_date_ms() + kFutureToleranceMs
                                                        : own_gone_ms);
-  visit_ids(bucket, shape, [&](uint32_t entry) {
-    const MovedId id{whole_form_of(bucket, entry, shape.entries), answer_of(bucket, entry)};
+  book::visit_ids(bucket, shape, [&](uint32_t entry) {
+    const MovedId id{book::whole_form_of(bucket, entry, shape.entries),
+                     book::answer_of(bucket, entry)};
     if (id.answer.position > spilled) load_id(id, placed, contents);
   });
   return knows_all;
 }
 
 Result<void> SlotLoader::load_spilled(uint64_t placed, int64_t gone_ms, SlotContents& contents) {
-  const bool has_spilled = find_spilled_word(store_, tables_).load_relaxed() != 0;
+  const bool has_spilled = book::find_spilled_word(store_, tables_).load_relaxed() != 0;
   SlotContents spilled;
   std::multimap<uint64_t, MovedHold> holds;
   std::map<uint64_t, std::vector<MovedSums>> refunds;
   const auto forgotten_ms =
-      visit_spilled(store_, changes_.since().value, [&](const SpillEntry& entry) {
-        if (entry.is_id()) return load_id({entry.form(), answer_of(entry)}, placed, spilled);
-        const HoldCell cell = cell_of(entry);
+      book::visit_spilled(store_, changes_.since().value, [&](const book::SpillEntry& entry) {
+        if (entry.is_id()) return load_id({entry.form(), book::answer_of(entry)}, placed, spilled);
+        const book::HoldCell cell = book::cell_of(entry);
         if (cell.slot_of_refunds()) load_refunds(cell, refunds[entry.position()]);
         if (cell.is_hold() && entry.position() > age_.horizon() && is_loaded(cell.account()))
           holds.emplace(entry.position(), describe_hold(cell));
@@ -212,4 +215,4 @@ Result<void> SlotLoader::load_spilled(uint64_t placed, int64_t gone_ms, SlotCont
   return {};
 }
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

@@ -13,7 +13,7 @@
 #include "slots/cell_changes.h"
 #include "slots/unplaced_ids.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 struct MovedAccount {
   ExternalId id;
@@ -38,8 +38,8 @@ struct MovedHold {
 };
 
 struct MovedId {
-  IdForm form{};
-  IdAnswer answer;  // its position is meaningless in the target
+  book::IdForm form{};
+  book::IdAnswer answer;  // its position is meaningless in the target
 };
 
 struct MovedLease {
@@ -53,7 +53,7 @@ struct MovedLease {
 struct MovedSums {
   uint32_t slot = 0;
   uint64_t hash = 0;
-  Refunded sums{};
+  book::Refunded sums{};
 };
 
 // The members must be written in this order.
@@ -74,7 +74,7 @@ using SlotSet = std::bitset<kSlotCount>;
 // Reads slots while payments go on: all of them at first, then what has changed since.
 class SlotLoader {
  public:
-  SlotLoader(log::LogWriter& writer, const Tables& tables, const SlotSet& slots,
+  SlotLoader(log::LogWriter& writer, const book::Tables& tables, const SlotSet& slots,
              RecordSource records)
       : writer_(writer),
         store_(writer.store()),
@@ -96,9 +96,9 @@ class SlotLoader {
   // Returns false if the account is damaged.
   bool load_account(uint32_t index, SlotContents& contents) const;
   void load_hold(uint32_t index, SlotContents& contents);
-  MovedHold describe_hold(const HoldCell& cell) const;
-  bool concerns_slots(const HoldCell& crossing) const;
-  void load_refunds(const HoldCell& cell, std::vector<MovedSums>& refunds) const;
+  MovedHold describe_hold(const book::HoldCell& cell) const;
+  bool concerns_slots(const book::HoldCell& crossing) const;
+  void load_refunds(const book::HoldCell& cell, std::vector<MovedSums>& refunds) const;
   bool has_expired(const MovedId& id) const;
   void load_id(const MovedId& id, uint64_t placed, SlotContents& contents);
   // Precondition: the tables have been read, and `gone_ms` is the greatest GONE in them.
@@ -109,14 +109,14 @@ class SlotLoader {
 
   log::LogWriter& writer_;
   const commit::Store& store_;
-  const Tables& tables_;
+  const book::Tables& tables_;
   const SlotSet slots_;
-  const Accounts accounts_;
-  Age age_;
+  const book::Accounts accounts_;
+  book::Age age_;
   CellChanges changes_;
   const RecordSource records_;
   std::set<uint32_t> crossings_;  // the hold cells of open crossings
   UnplacedIds unplaced_;          // found by the first load
 };
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

@@ -10,11 +10,11 @@
 #include "book/pay/holds.h"
 #include "slots/slot_contents.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 class SlotStore {
  public:
-  SlotStore(log::LogWriter& writer, const Tables& tables, const Move& move)
+  SlotStore(log::LogWriter& writer, const book::Tables& tables, const book::Move& move)
       : writer_(writer),
         store_(writer.store()),
         tables_(tables),
@@ -39,30 +39,32 @@ class SlotStore {
   Result<void> converge(uint32_t slot, const std::function<Result<Planned>()>& plan);
   Result<void> write_account(const MovedAccount& moved);
   Planned plan_terms(Account account, const MovedAccount& moved);
-  Result<Planned> plan_money(Account account, WideAmount total);
+  Result<Planned> plan_money(Account account, book::WideAmount total);
   Result<Planned> plan_hold(const MovedHold& moved);
-  Result<Planned> plan_open_hold(Account account, const HoldCell& cell, const MovedHold& moved);
-  Result<Planned> plan_changed_hold(Account account, const HoldCell& cell, const MovedHold& moved);
+  Result<Planned> plan_open_hold(Account account, const book::HoldCell& cell,
+                                 const MovedHold& moved);
+  Result<Planned> plan_changed_hold(Account account, const book::HoldCell& cell,
+                                    const MovedHold& moved);
   // Moves money between what the account has available and what it has held.
   Result<void> plan_held(Account account, Amount change);
-  Result<Planned> plan_return(const HoldCell& hold);
+  Result<Planned> plan_return(const book::HoldCell& hold);
   Result<Planned> plan_id(const MovedId& moved);
   Result<Planned> plan_refunds(const MovedSums& moved);
   Planned plan_discarding_ids(uint64_t bucket, const SlotSet& slots);
-  bool is_copied_cell(const HoldCell& cell, const SlotSet& slots) const;
+  bool is_copied_cell(const book::HoldCell& cell, const SlotSet& slots) const;
 
   log::LogWriter& writer_;
   const commit::Store& store_;
-  const Tables& tables_;
-  const Move move_;
-  const Accounts accounts_;
-  PaymentIds ids_;
-  Holds holds_;
-  SlotCheck slots_;
+  const book::Tables& tables_;
+  const book::Move move_;
+  const book::Accounts accounts_;
+  book::PaymentIds ids_;
+  book::Holds holds_;
+  book::SlotCheck slots_;
   commit::WriteSet set_;
 };
 
 // Stores each account's slot and ID hash in its traits, when the book joins a sharded deployment.
-Result<void> name_accounts(log::LogWriter& writer, const Tables& tables);
+Result<void> name_accounts(log::LogWriter& writer, const book::Tables& tables);
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

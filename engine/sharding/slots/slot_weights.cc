@@ -9,12 +9,12 @@
 #include "book/spill/spill_state.h"
 #include "slots/cell_changes.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 namespace {
 
 uint64_t read_traits(const api::Core& core, uint64_t account) {
-  return commit::peek_word(core.store, core.tables.account(account), kTraits).value;
+  return commit::peek_word(core.store, core.tables.account(account), book::kTraits).value;
 }
 
 std::vector<std::string> name_ledgers(const api::Core& core, const std::set<uint32_t>& indexes) {
@@ -29,8 +29,9 @@ void weigh_accounts(const api::Core& core, SlotWeights& weights) {
   const uint64_t count = core.accounts.accounts_opened();
   for (uint64_t index = 0; index < count; ++index) {
     const uint64_t traits = read_traits(core, index);
-    (traits & kTransit ? transits : ledgers).insert(traits & kLedgerMask);
-    weights.accounts[slot_in_traits(traits)] += (traits & (kNamed | kTransit)) == kNamed;
+    (traits & book::kTransit ? transits : ledgers).insert(traits & book::kLedgerMask);
+    weights.accounts[book::slot_in_traits(traits)] +=
+        (traits & (book::kNamed | book::kTransit)) == book::kNamed;
   }
   weights.room.free_accounts = core.tables.account_count() - count;
   weights.room.ledgers = name_ledgers(core, ledgers);
@@ -38,16 +39,16 @@ void weigh_accounts(const api::Core& core, SlotWeights& weights) {
 }
 
 void weigh_holds(const api::Core& core, SlotWeights& weights) {
-  const HoldTable table(core.store, core.tables);
-  const uint64_t horizon = Age(core.store, core.tables).peek_horizon();
-  const bool spills = can_spill(core.store, core.tables);
+  const book::HoldTable table(core.store, core.tables);
+  const uint64_t horizon = book::Age(core.store, core.tables).peek_horizon();
+  const bool spills = book::can_spill(core.store, core.tables);
   uint64_t used = 0;
-  table.visit_all([&](const HoldCell& cell) {
+  table.visit_all([&](const book::HoldCell& cell) {
     if (table.is_free(cell, horizon) || (spills && cell.is_spillable())) return true;
     ++used;
     if (const auto slot = cell.slot_of_refunds()) ++weights.holds[*slot];
     if (cell.is_hold() && cell.account() < core.tables.account_count())
-      ++weights.holds[slot_in_traits(read_traits(core, cell.account()))];
+      ++weights.holds[book::slot_in_traits(read_traits(core, cell.account()))];
     return true;
   });
   const uint64_t capacity = core.mapping->capacity(arena::GrowingTable::holds);
@@ -55,7 +56,7 @@ void weigh_holds(const api::Core& core, SlotWeights& weights) {
 }
 
 UnplacedIds weigh_ids(const api::Core& core, uint64_t placed, SlotWeights& weights) {
-  const uint64_t horizon = Age(core.store, core.tables).peek_horizon();
+  const uint64_t horizon = book::Age(core.store, core.tables).peek_horizon();
   const commit::IdBucket& shape = core.tables.id_bucket();
   UnplacedIds unplaced;
   CellChanges all(core.store);
@@ -63,21 +64,21 @@ UnplacedIds weigh_ids(const api::Core& core, uint64_t placed, SlotWeights& weigh
   commit::CellImage bucket;
   all.visit(arena::CellTable::payments, [&](uint64_t index) {
     commit::peek_cell(core.store, core.tables.payments(index), shape.words, bucket);
-    visit_ids(bucket, shape, [&](uint32_t entry) {
-      const IdAnswer answer = answer_of(bucket, entry);
+    book::visit_ids(bucket, shape, [&](uint32_t entry) {
+      const book::IdAnswer answer = book::answer_of(bucket, entry);
       if (answer.position <= horizon) return;
       if (answer.position <= placed) return unplaced.add(answer.position);
-      ++weights.payments[slot_in_content(answer.content)];
+      ++weights.payments[book::slot_in_content(answer.content)];
     });
   });
   // IDs on disk are not listed here, so each record of the window has to be there.
-  if (horizon < placed && find_spilled_word(core.store, core.tables).load_relaxed() > horizon)
+  if (horizon < placed && book::find_spilled_word(core.store, core.tables).load_relaxed() > horizon)
     unplaced.add(horizon + 1);
   const auto capacity = static_cast<double>(core.mapping->geometry().payments);
-  const double share = estimate_window_fill(core.store).share;
+  const double share = book::estimate_window_fill(core.store).share;
   weights.room.used_ids = static_cast<uint64_t>(share * capacity);
   weights.room.free_ids =
-      can_spill(core.store, core.tables)
+      book::can_spill(core.store, core.tables)
           ? UINT64_MAX
           : static_cast<uint64_t>(std::max(kMovedIdsShareMax - share, 0.0) * capacity);
   return unplaced;
@@ -88,8 +89,8 @@ UnplacedIds weigh_ids(const api::Core& core, uint64_t placed, SlotWeights& weigh
 SlotWeights weigh_slots(const api::Core& core, const RecordSource& records) {
   const std::vector<uint64_t> zeros(kSlotCount);
   SlotWeights weights{zeros, zeros, zeros, zeros, {.is_known = true}};
-  const SlotTable table(core.store);
-  const SlotHead head = table.head();
+  const book::SlotTable table(core.store);
+  const book::SlotHead head = table.head();
   weigh_accounts(core, weights);
   weigh_holds(core, weights);
   const UnplacedIds unplaced = weigh_ids(core, head.placed, weights);
@@ -105,4 +106,4 @@ SlotWeights weigh_slots(const api::Core& core, const RecordSource& records) {
   return weights;
 }
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

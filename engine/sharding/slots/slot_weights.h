@@ -6,7 +6,7 @@
 #include "api/core.h"
 #include "slots/unplaced_ids.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 // A book that does not move IDs to disk takes other groups' IDs only up to this share of its
 // window, so that its own payments go on.
@@ -32,4 +32,4 @@ struct SlotWeights {
 };
 SlotWeights weigh_slots(const api::Core& core, const RecordSource& records);
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

@@ -6,34 +6,34 @@
 #include "book/spill/spill_state.h"
 #include "log/log_reader.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 namespace {
 
 // A record has the postings that were made, which the request may have left to the book. So each
 // form that the request can have had is tried against the stored hash.
-std::optional<uint64_t> find_placed_content(const commit::Store& store, const Tables& tables,
+std::optional<uint64_t> find_placed_content(const commit::Store& store, const book::Tables& tables,
                                             const PaymentInfo& recorded, uint64_t stored) {
   Payment bare(recorded.id);
   bare.code(recorded.code).user_data(recorded.user_data[0], recorded.user_data[1]);
   bare.reference(recorded.reference());
   Payment whole = bare;
-  for (Posting posting : postings_of(recorded)) {
+  for (Posting posting : book::postings_of(recorded)) {
     if (recorded.balanced != BalancedSide::none) posting.amount = recorded.asked;
     whole.add(posting);
   }
-  const Relation relation = relation_of(terms_of(recorded));
-  Relation by_amount = relation;
+  const book::Relation relation = book::relation_of(book::terms_of(recorded));
+  book::Relation by_amount = relation;
   by_amount.term = recorded.postings[0].amount;
-  using Form = std::pair<const Payment*, const Relation*>;
+  using Form = std::pair<const Payment*, const book::Relation*>;
   for (const auto& [sent, related] :
        {Form(&whole, &relation), Form(&bare, &relation), Form(&bare, &by_amount)}) {
-    PaymentContent content;
+    book::PaymentContent content;
     content.take(*sent);
     content.relate(*related);
     if (content.hash() == stored)
-      return (placed_content(store, tables, *sent, *related) & kContentHashMask) |
-             (placed_content(store, tables, whole) & ~kContentHashMask);
+      return (book::placed_content(store, tables, *sent, *related) & book::kContentHashMask) |
+             (book::placed_content(store, tables, whole) & ~book::kContentHashMask);
   }
   return std::nullopt;
 }
@@ -68,17 +68,18 @@ RecordSource records_in_ring(const commit::Store& store) {
   };
 }
 
-Result<void> place_ids(const commit::Store& store, const Tables& tables,
+Result<void> place_ids(const commit::Store& store, const book::Tables& tables,
                        const RecordSource& records, RecordRange range, const TakeId& take) {
-  const PaymentIds ids(store, tables);
+  const book::PaymentIds ids(store, tables);
   bool is_readable = true;
   auto read = records(range, [&](const log::Record& record) {
-    for (const PaymentInfo& payment : read_payments(tables, record)) {
-      PaymentIds::Key key;
+    for (const PaymentInfo& payment : book::read_payments(tables, record)) {
+      book::PaymentIds::Key key;
       ids.make_key(payment.id, key);
-      auto answer = has_own_id(payment) ? ids.find(key, {0, range.last.value, IdScope::kOlder})
-                                        : std::nullopt;
-      is_readable &= !is_unreadable(answer);
+      auto answer = book::has_own_id(payment)
+                        ? ids.find(key, {0, range.last.value, book::IdScope::kOlder})
+                        : std::nullopt;
+      is_readable &= !book::is_unreadable(answer);
       if (!answer || answer->position != record.position.value) continue;
       const auto content = find_placed_content(store, tables, payment, answer->content);
       if (!content) continue;
@@ -87,8 +88,8 @@ Result<void> place_ids(const commit::Store& store, const Tables& tables,
     }
     return is_readable;
   });
-  if (!is_readable) return spill_unreadable();
+  if (!is_readable) return book::spill_unreadable();
   return read;
 }
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

@@ -7,7 +7,7 @@
 #include "book/ids/payment_ids.h"
 #include "log/record.h"
 
-namespace casbook::book {
+namespace casbook::sharding {
 
 // Begins the detail of a payment_window_full that is not about a lack of space.
 Error refuse_unplaced_ids(const commit::Store& store);
@@ -34,8 +34,8 @@ RecordSource records_in_ring(const commit::Store& store);
 
 // Calls `take` for each ID that one of the records has answered and that the book still has, with
 // the content that a sharded book would have stored. Precondition: the accounts are named.
-using TakeId = std::function<void(const IdForm&, const IdAnswer&)>;
-Result<void> place_ids(const commit::Store& store, const Tables& tables,
+using TakeId = std::function<void(const book::IdForm&, const book::IdAnswer&)>;
+Result<void> place_ids(const commit::Store& store, const book::Tables& tables,
                        const RecordSource& records, RecordRange range, const TakeId& take);
 
-}  // namespace casbook::book
+}  // namespace casbook::sharding

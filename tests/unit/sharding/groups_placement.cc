@@ -76,7 +76,8 @@ class Balancing : public testing::Test {
     return load;
   }
 
-  book::SlotWeights weights{std::vector<uint64_t>(kSlotCount), std::vector<uint64_t>(kSlotCount)};
+  sharding::SlotWeights weights{std::vector<uint64_t>(kSlotCount),
+                                std::vector<uint64_t>(kSlotCount)};
   Owners owners = Owners(kSlotCount, 1);
 };
 

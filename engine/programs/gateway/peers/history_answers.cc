@@ -47,7 +47,7 @@ Result<sharding::Bookings> list_bookings(const HostedBook& hosted,
   });
   if (!read) return read.error();
   if (!request.reads_lines &&
-      std::ranges::any_of(listed.bookings, &book::Credit::is_more_than_credit,
+      std::ranges::any_of(listed.bookings, &sharding::Credit::is_more_than_credit,
                           &sharding::Booking::credit))
     return base::bad_argument("this casbook command cannot read all the payments. Upgrade it");
   return listed;
@@ -55,9 +55,9 @@ Result<sharding::Bookings> list_bookings(const HostedBook& hosted,
 
 }  // namespace
 
-book::RecordSource records_in_history(std::shared_ptr<api::Core> core) {
-  return [core = std::move(core)](book::RecordRange range,
-                                  const book::RecordSink& sink) -> Result<void> {
+sharding::RecordSource records_in_history(std::shared_ptr<api::Core> core) {
+  return [core = std::move(core)](sharding::RecordRange range,
+                                  const sharding::RecordSink& sink) -> Result<void> {
     past::Timeline timeline(core);
     if (auto opened = timeline.open(); !opened)
       return base::error_of(Code::past_missing, base::cause_of(opened.error()));

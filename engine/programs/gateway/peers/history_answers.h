@@ -12,7 +12,7 @@ struct HostedBook {
 };
 
 // Returns a source that has the ring, the journal and the archive.
-book::RecordSource records_in_history(std::shared_ptr<api::Core> core);
+sharding::RecordSource records_in_history(std::shared_ptr<api::Core> core);
 
 // Precondition: sharding::is_slow(), and the request is no step of a backup.
 Result<sharding::Answer> answer_from_history(const HostedBook& hosted,

@@ -8,9 +8,9 @@
 #include "log/log_reader.h"
 #include "service/message_lock.h"
 
-namespace casbook::service {
+namespace casbook::client {
 
-class LocalService::View final : public BookView, public client::AccountSource {
+class LocalService::View final : public service::BookView, public AccountSource {
  public:
   explicit View(LocalService& service) : service_(service) {}
 
@@ -24,7 +24,7 @@ class LocalService::View final : public BookView, public client::AccountSource {
     return &service_.used_ledgers_.emplace_back(*found);
   }
 
-  Result<Account> find_account(const NamedPosting& posting) override {
+  Result<Account> find_account(const service::NamedPosting& posting) override {
     auto found = book().find_account(posting.account);
     if (!found && found.error().code == Code::account_missing) found = Account{};
     return found;
@@ -36,7 +36,7 @@ class LocalService::View final : public BookView, public client::AccountSource {
   }
 
   Result<AccountInfo> describe_account(const std::string& id) override {
-    const auto found = book().find_account(client::checked_account(id));
+    const auto found = book().find_account(checked_account(id));
     return found ? book().account_info(*found) : found.error();
   }
 
@@ -44,11 +44,11 @@ class LocalService::View final : public BookView, public client::AccountSource {
     return service_.find_payment(selector);
   }
   // All rows of a file have the same guard, which the book checks in each commit.
-  Result<FoundGuard> find_guard(const NamedGuard& guard) override {
-    if (guard.lease != kMessageLease) return BookView::find_guard(guard);
+  Result<service::FoundGuard> find_guard(const service::NamedGuard& guard) override {
+    if (guard.lease != service::kMessageLease) return service::BookView::find_guard(guard);
     std::optional<Lease>& last = service_.last_guard_;
-    if (last && last->token == guard.token) return FoundGuard{*last, true};
-    auto found = BookView::find_guard(guard);
+    if (last && last->token == guard.token) return service::FoundGuard{*last, true};
+    auto found = service::BookView::find_guard(guard);
     if (found && found->is_current) last = found->lease;
     return found;
   }
@@ -57,26 +57,27 @@ class LocalService::View final : public BookView, public client::AccountSource {
   LocalService& service_;
 };
 
-Result<void> LocalService::change(const client::AnyRequest& request, const AccountReading* before) {
+Result<void> LocalService::change(const AnyRequest& request,
+                                  const service::AccountReading* before) {
   ChangeOptions how = level_.to_change_in(book_);
   // A forwarded change may arrive after the command has given up, and after a later change.
   const ClusterStatus cluster = book_.activity().cluster;
   if (before) {
     how.unchanged_since = before->balance.position;
-  } else if (client::find_changed_account(request) && cluster.forwards && !cluster.leads) {
+  } else if (find_changed_account(request) && cluster.forwards && !cluster.leads) {
     const auto confirmed = book_.confirm_read(how.timeout);
     if (!confirmed) return confirmed.error();
     how.unchanged_since = *confirmed;
   }
   View view(*this);
-  const auto call = client::resolve_change(request, view);
-  return call ? client::commit_change(*call, session(), how) : call.error();
+  const auto call = resolve_change(request, view);
+  return call ? commit_change(*call, session(), how) : call.error();
 }
 
 // Only a forwarded attempt can outlive the command.
-Result<void> LocalService::send_stamped(RequestStep requests, bool is_list,
+Result<void> LocalService::send_stamped(service::RequestStep requests, bool is_list,
                                         std::span<Receipt> receipts) {
-  const std::vector<NamedRequest> given(requests.begin(), requests.end());
+  const std::vector<service::NamedRequest> given(requests.begin(), requests.end());
   const int64_t deadline_ns = api::deadline_after(level_.timeout);
   const auto core = BookAccess::core_of(book_);
   for (Position stamp = core->forwards() ? log::last_position(core->store) : Position{};;) {
@@ -89,25 +90,25 @@ Result<void> LocalService::send_stamped(RequestStep requests, bool is_list,
   }
 }
 
-Result<void> LocalService::send(RequestStep requests, bool is_list, Until until,
+Result<void> LocalService::send(service::RequestStep requests, bool is_list, Until until,
                                 std::span<Receipt> receipts) {
   View view(*this);
-  const client::TransferSteps steps{requests, is_list};
+  const TransferSteps steps{requests, is_list};
   if (auto resolved = steps.resolve_terms(view); !resolved)
     return explain_unwritable(resolved.error());
   const auto paid = steps.commit(session(), until, receipts);
   if (paid) return steps.complete(book_, receipts);
-  const NamedRequest& refused = steps.find_refused(paid.error());
-  return explain_conflict(refused, explain_refusal(refused, paid.error()));
+  const service::NamedRequest& refused = steps.find_refused(paid.error());
+  return explain_conflict(refused, service::explain_refusal(refused, paid.error()));
 }
 
-Result<std::vector<Receipt>> LocalService::submit(RequestStep requests, bool is_list) {
+Result<std::vector<Receipt>> LocalService::submit(service::RequestStep requests, bool is_list) {
   std::vector<Receipt> receipts(requests.size());
-  const std::vector<NamedRequest> given(requests.begin(), requests.end());
+  const std::vector<service::NamedRequest> given(requests.begin(), requests.end());
   const auto done = attempt_finally(*this, given[0].id(), find_payer(given[0].id()), [&] {
     std::ranges::copy(given, requests.begin());
     View view(*this);
-    const auto resolved = client::TransferSteps{requests, is_list}.resolve_names(view);
+    const auto resolved = TransferSteps{requests, is_list}.resolve_names(view);
     return resolved ? send_stamped(requests, is_list, receipts) : resolved;
   });
   if (!done) return done.error();
@@ -131,7 +132,7 @@ Result<bool> LocalService::end_attempts(const PaymentId& id,
 
 // In a cluster, an answer counts by default when a majority has it, because the next leader may
 // lack it otherwise.
-PipelineRules LocalService::begin_pipelines() {
+service::PipelineRules LocalService::begin_pipelines() {
   constexpr size_t kPrefetchedStepsMax = 8;
   const ClusterStatus cluster = book_.activity().cluster;
   const bool is_forwarding = cluster.forwards && !cluster.leads;
@@ -152,17 +153,17 @@ Result<void> LocalService::confirm(Position position, std::chrono::milliseconds 
                                     : Result<void>();
 }
 
-Result<Receipt> LocalService::send_step(RequestStep step) {
+Result<Receipt> LocalService::send_step(service::RequestStep step) {
   boost::container::small_vector<Receipt, 1> receipts(step.size());
   const auto sent = send(step, step.size() > 1, sending_level_, {receipts.data(), receipts.size()});
   return sent ? Result(receipts[0]) : sent.error();
 }
 
 // Pays the plain payments at the front of `steps` by one call to the leader.
-void LocalService::forward_together(std::span<const RequestStep> steps,
+void LocalService::forward_together(std::span<const service::RequestStep> steps,
                                     std::vector<Result<Receipt>>& answers) {
   std::vector<Payment> payments;
-  for (const RequestStep step : steps) {
+  for (const service::RequestStep step : steps) {
     if (step.size() > 1 || !book::is_plain(step[0].terms)) break;
     payments.push_back(step[0].payment);
   }
@@ -180,7 +181,7 @@ void LocalService::forward_together(std::span<const RequestStep> steps,
 
 // All steps are resolved, so that their cache misses overlap. A leader then sends only the first,
 // so that its caller can record each answer before the next payment.
-void LocalService::submit_pipeline(std::span<const RequestStep> steps,
+void LocalService::submit_pipeline(std::span<const service::RequestStep> steps,
                                    std::vector<Result<Receipt>>& answers) {
   // A subscriber that holds the ring is waited for this long in all.
   constexpr std::chrono::milliseconds kHeldUpMax{10'000};
@@ -188,10 +189,10 @@ void LocalService::submit_pipeline(std::span<const RequestStep> steps,
   CASBOOK_ASSERT(!steps.empty());
   const bool is_forwarding = sending_level_.level == Level::durable;
   for (size_t i = 0; i < steps.size(); ++i) {
-    NamedRequest& last = steps[i].back();
+    service::NamedRequest& last = steps[i].back();
     if (last.findings.is_prepared) continue;
     View view(*this);
-    const client::TransferSteps transfer{steps[i], steps[i].size() > 1};
+    const TransferSteps transfer{steps[i], steps[i].size() > 1};
     if (const auto resolved = transfer.resolve_names(view); !resolved) {
       if (i == 0) return answers.push_back(explain_unwritable(resolved.error()));
       steps = steps.first(i);
@@ -210,4 +211,4 @@ void LocalService::submit_pipeline(std::span<const RequestStep> steps,
   }
 }
 
-}  // namespace casbook::service
+}  // namespace casbook::client

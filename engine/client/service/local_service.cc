@@ -12,7 +12,7 @@
 #include "service/history/account_history.h"
 #include "support/notices.h"
 
-namespace casbook::service {
+namespace casbook::client {
 namespace {
 
 constexpr uint32_t kSnapshotTriesMax = 10;  // a ring that turns over meanwhile overruns a snapshot
@@ -27,7 +27,7 @@ Result<Balance> read_ring_balance(const Book& book, Account account, Position at
 }  // namespace
 
 LocalService::LocalService(Book book, std::string name, std::string directory,
-                           const LevelOptions& level)
+                           const service::LevelOptions& level)
     : book_(std::move(book)),
       name_(std::move(name)),
       directory_(std::move(directory)),
@@ -35,14 +35,15 @@ LocalService::LocalService(Book book, std::string name, std::string directory,
 
 Result<std::shared_ptr<LocalService>> LocalService::open(const std::string& name,
                                                          const std::string& directory,
-                                                         Access access, const LevelOptions& level) {
-  if (access == Access::read) {
+                                                         service::Access access,
+                                                         const service::LevelOptions& level) {
+  if (access == service::Access::read) {
     auto book = Book::observe(name, directory);
     if (!book) return book.error();
     return std::shared_ptr<LocalService>(
         new LocalService(std::move(*book), name, directory, level));
   }
-  auto writer = open_writer(name, directory, level.timeout);
+  auto writer = service::open_writer(name, directory, level.timeout);
   if (!writer) return writer.error();
   std::shared_ptr<LocalService> client(
       new LocalService(std::move(writer->book), name, directory, level));
@@ -59,7 +60,7 @@ Result<Value> LocalService::doubt_absence(Result<Value> read) const {
 
 const Book* LocalService::local() const { return &book_; }
 
-Names LocalService::names() { return Names(book_); }
+service::Names LocalService::names() { return service::Names(book_); }
 
 std::vector<LedgerInfo> LocalService::ledgers() { return book_.ledgers(); }
 
@@ -79,19 +80,20 @@ bool LocalService::may_exist_unseen(const AccountId& id) {
   return route && !route->is_here;
 }
 
-Result<AccountReading> LocalService::read_account(const AccountId& id) {
+Result<service::AccountReading> LocalService::read_account(const AccountId& id) {
   const auto account = doubt_absence(book_.find_account(id));
   return account ? recall_account(*account) : account.error();
 }
 
-Result<AccountReading> LocalService::recall_account(Account account) {
+Result<service::AccountReading> LocalService::recall_account(Account account) {
   const auto info = book_.account_info(account);
   const auto balance = info ? book_.balance(info->account) : info.error();
   if (!balance) return balance.error();
-  return AccountReading{*info, *balance};
+  return service::AccountReading{*info, *balance};
 }
 
-Result<BalanceReading> LocalService::read_balance(const AccountId& id, const BalanceQuery& query) {
+Result<service::BalanceReading> LocalService::read_balance(const AccountId& id,
+                                                           const service::BalanceQuery& query) {
   Position at = query.at.position;
   if (query.is_linearizable) {
     auto attached = Book::attach(name_, directory_);
@@ -106,14 +108,14 @@ Result<BalanceReading> LocalService::read_balance(const AccountId& id, const Bal
   auto balance = read_ring_balance(book_, *account, at);
   const bool has_left_ring = !balance && balance.error().code == Code::overrun;
   if (query.at.before_ms || (has_left_ring && !query.at.is_now()))
-    balance =
-        only_balance_of(read_past_balances(name_, directory_, {&*account, 1}, query.at, true));
+    balance = service::only_balance_of(
+        service::read_past_balances(name_, directory_, {&*account, 1}, query.at, true));
   if (!balance) return balance.error();
   const bool is_plain = !query.is_linearizable && query.at.is_now();
-  return BalanceReading{*account, *balance, is_plain ? book_.staleness() : std::nullopt};
+  return service::BalanceReading{*account, *balance, is_plain ? book_.staleness() : std::nullopt};
 }
 
-Result<BookSnapshot> LocalService::take_snapshot(const AccountQuery& query) {
+Result<BookSnapshot> LocalService::take_snapshot(const service::AccountQuery& query) {
   if (query.at.position.value != 0)
     if (auto then = book_.snapshot(query.at.position); then || then.error().code != Code::overrun)
       return then;
@@ -124,10 +126,11 @@ Result<BookSnapshot> LocalService::take_snapshot(const AccountQuery& query) {
   for (const AccountBalance& line : now->accounts)
     if (const auto info = book_.account_info(line.account); !info || query.takes(*info))
       accounts.push_back(line.account);
-  return read_past_balances(name_, directory_, accounts, query.at);
+  return service::read_past_balances(name_, directory_, accounts, query.at);
 }
 
-Result<void> LocalService::list_accounts(const AccountQuery& query, const AccountSink& sink) {
+Result<void> LocalService::list_accounts(const service::AccountQuery& query,
+                                         const service::AccountSink& sink) {
   const auto taken = take_snapshot(query);
   if (!taken) return taken.error();
   sink.begin();
@@ -160,23 +163,23 @@ api::Lookup<PaymentInfo> LocalService::lookup(const PaymentId& id) {
   return api::Lookup(api::look_up(book_, id, find_slot(id)));
 }
 
-Result<std::vector<std::optional<StoredAnswer>>> LocalService::find_answers(
+Result<std::vector<std::optional<service::StoredAnswer>>> LocalService::find_answers(
     std::span<const PaymentId> ids) {
-  std::vector<std::optional<StoredAnswer>> answers(ids.size());
+  std::vector<std::optional<service::StoredAnswer>> answers(ids.size());
   for (size_t i = 0; i < ids.size(); ++i) {
     const auto answer = lookup(ids[i]);
     if (answer.is_absent()) continue;
     if (answer.is_unknown() && answer.error().code != Code::bad_argument) return answer.error();
-    const auto slot = find_slot_of_id(*BookAccess::core_of(book_), ids[i]);
+    const auto slot = service::find_slot_of_id(*BookAccess::core_of(book_), ids[i]);
     if (!slot) return slot.error();
-    answers[i] = answer.is_found() ? StoredAnswer{answer->executed,
-                                                  answer->refusal,
-                                                  answer->position,
-                                                  answer->time_ms,
-                                                  0,
-                                                  false,
-                                                  *slot}
-                                   : StoredAnswer{.slot = kSlotCount};
+    answers[i] = answer.is_found() ? service::StoredAnswer{answer->executed,
+                                                           answer->refusal,
+                                                           answer->position,
+                                                           answer->time_ms,
+                                                           0,
+                                                           false,
+                                                           *slot}
+                                   : service::StoredAnswer{.slot = kSlotCount};
   }
   return answers;
 }
@@ -190,15 +193,15 @@ Result<api::FoundPayment> LocalService::find_payment(const api::PaymentSelector&
   return finder_.find(add_payer(selector));
 }
 
-std::unique_ptr<PaidHistory> LocalService::open_paid_history() {
-  return open_forgotten_payments(BookAccess::core_of(book_));
+std::unique_ptr<service::PaidHistory> LocalService::open_paid_history() {
+  return service::open_forgotten_payments(BookAccess::core_of(book_));
 }
 
-std::unique_ptr<KnownIds> LocalService::open_known_ids() {
-  return std::make_unique<LocalKnownIds>(BookAccess::core_of(book_));
+std::unique_ptr<service::KnownIds> LocalService::open_known_ids() {
+  return std::make_unique<service::LocalKnownIds>(BookAccess::core_of(book_));
 }
 
-Result<PaymentReport> LocalService::report_payment(const api::PaymentSelector& selector) {
+Result<service::PaymentReport> LocalService::report_payment(const api::PaymentSelector& selector) {
   auto report = finder_.report(add_payer(selector));
   if (report || report.error().code != Code::payment_missing || !book_.activity().cluster.clustered)
     return report;
@@ -208,7 +211,8 @@ Result<PaymentReport> LocalService::report_payment(const api::PaymentSelector& s
   return finder_.report(add_payer(selector));
 }
 
-Result<void> LocalService::search_payments(const PaymentQuery& query, const PaymentSink& sink) {
+Result<void> LocalService::search_payments(const service::PaymentQuery& query,
+                                           const service::PaymentSink& sink) {
   auto history = past::BookHistory::open(name_, directory_);
   if (!history) return history.error();
   std::optional<Account> account;
@@ -217,10 +221,10 @@ Result<void> LocalService::search_payments(const PaymentQuery& query, const Paym
     if (!found) return found.error();
     account = *found;
   }
-  const auto period = find_period(*history, query.period);
+  const auto period = service::find_period(*history, query.period);
   if (!period) return period.error();
   sink.begin();
-  const PaymentSearch search{query.id, account};
+  const service::PaymentSearch search{query.id, account};
   return search.read(*history, period->period, [&](const LogRecord& record) {
     return std::ranges::all_of(api::payments_of(record), [&](const PaymentInfo& payment) {
       if (!payment.executed && sink.note_refusal) sink.note_refusal(payment);
@@ -229,35 +233,36 @@ Result<void> LocalService::search_payments(const PaymentQuery& query, const Paym
   });
 }
 
-Result<void> LocalService::read_statement(const AccountId& id, const AskedPeriod& period,
-                                          const StatementSink& sink) {
+Result<void> LocalService::read_statement(const AccountId& id, const service::AskedPeriod& period,
+                                          const service::StatementSink& sink) {
   auto history = past::BookHistory::open(name_, directory_);
   if (!history) return history.error();
   const auto account = doubt_absence(history->book().find_account(id));
   if (!account) return account.error();
-  auto records = find_period(*history, period);
+  auto records = service::find_period(*history, period);
   if (!records) return records.error();
-  if (auto here = keep_within_ownership(*history, *account, period, records->period); !here)
+  if (auto here = service::keep_within_ownership(*history, *account, period, records->period);
+      !here)
     return here;
-  const auto opening = read_opening(*history, *account, records->period);
+  const auto opening = service::read_opening(*history, *account, records->period);
   if (!opening) return opening.error();
   sink.begin(*opening, !period.from_ms && records->period.after != 0);
   const auto read = history->read_movements(*opening, records->period, sink.add);
-  return read ? read : explain_past(*history, read.error());
+  return read ? read : service::explain_past(*history, read.error());
 }
 
 Result<std::vector<HistoryLine>> LocalService::read_history(Account account, Position from,
                                                             uint32_t count_max) {
-  auto history = read_account_history(book_, account, from, count_max);
+  auto history = service::read_account_history(book_, account, from, count_max);
   if (!history) return history.error();
-  if (!history->gaps.empty()) notify_user("warning: " + describe_omissions(*history));
+  if (!history->gaps.empty()) notify_user("warning: " + service::describe_omissions(*history));
   return std::move(history->lines);
 }
 
 Result<void> LocalService::check_answered() const { return failure_; }
 
 Error LocalService::explain_unwritable(const Error& error) const {
-  return asked_to_write(book_, error);
+  return service::asked_to_write(book_, error);
 }
 
 Session& LocalService::session() {
@@ -311,4 +316,4 @@ Result<void> LocalService::write_file_blocks(book::FileBlockKey first, std::stri
   return {};
 }
 
-}  // namespace casbook::service
+}  // namespace casbook::client

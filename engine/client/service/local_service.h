@@ -6,53 +6,57 @@
 
 #include "service/ledger_service.h"
 
-namespace casbook::service {
+namespace casbook::client {
 
-class LocalService final : public LedgerService {
+class LocalService final : public service::LedgerService {
  public:
   // Fails as Book::observe() does, or as open_writer() for Access::write.
   static Result<std::shared_ptr<LocalService>> open(const std::string& name,
-                                                    const std::string& directory, Access access,
-                                                    const LevelOptions& level = {});
+                                                    const std::string& directory,
+                                                    service::Access access,
+                                                    const service::LevelOptions& level = {});
 
   const Book* local() const override;
-  Names names() override;
+  service::Names names() override;
   std::vector<LedgerInfo> ledgers() override;
   Result<LedgerInfo> find_ledger(std::string_view name) override;
   Result<Account> find_account(const AccountId& id) override;
   bool may_exist_unseen(const AccountId& id) override;
-  Result<AccountReading> read_account(const AccountId& id) override;
-  Result<BalanceReading> read_balance(const AccountId& id, const BalanceQuery& query) override;
-  Result<void> list_accounts(const AccountQuery& query, const AccountSink& sink) override;
+  Result<service::AccountReading> read_account(const AccountId& id) override;
+  Result<service::BalanceReading> read_balance(const AccountId& id,
+                                               const service::BalanceQuery& query) override;
+  Result<void> list_accounts(const service::AccountQuery& query,
+                             const service::AccountSink& sink) override;
   Result<HoldInfo> hold(const PaymentId& id) override;
   Result<std::vector<HoldInfo>> holds(std::optional<Account> account) override;
   Result<std::vector<LeaseInfo>> leases() override;
   Result<Settings> settings() override;
   api::Lookup<PaymentInfo> lookup(const PaymentId& id) override;
-  Result<std::vector<std::optional<StoredAnswer>>> find_answers(
+  Result<std::vector<std::optional<service::StoredAnswer>>> find_answers(
       std::span<const PaymentId> ids) override;
   Result<api::FoundPayment> find_payment(const api::PaymentSelector& selector) override;
-  Result<PaymentReport> report_payment(const api::PaymentSelector& selector) override;
-  std::unique_ptr<PaidHistory> open_paid_history() override;
-  std::unique_ptr<KnownIds> open_known_ids() override;
-  Result<AccountReading> recall_account(Account account) override;
-  Result<void> search_payments(const PaymentQuery& query, const PaymentSink& sink) override;
+  Result<service::PaymentReport> report_payment(const api::PaymentSelector& selector) override;
+  std::unique_ptr<service::PaidHistory> open_paid_history() override;
+  std::unique_ptr<service::KnownIds> open_known_ids() override;
+  Result<service::AccountReading> recall_account(Account account) override;
+  Result<void> search_payments(const service::PaymentQuery& query,
+                               const service::PaymentSink& sink) override;
   Result<std::vector<HistoryLine>> read_history(Account account, Position from,
                                                 uint32_t count_max) override;
-  Result<void> read_statement(const AccountId& id, const AskedPeriod& period,
-                              const StatementSink& sink) override;
+  Result<void> read_statement(const AccountId& id, const service::AskedPeriod& period,
+                              const service::StatementSink& sink) override;
   Result<void> check_answered() const override;
   Error explain_unwritable(const Error& error) const override;
-  Result<std::vector<Receipt>> submit(RequestStep requests, bool is_list) override;
+  Result<std::vector<Receipt>> submit(service::RequestStep requests, bool is_list) override;
   Result<bool> end_attempts(const PaymentId& id, const std::optional<AccountId>& payer) override;
-  PipelineRules begin_pipelines() override;
-  void submit_pipeline(std::span<const RequestStep> steps,
+  service::PipelineRules begin_pipelines() override;
+  void submit_pipeline(std::span<const service::RequestStep> steps,
                        std::vector<Result<Receipt>>& answers) override;
   Result<void> confirm(Position position, std::chrono::milliseconds timeout) override;
   Result<std::string> finish_level(Position position) override;
   std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
                                           const AccountOptions& options) override;
-  Result<void> change(const client::AnyRequest& request, const AccountReading* before) override;
+  Result<void> change(const AnyRequest& request, const service::AccountReading* before) override;
   Result<std::string> finish_changes() override;
   Result<std::vector<book::FileBlock>> read_file_blocks(book::FileBlockKey first,
                                                         size_t count_max) override;
@@ -61,24 +65,28 @@ class LocalService final : public LedgerService {
  private:
   class View;
 
-  LocalService(Book book, std::string name, std::string directory, const LevelOptions& level);
+  LocalService(Book book, std::string name, std::string directory,
+               const service::LevelOptions& level);
 
   Session& session();
   template <class Value>
   Result<Value> doubt_absence(Result<Value> read) const;
   api::PaymentSelector add_payer(api::PaymentSelector selector) const;
-  Result<void> send(RequestStep requests, bool is_list, Until until, std::span<Receipt> receipts);
-  Result<void> send_stamped(RequestStep requests, bool is_list, std::span<Receipt> receipts);
-  Result<Receipt> send_step(RequestStep step);
-  void forward_together(std::span<const RequestStep> steps, std::vector<Result<Receipt>>& answers);
-  Result<BookSnapshot> take_snapshot(const AccountQuery& query);
+  Result<void> send(service::RequestStep requests, bool is_list, Until until,
+                    std::span<Receipt> receipts);
+  Result<void> send_stamped(service::RequestStep requests, bool is_list,
+                            std::span<Receipt> receipts);
+  Result<Receipt> send_step(service::RequestStep step);
+  void forward_together(std::span<const service::RequestStep> steps,
+                        std::vector<Result<Receipt>>& answers);
+  Result<BookSnapshot> take_snapshot(const service::AccountQuery& query);
 
   Book book_;
   const std::string name_;
   const std::string directory_;
-  const LevelOptions level_;
-  PaymentFinder finder_{book_};
-  const LevelWait wait_{book_, name_, directory_, level_};
+  const service::LevelOptions level_;
+  service::PaymentFinder finder_{book_};
+  const service::LevelWait wait_{book_, name_, directory_, level_};
   std::optional<Session> session_;
   Result<void> failure_;
   std::deque<LedgerInfo> used_ledgers_;
@@ -95,7 +103,7 @@ class LocalService final : public LedgerService {
 // Returns the result of `attempt`, which is called again if another attempt has used the ID. Where
 // no attempt can be ended, as on a host that takes no writes, the refusal's code settles nothing.
 template <class Attempt>
-auto attempt_finally(LedgerService& book, const PaymentId& id,
+auto attempt_finally(service::LedgerService& book, const PaymentId& id,
                      const std::optional<AccountId>& payer, Attempt attempt)
     -> decltype(attempt()) {
   using enum Code;
@@ -112,4 +120,4 @@ auto attempt_finally(LedgerService& book, const PaymentId& id,
   return result;
 }
 
-}  // namespace casbook::service
+}  // namespace casbook::client

@@ -16,7 +16,7 @@ Result<std::shared_ptr<service::LedgerService>> open_book(const std::string& boo
   };
   return is_url(book)
              ? as_client(client::RemoteService::open(book, access, level))
-             : as_client(service::LocalService::open(book, common.directory, access, level));
+             : as_client(client::LocalService::open(book, common.directory, access, level));
 }
 
 }  // namespace casbook::cli

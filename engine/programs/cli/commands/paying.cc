@@ -253,8 +253,8 @@ Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,
   });
   for (const std::string& own : {arguments.id, arguments.related})
     name_payer(book, own, arguments.payer);
-  return service::attempt_finally(book, id, find_named_payer(arguments),
-                                  [&] { return complete_draft(form, draft); });
+  return client::attempt_finally(book, id, find_named_payer(arguments),
+                                 [&] { return complete_draft(form, draft); });
 }
 
 Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::string& level) {

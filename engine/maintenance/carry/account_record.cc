@@ -4,7 +4,7 @@
 #include "book/accounts/account_cells.h"
 #include "book/layout.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 namespace {
 
@@ -119,4 +119,4 @@ std::string describe_account(const AccountInfo& info) {
          " closed=" + (info.closed ? "yes" : "no");
 }
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

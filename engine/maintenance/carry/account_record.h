@@ -5,7 +5,7 @@
 
 #include "log/record.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 // Each returns the index of the cell too. Precondition: the record is of that kind.
 std::pair<uint32_t, LedgerInfo> read_opened_ledger(const log::Record& record,
@@ -37,4 +37,4 @@ std::optional<ChangedAccount> read_changed_account(const log::Record& record,
 
 std::string describe_account(const AccountInfo& info);
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

@@ -3,7 +3,7 @@
 #include "base/assert.h"
 #include "book/accounts/account_cells.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 void CarriedAccounts::learn(const log::Record& record, const arena::FixedHeader& layout) {
   if (record.kind == commit::Kind::open_ledger)
@@ -116,4 +116,4 @@ void CarriedAccounts::report_differences() {
   }
 }
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

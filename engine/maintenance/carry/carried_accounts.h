@@ -9,7 +9,7 @@
 
 #include "maintenance/carry/carry_target.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 class CarriedAccounts {
  public:
@@ -45,4 +45,4 @@ class CarriedAccounts {
   std::map<uint32_t, WantedState> wanted_;
 };
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

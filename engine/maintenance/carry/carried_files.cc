@@ -8,7 +8,7 @@
 #include "book/pay/file_blocks.h"
 #include "lease/leases.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 namespace {
 
@@ -135,4 +135,4 @@ bool CarriedFiles::is_doubtful(Position run) const {
          (run.lsn() <= target_.totals.fork_lsn && target_.later.may_have_recorded_files());
 }
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

@@ -13,7 +13,7 @@
 #include "book/file_block.h"
 #include "maintenance/carry/carry_target.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 class CarriedFiles {
  public:
@@ -58,4 +58,4 @@ class CarriedFiles {
   std::set<uint64_t> parted_series_;
 };
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

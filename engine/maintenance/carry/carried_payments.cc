@@ -11,7 +11,7 @@
 #include "book/pay/compound.h"
 #include "book/posting_sums.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 namespace {
 
 // Records refusals under their IDs without judging the requests.
@@ -300,4 +300,4 @@ Result<void> CarriedPayments::carry(const log::Record& record) {
   return payments.front().executed ? send(*requests, payments) : refuse_again(*requests, payments);
 }
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

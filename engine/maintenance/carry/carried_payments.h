@@ -6,7 +6,7 @@
 #include "maintenance/carry/carried_accounts.h"
 #include "maintenance/carry/carried_files.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 class CarriedPayments {
  public:
@@ -46,4 +46,4 @@ class CarriedPayments {
   std::set<std::string> needless_retries_;
 };
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

@@ -12,7 +12,7 @@
 #include "maintenance/carry/carried_files.h"
 #include "maintenance/carry/carried_payments.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 namespace {
 
@@ -218,4 +218,4 @@ Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_
   return target.totals;
 }
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

@@ -12,7 +12,7 @@
 
 #include "backup/restore_source.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 // Something that the book answers differently than the abandoned history did.
 struct ChangedAnswer {
@@ -40,4 +40,4 @@ struct CarryTotals {
 Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_lsn, Book& book,
                                const ReportChange& report);
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

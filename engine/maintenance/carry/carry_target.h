@@ -10,7 +10,7 @@
 #include "maintenance/carry/carry_over.h"
 #include "maintenance/carry/work_since_fork.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 constexpr std::chrono::milliseconds kCarryTimeout = std::chrono::minutes(1);
 // The run waits for the disk once, at its end.
@@ -46,4 +46,4 @@ struct CarryTarget {
   }
 };
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

@@ -6,7 +6,7 @@
 #include "book/ids/retry_id.h"
 #include "book/pay/file_blocks.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 namespace {
 
@@ -86,4 +86,4 @@ bool WorkSinceFork::take_change(uint32_t account, const ChangedAccount& change) 
   return true;
 }
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

@@ -10,7 +10,7 @@
 #include "history/timeline.h"
 #include "maintenance/carry/account_record.h"
 
-namespace casbook::daemon {
+namespace casbook::carry {
 
 class WorkSinceFork {
  public:
@@ -40,4 +40,4 @@ class WorkSinceFork {
   std::multiset<std::pair<uint32_t, std::string>> changes_;
 };
 
-}  // namespace casbook::daemon
+}  // namespace casbook::carry

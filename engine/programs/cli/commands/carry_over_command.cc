@@ -35,7 +35,7 @@ ExitCode run_carry_over(const CarryOverArguments& arguments, const Common& commo
   if (!source) return refuse(common, source.error());
   Table changes({{"position"}, {"kind"}, {"subject"}, {"before"}, {"now"}}, common.json);
   bool has_changes = false;
-  const auto list = [&](const daemon::ChangedAnswer& change) {
+  const auto list = [&](const carry::ChangedAnswer& change) {
     has_changes = true;
     const bool has_position = change.position != Position{};
     changes.add({{"position", has_position ? Json(std::to_string(change.position.value)) : Json()},
@@ -44,7 +44,7 @@ ExitCode run_carry_over(const CarryOverArguments& arguments, const Common& commo
                  {"before", change.before},
                  {"now", change.now}});
   };
-  const auto totals = daemon::carry_over(**source, Position{arguments.from}.lsn(), *book, list);
+  const auto totals = carry::carry_over(**source, Position{arguments.from}.lsn(), *book, list);
   if (has_changes) changes.finish();
   if (!totals) return refuse(common, totals.error());
   print_object({{"fork_lsn", totals->fork_lsn},

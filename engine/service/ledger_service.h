@@ -51,7 +51,7 @@ struct AccountSink {
 
 struct StatementSink {
   std::function<void(const AccountBalance& opening, bool is_behind_gap)> begin;
-  std::function<bool(const past::Movement&)> add;
+  std::function<bool(const history::Movement&)> add;
 };
 
 struct PaymentQuery {

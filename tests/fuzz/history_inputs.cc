@@ -104,26 +104,27 @@ TEST_F(HistoryInputs, AnyManifestIsRestoredOrRefused) {
 }
 
 TEST_F(HistoryInputs, AnyDirectoryOfFramesGivesTheWantedRecordsOrAnError) {
-  const auto archive = journal::DirectoryStorage::at(past::archive_path(backup_));
-  const past::ArchiveHeader header =
-      std::ranges::max(must(past::list_archive(archive)), {}, &past::ArchiveHeader::file_bytes);
+  const auto archive = journal::DirectoryStorage::at(history::archive_path(backup_));
+  const history::ArchiveHeader header = std::ranges::max(must(history::list_archive(archive)), {},
+                                                         &history::ArchiveHeader::file_bytes);
   const Words whole = load_words(archive.describe() + "/" + header.name());
   ASSERT_GT(whole[journal::kBlockBytes / 8 + 1], 1u) << "a reader must be able to skip a frame";
   repeat(1000, [&] {
     Words words = whole;
     const std::span section = std::span(words).subspan(journal::kBlockBytes / 8);
     spoil(section.subspan(2, 3 * section[1]));
-    past::FrameDirectory directory;
+    history::FrameDirectory directory;
     std::memcpy(&directory, section.data(), sizeof directory);
     section[0] = directory.sum(header.first.lsn());
     const auto bytes = std::as_bytes(std::span(words));
     test::FaultyStorage disk(1);
     disk.put(header.name(), std::vector(bytes.begin(), bytes.end()));
     uint64_t next = header.first.lsn() + random_() % header.records().count();
-    const auto read = past::read_archive_file(disk, header, {next, UINT64_MAX}, [&](auto record) {
-      EXPECT_EQ(past::position_in(record).lsn(), next++);
-      return true;
-    });
+    const auto read =
+        history::read_archive_file(disk, header, {next, UINT64_MAX}, [&](auto record) {
+          EXPECT_EQ(history::position_in(record).lsn(), next++);
+          return true;
+        });
     EXPECT_EQ(code_of(read), next > header.last.lsn() ? kDone : Code::damaged);
     return static_cast<bool>(read);
   });
@@ -131,8 +132,8 @@ TEST_F(HistoryInputs, AnyDirectoryOfFramesGivesTheWantedRecordsOrAnError) {
 
 TEST_F(HistoryInputs, AnyCallToTheCatalogLeavesItsAnswersUnchanged) {
   const auto core = must(api::open_core(place_.shm, "b", arena::Access::read_only));
-  const auto catalog = std::make_shared<past::Catalog>(core);
-  must(past::update_index(catalog, {.new_records_min = 1}));
+  const auto catalog = std::make_shared<history::Catalog>(core);
+  must(history::update_index(catalog, {.new_records_min = 1}));
   const uint64_t incarnation = log::current_incarnation(core->store);
   const Words calls[] = {{1, incarnation},
                          {2, incarnation, 2, 5, 9, 300, 310},
@@ -140,14 +141,14 @@ TEST_F(HistoryInputs, AnyCallToTheCatalogLeavesItsAnswersUnchanged) {
                          {4, incarnation, 5, 300}};
   repeat(2000, [&] {
     const Words& sound = calls[random_() % std::size(calls)];
-    const Words expected = must(past::answer_catalog_call(*catalog, sound));
+    const Words expected = must(history::answer_catalog_call(*catalog, sound));
     Words call = sound;
     for (uint64_t changes = 1 + random_() % 2; changes > 0; --changes) spoil(call);
     if (random_() % 4 == 0) call.resize(random_() % 12);
-    const auto reply = past::answer_catalog_call(*catalog, call);
+    const auto reply = history::answer_catalog_call(*catalog, call);
     EXPECT_THAT(code_of(reply),
                 testing::AnyOf(kDone, Code::bad_argument, Code::book_moved, Code::past_missing));
-    EXPECT_EQ(must(past::answer_catalog_call(*catalog, sound)), expected);
+    EXPECT_EQ(must(history::answer_catalog_call(*catalog, sound)), expected);
     return static_cast<bool>(reply);
   });
 }

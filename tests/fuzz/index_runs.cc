@@ -18,17 +18,17 @@ namespace {
 
 using namespace test_support;
 
-constexpr past::Range kRecords{101, 1600};
+constexpr history::Range kRecords{101, 1600};
 
 void spoil(std::vector<std::byte>& bytes, std::mt19937_64& random) {
-  std::vector<past::RunBlock> blocks(bytes.size() / sizeof(past::RunBlock));
+  std::vector<history::RunBlock> blocks(bytes.size() / sizeof(history::RunBlock));
   for (uint64_t changes = 1 + random() % 3; changes > 0; --changes) {
     const size_t inside =
-        random() % (random() % 2 ? sizeof(past::IndexRunHeader) : journal::kBlockBytes);
+        random() % (random() % 2 ? sizeof(history::IndexRunHeader) : journal::kBlockBytes);
     bytes[random() % blocks.size() * journal::kBlockBytes + inside] =
         static_cast<std::byte>(random());
   }
-  past::IndexRunHeader header;
+  history::IndexRunHeader header;
   std::memcpy(&header, bytes.data(), sizeof header);
   header.checksum = header.sum();
   std::memcpy(blocks.data(), bytes.data(), bytes.size());
@@ -38,19 +38,19 @@ void spoil(std::vector<std::byte>& bytes, std::mt19937_64& random) {
 }
 
 // Returns whether the run could be merged.
-bool search_and_merge(const past::RunFile& run) {
-  for (const past::IndexKey key : {0u, 7u, 50u}) {
+bool search_and_merge(const history::RunFile& run) {
+  for (const history::IndexKey key : {0u, 7u, 50u}) {
     const auto found = run.find(key, {0, UINT64_MAX}, SIZE_MAX);
     for (const uint64_t lsn : found ? *found : std::vector<uint64_t>{})
       EXPECT_TRUE(kRecords.has(lsn));
   }
   test::FaultyStorage other(1);
-  const past::IndexRunHeader header{.records = kRecords};
-  past::RunWriter writer(other, header);
-  const auto merged = past::merge_runs({&run, 1}, writer, [] { return false; });
-  EXPECT_EQ(
-      merged ? code_of(must(past::RunFile::open(other, header.name())).verify()) : code_of(merged),
-      merged ? kDone : Code::damaged);
+  const history::IndexRunHeader header{.records = kRecords};
+  history::RunWriter writer(other, header);
+  const auto merged = history::merge_runs({&run, 1}, writer, [] { return false; });
+  EXPECT_EQ(merged ? code_of(must(history::RunFile::open(other, header.name())).verify())
+                   : code_of(merged),
+            merged ? kDone : Code::damaged);
   return static_cast<bool>(merged);
 }
 
@@ -68,7 +68,7 @@ TEST(IndexRuns, WithAnyBytesAreReadOrRefused) {
     std::vector<std::byte> bytes = whole;
     spoil(bytes, random);
     disk.put(name, bytes);
-    const auto run = past::RunFile::open(disk, name);
+    const auto run = history::RunFile::open(disk, name);
     ++(run && search_and_merge(*run) ? merged : refused);
     ASSERT_FALSE(HasFailure()) << "CASBOOK_SEED=" << seed;
   }

@@ -58,7 +58,7 @@ TEST(JournalPass, LetsACheckpointArchiveWithoutReadingIndexedRecordsAgain) {
     Site site(directory, make_quiet_site(1));
     Host& host = site.any_host();
     send_and_index(site, 600);
-    const std::string archive = past::archive_path(host.journal());
+    const std::string archive = history::archive_path(host.journal());
     require(count_files(archive, "pending.") != 0, "the indexer has not fed the archive");
     require(count_files(archive, "records-") == 0, "the archive is ahead of the checkpoints");
     flip_in_first_segment(host, 8 * (5 * journal::kBlockBytes + 20));
@@ -76,7 +76,7 @@ TEST(JournalPass, ThatLosesItsFilesOrItsDaemonLeavesNoGapAndNoFile) {
       Site site(directory, make_quiet_site(1));
       Host& host = site.any_host();
       send_and_index(site, 600);
-      const std::string archive = past::archive_path(host.journal());
+      const std::string archive = history::archive_path(host.journal());
       if (is_killed)
         host.kill_processes();
       else
@@ -98,7 +98,7 @@ TEST(JournalPass, ThatIsFarBehindUsesSeveralThreadsAndIsTheSameForTheSameSeed) {
   const auto scene = [](const std::string& directory) {
     constexpr uint64_t kRequests = 3000;
     base::tuning.file_size_divisor = 256;
-    static_assert(past::JournalPass::kParallelRecordsMin / 256 < kRequests);
+    static_assert(history::JournalPass::kParallelRecordsMin / 256 < kRequests);
     Site site(directory, make_quiet_site(1));
     scheduler().pause("indexer");
     site.send_requests(kRequests);
@@ -230,7 +230,7 @@ TEST(IndexMerge, OfLargeRunsKeepsNoNewRecordWaiting) {
   const Outcome outcome = simulate(1, [](const std::string& directory) {
     base::tuning.file_size_divisor = 16'384;  // A run of 64 records is large.
     Site site(directory, make_quiet_site(1));
-    const std::string index = past::index_path(site.any_host().journal());
+    const std::string index = history::index_path(site.any_host().journal());
     scheduler().pause("index-merger");
     const auto send = [&](uint64_t requests) {
       site.send_requests(requests);

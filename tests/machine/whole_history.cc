@@ -189,7 +189,8 @@ TEST(WholeHistory, IsNotAwaitedWithoutAnArchiveOrIfNoMemberHasIt) {
   for (const bool has_archive : {false, true}) {
     const Outcome outcome = simulate_gap(has_archive, [&](Host& host, client::Client& shop) {
       auto journal = must(journal::DirectoryStorage::open(host.journal()), "the journal");
-      if (has_archive) must(past::write_absent_records(*journal, {{1, 1 << 20}}), "absent records");
+      if (has_archive)
+        must(history::write_absent_records(*journal, {{1, 1 << 20}}), "absent records");
       const auto page = shop.call(client::ReadStatement{"shop"});
       ASSERT_FALSE(page);
       EXPECT_EQ(page.error().code, Code::past_missing);

@@ -29,19 +29,19 @@ class DatedLog {
   uint64_t last_lsn() const { return dates_.size(); }
 
   // The search begins with summaries of `file_records` records each, as archive files have them.
-  past::Cut find_cut(int64_t time_ms, uint64_t file_records = 64) const {
-    std::vector<past::DateSpan> spans;
+  history::Cut find_cut(int64_t time_ms, uint64_t file_records = 64) const {
+    std::vector<history::DateSpan> spans;
     for (uint64_t lsn = 1; lsn <= last_lsn(); ++lsn) {
       if ((lsn - 1) % file_records == 0) spans.emplace_back();
       spans.back().dates.add(lsn, dates_[lsn - 1]);
     }
-    const auto split = [&](const past::DateSpan& span, std::vector<past::DateSpan>& parts) {
-      past::EvenSpans even({&time_ms, 1}, parts);
+    const auto split = [&](const history::DateSpan& span, std::vector<history::DateSpan>& parts) {
+      history::EvenSpans even({&time_ms, 1}, parts);
       for (uint64_t lsn = span.dates.first_lsn; lsn <= span.dates.last_lsn; ++lsn)
         even.add(lsn, dates_[lsn - 1]);
       return Result<void>();
     };
-    return *past::find_cut_among(spans, time_ms, split);
+    return *history::find_cut_among(spans, time_ms, split);
   }
 
  private:
@@ -141,14 +141,14 @@ TEST(Calendar, ACutBeforeAWronglyDatedRecordIsDoubtful) {
 }
 
 TEST(Calendar, ReportsDamageAroundOneTimeAfterItHasPassedOverItForAnother) {
-  std::vector<past::DateSpan> spans(1);
+  std::vector<history::DateSpan> spans(1);
   spans[0].dates.add(1, kStartMs);
   spans[0].dates.add(2, kStartMs + kHourMs);
   const auto split = [](const auto&, auto&) { return Result<void>(Code::damaged); };
-  const auto end = past::find_cut_among(spans, kStartMs + kDayMs, split);
+  const auto end = history::find_cut_among(spans, kStartMs + kDayMs, split);
   ASSERT_TRUE(end);
   EXPECT_EQ(end->lsn, 2u);
-  const auto begin = past::find_cut_among(spans, kStartMs + kMinuteMs, split);
+  const auto begin = history::find_cut_among(spans, kStartMs + kMinuteMs, split);
   ASSERT_FALSE(begin);
   EXPECT_EQ(begin.error().code, Code::damaged);
 }

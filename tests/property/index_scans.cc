@@ -58,24 +58,24 @@ struct Statement {
 
 class IndexScans : public testing::Test {
  protected:
-  past::BookHistory open_history() const {
-    auto timeline = std::make_unique<past::Timeline>(std::make_shared<past::Catalog>(core_));
+  history::BookHistory open_history() const {
+    auto timeline = std::make_unique<history::Timeline>(std::make_shared<history::Catalog>(core_));
     must(timeline->open());
     return {journal_.book().attach(), std::move(timeline)};
   }
 
-  past::JournalPass make_pass(uint64_t parallel_records_min) const {
+  history::JournalPass make_pass(uint64_t parallel_records_min) const {
     return {core_->store, journal_.storage(), RandomJournal::kJournalId,
             [this] { return journal_.records().size() + 1; }, parallel_records_min};
   }
 
   // Returns the bytes of the runs by their names. Five of them are written, and four are merged.
-  std::map<std::string, std::string> index_anew(past::JournalPass* pass) const {
-    const std::string directory = past::index_path(journal_.storage().describe());
+  std::map<std::string, std::string> index_anew(history::JournalPass* pass) const {
+    const std::string directory = history::index_path(journal_.storage().describe());
     fs::remove_all(directory);
     const uint64_t count = journal_.records().size();
-    EXPECT_EQ(must(past::update_index(
-                  std::make_shared<past::Catalog>(core_),
+    EXPECT_EQ(must(history::update_index(
+                  std::make_shared<history::Catalog>(core_),
                   {.new_records_min = 1, .new_records_max = count / 5 + 1, .pass = pass})),
               count);
     std::map<std::string, std::string> runs;
@@ -84,7 +84,7 @@ class IndexScans : public testing::Test {
     return runs;
   }
 
-  static Statement read_statement(past::BookHistory& history, Account account) {
+  static Statement read_statement(history::BookHistory& history, Account account) {
     Statement statement;
     must(history.read_records_of(account, history.unbroken(), [&](const LogRecord& record) {
       if (has_posting(record, account)) statement.postings.push_back(record.position.lsn());
@@ -95,8 +95,8 @@ class IndexScans : public testing::Test {
           statement.movements.push_back(movement.record.position.lsn());
           return true;
         }));
-    const past::PageRequest page{account, {1, history.end().lsn()}, true, 500, never_stops};
-    statement.newest_page = must(past::read_account_page(history.timeline(), page)).records;
+    const history::PageRequest page{account, {1, history.end().lsn()}, true, 500, never_stops};
+    statement.newest_page = must(history::read_account_page(history.timeline(), page)).records;
     return statement;
   }
 
@@ -108,7 +108,7 @@ TEST_F(IndexScans, CoverEveryKindOfPayment) {
   std::map<PaymentKind, int> executed;
   int lists = 0;
   int refusals = 0;
-  past::BookHistory unindexed = open_history();
+  history::BookHistory unindexed = open_history();
   must(unindexed.read_records(unindexed.unbroken(), [&](const LogRecord& record) {
     lists += !record.linked.empty();
     for (const PaymentInfo& payment : list_payments(record))
@@ -126,7 +126,7 @@ TEST_F(IndexScans, CoverEveryKindOfPayment) {
 
 TEST_F(IndexScans, GiveTheSameStatements) {
   std::vector<Statement> scanned;
-  past::BookHistory unindexed = open_history();
+  history::BookHistory unindexed = open_history();
   size_t idle_postings = 0;
   for (const Account account : journal_.accounts()) {
     const Statement& statement = scanned.emplace_back(read_statement(unindexed, account));
@@ -134,11 +134,11 @@ TEST_F(IndexScans, GiveTheSameStatements) {
       idle_postings += !std::ranges::binary_search(statement.movements, lsn);
   }
   EXPECT_GT(idle_postings, 500u) << "postings that write no balance";
-  past::JournalPass pass = make_pass(kNeverParallel);
-  for (past::JournalPass* const source : {&pass, static_cast<past::JournalPass*>(nullptr)}) {
+  history::JournalPass pass = make_pass(kNeverParallel);
+  for (history::JournalPass* const source : {&pass, static_cast<history::JournalPass*>(nullptr)}) {
     index_anew(source);
-    past::BookHistory indexed = open_history();
-    for (const past::IndexPart& part : past::Index(indexed.timeline()).list_parts())
+    history::BookHistory indexed = open_history();
+    for (const history::IndexPart& part : history::Index(indexed.timeline()).list_parts())
       ASSERT_TRUE(part.is_indexed);
     for (size_t i = 0; i < scanned.size(); ++i)
       EXPECT_TRUE(read_statement(indexed, journal_.accounts()[i]) == scanned[i])
@@ -147,43 +147,43 @@ TEST_F(IndexScans, GiveTheSameStatements) {
 }
 
 // A daemon whose replies about its index are malformed.
-class GarbledSource final : public past::Source {
+class GarbledSource final : public history::Source {
  public:
-  GarbledSource(std::shared_ptr<const past::Source> sound, std::function<void(Lsns&)> garble)
+  GarbledSource(std::shared_ptr<const history::Source> sound, std::function<void(Lsns&)> garble)
       : sound_(std::move(sound)), garble_(std::move(garble)) {}
 
-  const past::Contents& contents() const override { return sound_->contents(); }
-  Result<void> read(past::Selection& wanted, const LayoutSink& begin,
-                    const past::WordSink& sink) const override {
+  const history::Contents& contents() const override { return sound_->contents(); }
+  Result<void> read(history::Selection& wanted, const LayoutSink& begin,
+                    const history::WordSink& sink) const override {
     return sound_->read(wanted, begin, sink);
   }
-  Result<Lsns> find(const past::IndexQuery& query) const override {
+  Result<Lsns> find(const history::IndexQuery& query) const override {
     Lsns lsns = must(sound_->find(query));
     garble_(lsns);
     return lsns;
   }
-  Result<std::vector<past::Dates>> read_chunks(past::Range records) const override {
+  Result<std::vector<history::Dates>> read_chunks(history::Range records) const override {
     return sound_->read_chunks(records);
   }
 
  private:
-  const std::shared_ptr<const past::Source> sound_;
+  const std::shared_ptr<const history::Source> sound_;
   const std::function<void(Lsns&)> garble_;
 };
 
 TEST_F(IndexScans, GiveTheSameStatementIfTheIndexAnswersOutOfOrderOrOutOfRange) {
   index_anew(nullptr);
-  past::BookHistory indexed = open_history();
+  history::BookHistory indexed = open_history();
   const Account account = journal_.accounts()[0];
   const Statement expected = read_statement(indexed, account);
   ASSERT_GT(expected.movements.size(), 1u);
-  const auto listing = must(past::Catalog(core_).list());
+  const auto listing = must(history::Catalog(core_).list());
   const std::function<void(Lsns&)> garblings[] = {[](Lsns& lsns) { std::ranges::reverse(lsns); },
                                                   [](Lsns& lsns) { lsns = {UINT64_MAX}; }};
   for (const auto& garble : garblings) {
     const auto source = std::make_shared<GarbledSource>(listing, garble);
-    past::BookHistory garbled(journal_.book().attach(),
-                              std::make_unique<past::Timeline>(core_, source));
+    history::BookHistory garbled(journal_.book().attach(),
+                                 std::make_unique<history::Timeline>(core_, source));
     EXPECT_TRUE(read_statement(garbled, account) == expected);
   }
 }
@@ -193,16 +193,16 @@ TEST_F(IndexScans, FindTheSameRecordsOfAnId) {
   for (size_t i = 0; i < journal_.ids().size(); i += journal_.ids().size() / 150)
     ids.push_back(journal_.ids()[i]);
   std::vector<Lsns> scanned(ids.size());
-  past::BookHistory unindexed = open_history();
+  history::BookHistory unindexed = open_history();
   must(unindexed.read_records(unindexed.unbroken(), [&](const LogRecord& record) {
     for (size_t i = 0; i < ids.size(); ++i)
       if (names_id(record, ids[i])) scanned[i].push_back(record.position.lsn());
     return true;
   }));
   EXPECT_GT(std::ranges::count_if(scanned, [](const Lsns& lsns) { return lsns.size() > 1; }), 10);
-  past::JournalPass pass = make_pass(kNeverParallel);
+  history::JournalPass pass = make_pass(kNeverParallel);
   index_anew(&pass);
-  past::BookHistory indexed = open_history();
+  history::BookHistory indexed = open_history();
   for (size_t i = 0; i < ids.size(); ++i) {
     Lsns found;
     must(indexed.read_records_of(ids[i], indexed.unbroken(), [&](const LogRecord& record) {
@@ -222,22 +222,23 @@ TEST_F(IndexScans, APassGivesTheRunsTheSumAndTheArchiveOfExpandedRecords) {
     expected_sum.add_record(record);
     expected_bytes += std::span(record).size_bytes();
   }
-  auto archive = journal::DirectoryStorage::at(past::archive_path(journal_.storage().describe()));
-  const journal::PrefixedStorage pending(archive, past::kPendingPrefix);
+  auto archive =
+      journal::DirectoryStorage::at(history::archive_path(journal_.storage().describe()));
+  const journal::PrefixedStorage pending(archive, history::kPendingPrefix);
   for (const uint64_t parallel_records_min : {kNeverParallel, kAlwaysParallel}) {
-    past::JournalPass pass = make_pass(parallel_records_min);
+    history::JournalPass pass = make_pass(parallel_records_min);
     // A checkpoint takes the pass ahead of the index.
     const auto early =
-        pass.cut(pass.pause(), past::position_in(records[records.size() / 2]), never_stops);
+        pass.cut(pass.pause(), history::position_in(records[records.size() / 2]), never_stops);
     EXPECT_TRUE(index_anew(&pass) == expected_runs);
-    const auto late = pass.cut(pass.pause(), past::position_in(records.back()), never_stops);
+    const auto late = pass.cut(pass.pause(), history::position_in(records.back()), never_stops);
     ASSERT_TRUE(early.sum && late.sum);
     EXPECT_EQ(early.sum->value + late.sum->value, expected_sum.value());
     std::vector<std::vector<uint64_t>> archived;
     uint64_t bytes = 0;
-    for (const past::ArchiveHeader& file : late.files) {
+    for (const history::ArchiveHeader& file : late.files) {
       bytes += file.record_bytes;
-      must(past::read_archive_file(pending, file, file.records(), [&](auto words) {
+      must(history::read_archive_file(pending, file, file.records(), [&](auto words) {
         archived.emplace_back(words.begin(), words.end());
         return true;
       }));
@@ -248,13 +249,13 @@ TEST_F(IndexScans, APassGivesTheRunsTheSumAndTheArchiveOfExpandedRecords) {
 }
 
 TEST_F(IndexScans, APassThatIsStoppedVisitsNothingMoreAndGoesOnLater) {
-  const past::Range all{1, journal_.records().size()};
+  const history::Range all{1, journal_.records().size()};
   journal::ValueSum expected_sum(commit::kFirstLsn);
   for (const std::vector<uint64_t>& record : journal_.records()) expected_sum.add_record(record);
   for (const uint64_t parallel_records_min : {kNeverParallel, kAlwaysParallel}) {
-    past::JournalPass pass = make_pass(parallel_records_min);
-    std::vector<past::Range> parts;
-    const auto take_two = [&](const past::RunPart& part) {
+    history::JournalPass pass = make_pass(parallel_records_min);
+    std::vector<history::Range> parts;
+    const auto take_two = [&](const history::RunPart& part) {
       parts.push_back(part.records());
       return parts.size() < 2;
     };
@@ -263,7 +264,7 @@ TEST_F(IndexScans, APassThatIsStoppedVisitsNothingMoreAndGoesOnLater) {
     EXPECT_EQ(parts[1].first, parts[0].last + 1);
     EXPECT_LT(parts[1].last, all.last);
     const auto yield =
-        pass.cut(pass.pause(), past::position_in(journal_.records().back()), never_stops);
+        pass.cut(pass.pause(), history::position_in(journal_.records().back()), never_stops);
     ASSERT_TRUE(yield.sum);
     EXPECT_EQ(yield.sum->value, expected_sum.value());
   }

@@ -88,13 +88,14 @@ RC_GTEST_PROP(RunMerges, KeepIdRunsFewThroughRestoresAndBacklogs, ()) {
 }
 
 RC_GTEST_PROP(RunMerges, KeepIndexRunsFew, ()) {
-  std::vector<past::Range> runs;
+  std::vector<history::Range> runs;
   uint64_t end = 0;
   uint64_t rewritten = 0;
   for (const uint64_t size : draw_sizes()) {
     runs.push_back({end + 1, end + 1 + size});
     end = runs.back().last;
-    for (auto choice = past::choose_merge(runs); choice.count; choice = past::choose_merge(runs)) {
+    for (auto choice = history::choose_merge(runs); choice.count;
+         choice = history::choose_merge(runs)) {
       const auto first = runs.begin() + static_cast<ptrdiff_t>(choice.first);
       first->last = runs[choice.first + choice.count - 1].last;
       rewritten += first->count();

@@ -213,7 +213,7 @@ Result<service::PaymentReport> LocalService::report_payment(const api::PaymentSe
 
 Result<void> LocalService::search_payments(const service::PaymentQuery& query,
                                            const service::PaymentSink& sink) {
-  auto history = past::BookHistory::open(name_, directory_);
+  auto history = history::BookHistory::open(name_, directory_);
   if (!history) return history.error();
   std::optional<Account> account;
   if (query.account) {
@@ -235,7 +235,7 @@ Result<void> LocalService::search_payments(const service::PaymentQuery& query,
 
 Result<void> LocalService::read_statement(const AccountId& id, const service::AskedPeriod& period,
                                           const service::StatementSink& sink) {
-  auto history = past::BookHistory::open(name_, directory_);
+  auto history = history::BookHistory::open(name_, directory_);
   if (!history) return history.error();
   const auto account = doubt_absence(history->book().find_account(id));
   if (!account) return account.error();

@@ -54,11 +54,11 @@ service::PaymentReport read_payment_report(const ReplyPart& reply, AccountDirect
   return report;
 }
 
-past::Movement read_movement(const ReplyPart& reply, const service::AccountReading& account,
-                             AccountDirectory& directory) {
+history::Movement read_movement(const ReplyPart& reply, const service::AccountReading& account,
+                                AccountDirectory& directory) {
   const uint32_t scale = account.info.scale;
-  past::Movement movement{.after = {account.info.account, reply["available"].amount(scale),
-                                    reply["held"].amount(scale)}};
+  history::Movement movement{.after = {account.info.account, reply["available"].amount(scale),
+                                       reply["held"].amount(scale)}};
   LogRecord& record = movement.record;
   record.position = reply["position"].position();
   record.time_ms = reply["time_ms"].time_ms();
@@ -216,7 +216,7 @@ Result<void> RemoteService::read_statement(const AccountId& id, const service::A
   if (!account) return account.error();
   struct Page {
     AccountBalance opening;
-    std::vector<past::Movement> movements{};
+    std::vector<history::Movement> movements{};
   };
   const auto read = [&](const ReplyPart& reply) {
     const uint32_t scale = account->info.scale;

@@ -17,7 +17,7 @@ namespace casbook::carry {
 namespace {
 
 // Returns the last record that the book shares with the source.
-Result<uint64_t> find_common_lsn(const backup::RestoreSource& from, past::Timeline& timeline) {
+Result<uint64_t> find_common_lsn(const backup::RestoreSource& from, history::Timeline& timeline) {
   const backup::ReadMark own = [&](uint64_t lsn) {
     std::optional<backup::RecordMark> mark;
     const auto take = [&](const log::Record& record, const auto&) {
@@ -26,7 +26,8 @@ Result<uint64_t> find_common_lsn(const backup::RestoreSource& from, past::Timeli
       mark = backup::mark_record(encoded.span());
       return true;
     };
-    if (timeline.has({lsn, lsn})) (void)!timeline.read_unmoved(past::Selection({lsn, lsn}), take);
+    if (timeline.has({lsn, lsn}))
+      (void)!timeline.read_unmoved(history::Selection({lsn, lsn}), take);
     return mark;
   };
   const uint64_t lsn =
@@ -57,7 +58,7 @@ class CarryOver {
       if (!carried_) return carried_;
       if (cursor.rest.is_empty()) break;
       const uint64_t next = from_.find_record_after(cursor.rest.first).value_or(UINT64_MAX);
-      const past::Range lost = past::intersect(cursor.rest, {0, next - 1});
+      const history::Range lost = history::intersect(cursor.rest, {0, next - 1});
       files_.note_gap(lost.last);
       if (auto omitted = omit(lost.last); !omitted) return omitted;
       if (lost.last >= from_lsn_)
@@ -113,7 +114,7 @@ class CarryOver {
       case RecordKind::hold_change:
       case RecordKind::linked_payments:
       case RecordKind::linked_refusal:
-        if (layout.checksum != own.checksum) past::move_changes(*record_, layout, own);
+        if (layout.checksum != own.checksum) history::move_changes(*record_, layout, own);
         return payments_.carry(*record_);
       case RecordKind::file_record:
         return files_.carry(*record_);
@@ -198,7 +199,7 @@ Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_
   // The timeline shows only what is durable.
   if (auto safe = book.wait(book.position(), book.best_level(), kCarryTimeout); !safe)
     return safe.error();
-  past::Timeline timeline(core);
+  history::Timeline timeline(core);
   if (auto opened = timeline.open(); !opened) return opened.error();
   const auto fork_lsn = find_common_lsn(from, timeline);
   if (!fork_lsn) return fork_lsn.error();

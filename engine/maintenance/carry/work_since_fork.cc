@@ -25,10 +25,10 @@ uint64_t find_row_key(const PaymentId& id) {
 
 }  // namespace
 
-Result<WorkSinceFork> WorkSinceFork::read(past::Timeline& timeline, uint64_t fork_lsn) {
+Result<WorkSinceFork> WorkSinceFork::read(history::Timeline& timeline, uint64_t fork_lsn) {
   WorkSinceFork work;
   const api::Core& core = timeline.core();
-  const past::Range later{fork_lsn + 1, timeline.end().lsn()};
+  const history::Range later{fork_lsn + 1, timeline.end().lsn()};
   work.is_complete_ = later.is_empty() || timeline.has(later);
   const auto take = [&](const log::Record& record) {
     work.add(core.tables, record);
@@ -36,8 +36,8 @@ Result<WorkSinceFork> WorkSinceFork::read(past::Timeline& timeline, uint64_t for
       work.changes_.emplace(change->index, change->key());
     return true;
   };
-  for (const past::Range& run : std::vector(timeline.runs()))
-    if (const past::Range part = past::intersect(run, later); !part.is_empty())
+  for (const history::Range& run : std::vector(timeline.runs()))
+    if (const history::Range part = history::intersect(run, later); !part.is_empty())
       if (auto done = timeline.read(part, take); !done) return done.error();
   return work;
 }

@@ -15,7 +15,7 @@ namespace casbook::carry {
 class WorkSinceFork {
  public:
   // Errors: damaged, any disk error. Records that the host no longer has are no error.
-  static Result<WorkSinceFork> read(past::Timeline& timeline, uint64_t fork_lsn);
+  static Result<WorkSinceFork> read(history::Timeline& timeline, uint64_t fork_lsn);
 
   bool is_complete() const { return is_complete_; }
   bool may_have_recorded_files() const { return has_recorded_files_ || !is_complete_; }

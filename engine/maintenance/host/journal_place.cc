@@ -79,7 +79,7 @@ Result<std::unique_ptr<journal::DirectoryStorage>> open_journal_directory(
       config.directory, {.direct = config.direct, .limits = daemon_limits()});
   if (storage) warn_of_remote_disk((*storage)->describe());
   if (storage && config.archive)
-    if (auto begun = past::activate_archive(config.directory); !begun) return begun.error();
+    if (auto begun = history::activate_archive(config.directory); !begun) return begun.error();
   return storage;
 }
 

@@ -95,7 +95,7 @@ Result<void> checkpoint_resized_book(const Config& config, const commit::Store& 
   auto planned =
       plan_next_file(old.mapping(), config.create.directory, config.book, limits_in(order));
   if (!planned) return planned.error();
-  if (!past::try_match_layout(order, *planned))
+  if (!history::try_match_layout(order, *planned))
     return error_of(Code::format_newer,
                     "the leader's release uses a different layout for the book. Install the same "
                     "release on this host");

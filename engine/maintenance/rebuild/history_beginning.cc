@@ -31,7 +31,7 @@ Result<ReplayPlan> plan_replay_to(const std::string& journal_directory, uint64_t
 
 Result<void> save_beginning(const std::string& journal_directory, const journal::Storage& from,
                             const backup::Start& checkpoint) {
-  auto archive = journal::DirectoryStorage::at(past::archive_path(journal_directory));
+  auto archive = journal::DirectoryStorage::at(history::archive_path(journal_directory));
   const auto file = from.open(checkpoint.name, journal::Storage::Access::read);
   journal::CheckpointInfo info;
   const auto copied =
@@ -40,7 +40,7 @@ Result<void> save_beginning(const std::string& journal_directory, const journal:
 }
 
 bool has_beginning(const std::string& journal_directory, uint64_t lsn) {
-  const auto names = past::list_beginnings(journal_directory);
+  const auto names = history::list_beginnings(journal_directory);
   return names && std::ranges::any_of(*names, [lsn](const std::string& name) {
            return journal::checkpoint_position(name)->lsn() == lsn;
          });
@@ -53,7 +53,7 @@ Result<void> expect_reachable(const std::string& journal_directory, uint64_t lsn
   return plan ? Result<void>() : plan.error();
 }
 
-DropOutcome drop_with_beginning(const std::string& journal_directory, past::Retention retention,
+DropOutcome drop_with_beginning(const std::string& journal_directory, history::Retention retention,
                                 const std::string& shm_directory,
                                 const std::function<Result<void>()>& drop) {
   const uint64_t lsn = retention.dropped_lsn;
@@ -61,7 +61,7 @@ DropOutcome drop_with_beginning(const std::string& journal_directory, past::Rete
   const auto drop_once = [&] {
     if (!dropped) dropped = drop();
     // What stays is removed by the next drop.
-    (void)!past::remove_former_beginnings(journal_directory);
+    (void)!history::remove_former_beginnings(journal_directory);
   };
   const auto save = [&](const journal::Storage& from, const backup::Start& checkpoint) {
     auto saved = save_beginning(journal_directory, from, checkpoint);

@@ -18,7 +18,7 @@ struct DropOutcome {
 
 // Replays the history up to the last record to drop, saves that state, and calls `drop`. On a full
 // disk it saves the state after the drop instead, from memory.
-DropOutcome drop_with_beginning(const std::string& journal_directory, past::Retention retention,
+DropOutcome drop_with_beginning(const std::string& journal_directory, history::Retention retention,
                                 const std::string& shm_directory,
                                 const std::function<Result<void>()>& drop);
 

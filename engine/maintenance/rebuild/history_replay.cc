@@ -120,7 +120,7 @@ class HistoryReplay {
                                     backup::digest_unnamed_layout(header().shape.header);
   }
 
-  Error describe_loss(past::Range rest, const Result<void>& read) const {
+  Error describe_loss(history::Range rest, const Result<void>& read) const {
     const std::string cause =
         read ? directory_ + " lacks the records after LSN " + std::to_string(last_.lsn())
              : read.error().detail;
@@ -143,7 +143,7 @@ class HistoryReplay {
   }
 
   Result<void> take(std::span<const uint64_t> record, const journal::RebuiltCells& cells) {
-    const Position position = past::position_in(record);
+    const Position position = history::position_in(record);
     if (is_at_note()) {
       take_note();
     } else if (const auto order = journal::decode_resize_order(std::as_bytes(record))) {
@@ -172,8 +172,8 @@ class HistoryReplay {
     if (auto applied = journal::apply_run(run, cells, directory_); !applied) return applied;
     for (const Position& start : checked.terms)
       header().term_starts[start.term() % kTermStarts] = start.value;
-    last_ = past::position_in(record);
-    if (past::date_in(record) != 0) book_.last_time_ms = past::date_in(record);
+    last_ = history::position_in(record);
+    if (history::date_in(record) != 0) book_.last_time_ms = history::date_in(record);
     return {};
   }
 

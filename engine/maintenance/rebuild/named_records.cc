@@ -15,8 +15,8 @@ class NamedRecordReader {
   NamedRecordReader(const commit::Store& store, Position loaded, const Sink& sink)
       : store_(store), loaded_(loaded), sink_(sink) {}
 
-  Result<std::vector<past::Range>> read(const backup::RestoreSource& source, uint64_t from_lsn) {
-    std::vector<past::Range> gaps;
+  Result<std::vector<history::Range>> read(const backup::RestoreSource& source, uint64_t from_lsn) {
+    std::vector<history::Range> gaps;
     // A backup's last records are not in its checkpoint, and may open accounts.
     const uint64_t first_lsn = std::min(from_lsn, loaded_.lsn() + 1);
     from_lsn_ = from_lsn;
@@ -25,7 +25,7 @@ class NamedRecordReader {
       if (!read || !applied_) return read ? applied_.error() : read.error();
       if (cursor.rest.is_empty()) break;
       const uint64_t next = source.find_record_after(cursor.rest.first).value_or(UINT64_MAX);
-      gaps.push_back(past::intersect(cursor.rest, {0, next - 1}));
+      gaps.push_back(history::intersect(cursor.rest, {0, next - 1}));
       cursor.rest.first = next;
     }
     return gaps;
@@ -42,7 +42,7 @@ class NamedRecordReader {
     if (record_->position > loaded_ && !is_moved &&
         (names_account || record_->kind == commit::Kind::move_horizon))
       applied_ = journal::apply_record(store_, words);
-    if (is_moved) past::move_changes(*record_, *layout, own);
+    if (is_moved) history::move_changes(*record_, *layout, own);
     if (applied_ && record_->position.lsn() >= from_lsn_)
       sink_(api::translate(store_, tables_, *record_), find_account_);
     return static_cast<bool>(applied_);
@@ -61,13 +61,13 @@ class NamedRecordReader {
 
 }  // namespace
 
-Result<std::vector<past::Range>> read_named_records(
+Result<std::vector<history::Range>> read_named_records(
     const journal::Storage& from, const std::string& shm_directory, uint64_t from_lsn,
     const std::function<void(const LogRecord&, const FindAccount&)>& sink) {
   const auto source = backup::open_restore_source(from.describe(), false, [](const auto&) {});
   if (!source) return source.error();
   if (from_lsn == 0) from_lsn = (*source)->retention.dropped_lsn + 1;
-  Result<std::vector<past::Range>> gaps = Code::book_missing;
+  Result<std::vector<history::Range>> gaps = Code::book_missing;
   const auto read = [&](const ArenaSource&, const commit::Store& store,
                         const journal::Replayed& loaded) {
     gaps = NamedRecordReader(store, loaded.last, sink).read(**source, from_lsn);

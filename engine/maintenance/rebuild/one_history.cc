@@ -56,8 +56,8 @@ Result<bool> expect_one_history(const backup::RestoreSource& backup, uint64_t la
   for (size_t i = 0; i < starts.size() && starts[i].position().lsn() < last_lsn; ++i) {
     const backup::Start* next = i + 1 < starts.size() ? &starts[i + 1] : nullptr;
     if (next && next->position().lsn() > last_lsn) next = nullptr;
-    const past::Range between{starts[i].position().lsn() + 1,
-                              next ? next->position().lsn() : last_lsn};
+    const history::Range between{starts[i].position().lsn() + 1,
+                                 next ? next->position().lsn() : last_lsn};
     if (backup::find_missing_records(files, between).empty()) {
       const auto fits = replay_and_compare(backup, starts[i], between.last, next, shm_directory);
       if (fits && !*fits) return describe_joined(backup, starts[i].position());

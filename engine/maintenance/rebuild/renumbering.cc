@@ -41,11 +41,11 @@ Result<void> expect_renumberable(const commit::Store& store, const journal::Repl
 
 // The result replaces the archives of all hosts, whose files no longer fit afterwards.
 Result<void> expect_whole_history(const std::string& directory, Position last) {
-  if (!past::is_archive_active(directory)) return {};
-  const auto archive = past::verify_archive(directory, last);
+  if (!history::is_archive_active(directory)) return {};
+  const auto archive = history::verify_archive(directory, last);
   if (!archive) return archive.error();
   if (archive->gaps.empty()) return {};
-  const past::Range gap = archive->gaps.front();
+  const history::Range gap = archive->gaps.front();
   return base::error_of(Code::past_missing,
                         "this host's archive lacks the records from LSN " +
                             std::to_string(gap.first) + " to " + std::to_string(gap.last) +
@@ -55,7 +55,7 @@ Result<void> expect_whole_history(const std::string& directory, Position last) {
 Result<void> write_renumbered(const journal::Storage& from, const ArenaSource& source,
                               const commit::Store& store, const journal::Replayed& loaded,
                               journal::Storage& to) {
-  const auto history = past::StoredRecords::open(from.describe(), loaded.last);
+  const auto history = history::StoredRecords::open(from.describe(), loaded.last);
   if (!history) return history.error();
   if (auto own = (*history)->expect_history_of(store, loaded.last); !own) return own;
   const uint64_t spilled = book::read_spill_state(store, book::Tables(store)).spilled;

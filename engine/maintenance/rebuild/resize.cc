@@ -59,12 +59,12 @@ class Resize {
 
   // Archives what is durable, and all the rest if the book is closed.
   Result<void> archive_history(const std::string& directory) const {
-    if (history_ == History::drop && !past::is_archive_active(directory)) return {};
-    auto kept = past::ensure_archive(directory);
+    if (history_ == History::drop && !history::is_archive_active(directory)) return {};
+    auto kept = history::ensure_archive(directory);
     if (kept && log::is_journaled(old_))
-      kept = past::update_archive(directory, old_, log::durable_position(old_));
-    if (kept && !(gate() & 1)) kept = past::archive_ring(directory, old_, log::log_end(old_));
-    if (kept || past::is_archive_active(directory)) return kept;
+      kept = history::update_archive(directory, old_, log::durable_position(old_));
+    if (kept && !(gate() & 1)) kept = history::archive_ring(directory, old_, log::log_end(old_));
+    if (kept || history::is_archive_active(directory)) return kept;
     return base::reword(
         kept.error(),
         "the history could not be archived: " + kept.error().detail +

@@ -38,7 +38,7 @@ Error describe_no_earlier_state(const backup::RestoreSource& from) {
 Result<void> limit_by_time(const backup::RestoreSource& from, RestorePlan& plan) {
   const auto found = backup::find_source_cut(from, plan.limit.time_ms + 1);
   if (!found) return found.error();
-  const past::Cut& cut = found->cut;
+  const history::Cut& cut = found->cut;
   if (cut.lsn == 0 && !found->gap)
     return base::bad_argument("--until: expected a time after the book's first record");
   if (cut.lsn == 0) return describe_no_earlier_state(from);
@@ -52,7 +52,7 @@ Result<void> limit_by_time(const backup::RestoreSource& from, RestorePlan& plan)
   } else if (cut.next_lsn != 0) {
     plan.limit.lsn = cut.next_lsn - 1;
   }
-  if (cut.is_doubtful) from.warn(past::describe_doubtful_cut(cut.next_lsn));
+  if (cut.is_doubtful) from.warn(history::describe_doubtful_cut(cut.next_lsn));
   if (const auto last = from.marks()(cut.lsn)) plan.last_time_ms = last->time_ms;
   return {};
 }
@@ -124,7 +124,7 @@ bool is_last_state(const backup::RestoreSource& from, const backup::Start& start
 
 // A daemon rebuilds lost runs, but only from a history that has all their records.
 Result<void> expect_old_ids(const backup::RestoreSource& from, const ReplayedBook& book,
-                            std::span<const past::Range> history_gaps,
+                            std::span<const history::Range> history_gaps,
                             const std::string& directory) {
   if (!book.runs && book.runs.error().code != Code::damaged) return book.runs;
   const auto runs = spill::list_runs(book::id_runs_path(directory));

@@ -49,19 +49,19 @@ Result<void> ArchiveUpkeep::prepare_cold_directory(const std::string& directory)
   const api::Core& core = *catalog_->core();
   const std::string name = api::read_journal_status(core, {}).id + "-" +
                            base::format_incarnation(log::current_incarnation(core.store));
-  return past::adopt_cold_directory(directory, config_.cold_directory, name);
+  return history::adopt_cold_directory(directory, config_.cold_directory, name);
 }
 
 Result<void> ArchiveUpkeep::compact() {
-  const std::string directory = past::find_journal_directory(*catalog_->core());
-  if (!past::has_archive(directory)) return {};
-  past::CompactionPlan plan{.must_stop = [this] { return job_.must_stop(); }};
+  const std::string directory = history::find_journal_directory(*catalog_->core());
+  if (!history::has_archive(directory)) return {};
+  history::CompactionPlan plan{.must_stop = [this] { return job_.must_stop(); }};
   auto cold = prepare_cold_directory(directory);
   if (cold && !config_.cold_directory.empty())
     plan.cold_before_ms = base::wall_clock_ms() - config_.cold_after.count();
   const auto listing = catalog_->list_afresh();
   if (!listing) return listing.error();
-  const past::StoredRecords& stored = (*listing)->stored();
+  const history::StoredRecords& stored = (*listing)->stored();
   if (cold) cold = stored.cold_state();
   const auto keep_spare_runs = [&] {
     return spill::keep_spare_runs(catalog_->core()->store, directory, stored.dropped_lsn(),
@@ -72,7 +72,7 @@ Result<void> ArchiveUpkeep::compact() {
   // wait.
   const bool lacks_space = !spared && spared.error().code == Code::no_space;
   if (spared || lacks_space) plan.dropped_lsn = stored.dropped_lsn();
-  auto compacted = past::compact_archive(*catalog_, plan);
+  auto compacted = history::compact_archive(*catalog_, plan);
   if (lacks_space) spared = keep_spare_runs();
   if (!cold) return cold;
   return spared ? compacted : spared;

@@ -9,7 +9,7 @@ namespace casbook::daemon {
 
 class ArchiveUpkeep {
  public:
-  ArchiveUpkeep(std::shared_ptr<past::Catalog> catalog, JournalConfig config)
+  ArchiveUpkeep(std::shared_ptr<history::Catalog> catalog, JournalConfig config)
       : catalog_(std::move(catalog)), config_(std::move(config)) {}
   // Gives up the work that is running.
   ~ArchiveUpkeep();
@@ -25,7 +25,7 @@ class ArchiveUpkeep {
   Result<void> compact();
   void compact_and_report();
 
-  const std::shared_ptr<past::Catalog> catalog_;
+  const std::shared_ptr<history::Catalog> catalog_;
   const JournalConfig config_;
   // The thread owns these while it runs.
   std::array<uint64_t, 3> checkpoint_{};

@@ -31,8 +31,8 @@ int64_t report_index_work(const Result<void>& done, const char* subject) {
 
 }  // namespace
 
-IndexScheduler::IndexScheduler(std::shared_ptr<past::Catalog> catalog,
-                               std::string journal_directory, past::JournalPass& pass)
+IndexScheduler::IndexScheduler(std::shared_ptr<history::Catalog> catalog,
+                               std::string journal_directory, history::JournalPass& pass)
     : catalog_(std::move(catalog)), directory_(std::move(journal_directory)) {
   options_.new_records_min /= base::tuning.file_size_divisor;
   options_.must_stop = [this] { return job_.must_stop(); };
@@ -63,7 +63,7 @@ void IndexScheduler::begin_merging_if_due(uint64_t durable_lsn) {
   const uint64_t change_count = change_count_.load_relaxed();
   if (change_count == merged_change_count_ || base::monotonic_ns() < merge_rest_until_ns_) return;
   merger_.begin([this, change_count] {
-    const auto merged = past::merge_large_runs(catalog_, options_);
+    const auto merged = history::merge_large_runs(catalog_, options_);
     if (merged) merged_change_count_ = change_count;
     merge_rest_until_ns_ = report_index_work(merged, "merge");
   });
@@ -89,9 +89,9 @@ void IndexScheduler::begin_if_due() {
 void IndexScheduler::update() {
   Result<void> done;
   uint64_t indexed_lsn = UINT64_MAX;
-  if (past::is_archive_active(directory_)) {
+  if (history::is_archive_active(directory_)) {
     indexed_lsn_.store_relaxed(std::min(indexed_lsn_.load_relaxed(), handled_lsn_));
-    const auto handled = past::update_index(catalog_, options_);
+    const auto handled = history::update_index(catalog_, options_);
     if (handled)
       indexed_lsn = handled_lsn_ = *handled;
     else

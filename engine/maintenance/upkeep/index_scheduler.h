@@ -9,8 +9,8 @@ namespace casbook::daemon {
 
 class IndexScheduler {
  public:
-  IndexScheduler(std::shared_ptr<past::Catalog> catalog, std::string journal_directory,
-                 past::JournalPass& pass);
+  IndexScheduler(std::shared_ptr<history::Catalog> catalog, std::string journal_directory,
+                 history::JournalPass& pass);
   // Gives up the update that is running.
   ~IndexScheduler();
   IndexScheduler(const IndexScheduler&) = delete;
@@ -27,10 +27,10 @@ class IndexScheduler {
   void update();
   void begin_merging_if_due(uint64_t durable_lsn);
 
-  const std::shared_ptr<past::Catalog> catalog_;
+  const std::shared_ptr<history::Catalog> catalog_;
   const std::shared_ptr<api::Core> core_ = catalog_->core();
   const std::string directory_;
-  past::IndexerOptions options_;
+  history::IndexerOptions options_;
   // These describe the last update. Its thread owns them while it runs.
   uint64_t handled_lsn_ = 0;
   uint64_t checkpoint_ms_ = 0;

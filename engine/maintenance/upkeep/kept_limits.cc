@@ -64,7 +64,7 @@ std::vector<KeptLimit> list_kept_limits(const Config& config, const arena::Mappi
                             limit.name + " " + wanted});
   }
   const JournalConfig& journal = config.journal;
-  if (!config.omits_archive && !journal.archive && past::is_archive_active(journal.directory))
+  if (!config.omits_archive && !journal.archive && history::is_archive_active(journal.directory))
     kept.push_back({.key = "journal.archive",
                     .configured = "false",
                     .kept = "true",

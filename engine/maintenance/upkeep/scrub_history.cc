@@ -14,28 +14,28 @@ namespace {
 void add_files_of(const std::string& directory, std::set<HistoryFile>& files) {
   if (const auto names = journal::DirectoryStorage::at(directory).list())
     for (const std::string& name : *names)
-      if (past::parse_archive_name(name)) files.insert({name, directory});
+      if (history::parse_archive_name(name)) files.insert({name, directory});
 }
 
 }  // namespace
 
-past::Range HistoryFile::records() const {
-  const auto bounds = past::parse_archive_name(name);
-  return bounds ? past::Range{bounds->first.lsn(), bounds->last.lsn()} : past::Range{1, 0};
+history::Range HistoryFile::records() const {
+  const auto bounds = history::parse_archive_name(name);
+  return bounds ? history::Range{bounds->first.lsn(), bounds->last.lsn()} : history::Range{1, 0};
 }
 
 // The archive's own files are checked even if the history as a whole cannot be opened.
 std::set<HistoryFile> ScrubPass::list_archive_files() const {
   std::set<HistoryFile> files;
-  if (!past::has_archive(storage_.describe())) return files;
+  if (!history::has_archive(storage_.describe())) return files;
   const auto stored =
-      past::StoredRecords::open(storage_.describe(), log::durable_position(core_.store));
+      history::StoredRecords::open(storage_.describe(), log::durable_position(core_.store));
   if (!stored) {
-    add_files_of(past::archive_path(storage_.describe()), files);
+    add_files_of(history::archive_path(storage_.describe()), files);
     return files;
   }
-  for (const past::Extent& extent : (*stored)->extents())
-    if (past::parse_archive_name(extent.name))
+  for (const history::Extent& extent : (*stored)->extents())
+    if (history::parse_archive_name(extent.name))
       files.insert({extent.name, extent.storage->describe()});
   return files;
 }
@@ -44,11 +44,11 @@ void ScrubPass::check_archive_file(const HistoryFile& file, ArchiveProgress& pro
   const auto directory = journal::DirectoryStorage::at(file.directory);
   const journal::PacedStorage paced = pace_reads_of(directory);
   const auto damage =
-      find_lasting_error([&] { return past::verify_archive_file(paced, file.name); });
+      find_lasting_error([&] { return history::verify_archive_file(paced, file.name); });
   progress.damaged.erase(file);
   if (!damage) return;
   const DamagedHistory damaged{core_.store, file.directory, file.records(),
-                               past::parse_archive_name(file.name)};
+                               history::parse_archive_name(file.name)};
   if (!plan_.repairs.repair_history || !plan_.repairs.repair_history(damaged, plan_.must_stop))
     progress.damaged[file] = damage->detail;
 }
@@ -58,7 +58,7 @@ void ScrubPass::check_index_run(const HistoryFile& file) {
   auto directory = journal::DirectoryStorage::at(file.directory);
   const journal::PacedStorage paced = pace_reads_of(directory);
   const auto damage = find_lasting_error([&] {
-    const auto run = past::RunFile::open(paced, file.name);
+    const auto run = history::RunFile::open(paced, file.name);
     return run ? run->verify() : run.error();
   });
   if (damage && directory.remove(file.name))
@@ -66,10 +66,10 @@ void ScrubPass::check_index_run(const HistoryFile& file) {
 }
 
 void ScrubPass::report_archive(const ArchiveProgress& progress) {
-  std::vector<past::Range> ranges{};
+  std::vector<history::Range> ranges{};
   for (const auto& file : progress.damaged) ranges.push_back(file.first.records());
   if (plan_.repairs.note_damaged_history)
-    plan_.repairs.note_damaged_history(past::join_ranges(std::move(ranges)));
+    plan_.repairs.note_damaged_history(history::join_ranges(std::move(ranges)));
   if (progress.damaged.empty()) return clear_troubles("archive_damaged");
   report({.name = "archive_damaged",
           .text = "a part of the history is unreadable: " + progress.damaged.begin()->second});
@@ -89,8 +89,8 @@ void ScrubPass::recheck_archive(ArchiveProgress& progress, const std::set<uint64
 
 void ScrubPass::check_history(ArchiveProgress& progress, int64_t until_ns) {
   std::set<HistoryFile> files = list_archive_files();
-  const std::string index = past::index_path(storage_.describe());
-  if (const auto runs = past::list_run_names(journal::DirectoryStorage::at(index)))
+  const std::string index = history::index_path(storage_.describe());
+  if (const auto runs = history::list_run_names(journal::DirectoryStorage::at(index)))
     for (const std::string& name : *runs) files.insert({name, index});
   if (files.empty()) return;
   // A daemon begins anywhere, so that restarts do not leave the end of a large archive unread.
@@ -113,18 +113,19 @@ void ScrubPass::check_history(ArchiveProgress& progress, int64_t until_ns) {
 // compacted the entry itself, so the records that are not archived yet are fetched instead.
 void ScrubPass::archive_around_damage() {
   const std::string journal = storage_.describe();
-  if (!plan_.repairs.repair_history || !past::is_archive_active(journal)) return;
+  if (!plan_.repairs.repair_history || !history::is_archive_active(journal)) return;
   const auto segments = journal::list_segments(storage_, journal_id_);
   if (!segments || segments->empty()) return;
-  std::vector<past::Range> archived{};
+  std::vector<history::Range> archived{};
   for (const HistoryFile& file : list_archive_files()) archived.push_back(file.records());
-  const past::Range journaled{segments->front().header.next_lsn, plan_.end_lsn - 1};
-  for (const past::Range& rest : past::subtract_ranges({journaled}, past::join_ranges(archived))) {
+  const history::Range journaled{segments->front().header.next_lsn, plan_.end_lsn - 1};
+  for (const history::Range& rest :
+       history::subtract_ranges({journaled}, history::join_ranges(archived))) {
     const auto damage = journal::find_damage(storage_, journal_id_,
                                              {.from_lsn = rest.first, .end_lsn = rest.last + 1});
     // After a failure, journal_damaged stays, and the next pass tries again.
     if (damage && *damage)
-      (void)!plan_.repairs.repair_history({core_.store, past::archive_path(journal), rest},
+      (void)!plan_.repairs.repair_history({core_.store, history::archive_path(journal), rest},
                                           plan_.must_stop);
   }
 }

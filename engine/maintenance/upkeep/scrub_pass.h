@@ -17,8 +17,8 @@ namespace casbook::daemon {
 struct DamagedHistory {
   const commit::Store& book;
   std::string directory;  // for the replacement
-  past::Range records;
-  std::optional<past::ArchiveBounds> file{};  // none if the damage is in the segments
+  history::Range records;
+  std::optional<history::ArchiveBounds> file{};  // none if the damage is in the segments
 };
 
 // How the other hosts of a cluster help. All are empty on a single host.
@@ -26,7 +26,7 @@ struct PeerRepairs {
   using MustStop = std::function<bool()>;
   std::function<Result<void>(const journal::JournalEnd& after, const MustStop&)> repair_entry;
   std::function<Result<void>(const DamagedHistory&, const MustStop&)> repair_history;
-  std::function<void(past::RangeSet)> note_damaged_history;  // all that could not be repaired
+  std::function<void(history::RangeSet)> note_damaged_history;  // all that could not be repaired
 };
 
 struct ScrubPlan {
@@ -40,7 +40,7 @@ struct HistoryFile {
   std::string name;
   std::string directory;
 
-  past::Range records() const;  // empty for a run of the index
+  history::Range records() const;  // empty for a run of the index
   // NOLINTNEXTLINE(modernize-use-nullptr): it misreads the generated comparison
   auto operator<=>(const HistoryFile&) const = default;
 };

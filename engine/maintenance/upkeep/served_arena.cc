@@ -65,7 +65,7 @@ void ServedArena::begin_service(journal::Storage& storage, uint64_t journal_id,
   checkpoints_ = std::make_unique<Checkpoints>(store(), storage, journal_id, shape_, config_);
   equip(*checkpoints_);
   checkpoints_->tell_kept();
-  const auto catalog = std::make_shared<past::Catalog>(core());
+  const auto catalog = std::make_shared<history::Catalog>(core());
   archive_upkeep_ = std::make_unique<ArchiveUpkeep>(catalog, config_.journal);
   indexing_ = std::make_unique<IndexScheduler>(catalog, storage.describe(), checkpoints_->pass());
   scrub_ = std::make_unique<Scrub>(core(), storage, journal_id, config_);

@@ -158,11 +158,11 @@ Result<void> SpillScheduler::repair(std::span<const book::SpillRange> gaps,
   if (fetch && fetch(gaps, must_stop))
     if (auto published = ids_.publish(must_stop); !published) return published;
   for (const book::SpillRange& gap : find_gaps())
-    if (spill::restore_from_spare_runs(past::find_journal_directory(*core_), gap, must_stop))
+    if (spill::restore_from_spare_runs(history::find_journal_directory(*core_), gap, must_stop))
       if (auto published = ids_.publish(must_stop); !published) return published;
   for (const book::SpillRange& gap : find_gaps()) {
-    past::Timeline timeline(std::make_shared<past::Catalog>(core_));
-    if (auto opened = timeline.open(past::Timeline::Tail::omitted); !opened) return opened;
+    history::Timeline timeline(std::make_shared<history::Catalog>(core_));
+    if (auto opened = timeline.open(history::Timeline::Tail::omitted); !opened) return opened;
     if (auto rebuilt = spill::rebuild_runs(timeline, gap, must_stop); !rebuilt) return rebuilt;
   }
   return ids_.publish(must_stop);

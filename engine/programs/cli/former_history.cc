@@ -30,8 +30,8 @@ bool is_housekeeping(std::span<const uint64_t> words) {
 }
 
 // Returns the records of `former` that the restored book lacks, unless none is a change by a user.
-std::optional<past::Range> find_left_out(const backup::RestoreSource* former,
-                                         const backup::RestoreSource& from, Position restored) {
+std::optional<history::Range> find_left_out(const backup::RestoreSource* former,
+                                            const backup::RestoreSource& from, Position restored) {
   if (!former) return std::nullopt;
   // A renumbering keeps every record, in a lower term.
   const auto last = backup::find_dated_mark(former->marks(), former->last.lsn());
@@ -41,7 +41,7 @@ std::optional<past::Range> find_left_out(const backup::RestoreSource* former,
     return std::nullopt;
   const uint64_t fork = backup::find_fork(from.marks(), former->marks(),
                                           std::min(restored.lsn(), former->last.lsn()));
-  const past::Range later{fork + 1, former->last.lsn()};
+  const history::Range later{fork + 1, former->last.lsn()};
   backup::RecordCursor cursor{later};
   (void)!former->read(cursor, [](auto record, const auto*) { return is_housekeeping(record); });
   return cursor.rest.is_empty() ? std::nullopt : std::optional(later);
@@ -79,7 +79,7 @@ Result<void> FormerHistory::save_memory(backup::RestoreSource& from, bool must_r
     return {};
   saved_memory_ = place;
   auto done = journal::make_directory_for(saved_memory_, std::nullopt);
-  if (done) done = past::archive_ring(saved_memory_, core->store, lsn + 1);
+  if (done) done = history::archive_ring(saved_memory_, core->store, lsn + 1);
   return done && must_replay ? backup::add_journal(from, saved_memory_) : done;
 }
 
@@ -92,7 +92,7 @@ void FormerHistory::compare(const backup::RestoreSource& from, Position restored
 void FormerHistory::report(const std::string& old_journal, Json& said) {
   is_reported_ = true;
   if (!in_journal_ && !in_memory_) return;
-  past::Range lost = in_journal_.value_or(past::Range{UINT64_MAX, 0});
+  history::Range lost = in_journal_.value_or(history::Range{UINT64_MAX, 0});
   std::string places = in_journal_ ? old_journal : "";
   if (in_memory_) {
     lost = {std::min(lost.first, in_memory_->first), std::max(lost.last, in_memory_->last)};

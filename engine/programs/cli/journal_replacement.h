@@ -36,8 +36,8 @@ class FormerHistory {
   std::unique_ptr<backup::RestoreSource> journal_;
   std::string saved_memory_;
   bool is_reported_ = false;
-  std::optional<past::Range> in_journal_;
-  std::optional<past::Range> in_memory_;
+  std::optional<history::Range> in_journal_;
+  std::optional<history::Range> in_memory_;
 };
 
 // Puts a restored journal in the place of a stopped book's journal, which is kept beside it.

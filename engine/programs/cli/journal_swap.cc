@@ -84,7 +84,7 @@ void discard_staged(const std::string& staged) {
   namespace fs = std::filesystem;
   std::error_code ignored;
   std::vector<fs::path> places;
-  if (const auto cold = past::read_cold_path(staged)) places.emplace_back(*cold);
+  if (const auto cold = history::read_cold_path(staged)) places.emplace_back(*cold);
   for (const char* const name : kLinkedFolders)
     places.push_back(fs::read_symlink(fs::path(staged) / name, ignored));
   for (const fs::path& place : places)

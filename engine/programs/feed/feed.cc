@@ -95,7 +95,7 @@ Result<void> Feed::check_cursor() const {
   };
   if (log::fetch(store, sent_.lsn(), *record_) == log::Fetch::got)
     compare(*record_);
-  else if (past::Timeline timeline(core_); is_held && timeline.open())
+  else if (history::Timeline timeline(core_); is_held && timeline.open())
     (void)!timeline.read({sent_.lsn(), sent_.lsn()}, compare);  // if it fails, rely on the term
   if (is_held && cursor_.history.incarnation == 0 &&
       ancestry.incarnation_of(sent_) != ancestry.incarnation_of({}))
@@ -125,10 +125,10 @@ Result<void> Feed::take(const log::Record& record) {
 // Takes the next run of records that this host has.
 Result<void> Feed::take_from_journal(uint64_t last_lsn) {
   if (auto committed = commit(); !committed) return committed;
-  past::Timeline timeline(core_);
+  history::Timeline timeline(core_);
   if (auto opened = timeline.open(); !opened) return opened;
-  const past::Range run = *std::ranges::find_if(
-      timeline.runs(), [&](const past::Range& each) { return each.last >= next_lsn(); });
+  const history::Range run = *std::ranges::find_if(
+      timeline.runs(), [&](const history::Range& each) { return each.last >= next_lsn(); });
   dropped_lsn_ = timeline.contents().dropped_lsn;
   if (run.first >= log::log_end(core_->store)) {  // a book that was just built from a checkpoint
     const auto last = log::position_of(core_->store, run.first - 1);
@@ -138,8 +138,8 @@ Result<void> Feed::take_from_journal(uint64_t last_lsn) {
   }
   // Read the run's first record before the snapshot, during which the ring could overwrite it.
   Result<void> taken;
-  const past::Range range{std::max(run.first, next_lsn()),
-                          std::clamp(last_lsn, run.first, run.last)};
+  const history::Range range{std::max(run.first, next_lsn()),
+                             std::clamp(last_lsn, run.first, run.last)};
   const auto read = timeline.read(range, [&](const log::Record& record) {
     if (record.position.lsn() != next_lsn()) taken = bridge_gap(record.position.lsn());
     if (taken) taken = take(record);

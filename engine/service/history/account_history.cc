@@ -14,8 +14,8 @@ namespace casbook::service {
 
 namespace {
 
-Result<AccountHistory> read_from_ring(const api::Core& core, Account account, past::Range records,
-                                      uint32_t count_max) {
+Result<AccountHistory> read_from_ring(const api::Core& core, Account account,
+                                      history::Range records, uint32_t count_max) {
   constexpr uint32_t kRingTriesMax = 10;
   for (uint32_t tries = 1;; ++tries) {
     auto lines = book::read_history(core.store, core.tables, account, {records.first}, count_max);
@@ -31,19 +31,19 @@ Result<AccountHistory> read_from_ring(const api::Core& core, Account account, pa
 }
 
 Result<AccountHistory> read_from_disk(const std::shared_ptr<api::Core>& core, Account account,
-                                      past::Range rest, uint32_t count_max) {
-  past::Timeline timeline(core);
-  if (auto opened = timeline.open(past::Timeline::Tail::omitted); !opened) return opened.error();
+                                      history::Range rest, uint32_t count_max) {
+  history::Timeline timeline(core);
+  if (auto opened = timeline.open(history::Timeline::Tail::omitted); !opened) return opened.error();
   AccountHistory history;
-  for (const past::Range& run : std::vector(timeline.runs())) {
+  for (const history::Range& run : std::vector(timeline.runs())) {
     if (rest.is_empty() || history.lines.size() >= count_max) break;
     if (run.last < rest.first) continue;
     if (rest.first < run.first) history.gaps.push_back({rest.first, run.first - 1});
     const auto page =
-        past::read_account_lines(timeline, {.account = account,
-                                            .records = past::intersect(run, rest),
-                                            .lines_max = count_max - history.lines.size(),
-                                            .must_stop = [] { return false; }});
+        history::read_account_lines(timeline, {.account = account,
+                                               .records = history::intersect(run, rest),
+                                               .lines_max = count_max - history.lines.size(),
+                                               .must_stop = [] { return false; }});
     if (!page) return page.error();
     history.lines.insert(history.lines.end(), page->lines.begin(), page->lines.end());
     rest.first = std::min(run.last, rest.last) + 1;
@@ -59,8 +59,8 @@ api::HeldBalances read_held(const std::shared_ptr<api::Core>& core,
                             std::span<const Account> accounts, Position at) {
   if (auto recent = api::read_held_in_ring(*core, accounts, at)) return std::move(*recent);
   api::HeldBalances held;
-  if (past::Timeline timeline(core); timeline.open(past::Timeline::Tail::omitted))
-    if (const auto then = past::find_balances(timeline, accounts, at.lsn()))
+  if (history::Timeline timeline(core); timeline.open(history::Timeline::Tail::omitted))
+    if (const auto then = history::find_balances(timeline, accounts, at.lsn()))
       for (const AccountBalance& one : then->accounts) held[one.account.index] = one.held;
   return held;
 }
@@ -68,8 +68,8 @@ api::HeldBalances read_held(const std::shared_ptr<api::Core>& core,
 Result<AccountHistory> read_account_history(const Book& book, Account account, Position from,
                                             uint32_t count_max) {
   const auto core = BookAccess::core_of(book);
-  const past::Range records =
-      past::intersect(past::find_account_records(*core, account.index), {from.lsn(), UINT64_MAX});
+  const history::Range records = history::intersect(
+      history::find_account_records(*core, account.index), {from.lsn(), UINT64_MAX});
   const bool is_journaled = log::is_journaled(core->store);
   if (records.is_empty()) return api::read_in(*core, Result(AccountHistory{}));
   const bool may_be_in_ring = !is_journaled || records.first >= log::log_floor(core->store);
@@ -87,7 +87,7 @@ Result<AccountHistory> read_account_history(const Book& book, Account account, P
 std::string describe_omissions(const AccountHistory& history) {
   CASBOOK_ASSERT(!history.gaps.empty());
   std::string text;
-  for (const past::Range& gap : history.gaps) {
+  for (const history::Range& gap : history.gaps) {
     text += text.empty() ? "this host does not have the records " : ", and ";
     text += std::to_string(gap.first) + " to " + std::to_string(gap.last);
   }

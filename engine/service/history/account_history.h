@@ -10,8 +10,8 @@
 namespace casbook::service {
 
 struct AccountHistory {
-  std::vector<HistoryLine> lines;  // oldest first, with those that are not durable yet
-  std::vector<past::Range> gaps;   // before or between them, which may have had further payments
+  std::vector<HistoryLine> lines;    // oldest first, with those that are not durable yet
+  std::vector<history::Range> gaps;  // before or between them, which may have had further payments
 };
 
 // Returns at least `count_max` payments from the position `from` on, if there are that many.

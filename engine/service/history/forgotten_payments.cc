@@ -28,7 +28,7 @@ class ForgottenPayments final : public PaidHistory {
   }
 
   bool add(const PaymentId& id) override {
-    keys_.push_back(past::key_of_payment(id));
+    keys_.push_back(history::key_of_payment(id));
     return keys_.size() < kIdsInSearch;
   }
 
@@ -43,7 +43,7 @@ class ForgottenPayments final : public PaidHistory {
     });
     if (!read) return read.error();
     if (forgotten_lsn_ == 0 || timeline_.has({1, forgotten_lsn_})) return Coverage::whole;
-    const past::Contents& contents = timeline_.contents();
+    const history::Contents& contents = timeline_.contents();
     const bool has_gap =
         contents.is_archive_active && !timeline_.has({contents.dropped_lsn + 1, forgotten_lsn_});
     return has_gap ? Coverage::gap : Coverage::partial;
@@ -52,13 +52,13 @@ class ForgottenPayments final : public PaidHistory {
  private:
   static constexpr size_t kIdsInSearch = size_t{1} << 20;
 
-  past::Timeline timeline_;
-  const Result<void> opened_ = timeline_.open(past::Timeline::Tail::omitted);
+  history::Timeline timeline_;
+  const Result<void> opened_ = timeline_.open(history::Timeline::Tail::omitted);
   const uint64_t forgotten_lsn_ =
       Position{timeline_.core().ids.age().peek_forgotten_horizon()}.lsn();
   const uint64_t window_horizon_ = timeline_.core().ids.age().peek_horizon();
-  std::optional<past::Index> index_;
-  std::vector<past::IndexKey> keys_;
+  std::optional<history::Index> index_;
+  std::vector<history::IndexKey> keys_;
 };
 
 }  // namespace

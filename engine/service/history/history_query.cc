@@ -11,17 +11,17 @@
 namespace casbook::service {
 namespace {
 
-Position find_omitted_tail(const past::BookHistory& history, uint64_t last_lsn) {
+Position find_omitted_tail(const history::BookHistory& history, uint64_t last_lsn) {
   return history.has_undurable_tail() && last_lsn >= history.end().lsn() ? history.end()
                                                                          : Position{};
 }
 
-void warn_of_wrong_dates(const past::BookHistory& history) {
+void warn_of_wrong_dates(const history::BookHistory& history) {
   for (const uint64_t lsn : history.doubtful_lsns())
-    notify_user("warning: " + past::describe_doubtful_cut(lsn));
+    notify_user("warning: " + history::describe_doubtful_cut(lsn));
 }
 
-Result<uint64_t> find_lsn(past::BookHistory& history, const RequestedMoment& at) {
+Result<uint64_t> find_lsn(history::BookHistory& history, const RequestedMoment& at) {
   if (at.before_ms) return history.find_cut(*at.before_ms);
   if (at.position > history.book().position())
     return base::bad_argument("the position is after the end of the log");
@@ -45,7 +45,7 @@ void warn_of_omissions(const std::string& gaps, Position durable_end) {
                 " are omitted because they are not durable yet");
 }
 
-Result<PeriodBounds> find_period(past::BookHistory& history, const AskedPeriod& asked) {
+Result<PeriodBounds> find_period(history::BookHistory& history, const AskedPeriod& asked) {
   if (auto checked = check_period(asked); !checked) return checked.error();
   auto period = history.find_period(asked.from_ms, asked.to_ms);
   if (!period) return explain_past(history, period.error());
@@ -65,22 +65,22 @@ bool PaymentSearch::takes(const PaymentInfo& payment) const {
          (!account || book::line_of(payment, account->index));
 }
 
-Result<void> PaymentSearch::read(past::BookHistory& history, past::Period period,
-                                 const past::BookHistory::RecordSink& sink) const {
+Result<void> PaymentSearch::read(history::BookHistory& history, history::Period period,
+                                 const history::BookHistory::RecordSink& sink) const {
   const auto done = id        ? history.read_records_of(*id, period, sink)
                     : account ? history.read_records_of(*account, period, sink)
                               : history.read_records(period, sink);
   return done ? done : explain_past(history, done.error());
 }
 
-Result<void> keep_within_ownership(past::BookHistory& history, Account account,
-                                   const AskedPeriod& asked, past::Period& period) {
-  const auto ownership = past::read_ownership(history.timeline(), account);
-  const auto interval =
-      ownership ? past::find_ownership_interval(*ownership, period.until + 1) : ownership.error();
+Result<void> keep_within_ownership(history::BookHistory& history, Account account,
+                                   const AskedPeriod& asked, history::Period& period) {
+  const auto ownership = history::read_ownership(history.timeline(), account);
+  const auto interval = ownership ? history::find_ownership_interval(*ownership, period.until + 1)
+                                  : ownership.error();
   if (!interval) return explain_past(history, interval.error());
   if (interval->after <= period.after) return {};
-  if (asked.from_ms) return past::find_ownership_interval(*ownership, interval->after).error();
+  if (asked.from_ms) return history::find_ownership_interval(*ownership, interval->after).error();
   period.after = interval->after;
   notify_user("warning: the output begins when the account came from group " +
               std::to_string(interval->source) +
@@ -88,8 +88,8 @@ Result<void> keep_within_ownership(past::BookHistory& history, Account account,
   return {};
 }
 
-Result<AccountBalance> read_opening(past::BookHistory& history, Account account,
-                                    past::Period period) {
+Result<AccountBalance> read_opening(history::BookHistory& history, Account account,
+                                    history::Period period) {
   const auto before = history.read_balances({&account, 1}, period.after);
   if (!before) return explain_past(history, before.error());
   return before->accounts.empty() ? AccountBalance{account} : before->accounts[0];
@@ -98,7 +98,7 @@ Result<AccountBalance> read_opening(past::BookHistory& history, Account account,
 Result<BookSnapshot> read_past_balances(const std::string& book, const std::string& directory,
                                         std::span<const Account> accounts,
                                         const RequestedMoment& at, bool must_be_served) {
-  auto history = past::BookHistory::open(book, directory);
+  auto history = history::BookHistory::open(book, directory);
   // A caller that cannot read the journal gets the ring's error for a position.
   if (!history && !at.before_ms)
     return base::error_of(Code::overrun, base::cause_of(history.error()));
@@ -116,10 +116,10 @@ Result<BookSnapshot> read_past_balances(const std::string& book, const std::stri
   return error;
 }
 
-std::string describe_gaps(past::BookHistory& history) {
+std::string describe_gaps(history::BookHistory& history) {
   std::string text;
   bool is_all_dropped = true;
-  for (const past::Gap& gap : history.list_gaps()) {
+  for (const history::Gap& gap : history.list_gaps()) {
     is_all_dropped &= gap.is_dropped;
     text += text.empty() ? "this host is missing the records " : ", and ";
     text += std::to_string(gap.first_lsn) + " to " + std::to_string(gap.last_lsn);
@@ -136,7 +136,7 @@ std::string describe_gaps(past::BookHistory& history) {
          ". Old records are kept only with journal.archive = true or casbook serve --archive";
 }
 
-Error explain_past(past::BookHistory& history, Error error) {
+Error explain_past(history::BookHistory& history, Error error) {
   if (error.code != Code::past_missing) return error;
   if (std::string gaps = describe_gaps(history); !gaps.empty()) error.detail = std::move(gaps);
   return error;

@@ -13,12 +13,12 @@ Result<void> check_period(const AskedPeriod& asked);
 // Warns of gaps before the output, and of records after `durable_end`. Each may be empty.
 void warn_of_omissions(const std::string& gaps, Position durable_end);
 struct PeriodBounds {
-  past::Period period;
+  history::Period period;
   std::string gaps{};      // before a period that has no start
   Position durable_end{};  // if later records of the period are not durable yet
 };
 // Also warns of what the period omits.
-Result<PeriodBounds> find_period(past::BookHistory& history, const AskedPeriod& asked);
+Result<PeriodBounds> find_period(history::BookHistory& history, const AskedPeriod& asked);
 
 // Selects executed payments. It takes those that have or relate to `id`, and that post to
 // `account`.
@@ -28,18 +28,18 @@ struct PaymentSearch {
 
   bool takes(const PaymentInfo& payment) const;
   // Passes on the records of such payments, and possibly others.
-  Result<void> read(past::BookHistory& history, past::Period period,
-                    const past::BookHistory::RecordSink& sink) const;
+  Result<void> read(history::BookHistory& history, history::Period period,
+                    const history::BookHistory::RecordSink& sink) const;
 };
 
 // Keeps the period of a statement within one ownership interval of the account in this group. A
 // period without a start begins when the account has arrived, with a warning. Errors: slot_moved.
-Result<void> keep_within_ownership(past::BookHistory& history, Account account,
-                                   const AskedPeriod& asked, past::Period& period);
+Result<void> keep_within_ownership(history::BookHistory& history, Account account,
+                                   const AskedPeriod& asked, history::Period& period);
 
 // Returns the balance with which a statement for the period opens.
-Result<AccountBalance> read_opening(past::BookHistory& history, Account account,
-                                    past::Period period);
+Result<AccountBalance> read_opening(history::BookHistory& history, Account account,
+                                    history::Period period);
 
 struct RequestedMoment {
   Position position;
@@ -63,8 +63,8 @@ inline Result<Balance> only_balance_of(const Result<BookSnapshot>& then) {
 // The gaps of a host's history, in words for an operator.
 
 // Names what this host lacks, and what to do. Returns "" if it lacks nothing.
-std::string describe_gaps(past::BookHistory& history);
+std::string describe_gaps(history::BookHistory& history);
 // Adds that to past_missing.
-Error explain_past(past::BookHistory& history, Error error);
+Error explain_past(history::BookHistory& history, Error error);
 
 }  // namespace casbook::service

@@ -95,12 +95,12 @@ Result<SkippedGap> LocalKnownIds::read_payments(Position from, const std::unorde
       break;
   }
   if (lsn >= end || !goes_on) return SkippedGap{};
-  past::Timeline timeline(core_);
+  history::Timeline timeline(core_);
   if (auto opened = timeline.open(); !opened) return opened.error();
   SkippedGap gap{.is_in_archive = timeline.contents().is_archive_active};
-  for (const past::Range& run : std::vector(timeline.runs())) {
+  for (const history::Range& run : std::vector(timeline.runs())) {
     if (run.first > lsn) gap.last_lsn = run.first - 1;
-    const past::Range range{std::max(run.first, lsn), std::min(run.last, end - 1)};
+    const history::Range range{std::max(run.first, lsn), std::min(run.last, end - 1)};
     const auto read = timeline.read(range, take);
     if (!read && read.error().code != Code::past_missing) return read.error();
     if (!read) gap.last_lsn = range.last;

@@ -21,8 +21,8 @@ Result<T> unless_unserved(Result<T> of_daemon, const Error& of_files) {
 }  // namespace
 
 Result<void> PaymentFinder::open_history(bool awaits_tail) {
-  using Tail = past::Timeline::Tail;
-  auto timeline = std::make_unique<past::Timeline>(core_);
+  using Tail = history::Timeline::Tail;
+  auto timeline = std::make_unique<history::Timeline>(core_);
   auto opened = timeline->open(awaits_tail ? Tail::awaited : Tail::omitted);
   if (opened) history_.emplace(BookAccess::wrap(core_), std::move(timeline));
   return opened;

@@ -38,7 +38,7 @@ class PaymentFinder final : api::HistorySource {
   const Book& book_;
   const std::chrono::milliseconds timeout_;
   std::shared_ptr<api::Core> core_;
-  std::optional<past::BookHistory> history_;
+  std::optional<history::BookHistory> history_;
   book::PayerSlot slot_;  // of the last selector
 };
 

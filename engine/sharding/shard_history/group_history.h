@@ -9,14 +9,14 @@ namespace casbook::sharding {
 
 // A search of the history that fails with wait_timeout when its time is over.
 struct TimedHistory {
-  past::BookHistory& history;
+  history::BookHistory& history;
   int64_t until_ns;
 
   const api::Core& core() const { return history.timeline().core(); }
   bool must_stop() const { return base::monotonic_ns() > until_ns; }
-  // Works as past::Index::read() does.
-  Result<void> read(past::IndexKey key, past::Range records,
-                    const past::Timeline::RecordSink& sink) const;
+  // Works as history::Index::read() does.
+  Result<void> read(history::IndexKey key, history::Range records,
+                    const history::Timeline::RecordSink& sink) const;
 };
 
 class GroupHistory {

@@ -26,15 +26,16 @@ uint64_t find_edition(const commit::Store& store) {
 
 class HistoryExporter {
  public:
-  HistoryExporter(past::Timeline& timeline, ExportPage& page)
+  HistoryExporter(history::Timeline& timeline, ExportPage& page)
       : core_(timeline.core()), page_(page) {
     for (uint32_t group = 1; group <= kGroupsMax; ++group)
       if (const auto records = find_inherited_records(core_, group))
-        if (const past::Range range{records->first.lsn(), records->last.lsn()}; timeline.has(range))
+        if (const history::Range range{records->first.lsn(), records->last.lsn()};
+            timeline.has(range))
           inherited_[group] = range;
   }
 
-  void add_gap(const past::Gap& gap) {
+  void add_gap(const history::Gap& gap) {
     number_ = (gap.last_lsn + 1) * kItemsPerRecord;
     add_item({InheritedRecord::Kind::gap, gap.last_lsn + 1, gap.behind_ms},
              {make_tag(group_, ExportTag::extent)});
@@ -119,7 +120,7 @@ class HistoryExporter {
   ExportPage& page_;
   const book::SlotTable table_{core_.store};
   const uint32_t group_ = table_.own_group();
-  std::map<uint32_t, past::Range> inherited_;  // the valid copies that this book has, by group
+  std::map<uint32_t, history::Range> inherited_;  // the valid copies that this book has, by group
   std::optional<std::bitset<kSlotCount>> used_slots_;
   uint64_t number_ = 0;
 };
@@ -137,9 +138,9 @@ uint64_t make_tag(uint32_t group, ExportTag what, const ExternalId& id) {
                           make_tag(group, what, static_cast<uint32_t>(canonical.kind())));
 }
 
-Result<ExportPage> read_history_export(past::BookHistory& history,
+Result<ExportPage> read_history_export(history::BookHistory& history,
                                        const ReadHistoryExport& request) {
-  past::Timeline& timeline = history.timeline();
+  history::Timeline& timeline = history.timeline();
   const book::SlotTable table(timeline.core().store);
   ExportPage page{find_edition(timeline.core().store)};
   if (table.head().move.phase != book::MovePhase::none ||
@@ -148,11 +149,11 @@ Result<ExportPage> read_history_export(past::BookHistory& history,
   if (history.is_fetching() || history.end().value < table.version())
     return base::error_of(Code::backpressure, "the leader does not have all of its history yet");
   const uint64_t first = std::max<uint64_t>(request.first_lsn, 1);
-  past::Range records{1, 0};
-  for (const past::Range& run : timeline.runs())
-    if (records.is_empty()) records = past::intersect(run, {first, history.end().lsn()});
+  history::Range records{1, 0};
+  for (const history::Range& run : timeline.runs())
+    if (records.is_empty()) records = history::intersect(run, {first, history.end().lsn()});
   HistoryExporter writer(timeline, page);
-  for (const past::Gap& gap : history.list_gaps()) {
+  for (const history::Gap& gap : history.list_gaps()) {
     page.missing_records += gap.last_lsn + 1 - gap.first_lsn;
     if (gap.first_lsn <= first && first <= gap.last_lsn) writer.add_gap(gap);
   }

@@ -18,7 +18,7 @@ uint64_t make_tag(uint32_t group, ExportTag what, const ExternalId& id);
 uint64_t make_tag(uint32_t group, ExportTag what, uint32_t slot = 0);
 
 // Errors: bad_argument if the group has slots; backpressure while this host fetches records.
-Result<ExportPage> read_history_export(past::BookHistory& history,
+Result<ExportPage> read_history_export(history::BookHistory& history,
                                        const ReadHistoryExport& request);
 
 }  // namespace casbook::sharding

@@ -75,11 +75,11 @@ auto ask_history(GroupHistory& history, const Question& request)
 
 }  // namespace
 
-Result<void> TimedHistory::read(past::IndexKey key, past::Range records,
-                                const past::Timeline::RecordSink& sink) const {
+Result<void> TimedHistory::read(history::IndexKey key, history::Range records,
+                                const history::Timeline::RecordSink& sink) const {
   bool is_stopped = false;
   auto done =
-      past::Index(history.timeline()).read({&key, 1}, records, [&](const log::Record& record) {
+      history::Index(history.timeline()).read({&key, 1}, records, [&](const log::Record& record) {
         is_stopped = must_stop();
         return !is_stopped && sink(record);
       });
@@ -111,7 +111,7 @@ Result<Answer> HostHistory::answer_question(const Question& question) {
 Result<Answer> HostHistory::answer(const Request& request) {
   CASBOOK_ASSERT(is_history_request(request));
   if (!history_) {
-    auto timeline = std::make_unique<past::Timeline>(core_);
+    auto timeline = std::make_unique<history::Timeline>(core_);
     if (auto opened = timeline->open(); !opened) return opened.error();
     history_.emplace(BookAccess::wrap(core_), std::move(timeline));
   }

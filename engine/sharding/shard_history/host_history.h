@@ -21,7 +21,7 @@ class HostHistory {
 
   const std::shared_ptr<api::Core> core_;
   const std::chrono::milliseconds timeout_;
-  std::optional<past::BookHistory> history_;
+  std::optional<history::BookHistory> history_;
 };
 
 }  // namespace casbook::sharding

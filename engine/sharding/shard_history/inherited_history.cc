@@ -62,7 +62,7 @@ class InheritedHistory final : public GroupHistory {
     const auto first = find_after(tag, std::max(request.after, unbroken_after()));
     const auto beyond = first ? find_after(tag, request.until) : first;
     if (!beyond) return beyond.error();
-    const past::Range records{first->lsn, beyond->lsn - 1};
+    const history::Range records{first->lsn, beyond->lsn - 1};
     auto page = request.is_newest_first ? read_backward(tag, records, request.count)
                                         : read_forward(tag, records, request.count);
     if (page && meets_gap && page->payments.empty()) return gap();
@@ -124,16 +124,18 @@ class InheritedHistory final : public GroupHistory {
                                                   std::to_string(group_) + " is missing");
   }
 
-  Result<void> read(uint64_t tag, past::Range records,
+  Result<void> read(uint64_t tag, history::Range records,
                     const std::function<bool(uint64_t lsn, const InheritedRecord&)>& sink) const {
     Result<void> decoded;
-    const auto done = search_.read(past::key_of_tag(tag), records, [&](const log::Record& record) {
-      if (std::ranges::count(book::list_inherited_tags(record), tag) == 0) return true;
-      const auto item = read_inherited_item(record);
-      const auto stored = item ? decode_inherited_record(item->inherited_record) : Code::damaged;
-      if (!stored) decoded = stored.error();
-      return stored && sink(record.position.lsn(), *stored);
-    });
+    const auto done =
+        search_.read(history::key_of_tag(tag), records, [&](const log::Record& record) {
+          if (std::ranges::count(book::list_inherited_tags(record), tag) == 0) return true;
+          const auto item = read_inherited_item(record);
+          const auto stored =
+              item ? decode_inherited_record(item->inherited_record) : Code::damaged;
+          if (!stored) decoded = stored.error();
+          return stored && sink(record.position.lsn(), *stored);
+        });
     return done ? decoded : done;
   }
 
@@ -143,7 +145,7 @@ class InheritedHistory final : public GroupHistory {
                            const std::function<bool(const InheritedRecord&)>& is_late) const {
     constexpr int kRecordsPerProbe = 32;
     Found found{records_.last + 1, end_};
-    for (past::Range rest = records_, upper = rest; !rest.is_empty();
+    for (history::Range rest = records_, upper = rest; !rest.is_empty();
          upper = {std::midpoint(rest.first, rest.last), rest.last}) {
       rest.last = upper.first - 1;
       int early = 0;
@@ -175,7 +177,7 @@ class InheritedHistory final : public GroupHistory {
     return !page.may_have_more;
   }
 
-  Result<PastPayments> read_forward(uint64_t tag, past::Range records, size_t count) const {
+  Result<PastPayments> read_forward(uint64_t tag, history::Range records, size_t count) const {
     PastPayments page;
     const auto done = read(tag, records, [&](uint64_t, const InheritedRecord& record) {
       return record.kind != InheritedRecord::Kind::payment ||
@@ -185,7 +187,7 @@ class InheritedHistory final : public GroupHistory {
   }
 
   // The slices grow while they have few lines, and shrink if one has too many.
-  Result<PastPayments> read_backward(uint64_t tag, past::Range records, size_t count) const {
+  Result<PastPayments> read_backward(uint64_t tag, history::Range records, size_t count) const {
     PastPayments page;
     for (uint64_t size = count; !records.is_empty();) {
       size = std::min(size, records.count());
@@ -205,7 +207,7 @@ class InheritedHistory final : public GroupHistory {
 
   const TimedHistory search_;
   const uint32_t group_;
-  past::Range records_{1, 0};
+  history::Range records_{1, 0};
   InheritedRecord behind_gap_;  // for the last gap
   InheritedRecord end_;
   uint64_t opened_lsn_ = 0;  // of the account of the request, if it is known

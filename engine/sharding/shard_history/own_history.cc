@@ -15,10 +15,10 @@ class OwnHistory final : public GroupHistory {
 
   Result<PastPayments> find_uses(const ExternalId& id, const IsEnough& is_enough) override {
     PastPayments uses{.may_have_more = history_.unbroken().after != 0};
-    auto pieces = past::Index(history_.timeline()).list_pieces();
+    auto pieces = history::Index(history_.timeline()).list_pieces();
     for (; !pieces.empty() && std::ranges::none_of(uses.payments, is_enough); pieces.pop_back()) {
       Result<void> added;
-      const auto read = search_.read(past::key_of_payment({id}), pieces.back().records,
+      const auto read = search_.read(history::key_of_payment({id}), pieces.back().records,
                                      [&](const log::Record& record) {
                                        added = add_use(record, id, uses.payments);
                                        return static_cast<bool>(added);
@@ -31,16 +31,17 @@ class OwnHistory final : public GroupHistory {
 
   Result<book::OwnershipHistory> answer(const ListOwnership& request) override {
     const auto account = core_.accounts.find({request.account});
-    return account ? past::read_ownership(history_.timeline(), *account) : book::OwnershipHistory{};
+    return account ? history::read_ownership(history_.timeline(), *account)
+                   : book::OwnershipHistory{};
   }
 
   Result<PastPayments> answer(const ReadLines& request) override {
     const auto account = core_.accounts.find({request.account});
     if (!account) return account.error();
-    const past::Range records =
-        past::intersect(past::find_account_records(core_, account->index),
-                        {request.after + 1, std::min(request.until, history_.end().lsn())});
-    const auto page = past::read_account_lines(
+    const history::Range records =
+        history::intersect(history::find_account_records(core_, account->index),
+                           {request.after + 1, std::min(request.until, history_.end().lsn())});
+    const auto page = history::read_account_lines(
         history_.timeline(), {*account, records, request.is_newest_first, request.count,
                               [this] { return search_.must_stop(); }});
     if (!page) return page.error();
@@ -82,7 +83,7 @@ class OwnHistory final : public GroupHistory {
   }
 
   const TimedHistory search_;
-  past::BookHistory& history_ = search_.history;
+  history::BookHistory& history_ = search_.history;
   const api::Core& core_ = search_.core();
 };
 

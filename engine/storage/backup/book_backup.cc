@@ -58,7 +58,7 @@ Position find_reach(const FileList& files) {
   Position reach = find_newest_checkpoint(files);
   for (const auto& [path, file] : files)
     if (const auto records = records_in(path); records && records->has(reach.lsn() + 1))
-      reach = past::parse_archive_name(path.substr(std::strlen(kArchiveFolder)))->last;
+      reach = history::parse_archive_name(path.substr(std::strlen(kArchiveFolder)))->last;
   return reach;
 }
 
@@ -87,7 +87,7 @@ Result<journal::BookShape> read_stored_shape(const journal::Storage& journal) {
 
 Result<void> describe_original(const Original& original, Archive archive, Manifest& next) {
   ManifestHead& head = next.head;
-  const auto retention = past::read_retention(original.directory);
+  const auto retention = history::read_retention(original.directory);
   if (!retention) return retention.error();
   // The book's file has no name if it was built for this backup, or for a moment in a resize.
   if (const auto shape = journal::shape_of(original.book.mapping())) {
@@ -133,7 +133,7 @@ bool lacks_last_payment(const commit::Store& store, HistoryReader& saved, Positi
     cursor.rest.first = saved.find_record_after(cursor.rest.first).value_or(last.lsn());
   (void)!saved.read_on(cursor, [&](auto words, const arena::FixedHeader* layout) {
     log::unpack(words, *record);
-    if (layout) past::move_changes(*record, *layout, store.mapping().header());
+    if (layout) history::move_changes(*record, *layout, store.mapping().header());
     for (const PaymentInfo& payment : book::read_payments(tables, *record))
       if (payment.executed && book::has_own_id(payment)) newest = payment;
     return true;
@@ -313,10 +313,10 @@ Result<void> BackupWriter::add_beginning(const Original& original, Manifest& nex
   if (archive_ == Archive::omitted ||
       next.head.dropped_lsn <= std::max(find_reach(next.files), manifest_.head.last).lsn())
     return {};
-  const auto names = past::list_beginnings(original.directory);
+  const auto names = history::list_beginnings(original.directory);
   if (!names) return names.error();
   if (names->empty() || *journal::checkpoint_position(names->back()) > original.last) return {};
-  const auto archive = journal::DirectoryStorage::at(past::archive_path(original.directory));
+  const auto archive = journal::DirectoryStorage::at(history::archive_path(original.directory));
   const auto spilled = spill::read_spilled_position(archive, names->back());
   if (spilled) return save_checkpoint(original, archive, names->back(), *spilled, next);
   warn_(spilled.error().message() + ". A restore from this backup reaches no earlier time");

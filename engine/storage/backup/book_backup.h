@@ -95,7 +95,7 @@ class BackupWriter {
   bool is_current_ = false;  // The last update succeeded, so `manifest_` describes the disk.
   journal::CheckpointInfo checkpoint_;
   Result<void> history_damage_;
-  past::ListingCache cache_;
+  history::ListingCache cache_;
   uint64_t cached_arena_ = 0;
   TargetDurability durability_ = TargetDurability::remote;
   std::optional<ReplacedFiles> replaced_;

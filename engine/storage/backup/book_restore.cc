@@ -100,7 +100,7 @@ Result<std::unique_ptr<journal::DirectoryStorage>> make_cold_directory(
   const std::string path = (std::filesystem::path(places.cold_directory) /
                             (kRestoredPrefix + base::format_incarnation(base::random_word())))
                                .lexically_normal();
-  auto done = past::write_cold_path(to, path);
+  auto done = history::write_cold_path(to, path);
   if (done)
     done =
         journal::make_directory_for(path, geteuid() == 0 ? journal::find_owner(to) : std::nullopt);
@@ -112,7 +112,7 @@ Result<std::unique_ptr<journal::DirectoryStorage>> make_cold_directory(
 Result<bool> restore_beginning(const RestoreSource& from, uint64_t lsn, const std::string& to) {
   for (const Start& start : from.starts) {
     if (start.name.empty() || start.position().lsn() != lsn) continue;
-    auto archive = journal::DirectoryStorage::at(past::archive_path(to));
+    auto archive = journal::DirectoryStorage::at(history::archive_path(to));
     const auto file = start.storage->open(start.name, journal::Storage::Access::read);
     journal::CheckpointInfo info;
     const auto copied =
@@ -127,12 +127,12 @@ Result<bool> restore_beginning(const RestoreSource& from, uint64_t lsn, const st
   return false;
 }
 
-past::Retention find_last_drop(const RestoreSource& from) {
-  past::Retention last = from.retention;
+history::Retention find_last_drop(const RestoreSource& from) {
+  history::Retention last = from.retention;
   for (const RestoreSource* const part : from.parts()) {
     const auto& manifest = part->manifest;
-    const past::Retention drop =
-        manifest ? past::Retention{manifest->head.dropped_lsn, manifest->tail.begins_ms}
+    const history::Retention drop =
+        manifest ? history::Retention{manifest->head.dropped_lsn, manifest->tail.begins_ms}
                  : part->retention;
     if (drop.dropped_lsn > last.dropped_lsn) last = drop;
   }
@@ -141,11 +141,11 @@ past::Retention find_last_drop(const RestoreSource& from) {
 
 // A backup may reach further back than the book did. If that part is damaged, the restored history
 // begins where the book's did. Returns that place. Precondition: `to` has an archive with `files`.
-Result<past::Retention> restore_drop(const RestoreSource& from, const FileList& files,
-                                     uint64_t last_lsn, const std::string& to) {
-  past::Retention drop =
-      from.retention.dropped_lsn <= last_lsn ? from.retention : past::Retention{last_lsn};
-  const past::Retention last = find_last_drop(from);
+Result<history::Retention> restore_drop(const RestoreSource& from, const FileList& files,
+                                        uint64_t last_lsn, const std::string& to) {
+  history::Retention drop =
+      from.retention.dropped_lsn <= last_lsn ? from.retention : history::Retention{last_lsn};
+  const history::Retention last = find_last_drop(from);
   auto has_start = drop.dropped_lsn == 0 ? true : restore_beginning(from, drop.dropped_lsn, to);
   if (has_start && drop.dropped_lsn < last.dropped_lsn && last.dropped_lsn <= last_lsn &&
       (!*has_start ||
@@ -155,11 +155,11 @@ Result<past::Retention> restore_drop(const RestoreSource& from, const FileList& 
   }
   if (!has_start) return has_start.error();
   if (drop.dropped_lsn != 0)
-    if (auto marked = past::mark_dropped(to, drop); !marked) return marked.error();
+    if (auto marked = history::mark_dropped(to, drop); !marked) return marked.error();
   return drop;
 }
 
-Result<void> restore_records(const RestoreSource& from, past::Range wanted,
+Result<void> restore_records(const RestoreSource& from, history::Range wanted,
                              const HistoryDirectories& places, const std::string& to,
                              FileList& files) {
   const auto cold = make_cold_directory(from, places, to);
@@ -272,10 +272,10 @@ Result<void> adopt_last_run(const commit::Store& book, const std::string& direct
   return written ? Result<void>() : written.error();
 }
 
-Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
-                                                 const journal::CheckpointHeader& checkpoint,
-                                                 const HistoryDirectories& places,
-                                                 journal::Storage& to) {
+Result<std::vector<history::Range>> restore_history(const RestoreSource& from,
+                                                    const journal::CheckpointHeader& checkpoint,
+                                                    const HistoryDirectories& places,
+                                                    journal::Storage& to) {
   const std::string directory = to.describe();
   const uint64_t last_lsn = Position{checkpoint.position}.lsn();
   const uint64_t dropped_lsn = std::min(from.retention.dropped_lsn, last_lsn);
@@ -293,8 +293,8 @@ Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
   FileList files;
   uint64_t kept_after = dropped_lsn;
   if (from.archive != ArchiveState::none || dropped_lsn != 0 || has_records) {
-    auto done = from.archive == ArchiveState::active ? past::activate_archive(directory)
-                                                     : past::ensure_archive(directory);
+    auto done = from.archive == ArchiveState::active ? history::activate_archive(directory)
+                                                     : history::ensure_archive(directory);
     if (done) done = restore_records(from, {dropped_lsn + 1, last_lsn}, places, directory, files);
     const auto drop = done ? restore_drop(from, files, last_lsn, directory) : done.error();
     if (!drop) return drop.error();
@@ -307,7 +307,7 @@ Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
   return find_missing_records(files, {commit::kFirstLsn, last_lsn});
 }
 
-void warn_of_gaps(const RestoreSource& source, std::span<const past::Range> gaps) {
+void warn_of_gaps(const RestoreSource& source, std::span<const history::Range> gaps) {
   if (gaps.empty() || source.archive == ArchiveState::none) return;
   source.warn("the history in " + source.directory() + " has gaps, beginning with " +
               describe_records(gaps.front()) +

@@ -36,12 +36,12 @@ Result<void> restore_runs(const Start& start, uint64_t spilled, const std::strin
 // which `book` does not know. This gives it to the incarnation of its last position.
 Result<void> adopt_last_run(const commit::Store& book, const std::string& directory);
 // Copies the history up to a checkpoint, and returns the records that are missing or dropped.
-Result<std::vector<past::Range>> restore_history(const RestoreSource& from,
-                                                 const journal::CheckpointHeader& checkpoint,
-                                                 const HistoryDirectories& places,
-                                                 journal::Storage& to);
+Result<std::vector<history::Range>> restore_history(const RestoreSource& from,
+                                                    const journal::CheckpointHeader& checkpoint,
+                                                    const HistoryDirectories& places,
+                                                    journal::Storage& to);
 
 // Warns if a source whose history should be complete lacks a part of it.
-void warn_of_gaps(const RestoreSource& source, std::span<const past::Range> gaps);
+void warn_of_gaps(const RestoreSource& source, std::span<const history::Range> gaps);
 
 }  // namespace casbook::backup

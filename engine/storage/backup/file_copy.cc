@@ -149,17 +149,17 @@ Result<std::string> read_text_file(const journal::Storage& from, const std::stri
 }
 
 Result<ListedFile> copy_archive_file(const journal::Storage& from,
-                                     const past::ArchiveHeader& header, journal::Storage& to) {
+                                     const history::ArchiveHeader& header, journal::Storage& to) {
   const auto file = from.open(header.name(), journal::Storage::Access::read);
   if (!file) return file.error();
   NewFile copy(to, header.name());
   if (auto read = read_pieces(**file, std::bind_front(&NewFile::append, &copy)); !read)
     return read.error();
   return copy.finish([&](const journal::Storage& storage) {
-    const auto copied = past::read_archive_header(storage, header.name());
-    auto sound = copied ? past::check_archive_file(storage, *copied) : copied.error();
+    const auto copied = history::read_archive_header(storage, header.name());
+    auto sound = copied ? history::check_archive_file(storage, *copied) : copied.error();
     // If the original is at fault, the error has to name it.
-    auto original = sound ? sound : past::check_archive_file(from, header);
+    auto original = sound ? sound : history::check_archive_file(from, header);
     return original ? sound : original;
   });
 }

@@ -23,7 +23,7 @@ Result<void> update_text_file(journal::Storage& to, const std::string& name, std
 Result<std::string> read_text_file(const journal::Storage& from, const std::string& name);
 // These copy byte for byte, and fail with `damaged` unless the copy's own checksums match.
 Result<ListedFile> copy_archive_file(const journal::Storage& from,
-                                     const past::ArchiveHeader& header, journal::Storage& to);
+                                     const history::ArchiveHeader& header, journal::Storage& to);
 Result<ListedFile> copy_run(const book::RunReader& run, journal::Storage& to);
 // This one also marks the copy as part of a backup with a manifest, and describes it in `info`.
 Result<ListedFile> copy_checkpoint(const journal::File& from, Position position,

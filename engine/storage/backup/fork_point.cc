@@ -13,7 +13,7 @@ constexpr uint64_t kUndatedInRowMax = 64;
 }  // namespace
 
 RecordMark mark_record(std::span<const uint64_t> record) {
-  return {past::position_in(record), past::date_in(record),
+  return {history::position_in(record), history::date_in(record),
           base::hash_bytes(record.data(), record.size_bytes())};
 }
 

@@ -18,11 +18,11 @@ namespace {
 
 constexpr size_t kFilesInMerge = 8;
 // The result of a merge fits into one file.
-constexpr uint64_t kMergeBytesMax = past::kArchiveRecordBytesMax / kFilesInMerge;
+constexpr uint64_t kMergeBytesMax = history::kArchiveRecordBytesMax / kFilesInMerge;
 // Rewriting fewer records costs no less.
 constexpr uint64_t kMergeBytesMin = 32 << 10;
 
-ListedFile describe_for_merge(ListedFile file, const past::ArchiveHeader& header) {
+ListedFile describe_for_merge(ListedFile file, const history::ArchiveHeader& header) {
   file.merge_bytes = header.record_bytes < kMergeBytesMax ? header.record_bytes : 0;
   file.layout_digest = journal::digest_cell_layout(header.layout);
   return file;
@@ -32,22 +32,22 @@ ListedFile describe_for_merge(ListedFile file, const past::ArchiveHeader& header
 
 Result<void> HistoryCopy::open_archive() {
   if (archive_) return {};
-  auto archive = journal::DirectoryStorage::open(past::archive_path(directory_));
+  auto archive = journal::DirectoryStorage::open(history::archive_path(directory_));
   if (!archive) return archive.error();
   archive_ = std::move(*archive);
   return {};
 }
 
-Result<void> HistoryCopy::fill(HistoryReader& from, past::Range wanted) {
-  for (const past::Range& gap : find_missing_records(files_, wanted))
+Result<void> HistoryCopy::fill(HistoryReader& from, history::Range wanted) {
+  for (const history::Range& gap : find_missing_records(files_, wanted))
     if (auto filled = fill_gap(from, gap); !filled) return filled;
   if (places_.cold)
     if (auto synced = places_.cold->sync_directory(); !synced) return synced;
   return archive_ ? archive_->sync_directory() : Result<void>();
 }
 
-Result<void> HistoryCopy::salvage(HistoryReader& from, past::Range wanted) {
-  for (const past::Range& gap : find_missing_records(files_, wanted)) {
+Result<void> HistoryCopy::salvage(HistoryReader& from, history::Range wanted) {
+  for (const history::Range& gap : find_missing_records(files_, wanted)) {
     for (RecordCursor cursor{gap}; !cursor.rest.is_empty();) {
       const uint64_t lsn = cursor.rest.first;
       if (auto written = salvage_run(from, cursor); !written) return written;
@@ -68,7 +68,7 @@ Result<void> HistoryCopy::salvage_run(HistoryReader& from, RecordCursor& cursor)
   cursor.is_stopped = false;
   if (!layout) return {};
   if (auto opened = open_archive(); !opened) return opened;
-  auto written = write(*layout, [&](const past::WordSink& sink) {
+  auto written = write(*layout, [&](const history::WordSink& sink) {
     (void)!from.read_on(cursor, [&](auto record, const arena::FixedHeader* own) {
       return own && own->checksum == layout->checksum && sink(record);
     });
@@ -80,25 +80,25 @@ Result<void> HistoryCopy::salvage_run(HistoryReader& from, RecordCursor& cursor)
   return {};
 }
 
-Result<ListedFile> HistoryCopy::copy_whole(const past::Extent& extent) {
+Result<ListedFile> HistoryCopy::copy_whole(const history::Extent& extent) {
   const bool is_cold = places_.cold && extent.file->dates.max_ms < places_.cold_before_ms;
   journal::Storage& to = is_cold ? *places_.cold : *archive_;
   const std::string path = extent.storage->describe() + "/" + extent.name;
-  if (places_.may_link && past::check_archive_file(*extent.storage, *extent.file) &&
+  if (places_.may_link && history::check_archive_file(*extent.storage, *extent.file) &&
       journal::DirectoryStorage::at("").link(path, to.describe() + "/" + extent.name))
     return ListedFile{.bytes = extent.file->file_bytes};
   return copy_archive_file(*extent.storage, *extent.file, to);
 }
 
-Result<void> HistoryCopy::fill_gap(HistoryReader& from, past::Range gap) {
+Result<void> HistoryCopy::fill_gap(HistoryReader& from, history::Range gap) {
   // The extents and the reader's retries bound this loop.
   while (!gap.is_empty()) {
     const auto found = from.find(gap.first);
     if (!found) return found.error();
-    const past::Extent* const extent = *found;
+    const history::Extent* const extent = *found;
     if (!extent || extent->range.first > gap.last) break;
     if (auto opened = open_archive(); !opened) return opened;
-    const past::Range range = past::intersect(gap, extent->range);
+    const history::Range range = history::intersect(gap, extent->range);
     if (auto copied = copy(from, *extent, range); !copied) {
       const Error& error = copied.error();
       if (from.should_retry(error)) continue;
@@ -111,8 +111,8 @@ Result<void> HistoryCopy::fill_gap(HistoryReader& from, past::Range gap) {
   return {};
 }
 
-Result<void> HistoryCopy::copy(const HistoryReader& from, const past::Extent& extent,
-                               past::Range range) {
+Result<void> HistoryCopy::copy(const HistoryReader& from, const history::Extent& extent,
+                               history::Range range) {
   if (extent.fault) return *extent.fault;
   if (extent.file && extent.range == range) {
     if (book_ && log::Ancestry(*book_).excludes(extent.file->incarnation, extent.file->last))
@@ -122,10 +122,10 @@ Result<void> HistoryCopy::copy(const HistoryReader& from, const past::Extent& ex
     files_[kArchiveFolder + extent.name] = describe_for_merge(*copied, *extent.file);
     return {};
   }
-  auto written = write(extent.layout, [&](const past::WordSink& sink) -> Result<void> {
+  auto written = write(extent.layout, [&](const history::WordSink& sink) -> Result<void> {
     Position last;
     auto read = from.read(extent, range, [&](std::span<const uint64_t> record) {
-      last = past::position_in(record);
+      last = history::position_in(record);
       return sink(record);
     });
     // A follower's disk can still have entries that its log has replaced.
@@ -146,7 +146,7 @@ Result<FileList> HistoryCopy::write(const arena::FixedHeader& layout, const Read
   if (!leftovers) return leftovers.error();
   for (const std::string& name : *leftovers)
     if (auto removed = unfinished.remove(name); !removed) return removed.error();
-  past::ArchiveWriter writer(unfinished, layout, [this](Position last) {
+  history::ArchiveWriter writer(unfinished, layout, [this](Position last) {
     return book_ ? log::Ancestry(*book_).incarnation_of(last) : 0;
   });
   Result<void> added;
@@ -159,10 +159,10 @@ Result<FileList> HistoryCopy::write(const arena::FixedHeader& layout, const Read
 }
 
 Result<FileList> HistoryCopy::name_written_files(const journal::Storage& unfinished) {
-  const auto headers = past::list_archive(unfinished);
+  const auto headers = history::list_archive(unfinished);
   if (!headers) return headers.error();
   FileList written;
-  for (const past::ArchiveHeader& header : *headers) {
+  for (const history::ArchiveHeader& header : *headers) {
     const std::string name = header.name();
     const std::string path = kArchiveFolder + name;
     // A merge reproduces an input that is full, and a listed file must never be replaced.
@@ -180,15 +180,15 @@ Result<FileList> HistoryCopy::name_written_files(const journal::Storage& unfinis
 
 Result<void> HistoryCopy::merge(std::span<const std::string> names) {
   if (auto opened = open_archive(); !opened) return opened;
-  std::vector<past::ArchiveHeader> inputs;
+  std::vector<history::ArchiveHeader> inputs;
   for (const std::string& name : names) {
-    const auto header = past::read_archive_header(*archive_, name);
+    const auto header = history::read_archive_header(*archive_, name);
     if (!header) return header.error();
     inputs.push_back(*header);
   }
-  auto written = write(inputs.front().layout, [&](const past::WordSink& sink) -> Result<void> {
-    for (const past::ArchiveHeader& input : inputs)
-      if (auto read = past::read_archive_file(*archive_, input, input.records(), sink); !read)
+  auto written = write(inputs.front().layout, [&](const history::WordSink& sink) -> Result<void> {
+    for (const history::ArchiveHeader& input : inputs)
+      if (auto read = history::read_archive_file(*archive_, input, input.records(), sink); !read)
         return read;
     return {};
   });
@@ -203,7 +203,7 @@ Result<void> HistoryCopy::merge_small_files() {
   for (size_t count = SIZE_MAX; files_.size() < count;) {
     count = files_.size();
     std::vector<std::string> names;
-    std::vector<past::MergeCandidate> candidates;
+    std::vector<history::MergeCandidate> candidates;
     uint64_t next_lsn = 0;
     uint64_t layout_digest = 0;
     for (const auto& [path, file] : files_) {
@@ -216,7 +216,7 @@ Result<void> HistoryCopy::merge_small_files() {
       next_lsn = records->last + 1;
       layout_digest = file.layout_digest;
     }
-    const past::MergeChoice choice = past::choose_merge(candidates, kFilesInMerge);
+    const history::MergeChoice choice = history::choose_merge(candidates, kFilesInMerge);
     if (choice.count == 0) break;
     if (auto merged = merge(std::span(names).subspan(choice.first, choice.count)); !merged)
       return merged;

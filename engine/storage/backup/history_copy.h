@@ -21,9 +21,9 @@ class HistoryCopy {
 
   // Adds the wanted records that `from` has and the archive lacks. It copies whole files unchanged,
   // and passes over damaged ones. Errors: foreign_journal, any disk error.
-  Result<void> fill(HistoryReader& from, past::Range wanted);
+  Result<void> fill(HistoryReader& from, history::Range wanted);
   // Adds the wanted records that can still be read in damaged files.
-  Result<void> salvage(HistoryReader& from, past::Range wanted);
+  Result<void> salvage(HistoryReader& from, history::Range wanted);
   void place_files(FileTargets places) { places_ = places; }
   // Returns the first damage that fill() has passed over.
   const Result<void>& damage() const { return damage_; }
@@ -31,12 +31,12 @@ class HistoryCopy {
   Result<void> merge_small_files();
 
  private:
-  using ReadRecords = std::function<Result<void>(const past::WordSink&)>;
+  using ReadRecords = std::function<Result<void>(const history::WordSink&)>;
 
   Result<void> open_archive();
-  Result<void> fill_gap(HistoryReader& from, past::Range gap);
-  Result<void> copy(const HistoryReader& from, const past::Extent& extent, past::Range range);
-  Result<ListedFile> copy_whole(const past::Extent& extent);
+  Result<void> fill_gap(HistoryReader& from, history::Range gap);
+  Result<void> copy(const HistoryReader& from, const history::Extent& extent, history::Range range);
+  Result<ListedFile> copy_whole(const history::Extent& extent);
   Result<void> salvage_run(HistoryReader& from, RecordCursor& cursor);
   Result<FileList> write(const arena::FixedHeader& layout, const ReadRecords& read);
   Result<FileList> name_written_files(const journal::Storage& unfinished);

@@ -24,13 +24,13 @@ bool wants_more(const RecordCursor& cursor) {
 
 }  // namespace
 
-Result<const past::Extent*> HistoryReader::find(uint64_t lsn) {
+Result<const history::Extent*> HistoryReader::find(uint64_t lsn) {
   if (!stored_) {
-    auto stored = past::StoredRecords::open(directory_, last_, cache_);
+    auto stored = history::StoredRecords::open(directory_, last_, cache_);
     if (!stored) return stored.error();
     stored_ = std::move(*stored);
     listed_by_last_lsn_.clear();
-    for (const past::Extent& extent : stored_->extents())
+    for (const history::Extent& extent : stored_->extents())
       if (listed_ && listed_->contains(kArchiveFolder + extent.name))
         listed_by_last_lsn_[extent.range.last] = &extent;
   }
@@ -39,12 +39,12 @@ Result<const past::Extent*> HistoryReader::find(uint64_t lsn) {
   return found == listed_by_last_lsn_.end() ? nullptr : found->second;
 }
 
-Result<void> HistoryReader::read(const past::Extent& extent, past::Range range,
-                                 const past::WordSink& sink) const {
+Result<void> HistoryReader::read(const history::Extent& extent, history::Range range,
+                                 const history::WordSink& sink) const {
   CASBOOK_ASSERT(stored_ != nullptr);
-  const std::span<const past::Extent> known = stored_->extents();
+  const std::span<const history::Extent> known = stored_->extents();
   CASBOOK_ASSERT(known.data() <= &extent && &extent < known.data() + known.size());
-  past::Selection wanted(range);
+  history::Selection wanted(range);
   return stored_->read(extent, wanted, sink);
 }
 
@@ -71,7 +71,7 @@ Result<void> HistoryReader::read_surviving(RecordCursor& cursor, const LaidOutSi
     if (!*entry) break;
     if ((*entry)->header.count == 0) continue;
     const bool is_whole = journal::for_each_record(**entry, [&](std::span<const uint64_t> record) {
-      if (wants_more(cursor) && past::position_in(record).lsn() == cursor.rest.first)
+      if (wants_more(cursor) && history::position_in(record).lsn() == cursor.rest.first)
         try_pass(record, layout, cursor, sink);
     });
     if (!is_whole) return damage;
@@ -90,7 +90,7 @@ Result<void> HistoryReader::read_on(RecordCursor& cursor, const LaidOutSink& sin
     const uint64_t lsn = cursor.rest.first;
     const auto found = find(lsn);
     if (!found) return found.error();
-    const past::Extent* const extent = *found;
+    const history::Extent* const extent = *found;
     if (!extent || !extent->range.has(lsn)) return {};
     auto done = read(*extent, cursor.rest, [&](std::span<const uint64_t> record) {
       return try_pass(record, &extent->layout, cursor, sink);
@@ -108,7 +108,7 @@ std::optional<uint64_t> HistoryReader::find_record_after(uint64_t lsn) {
   const bool is_damaged = !read_on(probe, [](auto, const auto*) { return false; });
   if (!stored_) return std::nullopt;
   uint64_t next = UINT64_MAX;
-  for (const past::Extent& extent : stored_->extents())
+  for (const history::Extent& extent : stored_->extents())
     if (extent.range.first > lsn && (!listed_ || listed_->contains(kArchiveFolder + extent.name)))
       next = std::min(next, extent.range.first);
   // After a torn tail, intact entries were never acknowledged.
@@ -135,7 +135,7 @@ uint64_t digest_unnamed_layout(arena::FixedHeader layout) {
   return journal::digest_cell_layout(layout);
 }
 
-std::string describe_records(past::Range range) {
+std::string describe_records(history::Range range) {
   return "the records from LSN " + std::to_string(range.first) + " to " +
          std::to_string(range.last);
 }

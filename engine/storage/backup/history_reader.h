@@ -8,7 +8,7 @@
 namespace casbook::backup {
 
 struct RecordCursor {
-  past::Range rest;
+  history::Range rest;
   bool is_stopped = false;  // The sink has declined the first of these records.
 };
 // Takes a record with the layout of its cells, which is null if it is not known. Returns whether it
@@ -19,14 +19,14 @@ class HistoryReader {
  public:
   // `listed` and `cache` may be null, and must outlive the reader.
   HistoryReader(std::string directory, Position last, const FileList* listed,
-                past::ListingCache* cache = nullptr)
+                history::ListingCache* cache = nullptr)
       : directory_(std::move(directory)), last_(last), listed_(listed), cache_(cache) {}
 
   // Returns the extent that has `lsn`, or else the next one, or null.
-  Result<const past::Extent*> find(uint64_t lsn);
+  Result<const history::Extent*> find(uint64_t lsn);
   // Precondition: the extent is the last result of find().
-  Result<void> read(const past::Extent& extent, past::Range range,
-                    const past::WordSink& sink) const;
+  Result<void> read(const history::Extent& extent, history::Range range,
+                    const history::WordSink& sink) const;
   // Returns true if `error` only says that a file has gone. The caller then calls find() again.
   bool should_retry(const Error& error);
 
@@ -43,9 +43,9 @@ class HistoryReader {
   const std::string directory_;
   const Position last_;
   const FileList* const listed_;
-  past::ListingCache* const cache_;
-  std::unique_ptr<past::StoredRecords> stored_;
-  std::map<uint64_t, const past::Extent*> listed_by_last_lsn_;
+  history::ListingCache* const cache_;
+  std::unique_ptr<history::StoredRecords> stored_;
+  std::map<uint64_t, const history::Extent*> listed_by_last_lsn_;
   uint32_t retries_ = 0;
 };
 
@@ -53,6 +53,6 @@ class HistoryReader {
 // has renamed the book between them.
 uint64_t digest_unnamed_layout(arena::FixedHeader layout);
 // Returns "the records from LSN 3 to 5".
-std::string describe_records(past::Range range);
+std::string describe_records(history::Range range);
 
 }  // namespace casbook::backup

@@ -32,8 +32,9 @@ uint64_t sum_manifest(const std::string& bytes) {
 }  // namespace
 
 ArchiveState read_archive_state(const std::string& journal_directory) {
-  if (!past::has_archive(journal_directory)) return ArchiveState::none;
-  return past::is_archive_active(journal_directory) ? ArchiveState::active : ArchiveState::paused;
+  if (!history::has_archive(journal_directory)) return ArchiveState::none;
+  return history::is_archive_active(journal_directory) ? ArchiveState::active
+                                                       : ArchiveState::paused;
 }
 
 Result<Manifest> read_manifest(const journal::Storage& backup, const std::string& name) {
@@ -86,11 +87,11 @@ Result<void> write_manifest(journal::Storage& backup, const Manifest& manifest,
   return backup.sync_directory();
 }
 
-std::optional<past::Range> records_in(const std::string& path) {
+std::optional<history::Range> records_in(const std::string& path) {
   if (!path.starts_with(kArchiveFolder)) return std::nullopt;
-  const auto bounds = past::parse_archive_name(path.substr(std::strlen(kArchiveFolder)));
+  const auto bounds = history::parse_archive_name(path.substr(std::strlen(kArchiveFolder)));
   if (!bounds) return std::nullopt;
-  return past::Range{bounds->first.lsn(), bounds->last.lsn()};
+  return history::Range{bounds->first.lsn(), bounds->last.lsn()};
 }
 
 std::optional<book::SpillRange> run_in(const std::string& path) {
@@ -113,8 +114,8 @@ std::vector<book::SpillRange> runs_of(const FileList& files, Position checkpoint
   return spill::choose_chain(ranges);
 }
 
-std::vector<past::Range> find_missing_records(const FileList& files, past::Range wanted) {
-  std::vector<past::Range> gaps;
+std::vector<history::Range> find_missing_records(const FileList& files, history::Range wanted) {
+  std::vector<history::Range> gaps;
   for (const auto& [path, file] : files) {
     const auto records = records_in(path);
     if (!records || records->first > wanted.last) continue;

@@ -65,7 +65,7 @@ static_assert(std::has_unique_object_representations_v<ManifestHead>);
 // Follows the entries. Release 0.4 ignores it, and writes zeros there.
 struct ManifestTail {
   RecordMark witness{};   // the last dated record up to `last`, if it is known
-  int64_t begins_ms = 0;  // as in past::Retention
+  int64_t begins_ms = 0;  // as in history::Retention
   // It is 1 if each addition was compared with the backup, so that it cannot join two histories.
   uint64_t is_one_history = 0;
 
@@ -86,11 +86,11 @@ Result<void> write_manifest(journal::Storage& backup, const Manifest& manifest,
                             const std::string& name = kManifestName);
 
 // Each returns nothing for the path of another kind of file.
-std::optional<past::Range> records_in(const std::string& path);
+std::optional<history::Range> records_in(const std::string& path);
 std::optional<book::SpillRange> run_in(const std::string& path);
 // These three return their results in ascending order.
 std::vector<Position> checkpoints_in(const FileList& files);
 std::vector<book::SpillRange> runs_of(const FileList& files, Position checkpoint);
-std::vector<past::Range> find_missing_records(const FileList& files, past::Range wanted);
+std::vector<history::Range> find_missing_records(const FileList& files, history::Range wanted);
 
 }  // namespace casbook::backup

@@ -107,15 +107,15 @@ Result<void> find_journal_end(RestoreSource& source) {
 // Raises `last` to the last record that can be read, even after damage or a gap.
 Result<void> find_surviving_end(RestoreSource& source) {
   constexpr Position kNoEnd{UINT64_MAX - 1};
-  const auto stored = past::StoredRecords::open(source.directory(), kNoEnd);
+  const auto stored = history::StoredRecords::open(source.directory(), kNoEnd);
   if (!stored) return stored.error();
-  for (const past::Extent& extent : (*stored)->files())
+  for (const history::Extent& extent : (*stored)->files())
     source.last = std::max(source.last, extent.file->last);
   HistoryReader reader(source.directory(), kNoEnd, nullptr);
   for (std::optional next = source.last.lsn() + 1; next;) {
     RecordCursor cursor{{*next, kNoEnd.lsn()}};
     source.end = reader.read_on(cursor, [&](std::span<const uint64_t> record, const auto*) {
-      source.last = past::position_in(record);
+      source.last = history::position_in(record);
       return true;
     });
     next = reader.find_record_after(cursor.rest.first);
@@ -125,15 +125,15 @@ Result<void> find_surviving_end(RestoreSource& source) {
 
 // Raises `last` to the end of the archive files that continue the newest checkpoint.
 Result<void> find_archive_end(RestoreSource& source) {
-  const auto stored = past::StoredRecords::open(source.directory(), source.last);
+  const auto stored = history::StoredRecords::open(source.directory(), source.last);
   if (!stored) return stored.error();
-  for (const past::Extent& extent : (*stored)->files())
+  for (const history::Extent& extent : (*stored)->files())
     if (extent.range.has(source.last.lsn() + 1)) source.last = extent.file->last;
   return {};
 }
 
 Result<void> inspect_without_manifest(RestoreSource& source, SourceKind kind) {
-  const auto retention = past::read_retention(source.directory());
+  const auto retention = history::read_retention(source.directory());
   if (!retention) return retention.error();
   source.retention = *retention;
   source.archive = read_archive_state(source.directory());
@@ -165,10 +165,10 @@ Result<void> inspect_without_manifest(RestoreSource& source, SourceKind kind) {
 
 // A beginning that cannot be read only limits how far back a restore reaches.
 void add_beginnings(RestoreSource& source) {
-  const auto names = past::list_beginnings(source.directory());
+  const auto names = history::list_beginnings(source.directory());
   if (!names) return;
   source.archive_storage = std::make_unique<journal::DirectoryStorage>(
-      journal::DirectoryStorage::at(past::archive_path(source.directory())));
+      journal::DirectoryStorage::at(history::archive_path(source.directory())));
   for (const std::string& name : *names)
     if (const auto header = journal::read_checkpoint_header(*source.archive_storage, name))
       source.starts.push_back({name, *header, &source, source.archive_storage.get()});

@@ -35,7 +35,7 @@ struct RestoreSource {
   Position last;
   Result<void> end;            // An error says why there may be unreadable records after `last`.
   uint64_t promised_term = 0;  // The original may have used the terms up to this one.
-  past::Retention retention;
+  history::Retention retention;
   ArchiveState archive = ArchiveState::none;
   bool is_journal = false;
   bool accepts_gaps = false;
@@ -72,13 +72,14 @@ Result<std::unique_ptr<RestoreSource>> open_remains(const std::string& path, boo
 Result<void> add_journal(RestoreSource& source, const std::string& path);
 
 // Returns the records up to `last_lsn` that no part of the source lists.
-Result<std::vector<past::Range>> list_source_gaps(const RestoreSource& source, uint64_t last_lsn);
+Result<std::vector<history::Range>> list_source_gaps(const RestoreSource& source,
+                                                     uint64_t last_lsn);
 
 // Finds where a time begins in the source of a restore, by the rule of history/calendar.h.
 struct SourceCut {
-  past::Cut cut;
+  history::Cut cut;
   // Missing records between the two dated records at the cut, which may be on either side of it.
-  std::optional<past::Range> gap{};
+  std::optional<history::Range> gap{};
 };
 
 // Where records are missing, the time of a checkpoint stands in for them. Errors: damaged.

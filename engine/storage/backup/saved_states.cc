@@ -112,7 +112,7 @@ Result<HistoryMatch> compare_runs(const std::string& from, const std::string& to
 
 void thin_checkpoints(FileList& files) {
   std::vector<Position> kept = checkpoints_in(files);
-  const auto has = [&](past::Range range) { return find_missing_records(files, range).empty(); };
+  const auto has = [&](history::Range range) { return find_missing_records(files, range).empty(); };
   // A restore then replays no more records than it leaves out, or else those between two backups.
   for (size_t i = 1; i + 2 < kept.size();) {
     const uint64_t lsn = kept[i].lsn();

@@ -48,22 +48,25 @@ void merge_notes(std::vector<journal::ResizeNote>& notes,
 
 }  // namespace
 
-Result<std::vector<past::Range>> list_source_gaps(const RestoreSource& source, uint64_t last_lsn) {
-  past::RangeSet held;
+Result<std::vector<history::Range>> list_source_gaps(const RestoreSource& source,
+                                                     uint64_t last_lsn) {
+  history::RangeSet held;
   for (const RestoreSource* const part : source.parts()) {
     // Each turn passes an extent.
     for (uint64_t lsn = commit::kFirstLsn; lsn <= std::min(last_lsn, part->own_last.lsn());) {
       const auto extent = part->history->find(lsn);
       if (!extent) return extent.error();
       if (!*extent) break;
-      const past::Range range = past::intersect((*extent)->range, {lsn, part->own_last.lsn()});
+      const history::Range range =
+          history::intersect((*extent)->range, {lsn, part->own_last.lsn()});
       if (range.is_empty()) break;
       held.push_back(range);
       lsn = range.last + 1;
     }
   }
-  if (last_lsn == 0) return past::RangeSet{};
-  return past::subtract_ranges({{commit::kFirstLsn, last_lsn}}, past::join_ranges(std::move(held)));
+  if (last_lsn == 0) return history::RangeSet{};
+  return history::subtract_ranges({{commit::kFirstLsn, last_lsn}},
+                                  history::join_ranges(std::move(held)));
 }
 
 Result<void> add_journal(RestoreSource& source, const std::string& path) {
@@ -81,16 +84,16 @@ Result<void> add_journal(RestoreSource& source, const std::string& path) {
   source.promised_term = std::max(source.promised_term, journal.promised_term);
   source.archive = std::max(source.archive, journal.archive);
   source.is_journal |= journal.is_journal;
-  const past::Retention drop = journal.retention.dropped_lsn > source.retention.dropped_lsn
-                                   ? journal.retention
-                                   : source.retention;
+  const history::Retention drop = journal.retention.dropped_lsn > source.retention.dropped_lsn
+                                      ? journal.retention
+                                      : source.retention;
   const auto dropped = list_source_gaps(source, drop.dropped_lsn);
   if (!dropped) return dropped.error();
   // What a backup had copied before a drop is restored too.
   const uint64_t dropped_lsn = dropped->empty() ? 0 : dropped->back().last;
   if (dropped_lsn != source.retention.dropped_lsn)
     source.retention =
-        dropped_lsn < source.retention.dropped_lsn ? past::Retention{dropped_lsn} : drop;
+        dropped_lsn < source.retention.dropped_lsn ? history::Retention{dropped_lsn} : drop;
   return {};
 }
 

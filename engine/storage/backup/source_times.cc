@@ -22,25 +22,26 @@ class SourceDates {
     }
     add_layout_points();
     const auto cut =
-        past::find_cut_among(spans_, time_ms_, std::bind_front(&SourceDates::split, this));
+        history::find_cut_among(spans_, time_ms_, std::bind_front(&SourceDates::split, this));
     if (!cut) return cut.error();
-    const past::Range undated{cut->lsn + 1, cut->next_lsn ? cut->next_lsn - 1 : source_.last.lsn()};
-    for (const past::Range& gap : gaps_)
-      if (const past::Range lack = past::intersect(gap, undated); !lack.is_empty())
+    const history::Range undated{cut->lsn + 1,
+                                 cut->next_lsn ? cut->next_lsn - 1 : source_.last.lsn()};
+    for (const history::Range& gap : gaps_)
+      if (const history::Range lack = history::intersect(gap, undated); !lack.is_empty())
         return SourceCut{*cut, lack};
     return SourceCut{*cut};
   }
 
  private:
-  Result<void> scan(RecordCursor& cursor, std::vector<past::DateSpan>& spans) const {
-    past::EvenSpans even({&time_ms_, 1}, spans);
+  Result<void> scan(RecordCursor& cursor, std::vector<history::DateSpan>& spans) const {
+    history::EvenSpans even({&time_ms_, 1}, spans);
     return source_.read(cursor, [&](std::span<const uint64_t> record, const auto*) {
-      even.add(past::position_in(record).lsn(), past::date_in(record));
+      even.add(history::position_in(record).lsn(), history::date_in(record));
       return true;
     });
   }
 
-  Result<void> split(const past::DateSpan& span, std::vector<past::DateSpan>& parts) const {
+  Result<void> split(const history::DateSpan& span, std::vector<history::DateSpan>& parts) const {
     RecordCursor cursor{{span.dates.first_lsn, span.dates.last_lsn}};
     auto read = scan(cursor, parts);
     if (!read || cursor.rest.is_empty()) return read;
@@ -54,7 +55,7 @@ class SourceDates {
     for (const RestoreSource* const part : source_.parts()) {
       const auto found = part->history->find(lsn);
       if (!found) return found.error();
-      const past::Extent* const extent = *found;
+      const history::Extent* const extent = *found;
       if (!extent || !extent->file || !extent->range.has(lsn)) continue;
       if (extent->range.first == lsn && extent->range.last <= source_.last.lsn()) {
         if (extent->file->dates.count != 0) spans_.push_back({extent->file->dates});
@@ -76,14 +77,15 @@ class SourceDates {
     if (source_.retention.begins_ms != 0)
       layout_points[source_.retention.dropped_lsn] = source_.retention.begins_ms - 1;
     for (const auto& layout_point : layout_points)
-      if (std::ranges::any_of(gaps_, [&](past::Range gap) { return gap.has(layout_point.first); }))
-        past::add_layout_point(spans_, layout_point.first, layout_point.second);
+      if (std::ranges::any_of(gaps_,
+                              [&](history::Range gap) { return gap.has(layout_point.first); }))
+        history::add_layout_point(spans_, layout_point.first, layout_point.second);
   }
 
   const RestoreSource& source_;
   const int64_t time_ms_;
-  std::vector<past::DateSpan> spans_;
-  std::vector<past::Range> gaps_;
+  std::vector<history::DateSpan> spans_;
+  std::vector<history::Range> gaps_;
 };
 
 }  // namespace

@@ -35,11 +35,12 @@ Result<void> verify_unlisted_files(const RestoreSource& source) {
   if (!spilled) return spilled.error();
   if (const auto runs = spill::verify_runs(book::id_runs_path(source.directory()), *spilled); !runs)
     return runs.error();
-  const auto stored = past::StoredRecords::open(source.directory(), source.last);
+  const auto stored = history::StoredRecords::open(source.directory(), source.last);
   if (!stored) return stored.error();
-  for (const past::Extent& extent : (*stored)->extents()) {
+  for (const history::Extent& extent : (*stored)->extents()) {
     if (extent.fault) return *extent.fault;
-    if (auto sound = past::check_archive_file(*extent.storage, *extent.file); !sound) return sound;
+    if (auto sound = history::check_archive_file(*extent.storage, *extent.file); !sound)
+      return sound;
   }
   warn_of_gaps(source, (*stored)->list_gaps(source.last.lsn()));
   return {};

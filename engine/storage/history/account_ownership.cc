@@ -5,7 +5,7 @@
 #include "book/accounts/slot_check.h"
 #include "history/account_page.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // Each change of the table of slots names the one before it, so this reads only a few records. A
 // move opens the account before its slot arrives, so nothing before the opening matters.
@@ -50,4 +50,4 @@ Result<book::OwnershipInterval> find_ownership_interval(const book::OwnershipHis
   return base::error_of(Code::slot_moved, text);
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -4,7 +4,7 @@
 #include "book/accounts/slot_ownership.h"
 #include "history/timeline.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // An account that has never moved has one ownership interval without an end. It fails as
 // Timeline::read() does.
@@ -15,4 +15,4 @@ Result<book::OwnershipHistory> read_ownership(Timeline& timeline, Account accoun
 Result<book::OwnershipInterval> find_ownership_interval(const book::OwnershipHistory& ownership,
                                                         uint64_t lsn);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -9,7 +9,7 @@
 #include "book/accounts/reading.h"
 #include "commit/read.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -151,4 +151,4 @@ Result<AccountLines> read_account_lines(Timeline& timeline, const PageRequest& r
   return found;
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -4,7 +4,7 @@
 
 #include "history/index/index.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 struct PageRequest {
   Account account;
@@ -39,4 +39,4 @@ Result<AccountLines> read_account_lines(Timeline& timeline, const PageRequest& r
 // Appends the encoded record.
 void append_encoded(const log::Record& record, std::vector<uint64_t>& words);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -9,7 +9,7 @@
 #include "log/incarnations.h"
 #include "log/log_reader.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -217,4 +217,4 @@ Result<ArchiveReport> verify_archive(const std::string& journal_directory, Posit
   }
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

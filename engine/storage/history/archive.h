@@ -5,7 +5,7 @@
 
 #include "history/stored_records.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 bool is_archive_active(const std::string& journal_directory);
 // Makes the directory if it is missing, and ends a pause.
@@ -47,4 +47,4 @@ struct ArchiveReport {
 // Reads and checks the whole archive. `last` is the end of the journal.
 Result<ArchiveReport> verify_archive(const std::string& journal_directory, Position last);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -9,7 +9,7 @@
 #include "history/index/indexer.h"
 #include "history/retention.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -255,4 +255,4 @@ Result<void> adopt_cold_directory(const std::string& journal_directory, const st
   return write_cold_path(journal_directory, path);
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -7,7 +7,7 @@
 
 #include "history/catalog.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 struct CompactionPlan {
   uint64_t dropped_lsn = 0;                 // The records up to here may be deleted.
@@ -29,4 +29,4 @@ size_t count_files_to_merge(std::span<const uint64_t> sizes);
 Result<void> adopt_cold_directory(const std::string& journal_directory, const std::string& parent,
                                   const std::string& name);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

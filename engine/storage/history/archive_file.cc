@@ -12,7 +12,7 @@
 #include "base/error.h"
 #include "history/archive_format.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 using journal::kBlockBytes;
 
@@ -334,4 +334,4 @@ Result<void> verify_unnamed_file(const journal::Storage& storage, const std::str
   return header ? verify_frames(storage, name, *header, check) : header.error();
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

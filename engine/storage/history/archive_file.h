@@ -13,7 +13,7 @@
 #include "journal/shape.h"
 #include "journal/storage.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // The first and the last record of a file.
 struct ArchiveBounds {
@@ -125,4 +125,4 @@ class ArchiveWriter {
   bool has_only_copied_items_ = true;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

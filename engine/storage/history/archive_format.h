@@ -10,7 +10,7 @@
 #include "base/hash.h"
 #include "history/archive_file.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 constexpr uint64_t kArchiveMagic = 0x52414b4f4f4243;  // "CBOOKAR"
 constexpr uint32_t kArchiveFormat = 3;                // Bump it when a byte changes its meaning.
@@ -84,4 +84,4 @@ enum class FrameCheck {
 Result<void> verify_unnamed_file(const journal::Storage& storage, const std::string& name,
                                  FrameCheck check);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

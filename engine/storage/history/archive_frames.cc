@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "history/selection.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -58,4 +58,4 @@ void FrameMaker::end_frame() {
   ended_.push_back(std::exchange(frame_, {}));
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

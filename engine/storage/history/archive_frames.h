@@ -9,7 +9,7 @@
 #include "history/calendar.h"
 #include "journal/record_body.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // A packed body of records.
 struct ArchiveFrame {
@@ -47,4 +47,4 @@ class FrameMaker {
   std::vector<ArchiveFrame> ended_;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

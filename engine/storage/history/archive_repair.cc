@@ -8,7 +8,7 @@
 #include "history/stored_records.h"
 #include "log/record.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -157,4 +157,4 @@ Result<std::vector<std::string>> RecordReceiver::publish() {
   return names;
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

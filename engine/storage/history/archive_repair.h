@@ -9,7 +9,7 @@
 #include "journal/prefixed_storage.h"
 #include "log/incarnations.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 using MessageSink = std::function<Result<void>(std::span<const std::byte>)>;
 
@@ -70,4 +70,4 @@ class RecordReceiver {
   Result<void> written_;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -8,7 +8,7 @@
 #include "history/archive_format.h"
 #include "history/archive_frames.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -173,4 +173,4 @@ Result<void> ArchiveWriter::finish_file() {
   return storage_.sync_directory();
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

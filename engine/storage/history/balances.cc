@@ -5,7 +5,7 @@
 
 #include "commit/read.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -110,4 +110,4 @@ Result<BookSnapshot> find_balances(Timeline& timeline, std::span<const Account> 
   return BalanceSearch(timeline, lsn).run(accounts);
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

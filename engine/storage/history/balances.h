@@ -8,10 +8,10 @@
 
 #include "history/index/index.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // Leaves out the accounts that were opened later. Errors: past_missing, those of reading.
 Result<BookSnapshot> find_balances(Timeline& timeline, std::span<const Account> accounts,
                                    uint64_t lsn);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -19,7 +19,7 @@
 #include "history/time_cuts.h"
 #include "journal/directory_storage.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -277,4 +277,4 @@ Result<api::FoundPayment> BookHistory::find_payment(const PaymentId& id,
                          : *last;
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

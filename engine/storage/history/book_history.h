@@ -11,7 +11,7 @@
 
 #include "api/payment_search.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 class CutSearch;
 class Timeline;
@@ -97,4 +97,4 @@ class BookHistory {
   std::vector<uint64_t> doubtful_lsns_;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "book/ids/age.h"
 
-namespace casbook::past {
+namespace casbook::history {
 namespace {
 
 // Threads read the clock before they commit, so their records overtake each other.
@@ -223,4 +223,4 @@ Result<Cut> find_cut_among(std::vector<DateSpan>& spans, int64_t time_ms, const 
   }
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -25,7 +25,7 @@
 
 #include <casbook/result.h>
 
-namespace casbook::past {
+namespace casbook::history {
 
 // The dates of a run of records. Marks have none. Archive files and index runs store this struct.
 struct Dates {
@@ -88,4 +88,4 @@ using SplitSpan = std::function<Result<void>(const DateSpan&, std::vector<DateSp
 // whose summaries leave the answer open. Errors: those of `split`.
 Result<Cut> find_cut_among(std::vector<DateSpan>& spans, int64_t time_ms, const SplitSpan& split);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

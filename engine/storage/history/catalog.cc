@@ -7,7 +7,7 @@
 #include "history/archive.h"
 #include "history/timeline.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -182,4 +182,4 @@ std::optional<uint64_t> Catalog::take_damaged_lsn() {
   return lock ? std::exchange(damaged_lsn_, {}) : std::nullopt;
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -13,7 +13,7 @@
 #include "history/stored_records.h"
 #include "journal/directory_storage.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // The catalog at one moment.
 class Listing final : public Source {
@@ -82,4 +82,4 @@ class Catalog {
   ProvenRuns proven_runs_;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -8,7 +8,7 @@
 #include "base/error.h"
 #include "log/incarnations.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -234,4 +234,4 @@ Result<Words> answer_catalog_call(Catalog& catalog, std::span<const uint64_t> ca
   return malformed_call();
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

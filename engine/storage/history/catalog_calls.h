@@ -13,7 +13,7 @@
 
 #include "history/catalog.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 constexpr uint64_t kCatalogCallWordsMax = 1 << 17;
 // The daemon answers each call from a few files, which may be on a slow disk.
@@ -27,4 +27,4 @@ Result<std::shared_ptr<const Source>> ask_daemon(const std::shared_ptr<api::Core
 // Source.
 Result<std::vector<uint64_t>> answer_catalog_call(Catalog& catalog, std::span<const uint64_t> call);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

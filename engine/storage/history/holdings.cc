@@ -8,7 +8,7 @@
 #include "journal/block_file.h"
 #include "journal/directory_storage.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -139,4 +139,4 @@ std::optional<StoredRanges> decode_stored_ranges(std::span<const std::byte> mess
   return stored_ranges;
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

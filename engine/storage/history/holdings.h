@@ -3,7 +3,7 @@
 
 #include "history/stored_records.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // Ranges in ascending order that do not touch, as join_ranges() returns them.
 using RangeSet = std::vector<Range>;
@@ -40,4 +40,4 @@ Result<void> write_absent_records(journal::Storage& journal, const RangeSet& abs
 std::vector<uint64_t> encode_stored_ranges(const StoredRanges& stored_ranges);
 std::optional<StoredRanges> decode_stored_ranges(std::span<const std::byte> message);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -5,7 +5,7 @@
 #include "commit/store.h"
 #include "journal/resize_order.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -101,4 +101,4 @@ bool try_match_layout(const journal::ResizeOrder& order, arena::CreateRequest& r
   return matches();
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

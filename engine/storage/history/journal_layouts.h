@@ -6,7 +6,7 @@
 #include "journal/entry_reader.h"
 #include "journal/resize_order.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // A position of this book, and the layout that the book had there.
 struct LayoutPoint {
@@ -38,4 +38,4 @@ journal::EntryReader read_entries_from(const journal::Storage& storage,
 // Returns false if the release that gave the order lays books out differently.
 bool try_match_layout(const journal::ResizeOrder& order, arena::CreateRequest& request);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

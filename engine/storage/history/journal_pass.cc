@@ -8,7 +8,7 @@
 #include "journal/pipeline.h"
 #include "log/incarnations.h"
 
-namespace casbook::past {
+namespace casbook::history {
 namespace {
 
 // Decoding is about three quarters of the work on a piece, so more threads would only wait.
@@ -186,4 +186,4 @@ BodyEnd JournalPass::use(JournalPiece& piece, const Visit& visit) {
   return !decoded->keys || visit(std::move(*decoded->keys)) ? BodyEnd::read : BodyEnd::stopped;
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

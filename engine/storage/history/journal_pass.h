@@ -19,7 +19,7 @@
 #include "journal/prefixed_storage.h"
 #include "journal/value_sum.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // Archive files that are written ahead of the checkpoint which will cover their records.
 //
@@ -123,4 +123,4 @@ class JournalPass {
   PendingArchive archive_;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

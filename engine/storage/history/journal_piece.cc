@@ -6,7 +6,7 @@
 #include "base/assert.h"
 #include "journal/value_sum.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -132,4 +132,4 @@ void JournalPiece::decode(const commit::Store& book, const PiecePlan& plan) {
   decoded_ = decoder.finish();
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

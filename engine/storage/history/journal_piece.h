@@ -9,7 +9,7 @@
 #include "history/index/run_part.h"
 #include "journal/entry_reader.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // What is wanted of the records up to `indexed.last`. It is the same for all pieces of one read.
 struct PiecePlan {
@@ -55,4 +55,4 @@ class JournalPiece {
   std::optional<DecodedPiece> decoded_;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

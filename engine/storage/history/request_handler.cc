@@ -13,7 +13,7 @@
 #include "log/log_reader.h"
 #include "log/terms.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -212,4 +212,4 @@ Result<HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog,
   return explain_gap(history, reply.error());
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -6,7 +6,7 @@
 #include "api/history_protocol.h"
 #include "history/catalog.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // The request and the `call` that followed it are input. Blocks until the answer is complete, or
 // soon after `must_stop` is true. Errors: bad_argument, format_newer, book_moved, payment_missing,
@@ -16,4 +16,4 @@ Result<api::HistoryReply> answer_request(const std::shared_ptr<Catalog>& catalog
                                          std::span<const uint64_t> call,
                                          const std::function<bool()>& must_stop);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

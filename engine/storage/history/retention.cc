@@ -9,7 +9,7 @@
 #include "journal/block_file.h"
 #include "journal/directory_storage.h"
 
-namespace casbook::past {
+namespace casbook::history {
 namespace {
 
 constexpr std::string_view kDroppedPrefix = "dropped-";
@@ -154,4 +154,4 @@ Result<void> remove_former_beginnings(const std::string& journal_directory) {
   return {};
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

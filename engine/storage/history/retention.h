@@ -9,7 +9,7 @@
 
 #include "journal/checkpoint.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 struct Retention {
   uint64_t dropped_lsn = 0;  // The records up to here are given up on purpose.
@@ -45,4 +45,4 @@ Result<std::vector<std::string>> list_beginnings(const std::string& journal_dire
 // Removes the others.
 Result<void> remove_former_beginnings(const std::string& journal_directory);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

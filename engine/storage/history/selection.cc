@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "journal/record_body.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 Range intersect(Range a, Range b) { return {std::max(a.first, b.first), std::min(a.last, b.last)}; }
 
@@ -50,4 +50,4 @@ BodyEnd read_body(std::span<const std::byte> body, Range lsns, Selection& wanted
   return BodyEnd::read;
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -9,7 +9,7 @@
 
 #include "base/assert.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // LSNs, both included.
 struct Range {
@@ -66,4 +66,8 @@ enum class BodyEnd { read, stopped, malformed };
 BodyEnd read_body(std::span<const std::byte> body, Range lsns, Selection& wanted,
                   const WordSink& sink);
 
-}  // namespace casbook::past
+}  // namespace casbook::history
+
+namespace casbook {
+namespace past = history;  // The files of release 0.1 use this name.
+}

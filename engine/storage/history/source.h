@@ -5,7 +5,7 @@
 #include "arena/layout.h"
 #include "history/index/run_format.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 struct DatedRecords {
   Range records;
@@ -55,4 +55,4 @@ class Source {
   virtual Result<std::vector<Dates>> read_chunks(Range records) const = 0;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

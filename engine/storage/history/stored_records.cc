@@ -10,7 +10,7 @@
 #include "log/incarnations.h"
 #include "log/terms.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -310,4 +310,4 @@ std::vector<Range> join_ranges(std::vector<Range> ranges) {
   return runs;
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -9,7 +9,7 @@
 #include "history/journal_layouts.h"
 #include "history/retention.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // A file of the archive, or the journal's records between two resizes.
 struct Extent {
@@ -95,4 +95,4 @@ class StoredRecords {
 // Returns the runs of LSNs that the ranges make together, in order.
 std::vector<Range> join_ranges(std::vector<Range> ranges);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

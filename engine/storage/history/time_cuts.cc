@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 Result<void> CutSearch::scan(Range range, std::vector<DateSpan>& spans) {
   EvenSpans even(times_, spans);
@@ -70,4 +70,4 @@ void add_layout_point(std::vector<DateSpan>& spans, uint64_t lsn, int64_t time_m
   if (time_ms != 0) spans.insert(std::ranges::find_if(spans, is_later), layout_point);
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

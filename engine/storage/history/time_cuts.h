@@ -4,7 +4,7 @@
 #include "history/calendar.h"
 #include "history/index/index.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 class CutSearch {
  public:
@@ -31,4 +31,4 @@ class CutSearch {
 // Adds a record that the history lacks, but of which a date is known, in the order of the LSNs.
 void add_layout_point(std::vector<DateSpan>& spans, uint64_t lsn, int64_t time_ms);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -10,7 +10,7 @@
 #include "log/log_reader.h"
 #include "log/terms.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -157,4 +157,4 @@ Result<void> Timeline::read_records(Selection wanted, bool moves, const UnmovedS
   return {};
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -7,7 +7,7 @@
 #include "history/stored_records.h"
 #include "log/record.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 class Catalog;
 
@@ -71,4 +71,4 @@ class Timeline {
   bool has_undurable_tail_ = false;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -21,12 +21,12 @@ using book::HoldTable;
 // Returns the first known commit at or above it. A floor that came out too low would let a payment
 // be refunded twice, because its sums may be gone.
 Result<uint64_t> find_first_above_floor(commit::WordImage floor,
-                                        const past::StoredRecords& history) {
+                                        const history::StoredRecords& history) {
   uint64_t first = floor.version;
-  for (const past::Extent& extent : history.extents()) {
+  for (const history::Extent& extent : history.extents()) {
     if (extent.range.first >= Position{first}.lsn()) continue;
     if (extent.file && extent.file->last.value < floor.value) continue;
-    past::Selection wanted({extent.range.first, Position{first}.lsn()});
+    history::Selection wanted({extent.range.first, Position{first}.lsn()});
     const auto read = history.read(extent, wanted, [&](std::span<const uint64_t> record) {
       const uint64_t position = record[2];
       if (position >= floor.value) first = std::min(first, position);
@@ -98,7 +98,7 @@ Result<void> move_refunded_sums(const commit::Store& store) {
 
 }  // namespace
 
-Result<void> renumber_cells(const commit::Store& store, const past::StoredRecords& history) {
+Result<void> renumber_cells(const commit::Store& store, const history::StoredRecords& history) {
   const book::Tables tables(store);
   if (tables.hold_cells() != 0) {
     const commit::WordImage floor = commit::peek_word(store, tables.hold(0), book::kRefundFloor);

@@ -79,10 +79,10 @@ Result<void> renumber_run(const book::RunReader& run, book::SpillRange range,
 }  // namespace
 
 Result<void> renumber_history(const std::string& from, const std::string& to, Position last) {
-  return past::rewrite_history(from, to, last,
-                               [](const arena::FixedHeader& layout, log::Record& record) {
-                                 PositionWords(layout).renumber_record(record);
-                               });
+  return history::rewrite_history(from, to, last,
+                                  [](const arena::FixedHeader& layout, log::Record& record) {
+                                    PositionWords(layout).renumber_record(record);
+                                  });
 }
 
 Result<void> renumber_id_runs(const std::string& from, const std::string& to, uint64_t spilled) {

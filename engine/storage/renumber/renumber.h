@@ -51,11 +51,11 @@ class PositionWords {
 
 // `history` has the records of this book, before they are renumbered. After an error the cells are
 // unusable. Errors: book_full, if the table of holds is too full; read errors.
-Result<void> renumber_cells(const commit::Store& store, const past::StoredRecords& history);
+Result<void> renumber_cells(const commit::Store& store, const history::StoredRecords& history);
 
 // Writes renumbered copies of a journal's history and ID runs. The originals are only read.
 
-// Gives `to` an archive of the records up to `last`. Errors: as past::rewrite_history().
+// Gives `to` an archive of the records up to `last`. Errors: as history::rewrite_history().
 Result<void> renumber_history(const std::string& from, const std::string& to, Position last);
 // Gives `to` the runs up to `spilled`. Errors: damaged, also if a run is missing; disk errors.
 Result<void> renumber_id_runs(const std::string& from, const std::string& to, uint64_t spilled);

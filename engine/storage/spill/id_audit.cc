@@ -56,14 +56,14 @@ Result<OpenChain> open_chain_through_daemon(const commit::Store& store) {
 
 class IdAuditor {
  public:
-  explicit IdAuditor(past::Timeline& timeline) : timeline_(timeline), core_(timeline.core()) {}
+  explicit IdAuditor(history::Timeline& timeline) : timeline_(timeline), core_(timeline.core()) {}
 
   Result<IdAudit> run() {
     if (auto opened = open_book(); !opened) return opened.error();
     if (auto read = find_duplicates(); !read) return read.error();
     // A read can list the history again.
-    for (const auto extents = timeline_.runs(); const past::Range& extent : extents)
-      if (auto read = compare(past::intersect(extent, {1, timeline_.end().lsn()})); !read)
+    for (const auto extents = timeline_.runs(); const history::Range& extent : extents)
+      if (auto read = compare(history::intersect(extent, {1, timeline_.end().lsn()})); !read)
         return read.error();
     expired_ = std::max(expired_, core_.ids.age().peek_horizon());
     for (const auto& [position, problem] : problems_)
@@ -158,7 +158,7 @@ class IdAuditor {
     return Met::duplicate;
   }
 
-  Result<void> compare(past::Range records) {
+  Result<void> compare(history::Range records) {
     if (records.is_empty()) return {};
     RecordEntries entries(core_, RecordEntries::Scope::ids);
     Executions block;
@@ -173,7 +173,7 @@ class IdAuditor {
         done = compare_block(std::exchange(block, {}));
       return static_cast<bool>(done);
     };
-    if (auto read = timeline_.read_unmoved(past::Selection(records), take); !read) return read;
+    if (auto read = timeline_.read_unmoved(history::Selection(records), take); !read) return read;
     return done ? compare_block(block) : done;
   }
 
@@ -211,7 +211,7 @@ class IdAuditor {
     };
     const uint64_t lsn =
         Position{std::max(problem.first.position(), problem.second_position)}.lsn();
-    if (const past::Range record{lsn, lsn}; timeline_.has(record))
+    if (const history::Range record{lsn, lsn}; timeline_.has(record))
       (void)!timeline_.read(record, take_name);  // The positions identify it too.
     const std::string first = std::to_string(problem.first.position());
     if (problem.second_position == 0)
@@ -220,7 +220,7 @@ class IdAuditor {
            std::to_string(problem.second_position);
   }
 
-  past::Timeline& timeline_;
+  history::Timeline& timeline_;
   const api::Core& core_;
   const uint64_t hash_seed_ = core_.mapping->geometry().hash_seed;
   const uint64_t placed_ = book::SlotTable(core_.store).head().placed;
@@ -235,7 +235,7 @@ class IdAuditor {
 }  // namespace
 
 Result<IdAudit> audit_ids(const Book& book) {
-  past::Timeline timeline(BookAccess::core_of(book));
+  history::Timeline timeline(BookAccess::core_of(book));
   if (auto opened = timeline.open(); !opened) return opened.error();
   auto audit = IdAuditor(timeline).run();
   if (audit || audit.error().code != Code::backpressure) return audit;

@@ -35,10 +35,10 @@ bool may_merge(const RunHeader& earlier, const RunHeader& later, uint64_t oldest
          (earlier.incarnation == later.incarnation || later.summary.range.until <= oldest_state);
 }
 
-std::vector<past::MergeCandidate> list_merge_candidates(std::span<const RunHeader> runs,
-                                                        const Expiry& expiry,
-                                                        uint64_t oldest_state) {
-  std::vector<past::MergeCandidate> candidates(runs.size());
+std::vector<history::MergeCandidate> list_merge_candidates(std::span<const RunHeader> runs,
+                                                           const Expiry& expiry,
+                                                           uint64_t oldest_state) {
+  std::vector<history::MergeCandidate> candidates(runs.size());
   int64_t slice = 0;
   for (size_t i = 0; i < runs.size(); ++i) {
     const int64_t previous_slice = slice;
@@ -83,8 +83,8 @@ bool may_drop(const SpillEntry& entry, const Expiry& expiry, int64_t& forgotten_
 
 std::span<const RunHeader> choose_runs_to_merge(std::span<const RunHeader> runs,
                                                 const Expiry& expiry, uint64_t oldest_state) {
-  const past::MergeChoice choice =
-      past::choose_merge(list_merge_candidates(runs, expiry, oldest_state), kIdMergeWidth);
+  const history::MergeChoice choice =
+      history::choose_merge(list_merge_candidates(runs, expiry, oldest_state), kIdMergeWidth);
   const auto merged = runs.subspan(choice.first, choice.count);
   const auto expired = std::ranges::find_if(runs, [&](const RunHeader& run) {
     return run.expirable != 0 && run.summary.range.until <= expiry.horizon;

@@ -357,9 +357,9 @@ Result<void> IdStore::merge(std::span<const RunHeader> runs, const Expiry& expir
                             const MustStop& must_stop, uint32_t depth) {
   uint64_t bytes = 0;
   for (const RunHeader& run : runs) bytes += run.file_bytes();
-  if (!past::expect_room_to_merge(directory(), bytes)) {
+  if (!history::expect_room_to_merge(directory(), bytes)) {
     removed_.close_all();
-    if (auto room = past::expect_room_to_merge(directory(), bytes); !room) return room;
+    if (auto room = history::expect_room_to_merge(directory(), bytes); !room) return room;
   }
   const auto storage = journal::DirectoryStorage::open(directory());
   if (!storage) return storage.error();

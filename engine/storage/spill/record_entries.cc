@@ -65,7 +65,7 @@ Result<void> RecordEntries::take(log::Record& record, const arena::FixedHeader& 
   if (record.kind == log::Kind::move_horizon || record.kind == log::Kind::forget_refunds) return {};
   auto buckets = read_written_cells(record, layout, arena::CellTable::payments);
   auto holds = read_written_cells(record, layout, arena::CellTable::holds);
-  past::move_changes(record, layout, core_.mapping->header());
+  history::move_changes(record, layout, core_.mapping->header());
   const bool forgets = base::mutated(base::Mutant::rebuilt_run_forgets) && scope_ == Scope::all;
   if (forgets) {
     buckets = read_written_cells(record, core_.mapping->header(), arena::CellTable::payments);

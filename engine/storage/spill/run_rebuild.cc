@@ -22,11 +22,11 @@ bool places_hold(const PaymentInfo& payment) {
 }
 
 // Returns the sorted keys of the holds that end within `records`, but were placed before them.
-Result<std::vector<past::IndexKey>> list_earlier_holds(past::Timeline& timeline,
-                                                       past::Range records,
-                                                       const std::function<bool()>& must_stop) {
+Result<std::vector<history::IndexKey>> list_earlier_holds(history::Timeline& timeline,
+                                                          history::Range records,
+                                                          const std::function<bool()>& must_stop) {
   std::set<std::pair<std::string, uint32_t>> open;
-  std::vector<past::IndexKey> keys;
+  std::vector<history::IndexKey> keys;
   const auto read = timeline.read(records, [&](const log::Record& record) {
     for (const PaymentInfo& step : book::read_payments(timeline.core().tables, record)) {
       if (!step.executed || !book::concerns_hold(step)) continue;
@@ -35,7 +35,7 @@ Result<std::vector<past::IndexKey>> list_earlier_holds(past::Timeline& timeline,
       if (places_hold(step))
         open.insert(hold);
       else if (book::hold_state_after(step) != HoldState::open && open.erase(hold) == 0)
-        keys.push_back(past::key_of_payment(id));
+        keys.push_back(history::key_of_payment(id));
     }
     return record.position.lsn() % kRebuiltBetweenChecks != 0 || !must_stop();
   });
@@ -46,12 +46,12 @@ Result<std::vector<past::IndexKey>> list_earlier_holds(past::Timeline& timeline,
 }
 
 // The record that ends a hold has only a part of its entry. The rest is in the one that placed it.
-Result<void> take_earlier_holds(past::Timeline& timeline, past::Range records,
+Result<void> take_earlier_holds(history::Timeline& timeline, history::Range records,
                                 RecordEntries& entries, const std::function<bool()>& must_stop) {
   const auto keys = list_earlier_holds(timeline, records, must_stop);
   if (!keys) return keys.error();
-  past::Selection placements;
-  auto read = past::Index(timeline).read_any(*keys, [&](const log::Record& record) {
+  history::Selection placements;
+  auto read = history::Index(timeline).read_any(*keys, [&](const log::Record& record) {
     const uint64_t lsn = record.position.lsn();
     if (lsn >= records.first) return false;
     if (std::ranges::any_of(book::read_payments(timeline.core().tables, record), places_hold))
@@ -69,9 +69,9 @@ Result<void> take_earlier_holds(past::Timeline& timeline, past::Range records,
 
 }  // namespace
 
-Result<void> rebuild_runs(past::Timeline& timeline, book::SpillRange gap,
+Result<void> rebuild_runs(history::Timeline& timeline, book::SpillRange gap,
                           const std::function<bool()>& must_stop) {
-  const past::Range records{Position{gap.after}.lsn() + 1, Position{gap.until}.lsn()};
+  const history::Range records{Position{gap.after}.lsn() + 1, Position{gap.until}.lsn()};
   if (!timeline.has(records) || timeline.end().lsn() < records.last)
     return base::error_of(Code::past_missing, "the archive lacks records from LSN " +
                                                   std::to_string(records.first) + " to " +
@@ -94,7 +94,7 @@ Result<void> rebuild_runs(past::Timeline& timeline, book::SpillRange gap,
     if (done && position % kRebuiltBetweenChecks == 0 && must_stop()) done = Code::wait_cancelled;
     return static_cast<bool>(done);
   };
-  if (auto read = timeline.read_unmoved(past::Selection(records), take); !read) return read;
+  if (auto read = timeline.read_unmoved(history::Selection(records), take); !read) return read;
   if (!done) return done;
   return builder.write(**storage, "rebuild", {written, gap.until}, -1);
 }

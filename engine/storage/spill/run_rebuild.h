@@ -11,7 +11,7 @@ namespace casbook::spill {
 
 // Writes one or more runs that cover the gap. Precondition: the timeline is open.
 // Errors: past_missing, damaged, wait_cancelled, those of the disk.
-Result<void> rebuild_runs(past::Timeline& timeline, book::SpillRange gap,
+Result<void> rebuild_runs(history::Timeline& timeline, book::SpillRange gap,
                           const std::function<bool()>& must_stop);
 
 }  // namespace casbook::spill

@@ -106,7 +106,7 @@ Result<uint64_t> find_reach(const commit::Store& store, const std::string& journ
 }  // namespace
 
 std::string spare_runs_path(const std::string& journal_directory) {
-  return book::id_runs_path(past::archive_path(journal_directory));
+  return book::id_runs_path(history::archive_path(journal_directory));
 }
 
 Result<void> keep_spare_runs(const commit::Store& store, const std::string& journal_directory,

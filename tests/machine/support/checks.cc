@@ -18,7 +18,7 @@ namespace {
 constexpr uint64_t kIndexedLookups = 4;
 
 // Returns the position of each executed payment, by its ID.
-Result<std::map<std::string, Position>> read_executions(past::BookHistory& history) {
+Result<std::map<std::string, Position>> read_executions(history::BookHistory& history) {
   std::map<std::string, Position> found;
   const auto take = [&](const PaymentInfo& payment) {
     require(!payment.executed || found.emplace(payment.id.value.text(), payment.position).second,
@@ -35,9 +35,9 @@ Result<std::map<std::string, Position>> read_executions(past::BookHistory& histo
 
 Result<void> compare_history(Site& site) {
   const Host& host = site.client().host();
-  auto history = past::BookHistory::open(host.config().book, host.shared_memory());
+  auto history = history::BookHistory::open(host.config().book, host.shared_memory());
   if (!history) return history.error();
-  const past::Period period = history->unbroken();
+  const history::Period period = history->unbroken();
   require(period.after <= history->timeline().contents().dropped_lsn || site.is_cluster(),
           "the history has a gap up to lsn " + std::to_string(period.after));
   const auto executions = read_executions(*history);
@@ -86,15 +86,15 @@ Result<void> verify_files(const std::string& directory) {
   for (const std::string& name : *checkpoints)
     if (auto verified = journal::verify_checkpoint(storage, name); !verified)
       return verified.error();
-  const auto beginnings = past::list_beginnings(directory);
+  const auto beginnings = history::list_beginnings(directory);
   if (!beginnings) return beginnings.error();
-  const auto archive_storage = journal::DirectoryStorage::at(past::archive_path(directory));
+  const auto archive_storage = journal::DirectoryStorage::at(history::archive_path(directory));
   for (const std::string& name : *beginnings)
     if (auto verified = journal::verify_checkpoint(archive_storage, name); !verified)
       return verified.error();
   if (auto runs = spill::verify_runs(book::id_runs_path(directory)); !runs) return runs.error();
-  if (auto index = past::verify_index(directory); !index) return index.error();
-  const auto archive = past::verify_archive(directory, {});
+  if (auto index = history::verify_index(directory); !index) return index.error();
+  const auto archive = history::verify_archive(directory, {});
   return archive ? Result<void>() : archive.error();
 }
 
@@ -110,7 +110,7 @@ void check_backup(const std::string& directory, bool is_acknowledged, Position a
   must(verify_files(directory), "the backup");
   const uint64_t spilled = must(spill::read_spilled_position(storage, checkpoint), "the backup");
   must(spill::verify_runs(book::id_runs_path(directory), spilled), "the backup");
-  require(must(past::verify_archive(directory, last), "the backup").records >= last.lsn(),
+  require(must(history::verify_archive(directory, last), "the backup").records >= last.lsn(),
           "the backup lacks a part of the history");
 }
 

@@ -48,7 +48,7 @@ Paths list_finished(const std::string& directory, const std::string& prefix) {
 }
 
 bool has_whole_history(const Host& host) {
-  const auto archive = past::verify_archive(host.journal(), {UINT64_MAX});
+  const auto archive = history::verify_archive(host.journal(), {UINT64_MAX});
   return archive && archive->gaps.empty();
 }
 
@@ -56,12 +56,12 @@ bool has_whole_history(const Host& host) {
 std::vector<Paths> list_repairable(Site& site, const Host& host) {
   const std::string& journal = host.journal();
   std::vector<Paths> kinds{list_finished(book::id_runs_path(journal), ""),
-                           list_finished(past::index_path(journal), ""),
+                           list_finished(history::index_path(journal), ""),
                            list_finished(journal, "state"), list_finished(journal, "segment")};
   if (const Paths checkpoints = list_finished(journal, "checkpoint"); checkpoints.size() > 1)
     kinds.push_back(checkpoints);
   if (site.is_cluster() && std::ranges::all_of(site.hosts(), has_whole_history))
-    kinds.push_back(list_finished(past::archive_path(journal), "records"));
+    kinds.push_back(list_finished(history::archive_path(journal), "records"));
   std::erase(kinds, Paths{});
   return kinds;
 }
@@ -92,7 +92,7 @@ void damage_file(Site& site) {
   note("damage in " + name_kind(path));
   if (is_traced()) note(path + " at byte " + std::to_string(bit / 8));
   // A damaged index must change no answer.
-  if (path.starts_with(past::index_path(host.journal()))) {
+  if (path.starts_with(history::index_path(host.journal()))) {
     site.faults().finish();
     check_history(site);
   }

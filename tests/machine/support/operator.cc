@@ -88,9 +88,9 @@ void Operator::resize(uint64_t payments) {
   });
 }
 
-void Operator::drop_history(Host& host, past::Retention drop) {
+void Operator::drop_history(Host& host, history::Retention drop) {
   (void)!run_beside_client(host, "drop", [&host, drop] {
-    const auto mark = [&] { return past::mark_dropped(host.journal(), drop); };
+    const auto mark = [&] { return history::mark_dropped(host.journal(), drop); };
     return daemon::drop_with_beginning(host.journal(), drop, host.shared_memory(), mark).beginning;
   });
 }

@@ -27,7 +27,7 @@ class Operator {
   // Makes a backup of a stopped single host in which the terms begin again. The model cannot follow
   // a restore of it.
   void renumber();
-  void drop_history(Host& host, past::Retention drop);
+  void drop_history(Host& host, history::Retention drop);
   void check_last_backup() const;
   // Restores the last backup on all hosts. If that backup was interrupted, it may be refused.
   void restore();

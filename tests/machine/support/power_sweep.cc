@@ -15,7 +15,7 @@ struct SweptSite {
   Site site;
   Operator admin{site};
   Host& host = site.hosts().front();
-  past::Retention drop{};
+  history::Retention drop{};
 
   std::string runs_directory() const { return book::id_runs_path(host.journal()); }
   std::vector<book::SpillRange> list_runs() const {
@@ -40,7 +40,7 @@ struct SweptSite {
   void lose_run() { host.disk().erase(runs_directory() + "/" + list_runs().front().name()); }
   void lose_index() {
     site.await_jobs();
-    host.disk().erase(past::index_path(host.journal()));
+    host.disk().erase(history::index_path(host.journal()));
   }
   void take_checkpoint() {
     admin.take_checkpoint(host);
@@ -72,7 +72,7 @@ struct SweptSite {
   }
   void prepare_drop() {
     choose_drop();
-    must(past::mark_dropped(host.journal(), drop), "mark_dropped");
+    must(history::mark_dropped(host.journal(), drop), "mark_dropped");
   }
   void drop_with_beginning() { admin.drop_history(host, drop); }
   void lose_run_after_drop() {

@@ -27,12 +27,12 @@ Statements list_model_statements(const test::LedgerModel& model) {
 }
 
 Result<void> compare_statements(const Host& host, const Statements& expected, uint64_t last_lsn) {
-  auto history = past::BookHistory::open(host.config().book, host.shared_memory());
+  auto history = history::BookHistory::open(host.config().book, host.shared_memory());
   if (!history) return history.error();
   if (history->end().lsn() < last_lsn) return Code::wait_timeout;
   for (const auto& [index, lines] : expected) {
     WholeStatement found;
-    const auto take = [&](const past::Movement& movement) {
+    const auto take = [&](const history::Movement& movement) {
       const Balances balances{movement.after.available, movement.after.held};
       if (balances != Balances{movement.before.available, movement.before.held})
         found[movement.record.position.lsn()] = balances;

@@ -92,7 +92,8 @@ void SimNode::abandon_repair(const Error& error) {
 daemon::RepairPeer SimNode::address_repair_peer(SimNode& other) {
   daemon::RepairPeer peer;
   peer.id = other.id();
-  peer.fetch = [this, &other](const daemon::RepairRequest& request, const past::MessageSink& sink) {
+  peer.fetch = [this, &other](const daemon::RepairRequest& request,
+                              const history::MessageSink& sink) {
     const auto connected = connect_to(other);
     const daemon::RepairSource source{other.storage_, other.log_ ? other.log_->last_index() : 0};
     return connected ? daemon::answer_repair(source, request, sink) : connected;

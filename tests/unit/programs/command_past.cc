@@ -230,7 +230,7 @@ TEST_F(CommandPast, AReaderGoesOnWhenItsSegmentsAreArchivedAndRemoved) {
   EXPECT_EQ(statement(), "0; p1 1; 1");
   fs::remove(place_.arena_file());
   serve();
-  past::BookHistory reader = must(past::BookHistory::open("b", place_.shm));
+  history::BookHistory reader = must(history::BookHistory::open("b", place_.shm));
   for (const int amount : {2, 4}) pay(amount), run("checkpoint b");
   ASSERT_FALSE(has_first_segment());
   int payments = 0;
@@ -250,7 +250,7 @@ TEST(PastCut, AClockThatWasWrongForAMomentMovesNoOtherRecord) {
     base::injected_clock.wall_offset_ms = hours * kHour;
     small.fund(shop, 1);
   }
-  past::BookHistory reader = must(past::BookHistory::open("book", small.directory.path()));
+  history::BookHistory reader = must(history::BookHistory::open("book", small.directory.path()));
   const uint64_t cut = must(reader.find_cut(start + kHour));
   EXPECT_EQ(must(reader.read_balances({&shop, 1}, cut)).accounts.at(0).available, 6);
 }

@@ -89,13 +89,13 @@ class CommandPastIndex : public testing::Test {
 
   Result<uint64_t> update_index(uint64_t run_records = 150) {
     const auto core = must(api::open_core(place_.shm, "b", arena::Access::read_only));
-    return past::update_index(
-        std::make_shared<past::Catalog>(core),
+    return history::update_index(
+        std::make_shared<history::Catalog>(core),
         {.new_records_min = 1, .new_records_max = run_records, .chunk_records = 32});
   }
   // Returns how many records are read to find the last use of the ID.
   uint64_t count_reads_for(const std::string& id, std::optional<Code> expected = {}) {
-    past::BookHistory reader = must(past::BookHistory::open("b", place_.shm));
+    history::BookHistory reader = must(history::BookHistory::open("b", place_.shm));
     uint64_t reads = 0;
     const auto found = reader.find_last(payment_id(id), [&](const LogRecord& record) {
       ++reads;
@@ -107,7 +107,7 @@ class CommandPastIndex : public testing::Test {
       EXPECT_EQ(found.error().code, expected) << id;
     return reads;
   }
-  std::string index() const { return past::index_path(place_.journal); }
+  std::string index() const { return history::index_path(place_.journal); }
   static std::vector<fs::path> list_files(const std::string& directory, const std::string& prefix) {
     std::vector<fs::path> files;
     std::error_code is_missing;
@@ -205,7 +205,7 @@ TEST_F(CommandPastIndex, FollowsArchiveFilesThatGoAndComeBack) {
   }
   reboot();
   must(update_index());
-  const fs::path file = list_files(past::archive_path(place_.journal), "records-").at(1);
+  const fs::path file = list_files(history::archive_path(place_.journal), "records-").at(1);
   fs::rename(file, disk_.path() + "/file");
   expect_same_answers_as_a_scan();
   must(update_index());

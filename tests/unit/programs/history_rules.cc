@@ -9,8 +9,8 @@ namespace {
 using daemon::find_absent_records;
 using daemon::find_dropped_lsn;
 using daemon::find_last_copies;
-using past::RangeSet;
-using past::StoredRanges;
+using history::RangeSet;
+using history::StoredRanges;
 
 StoredRanges hold_from(uint64_t lsn) {
   return {.is_archiving = true, .committed_lsn = 1000, .held = {{lsn, UINT64_MAX}}};
@@ -60,14 +60,14 @@ TEST(HistoryRules, ASilentHostMayHaveWhateverIsNeitherAbsentNorDropped) {
 
 TEST(HistoryRules, HoldingsAreDecodedOnlyIfTheyAreWholeAndOrdered) {
   const StoredRanges sent{true, 900, 4, {{5, 9}, {20, UINT64_MAX}}, {{5, 6}}, {{10, 19}}};
-  std::vector<uint64_t> words = past::encode_stored_ranges(sent);
+  std::vector<uint64_t> words = history::encode_stored_ranges(sent);
   const auto bytes = std::as_bytes(std::span(words));
-  EXPECT_EQ(past::decode_stored_ranges(bytes), sent);
+  EXPECT_EQ(history::decode_stored_ranges(bytes), sent);
   for (size_t size = 0; size < bytes.size(); ++size)
-    EXPECT_FALSE(past::decode_stored_ranges(bytes.first(size))) << size;
+    EXPECT_FALSE(history::decode_stored_ranges(bytes.first(size))) << size;
   for (const size_t word : {1, 2, 3, 4, 5}) {
     const uint64_t sound = std::exchange(words[word], UINT64_MAX);
-    EXPECT_FALSE(past::decode_stored_ranges(bytes)) << word;
+    EXPECT_FALSE(history::decode_stored_ranges(bytes)) << word;
     words[word] = sound;
   }
 }

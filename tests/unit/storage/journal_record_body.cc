@@ -162,13 +162,13 @@ TEST_F(RecordBody, APackedPaymentHasTheIndexKeysOfItsRecord) {
   int compared = 0;
   for (uint64_t lsn = 1; lsn <= ring_.size(); ++lsn) {
     commit::PaymentImage payment;
-    std::vector<past::IndexKey> keys;
+    std::vector<history::IndexKey> keys;
     if (!log::fetch_payment_words(leader_.store(), lsn, payment)) continue;
-    past::add_keys(payment, keys);
+    history::add_keys(payment, keys);
     log::Record record;
     log::unpack(ring_[lsn - 1], record);
-    std::vector<past::IndexKey> expected;
-    past::add_keys(book::Tables(leader_.store()), record, expected);
+    std::vector<history::IndexKey> expected;
+    history::add_keys(book::Tables(leader_.store()), record, expected);
     EXPECT_TRUE(std::ranges::is_permutation(keys, expected)) << lsn;
     ++compared;
   }
@@ -177,7 +177,7 @@ TEST_F(RecordBody, APackedPaymentHasTheIndexKeysOfItsRecord) {
 
 TEST_F(RecordBody, TheArchiveGivesTheSameRecordsBackAcrossTerms) {
   test::FaultyStorage disk(1);
-  past::ArchiveWriter writer(disk, leader_.store().mapping().header());
+  history::ArchiveWriter writer(disk, leader_.store().mapping().header());
   for (const auto& record : ring_) must(writer.add(record));
   must(writer.finish());
   EncodedRecords archived;
@@ -185,7 +185,8 @@ TEST_F(RecordBody, TheArchiveGivesTheSameRecordsBackAcrossTerms) {
     archived.emplace_back(words.begin(), words.end());
     return true;
   };
-  must(past::read_archive_file(disk, must(past::list_archive(disk)).at(0), {1, UINT64_MAX}, keep));
+  must(history::read_archive_file(disk, must(history::list_archive(disk)).at(0), {1, UINT64_MAX},
+                                  keep));
   EXPECT_EQ(archived, ring_);
 }
 

@@ -18,10 +18,10 @@ using test::FaultyStorage;
 Result<void> write(FaultyStorage& disk, uint64_t count, uint64_t records_per_ms = 1,
                    bool is_new = false) {
   const auto shape = must(journal::shape_of(must(api::plan_arena("b", small_options()))));
-  past::ArchiveWriter writer(disk, shape.header);
+  history::ArchiveWriter writer(disk, shape.header);
   log::Record record;
   log::EncodedRecord encoded;
-  past::FrameMaker new_frames(commit::paid_cells_of(shape.header));
+  history::FrameMaker new_frames(commit::paid_cells_of(shape.header));
   record.note_count = 20;
   for (uint64_t lsn = 1; lsn <= count; ++lsn) {
     record.position = Position::of(1, lsn);
@@ -34,17 +34,17 @@ Result<void> write(FaultyStorage& disk, uint64_t count, uint64_t records_per_ms 
       return added;
   }
   new_frames.end_frame();
-  for (const past::ArchiveFrame& frame : new_frames.take_frames())
+  for (const history::ArchiveFrame& frame : new_frames.take_frames())
     if (auto added = writer.add_new(frame); !added) return added;
   return writer.finish();
 }
 
-Result<uint64_t> count_records(const FaultyStorage& disk, past::Range range = {1, UINT64_MAX}) {
-  const auto files = past::list_archive(disk);
+Result<uint64_t> count_records(const FaultyStorage& disk, history::Range range = {1, UINT64_MAX}) {
+  const auto files = history::list_archive(disk);
   if (!files) return files.error();
   uint64_t count = 0;
-  for (const past::ArchiveHeader& file : *files) {
-    const auto read = past::read_archive_file(
+  for (const history::ArchiveHeader& file : *files) {
+    const auto read = history::read_archive_file(
         disk, file, range,
         [&](std::span<const uint64_t> words) { return words.back() == range.first + count++; });
     if (!read) return read.error();
@@ -55,7 +55,7 @@ Result<uint64_t> count_records(const FaultyStorage& disk, past::Range range = {1
 TEST(ArchiveFile, IsCompressedAndReadFromAnyRecord) {
   FaultyStorage disk(1);
   must(write(disk, 12'000));  // many frames
-  const past::ArchiveHeader file = must(past::list_archive(disk)).at(0);
+  const history::ArchiveHeader file = must(history::list_archive(disk)).at(0);
   EXPECT_LT(file.file_bytes, file.record_bytes / 3);
   EXPECT_EQ(must(count_records(disk)), 12'000u);
   EXPECT_EQ(must(count_records(disk, {6001, 11'500})), 5500u);
@@ -64,14 +64,14 @@ TEST(ArchiveFile, IsCompressedAndReadFromAnyRecord) {
 TEST(ArchiveFile, ALookupReadsOneSmallFrame) {
   FaultyStorage disk(1);
   must(write(disk, 40'000));
-  const past::ArchiveHeader file = must(past::list_archive(disk)).at(0);
+  const history::ArchiveHeader file = must(history::list_archive(disk)).at(0);
   uint64_t read_bytes = 0;
   const journal::PacedStorage counted(disk, [&](uint64_t bytes) {
     read_bytes += bytes;
     return Result<void>();
   });
   uint64_t found = 0;
-  must(past::read_archive_file(counted, file, {39'000, 39'000}, [&](auto words) {
+  must(history::read_archive_file(counted, file, {39'000, 39'000}, [&](auto words) {
     found = words.back();
     return true;
   }));
@@ -85,7 +85,7 @@ TEST(ArchiveFile, MergesLeaveFewFilesAndRewriteEachRecordSeldom) {
   uint64_t rewritten = 0;
   for (uint64_t hour = 0; hour < 87'600; ++hour) {
     total += sizes.emplace_back(hour % 24 < 8 ? 1 : 1 + hour * 7919 % 500);
-    const size_t count = past::count_files_to_merge(sizes);
+    const size_t count = history::count_files_to_merge(sizes);
     for (size_t i = 1; i < count; ++i, sizes.pop_back()) sizes[sizes.size() - 2] += sizes.back();
     rewritten += count == 0 ? 0 : sizes.back();
     ASSERT_LE(sizes.size(), 7 + std::bit_width(total));
@@ -96,13 +96,13 @@ TEST(ArchiveFile, MergesLeaveFewFilesAndRewriteEachRecordSeldom) {
 TEST(ArchiveFile, PassesOnScatteredRecordsWithOrWithoutItsTableOfSections) {
   FaultyStorage disk(1);
   must(write(disk, 12'000));
-  const past::ArchiveHeader file = must(past::list_archive(disk)).at(0);
+  const history::ArchiveHeader file = must(history::list_archive(disk)).at(0);
   const auto read_scattered = [&] {
-    past::Selection wanted;
-    for (const past::Range range : {past::Range{2, 3}, {7000, 7000}, {11'999, 12'001}})
+    history::Selection wanted;
+    for (const history::Range range : {history::Range{2, 3}, {7000, 7000}, {11'999, 12'001}})
       wanted.add(range);
     std::vector<uint64_t> lsns;
-    must(past::read_archive_file(disk, file, wanted, [&](std::span<const uint64_t> words) {
+    must(history::read_archive_file(disk, file, wanted, [&](std::span<const uint64_t> words) {
       lsns.push_back(words.back());
       return true;
     }));
@@ -123,7 +123,7 @@ TEST(ArchiveFile, IsCompressedUnlessNewRecordsComeInARush) {
     FaultyStorage disk(1);
     must(write(disk, kCount, records_per_ms, is_new));
     EXPECT_EQ(must(count_records(disk)), kCount);
-    return must(past::list_archive(disk)).at(0).file_bytes;
+    return must(history::list_archive(disk)).at(0).file_bytes;
   };
   const uint64_t hurried_bytes = count_bytes(200, true);
   EXPECT_LT(2 * count_bytes(20, true), hurried_bytes);
@@ -133,7 +133,7 @@ TEST(ArchiveFile, IsCompressedUnlessNewRecordsComeInARush) {
 TEST(ArchiveFile, EndsWhenItsTableOfSectionsIsFull) {
   FaultyStorage disk(1);
   const auto shape = must(journal::shape_of(must(api::plan_arena("b", small_options()))));
-  past::ArchiveWriter writer(disk, shape.header);
+  history::ArchiveWriter writer(disk, shape.header);
   log::Record record;
   log::EncodedRecord encoded;
   for (uint64_t term = 1; term <= 60'000; ++term) {  // Each term takes a frame.
@@ -142,9 +142,9 @@ TEST(ArchiveFile, EndsWhenItsTableOfSectionsIsFull) {
     must(writer.add(encoded.span()));
   }
   must(writer.finish());
-  const auto files = must(past::list_archive(disk));
+  const auto files = must(history::list_archive(disk));
   ASSERT_EQ(files.size(), 2u);
-  EXPECT_EQ(files[0].records(), (past::Range{1, 435 * 128 + 1}));
+  EXPECT_EQ(files[0].records(), (history::Range{1, 435 * 128 + 1}));
 }
 
 TEST(ArchiveFile, IsWholeOrMissingWheneverThePowerGoes) {
@@ -164,14 +164,14 @@ TEST(ArchiveFile, RefusesFlippedBytesAndACutEnd) {
   FaultyStorage disk(1);
   must(write(disk, 100));
   const std::string name = must(disk.list()).at(0);
-  const past::ArchiveHeader header = must(past::read_archive_header(disk, name));
-  must(past::check_archive_file(disk, header));
+  const history::ArchiveHeader header = must(history::read_archive_header(disk, name));
+  must(history::check_archive_file(disk, header));
   std::vector<std::byte> bytes = disk.content(name);
   for (size_t at = 0; at < bytes.size(); at += 7) {
     bytes[at] ^= std::byte{4};
     disk.put(name, bytes);
     EXPECT_FALSE(count_records(disk)) << at;
-    EXPECT_FALSE(past::check_archive_file(disk, header)) << at;
+    EXPECT_FALSE(history::check_archive_file(disk, header)) << at;
     bytes[at] ^= std::byte{4};
   }
   disk.put(name, std::span(bytes).first(journal::kBlockBytes));

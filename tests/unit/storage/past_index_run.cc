@@ -15,14 +15,14 @@ namespace casbook::past_index_run_test {
 namespace {
 
 using namespace test_support;
-using past::IndexEntry;
-using past::Range;
-using past::RunFile;
+using history::IndexEntry;
+using history::Range;
+using history::RunFile;
 using test::FaultyStorage;
 
 constexpr Range kRecords{1001, 21'000};
 
-std::vector<uint64_t> list_lsns(const std::vector<IndexEntry>& entries, past::IndexKey key,
+std::vector<uint64_t> list_lsns(const std::vector<IndexEntry>& entries, history::IndexKey key,
                                 Range range) {
   std::vector<uint64_t> lsns;
   for (const IndexEntry& entry : entries)
@@ -31,13 +31,13 @@ std::vector<uint64_t> list_lsns(const std::vector<IndexEntry>& entries, past::In
 }
 
 Result<RunFile> open_only_run(const FaultyStorage& disk) {
-  return RunFile::open(disk, must(past::list_run_names(disk)).at(0));
+  return RunFile::open(disk, must(history::list_run_names(disk)).at(0));
 }
 
 TEST(Indexer, RefusesABookThatNamesNoJournal) {
   const test_support::SmallBook b;
-  const auto catalog = std::make_shared<past::Catalog>(BookAccess::core_of(b.book));
-  EXPECT_EQ(code_of(past::update_index(catalog)), Code::not_served);
+  const auto catalog = std::make_shared<history::Catalog>(BookAccess::core_of(b.book));
+  EXPECT_EQ(code_of(history::update_index(catalog)), Code::not_served);
 }
 
 TEST(IndexRun, FindsWhatWasWritten) {
@@ -49,7 +49,7 @@ TEST(IndexRun, FindsWhatWasWritten) {
   std::mt19937_64 random(1);
   for (int i = 0; i < 500; ++i) {
     // Every second key is a neighbour, which is usually absent.
-    const past::IndexKey key = entries[random() % entries.size()].key + i % 2;
+    const history::IndexKey key = entries[random() % entries.size()].key + i % 2;
     const Range range = i % 3 ? kRecords : Range{random() % 22'000, random() % 22'000};
     auto expected = list_lsns(entries, key, range);
     ASSERT_EQ(must(run.find(key, range, SIZE_MAX)), expected) << key;
@@ -68,7 +68,7 @@ TEST(IndexRun, FindsFewOrManyKeysAtOnce) {
   must(write_index_run(disk, kRecords, entries));
   const RunFile run = must(open_only_run(disk));
   for (const size_t step : {size_t{7}, entries.size() - 1}) {
-    std::set<past::IndexKey> keys;
+    std::set<history::IndexKey> keys;
     for (size_t i = 0; i < entries.size(); i += step) keys.insert(entries[i].key);
     std::vector<uint64_t> expected;
     for (const IndexEntry& entry : entries)
@@ -85,7 +85,7 @@ TEST(IndexRun, IsWholeOrMissingWheneverThePowerGoes) {
     disk.lose_power_at(1 + seed % 10);
     const bool is_told_durable = static_cast<bool>(write_index_run(disk, records, entries));
     disk.crash();
-    if (must(past::list_run_names(disk)).empty())
+    if (must(history::list_run_names(disk)).empty())
       EXPECT_FALSE(is_told_durable) << seed;
     else
       EXPECT_TRUE(must(open_only_run(disk)).verify()) << seed;
@@ -103,14 +103,14 @@ TEST(IndexRun, NeverMissesAnEntryBecauseOfDamage) {
   const std::string name = must(disk.list()).at(0);
   std::vector<std::byte> bytes = disk.content(name);
   for (size_t at = 0; at < bytes.size(); at += at % journal::kBlockBytes < 32 ? 1 : 508) {
-    if (at >= sizeof(past::IndexRunHeader) && at < journal::kBlockBytes) continue;  // never read
+    if (at >= sizeof(history::IndexRunHeader) && at < journal::kBlockBytes) continue;  // never read
     bytes[at] ^= std::byte{0x40};
     disk.put(name, bytes);
     bytes[at] ^= std::byte{0x40};
     const auto run = open_only_run(disk);
     ASSERT_EQ(run ? code_of(run->verify()) : code_of(run), Code::damaged) << at;
     for (size_t i = 0; run && i < entries.size(); i += 701) {
-      const past::IndexKey key = entries[i].key;
+      const history::IndexKey key = entries[i].key;
       const auto expected = list_lsns(entries, key, records);
       for (const auto& found :
            {run->find(key, records, SIZE_MAX), run->find_last(key, records, SIZE_MAX),
@@ -141,11 +141,11 @@ TEST(IndexRun, MergesIntoTheRunOfAllEntries) {
         records.count() == 1 ? std::vector<IndexEntry>{} : make_index_entries(records);
     all.insert(all.end(), entries.begin(), entries.end());
     must(write_index_run(disk, records, entries));
-    inputs.push_back(must(RunFile::open(disk, past::IndexRunHeader{.records = records}.name())));
+    inputs.push_back(must(RunFile::open(disk, history::IndexRunHeader{.records = records}.name())));
   }
-  const past::IndexRunHeader header{.records = {1, 50'000}};
-  past::RunWriter writer(disk, header);
-  must(past::merge_runs(inputs, writer, [] { return false; }));
+  const history::IndexRunHeader header{.records = {1, 50'000}};
+  history::RunWriter writer(disk, header);
+  must(history::merge_runs(inputs, writer, [] { return false; }));
   const RunFile merged = must(RunFile::open(disk, header.name()));
   std::vector<IndexEntry> entries;
   must(merged.read_leaves(0, UINT64_MAX, entries));
@@ -162,7 +162,8 @@ TEST(IndexMerges, KeepRunsFewAndRewriteEachRecordRarely) {
   while (end < uint64_t{1} << 28) {
     runs.push_back({end + 1, end + (uint64_t{16'384} << random() % 7)});
     end = runs.back().last;
-    for (auto choice = past::choose_merge(runs); choice.count; choice = past::choose_merge(runs)) {
+    for (auto choice = history::choose_merge(runs); choice.count;
+         choice = history::choose_merge(runs)) {
       const auto first = runs.begin() + static_cast<ptrdiff_t>(choice.first);
       first->last = runs[choice.first + choice.count - 1].last;
       rewritten += first->count();
@@ -175,9 +176,9 @@ TEST(IndexMerges, KeepRunsFewAndRewriteEachRecordRarely) {
 
 TEST(IndexMerges, CrossNoGap) {
   const std::vector<Range> adjacent{{1, 10}, {11, 20}, {21, 30}, {31, 40}};
-  EXPECT_EQ(past::choose_merge(adjacent).count, 4u);
+  EXPECT_EQ(history::choose_merge(adjacent).count, 4u);
   const std::vector<Range> parted{{1, 10}, {11, 20}, {22, 30}, {31, 40}};
-  EXPECT_EQ(past::choose_merge(parted).count, 0u);
+  EXPECT_EQ(history::choose_merge(parted).count, 0u);
 }
 
 }  // namespace

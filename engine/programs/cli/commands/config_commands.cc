@@ -116,7 +116,7 @@ ExitCode get_setting(const ConfigArguments& arguments, const Common& common) {
 
 Result<void> add_past_settings(const ConfigArguments& arguments, const Common& common,
                                std::vector<Setting>& history) {
-  auto book_history = past::BookHistory::open(arguments.book, common.directory);
+  auto book_history = history::BookHistory::open(arguments.book, common.directory);
   if (!book_history) return book_history.error();
   const auto period = service::find_period(*book_history, {});
   if (!period) return period.error();

@@ -63,9 +63,9 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
   if (arguments.before_ms > base::wall_clock_ms())
     return base::bad_argument("--before: expected a time in the past, got " +
                               format_time(arguments.before_ms));
-  auto history = past::BookHistory::open(arguments.book, common.directory);
+  auto history = history::BookHistory::open(arguments.book, common.directory);
   if (!history) return history.error();
-  const past::Timeline& timeline = history->timeline();
+  const history::Timeline& timeline = history->timeline();
   if (!timeline.contents().is_archive_active)
     return base::bad_argument(
         "expected a book with journal.archive. Any other book deletes its old "
@@ -73,11 +73,11 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
   const uint64_t dropped_lsn = timeline.contents().dropped_lsn;
   auto cut = history->find_cut(arguments.before_ms);
   for (const uint64_t lsn : history->doubtful_lsns())
-    print_error("warning: " + past::describe_doubtful_cut(lsn));
+    print_error("warning: " + history::describe_doubtful_cut(lsn));
   const bool is_new_beginning = cut && *cut >= dropped_lsn;
   // The time may be within history that was dropped earlier, as when the command is repeated.
   if (!cut && cut.error().code == Code::past_missing &&
-      std::ranges::all_of(history->list_gaps(), &past::Gap::is_dropped))
+      std::ranges::all_of(history->list_gaps(), &history::Gap::is_dropped))
     cut = dropped_lsn;
   if (!cut) return service::explain_past(*history, cut.error());
   HistoryLoss loss{.directory = timeline.directory(),
@@ -86,20 +86,20 @@ Result<HistoryLoss> find_history_loss(const DropArguments& arguments, const Comm
                    .weakens_apply = timeline.core().ids.age().peek_forgotten_horizon() != 0};
   if (auto ended = expect_no_open_hold(history->book(), loss.last_lsn); !ended)
     return ended.error();
-  for (const past::Range& run : timeline.runs())
-    loss.records += past::intersect(run, {dropped_lsn + 1, loss.last_lsn}).count();
+  for (const history::Range& run : timeline.runs())
+    loss.records += history::intersect(run, {dropped_lsn + 1, loss.last_lsn}).count();
   return loss;
 }
 
 // The file that has both dropped and kept records is written again, which a full disk may prevent.
 Result<void> await_deletion(const Book& book, const HistoryLoss& loss, bool is_disk_full) {
-  const auto is_left = [&](const past::Extent& file) {
+  const auto is_left = [&](const history::Extent& file) {
     return !file.name.empty() &&
            (is_disk_full ? file.range.last : file.range.first) <= loss.last_lsn;
   };
-  past::ListingCache cache;
+  history::ListingCache cache;
   for (auto left = kDropTimeout / kDropPause; left > 0; --left) {
-    const auto stored = past::StoredRecords::open(loss.directory, {}, &cache);
+    const auto stored = history::StoredRecords::open(loss.directory, {}, &cache);
     if (!stored) return stored.error();
     if (!(*stored)->cold_state()) return (*stored)->cold_state();
     if (std::ranges::none_of((*stored)->extents(), is_left)) return {};
@@ -110,7 +110,7 @@ Result<void> await_deletion(const Book& book, const HistoryLoss& loss, bool is_d
 }
 
 Result<void> mark_and_await(Book& book, const HistoryLoss& loss, bool is_disk_full) {
-  if (auto marked = past::mark_dropped(loss.directory, {loss.last_lsn, loss.begins_ms}); !marked)
+  if (auto marked = history::mark_dropped(loss.directory, {loss.last_lsn, loss.begins_ms}); !marked)
     return marked;
   // The request wakes the daemon's upkeep, even if the checkpoint fails.
   const bool has_failed = !book.request_checkpoint(is_disk_full ? kDropPause : kDropTimeout);

@@ -58,7 +58,7 @@ class StatementPrinter {
     table_.add(line);
   }
 
-  bool add(const past::Movement& movement) {
+  bool add(const history::Movement& movement) {
     const LogRecord& record = movement.record;
     count_money_under_way(movement);
     bool is_read = true;
@@ -90,7 +90,7 @@ class StatementPrinter {
 
  private:
   // Money that is on its way to another group is held, but has no line of its own.
-  void count_money_under_way(const past::Movement& movement) {
+  void count_money_under_way(const history::Movement& movement) {
     const LogRecord& record = movement.record;
     const auto payments =
         record.payment.record_held ? std::span(&record.payment, 1) : std::span(record.linked);
@@ -148,7 +148,7 @@ ExitCode print_statement(const StatementArguments& arguments, const Common& comm
     printer.emplace((*book)->names(), opening, common.json, arguments.as_csv);
     printer->open(arguments.period.from_ms, is_behind_gap);
   };
-  const auto add = [&](const past::Movement& movement) { return printer->add(movement); };
+  const auto add = [&](const history::Movement& movement) { return printer->add(movement); };
   const auto read =
       (*book)->read_statement(account_id(arguments.account), arguments.period, {begin, add});
   if (!read) return refuse(common, read.error());

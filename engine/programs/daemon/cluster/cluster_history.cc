@@ -53,7 +53,7 @@ void ClusterHistory::look(const replicate::Node& node, const raft::Log& log,
   if (job_.is_running() || members_.empty()) return;
   if (members_ == members_of_round_ && base::monotonic_ns() < next_round_ns_) return;
   members_of_round_ = members_;
-  job_.begin([this, lineage = past::Lineage(served->store())] { run_round(lineage); });
+  job_.begin([this, lineage = history::Lineage(served->store())] { run_round(lineage); });
 }
 
 OwnHistory ClusterHistory::describe_own() const {
@@ -80,7 +80,7 @@ RepairPeer ClusterHistory::address(const raft::Server& host, const MustStop& mus
   }
   RepairPeer self;
   self.id = host.id;
-  self.fetch = [this, must_stop](const RepairRequest& request, const past::MessageSink& sink) {
+  self.fetch = [this, must_stop](const RepairRequest& request, const history::MessageSink& sink) {
     RepairSource source{.storage = *catch_up_.node().storage, .history = describe_own()};
     if (request.kind == RepairRequest::Kind::stored_ranges)
       return answer_repair(source, request, sink);
@@ -93,8 +93,8 @@ RepairPeer ClusterHistory::address(const raft::Server& host, const MustStop& mus
   return self;
 }
 
-Result<past::StoredRanges> ClusterHistory::ask(const raft::Server& host,
-                                               const MustStop& must_stop) const {
+Result<history::StoredRanges> ClusterHistory::ask(const raft::Server& host,
+                                                  const MustStop& must_stop) const {
   return ask_for_stored_ranges(address(host, must_stop));
 }
 
@@ -117,7 +117,7 @@ PeerRepairs ClusterHistory::offer_repairs() {
                                    node.state.journal_id, after);
   };
   repairs.repair_history = std::bind_front(&ClusterHistory::mend, this);
-  repairs.note_damaged_history = [this](past::RangeSet damaged) {
+  repairs.note_damaged_history = [this](history::RangeSet damaged) {
     const std::lock_guard lock(mutex_);
     own_.damaged = std::move(damaged);
   };
@@ -130,17 +130,17 @@ Result<void> ClusterHistory::mend(const DamagedHistory& damaged, const MustStop&
   if (!archive) return archive.error();
   std::vector<HistorySource> sources = ask_other_members(must_stop);
   sources.push_back({address({config_.cluster.node, ""}, must_stop),
-                     past::StoredRanges{.held = {damaged.records}}});
-  const past::Lineage lineage(damaged.book);
+                     history::StoredRanges{.held = {damaged.records}}});
+  const history::Lineage lineage(damaged.book);
   const HistoryFetch fetch{**archive, lineage, sources, journal::kReceivedPrefix};
   return damaged.file ? replace_archive_file(fetch, *damaged.file)
                       : fill_gap(fetch, damaged.records);
 }
 
-void ClusterHistory::run_round(const past::Lineage& lineage) {
-  const auto own = past::is_archive_active(catch_up_.node().storage->describe())
+void ClusterHistory::run_round(const history::Lineage& lineage) {
+  const auto own = history::is_archive_active(catch_up_.node().storage->describe())
                        ? ask({config_.cluster.node, ""}, [] { return false; })
-                       : past::StoredRanges{};
+                       : history::StoredRanges{};
   const Result<void> done = own ? complete(*own, lineage) : own.error();
   if (job_.must_stop()) return;
   if (done) clear_trouble("history_incomplete");
@@ -151,40 +151,42 @@ void ClusterHistory::run_round(const past::Lineage& lineage) {
 }
 
 // It also asks for absent records, because an operator may have put them back on one host.
-Result<void> ClusterHistory::complete(const past::StoredRanges& own, const past::Lineage& lineage) {
-  const past::RangeSet gaps = own.list_gaps();
+Result<void> ClusterHistory::complete(const history::StoredRanges& own,
+                                      const history::Lineage& lineage) {
+  const history::RangeSet gaps = own.list_gaps();
   if (gaps.empty() && own.absent.empty()) return {};
-  const auto warn_unless_absent = [&](const past::RangeSet& absent) {
-    if (pause_ns_ == 0 && !past::subtract_ranges(gaps, absent).empty()) report_incomplete_history();
+  const auto warn_unless_absent = [&](const history::RangeSet& absent) {
+    if (pause_ns_ == 0 && !history::subtract_ranges(gaps, absent).empty())
+      report_incomplete_history();
   };
   warn_unless_absent(own.absent);
   const auto sources = ask_other_members([this] { return job_.must_stop(); });
   MemberRanges others;
   for (const HistorySource& source : sources) others.push_back(source.stored_ranges);
-  const past::RangeSet absent = find_absent_records(own, others);
+  const history::RangeSet absent = find_absent_records(own, others);
   warn_unless_absent(absent);
   journal::Storage& journal = *catch_up_.node().storage;
-  if (past::Retention drop{find_dropped_lsn(own, others)}; drop.dropped_lsn > own.dropped_lsn) {
+  if (history::Retention drop{find_dropped_lsn(own, others)}; drop.dropped_lsn > own.dropped_lsn) {
     for (const auto& other : others)
       if (other && other->dropped_lsn == drop.dropped_lsn)
         drop.begins_ms = std::max(drop.begins_ms, other->begins_ms);
-    if (auto marked = past::mark_dropped(journal.describe(), drop); !marked) return marked;
+    if (auto marked = history::mark_dropped(journal.describe(), drop); !marked) return marked;
   }
   if (absent != own.absent) {
-    if (auto written = past::write_absent_records(journal, absent); !written) return written;
+    if (auto written = history::write_absent_records(journal, absent); !written) return written;
     if (!absent.empty())
-      log_event(Severity::info, "history_absent", {{"records", past::describe_ranges(absent)}});
+      log_event(Severity::info, "history_absent", {{"records", history::describe_ranges(absent)}});
   }
-  past::RangeSet wanted = past::subtract_ranges(gaps, absent);
+  history::RangeSet wanted = history::subtract_ranges(gaps, absent);
   if (wanted.empty()) return {};
-  const auto archive = journal::DirectoryStorage::open(past::archive_path(journal.describe()));
+  const auto archive = journal::DirectoryStorage::open(history::archive_path(journal.describe()));
   if (!archive) return archive.error();
   const HistoryFetch fetch{**archive, lineage, sources, "fetched.", count_reserved_bytes()};
   Result<void> done;
-  for (const past::Range& gap : wanted)
+  for (const history::Range& gap : wanted)
     if (auto filled = fill_gap(fetch, gap); done) done = std::move(filled);
   for (const auto& other : others)
-    if (other) wanted = past::subtract_ranges(wanted, other->held);
+    if (other) wanted = history::subtract_ranges(wanted, other->held);
   return done && !wanted.empty() ? describe_silence(sources) : done;
 }
 

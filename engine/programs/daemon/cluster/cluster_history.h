@@ -24,7 +24,7 @@ class ClusterHistory {
 
   OwnHistory describe_own() const;
   // Blocks. The host may be this one, and need not be a member.
-  Result<past::StoredRanges> ask(const raft::Server& host, const MustStop& must_stop) const;
+  Result<history::StoredRanges> ask(const raft::Server& host, const MustStop& must_stop) const;
   // This must outlive the result.
   PeerRepairs offer_repairs();
 
@@ -34,8 +34,8 @@ class ClusterHistory {
   std::vector<HistorySource> ask_other_members(const MustStop& must_stop) const;
   uint64_t count_reserved_bytes() const;
   Result<void> mend(const DamagedHistory& damaged, const MustStop& must_stop) const;
-  void run_round(const past::Lineage& lineage);
-  Result<void> complete(const past::StoredRanges& own, const past::Lineage& lineage);
+  void run_round(const history::Lineage& lineage);
+  Result<void> complete(const history::StoredRanges& own, const history::Lineage& lineage);
 
   const Config& config_;
   CatchUp& catch_up_;

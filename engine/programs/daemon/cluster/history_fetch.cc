@@ -17,14 +17,14 @@ class RangeFetch {
  public:
   enum class Publish { meanwhile, at_end };
 
-  RangeFetch(const HistoryFetch& fetch, past::Range wanted, Publish publish)
+  RangeFetch(const HistoryFetch& fetch, history::Range wanted, Publish publish)
       : fetch_(fetch),
         receiver_(fetch.archive, fetch.prefix, fetch.lineage, wanted),
         next_publish_ns_(publish == Publish::at_end ? INT64_MAX
                                                     : base::monotonic_ns() + kPublishEveryNs) {}
 
   // Returns whether the host has given any record.
-  bool ask(const RepairPeer& peer, past::ArchiveBounds bounds) {
+  bool ask(const RepairPeer& peer, history::ArchiveBounds bounds) {
     receiver_.begin_answer();
     const auto fetched = peer.fetch({.kind = RepairRequest::Kind::records, .records = bounds},
                                     std::bind_front(&RangeFetch::take, this));
@@ -37,8 +37,8 @@ class RangeFetch {
   // Ends when the range is complete, or when no source can give its next record.
   void ask_all() {
     const auto ask_holder = [this](const HistorySource& source) {
-      const past::Range rest = receiver_.rest();
-      const auto has_next = [&](past::Range held) { return held.has(rest.first); };
+      const history::Range rest = receiver_.rest();
+      const auto has_next = [&](history::Range held) { return held.has(rest.first); };
       return !rest.is_empty() && !receiver_.has_failed() && source.stored_ranges &&
              std::ranges::any_of(source.stored_ranges->held, has_next) &&
              ask(source.peer, {Position::of(0, rest.first), Position::of(0, rest.last)});
@@ -51,7 +51,7 @@ class RangeFetch {
     return receiver_.publish();
   }
 
-  const past::RecordReceiver& receiver() const { return receiver_; }
+  const history::RecordReceiver& receiver() const { return receiver_; }
   uint64_t last_giver() const { return last_giver_; }
   bool has_refusals() const { return !answers_.empty(); }
 
@@ -75,7 +75,7 @@ class RangeFetch {
   }
 
   const HistoryFetch& fetch_;
-  past::RecordReceiver receiver_;
+  history::RecordReceiver receiver_;
   int64_t next_publish_ns_;
   std::map<uint64_t, std::string> answers_;
   uint64_t last_giver_ = 0;
@@ -86,9 +86,9 @@ uint64_t find_next_offer(const std::vector<HistorySource>& sources, uint64_t stu
   uint64_t next = UINT64_MAX;
   for (const HistorySource& source : sources) {
     if (!source.stored_ranges) continue;
-    for (const past::RangeSet& offers :
+    for (const history::RangeSet& offers :
          {source.stored_ranges->held, source.stored_ranges->list_sound()})
-      for (const past::Range& offer : offers)
+      for (const history::Range& offer : offers)
         if (offer.first > stuck_lsn) next = std::min(next, offer.first);
   }
   return next;
@@ -96,7 +96,7 @@ uint64_t find_next_offer(const std::vector<HistorySource>& sources, uint64_t stu
 
 // Asks only `peer` if it is given. Two logs with the same last position agree in all records before
 // it, so even a host that does not know what is committed can give a whole file.
-Result<void> try_replace_file(const HistoryFetch& fetch, past::ArchiveBounds bounds,
+Result<void> try_replace_file(const HistoryFetch& fetch, history::ArchiveBounds bounds,
                               const RepairPeer* peer) {
   RangeFetch range(fetch, {bounds.first.lsn(), bounds.last.lsn()}, RangeFetch::Publish::at_end);
   if (peer)
@@ -117,12 +117,12 @@ Result<void> try_replace_file(const HistoryFetch& fetch, past::ArchiveBounds bou
 
 }  // namespace
 
-Result<past::StoredRanges> ask_for_stored_ranges(const RepairPeer& peer) {
-  std::optional<past::StoredRanges> stored_ranges;
+Result<history::StoredRanges> ask_for_stored_ranges(const RepairPeer& peer) {
+  std::optional<history::StoredRanges> stored_ranges;
   const Error invalid = base::error_of(Code::damaged, "the host has sent no valid holdings");
   const auto take = [&](std::span<const std::byte> message) -> Result<void> {
     if (stored_ranges) return invalid;
-    stored_ranges = past::decode_stored_ranges(message);
+    stored_ranges = history::decode_stored_ranges(message);
     return stored_ranges ? Result<void>() : invalid;
   };
   if (auto fetched = peer.fetch({.kind = RepairRequest::Kind::stored_ranges}, take); !fetched)
@@ -131,7 +131,7 @@ Result<past::StoredRanges> ask_for_stored_ranges(const RepairPeer& peer) {
   return *stored_ranges;
 }
 
-Result<void> fill_gap(const HistoryFetch& fetch, past::Range gap) {
+Result<void> fill_gap(const HistoryFetch& fetch, history::Range gap) {
   Result<void> filled;
   // Each round passes the beginning of a range that a source offers.
   while (!gap.is_empty()) {
@@ -148,7 +148,7 @@ Result<void> fill_gap(const HistoryFetch& fetch, past::Range gap) {
   return filled;
 }
 
-Result<void> replace_archive_file(const HistoryFetch& fetch, past::ArchiveBounds bounds) {
+Result<void> replace_archive_file(const HistoryFetch& fetch, history::ArchiveBounds bounds) {
   Result<void> replaced = try_replace_file(fetch, bounds, nullptr);
   for (const HistorySource& source : fetch.sources)
     if (!replaced && !source.stored_ranges)

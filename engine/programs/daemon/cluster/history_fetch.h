@@ -11,16 +11,16 @@ namespace casbook::daemon {
 
 struct HistorySource {
   RepairPeer peer;
-  std::optional<past::StoredRanges>
+  std::optional<history::StoredRanges>
       stored_ranges{};  // none if the host is down or runs release 0.3
 };
 
 // Errors: any error of RepairPeer::fetch.
-Result<past::StoredRanges> ask_for_stored_ranges(const RepairPeer& peer);
+Result<history::StoredRanges> ask_for_stored_ranges(const RepairPeer& peer);
 
 struct HistoryFetch {
   journal::DirectoryStorage& archive;
-  const past::Lineage& lineage;
+  const history::Lineage& lineage;
   const std::vector<HistorySource>& sources;
   const char* prefix;  // of unfinished files, and different for each thread
   uint64_t free_bytes_min = 0;
@@ -28,8 +28,8 @@ struct HistoryFetch {
 
 // Adds those records of `gap` to the archive that any source can give. What has arrived stays if
 // the fetch fails. The error says why a record that a source holds is still missing.
-Result<void> fill_gap(const HistoryFetch& fetch, past::Range gap);
+Result<void> fill_gap(const HistoryFetch& fetch, history::Range gap);
 // The damaged file stays until its replacement is complete, synced and read back.
-Result<void> replace_archive_file(const HistoryFetch& fetch, past::ArchiveBounds bounds);
+Result<void> replace_archive_file(const HistoryFetch& fetch, history::ArchiveBounds bounds);
 
 }  // namespace casbook::daemon

@@ -7,14 +7,14 @@
 namespace casbook::daemon {
 
 // The stored ranges of some members. A member that has not answered has none.
-using MemberRanges = std::vector<std::optional<past::StoredRanges>>;
+using MemberRanges = std::vector<std::optional<history::StoredRanges>>;
 
 // Returns this host's gaps that no member can fill.
-past::RangeSet find_absent_records(const past::StoredRanges& own, const MemberRanges& others);
+history::RangeSet find_absent_records(const history::StoredRanges& own, const MemberRanges& others);
 // Returns the LSN up to which an operator has dropped the history, and no member has it any more.
-uint64_t find_dropped_lsn(const past::StoredRanges& own, const MemberRanges& others);
+uint64_t find_dropped_lsn(const history::StoredRanges& own, const MemberRanges& others);
 // Returns the records of which `leaving` has, or may have, the last sound copy.
-past::RangeSet find_last_copies(const std::optional<past::StoredRanges>& leaving,
-                                const MemberRanges& remaining);
+history::RangeSet find_last_copies(const std::optional<history::StoredRanges>& leaving,
+                                   const MemberRanges& remaining);
 
 }  // namespace casbook::daemon

@@ -13,7 +13,7 @@ Result<void> expect_other_copies(const ClusterHistory& history, uint64_t leaving
   const auto host = std::ranges::find(members, leaving, &raft::Server::id);
   if (host == members.end()) return {};
   std::string silent;
-  const auto ask = [&](const raft::Server& member) -> std::optional<past::StoredRanges> {
+  const auto ask = [&](const raft::Server& member) -> std::optional<history::StoredRanges> {
     if (auto stored_ranges = history.ask(member, must_stop)) return std::move(*stored_ranges);
     silent += (silent.empty() ? "node " : ", node ") + std::to_string(member.id);
     return std::nullopt;
@@ -24,17 +24,17 @@ Result<void> expect_other_copies(const ClusterHistory& history, uint64_t leaving
     if (member.id == leaving) continue;
     const auto& stored_ranges = remaining.emplace_back(ask(member));
     if (stored_ranges &&
-        stored_ranges->list_sound() == past::RangeSet{{1, stored_ranges->committed_lsn}} &&
+        stored_ranges->list_sound() == history::RangeSet{{1, stored_ranges->committed_lsn}} &&
         stored_ranges->committed_lsn >= committed_lsn)
       return {};
   }
   const auto stored_ranges = ask(*host);
-  const past::RangeSet last_copies = find_last_copies(stored_ranges, remaining);
+  const history::RangeSet last_copies = find_last_copies(stored_ranges, remaining);
   if (last_copies.empty()) return {};
   const std::string id = std::to_string(leaving);
   return base::bad_argument(
       "ID " + id + ": node " + id + (stored_ranges ? " has" : " may have") +
-      " the last copy of the records " + past::describe_ranges(last_copies) +
+      " the last copy of the records " + history::describe_ranges(last_copies) +
       (silent.empty() ? "" : ". Not answering: " + silent) +
       ". Let it run until another host with an archive has fetched them, or pass --force to lose "
       "that part of the history");
@@ -44,14 +44,15 @@ Json describe_history_of(const ClusterHistory& history, const raft::Server& host
                          const ControlCommands::MustStop& must_stop) {
   const auto stored_ranges = history.ask(host, must_stop);
   if (!stored_ranges) return {{"answers", false}, {"error", stored_ranges.error().message()}};
-  const auto count_present = [&](const past::RangeSet& ranges) {
+  const auto count_present = [&](const history::RangeSet& ranges) {
     uint64_t count = 0;
-    for (const past::Range& range : past::subtract_ranges(ranges, stored_ranges->absent))
+    for (const history::Range& range : history::subtract_ranges(ranges, stored_ranges->absent))
       count += range.count();
     return count;
   };
-  const past::RangeSet all{{stored_ranges->dropped_lsn + 1, stored_ranges->committed_lsn}};
-  const uint64_t missing = count_present(past::subtract_ranges(all, stored_ranges->list_sound()));
+  const history::RangeSet all{{stored_ranges->dropped_lsn + 1, stored_ranges->committed_lsn}};
+  const uint64_t missing =
+      count_present(history::subtract_ranges(all, stored_ranges->list_sound()));
   return {{"answers", true},
           {"archives", stored_ranges->is_archiving},
           {"records", count_present(all)},

@@ -29,7 +29,8 @@ Result<uint64_t> try_each_peer(const RepairPeers& peers,
 RepairPeer address_repair_peer(CatchUp& catch_up, const CatchUpQuestion& question) {
   RepairPeer peer;
   peer.id = question.name.server;
-  peer.fetch = [&catch_up, question](const RepairRequest& request, const past::MessageSink& sink) {
+  peer.fetch = [&catch_up, question](const RepairRequest& request,
+                                     const history::MessageSink& sink) {
     return fetch_repair(catch_up.keys(), question, request, sink);
   };
   peer.peek_at_copy = [&catch_up, question] { return peek_at_copy(catch_up.keys(), question); };

@@ -13,7 +13,7 @@ namespace casbook::daemon {
 // What a repair can ask of one other host.
 struct RepairPeer {
   uint64_t id = 0;
-  std::function<Result<void>(const RepairRequest&, const past::MessageSink&)> fetch;
+  std::function<Result<void>(const RepairRequest&, const history::MessageSink&)> fetch;
   std::function<Result<journal::CopyBegin>()> peek_at_copy;
   // Returns false if the installation rule refuses the copy that has arrived.
   std::function<Result<bool>(const journal::OwnLog&)> fetch_and_install_copy;

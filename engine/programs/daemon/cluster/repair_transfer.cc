@@ -23,7 +23,8 @@ Error explain_missing_entry(const RepairSource& source, uint64_t index) {
                                                 " is compacted, damaged or not written yet");
 }
 
-Result<void> send_entry(const RepairSource& source, uint64_t index, const past::MessageSink& sink) {
+Result<void> send_entry(const RepairSource& source, uint64_t index,
+                        const history::MessageSink& sink) {
   const auto found = journal::find_intact_entry(source.storage, index);
   if (!found) return found.error();
   if (!*found) return explain_missing_entry(source, index);
@@ -41,20 +42,20 @@ Result<Position> find_committed(const RepairSource& source) {
 }
 
 void suspect_record(const OwnHistory& history, uint64_t lsn) {
-  const auto has_it = [&](past::Range known) { return known.has(lsn); };
+  const auto has_it = [&](history::Range known) { return known.has(lsn); };
   if (history.suspect && std::ranges::none_of(history.damaged, has_it)) history.suspect(lsn);
 }
 
 Result<void> send_stored_ranges(const RepairSource& source, Position committed,
-                                const past::MessageSink& sink) {
-  auto stored_ranges = past::read_stored_ranges(source.storage.describe(), committed);
+                                const history::MessageSink& sink) {
+  auto stored_ranges = history::read_stored_ranges(source.storage.describe(), committed);
   if (!stored_ranges) return stored_ranges.error();
-  for (const past::Range& range :
-       past::subtract_ranges(stored_ranges->damaged, source.history.damaged))
+  for (const history::Range& range :
+       history::subtract_ranges(stored_ranges->damaged, source.history.damaged))
     suspect_record(source.history, range.first);
   stored_ranges->damaged =
-      past::unite_ranges(std::move(stored_ranges->damaged), source.history.damaged);
-  const std::vector<uint64_t> words = past::encode_stored_ranges(*stored_ranges);
+      history::unite_ranges(std::move(stored_ranges->damaged), source.history.damaged);
+  const std::vector<uint64_t> words = history::encode_stored_ranges(*stored_ranges);
   return sink(std::as_bytes(std::span(words)));
 }
 
@@ -71,14 +72,14 @@ std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> fr
 }
 
 Result<void> answer_repair(const RepairSource& source, const RepairRequest& request,
-                           const past::MessageSink& sink) {
+                           const history::MessageSink& sink) {
   if (request.kind == RepairRequest::Kind::entry) return send_entry(source, request.index, sink);
   const auto committed = find_committed(source);
   if (!committed) return committed.error();
   if (request.kind == RepairRequest::Kind::stored_ranges)
     return send_stored_ranges(source, *committed, sink);
-  past::Range rest{request.records.first.lsn(), request.records.last.lsn()};
-  auto sent = past::send_records(source.storage.describe(), *committed, rest, sink);
+  history::Range rest{request.records.first.lsn(), request.records.last.lsn()};
+  auto sent = history::send_records(source.storage.describe(), *committed, rest, sink);
   if (!sent && journal::is_damage(sent.error().code)) suspect_record(source.history, rest.first);
   return sent;
 }
@@ -95,7 +96,7 @@ Result<void> give_repair(CatchUpChannel& channel, const RepairSource& source,
 }
 
 Result<void> fetch_repair(const transport::ClusterKeys& keys, const CatchUpQuestion& question,
-                          RepairRequest request, const past::MessageSink& sink) {
+                          RepairRequest request, const history::MessageSink& sink) {
   request.shape = question.request.shape;
   auto channel = CatchUpChannel::connect(question.address, keys, question.name, question.channel);
   if (!channel) return channel.error();

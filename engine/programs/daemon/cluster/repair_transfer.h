@@ -20,7 +20,7 @@ struct RepairRequest {
   Kind kind = Kind::entry;
   uint64_t shape = 0;  // as in a CatchUpRequest
   uint64_t index = 0;  // of the entry
-  past::ArchiveBounds records{};
+  history::ArchiveBounds records{};
 };
 
 std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> frame);
@@ -28,7 +28,7 @@ std::optional<RepairRequest> decode_repair_request(std::span<const std::byte> fr
 // What a running node knows about its history beyond what the listing of its files shows.
 struct OwnHistory {
   Position committed{};  // and synced on this disk
-  past::RangeSet damaged{};
+  history::RangeSet damaged{};
   std::function<void(uint64_t lsn)> suspect{};  // receives a record that could not be read
 };
 
@@ -40,12 +40,12 @@ struct RepairSource {
 
 // Passes the messages that answer a request to `sink`.
 Result<void> answer_repair(const RepairSource& source, const RepairRequest& request,
-                           const past::MessageSink& sink);
+                           const history::MessageSink& sink);
 // The server's part after the request. `pace` is told the bytes of each frame before it is sent.
 Result<void> give_repair(CatchUpChannel& channel, const RepairSource& source,
                          const RepairRequest& request, const std::function<void(uint64_t)>& pace);
 // Passes on each message. Errors: those of the channel and of the sink; past_missing.
 Result<void> fetch_repair(const transport::ClusterKeys& keys, const CatchUpQuestion& question,
-                          RepairRequest request, const past::MessageSink& sink);
+                          RepairRequest request, const history::MessageSink& sink);
 
 }  // namespace casbook::daemon

@@ -136,13 +136,13 @@ Result<void> HistoryService::listen() {
   return {};
 }
 
-Result<std::shared_ptr<past::Catalog>> HistoryService::find_catalog() {
+Result<std::shared_ptr<history::Catalog>> HistoryService::find_catalog() {
   const std::lock_guard lock(catalog_mutex_);
   if (catalog_ && !catalog_->core()->has_moved_by_now()) return catalog_;
   catalog_.reset();
   const auto core = api::open_core(directory_, book_, arena::Access::read_only);
   if (!core) return core.error();
-  catalog_ = std::make_shared<past::Catalog>(*core);
+  catalog_ = std::make_shared<history::Catalog>(*core);
   return catalog_;
 }
 
@@ -196,7 +196,7 @@ bool HistoryService::serve_request(const arena::OsFile& socket,
   const bool is_known =
       request.protocol == api::kHistoryProtocol && request.kind >= api::HistoryKind::payment &&
       request.kind <= api::HistoryKind::spilled &&
-      (!api::has_call(request.kind) || request.count_max <= past::kCatalogCallWordsMax);
+      (!api::has_call(request.kind) || request.count_max <= history::kCatalogCallWordsMax);
   std::vector<uint64_t> call(is_known && api::has_call(request.kind) ? request.count_max : 0);
   return arena::receive_all(socket, std::as_writable_bytes(std::span(call)), until_ns) &&
          answer(socket, request, call, must_stop) && is_known;
@@ -233,7 +233,7 @@ Result<api::HistoryReply> HistoryService::search(const api::HistoryRequest& requ
   const int64_t until_ns = base::monotonic_ns() + static_cast<int64_t>(timeout_ms) * base::kNsPerMs;
   const auto is_over = [&] { return must_stop() || base::monotonic_ns() > until_ns; };
   const auto catalog = find_catalog();
-  return catalog ? past::answer_request(*catalog, request, call, is_over) : catalog.error();
+  return catalog ? history::answer_request(*catalog, request, call, is_over) : catalog.error();
 }
 
 // After a failure, the caller asks for the run's pages, which also reports damage.

@@ -54,7 +54,7 @@ class HistoryService {
  private:
   bool has_name() const;
   Result<void> listen();
-  Result<std::shared_ptr<past::Catalog>> find_catalog();
+  Result<std::shared_ptr<history::Catalog>> find_catalog();
   void release_stale_files();
   void stop_serving();
   bool try_begin_search();
@@ -76,7 +76,7 @@ class HistoryService {
   const std::string runs_directory_;
   arena::FileIdentity identity_;
   std::mutex catalog_mutex_;
-  std::shared_ptr<past::Catalog> catalog_;  // null until the first request
+  std::shared_ptr<history::Catalog> catalog_;  // null until the first request
   book::OpenRuns open_runs_;
   std::mutex search_mutex_;  // of `search_count_`
   size_t search_count_ = 0;

@@ -98,7 +98,7 @@ Result<void> look_for_payments(FollowRequest& following) {
   Call& call = following.call;
   if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
   const commit::Store& store = call.file->core().store;
-  const Position end = past::find_history_end(store);
+  const Position end = history::find_history_end(store);
   const Position after = call.client.followed_to.value_or(following.cursor.value_or(end));
   if (api::is_cursor_undone(store, after, after == following.cursor ? following.incarnation : 0,
                             end))

@@ -13,12 +13,12 @@ namespace casbook::gateway {
 
 namespace {
 
-past::Range range_of(Position after, uint64_t last_lsn) {
+history::Range range_of(Position after, uint64_t last_lsn) {
   CASBOOK_ASSERT(after.lsn() < last_lsn);
   return {after.lsn() + 1, std::min(last_lsn, after.lsn() + kRecordsInScanMax)};
 }
 
-past::Range range_of(const PaymentScan& scan) {
+history::Range range_of(const PaymentScan& scan) {
   CASBOOK_ASSERT(scan.count_max != 0);
   return range_of(scan.after, scan.last_lsn);
 }
@@ -55,9 +55,9 @@ Result<ScannedPayments> scan_ring(const PaymentScan& scan) {
 }
 
 Result<ScannedPayments> scan_history(const PaymentScan& scan) {
-  past::Timeline timeline(scan.core);
-  if (auto opened = timeline.open(past::Timeline::Tail::omitted); !opened) return opened.error();
-  const past::Range range = range_of(scan);
+  history::Timeline timeline(scan.core);
+  if (auto opened = timeline.open(history::Timeline::Tail::omitted); !opened) return opened.error();
+  const history::Range range = range_of(scan);
   if (!timeline.has(range)) return api::records_after_cursor_missing();
   api::PaymentCollector collector = make_collector(scan);
   const auto read =
@@ -68,7 +68,7 @@ Result<ScannedPayments> scan_history(const PaymentScan& scan) {
 
 std::optional<PaidAccounts> find_paid_accounts(const api::Core& core, const UserList& users,
                                                Position after, uint64_t last_lsn) {
-  const past::Range range = range_of(after, last_lsn);
+  const history::Range range = range_of(after, last_lsn);
   const auto record = std::make_unique<log::Record>();
   std::unordered_map<uint32_t, Account> accounts;
   for (uint64_t lsn = range.first; lsn <= range.last; ++lsn) {

@@ -83,9 +83,9 @@ struct PastRequest {
   std::optional<int64_t> from_ms;
   std::optional<int64_t> to_ms;
   uint32_t count = 0;
-  std::optional<past::Period> rest{};
+  std::optional<history::Period> rest{};
 
-  Result<PageBounds> find_bounds(past::BookHistory& history) const {
+  Result<PageBounds> find_bounds(history::BookHistory& history) const {
     return rest ? PageBounds{*rest} : service::find_period(history, {from_ms, to_ms});
   }
 };
@@ -126,11 +126,11 @@ struct SearchJob {
   service::PaymentSearch wanted;
 
   Result<SearchPage> operator()() const {
-    auto history = past::BookHistory::open(request.book, request.directory);
+    auto history = history::BookHistory::open(request.book, request.directory);
     if (!history) return history.error();
     const auto bounds = request.find_bounds(*history);
     if (!bounds) return bounds.error();
-    const past::Period period = bounds->period;
+    const history::Period period = bounds->period;
     SearchPage page{*bounds};
     page.bounds.period.after = period.until;
     uint64_t records = 0;
@@ -177,11 +177,11 @@ Result<void> run_search(Call& call) {
 struct MovementPage {
   PageBounds bounds;
   AccountBalance opening;
-  std::vector<past::Movement> movements{};
+  std::vector<history::Movement> movements{};
 };
 
 Result<MovementPage> read_movement_page(const PastRequest& request, Account account) {
-  auto history = past::BookHistory::open(request.book, request.directory);
+  auto history = history::BookHistory::open(request.book, request.directory);
   if (!history) return history.error();
   const auto bounds = request.find_bounds(*history);
   if (!bounds) return bounds.error();
@@ -190,7 +190,7 @@ Result<MovementPage> read_movement_page(const PastRequest& request, Account acco
   MovementPage page{*bounds, *opening};
   page.bounds.period.after = bounds->period.until;
   const auto read =
-      history->read_movements(page.opening, bounds->period, [&](const past::Movement& movement) {
+      history->read_movements(page.opening, bounds->period, [&](const history::Movement& movement) {
         page.movements.push_back(movement);
         if (page.movements.size() < request.count) return true;
         page.bounds.period.after = movement.record.position.lsn();
@@ -200,7 +200,7 @@ Result<MovementPage> read_movement_page(const PastRequest& request, Account acco
   return page;
 }
 
-Result<void> write_movement(Call& call, const past::Movement& movement, uint32_t scale) {
+Result<void> write_movement(Call& call, const history::Movement& movement, uint32_t scale) {
   const LogRecord& record = movement.record;
   std::vector<PaymentInfo> payments;
   for (const PaymentInfo& payment : api::payments_of(record))
@@ -231,7 +231,7 @@ Result<void> run_movements(Call& call) {
   call.reply.text("available").text(format_amount(page->opening.available, account->scale));
   call.reply.text("held").text(format_amount(page->opening.held, account->scale));
   call.reply.text("movements").array(page->movements.size());
-  for (const past::Movement& movement : page->movements)
+  for (const history::Movement& movement : page->movements)
     if (auto written = write_movement(call, movement, account->scale); !written) return written;
   return {};
 }

@@ -58,7 +58,7 @@ void Subscriptions::wake_all() {
 
 void Subscriptions::start_scan(const std::shared_ptr<api::Core>& core) {
   if (scan_ || is_empty()) return;
-  const Position end = past::find_history_end(core->store);
+  const Position end = history::find_history_end(core->store);
   const Position after = std::min(scanned_to_.value_or(end), oldest_cursor_.value_or(end));
   if (after.lsn() >= end.lsn()) return;
   oldest_cursor_.reset();

@@ -15,7 +15,7 @@ constexpr size_t kBookingsPerAnswer = 20'000;
 constexpr uint64_t kRecordsPerAnswer = 1'000'000;
 
 // Returns the LSN of the first record that may be of that time or later.
-uint64_t find_first_lsn(past::BookHistory& history, const sharding::ListBookings& request,
+uint64_t find_first_lsn(history::BookHistory& history, const sharding::ListBookings& request,
                         bool& is_complete) {
   const uint64_t unbroken = history.unbroken().after;
   if (request.is_of_any_peer) return std::max(request.first_lsn, unbroken + 1);
@@ -27,15 +27,15 @@ uint64_t find_first_lsn(past::BookHistory& history, const sharding::ListBookings
 
 Result<sharding::Bookings> list_bookings(const HostedBook& hosted,
                                          const sharding::ListBookings& request) {
-  auto history = past::BookHistory::open(hosted.name, hosted.directory);
+  auto history = history::BookHistory::open(hosted.name, hosted.directory);
   if (!history) return history.error();
   sharding::Bookings listed;
-  const past::Range range{find_first_lsn(*history, request, listed.is_complete),
-                          request.last_lsn != 0 ? request.last_lsn : history->end().lsn()};
+  const history::Range range{find_first_lsn(*history, request, listed.is_complete),
+                             request.last_lsn != 0 ? request.last_lsn : history->end().lsn()};
   listed.first_lsn = range.first;
   listed.last_lsn = range.last;
   if (range.first > range.last) return listed;
-  past::Timeline& timeline = history->timeline();
+  history::Timeline& timeline = history->timeline();
   const auto read = timeline.read(range, [&](const log::Record& record) {
     listed.first_position = std::min(listed.first_position, record.position.value);
     if (auto booking = sharding::read_booking(timeline.core(), record, request))
@@ -58,10 +58,10 @@ Result<sharding::Bookings> list_bookings(const HostedBook& hosted,
 sharding::RecordSource records_in_history(std::shared_ptr<api::Core> core) {
   return [core = std::move(core)](sharding::RecordRange range,
                                   const sharding::RecordSink& sink) -> Result<void> {
-    past::Timeline timeline(core);
+    history::Timeline timeline(core);
     if (auto opened = timeline.open(); !opened)
       return base::error_of(Code::past_missing, base::cause_of(opened.error()));
-    const past::Range records{range.first.lsn(), range.last.lsn()};
+    const history::Range records{range.first.lsn(), range.last.lsn()};
     if (!timeline.has(records)) return Code::past_missing;
     return timeline.read(records, sink);
   };

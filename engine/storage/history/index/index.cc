@@ -4,7 +4,7 @@
 
 #include "base/assert.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -164,4 +164,4 @@ Selection Index::select_first(std::span<const IndexKey> keys, const IndexPart& p
   return select_lsns(std::move(lsns), part.records);
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

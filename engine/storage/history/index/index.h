@@ -10,7 +10,7 @@
 #include "history/index/index_files.h"
 #include "history/timeline.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 struct IndexPart {
   Range records;
@@ -54,4 +54,4 @@ class Index {
   Timeline& timeline_;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -6,7 +6,7 @@
 #include "journal/directory_storage.h"
 #include "log/log_reader.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -106,4 +106,4 @@ Result<IndexReport> verify_index(const std::string& journal_directory) {
   return report;
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -5,7 +5,7 @@
 
 #include "history/index/run_file.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 class Timeline;
 
@@ -35,4 +35,4 @@ struct IndexReport {
 // Reads and checks every run, without comparing it with the records. Errors: damaged.
 Result<IndexReport> verify_index(const std::string& journal_directory);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -10,7 +10,7 @@
 #include "history/journal_pass.h"
 #include "journal/directory_storage.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -173,4 +173,4 @@ Result<void> merge_large_runs(const std::shared_ptr<Catalog>& catalog,
   return Indexer(catalog, storage, options, Runs::large).run();
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -5,7 +5,7 @@
 #include "history/index/run_file.h"
 #include "history/index/run_writer.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 class JournalPass;
 
@@ -66,4 +66,4 @@ Result<void> expect_room_to_merge(const std::string& directory, uint64_t bytes);
 Result<void> merge_runs(std::span<const RunFile> inputs, RunWriter& writer,
                         const std::function<bool()>& must_stop);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -9,7 +9,7 @@
 #include "book/accounts/payment_record.h"
 #include "book/accounts/slot_ownership.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -182,4 +182,4 @@ void add_keys(const book::Tables& tables, const log::Record& record, std::vector
   return true;
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

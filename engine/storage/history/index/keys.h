@@ -9,7 +9,7 @@
 #include "book/layout.h"
 #include "log/record.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 using IndexKey = uint64_t;
 constexpr uint32_t kIndexKeyBits = 41;
@@ -36,4 +36,4 @@ void add_keys(const commit::PaymentImage& payment, std::vector<IndexKey>& keys);
 bool try_add_keys(const book::Tables& tables, std::span<const uint64_t> record,
                   std::vector<IndexKey>& keys);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -7,7 +7,7 @@
 
 #include "base/assert.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -126,4 +126,4 @@ Result<void> NewRun::write(RunWriter& writer) const {
   return writer.finish(chunks_);
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -4,7 +4,7 @@
 #include "history/index/run_part.h"
 #include "history/index/run_writer.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 class NewRun {
  public:
@@ -31,4 +31,4 @@ class NewRun {
   std::vector<Dates> chunks_;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -7,7 +7,7 @@
 #include "base/error.h"
 #include "base/varint.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -193,4 +193,4 @@ Result<void> RunFile::verify() const {
   return chunks ? Result<void>() : chunks.error();
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

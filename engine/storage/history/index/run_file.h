@@ -4,7 +4,7 @@
 
 #include "history/index/run_format.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 class RunFile {
  public:
@@ -48,4 +48,4 @@ class RunFile {
 // Returns the names of the runs in an index's directory.
 Result<std::vector<std::string>> list_run_names(const journal::Storage& storage);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -12,7 +12,7 @@
 #include "history/selection.h"
 #include "journal/storage.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 constexpr uint64_t kRunMagic = 0x58494b4f4f4243;  // "CBOOKIX"
 constexpr uint64_t kRunFormat = 1;  // Bump it when a byte or a key changes its meaning.
@@ -73,4 +73,4 @@ static_assert(offsetof(IndexRunHeader, dates) == 32 && offsetof(IndexRunHeader, 
 static_assert(sizeof(IndexRunHeader) == 104 &&
               std::has_unique_object_representations_v<IndexRunHeader>);
 
-}  // namespace casbook::past
+}  // namespace casbook::history

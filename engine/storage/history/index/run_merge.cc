@@ -8,7 +8,7 @@
 #include "base/probe.h"
 #include "journal/directory_storage.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -134,4 +134,4 @@ Result<void> merge_runs(std::span<const RunFile> inputs, RunWriter& writer,
   return writer.finish(chunks);
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -2,7 +2,7 @@
 
 #include "base/assert.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 RunPart::RunPart(uint64_t first_lsn_of_run, Range expected)
     : first_lsn_of_run_(first_lsn_of_run), expected_(expected) {
@@ -41,4 +41,4 @@ void RunPart::end_record(uint64_t lsn, int64_t time_ms) {
   times_ms_.push_back(time_ms);
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -8,7 +8,7 @@
 #include "history/index/keys.h"
 #include "history/selection.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 // In memory, an entry of a run is one word: key << kRunOffsetBits | offset of the record.
 constexpr uint32_t kRunOffsetBits = 20;
@@ -43,4 +43,4 @@ class RunPart {
   std::unique_ptr<log::Record> unpacked_;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -5,7 +5,7 @@
 #include "base/assert.h"
 #include "base/varint.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 namespace {
 
@@ -106,4 +106,4 @@ Result<void> RunWriter::finish(std::span<const Dates> chunks) {
   return storage_.sync_directory();
 }
 
-}  // namespace casbook::past
+}  // namespace casbook::history

@@ -6,7 +6,7 @@
 
 #include "history/index/run_format.h"
 
-namespace casbook::past {
+namespace casbook::history {
 
 constexpr const char* kUnfinishedRun = "run.new";
 
@@ -40,4 +40,4 @@ class RunWriter {
   IndexEntry previous_;
 };
 
-}  // namespace casbook::past
+}  // namespace casbook::history

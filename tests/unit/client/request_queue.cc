@@ -105,7 +105,7 @@ TEST_F(ClientQueue, NeverDeclinesAnIdThatIsInUse) {
   EXPECT_FALSE(misspelt->outcome->must_retry());
 }
 
-TEST_F(ClientQueue, KeepsItsDoubtIfTheBookCannotEndAttempts) {
+TEST_F(ClientQueue, StaysUnresolvedIfTheBookCannotEndAttempts) {
   for (const bool is_in_doubt : {false, true}) {
     if (const RequestPtr request = start(sale()); is_in_doubt) request->add_doubt(0);
     answer(Code::account_missing);

@@ -66,7 +66,7 @@ struct Moved {
 class BookAgeWithAWrongClock : public BookAge, public testing::WithParamInterface<Moved> {};
 
 // As it happens when a host synchronises with a wrong server for some seconds, while all goes on.
-TEST_P(BookAgeWithAWrongClock, ForSecondsPaysNothingTwice) {
+TEST_P(BookAgeWithAWrongClock, ABriefClockErrorPaysNothingTwice) {
   const auto paid = pay(300);  // more than the table was made for
   step_time(70 * kSecond);
   step_wall_clock(GetParam().ms);
@@ -85,7 +85,7 @@ TEST_P(BookAgeWithAWrongClock, ForSecondsPaysNothingTwice) {
 
 // A host whose clock was never set, or is far ahead: it serves, and says so when the clock is
 // right.
-TEST_P(BookAgeWithAWrongClock, FromTheBeginningServesAndSaysSo) {
+TEST_P(BookAgeWithAWrongClock, AClockWrongFromTheStartIsReportedAndStopsNoPayment) {
   const int64_t today = base::wall_clock_ms();
   step_wall_clock(GetParam().ms);
   const auto paid = pay(50);
@@ -110,7 +110,7 @@ TEST_P(BookAgeWithAWrongClock, FromTheBeginningServesAndSaysSo) {
 
 // For days, through several windows: ids leave by age, and when the clock is right again ids with a
 // date are taken once more, though others with a date of the wrong time went before.
-TEST_P(BookAgeWithAWrongClock, ForDaysKeepsTheBookInService) {
+TEST_P(BookAgeWithAWrongClock, AClockWrongForDaysKeepsTheBookInService) {
   const auto live_for_two_hours = [&] {
     for (int i = 0; i < 120; ++i) {
       step_time(61 * kSecond);
@@ -141,13 +141,13 @@ INSTANTIATE_TEST_SUITE_P(Of, BookAgeWithAWrongClock,
 
 // An older library evicts by a date, which a wrong clock moved ahead; then it refuses each dated id
 // until that day. Here the date judges nothing: the first payment puts the book right.
-TEST_F(BookAge, ADateThatAnOlderLibraryMovedRefusesNothing) {
+TEST_F(BookAge, AHorizonAdvancedByAnOlderLibraryRefusesNoPayment) {
   OlderPayer(small_).move_horizon(base::wall_clock_ms() + kTo2099);
   EXPECT_EQ(pay(20).size(), 20u);
 }
 
 // Release 0.1 evicts only where it needs room, so its books are full of ids that have expired.
-TEST(BookAgeOfAnOlderBook, LetsGoWhatHadExpiredBefore) {
+TEST(BookAgeOfAnOlderBook, EvictsIdsThatHadAlreadyExpired) {
   const Restored restored;
   step_wall_clock(-72 * kHour);
   SmallBook small(options(std::chrono::hours(24), 1));  // 96 entries
@@ -204,7 +204,7 @@ TEST_F(BookAgeOfTenSeconds, AnIdIsKeptForTheWindowAndLittleLonger) {
 }
 
 // A batch a day: what the last one left is evicted when the next one comes.
-TEST_F(BookAgeOfTenSeconds, AfterAPauseAllOfTheBatchBeforeIsEvictable) {
+TEST_F(BookAgeOfTenSeconds, AfterAPauseThePreviousBatchIsEvictable) {
   for (int day = 0; day < 5; ++day) {
     int refused = 0;
     for (int i = 0; i < 200; ++i) {
@@ -248,7 +248,7 @@ bool keeps_what_was_paid_meanwhile(base::Mutant mutant) {
   return code_of(small.book.lookup(id)) == kDone;
 }
 
-TEST(BookAgeTick, MarksNothingThatWasPaidWhileItSlept) {
+TEST(BookAgeTick, DoesNotAgeIdsPaidWhileItWasPaused) {
   EXPECT_TRUE(keeps_what_was_paid_meanwhile(base::Mutant::none));
   EXPECT_FALSE(keeps_what_was_paid_meanwhile(base::Mutant::age_before_commit));
   Restored::restore();
@@ -279,7 +279,7 @@ class BookAgeResumed : public BookAge {
   }
 };
 
-TEST_F(BookAgeResumed, TimeWithoutAHostCountsWhereTheClockWasKept) {
+TEST_F(BookAgeResumed, DowntimeCountsOnlyIfTheClockWasSynchronised) {
   for (const bool before : {true, false})
     for (const bool after : {true, false}) {
       SCOPED_TRACE((before ? "kept before, " : "not before, ") +
@@ -301,7 +301,7 @@ TEST_F(BookAgeResumed, TimeWithoutAHostCountsWhereTheClockWasKept) {
 
 // A machine was paused for a day, which its boot clock does not count, and its wall clock was
 // stepped. What was paid since is young, though the next start finds both clocks synchronised.
-TEST_F(BookAgeResumed, AStepOfTheClockIsNoTimeWithoutAHost) {
+TEST_F(BookAgeResumed, AClockStepDoesNotCountAsDowntime) {
   (void)pay(1);
   step_time(61 * kSecond);
   tick(true);
@@ -316,7 +316,7 @@ TEST_F(BookAgeResumed, AStepOfTheClockIsNoTimeWithoutAHost) {
 }
 
 // A book on a disk that another host has mounted, which has been up for a month.
-TEST_F(BookAgeResumed, AnotherHostsBootClockIsNoAge) {
+TEST_F(BookAgeResumed, AnotherHostsBootClockDoesNotAgeIds) {
   const PaymentId id = small_.fresh_id();
   must(small_.session.pay(payment(id)));
   step_time(61 * kSecond);
@@ -330,7 +330,7 @@ TEST_F(BookAgeResumed, AnotherHostsBootClockIsNoAge) {
 }
 
 // A book that is rebuilt has lost when its last tick was seen, but the host's boot clock went on.
-TEST_F(BookAgeResumed, WithinOneBootCountsTheTimeSinceTheLastTickWithAnyWallClock) {
+TEST_F(BookAgeResumed, WithinOneBootDowntimeIsMeasuredByTheBootClock) {
   const IdTable below(small_);
   const book::Age age(below.store, below.tables);
   ASSERT_EQ(pay(1).size(), 1u);

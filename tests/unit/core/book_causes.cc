@@ -52,7 +52,7 @@ class Causes : public testing::TestWithParam<bool> {
   Account rich_ = book_.open_with("rich", 1000), other_ = book_.open("other");
 };
 
-TEST_P(Causes, AreToldWhereNothingIsRecorded) {
+TEST_P(Causes, AreReportedForUnrecordedRefusals) {
   const Account nobody{60, book_.world.ledger};
   expect_cause(book_.session.pay(crediting(nobody)), Code::account_missing, nobody);
   const Account lied{book_.world_usd.index, book_.world.ledger};
@@ -62,17 +62,17 @@ TEST_P(Causes, AreToldWhereNothingIsRecorded) {
   expect_cause(book_.session.pay(crediting(vault)), Code::amount_overflow, vault);
 }
 
-TEST_P(Causes, AreToldAgainFromTheRecord) {
+TEST_P(Causes, AreReplayedFromTheRecord) {
   const Account poor = book_.open_with("poor", 4);
   expect_recorded_cause(debiting(poor), Code::insufficient_available, poor);
 }
 
-TEST_P(Causes, OfACeiling) {
+TEST_P(Causes, NameTheAccountWhoseCeilingIsExceeded) {
   const Account full = book_.open("full", {.min_available = 0, .max_available = 4});
   expect_recorded_cause(crediting(full), Code::ceiling_exceeded, full);
 }
 
-TEST_P(Causes, OfAClosedAccount) {
+TEST_P(Causes, NameTheClosedAccount) {
   const Account closed = book_.open("closed");
   must(book_.session.close_account(closed));
   expect_recorded_cause(crediting(closed), Code::account_closed, closed);
@@ -107,7 +107,7 @@ TEST_F(Cause, OfABadArgumentIsItsPosting) {
   EXPECT_EQ(two_ledgers.error().posting, 1u);
 }
 
-TEST_F(Cause, IsNotMadeUpWhereThePaymentIsRefusedAsAWhole) {
+TEST_F(Cause, IsEmptyIfThePaymentIsRefusedAsAWhole) {
   const auto unbalanced = book_.session.pay(Payment(payment_id(1)).debit(a_, 1).credit(b_, 2));
   ASSERT_EQ(code_of(unbalanced), Code::bad_argument);
   EXPECT_FALSE(unbalanced.error().posting || unbalanced.error().account);

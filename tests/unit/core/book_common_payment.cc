@@ -137,7 +137,7 @@ TEST(CommonPayment, AnswersAndRecordsAsTheGeneralPathDoes) {
     ASSERT_EQ(common.texts[i], general.texts[i]) << i;
 }
 
-TEST(CommonPayment, TakesNoBitsOfAHandlesLedgerForFlags) {
+TEST(CommonPayment, DoesNotReadLedgerBitsOfAHandleAsFlags) {
   SmallBook small;
   Account a = small.open_with("a", 5), b = small.open("b");
   a.ledger |= book::kOpened, b.ledger |= book::kOpened;
@@ -229,7 +229,7 @@ TEST_P(CommonPaymentInterrupted, ByTheReleaseOfItsLeaseIsPaidBeforeOrNotAtAll) {
 }
 
 // With a tick of the book's age due, which is a commit of the same session.
-TEST_P(CommonPaymentInterrupted, ByTheEndOfItsTermNeverStandsBehindTheSeal) {
+TEST_P(CommonPaymentInterrupted, ByTheEndOfItsTermNeverCommitsAfterTheSeal) {
   for (int nth = 0;; ++nth) {
     step_time(tick_ms(small_.book));
     Position opened;

@@ -47,7 +47,7 @@ class IdForms : public testing::Test {
   Account a_ = book_.open("a");
 };
 
-TEST_F(IdForms, OfAPaymentAreOneWhicheverComesFirst) {
+TEST_F(IdForms, OfAPaymentAreEquivalentInAnyOrder) {
   for (const Forms& forms : {kUuid, ulid_forms(), Forms{"7300481", " 7300481", "7300481\xc2\xa0"}})
     for (size_t first = 0; first < forms.size(); ++first) {
       SmallBook book;
@@ -69,7 +69,7 @@ TEST_F(IdForms, OfAPaymentAreOneWhicheverComesFirst) {
     }
 }
 
-TEST_F(IdForms, OfAnAccountAreOneWhicheverComesFirst) {
+TEST_F(IdForms, OfAnAccountAreEquivalentInAnyOrder) {
   for (const Forms& forms : {kUuid, ulid_forms(), Forms{"alice", " alice", "alice\t"}})
     for (size_t first = 0; first < forms.size(); ++first) {
       SmallBook book;
@@ -90,7 +90,7 @@ TEST_F(IdForms, OfAnAccountAreOneWhicheverComesFirst) {
 }
 
 // Whoever comes second finds the first, wherever in its call that is.
-TEST_F(IdForms, OfAnAccountThatAreOpenedAtOnceAreOne) {
+TEST_F(IdForms, OpenedConcurrentlyYieldOneAccount) {
   const AccountOptions options{.ledger = "EUR"};
   bool has_happened = true;
   for (uint64_t nth = 1; has_happened; ++nth) {
@@ -153,7 +153,7 @@ TEST_F(IdForms, AUuidV7ThatWasPaidWithoutHyphensIsNotPaidAgainWithThem) {
   EXPECT_EQ(pay(uuid), Code::payment_too_old);
 }
 
-TEST_F(IdForms, ThatReleaseOneKeptApartAreKnownToItsProcesses) {
+TEST_F(IdForms, StayCompatibleWithProcessesOfRelease01) {
   size_t known = 0;
   Forms texts = {kUuid.begin(), kUuid.begin() + 7};  // it refuses a urn as too long
   for (const std::string& text : ulid_forms()) texts.push_back(text);

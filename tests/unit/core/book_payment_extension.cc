@@ -69,11 +69,11 @@ class Extension : public testing::Test, protected SmallBook {
   const IdTable below_{*this};
 };
 
-TEST_F(Extension, ThatIsOverwrittenBeforeItsRecordIsNeverTakenForItsOwn) {
+TEST_F(Extension, ThatIsOverwrittenIsNeverAttributedToTheOldRecord) {
   EXPECT_THAT(load_until_reused(), ElementsAre(Key("reused"), Key("x")));
 }
 
-TEST_F(Extension, WouldBeMistakenWithoutItsLink) {
+TEST_F(Extension, MutantThatSkipsTheLinkCheckIsDetected) {
   base::probes.mutant = base::Mutant::extension_link_unchecked;
   EXPECT_THAT(load_until_reused(), ElementsAre(Key("damaged"), Key("x")));
 }
@@ -93,7 +93,7 @@ TEST_F(Extension, WithAnyChangedWordIsReportedAsDamage) {
   }
 }
 
-TEST_F(Extension, LeavesTheRingRoomForAsManyRecordsAsWereAskedFor) {
+TEST_F(Extension, DoesNotReduceTheRingsConfiguredCapacity) {
   std::vector<Position> positions;
   for (int i = 0; i < 3000; ++i) {
     positions.push_back(pay(session, 'x'));

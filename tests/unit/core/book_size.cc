@@ -20,7 +20,7 @@ TEST(BookSize, IsAtMost200BytesForEachPaymentId) {
 
 // With a sixth more, for ids that stay longer than the window. An id is refused where eight buckets
 // are full.
-TEST(BookSize, TakesNumbersInAnyPattern) {
+TEST(BookSize, HoldsItsConfiguredNumberOfIdsInAnyNumericPattern) {
   constexpr uint64_t kPayments = 60'000;
   for (const auto& [sequences, step] :
        {std::pair<uint64_t, uint64_t>{1, 1}, {500, 1}, {1, 1024}, {1, 1 << 22}}) {

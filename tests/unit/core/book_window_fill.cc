@@ -38,7 +38,7 @@ class WindowFill : public testing::Test {
 
 // With a tenth more, for ids that stay longer than the window. How likely the next is refused
 // follows from the buckets that are closed to it, of which it tries eight.
-TEST_F(WindowFill, ADaysPaymentsAreTakenWhateverTheirIds) {
+TEST_F(WindowFill, ADaysPaymentsFitEvenWithLongIds) {
   for (uint64_t i = 0; i < kPerDay * 11 / 10; ++i) ASSERT_EQ(pay(long_id()), kDone) << i;
   const IdTable below(book_);
   uint64_t closed = 0;
@@ -55,7 +55,7 @@ TEST_F(WindowFill, ADaysPaymentsAreTakenWhateverTheirIds) {
   EXPECT_NEAR(status().payments_fill, 1.1, 0.15);
 }
 
-TEST_F(WindowFill, IsToldForShortIdsToo) {
+TEST_F(WindowFill, IsReportedForShortIdsToo) {
   EXPECT_EQ(status().payments_max, 5 * kPerDay);
   EXPECT_EQ(status().payments_max_long_ids, kPerDay);
   EXPECT_EQ(status().payments_fill, 0);
@@ -65,7 +65,7 @@ TEST_F(WindowFill, IsToldForShortIdsToo) {
 }
 
 // What has expired stays in the table until its place is needed, and fills nothing.
-TEST_F(WindowFill, IsOfWhatTheWindowHolds) {
+TEST_F(WindowFill, ExcludesExpiredIds) {
   for (uint64_t i = 0; i < kPerDay / 2; ++i) ASSERT_EQ(pay(long_id()), kDone);
   EXPECT_NEAR(status().payments_fill, 0.5, 0.1);
   pass_time(book_.book, book_.session, std::chrono::milliseconds(hours(48)).count());
@@ -74,7 +74,7 @@ TEST_F(WindowFill, IsOfWhatTheWindowHolds) {
   EXPECT_GT(status().payment_entries, kPerDay / 2);
 }
 
-TEST_F(WindowFill, SaysWhenItIsFullAtThePresentRate) {
+TEST_F(WindowFill, ForecastsTheTimeUntilFullAtTheCurrentRate) {
   // 400 an hour take ten hours for what a day may bring.
   const auto pay_for = [&](int rounds, uint64_t each) {
     for (int i = 0; i < rounds; ++i) {
@@ -90,7 +90,7 @@ TEST_F(WindowFill, SaysWhenItIsFullAtThePresentRate) {
   EXPECT_FALSE(status().payments_full_in) << status().payments_full_in->count();
 }
 
-TEST(WindowSize, IsOfWholeDays) {
+TEST(WindowSize, IsRoundedUpToWholeDays) {
   const auto payments = [](std::chrono::milliseconds window) {
     CreateOptions options;
     options.payments_per_day = 1000;
@@ -115,7 +115,7 @@ TEST(WindowSize, OutOfRangeIsRefusedByName) {
 
 // A host that joins a group makes its table by its own release: the cells have to stand where
 // those of older ones do.
-TEST(WindowSize, OfAGroupIsTheSameInEveryRelease) {
+TEST(WindowSize, YieldsTheSameBucketCountInEveryRelease) {
   const auto buckets = [](uint64_t payments) {
     CreateOptions options;
     options.payments = payments;
@@ -127,7 +127,7 @@ TEST(WindowSize, OfAGroupIsTheSameInEveryRelease) {
   EXPECT_EQ(buckets(1'000'000), 1'333'334u);
 }
 
-TEST(WindowFull, NamesWhatItTakes) {
+TEST(WindowFull, ErrorStatesTheConfiguredCapacity) {
   CreateOptions options = small_options();
   options.payments = 10;
   SmallBook book(options);

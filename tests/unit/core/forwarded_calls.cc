@@ -425,7 +425,7 @@ TEST_F(SeparateRequests, CompareTheirStampWithTheFloorOfEachId) {
   EXPECT_EQ(run_for_codes(call, base::kCallIsStamped), (std::vector{kDone, kDone}));
 }
 
-TEST_F(SeparateRequests, WithTermsOutOfPlaceDoNotRun) {
+TEST_F(SeparateRequests, WithTermsAtInvalidIndexesAreRefusedAsDamaged) {
   const Payment payments[] = {transfer("first", payer_, 1), transfer("second", payer_, 1)};
   EXPECT_EQ(code_of(run(api::RequestsCall{{payments}, {{2}}})), Code::damaged);
   EXPECT_EQ(code_of(run(api::RequestsCall{{payments}, {{1}, {1}}})), Code::damaged);

@@ -33,7 +33,7 @@ Ended create_after(const std::string& directory, const std::function<void()>& be
       .wait();
 }
 
-TEST(HostRoom, ASmallDirectoryIsToldWithBothSizesAndTheWayOut) {
+TEST(HostRoom, ATooSmallDirectoryIsReportedWithBothSizesAndARemedy) {
   const SmallMemoryDisk small(1);
   if (!small.is_there()) GTEST_SKIP() << "only root can mount";
   EXPECT_THAT(
@@ -98,7 +98,7 @@ TEST(HostRoom, AnOlderProcessorIsAnErrorAndNoSigill) {
   EXPECT_THAT(ended.err, HasSubstr("not x86-64-v2"));
 }
 
-TEST(HostRoom, APlainQueueSyncsAndTellsWhenThatFails) {
+TEST(HostRoom, APlainQueueSyncsAndReportsFailures) {
   if (!can_forbid_calls()) GTEST_SKIP() << "no seccomp filters here";
   const DiskDirectory disk;
   Started child([&] {

@@ -45,7 +45,7 @@ TEST_F(LeaseHandles, RenewsWithoutAThreadAndReleasesAtItsEnd) {
 }
 
 // A holder must learn of each kind of loss, and its late release must not free another's lease.
-TEST_F(LeaseHandles, SaysWhyItIsLostAndLeavesTheNextHolderAlone) {
+TEST_F(LeaseHandles, ReportsWhyItWasLostAndNeverReleasesTheNextHolder) {
   LeaseHandle revoked = hold("a"), superseded = hold("b"), expired = hold("c");
   must(session_.request_release("a", {.grace = 10min}));
   EXPECT_LE(revoked.remaining(), 10min);
@@ -75,7 +75,7 @@ TEST_F(LeaseHandles, RetriesRenewalsThatFail) {
 }
 
 // A holder must notice the expiry by its own clock, even if a failover has extended the lease.
-TEST_F(LeaseHandles, EndsByItsOwnClockAndRenewsNothingThen) {
+TEST_F(LeaseHandles, ExpiresByItsOwnClockAndThenStopsRenewing) {
   LeaseHandle handle = hold("a");
   must(session_.renew(handle.lease(), 5h));  // as a failover does
   const Position before = book_.position();
@@ -86,7 +86,7 @@ TEST_F(LeaseHandles, EndsByItsOwnClockAndRenewsNothingThen) {
   EXPECT_EQ(book_.position(), before);
 }
 
-TEST_F(LeaseHandles, ThreadsRenewAndTell) {
+TEST_F(LeaseHandles, ThreadsRenewAndReportStateChanges) {
   std::promise<LeaseState> told;
   LeaseHandle handle = must(LeaseHandle::acquire(
       session_, "a", {.ttl = kLong},
@@ -98,7 +98,7 @@ TEST_F(LeaseHandles, ThreadsRenewAndTell) {
   EXPECT_EQ(answer_of(news), LeaseState::revoking);
 }
 
-TEST_F(LeaseHandles, ThreadsAreOneForAllLeasesAndOutlastABlockedCallback) {
+TEST_F(LeaseHandles, ThreadsAreSharedByAllLeasesAndSurviveABlockedCallback) {
   CreateOptions large = options();
   large.leases = 400;
   large.sessions = 2;
@@ -124,7 +124,7 @@ TEST_F(LeaseHandles, ThreadsAreOneForAllLeasesAndOutlastABlockedCallback) {
 }
 
 // A renewal that races with the release must not revive the lease.
-TEST_F(LeaseHandles, ThreadsBringNothingBackAfterTheRelease) {
+TEST_F(LeaseHandles, ThreadsNeverReviveAReleasedLease) {
   for (int i = 0; i < 100; ++i) {
     auto handle = LeaseHandle::acquire(session_, "a", {.ttl = 2ms}, {.thread = true});
     if (!handle) continue;  // it was over before the call returned
@@ -136,7 +136,7 @@ TEST_F(LeaseHandles, ThreadsBringNothingBackAfterTheRelease) {
 }
 
 // Holding many leases must not require a thread or a session for each.
-TEST_F(LeaseHandles, OneSessionTendsThousands) {
+TEST_F(LeaseHandles, OneSessionRenewsThousandsOfLeases) {
   CreateOptions large = options();
   large.leases = 3000;
   SmallBook book(large);

@@ -73,7 +73,7 @@ TEST_F(LeaseLines, ThreadsThatGiveUpLeaveAtOnce) {
 }
 
 // Neither killed waiters nor a jump of the wall clock may keep a live waiter from the lease.
-TEST_F(LeaseLines, TheReleaseSkipsTheDeadWhateverTheWallClockSays) {
+TEST_F(LeaseLines, AReleaseSkipsDeadWaitersDespiteAWallClockJump) {
   std::vector<Child> dead;
   while (dead.size() < 4) dead.push_back(queue_process());
   step_wall_clock(86'400'000);
@@ -107,7 +107,7 @@ TEST_F(LeaseLines, AStoppedWaiterIsPassedOverAndKeepsItsPlace) {
   granted(later);
 }
 
-TEST_F(LeaseLines, AShorterTimeWakesTheFirst) {
+TEST_F(LeaseLines, AShortenedTtlWakesTheFirstWaiter) {
   Waiting first = queue("a");
   (void)session_.set_ttl(held_, 20ms);  // a busy machine answers lease_expired
   granted(first);

@@ -41,7 +41,7 @@ TEST_F(LeaseListing, AValueIsKeptByteForByteAtEveryLength) {
   EXPECT_EQ(code_of(book_.lease(std::string(5000, 'n'))), Code::lease_missing);
 }
 
-TEST_F(LeaseListing, SaysSinceAndUntilWhenAsTheTimeIsChanged) {
+TEST_F(LeaseListing, ReportsGrantTimeAndDeadlineAsTheTtlChanges) {
   const int64_t before = base::wall_clock_ms();
   const Lease lease = take("a", 1, kNoEnd);
   const int64_t after = base::wall_clock_ms();
@@ -93,7 +93,7 @@ TEST_F(LeaseListing, TheCheckCountsShares) {
   holder.store_relaxed(lease::kDetached);
 }
 
-TEST_F(LeaseListing, ATryInVainOpensNoFile) {
+TEST_F(LeaseListing, AFailedTryAcquireOpensNoFile) {
   Book other = small_.attach();
   must(must(other.open_session()).try_acquire("a", {.ttl = kLong}));
   EXPECT_EQ(try_take("a"), Code::lease_held);
@@ -105,7 +105,7 @@ TEST_F(LeaseListing, ATryInVainOpensNoFile) {
   EXPECT_LT(read(opens.fd(), events, sizeof events), 0);
 }
 
-TEST_F(LeaseListing, DescriptorsThatTheHostReusesProveNoDeath) {
+TEST_F(LeaseListing, ReusedDescriptorsDoNotMakeAHolderLookDead) {
   must(session_.try_acquire("a", {.ttl = kLong}));
   Child host([&] {
     Book book = small_.attach();
@@ -118,7 +118,7 @@ TEST_F(LeaseListing, DescriptorsThatTheHostReusesProveNoDeath) {
   EXPECT_TRUE(host.succeeded());
 }
 
-TEST_F(LeaseListing, ABookOfFormat7HasWaitersAndRefusesTheRestByName) {
+TEST_F(LeaseListing, Format7SupportsWaitersAndRefusesNewerFeatures) {
   const std::string unpack = "gzip -dc " + project_path("tests/stored/casbook.older.gz") + " > " +
                              small_.directory.path() + "/casbook.older";
   ASSERT_EQ(std::system(unpack.c_str()), 0);

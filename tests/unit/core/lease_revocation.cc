@@ -10,7 +10,7 @@ using namespace std::chrono_literals;
 
 class LeaseRevocation : public LeaseBook {};
 
-TEST_F(LeaseRevocation, AnAskedHolderPaysAndRenewsUntilTheGraceTimeIsOver) {
+TEST_F(LeaseRevocation, TheHolderPaysAndRenewsUntilTheGraceTimeIsOver) {
   const Lease lease = must(session_.try_acquire("a", {.ttl = 10min})).lease;
   must(session_.request_release("a", {.grace = 30min}));
   must(session_.request_release("a", {.grace = 5h}));
@@ -54,7 +54,7 @@ TEST_F(LeaseRevocation, EndsWithTheReleaseAndSparesTheNextHolder) {
             Code::wait_cancelled);
 }
 
-TEST_F(LeaseRevocation, TakesOneShareOrAllAndWakesTheWaiter) {
+TEST_F(LeaseRevocation, RevokesOneShareOrAllAndWakesTheWaiter) {
   const Lease one = take("a", 3), two = take("a", 3), three = take("a", 3);
   Waiting writer = queue("a");
   EXPECT_EQ(must(session_.revoke("a", {.token = three.token})).taken, 1u);

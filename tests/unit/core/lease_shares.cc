@@ -25,7 +25,7 @@ TEST_F(LeaseShares, ReadersShareAndKeepAWriterOut) {
   EXPECT_EQ(try_take("a", kSharedLease), Code::lease_held);
 }
 
-TEST_F(LeaseShares, PermitsAreCountedAndAllAskWithOneNumber) {
+TEST_F(LeaseShares, PermitsAreCountedAndMustMatchAmongHolders) {
   take("a", 3);
   const Lease middle = take("a", 3);
   EXPECT_EQ(try_take("a", 4), Code::lease_held);
@@ -55,7 +55,7 @@ TEST_F(LeaseShares, EachHasItsOwnDeadlineAndPaysNothingOnceItIsReplaced) {
   EXPECT_NE(pay_under(writer), kDone);
 }
 
-TEST_F(LeaseShares, ThoseOfAnOwnerThatIsGoneAreFree) {
+TEST_F(LeaseShares, SharesOfADetachedProcessAreFreed) {
   {
     Book gone = small_.attach();
     Session session = must(gone.open_session());
@@ -66,7 +66,7 @@ TEST_F(LeaseShares, ThoseOfAnOwnerThatIsGoneAreFree) {
 }
 
 // An owner that asks for its own lease in the other mode must get an error rather than wait.
-TEST_F(LeaseShares, AnOwnerRepeatsReEntersAndIsToldOfADeadlock) {
+TEST_F(LeaseShares, AnOwnerCanRetryAndReenterAndADeadlockIsReported) {
   const AcquireOptions share{.ttl = kLong, .owner_id = 7, .operation_id = 1, .permits = 2};
   const Lease lease = must(session_.try_acquire("a", share)).lease;
   EXPECT_TRUE(must(session_.try_acquire("a", share)).replayed);
@@ -105,7 +105,7 @@ TEST_F(LeaseShares, ADowngradeLetsNoWaitingWriterIn) {
 }
 
 // A lower number of permits applies only to later acquisitions.
-TEST_F(LeaseShares, MorePermitsWakeWaitersAndFewerEvictNone) {
+TEST_F(LeaseShares, RaisingPermitsWakesWaitersAndLoweringEvictsNone) {
   EXPECT_EQ(code_of(session_.set_permits("a", 3)), Code::lease_missing);
   const Lease one = take("a", 2), two = take("a", 2);
   Waiting third = queue("a", {.permits = 2});

@@ -21,7 +21,7 @@ class LeaseSteps : public LeaseBook {
   static constexpr std::string_view kBoth[] = {"a", "b"}, kReversed[] = {"b", "a"};
 };
 
-TEST_F(LeaseSteps, SixteenOfTheLargestAreOneCommitAndEachGuards) {
+TEST_F(LeaseSteps, SixteenMaximalLeasesCommitAtOnceAndEachGuardsPayments) {
   const Position before = book_.position();
   EXPECT_EQ(code_of(grant_long_names(17)), Code::bad_argument);
   const Position token = must(grant_long_names(16));
@@ -36,7 +36,7 @@ TEST_F(LeaseSteps, SixteenOfTheLargestAreOneCommitAndEachGuards) {
   }
 }
 
-TEST_F(LeaseSteps, ReadsSeeTheWritesAndTimeStandsStill) {
+TEST_F(LeaseSteps, ReadsSeeEarlierWritesAndAFixedTime) {
   const Lease kept = take("kept"), freed = take("freed"), taken = take("taken");
   must(session_.change_leases([&](LeaseStep& step) {
     EXPECT_FALSE(must(step.read("new")).held);
@@ -131,7 +131,7 @@ TEST_F(LeaseSteps, AllOrNoneWaitsWithoutHoldingAny) {
 }
 
 // As after a resize that has put "b" where "a" was.
-TEST_F(LeaseSteps, AHandleFitsNoSiblingWithTheSameToken) {
+TEST_F(LeaseSteps, AStaleHandleMatchesNoOtherLeaseWithTheSameToken) {
   const auto grants = must(session_.wait_acquire_all(kBoth, {.ttl = kLong}));
   const Lease stale{
       (grants[0].lease.place & lease::kRankMask) | (grants[1].lease.place & ~lease::kRankMask),
@@ -141,7 +141,7 @@ TEST_F(LeaseSteps, AHandleFitsNoSiblingWithTheSameToken) {
 }
 
 // Acquiring the same leases in different orders must neither deadlock nor break mutual exclusion.
-TEST_F(LeaseSteps, ThreadsThatAskInOppositeOrdersAllGetOn) {
+TEST_F(LeaseSteps, ThreadsThatAcquireInOppositeOrdersDoNotDeadlock) {
   uint64_t turns = 0;
   std::vector<std::future<void>> threads;
   for (const auto* names : {kBoth, kReversed, kBoth, kReversed})

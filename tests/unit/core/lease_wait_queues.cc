@@ -131,7 +131,7 @@ TEST_F(LeaseWaitQueues, OfAStoppedProcessArePassedOver) {
   EXPECT_THAT(await_ended(one_), ElementsAre(1));
 }
 
-TEST_F(LeaseWaitQueues, LoseATurnThatIsNotUsedAndSoDoesTheirParty) {
+TEST_F(LeaseWaitQueues, AnUnusedTurnEndsTheWaitsOfTheWholeParty) {
   lease::line_time_factor = 1;
   take("b");
   one_.queues.join(1, {.name = "a", .party = 7});
@@ -145,7 +145,7 @@ TEST_F(LeaseWaitQueues, LoseATurnThatIsNotUsedAndSoDoesTheirParty) {
   EXPECT_GE(monotonic_ns() - began_ns, lease::kTurnNs);
 }
 
-TEST_F(LeaseWaitQueues, OfAHostThatMissesTwoTurnsAllAskAgain) {
+TEST_F(LeaseWaitQueues, TwoMissedTurnsEndAllWaitsOfThatHost) {
   lease::line_time_factor = 1;
   for (uint64_t id = 1; id <= 4; ++id) one_.queues.join(id, {.name = "a", .party = id, .host = 1});
   one_.queues.join(5, {.name = "a", .party = 5, .host = 2});

@@ -32,7 +32,7 @@ TEST_F(HoldChanges, RaiseAndLowerOnceForEachId) {
       std::tuple(PaymentKind::hold_change, 30, -30, 50));
 }
 
-TEST_F(HoldChanges, JudgeARaiseAsADebitAndNothingElse) {
+TEST_F(HoldChanges, OnlyARaiseIsCheckedAsADebit) {
   must(session.submit(hold("h", 30)));
   const Error refused = session.submit(change("h", "much", {101})).error();
   EXPECT_EQ(std::tuple(refused.code, refused.recorded, refused.account),
@@ -113,7 +113,7 @@ TEST_F(PartialCaptures, LeaveTheRestToAVoidOrAnExpiryAndEndWithTheLastUnit) {
   EXPECT_EQ(must(book.history(card_)).back().payment.hold.captured, 10);
 }
 
-TEST_F(PartialCaptures, AreRefundedEachByItself) {
+TEST_F(PartialCaptures, AreRefundedSeparately) {
   must(session.submit(hold("h", 60)));
   must(session.submit(part("h", "a", 20)));
   must(session.submit(part("h", "b", 25)));

@@ -44,7 +44,7 @@ class Holds : public testing::Test, protected SmallBook {
   const Account card_ = open_with("card", 100), shop_ = open("shop");
 };
 
-TEST_F(Holds, KeepMoneyBackAndAreCapturedInPartToSeveral) {
+TEST_F(Holds, KeepMoneyBackAndArePartlyCapturedToSeveralPayees) {
   const Account fees = open("fees");
   const Receipt placed = must(session.hold(hold_on("h", card_, 80).code(7), 1h));
   EXPECT_EQ(placed.available[0], 20);
@@ -63,7 +63,7 @@ TEST_F(Holds, KeepMoneyBackAndAreCapturedInPartToSeveral) {
   EXPECT_EQ(must(book.lookup(payment_id("c"))).related, payment_id("h"));
 }
 
-TEST_F(Holds, AreJudgedAsPaymentsAre) {
+TEST_F(Holds, AreCheckedLikePayments) {
   EXPECT_TRUE(place("big", 101).error().recorded);
   fund(card_, 50);
   const Error again = place("big", 101).error();
@@ -132,7 +132,7 @@ TEST_F(Holds, OutliveTheWindowOfTheirIdsInAnyForm) {
   EXPECT_THAT(on_card(), Pair(30, 0));
 }
 
-TEST_F(Holds, ThatAreDueFreeTheirMoneyForWhoNeedsIt) {
+TEST_F(Holds, ThatAreDueExpireWhenADebitNeedsTheirMoney) {
   must(place("kept", 10, 3h));
   for (const char* id : {"a", "b", "c"}) must(place(id, 30));
   step_wall_clock(48 * kHourMs);  // no time passes by that
@@ -182,7 +182,7 @@ class HoldsNear63Bits : public Holds {
   const Account source_ = open("source", {});
 };
 
-TEST_F(HoldsNear63Bits, KeepRoomForTheirMoneyOnEveryPath) {
+TEST_F(HoldsNear63Bits, HeldMoneyCountsTowardsOverflowOnEveryPath) {
   must(session.pay(transfer("sale", card_, source_, 1)));
   must(session.pay(transfer("fill", source_, card_, kRoom)));
   fund(card_, 1);
@@ -206,7 +206,7 @@ TEST_F(HoldsNear63Bits, KeepRoomForTheirMoneyOnEveryPath) {
 
 // The credit is planned for any version of the account. Before it commits, another session fills
 // the account and holds that money, so that `available` looks as it did.
-TEST_F(HoldsNear63Bits, ThatArePlacedMeanwhileStopACredit) {
+TEST_F(HoldsNear63Bits, AConcurrentHoldCountsTowardsACreditsOverflow) {
   Session other = must(book.open_session());
   begin_slow({2});
   for (const bool is_list : {false, true}) {
@@ -223,7 +223,7 @@ TEST_F(HoldsNear63Bits, ThatArePlacedMeanwhileStopACredit) {
   }
 }
 
-TEST(HoldsOfRelease02, ThatDoNotFitSayWhatToPayOutAndBlockNoOthers) {
+TEST(HoldsOfRelease02, ThatWouldOverflowOnReleaseAreReportedAndBlockNoOthers) {
   SmallBook small;
   const Account card = small.open_with("card", 100), shop = small.open_with("shop", 100);
   must(small.session.hold(hold_on("stuck", card, 60), 1h));
@@ -242,7 +242,7 @@ TEST(HoldsOfRelease02, ThatDoNotFitSayWhatToPayOutAndBlockNoOthers) {
   EXPECT_EQ(small.available(card), INT64_MAX);
 }
 
-TEST_F(Holds, AreListedOldestFirstAndStandInHistory) {
+TEST_F(Holds, AreListedOldestFirstAndAppearInHistory) {
   must(place("a", 10)), must(session.hold(hold_on("w", world, 5), 1h));
   must(place("b", 20)), must(place("c", 30));
   EXPECT_EQ(listed(card_), "abc");
@@ -260,7 +260,7 @@ TEST_F(Holds, AreListedOldestFirstAndStandInHistory) {
                                  "capture 5 -20", "hold_void 10 -10"));
 }
 
-TEST_F(Holds, FillTheirTableAndLeaveItAWindowAfterTheirEnd) {
+TEST_F(Holds, FillTheirTableAndAreEvictedOneWindowAfterTheyEnd) {
   const auto fill = [&] {
     uint64_t count = 0;
     Code code{};
@@ -320,7 +320,7 @@ TEST_F(Freezing, RefusesTheSidesThatAreFrozenInEachLane) {
   }
 }
 
-TEST_F(Freezing, LetsOpenHoldsEndAndNoMore) {
+TEST_F(Freezing, StillAllowsCapturingAndVoidingOpenHolds) {
   must(place("a", 10)), must(place("b", 20));
   must(session.change_account(card_, {AccountLimits{.max_available = 1}, 42, Frozen::both}));
   const Payment through = transfer("t", card_, shop_, 1005).debit(world, 1000).credit(card_, 1000);
@@ -331,7 +331,7 @@ TEST_F(Freezing, LetsOpenHoldsEndAndNoMore) {
   EXPECT_EQ(must(book.account_info(must(book.find_account(account_id("card"))))).code, 42u);
 }
 
-TEST_F(Freezing, StopsAnAccountThatIsBeingEmptied) {
+TEST_F(Freezing, SucceedsAgainstAStreamOfConcurrentDebits) {
   Session thief = must(book.open_session());
   static std::function<void()> steal;
   bool is_stealing = false;

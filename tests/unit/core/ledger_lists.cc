@@ -44,7 +44,7 @@ TEST_F(Lists, HaveOnePositionAndAReceiptForEach) {
   EXPECT_EQ(book.activity().payments, 3u);
 }
 
-TEST_F(Lists, AreRefusedAsAWholeAndStaySo) {
+TEST_F(Lists, AreRefusedAsAWholeAndTheRefusalIsReplayed) {
   const std::vector list{transfer("1", a_, c_, 10), transfer("2", b_, c_, 5),
                          transfer("3", a_, b_, 5)};
   for (const bool is_again : {false, true}) {

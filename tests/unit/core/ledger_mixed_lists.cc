@@ -70,7 +70,7 @@ TEST_F(MixedLists, VoidAHoldOnlyOnce) {
   EXPECT_EQ(funds(), "98/0");
 }
 
-TEST_F(MixedLists, KeepTheRingOfHoldsWholeWhicheverNeighboursEnd) {
+TEST_F(MixedLists, KeepTheListOfOpenHoldsIntactWhicheverNeighboursEnd) {
   const std::string names = "abcd";
   for (uint32_t ended = 1; ended < 16; ++ended) {
     const std::string round = std::to_string(ended);

@@ -45,7 +45,7 @@ TEST_F(Refunds, InPartsNeverExceedThePayment) {
             std::tuple(PaymentKind::refund, sale_.id, 50));
 }
 
-TEST_F(Refunds, OfSeveralAccountsAreBoundForEach) {
+TEST_F(Refunds, OfSeveralAccountsAreLimitedPerAccount) {
   const PaymentId split = payment_id("split");
   const std::vector list{transfer("first", world_usd, buyer_, 1),
                          Payment(split).debit(buyer_, 20).credit(shop_, 17).credit(world_usd, 3)};
@@ -75,7 +75,7 @@ TEST_F(Refunds, NameWhatIsWrongAndCountOnlyWhatWasPaid) {
   EXPECT_EQ(must(book.refunded(sale_))[0], 1);
 }
 
-TEST_F(Refunds, AreCountedOnWhenRingAndWindowHaveMovedOn) {
+TEST_F(Refunds, StayLimitedAfterTheOriginalLeavesTheRingAndTheWindow) {
   must(refund("r1", {sale_.id, 30}));
   lap_the_ring();
   EXPECT_TRUE(must(refund("r1", {sale_.id, 30})).replayed);
@@ -96,7 +96,7 @@ TEST_F(Refunds, AreCountedOnWhenRingAndWindowHaveMovedOn) {
   EXPECT_EQ(available(buyer_), 100);
 }
 
-TEST_F(Refunds, EndWhereTheirSumsAreForgotten) {
+TEST_F(Refunds, AreRefusedOnceTheirRefundedSumsAreDropped) {
   must(refund("r1", {sale_.id, 30}));
   EXPECT_EQ(code_of(session.forget_refunds({book.position().value + 2})), Code::bad_argument);
   must(session.forget_refunds(sale_.position));

@@ -52,7 +52,7 @@ class LostFile : public testing::Test {
   Account a_ = book_.open("a");
 };
 
-TEST_F(LostFile, APaymentLooksOnceIn100MsAndElseAsksTheSystemNothing) {
+TEST_F(LostFile, PaymentsCheckTheFileAtMostOnceIn100Ms) {
   must(pay(1));
   const uint64_t before = looks;
   const int64_t began = monotonic_ns();
@@ -67,7 +67,7 @@ TEST_F(LostFile, APaymentLooksOnceIn100MsAndElseAsksTheSystemNothing) {
   EXPECT_LE(looks - before, passed_ms / kNameLookMs + 1);
 }
 
-TEST_F(LostFile, EachCallSaysSoFrom100MsOn) {
+TEST_F(LostFile, EveryCallReturnsBookMovedAfter100Ms) {
   Session other = must(book_.book.open_session());
   const Lease lease = must(book_.session.try_acquire("till", {.ttl = 1h})).lease;
   Book observed = must(Book::observe("book", book_.directory.path()));
@@ -137,7 +137,7 @@ TEST_F(LostFile, ThatIsRenamedIsLostUntilItHasItsNameAgain) {
   EXPECT_EQ(book_.available(a_), 2);
 }
 
-TEST_F(LostFile, WithItsDirectoryThatIsMadeAnew) {
+TEST_F(LostFile, IsDetectedIfItsDirectoryIsRecreated) {
   const std::string folder = book_.directory.path() + "/folder";
   CreateOptions options = small_options();
   options.directory = folder;
@@ -153,7 +153,7 @@ TEST_F(LostFile, WithItsDirectoryThatIsMadeAnew) {
 }
 
 // What a host does to its descriptors and to its view of the file system is no loss.
-TEST_F(LostFile, IsNeverSeenWhereItIsNot) {
+TEST_F(LostFile, ClosedOrReusedDescriptorsAreNotMistakenForALoss) {
   Shared<std::atomic<int>> step;
   Child child([&] {
     Book book = must(open());
@@ -177,7 +177,7 @@ TEST_F(LostFile, IsNeverSeenWhereItIsNot) {
   EXPECT_TRUE(child.succeeded());
 }
 
-TEST_F(LostFile, AProcessThatChangesItsRootPaysOnUntilItIsLost) {
+TEST_F(LostFile, AChrootedProcessKeepsPayingUntilTheFileIsRemoved) {
   if (getuid() != 0) GTEST_SKIP() << "needs root";
   Shared<std::atomic<int>> step;
   const std::string cell = book_.directory.path() + "/cell";
@@ -199,7 +199,7 @@ TEST_F(LostFile, AProcessThatChangesItsRootPaysOnUntilItIsLost) {
   EXPECT_TRUE(child.succeeded());
 }
 
-TEST_F(LostFile, WhoWaitsForALeaseIsToldSo) {
+TEST_F(LostFile, ALeaseWaiterGetsBookMoved) {
   must(book_.session.try_acquire("till", {.ttl = 1h}));
   Session other = must(book_.book.open_session());
   std::jthread later([&] {
@@ -251,7 +251,7 @@ TEST_F(LostFile, AServedBookIsNotDestroyed) {
 }
 
 // As a directory that others may not remove from.
-TEST_F(LostFile, ABookThatCannotBeRemovedIsOpenAgain) {
+TEST_F(LostFile, AFailedDestroyReopensTheBook) {
   if (getuid() != 0) GTEST_SKIP() << "needs root";
   ASSERT_EQ(chmod(book_.directory.path().c_str(), 0755), 0);
   ASSERT_EQ(chmod(file().c_str(), 0666), 0);
@@ -264,7 +264,7 @@ TEST_F(LostFile, ABookThatCannotBeRemovedIsOpenAgain) {
   EXPECT_EQ(code_of(pay(1)), kDone);
 }
 
-TEST_F(LostFile, WhatIsNoSoundBookIsDestroyedToo) {
+TEST_F(LostFile, DestroyAlsoRemovesAnInvalidBookFile) {
   const std::string path = book_.directory.path() + "/casbook.other";
   for (const off_t bytes : {off_t{0}, off_t{100}, off_t{100'000}}) {
     const arena::OsFile other(::open(path.c_str(), O_RDWR | O_CREAT | O_CLOEXEC, 0600));

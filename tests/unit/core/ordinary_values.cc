@@ -59,7 +59,7 @@ TEST_F(OrdinaryValues, ARefundReturnsNothingOfAFeeOfZero) {
   EXPECT_EQ(available(alice), 100);
 }
 
-TEST_F(OrdinaryValues, ARefundInAnotherFormIsNotCalledAnotherAmount) {
+TEST_F(OrdinaryValues, ARefundConflictDistinguishesFormFromAmount) {
   must(session.pay(sale("sale")));
   const auto explain = [&](const Payment& payment, std::optional<Amount> amount) {
     return session.refund({payment_id("sale"), amount}, payment).error().message();

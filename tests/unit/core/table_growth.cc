@@ -140,7 +140,7 @@ TEST_F(GrowthInPlace, HoldsInLaterPartsBecomeDue) {
   EXPECT_EQ(count, kKeys);
 }
 
-TEST_F(GrowthInPlace, ADamagedSizeLeadsIntoNoHole) {
+TEST_F(GrowthInPlace, ADamagedTableSizeTouchesNoUnallocatedPage) {
   core->store.cell(core->tables.hold(0)).word(arena::kDoublingsWord).lo.store_relaxed(UINT64_MAX);
   (void)journal::sum_values(core->store);
   EXPECT_EQ(count_allocated_bytes(), arena::count_used_bytes(core->mapping->header()));

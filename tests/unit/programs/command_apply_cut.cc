@@ -16,7 +16,7 @@ class CommandApplyCut : public test_support::ApplyBook {
   CommandApplyCut() : ApplyBook(test_support::command_path()) {}
 };
 
-TEST_F(CommandApplyCut, TheLastFieldDecidesOnALastRowWithoutALineEnd) {
+TEST_F(CommandApplyCut, TheLastFieldDecidesWhetherAnUnterminatedRowIsTruncated) {
   for (const auto& [name, scale] : {std::pair{"JPY", "0"}, {"CZ", "2"}}) {
     expect_done({"ledger", "open", "b", name, "--scale", scale});
     expect_done({"account", "open", "b", std::string("from ") + name, "--ledger", name});
@@ -89,7 +89,7 @@ TEST_F(CommandApplyCut, ATotalOrAnOptionConfirmsADoubtfulLastRow) {
 }
 
 // Were an id, an amount or a name paid cut, the next longer file would not agree with it.
-TEST_F(CommandApplyCut, NoPlaceToCutAFilePaysWhatTheWholeOneDoesNot) {
+TEST_F(CommandApplyCut, NoTruncationPaysAnythingThatTheWholeFileDoesNot) {
   const std::string files[] = {
       std::string(kAmountLast) + "a10,bank,bob,CZK,10.25\na11,bank,\"bob\",CZK,1234.50\r\n",
       "ledger,amount,credit_account,debit_account,payment_id\nCZK,21.75,bob,bank,b10\n"
@@ -124,7 +124,7 @@ TEST_F(CommandApplyCut, AFileThatEndsInItsHeaderOrInQuotesPaysNothing) {
   EXPECT_EQ(available("bob"), "0.00");
 }
 
-TEST_F(CommandApplyCut, OtherRowsOrTotalsThanExpectedPayNothing) {
+TEST_F(CommandApplyCut, UnexpectedRowCountsOrTotalsPayNothing) {
   expect_done({"ledger", "open", "b", "JPY", "--scale", "0"});
   const std::string one = std::string(kApplyHeader) + "a,bank,bob,1.25,CZK\nb,bank,bob,2,CZK\n";
   const std::string two = one + "c,from,to,500,JPY\n";

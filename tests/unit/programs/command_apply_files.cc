@@ -18,7 +18,7 @@ class CommandApplyFiles : public test_support::ApplyBook {
   CommandApplyFiles() : ApplyBook(test_support::command_path()) {}
 };
 
-TEST_F(CommandApplyFiles, AFolderIsNoFile) {
+TEST_F(CommandApplyFiles, ADirectoryIsRefusedAsInput) {
   const Ended ended = run({"apply", "b", bench_.directory(), "--rejects", file()});
   EXPECT_EQ(ended.exit_code, 3);
   EXPECT_NE(ended.err.find("FILE: cannot read"), ended.err.npos) << ended.err;

@@ -53,7 +53,7 @@ class ApplyForms : public ApplyBook {
   }
 };
 
-TEST_F(ApplyForms, NoPartOfAFileIsReadByTheRulesOfAnother) {
+TEST_F(ApplyForms, InconsistentNumberFormatsOrHeadersRefuseTheFile) {
   expect_refused(kCommas + "p,bank,bob,1.500,CZK\nq,bank,bob,1.250.000,CZK\n", "ambiguous");
   expect_refused(
       kCommas + "p,bank,bob,1,CZK\n\xef\xbb\xbfid,to,from,amount,ledger\nq,bob,bank,9,CZK\n",
@@ -63,13 +63,13 @@ TEST_F(ApplyForms, NoPartOfAFileIsReadByTheRulesOfAnother) {
   expect_refused(kCommas + "p,x,y,15.000,CLP\n", "ambiguous", 1);
 }
 
-TEST_F(ApplyForms, AFieldWithTextBehindItsQuoteIsNotPaidInPartFromTheRejects) {
+TEST_F(ApplyForms, TextAfterAClosingQuoteIsRefusedAlsoInTheRejects) {
   expect_refused(kCommas + "p,bank,bob,\"12\"34.00,CZK\nq,bank,\"bob\" Ltd,5,CZK\n", "quote", 1);
   EXPECT_THAT(rejects(), HasSubstr("\"\"\"12\"\"34.00\""));
   EXPECT_EQ(fields_of(apply(rejects()), "executed"), "0");
 }
 
-TEST_F(ApplyForms, InchesInATextAndADateBesideATimeAreOrdinary) {
+TEST_F(ApplyForms, InchMarksAndSeparateDateAndTimeColumnsAreAccepted) {
   EXPECT_EQ(fields_of(apply("id,from,to,amount,ledger,Date,Time,Item\np,bank,bob,1,CZK,31.01.2026,"
                             "12:30,Monitor 27\" black\n"),
                       "executed"),
@@ -87,7 +87,7 @@ TEST_F(ApplyForms, ACheckWarnsOfMoreRowsThanTheWindowTakes) {
   EXPECT_THAT(apply(rows, {"--check"}).err, HasSubstr("has space for only about"));
 }
 
-TEST_F(ApplyForms, OrdinaryFormsAreTheSamePayment) {
+TEST_F(ApplyForms, CommonFileFormatsYieldTheSamePayment) {
   const std::string row = "p,bank,Gärtner,1480.25,CZK";
   EXPECT_EQ(
       fields_of(apply(kCommas + row + "\n", {"--open-accounts"}), "accounts_opened first_opened/0"),
@@ -118,7 +118,7 @@ TEST_F(ApplyForms, OrdinaryFormsAreTheSamePayment) {
   EXPECT_EQ(fields_of(apply(times), "executed replayed"), "1 5");
 }
 
-TEST_F(ApplyForms, NamesInCodePagesStayReadableAndNoIdIsPaidUnderTwoReadings) {
+TEST_F(ApplyForms, CodePagesAreDecodedAndNoIdIsPaidUnderTwoEncodings) {
   const auto read_as = [&](const std::string& name, const std::string& more = {}) {
     return fields_of(apply(kCommas + "p,bank," + name + ",1,CZK\n", split_words("--check " + more)),
                      "first_new_accounts/0");
@@ -134,7 +134,7 @@ TEST_F(ApplyForms, NamesInCodePagesStayReadableAndNoIdIsPaidUnderTwoReadings) {
   EXPECT_EQ(fields_of(apply(text, {"--encoding", "windows-1250"}), "executed replayed"), "0 2");
 }
 
-TEST_F(ApplyForms, WhatCanBeReadInTwoWaysIsNotPaid) {
+TEST_F(ApplyForms, AmbiguousInputIsNotPaid) {
   expect_refused(kSemicolons + "a;bank;bob;1;CZK\nb;bank;bob;1.230;CZK\n",
                  "1230 with a thousands separator (--decimal comma), or 1.230 with");
   expect_refused(kCommas + "a,bank,bob,1.000,CZK\nb,bank,bob,\"1,50\",CZK\n", "line 2: amount");
@@ -168,7 +168,7 @@ TEST_F(ApplyForms, RejectsAreCorrectedAndAppliedAsTheyAre) {
   EXPECT_EQ(apply("line,payment_id,reason,detail,final\n").exit_code, 0);
 }
 
-TEST_F(ApplyForms, ReasonsQuoteAFieldInItsLetters) {
+TEST_F(ApplyForms, ReasonsQuoteNonAsciiFieldsReadably) {
   const Ended ended =
       apply(kCommas + "a,bank,bob,1,Kč\nb,bank,bob,1 €,CZK\nc,bank,bob,1,\\xc4\\x8d\n");
   EXPECT_THAT(ended.err, testing::AllOf(HasSubstr(R"(ledger "Kč")"), HasSubstr(R"(amount "1 €")"),
@@ -190,7 +190,7 @@ TEST_F(ApplyForms, Pain001IsPaidOnceAndNotBeforeItsDay) {
             "b53b404b-c882-8b0f-a3da-089fd25f7bf7");
 }
 
-TEST_F(ApplyForms, OtherFilesAreNamedAndPayNothing) {
+TEST_F(ApplyForms, UnsupportedOrMalformedFilesAreIdentifiedAndPayNothing) {
   const std::string xml = pain("M", "2020-01-02");
   std::string deep;
   for (int i = 0; i < 300; ++i) deep += "<a>";
@@ -249,7 +249,7 @@ TEST_F(ApplyForms, CheckCountsAndWritesNothing) {
   EXPECT_EQ(rejects(), "");
 }
 
-TEST_F(ApplyForms, NoOutputHasCharactersThatAct) {
+TEST_F(ApplyForms, OutputEscapesControlAndBidiCharacters) {
   const std::string turn{'\xe2', '\x80', '\xae'};
   std::string all = apply("id,from,to,amount,ledger,reference\na,bank,x" + turn +
                               ",1,CZK,\x1b[2J\nb,bank,\x1b" + turn + ",1,CZK,\n",

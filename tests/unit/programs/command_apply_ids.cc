@@ -32,7 +32,7 @@ class CommandApplyIds : public test_support::ApplyBook {
   }
 };
 
-TEST_F(CommandApplyIds, ThatASpreadsheetChangedPayNothing) {
+TEST_F(CommandApplyIds, IdsMangledByASpreadsheetPayNothing) {
   struct Case {
     std::vector<Row> list;
     std::string place, cause;
@@ -69,14 +69,14 @@ TEST_F(CommandApplyIds, ThatASpreadsheetChangedPayNothing) {
   EXPECT_FALSE(std::filesystem::exists(file() + ".rejects.csv"));
 }
 
-TEST_F(CommandApplyIds, ThatAreMeantSoArePaidWhenAsked) {
+TEST_F(CommandApplyIds, IdsAsWrittenAcceptsSpreadsheetNumbers) {
   const Ended ended =
       apply(rows(with_ids({"123.0", "2.02603E+12", "#NAME?"})), {"--ids-as-written"});
   EXPECT_EQ(ended.exit_code, 0) << ended.err;
   EXPECT_EQ(available("bob"), "3.00");
 }
 
-TEST_F(CommandApplyIds, OrdinaryOnesArePaid) {
+TEST_F(CommandApplyIds, OrdinaryIdsAreNotMistakenForMangledOnes) {
   expect_done({"account", "open", "b", "4711.0", "--ledger", "CZK"});
   const std::vector<Row> files[] = {
       with_ids({"123.0", "123.1", "124.0"}),                // numbers of versions

@@ -62,7 +62,7 @@ TEST_F(ApplyInAGroup, WaitsThroughAnElectionThatThisHostWins) {
   EXPECT_EQ(ended.object().at("executed"), kRows);
 }
 
-TEST_F(ApplyInAGroup, EndsWithWhoLeadsWhenAnotherWins) {
+TEST_F(ApplyInAGroup, ReportsTheNewLeaderWhenAnotherHostWins) {
   ASSERT_NO_FATAL_FAILURE(start_into_an_election());
   announce_following(*store_, 2);
   const Ended ended = running_->wait();
@@ -72,14 +72,14 @@ TEST_F(ApplyInAGroup, EndsWithWhoLeadsWhenAnotherWins) {
   EXPECT_THAT(ended.err, HasSubstr("node 2 at 10.0.0.2:7400 is the leader: apply the same file"));
 }
 
-TEST_F(ApplyInAGroup, CallsNoRowExecutedThatAMajorityLacks) {
+TEST_F(ApplyInAGroup, ReportsNoRowAsExecutedWithoutAQuorum) {
   const Ended ended = apply(rows(3), {"--wait", "100ms"});
   EXPECT_EQ(ended.exit_code, 4);
   EXPECT_EQ(ended.object().at("unanswered"), 3);
   EXPECT_THAT(apply(rows(3), {"--wait", "0s"}).err, HasSubstr("--wait: expected"));
 }
 
-TEST_F(ApplyInAGroup, IsRefusedWholeWhereThisHostNeverLed) {
+TEST_F(ApplyInAGroup, RefusesEveryRowOnAFollower) {
   announce_following(*store_, 2);
   const Ended ended = apply(rows(3), {"--wait", "1h"});
   EXPECT_EQ(ended.exit_code, 1);

@@ -21,7 +21,7 @@ class CommandClock : public test_support::ApplyBook {
   }
 };
 
-TEST_F(CommandClock, ADayAheadForSecondsPaysNothingTwice) {
+TEST_F(CommandClock, AClockBrieflyADayAheadPaysNothingTwice) {
   const Words ahead{"CASBOOK_CLOCK_AHEAD=90000000"};  // 25 h
   // The table has 4000 places, so that the second file needs those of the first.
   ASSERT_EQ(apply(rows(0, 2000)).exit_code, 0);

@@ -83,7 +83,7 @@ TEST_F(CommandLeaseRun, RenewsBeyondTheTtlAndForwardsSignals) {
   EXPECT_TRUE(await([&] { return is_job_gone(); }));
 }
 
-TEST_F(CommandLeaseRun, AKilledRunnerTakesItsJobAlongAndLeavesTheLeaseToItsTtl) {
+TEST_F(CommandLeaseRun, AKilledRunnerEndsItsJobAndItsLeaseLastsUntilTheTtl) {
   ASSERT_TRUE(start("1h", ":"));
   const std::string pid = std::to_string(runner_->pid());
   runner_.reset();

@@ -70,7 +70,7 @@ TEST_F(CommandLedger, AHoldIsVoidedOrExpires) {
   EXPECT_EQ(ask("resize b --holds 3000", "holds"), "3000");
 }
 
-TEST_F(CommandLedger, AnExportHasTheTtlOfAHoldAndNoPartOfAListAsAList) {
+TEST_F(CommandLedger, AnExportHasHoldTtlsAndMarksOnlyCompleteListsAsLinked) {
   type("hold place b --id h --debit alice --amount 5 --ttl 90m --reference room");
   type("hold void b h");
   type("payment link b --pay a,alice,bob,9,CZK --pay b,bob,bank,1,CZK");
@@ -169,7 +169,7 @@ std::string make_rows(uint64_t seed) {
   return rows;
 }
 
-TEST_F(CommandLedger, CheckForetellsWhatTheBookAnswers) {
+TEST_F(CommandLedger, CheckPredictsTheResultsOfApply) {
   for (const char* line :
        {"resize b --holds 1000 --payments 9000", "account open b ice --ledger CZK",
         "account freeze b ice", "account set b bob --max-available 90"})
@@ -216,7 +216,7 @@ TEST_F(CommandLedger, PostingsHaveToBalanceAndARetryNeedsItsTime) {
               HasSubstr("time: first 2026-01-02T00:00:00.000Z, now 2026-01-03T00:00:00.000Z"));
 }
 
-TEST_F(CommandLedger, ALedgerSaysWhatItsScaleHolds) {
+TEST_F(CommandLedger, LedgerOpenChecksTheLargestAmountAgainstTheScale) {
   EXPECT_THAT(type("ledger open b ETH --scale 18 --largest 1000", 2).err,
               HasSubstr("would fit with --scale 15"));
   EXPECT_EQ(ask("ledger list b", "ledger"), "CZK");

@@ -127,7 +127,7 @@ TEST_F(CommandPast, ShowsAndRefundsAPaymentThatHasLeftTheWindow) {
   EXPECT_EQ(fields_of(run("refund b p50 --id r3", 1), "outcome"), "payment_too_old");
 }
 
-TEST_F(CommandPast, WithoutAnArchiveSaysWhatIsGone) {
+TEST_F(CommandPast, WithoutAnArchiveReportsTheMissingRecords) {
   begin(false);
   const std::string first = pay(1);
   move_on();
@@ -185,7 +185,7 @@ TEST_F(CommandPast, AnArchiveThatFailsKeepsTheSegmentsAndStopsNoPayment) {
   EXPECT_EQ(statement(), "0; p1 1; p2 3; 3");
 }
 
-TEST_F(CommandPast, ARestoredBookHasItsOwnPastAndRefusesThatWhichWasGivenUp) {
+TEST_F(CommandPast, ARestoredBookHasItsOwnHistoryAndRefusesDiscardedFiles) {
   begin();
   pay(1);
   run("backup b " + disk_.path() + "/backup");
@@ -207,7 +207,7 @@ TEST_F(CommandPast, ARestoredBookHasItsOwnPastAndRefusesThatWhichWasGivenUp) {
   EXPECT_THAT(run("statement b shop", 3).err, HasSubstr(given_up.filename()));
 }
 
-TEST_F(CommandPast, AnUpgradeKeepsThePastAndTheFirstAnswers) {
+TEST_F(CommandPast, AnUpgradeKeepsTheHistoryAndTheFirstAnswers) {
   const std::string tar = "tar -xzf " + project_path("tests/stored/stopped.tar.gz") + " -C ";
   ASSERT_EQ(std::system((tar + place_.shm).c_str()), 0);
   place_.book = "stopped", place_.journal = place_.shm + "/journal-stopped";
@@ -221,7 +221,7 @@ TEST_F(CommandPast, AnUpgradeKeepsThePastAndTheFirstAnswers) {
               HasSubstr("time: first none, now 2026-01-02"));
 }
 
-TEST_F(CommandPast, AReaderGoesOnWhenItsSegmentsAreArchivedAndRemoved) {
+TEST_F(CommandPast, AReaderContinuesWhenItsSegmentsAreArchivedAndRemoved) {
   begin();
   pay(1);
   daemon_->kill();

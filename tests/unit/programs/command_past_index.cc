@@ -162,7 +162,7 @@ TEST_F(CommandPastIndex, FindsEarlierBalancesInALargeRun) {
   EXPECT_EQ(fields_of(run("balance b quiet --at " + moments_[1]), "available held"), "153 0");
 }
 
-TEST_F(CommandPastIndex, ThatIsDamagedIsReportedNotBelievedAndRebuilt) {
+TEST_F(CommandPastIndex, ThatIsDamagedIsReportedIgnoredAndRebuilt) {
   for (int i = 0; i < 2; ++i) play_round();
   must(update_index(1 << 20));
   const fs::path file = list_runs().at(0);
@@ -217,7 +217,7 @@ TEST_F(CommandPastIndex, FollowsArchiveFilesThatGoAndComeBack) {
   EXPECT_EQ(count_reads_for("sale2"), 2u);
 }
 
-TEST_F(CommandPastIndex, IsWrittenByTheDaemonWhichReportsAFailureAndGoesOn) {
+TEST_F(CommandPastIndex, IsWrittenByTheDaemonWhichReportsAFailureAndContinues) {
   std::ofstream(index()) << "a file is in the way";
   play_round();
   pay_noise(17'000);

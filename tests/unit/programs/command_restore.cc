@@ -73,7 +73,7 @@ TEST_F(RestoreUntil, HasThePaymentsUpToThatTimeWithTheirIds) {
   }
 }
 
-TEST_F(RestoreUntil, BeginsAnIncarnationThatPlacesStoredPositions) {
+TEST_F(RestoreUntil, BeginsAnIncarnationThatValidatesSavedPositions) {
   const auto position_in = [](const nlohmann::json& receipt) {
     return Position{std::stoull(receipt["position"].get<std::string>())};
   };
@@ -98,7 +98,7 @@ TEST_F(RestoreUntil, BeginsAnIncarnationThatPlacesStoredPositions) {
   EXPECT_EQ(book->check_position(0, own).error().code, Code::bad_argument);
 }
 
-TEST_F(RestoreUntil, SaysWhichTimesItTakes) {
+TEST_F(RestoreUntil, ReportsTheRangeOfValidTimes) {
   run({"backup", "b", disk_.path() + "/backup"});
   daemon_->stop();
   const auto said = [&](const char* from, const char* time) {

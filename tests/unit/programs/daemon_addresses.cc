@@ -33,7 +33,7 @@ std::string refusal_of(const ClusterConfig& cluster) {
   return checked ? "accepted" : checked.error().detail;
 }
 
-TEST(BindAddress, IsTheKeyOrTheOwnIpAddressOrAWildcard) {
+TEST(BindAddress, IsTheConfiguredOneOrTheOwnIpAddressOrAWildcard) {
   EXPECT_EQ(find_bind_address(cluster_of("10.0.0.1:7"))->text(), "10.0.0.1:7");
   EXPECT_EQ(find_bind_address(cluster_of("10.0.0.1:7", "0.0.0.0"))->text(), "0.0.0.0:7");
   EXPECT_EQ(find_bind_address(cluster_of("pay-1:7", "[::1]:8"))->text(), "[::1]:8");
@@ -137,7 +137,7 @@ TEST_F(NamedPeer, IsTriedAtEveryAddressUntilItAnswers) {
   }
 }
 
-TEST_F(NamedPeer, OfAnotherIpVersionIsATroubleUntilItGetsAnIpAddress) {
+TEST_F(NamedPeer, OfAnotherIpVersionIsReportedUntilItGetsAUsableAddress) {
   answer({"::1"});
   EXPECT_THAT(trouble(), HasSubstr("another IP version"));
   network_->set_peer(2, "127.0.0.2:7400");

@@ -76,7 +76,7 @@ class BookRights : public testing::Test {
   ScratchDirectory scratch_;
 };
 
-TEST_F(BookRights, WhatCannotBeHadIsNamedBeforeAJournalIsMade) {
+TEST_F(BookRights, UnattainablePermissionsAreRefusedBeforeAJournalIsCreated) {
   expect_refused("group = \"0\"\nmode = \"0660\"\n", "arena.group");
   expect_refused("owner = \"0\"\n", "arena.owner");
   expect_refused("mode = \"0440\"\n", "arena.mode");
@@ -101,7 +101,7 @@ TEST_F(BookRights, TheConfigurationWinsOverWhatWasRecorded) {
 }
 
 // As release 185c9c6 left journals, and as one of root's looks to the service's user.
-TEST_F(BookRights, AJournalOfAGroupThatCannotBeHadIsServedAllTheSame) {
+TEST_F(BookRights, UnattainableRecordedOwnershipOnlyCausesAWarning) {
   serve(0, "owner = \"0\"\ngroup = \"0\"\nmode = \"0660\"\n");
   for (const auto& entry : fs::directory_iterator(journal()))
     ASSERT_EQ(chown(entry.path().c_str(), kUnprivileged, kUnprivileged), 0);

@@ -49,7 +49,7 @@ TEST(JournalPlace, InSharedMemoryIsRefusedWithItsNameAndWhatIsExpected) {
   EXPECT_FALSE(std::filesystem::exists(config.journal.directory)) << "nothing was begun";
 }
 
-TEST(JournalPlace, OnMountsOfMemoryIsRefused) {
+TEST(JournalPlace, OnRamfsOrAnInMemoryOverlayIsRefused) {
   const std::string root = std::filesystem::temp_directory_path() / "casbook-place-XXXXXX";
   std::string path = root;
   ASSERT_NE(mkdtemp(path.data()), nullptr);

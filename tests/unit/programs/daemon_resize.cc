@@ -87,7 +87,7 @@ class ResizedBook : public testing::Test {
   Lease lease_;
 };
 
-TEST_F(ResizedBook, HoldsEverythingWhateverItsSize) {
+TEST_F(ResizedBook, KeepsAllContentAtAnySize) {
   const NewLimits sizes[] = {{.accounts = 5000, .payments = 4000, .leases = 200, .ledgers = 60},
                              {.accounts = 14, .payments = 220, .leases = 1, .ledgers = 2},
                              {.sessions = 2, .records = 5000, .window = std::chrono::hours(48)},
@@ -103,7 +103,7 @@ TEST_F(ResizedBook, HoldsEverythingWhateverItsSize) {
   EXPECT_EQ(status.payments_max_long_ids, 600u);
 }
 
-TEST_F(ResizedBook, GoesOnUnderTheOldToken) {
+TEST_F(ResizedBook, KeepsFencingTokensValid) {
   must(resize({.leases = 100}));
   Book book = book_.attach();
   Session session = must(book.open_session());
@@ -118,7 +118,7 @@ TEST_F(ResizedBook, GoesOnUnderTheOldToken) {
   EXPECT_EQ(code_of(guarded(5002, stale)), Code::lease_superseded);
 }
 
-TEST_F(ResizedBook, IsRefusedWhatIsTooSmallAndGoesOn) {
+TEST_F(ResizedBook, RefusesTooSmallLimitsAndStaysInService) {
   // More ids than the smallest table has entries.
   for (uint64_t i = 0; i < 120; ++i)
     must(book_.session.pay(
@@ -136,14 +136,14 @@ TEST_F(ResizedBook, IsRefusedWhatIsTooSmallAndGoesOn) {
       book_.session.pay(Payment(payment_id(9001)).debit(book_.world, 1).credit(accounts_[0], 1)));
 }
 
-TEST_F(ResizedBook, TellsWhoHasTheOldFileOpen) {
+TEST_F(ResizedBook, ReturnsBookMovedToUsersOfTheOldFile) {
   must(resize({.accounts = 100}));
   EXPECT_EQ(code_of(book_.session.pay(pay(1000))), Code::book_moved);
   EXPECT_EQ(code_of(book_.book.open_session()), Code::book_moved);
 }
 
 // The quarantine is lifted while everything is copied, and somebody pays.
-TEST_F(ResizedBook, StaysWhereItIsWhenItWasOpenedMeanwhile) {
+TEST_F(ResizedBook, IsNotReplacedIfItsQuarantineIsLiftedDuringTheCopy) {
   Book other = book_.attach();
   Session payer = must(other.open_session());
   {
@@ -174,7 +174,7 @@ TEST_F(ResizedBook, TakesNoPaymentInAFileThatHasRetired) {
   expect_everything();
 }
 
-TEST_F(ResizedBook, WaitsForFollowersAndKeepsTheirPlace) {
+TEST_F(ResizedBook, WaitsForSubscribersAndKeepsTheirPositions) {
   LogFollower follower = must(book_.book.follow("auditor", FullPolicy::refuse_payments, true));
   const auto early = resize({.accounts = 100});
   ASSERT_EQ(code_of(early), Code::backpressure);
@@ -192,7 +192,7 @@ TEST_F(ResizedBook, WaitsForFollowersAndKeepsTheirPlace) {
   EXPECT_TRUE(has_payment);
 }
 
-TEST_F(ResizedBook, WaitsForAFollowerThatFellBehindWhileItWasShut) {
+TEST_F(ResizedBook, WaitsForASubscriberThatFellBehindJustBeforeTheSeal) {
   LogFollower follower = must(book_.book.follow("auditor", FullPolicy::refuse_payments));
   const Interruption paid(FaultPoint::quarantine_before_seal,
                           [&] { must(book_.session.pay(pay(1000))); });
@@ -200,7 +200,7 @@ TEST_F(ResizedBook, WaitsForAFollowerThatFellBehindWhileItWasShut) {
   EXPECT_TRUE(paid.has_happened());
 }
 
-TEST_F(ResizedBook, IsSoundWithALeaseOfAnAttachmentThatItHasNoSlotFor) {
+TEST_F(ResizedBook, StaysConsistentIfALeaseHoldersAttachmentSlotIsDropped) {
   must(resize({.sessions = 40}));
   std::vector<Book> attached;
   while (attached.size() < 30) attached.push_back(book_.attach());
@@ -211,7 +211,7 @@ TEST_F(ResizedBook, IsSoundWithALeaseOfAnAttachmentThatItHasNoSlotFor) {
 }
 
 // Ids with a date that had left the book before stay refused, wherever they would stand now.
-TEST(ResizedWindow, PaysNothingThatHasLeftIt) {
+TEST(ResizedWindow, StillRefusesEvictedDatedIds) {
   SmallBook book({.accounts = 8,
                   .payments = 24,
                   .window = std::chrono::hours(1),

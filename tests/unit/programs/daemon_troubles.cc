@@ -26,7 +26,7 @@ class Troubles : public CommandBook {
   const Trouble other_{"peer_silent", "2", Severity::error, "node 2 is silent: start it"};
 };
 
-TEST_F(Troubles, HaveTheSameWordsEverywhereAndOneEvent) {
+TEST_F(Troubles, HaveTheSameTextEverywhereAndAreLoggedOnce) {
   const PublishedTroubles published(bench_.directory(), "b");
   const CapturedErrors events;
   ASSERT_TRUE(open_event_log("info"));
@@ -48,7 +48,7 @@ TEST_F(Troubles, HaveTheSameWordsEverywhereAndOneEvent) {
   EXPECT_EQ(run({"status", "b"}).exit_code, 3);
 }
 
-TEST_F(Troubles, StandAndEndEachByItself) {
+TEST_F(Troubles, AreRaisedAndClearedIndependently) {
   const PublishedTroubles published(bench_.directory(), "b");
   raise_trouble(silent_);
   raise_trouble(other_);
@@ -66,7 +66,7 @@ TEST_F(Troubles, StandAndEndEachByItself) {
   EXPECT_EQ(read(), standing_troubles());
 }
 
-TEST_F(Troubles, AreThoseOfTheFirstDaemonAndDieWithIt) {
+TEST_F(Troubles, BelongToTheFirstDaemonAndVanishWhenItDies) {
   Started first([&] {
     const PublishedTroubles published(bench_.directory(), "b");
     raise_trouble(silent_);

@@ -59,7 +59,7 @@ TEST_F(DaemonWindowWatch, WarnsOnceBeforeItIsFull) {
   EXPECT_THAT(look(), HasSubstr("percent=85"));
 }
 
-TEST_F(DaemonWindowWatch, IsOfTheHostThatLeads) {
+TEST_F(DaemonWindowWatch, WarnsOnlyOnTheLeader) {
   pay(900);
   below_.store.mapping().replication().leading_until_ns.store_relaxed(1);
   EXPECT_EQ(look(), "");

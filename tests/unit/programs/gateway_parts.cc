@@ -46,7 +46,7 @@ void expect_one_verdict(std::string_view input) {
   }
 }
 
-TEST(RequestFuzz, ReadsWhatWasWrittenAndJudgesAnyDamage) {
+TEST(RequestFuzz, ParsesValidRequestsAndHandlesAnyDamageConsistently) {
   test::Random random(test_support::first_seed());
   const uint64_t rounds = test_support::number_from("CASBOOK_REQUEST_ROUNDS", 3000);
   for (uint64_t round = 0; round < rounds && !HasFailure(); ++round) {
@@ -81,7 +81,7 @@ TEST(Requests, OfAnotherFormAreMalformed) {
     EXPECT_EQ(std::get<ReadStatus>(read_request(input)), ReadStatus::malformed) << input;
 }
 
-TEST(HeldAnswers, LeaveInOrderEachAtItsLevel) {
+TEST(HeldAnswers, AreSentInOrderOnceEachReachesItsLevel) {
   AnswerQueue answers;
   answers.push("a");
   answers.push("b", {Level::quorum, Effect::pays, 5, 100});
@@ -115,7 +115,7 @@ TEST(HeldAnswers, ReportOneWaitForThoseThatBeginAndEndTogether) {
           {Level::quorum, 10}, {Level::durable, 10}, {Level::durable, 20}, {Level::durable, 30}}));
 }
 
-TEST(HeldAnswers, EndAtALockThatAGroupHasLost) {
+TEST(HeldAnswers, StopAtALockWhoseOutcomeAClusterLeftUnknown) {
   AnswerQueue answers;
   answers.push("paid", {Level::durable, Effect::pays, 5, 100});
   answers.push("locked", {Level::durable, Effect::changes_leases, 6, 100});
@@ -126,7 +126,7 @@ TEST(HeldAnswers, EndAtALockThatAGroupHasLost) {
   EXPECT_EQ(answers.awaited(), nullptr);
 }
 
-TEST(HeldAnswers, WaitForTheirRoundAtAnyLevel) {
+TEST(HeldAnswers, WaitForTheirConfirmationRoundAtAnyLevel) {
   AnswerQueue answers;
   answers.push("a", {.deadline_ms = 100, .round = 7});
   answers.push("b", {.level = Level::durable, .lsn = 5, .deadline_ms = 100, .round = 8});
@@ -174,7 +174,7 @@ TEST(HeldAnswers, ALastingAnswerOfADeposedLeaderHasToBeDurable) {
   }
 }
 
-TEST(GatewayUsers, AreRefusedUnlessEachWordIsClear) {
+TEST(GatewayUsers, MalformedLinesAreRefusedWithoutEchoingSecrets) {
   for (const char* line :
        {"ann read", "ann nopass certificate", "ann password=secret", "ann secret",
         "password=secret nopass", "ann nopass pay:", "ann nopass pay:EUR:", "ann nopass pay::x",

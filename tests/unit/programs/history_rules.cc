@@ -16,7 +16,7 @@ StoredRanges hold_from(uint64_t lsn) {
   return {.is_archiving = true, .committed_lsn = 1000, .held = {{lsn, UINT64_MAX}}};
 }
 
-TEST(HistoryRules, RecordsAreAbsentOnlyIfEveryMemberHasSaidSo) {
+TEST(HistoryRules, RecordsAreAbsentOnlyIfEveryMemberHasReportedSo) {
   StoredRanges other = hold_from(101);
   EXPECT_EQ(find_absent_records(hold_from(500), {other, hold_from(300)}), (RangeSet{{1, 100}}));
   EXPECT_EQ(find_absent_records(hold_from(500), {other, std::nullopt}), RangeSet{});
@@ -58,7 +58,7 @@ TEST(HistoryRules, ASilentHostMayHaveWhateverIsNeitherAbsentNorDropped) {
   EXPECT_EQ(find_last_copies({}, {own}), RangeSet{});
 }
 
-TEST(HistoryRules, HoldingsAreDecodedOnlyIfTheyAreWholeAndOrdered) {
+TEST(HistoryRules, StoredRangesAreDecodedOnlyIfCompleteAndOrdered) {
   const StoredRanges sent{true, 900, 4, {{5, 9}, {20, UINT64_MAX}}, {{5, 6}}, {{10, 19}}};
   std::vector<uint64_t> words = history::encode_stored_ranges(sent);
   const auto bytes = std::as_bytes(std::span(words));

@@ -37,14 +37,14 @@ class Reconciliation : public testing::Test {
   Account payer_ = small_.open_with("payer", 100), payee_ = small_.open("payee");
 };
 
-TEST_F(Reconciliation, FindsNothingWhereTheBookHoldsWhatWasTold) {
+TEST_F(Reconciliation, FindsNothingIfTheBookMatchesTheAcknowledgements) {
   const Answer told = pay(payment(1));
   ASSERT_TRUE(told.is_executed());
   EXPECT_THAT(judge(payment(1), told).problems, IsEmpty());
   EXPECT_THAT(judge(payment(1), {}).problems, IsEmpty()) << "the answer was lost, the book has it";
 }
 
-TEST_F(Reconciliation, TakesRefusalsForWhatTheyAre) {
+TEST_F(Reconciliation, DistinguishesRefusalsFromExecutions) {
   const Answer refused = pay(payment(1, 101));
   EXPECT_FALSE(refused.is_none() || refused.is_executed() || refused.is_stale());
   EXPECT_THAT(judge(payment(1, 101), refused).problems, IsEmpty());
@@ -52,7 +52,7 @@ TEST_F(Reconciliation, TakesRefusalsForWhatTheyAre) {
   EXPECT_THAT(judge(payment(2), Answer::stale()).problems, IsEmpty());
 }
 
-TEST_F(Reconciliation, FindsAPaymentThatWasToldAndIsNotThere) {
+TEST_F(Reconciliation, FindsAMissingAcknowledgedPayment) {
   const auto found = judge(payment(1), Answer::executed_at({1}));
   EXPECT_EQ(found.missing, 1u);
   EXPECT_EQ(found.wrong_balances, 2u) << "both accounts lack it";
@@ -60,7 +60,7 @@ TEST_F(Reconciliation, FindsAPaymentThatWasToldAndIsNotThere) {
               HasSubstr("payment 1 was acknowledged but is not in the book"));
 }
 
-TEST_F(Reconciliation, FindsAnotherAnswerThanWasTold) {
+TEST_F(Reconciliation, FindsAResultThatDiffersFromTheAcknowledgedOne) {
   const Answer told = pay(payment(1));
   EXPECT_EQ(judge(payment(1), Answer::executed_at({told.word() + 1})).different, 1u);
   const auto refused = judge(payment(1), Answer::refused_at(told.position()));
@@ -77,7 +77,7 @@ TEST_F(Reconciliation, FindsMoneyThatMovedTwice) {
                           HasSubstr("has 20, but its payments add up to 10")));
 }
 
-TEST_F(Reconciliation, HoldsABookAgainstTheJournalsOfClients) {
+TEST_F(Reconciliation, ComparesABookWithTheJournalsOfClients) {
   const Shared<workload::ClientJournal> journal;
   ASSERT_TRUE(workload::Clients::open(small_.session, 1));
   const auto clients = must(workload::Clients::find(small_.book, 1));

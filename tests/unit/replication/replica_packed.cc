@@ -62,7 +62,7 @@ TEST_F(ReplicaPacked, TakesBothFormsInOneLog) {
   EXPECT_EQ(difference(leader_.store(), follower_.store()), "");
 }
 
-TEST_F(ReplicaPacked, NamesEachWordThatDiffersAndChangesNothing) {
+TEST_F(ReplicaPacked, ReportsEachDivergentWordAndChangesNothing) {
   const commit::Store& store = follower_.store();
   std::set<size_t> word_counts;
   for (const LogEntry& entry : leader_.entries(1, BodyForm::packed)) {

@@ -73,7 +73,7 @@ TEST_F(Crossing, HoldsThenCreditsThenCapturesAndSumsToZeroAtEachStep) {
   EXPECT_EQ(pay("p", 30, "bank"), Code::payment_conflict);
 }
 
-TEST_F(Crossing, StandsInBothHistoriesUnderItsIdWithItsReference) {
+TEST_F(Crossing, AppearsInBothHistoriesWithItsIdAndReference) {
   const std::string reference(140, 'r');
   const PaymentId id = payment_id("an id of forty bytes, as long as they go");
   must(books->pay(id, "alice", "bob", 30, reference));
@@ -108,7 +108,7 @@ TEST_F(Crossing, ThatThePayeeRefusesFreesTheMoneyAndStaysRefused) {
   EXPECT_EQ(books->find_problems(), "");
 }
 
-TEST_F(Crossing, IsEndedByNoCallerAndNoCallerPaysWithATransitAccount) {
+TEST_F(Crossing, ClientsCannotEndItsHoldOrUseATransitAccount) {
   must(books->pay(payment_id("first"), "alice", "bob", 1));
   send("p", 30);
   Session& session = group(1).session;
@@ -128,7 +128,7 @@ TEST_F(Crossing, IsEndedByNoCallerAndNoCallerPaysWithATransitAccount) {
   EXPECT_EQ(funds(), "69/30 1/0");
 }
 
-TEST_F(Crossing, IsCreditedOnceThoughBothWindowsPassBeforeThePayerHearsOfIt) {
+TEST_F(Crossing, IsCreditedOnceEvenIfTheReplyComesAfterBothIdWindows) {
   send("p", 30);
   lose(Fate::answer_lost);
   (void)books->deliver();
@@ -201,7 +201,7 @@ TEST_F(Crossing, ThatIsCreditedTwiceIsFoundByTheAudit) {
   EXPECT_THAT(repeat_late(*books), HasSubstr("ledger EUR does not sum to zero across the groups"));
 }
 
-TEST_F(Crossing, WithoutRoomIsRefusedWholeAndTheOthersGoOn) {
+TEST_F(Crossing, IsRefusedIfTheHoldTableIsFullWhileOthersComplete) {
   uint64_t begun = 0;
   while (code_of(books->send(payment_id(begun + 1), "alice", "bob", 1)) == Code::outcome_unknown)
     ++begun;
@@ -221,7 +221,7 @@ TEST_F(Crossing, ThatThePayersGroupCouldNotCaptureIsRefusedBeforeItIsCredited) {
   EXPECT_EQ(funds(), "99/0 1/0");
 }
 
-TEST_F(Crossing, EndsThoughBothGroupsAreFullOfOthers) {
+TEST_F(Crossing, CompletesWhenBothGroupsHoldTablesAreFull) {
   books->open("{bob}x", {});
   for (uint64_t n = 1; n < 2000; n += 2) {
     (void)books->send(payment_id(n), "bank", "bob", 1);
@@ -232,7 +232,7 @@ TEST_F(Crossing, EndsThoughBothGroupsAreFullOfOthers) {
   EXPECT_EQ(books->find_problems(), "");
 }
 
-TEST_F(Crossing, GoesOnAfterBothBooksWereResized) {
+TEST_F(Crossing, ResumesAfterBothBooksWereResized) {
   (void)books->send(payment_id("p"), "alice", "bob", 30, "a reference");
   lose(Fate::answer_lost);
   (void)books->deliver();
@@ -245,7 +245,7 @@ TEST_F(Crossing, GoesOnAfterBothBooksWereResized) {
   EXPECT_EQ(books->find_problems(), "");
 }
 
-TEST(GroupStory, EndsTheSameWhicheverMessageIsLostAndWhenAllComeAgain) {
+TEST(GroupStory, EndsTheSameDespiteLostOrRepeatedMessages) {
   size_t count = SIZE_MAX;
   for (size_t lost = 0; lost < 2 * count; ++lost) {
     const GroupFiles files(3);

@@ -47,7 +47,7 @@ class SlotMove : public testing::Test {
   GroupBooks books{files};
 };
 
-TEST_F(SlotMove, BringsAccountsAsTheyWereAndLeavesNoneToUse) {
+TEST_F(SlotMove, MovesAccountsUnchangedAndDisablesThemInTheSource) {
   const AccountOptions options{"EUR", {-5, 900}, 42, {1, 2}};
   const Account left = must(session().open_account(account_id("{a}3"), options));
   must(session().change_account(left, {.frozen = Frozen::debits}));
@@ -98,7 +98,7 @@ std::string send_twice(GroupBooks& books,
   return books.funds_of("{a}1");
 }
 
-TEST_F(SlotMove, BringsTheFirstAnswersOfItsPayments) {
+TEST_F(SlotMove, MovesTheOriginalResultsOfItsPayments) {
   EXPECT_EQ(send_twice(books, [this](auto id, auto amount) { return payment(id, amount); }),
             "84/0");
   EXPECT_EQ(code_of(session().pay(payment("plain", 2))), Code::payment_conflict);
@@ -108,7 +108,7 @@ TEST_F(SlotMove, BringsTheFirstAnswersOfItsPayments) {
   EXPECT_TRUE(must(books.pay(payment_id("funds"), "bank", "{a}1", 100)).replayed);
 }
 
-TEST_F(SlotMove, BringsLongIdsOfPaymentsAndHolds) {
+TEST_F(SlotMove, MovesLongIdsOfPaymentsAndHolds) {
   const std::string paid(128, 'p');
   const std::string held(100, 'h');
   must(session().pay(payment(paid.c_str(), 1)));
@@ -120,13 +120,13 @@ TEST_F(SlotMove, BringsLongIdsOfPaymentsAndHolds) {
   EXPECT_EQ(books.find_problems(), "");
 }
 
-TEST_F(SlotMove, WithoutItsIdsWouldPayTwice) {
+TEST_F(SlotMove, MutantThatLeavesIdsBehindPaysTwice) {
   base::probes.mutant = base::Mutant::ids_left_behind;
   EXPECT_EQ(send_twice(books, [this](auto id, auto amount) { return payment(id, amount); }),
             "83/0");
 }
 
-TEST_F(SlotMove, LetsARefundBeRepeatedAndNoMoreBeGivenBack) {
+TEST_F(SlotMove, ReplaysARefundAndAllowsNoExcessRefund) {
   must(session().pay(payment("sale", 40)));
   const PaymentInfo sale = must(books[1].book.lookup(payment_id("sale")));
   const auto refund = [&](const char* id, std::optional<PaymentInfo> original = {}) {
@@ -164,7 +164,7 @@ TEST_F(SlotMove, LetsNoDatedIdBePaidAgainThatTheFormerOwnerHasEvicted) {
   must(session().pay(payment(uuid_v7(base::wall_clock_ms(), 2), 1)));
 }
 
-TEST_F(SlotMove, BringsHoldsAndLocksWithTheTimeThatTheyHaveLeft) {
+TEST_F(SlotMove, MovesHoldsAndLocksWithTheirRemainingTtl) {
   must(session().hold(hold("soon", 10), 10min)),
       must(session().hold(hold("never", 20), kHoldForever));
   must(session().change_leases([](LeaseStep& step) {
@@ -190,7 +190,7 @@ TEST_F(SlotMove, BringsHoldsAndLocksWithTheTimeThatTheyHaveLeft) {
   EXPECT_EQ(books.funds_of("{a}1") + books.find_problems(), "85/0");
 }
 
-TEST_F(SlotMove, GoesBackIfAProcessTakesALeaseDuringTheCopy) {
+TEST_F(SlotMove, RollsBackIfAProcessTakesALeaseDuringTheCopy) {
   books.want("{a}", 2, 1);
   for (const uint32_t permits : {1u, kSharedLease}) {
     std::optional<Grant> grant;
@@ -212,7 +212,7 @@ TEST_F(SlotMove, EndsTheTokensOfExpiredLeases) {
     EXPECT_EQ(code_of(books[1].session.release(grant.lease)), Code::lease_missing);
 }
 
-TEST_F(SlotMove, LeavesTheGrantsOfItsNamesToTheTarget) {
+TEST_F(SlotMove, OnlyTheTargetGrantsLeasesOfAMovedSlot) {
   Session& source = books[1].session;
   Code fenced = kDone;
   during(book::MovePhase::fenced, [&] { fenced = code_of(source.try_acquire("{a}job")); });
@@ -228,7 +228,7 @@ TEST_F(SlotMove, LeavesTheGrantsOfItsNamesToTheTarget) {
     must(books[group].session.try_acquire(service::kMessageLease));
 }
 
-TEST_F(SlotMove, BringsWhatIsDoneToAHoldBeforeAndWhileItIsCopied) {
+TEST_F(SlotMove, MovesHoldChangesMadeBeforeAndDuringTheCopy) {
   const PaymentId held = payment_id("h");
   const auto change = [&](const char* id, HoldChange to) {
     return session().submit(PaymentRequest::change_hold(held, Payment(payment_id(id)), to));
@@ -261,7 +261,7 @@ TEST_F(SlotMove, BringsWhatIsDoneToAHoldBeforeAndWhileItIsCopied) {
   EXPECT_EQ(books.funds_of("{a}1") + books.find_problems(), "30/50");
 }
 
-TEST_F(SlotMove, ThatComesBackCallsNoHoldVoidedThatWasCapturedElsewhere) {
+TEST_F(SlotMove, MovingBackDoesNotReportACapturedHoldAsVoided) {
   must(session().hold(hold("h", 10), kHoldForever));
   move_to(2);
   must(session().capture(payment_id("h"), payment("capture", 10)));
@@ -270,7 +270,7 @@ TEST_F(SlotMove, ThatComesBackCallsNoHoldVoidedThatWasCapturedElsewhere) {
   EXPECT_EQ(code_of(session().void_hold(payment_id("h"))), Code::hold_missing);
 }
 
-TEST_F(SlotMove, TakesPaymentsWhileItCopiesAlsoMoreThanTheRingHolds) {
+TEST_F(SlotMove, AcceptsPaymentsDuringTheCopyEvenIfTheRingWraps) {
   must(session().hold(hold("hold", 10), 1h));
   uint64_t paid = 0;
   during(book::MovePhase::copying, [&] {
@@ -286,7 +286,7 @@ TEST_F(SlotMove, TakesPaymentsWhileItCopiesAlsoMoreThanTheRingHolds) {
   EXPECT_EQ(books.funds_of("{a}1") + books.find_problems(), std::to_string(100 - paid) + "/0");
 }
 
-TEST_F(SlotMove, BehindTheFenceChangesNothingOfItsOwnAndStopsNoOtherSlot) {
+TEST_F(SlotMove, AFencedSlotRefusesWritesAndBlocksNoOtherSlot) {
   books.open("{bank}2");
   std::vector<Code> answers;
   during(book::MovePhase::fenced, [&] {
@@ -299,7 +299,7 @@ TEST_F(SlotMove, BehindTheFenceChangesNothingOfItsOwnAndStopsNoOtherSlot) {
   must(session().pay(payment("p", 1)));
 }
 
-TEST_F(SlotMove, GoesBackWhileOneOfItsPaymentsWaitsForAnotherGroup) {
+TEST_F(SlotMove, RollsBackWhileOneOfItsPaymentsWaitsForAnotherGroup) {
   books.move("bob", 2, 1);
   books.open("bob");
   (void)books.send(payment_id("p"), "{a}1", "bob", 30);
@@ -323,7 +323,7 @@ TEST_F(SlotMove, GoesBackWhileOneOfItsPaymentsWaitsForAnotherGroup) {
   EXPECT_EQ(books.funds_of("{a}1") + " " + books.funds_of("bob"), "64/0 35/0");
 }
 
-TEST_F(SlotMove, GoesBackAndSaysWhyWhereTheTargetCannotTakeIt) {
+TEST_F(SlotMove, RollsBackAndReportsWhyIfTheTargetIsFull) {
   books.move("bob", 2, 1);
   books.open("bob", {});
   books.want("{a}", 2, 2);
@@ -336,7 +336,7 @@ TEST_F(SlotMove, GoesBackAndSaysWhyWhereTheTargetCannotTakeIt) {
   EXPECT_EQ(books.funds_of("{a}1") + books.find_problems(), "100/0");
 }
 
-TEST_F(SlotMove, IsNotUndoneByAnOlderLayoutNorByHearsay) {
+TEST_F(SlotMove, IsNotUndoneByAnOlderLayoutOrASecondHandOwnerUpdate) {
   books.move("{a}", 2, 5);
   books.move("{a}", 1, 4);
   const uint32_t slot = slot_of("a");
@@ -362,7 +362,7 @@ TEST(Founding, WithABookInUseKeepsItsAnswersAndMovesSlotsAtOnce) {
   EXPECT_EQ(books.funds_of("alice") + books.find_problems(), "100/0");
 }
 
-TEST(Founding, TakesNoBookWithAccountsButTheFirstAndNoneTwice) {
+TEST(Founding, OnlyTheFirstBookMayHaveAccountsAndNoneJoinsTwice) {
   const GroupFiles files(2);
   GroupBooks books(files);
   must(books[2].session.open_ledger("EUR", 2));

@@ -41,7 +41,7 @@ class Orders : public testing::Test {
   std::optional<GroupBooks> books{std::in_place, files};
 };
 
-TEST_F(Orders, KeepTheSlotOfTheFeeAccountUntilTheyHaveEnded) {
+TEST_F(Orders, BlockAMoveOfTheFeeAccountsSlotUntilTheyEnd) {
   EXPECT_EQ(code_of(books->order("sale", kSale)), Code::outcome_unknown);
   books->fence_max = 20ms;
   books->want("fee", 3, 2);
@@ -241,7 +241,7 @@ void send_altered(GroupBooks& books, const std::function<void(sharding::Credits&
   must(sharding::decode_answer(books.answer(2, sharding::encode(sent))));
 }
 
-TEST_F(Orders, ThatTheTargetHasRecordedAsReleaseThreeDidAreRefundedWhole) {
+TEST_F(Orders, RecordedInTheFormatOfRelease03AreFullyRefundable) {
   EXPECT_EQ(code_of(books->order("sale", kSale)), Code::outcome_unknown);
   send_altered(*books, [](auto& sent) { sent.credits[0] = sent.credits[0].make_booking(); });
   EXPECT_EQ(books->settle("sale", kSale), kDone);
@@ -273,7 +273,7 @@ TEST_F(AlteredOrders, FailTheAuditAlthoughTheLedgerSumsToZero) {
             "payment \"sale\" is recorded differently in group 1 and group 2; ");
 }
 
-TEST_F(Orders, LeaveNoIdsInTheTargetOfAMoveThatWentBack) {
+TEST_F(Orders, LeaveNoIdsInTheTargetOfARolledBackMove) {
   for (int i = 0; i < 20; ++i)
     must(
         books->pay(payment_id("a payment with a long ID " + std::to_string(i)), "alice", "fee", 1));

@@ -96,7 +96,7 @@ TEST_F(Balancing, GivesANewGroupItsShareAndMovesNothingElse) {
   EXPECT_EQ(load_of(3), 0);
 }
 
-TEST_F(Balancing, GoesByTrafficAndLeavesAHotSlotWhereItIs) {
+TEST_F(Balancing, WeighsTrafficAndDoesNotMoveAHotSlot) {
   balance({1, 2, 3});
   const uint32_t home = owners[7];
   weights.payments[7] = 10'000'000;

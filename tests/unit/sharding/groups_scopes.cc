@@ -107,7 +107,7 @@ std::vector<uint64_t> pack_and_read(const commit::Store& store, const commit::Pa
   return {words.begin(), words.end()};
 }
 
-TEST(ShardedBook, PaysOnTheShortPathWhatAnotherGroupRecognises) {
+TEST(ShardedBook, ShortPathPaymentsAreReplayedByTheNextSlotOwner) {
   const GroupFiles files(2);
   GroupBooks books(files);
   books.found();

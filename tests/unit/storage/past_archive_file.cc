@@ -117,7 +117,7 @@ TEST(ArchiveFile, PassesOnScatteredRecordsWithOrWithoutItsTableOfSections) {
   EXPECT_EQ(read_scattered(), expected) << "as release 0.2 wrote it";
 }
 
-TEST(ArchiveFile, IsCompressedUnlessNewRecordsComeInARush) {
+TEST(ArchiveFile, IsCompressedUnlessNewRecordsArriveAtAHighRate) {
   constexpr uint64_t kCount = 150'000;
   const auto count_bytes = [&](uint64_t records_per_ms, bool is_new) {
     FaultyStorage disk(1);
@@ -147,7 +147,7 @@ TEST(ArchiveFile, EndsWhenItsTableOfSectionsIsFull) {
   EXPECT_EQ(files[0].records(), (history::Range{1, 435 * 128 + 1}));
 }
 
-TEST(ArchiveFile, IsWholeOrMissingWheneverThePowerGoes) {
+TEST(ArchiveFile, IsCompleteOrAbsentAfterAnyPowerLoss) {
   for (uint64_t seed = 0; seed < 200; ++seed) {
     FaultyStorage disk(seed);
     disk.lose_power_at(1 + seed % 10);

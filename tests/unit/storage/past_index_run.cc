@@ -77,7 +77,7 @@ TEST(IndexRun, FindsFewOrManyKeysAtOnce) {
   }
 }
 
-TEST(IndexRun, IsWholeOrMissingWheneverThePowerGoes) {
+TEST(IndexRun, IsCompleteOrAbsentAfterAnyPowerLoss) {
   const Range records{1, 3000};
   const auto entries = make_index_entries(records);
   for (uint64_t seed = 0; seed < 100; ++seed) {

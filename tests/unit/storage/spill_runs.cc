@@ -90,7 +90,7 @@ TEST(SpilledIds, OfEveryFormKeepTheirFirstAnswer) {
   EXPECT_EQ(b.available(b.shop), 1000 + 10 * static_cast<Amount>(forms.size() + 1));
 }
 
-TEST(SpilledIds, ThatRunOrHaveADateTakeNoRoomInTheFilter) {
+TEST(SpilledIds, ThatAreSequentialOrDatedTakeNoRoomInTheFilter) {
   Spilled b;
   for (uint64_t round = 0; round < 20; ++round) {
     for (uint64_t i = 1; i <= 70; ++i) {
@@ -372,7 +372,7 @@ TEST(IdRuns, AreNotRebuiltFromARecordWhoseCellsLackWhatItsPaymentNeeds) {
   EXPECT_EQ(take_without(tables.hold(0), tables.hold(tables.hold_cells())), Code::damaged);
 }
 
-TEST(IdRuns, FormAChainOfTheWidest) {
+TEST(IdRuns, AChainPrefersTheWidestRunsAndReportsGaps) {
   const Ranges files{{0, 5}, {0, 20}, {5, 20}, {10, 30}, {20, 25}, {40, 50}};
   EXPECT_EQ(spill::choose_chain(files), (Ranges{{0, 20}, {10, 30}, {40, 50}}));
   EXPECT_EQ(spill::find_gaps(files, 60), (Ranges{{30, 40}, {50, 60}}));

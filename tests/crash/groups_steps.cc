@@ -11,7 +11,7 @@ namespace {
 
 using namespace test_support;
 
-TEST(GroupSteps, KilledAfterAnyCommitAreEndedByTheNextProcess) {
+TEST(GroupSteps, AreCompletedByTheNextProcessAfterAKillAtAnyCommit) {
   uint64_t kills = 0;
   for (const auto point : {base::FaultPoint::cluster_committed, base::FaultPoint::payment_committed,
                            base::FaultPoint::lease_after_step})

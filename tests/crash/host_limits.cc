@@ -136,7 +136,7 @@ class TaskLimit : public HostLimits {
   rlim_t needed_ = 0;
 };
 
-TEST_F(TaskLimit, IsSaidAtTheStartAndWaitedOutUntilSigterm) {
+TEST_F(TaskLimit, IsReportedAtStartupAndAwaitedUntilRaisedOrSigterm) {
   for (const rlim_t tasks : {1, 2, 3}) {
     start_with(tasks);
     ASSERT_TRUE(comes("thread_refused", "ulimit -u")) << tasks;
@@ -150,7 +150,7 @@ TEST_F(TaskLimit, IsSaidAtTheStartAndWaitedOutUntilSigterm) {
   EXPECT_EQ(trouble("thread_refused"), "");
 }
 
-TEST_F(TaskLimit, LetsNoIdleReaderOfTheHistoryShutOutAnother) {
+TEST_F(TaskLimit, DoesNotLetAnIdleHistoryReaderBlockAnother) {
   ASSERT_TRUE(start_with(RLIM_INFINITY).await_serving() && is_paid_through());
   const Book first = attach(), second = attach();
   const auto search = [](const Book& book) {
@@ -164,7 +164,7 @@ TEST_F(TaskLimit, LetsNoIdleReaderOfTheHistoryShutOutAnother) {
   EXPECT_EQ(search(first), unlimited);
 }
 
-TEST_F(TaskLimit, ThatLeavesNoneForIoUringOrACheckpointStopsNoPayment) {
+TEST_F(TaskLimit, ThatBlocksIoUringAndCheckpointsStopsNoPayment) {
   // These three run before the recovery, which then cannot take a task for io_uring: the main
   // thread, the history service and the reporter.
   start_with(3);
@@ -202,7 +202,7 @@ TEST_F(ForbiddenCalls, IoUringIsReplacedByPlainWrites) {
   }
 }
 
-TEST_F(ForbiddenCalls, OthersThatOlderProfilesLackAreDoneWithout) {
+TEST_F(ForbiddenCalls, DaemonRunsWithoutOptionalSystemCalls) {
   start([] {
     forbid_calls({SYS_io_uring_setup, SYS_getrandom, SYS_statx, SYS_renameat2, SYS_fallocate,
                   SYS_sched_setattr, SYS_setpriority, SYS_mlock, SYS_clock_adjtime},
@@ -215,7 +215,7 @@ TEST_F(ForbiddenCalls, OthersThatOlderProfilesLackAreDoneWithout) {
   expect_nothing_lost();
 }
 
-TEST_F(ForbiddenCalls, CloneIsRefusedAtTheStart) {
+TEST_F(ForbiddenCalls, ForbiddenCloneFailsTheStart) {
   const Ended ended = start([] { forbid_calls({SYS_clone, SYS_clone3}, EPERM); }).wait();
   EXPECT_EQ(ended.exit_code, 3);
   EXPECT_THAT(ended.err, HasSubstr("Allow clone and clone3"));
@@ -231,7 +231,7 @@ TEST_F(HostLimits, TooFewOrTooSmallFilesAreRefusedAtTheStart) {
   EXPECT_FALSE(fs::exists(place().journal));
 }
 
-TEST_F(HostLimits, DescriptorsThatRunOutAreWaitedFor) {
+TEST_F(HostLimits, DaemonWaitsOutDescriptorExhaustion) {
 #ifdef __SANITIZE_ADDRESS__
   GTEST_SKIP() << "the sanitizer's check of types needs a pipe";
 #endif
@@ -244,7 +244,7 @@ TEST_F(HostLimits, DescriptorsThatRunOutAreWaitedFor) {
   expect_nothing_lost();
 }
 
-TEST_F(HostLimits, AFileSizeThatIsLoweredIsWaitedOutUntilSigterm) {
+TEST_F(HostLimits, LoweredFileSizeLimitStallsTheJournalUntilRaisedOrSigterm) {
   constexpr rlim_t kBytes = 64 << 10;  // below the end of the journal, above that of the events
   daemon_.emplace(place());
   ASSERT_TRUE(is_paid_through());
@@ -261,7 +261,7 @@ TEST_F(HostLimits, AFileSizeThatIsLoweredIsWaitedOutUntilSigterm) {
   expect_nothing_lost();
 }
 
-TEST_F(HostLimits, ACheckpointThatFailsIsATroubleUntilOneIsTaken) {
+TEST_F(HostLimits, AFailedCheckpointIsReportedUntilOneSucceeds) {
   start();
   ASSERT_TRUE(is_paid_through());
   fs::create_directory(place().journal + "/checkpoint.new");
@@ -339,7 +339,7 @@ TEST_F(NodeWithoutDescriptors, EndsItsWaitWhenItIsStopped) {
 
 // --- address space ---
 
-TEST_F(HostLimits, TooLittleAddressSpaceIsRefusedWithASizeThatServes) {
+TEST_F(HostLimits, TooLittleAddressSpaceIsRefusedWithTheRequiredSize) {
 #ifdef __SANITIZE_ADDRESS__
   GTEST_SKIP() << "the sanitizer reserves terabytes";
 #endif
@@ -369,7 +369,7 @@ TEST_F(HostLimits, TooLittleAddressSpaceIsRefusedWithASizeThatServes) {
 
 // --- time ---
 
-TEST_F(HostLimits, AClockThatStepsIsSaidAndStopsNoPayment) {
+TEST_F(HostLimits, AClockStepIsReportedAndStopsNoPayment) {
   start([] { signal(SIGUSR1, [](int) { base::injected_clock.wall_offset_ms = -259'200'000; }); });
   ASSERT_TRUE(is_paid_through());
   daemon_->signal(SIGUSR1);

@@ -69,7 +69,7 @@ class LostFile : public testing::Test {
   ServedBook served_;
 };
 
-TEST_F(LostFile, IsReplacedWithAllThatWasToldWhileTheDaemonLives) {
+TEST_F(LostFile, IsRebuiltByTheRunningDaemonWithEveryAcknowledgedPayment) {
   DaemonProcess daemon(served_.place());
   ASSERT_TRUE(served_.pay_through(daemon)) << daemon.events();
   Teller teller(served_);
@@ -87,7 +87,7 @@ TEST_F(LostFile, IsReplacedWithAllThatWasToldWhileTheDaemonLives) {
   served_.expect_kept(ServedBook::End::stop);
 }
 
-TEST_F(LostFile, NobodyIsToldAnythingInItFrom100MsOn) {
+TEST_F(LostFile, AcknowledgesNothingLaterThan100MsAfterItsRemoval) {
   std::optional<Teller> teller;
   {
     DaemonProcess daemon(served_.place());
@@ -109,7 +109,7 @@ TEST_F(LostFile, NobodyIsToldAnythingInItFrom100MsOn) {
 
 // The daemon dies on its way from the old file to the new one, in each crash window of
 // lone_host.cc.
-TEST_F(LostFile, WhoseDaemonDiesOnItsWayIsBuiltByTheNext) {
+TEST_F(LostFile, IsRebuiltByTheNextDaemonAfterACrashDuringReplacement) {
   for (const FaultPoint point : {FaultPoint::lost_after_shut, FaultPoint::lost_after_drain}) {
     SCOPED_TRACE(base::fault_point_name(point));
     DaemonProcess daemon(served_.place(), {point, 1});
@@ -122,7 +122,7 @@ TEST_F(LostFile, WhoseDaemonDiesOnItsWayIsBuiltByTheNext) {
   }
 }
 
-TEST_F(LostFile, ThatIsExchangedWhileTheDaemonIsStopped) {
+TEST_F(LostFile, AnEmptyReplacementMadeWhileTheDaemonIsPausedIsRecovered) {
   DaemonProcess daemon(served_.place());
   ASSERT_TRUE(served_.pay_through(daemon)) << daemon.events();
   Teller teller(served_);
@@ -146,7 +146,7 @@ TEST_F(LostFile, ThatIsExchangedWhileTheDaemonIsStopped) {
   served_.expect_kept(ServedBook::End::stop);
 }
 
-TEST_F(LostFile, ForABookThatWasPaidIntoIsNotReplaced) {
+TEST_F(LostFile, AForeignBookWithCommitsIsNotOverwritten) {
   DaemonProcess daemon(served_.place());
   ASSERT_TRUE(served_.pay_through(daemon)) << daemon.events();
   daemon.signal(SIGSTOP);
@@ -168,7 +168,7 @@ TEST_F(LostFile, ForABookThatWasPaidIntoIsNotReplaced) {
 }
 
 // A copy of the file that was put aside and back: what is durable since would be written over.
-TEST_F(LostFile, ForAnOlderCopyIsRecoveredFromTheJournal) {
+TEST_F(LostFile, AnOlderCopyIsRecoveredFromTheJournal) {
   const std::string aside = served_.place().shm + "/aside";
   copy_and_go_on(aside);
   if (HasFatalFailure()) return;
@@ -177,7 +177,7 @@ TEST_F(LostFile, ForAnOlderCopyIsRecoveredFromTheJournal) {
 }
 
 // The same with payments into the copy, until its log is the longer one.
-TEST_F(LostFile, ForAnOlderCopyThatWasPaidIntoIsRecoveredFromTheJournal) {
+TEST_F(LostFile, AnOlderCopyWithNewPaymentsIsRecoveredFromTheJournal) {
   const std::string aside = served_.place().shm + "/aside";
   const auto last = [](const Book& book) { return book.position().lsn(); };
   copy_and_go_on(aside);
@@ -191,7 +191,7 @@ TEST_F(LostFile, ForAnOlderCopyThatWasPaidIntoIsRecoveredFromTheJournal) {
   served_.expect_kept(ServedBook::End::stop);
 }
 
-TEST(DestroyDies, BetweenTheGateAndTheName) {
+TEST(DestroyDies, BeforeRemovalLeavesAQuarantinedBookThatCanBeReopened) {
   const CommandBench bench(instrumented_command_path());
   ASSERT_EQ(bench.run({"create", "b", "--accounts", "64", "--records", "256"}).exit_code, 0);
   EXPECT_EQ(Started(bench.program(), bench.words({"destroy", "b"}),

@@ -28,7 +28,7 @@ class ResizeDies : public CommandBook {
   }
 };
 
-TEST_F(ResizeDies, WhileItCopies) {
+TEST_F(ResizeDies, DuringTheCopyLeavesTheOldBookIntact) {
   for (const char* point :
        {"quarantine_before_seal", "create_after_file", "create_before_rename"}) {
     SCOPED_TRACE(point);
@@ -40,7 +40,7 @@ TEST_F(ResizeDies, WhileItCopies) {
   expect_book(5000);
 }
 
-TEST_F(ResizeDies, BeforeTheNewFileHasTheName) {
+TEST_F(ResizeDies, BeforeTheRenameIsCompletedByASecondResize) {
   ASSERT_EQ(resize_until(bench_, "replace_before_rename"), -1);
   EXPECT_NE(pay("p", "alice", "bob", "1").exit_code, 0) << "nobody pays into what is given up";
   expect_done({"resize", "b", "--accounts", "5000"});
@@ -75,7 +75,7 @@ class ResizeOfAJournalDies : public testing::Test {
   CommandBench bench_{instrumented_command_path()};
 };
 
-TEST_F(ResizeOfAJournalDies, AnywhereAndTheNextDaemonHasAllOfIt) {
+TEST_F(ResizeOfAJournalDies, AtAnyStepAndTheNextDaemonRecoversEveryPayment) {
   auto daemon = serve();
   ASSERT_EQ(run({"ledger", "open", "b", "CZK", "--scale", "2"}).exit_code, 0);
   for (const char* account : {"bank", "alice"})

@@ -111,7 +111,7 @@ TEST_F(Upgrade, OfAJournalKeepsEverything) {
   }
 }
 
-TEST_F(Upgrade, OfAFileKeepsWhatWasNotJournaledYet) {
+TEST_F(Upgrade, OfAnArenaKeepsUnjournaledCommits) {
   for (const char* book : {"stopped", "killed"}) {
     unpack(book);
     EXPECT_THAT(serve(), HasSubstr("event=book_upgraded"));
@@ -122,14 +122,14 @@ TEST_F(Upgrade, OfAFileKeepsWhatWasNotJournaledYet) {
   }
 }
 
-TEST_F(Upgrade, OfATableFullOfExpiredIdsComesBeforeItsAdoption) {
+TEST_F(Upgrade, OfAnArenaFullOfExpiredIdsKeepsAnswersAndTakesPayments) {
   unpack("aged");
   EXPECT_THAT(serve(), HasSubstr("event=book_upgraded"));
   expect_answers("file.answers");
   EXPECT_FALSE(pay("new").replayed);
 }
 
-TEST_F(Upgrade, IsFinishedByTheNextDaemonWhereverOneDies) {
+TEST_F(Upgrade, IsFinishedByTheNextDaemonAfterACrashAtAnyStep) {
   for (const FaultPoint point :
        {FaultPoint::mark_after_claim, FaultPoint::checkpoint_before_rename,
         FaultPoint::resize_after_checkpoint, FaultPoint::resize_after_retire,
@@ -145,7 +145,7 @@ TEST_F(Upgrade, IsFinishedByTheNextDaemonWhereverOneDies) {
   }
 }
 
-TEST_F(Upgrade, BringsWhatTheFormerFormatRefusesByName) {
+TEST_F(Upgrade, EnablesFeaturesThatTheOldFormatRefuses) {
   unpack("killed");
   const auto try_all = [&] {
     Book book = attach();
@@ -200,7 +200,7 @@ TEST_F(Upgrade, WaitsForASubscriberAndKeepsIt) {
 }
 
 // The new checkpoint vanishes before it has its name.
-TEST_F(Upgrade, ThatFailsLeavesARebuiltBookToTheCommand) {
+TEST_F(Upgrade, ThatFailsKeepsServingAndCanBeRepeatedByTheCommand) {
   unpack("stopped");
   lose_memory();
   static std::string unfinished;
@@ -228,7 +228,7 @@ TEST_F(Upgrade, DoesNotLiftAQuarantine) {
   EXPECT_EQ(run({"status", "killed", "--json"}).object().at("quarantined"), true);
 }
 
-TEST_F(Upgrade, IsNamedOnceByEveryCommand) {
+TEST_F(Upgrade, IsSuggestedOnceByEachCommandOnAnOlderBook) {
   unpack("aged");
   const Words commands[] = {{"status", "aged", "--json"},
                             {"audit", "aged", "--json"},

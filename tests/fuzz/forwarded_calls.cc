@@ -80,7 +80,7 @@ void run_spoiled_calls(uint64_t seed, Counts& counts) {
   EXPECT_TRUE(report.ok) << testing::PrintToString(report.problems);
 }
 
-TEST(ForwardedCalls, OfAnyBytesLeaveTheBookSound) {
+TEST(ForwardedCalls, WithArbitraryBytesLeaveTheBookConsistent) {
   const uint64_t count = scaled_count(20);
   Counts counts;
   const uint64_t first = first_seed();

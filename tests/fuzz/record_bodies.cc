@@ -51,7 +51,7 @@ bool expect_only_valid_records(const std::vector<std::byte>& body) {
   return reader.is_at_end();
 }
 
-TEST(RecordBodies, AreReadWithinTheirBoundsWhateverTheyHold) {
+TEST(RecordBodies, WithArbitraryBytesAreReadWithinBounds) {
   const VariedPayments leader;
   const auto entries = leader.entries(600, journal::BodyForm::packed);
   const uint64_t count = scaled_count(20);

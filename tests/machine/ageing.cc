@@ -133,7 +133,7 @@ Outcome age_book(uint64_t seed, uint64_t business_days, base::Mutant mutant = ba
   });
 }
 
-TEST(TenYears, NeverStopTheBookAndPayNoOldIdAgain) {
+TEST(TenYears, OfOperationNeverStopTheBookOrPayAnOldIdAgain) {
   const bool is_long = test_support::number_from("CASBOOK_LONG", 0) != 0;
   Outcome outcome = age_book(test_support::first_seed(), is_long ? 365 : 52);
   EXPECT_EQ(outcome.violation, "");
@@ -142,7 +142,7 @@ TEST(TenYears, NeverStopTheBookAndPayNoOldIdAgain) {
   EXPECT_GT(outcome.counts["sync ids: write spill.new"], book::kIdRunsMax);
 }
 
-TEST(TenYears, FindRunsOfUnevenSizeThatNeverMerge) {
+TEST(TenYears, DetectTheMutantThatNeverMergesUnevenRuns) {
   // The runs also make lookups read more, and with some seeds that bound is met first.
   for (uint64_t seed = 1; seed <= 10; ++seed) {
     const Outcome outcome = age_book(seed, 52, base::Mutant::uneven_runs_unmerged);

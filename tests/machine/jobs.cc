@@ -70,7 +70,7 @@ TEST(JournalPass, LetsACheckpointArchiveWithoutReadingIndexedRecordsAgain) {
   EXPECT_EQ(outcome.violation, "");
 }
 
-TEST(JournalPass, ThatLosesItsFilesOrItsDaemonLeavesNoGapAndNoFile) {
+TEST(JournalPass, LeavesNoGapOrPendingFileAfterAKillOrALostFile) {
   for (const bool is_killed : {false, true}) {
     const Outcome outcome = simulate(1, [is_killed](const std::string& directory) {
       Site site(directory, make_quiet_site(1));
@@ -115,7 +115,7 @@ TEST(JournalPass, ThatIsFarBehindUsesSeveralThreadsAndIsTheSameForTheSameSeed) {
   EXPECT_EQ(first.trace, simulate(1, scene).trace);
 }
 
-TEST(HistoryLag, OfAStuckIndexerStopsNoPaymentsAndEndsWhenItGoesOn) {
+TEST(HistoryLag, OfAStuckIndexerStopsNoPaymentsAndEndsWhenItResumes) {
   for (const uint64_t hosts : {1, 3}) {
     const Outcome outcome = simulate(1, [hosts](const std::string& directory) {
       base::tuning.file_size_divisor = 16'384;  // The pause begins at 61 records.
@@ -152,7 +152,7 @@ int64_t measure_record_ns(Site& site) {
   return (scheduler().now_ns() - began_ns) / static_cast<int64_t>(kRecords);
 }
 
-TEST(HistoryLag, SlowsTheJournalByThePauseOfEachRecord) {
+TEST(HistoryLag, ThrottlesTheJournalWithAPausePerRecord) {
   for (const uint64_t hosts : {1, 3}) {
     const Outcome outcome = simulate(1, [hosts](const std::string& directory) {
       base::tuning.file_size_divisor = 256;  // The pause reaches its limit at 7,812 records.
@@ -282,7 +282,7 @@ TEST(FlippedBit, InTheHeaderOfASegmentIsReportedAndLosesNothing) {
   EXPECT_EQ(outcome.violation, "");
 }
 
-TEST(FlippedBit, InAnUnarchivedEntryIsMendedBeforeTheOtherHostsDropIt) {
+TEST(FlippedBit, InAnUnarchivedEntryIsRepairedBeforeOtherHostsDropIt) {
   const Outcome outcome = simulate(1, [](const std::string& directory) {
     Site site(directory, make_quiet_site(3));
     site.send_requests(200);

@@ -70,7 +70,7 @@ std::string lose_runs_after_resize(uint64_t seed, base::Mutant mutant) {
   return outcome.violation;
 }
 
-TEST(RebuiltRuns, HaveTheIdsOfAnEarlierTable) {
+TEST(RebuiltRuns, KeepTheIdsSpilledBeforeAResize) {
   const auto exposes = [](uint64_t seed) {
     return !lose_runs_after_resize(seed, base::Mutant::rebuilt_run_forgets).empty();
   };

@@ -199,7 +199,7 @@ TEST(WholeHistory, IsNotAwaitedWithoutAnArchiveOrIfNoMemberHasIt) {
   }
 }
 
-TEST(WholeHistory, IsArchivedPastAnEntryThatTheOtherHostsHaveCompacted) {
+TEST(WholeHistory, IsArchivedDespiteADamagedEntryThatOtherHostsCompacted) {
   for (const bool is_resized : {false, true}) {
     const Outcome outcome = simulate(1, [&](const std::string& directory) {
       Site site(directory, make_unscrubbed_site(3));

@@ -62,7 +62,7 @@ Moment note_moment(DatedLog& log) {
   return moment;
 }
 
-TEST(Calendar, ShortSpellsOfWrongClocksMoveNoTime) {
+TEST(Calendar, BriefClockErrorsDoNotChangeThePositionOfATime) {
   test::Random random(test_support::seed_of_run());
   const auto draw = [&](int64_t count) {
     return 1 + static_cast<int64_t>(random.below(static_cast<uint64_t>(count)));
@@ -83,7 +83,7 @@ TEST(Calendar, ShortSpellsOfWrongClocksMoveNoTime) {
   }
 }
 
-TEST(Calendar, WithOneWrongClockTheAnswerDoesNotDependOnHowTheRecordsAreFiled) {
+TEST(Calendar, WithOneWrongClockTheResultIsIndependentOfFileSizes) {
   test::Random random(test_support::seed_of_run());
   const auto draw = [&](uint64_t count) { return static_cast<int64_t>(random.below(count)); };
   for (uint64_t run = 0; run < test_support::scaled_count(300); ++run) {
@@ -120,7 +120,7 @@ TEST(Calendar, ASlowRecordWithinADowntimeDoesNotMakeTheRestartLookFast) {
   EXPECT_EQ(log.find_cut(yesterday.time_ms).lsn, yesterday.lsn);
 }
 
-TEST(Calendar, AClockThatWasFastForLongIsOutlasted) {
+TEST(Calendar, TimesAreFoundAfterALongPeriodWithAFastClock) {
   DatedLog log;
   log.write(600, 365 * kDayMs);
   log.write(100);

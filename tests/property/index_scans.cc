@@ -213,7 +213,7 @@ TEST_F(IndexScans, FindTheSameRecordsOfAnId) {
   }
 }
 
-TEST_F(IndexScans, APassGivesTheRunsTheSumAndTheArchiveOfExpandedRecords) {
+TEST_F(IndexScans, OnePassYieldsTheSameRunsChecksumAndArchiveAsAFullDecode) {
   const auto expected_runs = index_anew(nullptr);
   const std::vector<std::vector<uint64_t>>& records = journal_.records();
   journal::ValueSum expected_sum(commit::kFirstLsn);

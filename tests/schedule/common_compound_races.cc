@@ -188,24 +188,24 @@ void expect_serial(Call first, std::initializer_list<Call> rivals) {
   for (const Call rival : rivals) EXPECT_EQ(explore(first, rival), "") << static_cast<int>(rival);
 }
 
-TEST(CommonCompoundRaces, OfAHoldEndAsOneOfTwoOrders) {
+TEST(CommonCompoundRaces, OfAHoldAreSerializable) {
   using enum Call;
   expect_serial(hold, {hold, other_hold, neighbour_capture, spend, freeze, take_id, release_lease});
 }
 
-TEST(CommonCompoundRaces, OfACaptureEndAsOneOfTwoOrders) {
+TEST(CommonCompoundRaces, OfACaptureAreSerializable) {
   using enum Call;
   expect_serial(capture, {capture, other_capture, partial_capture, neighbour_capture, other_hold,
                           raise, void_hold, take_id, release_lease, expire});
 }
 
-TEST(CommonCompoundRaces, OfAChangeOrAVoidEndAsOneOfTwoOrders) {
+TEST(CommonCompoundRaces, OfAChangeOrAVoidAreSerializable) {
   using enum Call;
   expect_serial(raise, {partial_capture, spend});
   expect_serial(void_hold, {partial_capture, neighbour_capture});
 }
 
-TEST(CommonCompoundRaces, OfARefundEndAsOneOfTwoOrders) {
+TEST(CommonCompoundRaces, OfARefundAreSerializable) {
   using enum Call;
   expect_serial(refund, {refund, other_refund, freeze, take_id});
 }

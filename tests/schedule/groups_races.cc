@@ -117,7 +117,7 @@ std::string race(Random random, base::Mutant mutant) {
   return std::string(call.name) + " was told " + code_name(told) + ", and the owner has " + found;
 }
 
-TEST(GroupRaces, LeaveWithTheNewOwnerWhatEachCallerWasTold) {
+TEST(GroupRaces, EveryAcknowledgedResultReachesTheNewSlotOwner) {
   const Exploration found =
       explore_seeds([](uint64_t seed) { return race(Random(seed), base::Mutant::none); },
                     scaled_count(150), first_seed());
@@ -125,7 +125,7 @@ TEST(GroupRaces, LeaveWithTheNewOwnerWhatEachCallerWasTold) {
   EXPECT_EQ(found.violation, "");
 }
 
-TEST(GroupRaces, FindAPaymentThatDoesNotGuardTheSlots) {
+TEST(GroupRaces, DetectTheMutantThatDoesNotGuardSlots) {
   const auto mutated = [](uint64_t seed) {
     return race(Random(seed), base::Mutant::slots_unguarded);
   };

@@ -116,7 +116,7 @@ std::string pause_everywhere(GrowingTable table, uint64_t seed, Mutant mutant) t
   return violation.what();
 }
 
-TEST(GrowthRaces, InsertAKeyOnceAndBlockNobody) {
+TEST(GrowthRaces, InsertAKeyOnceAndBlockNoSession) {
   const auto run = [](uint64_t seed) {
     std::string violations;
     for (const auto table : {GrowingTable::accounts, GrowingTable::holds, GrowingTable::leases})

@@ -52,7 +52,7 @@ class LeaseSchedules : public LeaseBook {
   std::string name_;
 };
 
-TEST_F(LeaseSchedules, NoMoreTokensPayThanThereArePermits) {
+TEST_F(LeaseSchedules, HoldersNeverExceedThePermits) {
   const auto body = [&](Session& session, test::Random& random) {
     for (int i = 0; i < 3; ++i) {
       const uint32_t permits = random.one_in(3) ? 1 : 2;
@@ -83,7 +83,7 @@ TEST_F(LeaseSchedules, NoMoreTokensPayThanThereArePermits) {
 }
 
 // Each step appends a letter to both values, and no two steps may replace the same version.
-TEST_F(LeaseSchedules, StepsSeeOneMomentAndLoseNoUpdate) {
+TEST_F(LeaseSchedules, StepsReadConsistentlyAndLoseNoUpdate) {
   std::set<std::pair<std::string, Position>> replaced;
   const auto body = [&](Session& session, test::Random&) {
     Position former;

@@ -224,7 +224,7 @@ std::string run_race(uint64_t seed, Mutant mutant) try {
   return std::string("violated: ") + violation.what();
 }
 
-TEST(LedgerRaces, LeaveALogThatOneThreadCouldHaveWritten) {
+TEST(LedgerRaces, ProduceASerializableLog) {
   const auto run = [](uint64_t seed) { return run_race(seed, Mutant::none); };
   const Exploration found = explore_seeds(run, scaled_count(600), first_seed());
   std::printf("%lu schedules\n", found.runs);
@@ -242,7 +242,7 @@ TEST(LedgerRaces, CatchTheirMutants) {
   }
 }
 
-TEST(WideCommits, AreExploredWithAllOthers) {
+TEST(WideCommits, WrongDescriptorMutantIsDetected) {
   const std::string caught = hunt_in_child(100, [] {
     base::probes.mutant = Mutant::wide_any_descriptor;
     std::string violation;

@@ -54,7 +54,7 @@ class Race : SmallBook {
   std::string violation_;
 };
 
-TEST(SettingsRaces, ShowWholeChangesAndLoseNone) {
+TEST(SettingsRaces, ChangesAreAtomicAndNoneIsLost) {
   const Exploration found = explore_seeds([](uint64_t seed) { return Race().run(Random(seed)); },
                                           scaled_count(300), first_seed());
   std::printf("%lu schedules\n", found.runs);

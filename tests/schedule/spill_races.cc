@@ -123,7 +123,7 @@ std::string run_hand_over(uint64_t seed, Mutant mutant) try {
   return std::string("violated: ") + violation.what();
 }
 
-TEST(SpillRaces, NeverPayTwiceAndBlockNobody) {
+TEST(SpillRaces, NeverPayTwiceAndBlockNoSession) {
   const auto run = [](uint64_t seed) { return run_hand_over(seed, Mutant::none); };
   const Exploration found = explore_seeds(run, scaled_count(250), first_seed());
   std::printf("%lu schedules\n", found.runs);
@@ -132,7 +132,7 @@ TEST(SpillRaces, NeverPayTwiceAndBlockNobody) {
 
 // With either order a retry loses its first answer. It is refused and not paid again, because no
 // published run covers its ID, or because its bucket is full.
-TEST(SpillRaces, CatchTheWrongOrders) {
+TEST(SpillRaces, DetectTheMutantsThatReorderSpillSteps) {
   constexpr std::string_view kRefused = "violated: backpressure";
   for (const Mutant mutant : {Mutant::spill_ends_early, Mutant::spill_read_first}) {
     std::string caught;

@@ -50,7 +50,7 @@ TEST(DamageSeeds, LoseNoPaymentAndConverge) {
   }
 }
 
-TEST(DamageSeeds, RepeatTheSameRun) {
+TEST(DamageSeeds, AreDeterministic) {
   const SimReport report = simulate_damage(2);
   EXPECT_GT(report.repairs.mended, 0u);
   EXPECT_EQ(simulate_damage(2).trace_hash, report.trace_hash);

@@ -118,7 +118,7 @@ class DamageScene : public SimScene {
 
 class DamagedDisk : public DamageScene, public testing::Test {};
 
-TEST_F(DamagedDisk, OfEveryHostIsMendedToTheSameBytesWithoutALeader) {
+TEST_F(DamagedDisk, OnEveryHostIsRepairedToTheSameBytesWithoutALeader) {
   ASSERT_TRUE(pay_durably(100));
   stop_all();
   std::vector<std::vector<std::byte>> intact;
@@ -138,7 +138,7 @@ TEST_F(DamagedDisk, OfEveryHostIsMendedToTheSameBytesWithoutALeader) {
   }
 }
 
-TEST_F(DamagedDisk, KeepsItsHostFromVotingUntilTheEntryIsMended) {
+TEST_F(DamagedDisk, KeepsItsHostFromVotingUntilTheEntryIsRepaired) {
   EXPECT_FALSE(elects_without_the_intact_copy(false));
   EXPECT_TRUE(second_.is_repairing());
   first_.start();
@@ -205,7 +205,7 @@ TEST_F(DamagedDisk, InTheLastEntryIsCutOnceALaterLeaderLacksIt) {
   expect_recovery();
 }
 
-TEST_F(DamagedDisk, WithDestroyedLastHeadersOnAMajorityGetsTheOnlyCandidate) {
+TEST_F(DamagedDisk, DestroyedLastHeadersOnAMajorityAreRepairedFromTheIntactHost) {
   const uint64_t index = truth_.committed_index() + 1;
   pay(first_, 1, 1);
   const auto has_synced = [&](const auto& host) {
@@ -226,7 +226,7 @@ TEST_F(DamagedDisk, WithDestroyedLastHeadersOnAMajorityGetsTheOnlyCandidate) {
 
 class DamagedLastEntry : public DamageScene, public testing::TestWithParam<uint64_t> {};
 
-TEST_P(DamagedLastEntry, KeepsItsHostFromVotingThroughRestartsUntilItIsMended) {
+TEST_P(DamagedLastEntry, KeepsItsHostFromVotingAcrossRestartsUntilItIsRepaired) {
   EXPECT_FALSE(elects_without_the_last_entry(GetParam()));
   EXPECT_TRUE(second_.is_repairing());
   first_.start();
@@ -286,7 +286,7 @@ TEST_F(DamagedDisk, InAllCheckpointsIsReplacedByACopy) {
   EXPECT_EQ(second_.repairs().replaced, 1u);
 }
 
-TEST_F(DamagedDisk, InOneCopyOfEachSmallFileCostsNothing) {
+TEST_F(DamagedDisk, InOneCopyOfEachStateFileIsTolerated) {
   ASSERT_NO_FATAL_FAILURE(compact_logs());
   for (const uint64_t copy : {0, 1}) {
     SimNode& host = copy == 0 ? second_ : third_;

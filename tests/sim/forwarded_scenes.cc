@@ -164,11 +164,11 @@ void expect_found(base::Mutant mutant, Script script, const std::string& symptom
   EXPECT_NE(found.find(symptom), std::string::npos) << found;
 }
 
-TEST(ForwardedRead, ShowsNothingOldInAMinority) {
+TEST(ForwardedRead, IsNeverStaleInAMinorityPartition) {
   EXPECT_EQ(find_violation(&Scene::read_in_a_minority, 20), "");
 }
 
-TEST(ForwardedRead, WithoutARoundIsFound) {
+TEST(ForwardedRead, MutantThatSkipsTheConfirmationRoundIsDetected) {
   expect_found(base::Mutant::forward_read_unconfirmed, &Scene::read_in_a_minority,
                "committed before it began");
 }
@@ -177,7 +177,7 @@ TEST(UndoneAnswer, IsSentAgainBeforeLaterCalls) {
   EXPECT_EQ(find_violation(&Scene::pay_around_a_failover, 10), "");
 }
 
-TEST(UndoneAnswer, ThatIsKeptIsFound) {
+TEST(UndoneAnswer, MutantThatKeepsItIsDetected) {
   expect_found(base::Mutant::forward_undone_kept, &Scene::pay_around_a_failover,
                "which was undone");
 }
@@ -194,7 +194,7 @@ TEST(ResentAcquisition, GetsItsFirstGrant) {
   EXPECT_EQ(find_violation(&Scene::acquire_across_a_restart, 5), "");
 }
 
-TEST(ResentAcquisition, WithoutItsOperationIdIsFound) {
+TEST(ResentAcquisition, MutantThatDropsTheOperationIdIsDetected) {
   expect_found(base::Mutant::forward_resend_anew, &Scene::acquire_across_a_restart,
                "the acquisition fails");
 }

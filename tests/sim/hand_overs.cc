@@ -45,7 +45,7 @@ TEST_F(HandOver, KeepsEveryArena) {
   for (const auto& host : nodes_) EXPECT_TRUE(host->has_all_applied()) << host->describe();
 }
 
-TEST_F(HandOver, FollowsOnlyWhenItsOwnDiskHasTheSeal) {
+TEST_F(HandOver, FormerLeaderFollowsOnlyAfterSyncingTheSeal) {
   SimNode& former = *leader();
   const auto arena = former.book().core();
   former.disk_ns = kSimSecond;
@@ -55,7 +55,7 @@ TEST_F(HandOver, FollowsOnlyWhenItsOwnDiskHasTheSeal) {
   EXPECT_FALSE(arena->has_retired());
 }
 
-TEST_F(HandOver, ToAnHeirThatDiesReopensTheBookInTheNextTerm) {
+TEST_F(HandOver, ToASuccessorThatDiesReopensTheBookInTheNextTerm) {
   SimNode& former = *leader();
   const auto arena = former.book().core();
   const uint64_t term = former.replicator().rules().term();
@@ -80,7 +80,7 @@ TEST_F(HandOver, EndsAnAbandonedLockOnTime) {
   EXPECT_TRUE(acquire());
 }
 
-TEST_F(HandOver, LeavesNoClockBehindForALaterFailover) {
+TEST_F(HandOver, DoesNotShortenALeaseAtALaterFailover) {
   transfer(next_after(*leader()));
   ASSERT_TRUE(acquire());
   run_for(5 * kSimSecond);

@@ -13,7 +13,7 @@ class HungDisk : public SimScene, public testing::Test {
   static constexpr int64_t kHungNs = 60 * kSimSecond;
 };
 
-TEST_F(HungDisk, OfTheLeaderCostsItTheLead) {
+TEST_F(HungDisk, OnTheLeaderCausesALeaderChange) {
   SimNode* const hung = leader();
   hung->disk_ns = kHungNs;
   pay(*hung, 1, 1);

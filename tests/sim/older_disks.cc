@@ -90,7 +90,7 @@ class OlderDisk : public testing::TestWithParam<uint64_t>, public SimScene {
 };
 INSTANTIATE_TEST_SUITE_P(Seed, OlderDisk, testing::Values(1, 2, 3));
 
-TEST_P(OlderDisk, GetsWhatItLacksFromTheSameLeader) {
+TEST_P(OlderDisk, CatchesUpFromTheSameLeader) {
   const Files copy = copy_disk(older_);
   ASSERT_TRUE(pay_durably(50));
   const uint64_t term = first_.replicator().rules().term();
@@ -102,7 +102,7 @@ TEST_P(OlderDisk, GetsWhatItLacksFromTheSameLeader) {
   expect_caught_up_and_voting();
 }
 
-TEST_P(OlderDisk, ElectsNoLeaderWithAHostThatKnowsALaterStart) {
+TEST_P(OlderDisk, FormsNoMajorityWithAHostThatSawItsLaterRun) {
   const Files copy = copy_disk(older_);
   restart(older_);
   run_for(kSimSecond);
@@ -122,7 +122,7 @@ TEST_P(OlderDisk, ElectsNoLeaderWithAHostThatKnowsALaterStart) {
   expect_caught_up_and_voting();
 }
 
-TEST_P(OlderDisk, KnowsByItselfThatItLostItsTail) {
+TEST_P(OlderDisk, DetectsItsOwnLostLogTail) {
   third_.kill();
   Files files = copy_disk(older_);
   ASSERT_TRUE(pay_durably(50));
@@ -135,17 +135,17 @@ TEST_P(OlderDisk, KnowsByItselfThatItLostItsTail) {
   expect_caught_up_and_voting();
 }
 
-TEST_P(OlderDisk, ElectsALeaderWithAShorterLogThatIsRefused) {
+TEST_P(OlderDisk, AStaleLeaderWithAShorterLogIsRefused) {
   ASSERT_NO_FATAL_FAILURE(fork(false, 1));
   expect_refused();
 }
 
-TEST_P(OlderDisk, ElectsALeaderWithALongerLogThatIsRefused) {
+TEST_P(OlderDisk, AStaleLeaderWithALongerLogIsRefused) {
   ASSERT_NO_FATAL_FAILURE(fork(false, 100));
   expect_refused();
 }
 
-TEST_P(OlderDisk, ElectsASecondLeaderOfATermThatIsRefused) {
+TEST_P(OlderDisk, ASecondLeaderOfTheSameTermIsRefused) {
   ASSERT_NO_FATAL_FAILURE(fork(true, 100));
   ASSERT_EQ(leader()->replicator().rules().term(), last_.term());
   expect_refused();
@@ -171,7 +171,7 @@ TEST_P(OlderDiskBehindTheLog, GetsACopy) {
   EXPECT_GT(older_.copies(), 0u);
 }
 
-TEST_P(OlderDiskBehindTheLog, ElectsALeaderWhoseCopyIsRefused) {
+TEST_P(OlderDiskBehindTheLog, ACopyFromAStaleLeaderIsRefused) {
   ASSERT_NO_FATAL_FAILURE(fork(false, 1));
   ASSERT_NO_FATAL_FAILURE(pay_until_compacted());
   expect_refused();
@@ -180,7 +180,7 @@ TEST_P(OlderDiskBehindTheLog, ElectsALeaderWhoseCopyIsRefused) {
 using RestartedFollower = OlderDisk;
 INSTANTIATE_TEST_SUITE_P(Seed, RestartedFollower, testing::Values(1));
 
-TEST_P(RestartedFollower, IsComparedInTheSameTermAndNotCalledOlder) {
+TEST_P(RestartedFollower, ComparesDigestsAndIsNotReportedAsAnOlderDisk) {
   restart(older_);
   ASSERT_TRUE(pay_durably(5));
   EXPECT_EQ(older_.replicator().counts().digest_position, first_.book().position());

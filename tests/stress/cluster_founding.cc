@@ -137,7 +137,7 @@ TEST_F(ClusterFounding, GrowsWhileASessionPaysAndOutlivesItsFirstHost) {
   expect_group_with(tally->paid + 1);
 }
 
-TEST_F(ClusterFounding, DoesNotGrowIntoWhatCannotBeServed) {
+TEST_F(ClusterFounding, GrowRefusesAMissingKeyAWrongConfigurationOrAQuarantine) {
   serve_alone();
   fs::rename(path(1, "cluster.key"), path(1, "away"));
   EXPECT_THAT(on(1, kGrow).err, HasSubstr("cluster.key"));
@@ -174,7 +174,7 @@ TEST_F(ClusterFounding, GrowsFromAJournalWithoutACheckpointAndKeepsWhatOnlyMemor
 
 class GrowthKilled : public ClusterFounding, public testing::WithParamInterface<std::string> {};
 
-TEST_P(GrowthKilled, IsRepeatedAndLosesNothing) {
+TEST_P(GrowthKilled, CanBeRepeatedAndLosesNothing) {
   serve_alone({"CASBOOK_FAULT=" + GetParam()});
   open_till();
   EXPECT_NE(on(1, kGrow).exit_code, 0);
@@ -195,7 +195,7 @@ TEST_P(GrowthKilled, IsRepeatedAndLosesNothing) {
 INSTANTIATE_TEST_SUITE_P(At, GrowthKilled,
                          testing::Values("copy_whole", "copy_marked", "copy_after_move:2"));
 
-TEST_F(ClusterFounding, ServesOneBackupOnThreeHosts) {
+TEST_F(ClusterFounding, RestoresOneBackupOnThreeHosts) {
   begin_and_settle();
   expect_done(2, {"backup", "b", "backup"});
   std::string file;
@@ -213,7 +213,7 @@ TEST_F(ClusterFounding, ServesOneBackupOnThreeHosts) {
   run_->end({});
 }
 
-TEST_F(ClusterFounding, GivesARestoredGroupsCopyToAHostThatJoins) {
+TEST_F(ClusterFounding, GivesARestoredClustersCopyToAJoiningHost) {
   serve_alone();
   open_till();
   expect_done(1, {"backup", "b", "backup"});
@@ -226,7 +226,7 @@ TEST_F(ClusterFounding, GivesARestoredGroupsCopyToAHostThatJoins) {
   expect_group_with(1);
 }
 
-TEST_F(ClusterFounding, FoundsNoSecondGroupOnAHostThatIsToJoin) {
+TEST_F(ClusterFounding, BootstrapsNoSecondClusterOnAJoiningHost) {
   serve_alone();
   expect_done(1, {"backup", "b", "backup"});
   daemons().lose_disk(2);
@@ -237,7 +237,7 @@ TEST_F(ClusterFounding, FoundsNoSecondGroupOnAHostThatIsToJoin) {
   EXPECT_THAT(daemons().events(2), HasSubstr("cluster.join: expected"));
 }
 
-TEST_F(ClusterFounding, GoesOnFromTheLastDiskAndEndsFormerMembers) {
+TEST_F(ClusterFounding, RecoversFromTheLastDiskAndStopsFormerMembers) {
   begin_and_settle();
   const uint64_t settled = run_->truth().token.load();
   daemons().kill(1);
@@ -270,7 +270,7 @@ class ClusterOfItsOwn : public ClusterFounding {
   void SetUp() override {}
 };
 
-TEST_F(ClusterOfItsOwn, TheSurveyNamesTheDiskThatHasMost) {
+TEST_F(ClusterOfItsOwn, RecoveryNamesTheHostWithTheMostRecentLog) {
   make_hosts({.count = 5});
   if (IsSkipped()) return;
   daemons().start(1);
@@ -283,7 +283,7 @@ TEST_F(ClusterOfItsOwn, TheSurveyNamesTheDiskThatHasMost) {
               HasSubstr("node " + std::to_string(most) + " has the most recent"));
 }
 
-TEST_F(ClusterOfItsOwn, AGroupWithRoomForOneBookOutlivesItsLeaders) {
+TEST_F(ClusterOfItsOwn, AClusterWithMemoryForOneArenaSurvivesLeaderChanges) {
   CreateOptions limits;
   limits.accounts = 64, limits.sessions = 16, limits.records = 4096;
   const auto book = must(arena::lay_out(must(api::plan_arena("b", limits)), arena::kPageBytes));

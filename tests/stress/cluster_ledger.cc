@@ -8,7 +8,7 @@ namespace {
 using namespace test_support;
 using ClusterLedger = ClusterFaults;
 
-TEST_F(ClusterLedger, GivesItsFirstAnswersUnderTheNextLeader) {
+TEST_F(ClusterLedger, ReplaysOriginalResultsAfterAFailover) {
   ClusterPlan plan = patient_plan();
   plan.arena = "accounts = 200\npayments = 20000\n";
   make(3, plan);

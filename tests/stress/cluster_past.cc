@@ -26,7 +26,7 @@ class ClusterPast : public ClusterFaults {
   }
 };
 
-TEST_F(ClusterPast, EveryHostHasItAcrossResizes) {
+TEST_F(ClusterPast, IsTheSameOnEveryHostAcrossResizes) {
   begin(3);
   if (IsSkipped() || HasFatalFailure()) return;
   for (const uint32_t host : {1, 2, 3}) fs::create_directory(archive(host));

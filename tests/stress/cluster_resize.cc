@@ -112,7 +112,7 @@ TEST_F(ClusterResize, GrowsAndShrinksAndSurvivesTheLossOfAllMemory) {
                      {"window", "1h"}});
 }
 
-TEST_F(ClusterResize, IsRefusedWithoutAnElection) {
+TEST_F(ClusterResize, InvalidRequestsAreRefusedWithoutAnElection) {
   if (!make_group()) GTEST_SKIP() << "no hosts here";
   start_members();
   const uint64_t before = term();
@@ -143,7 +143,7 @@ TEST_F(ClusterResize, IsDoneLaterByAHostThatWasDown) {
   EXPECT_THAT(daemons().events(away), Not(HasSubstr("copy_installed")));
 }
 
-TEST_F(ClusterResize, ComesByACopyToAHostThatWasDownForLong) {
+TEST_F(ClusterResize, ReachesAHostThatWasDownForLongThroughACopy) {
   if (!make_group(3, "[checkpoint]\nevery = \"200ms\"\n")) GTEST_SKIP() << "no hosts here";
   start_members();
   const uint32_t away = follower();
@@ -165,7 +165,7 @@ TEST_F(ClusterResize, ComesByACopyToAHostThatWasDownForLong) {
   run_->end({});
 }
 
-TEST_F(ClusterResize, IsFinishedByHostsThatAllDieInIt) {
+TEST_F(ClusterResize, CompletesAlthoughEveryHostCrashesDuringIt) {
   if (!make_group()) GTEST_SKIP() << "no hosts here";
   // The first file of each is its empty book.
   daemons().start(1, {"CASBOOK_FAULT=checkpoint_before_rename"});
@@ -188,7 +188,7 @@ TEST_F(ClusterResize, IsFinishedByHostsThatAllDieInIt) {
 }
 
 // The others are killed first, so that only the leader has the order.
-TEST_F(ClusterResize, IsUndoneWhereNoMajorityHasTheOrder) {
+TEST_F(ClusterResize, IsUndoneIfItsRecordReachesNoMajority) {
   if (!make_group()) GTEST_SKIP() << "no hosts here";
   start_members();
   const uint32_t former = leader_;
@@ -207,7 +207,7 @@ TEST_F(ClusterResize, IsUndoneWhereNoMajorityHasTheOrder) {
   expect_everywhere({{"accounts_max", 64}});
 }
 
-TEST_F(ClusterResize, GivesANewHostItsShapeWhateverThatIsConfiguredWith) {
+TEST_F(ClusterResize, OverridesTheConfiguredSizesOfANewHost) {
   if (!make_group(4)) GTEST_SKIP() << "no hosts here";
   start_members();
   resize(500);
@@ -219,7 +219,7 @@ TEST_F(ClusterResize, GivesANewHostItsShapeWhateverThatIsConfiguredWith) {
   run_->end({});
 }
 
-TEST_F(ClusterResize, UpgradesAGroupOfTheFormerFormatThatANewHostHasJoined) {
+TEST_F(ClusterResize, UpgradesAClusterOfTheFormerFormatThatANewHostHasJoined) {
   if (!make_group(4)) GTEST_SKIP() << "no hosts here";
   for (uint32_t host = 1; host <= 3; ++host) found_in_former_format(host);
   start_members();
@@ -230,14 +230,14 @@ TEST_F(ClusterResize, UpgradesAGroupOfTheFormerFormatThatANewHostHasJoined) {
   run_->end({.is_quorum_kept = true});
 }
 
-TEST_F(ClusterResize, TellsOfAHostThatWasFoundedInAnotherFormat) {
+TEST_F(ClusterResize, ReportsAHostThatWasBootstrappedInAnotherFormat) {
   if (!make_group()) GTEST_SKIP() << "no hosts here";
   found_in_former_format(3);
   start_members();
   EXPECT_TRUE(await_event(leader_, "other_shape node=3")) << run_->all_events();
 }
 
-TEST_F(ClusterResize, UpgradesAGroupOfTheFormerReleaseWithOneStop) {
+TEST_F(ClusterResize, UpgradesAClusterOfTheFormerReleaseWithOneStop) {
   const char* const former = std::getenv("CASBOOK_RELEASE_01");
   if (!former) GTEST_SKIP() << "scripts/test-upgrade builds the earlier releases";
   if (!make_group()) GTEST_SKIP() << "no hosts here";

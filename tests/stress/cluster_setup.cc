@@ -66,23 +66,23 @@ class ClusterSetup : public testing::Test {
   ClusterRun run_{{.count = 3}};
 };
 
-TEST_F(ClusterSetup, NamesAnotherKey) {
+TEST_F(ClusterSetup, ReportsAKeyMismatch) {
   const auto key = transport::write_new_key(run_.hosts().disk(3) + "/other.key");
   const std::string id = transport::text_of(key->sealing_id());
   try_mistake("cluster.key", "other.key", "uses key " + id, "this host uses " + id);
 }
 
-TEST_F(ClusterSetup, NamesAnotherClusterId) {
+TEST_F(ClusterSetup, ReportsAClusterIdMismatch) {
   try_mistake("\"test\"", "\"tset\"", "cluster.id from this host's, which is test",
               "cluster.id from this host's, which is tset");
 }
 
-TEST_F(ClusterSetup, NamesAnotherBook) {
+TEST_F(ClusterSetup, ReportsABookNameMismatch) {
   try_mistake("\"b\"", "\"c\"", "has book=c, but this host has book=b",
               "has book=b, but this host has book=c", "c");
 }
 
-TEST_F(ClusterSetup, NamesAWrongAddressAndAHostThatIsNotThere) {
+TEST_F(ClusterSetup, ReportsAWrongAddressAndAnUnreachableHost) {
   const std::string wrong = Hosts::address(1) + ":7409";
   edit(3, cluster_address(1), wrong);
   daemons().start(1), daemons().start(3);
@@ -109,7 +109,7 @@ TEST_F(ClusterSetup, FollowsAHostToItsNewAddress) {
   expect_mended();
 }
 
-TEST_F(ClusterSetup, SaysOnAllHostsThatAnOlderDiskHasLostPayments) {
+TEST_F(ClusterSetup, ReportsOnAllHostsThatAnOlderDiskHasLostPayments) {
   ASSERT_TRUE(run_.begin() && run_.await_caught_up(2) && run_.await_caught_up(3));
   daemons().stop(3), daemons().stop(2);
   fs::copy(journal(2), journal(2) + ".copy");
@@ -128,7 +128,7 @@ TEST_F(ClusterSetup, SaysOnAllHostsThatAnOlderDiskHasLostPayments) {
   EXPECT_TRUE(await([&] { return run_.look(1).position >= acknowledged; })) << run_.all_events();
 }
 
-TEST_F(ClusterSetup, IsCheckedByOneHostWithoutATrace) {
+TEST_F(ClusterSetup, ServeCheckValidatesAHostWithoutSideEffects) {
   const Words check = {"serve", "--check", "casbook.toml"};
   fs::remove(journal(1));
   EXPECT_EQ(run_on(1, check).exit_code, 0);

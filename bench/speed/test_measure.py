@@ -131,7 +131,7 @@ class Measure(unittest.TestCase):
         subjects = list_subjects(["card", "card-url", "follower"], programs, self.build / "bench/bench_load")
         self.assertEqual([row for row, system in subjects if system == TIGERBEETLE], ["card", "leader"])
 
-    def test_pool_counts_with_its_busiest_thread_and_callers_are_no_stage_of_the_host(self) -> None:
+    def test_a_pool_counts_as_its_busiest_thread_and_callers_are_excluded(self) -> None:
         clock = StageClock({})
         pool = Stage("daemon", "indexer")
         clock.add_interval([(pool, 3), (pool, 2), (Stage("caller", "main"), 9)])

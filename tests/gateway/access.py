@@ -47,7 +47,7 @@ class Users(BookCase):
         self.guard("\ufeffann nopass lease")
         self.assertEqual(self.log_in("ann")("SET k v"), "OK")
 
-    def test_each_right_reaches_as_far_as_its_ledger_and_prefix(self) -> None:
+    def test_each_permission_is_limited_to_its_ledger_and_prefix(self) -> None:
         self.host.open_accounts()
         rights = {"reader": "read", "jobs": "lease:job/", "till": "pay:EUR:sh read:*:sh", "usd": "pay:USD read:USD",
                   "admin": "operate"}
@@ -113,7 +113,7 @@ class UsersInTheBook(BookCase):
         return run_for_text(CASBOOK, "config", "set", "b", "gateway.user.ann", text, "--dir", self.host.shm, *options,
                             status=status)
 
-    def test_durable_changes_count_without_a_restart_and_no_user_means_no_client(self) -> None:
+    def test_durable_user_changes_apply_live_and_no_users_means_no_access(self) -> None:
         gateway, secret = self.another_gateway("--users", "book"), hashed("secret")
         self.assertIn("word 2: expected", self.configure(secret + " leese", status=2))
         self.configure(secret + " read")
@@ -134,7 +134,7 @@ class UsersInTheBook(BookCase):
 
 
 class UsersOfAGroup(GroupCase):
-    def test_every_host_has_them(self) -> None:
+    def test_every_host_loads_the_users_from_the_book(self) -> None:
         gateways = [Gateway(self, CASBOOK, host.config, "--listen", "127.0.0.1:0", "--socket", "none", "--users", "book")
                     for host in self.hosts]
         until(lambda: self.leader().casbook("config set b gateway.user.ann=nopass", None))

@@ -24,7 +24,7 @@ class Stamps(BookCase):
         self.assertEqual(fields(self.redis("CASBOOK.ENDATTEMPTS p"))["used"], 1)
         self.assertEqual(fields(self.redis(f"{payment('p')} STAMP {stamp}"))["replayed"], 1)
 
-    def test_a_stamp_ends_with_the_window(self):
+    def test_a_stamp_expires_with_the_id_window(self):
         self.host.casbook("resize b --window 1s")
         stamp = until(lambda: (identity := fields(self.redis("CASBOOK.IDENTITY")))["window_ms"] == "1000" and identity)["position"]
         self.assertEqual(fields(self.redis(f"{payment('first')} STAMP {stamp}"))["replayed"], 0)

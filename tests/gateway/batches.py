@@ -129,7 +129,7 @@ class PausedDaemon(BookCase):
 
 
 class KilledLeader(GroupCase):
-    def test_what_was_reported_stays_and_a_retry_pays_the_rest_once(self) -> None:
+    def test_acknowledged_payments_survive_and_a_retry_pays_the_rest_once(self) -> None:
         requests = [batch(*(f"{turn}-{n} bank alice 1" for n in range(100))) for turn in range(12)]
         reported = self.ask_leader(requests[0])
         leader = self.leader()

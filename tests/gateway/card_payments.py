@@ -71,7 +71,7 @@ class OneHost(BookCase):
         self.assertEqual(wire("AUTH", name, "any"), "OK")
         return wire
 
-    def test_a_stay_from_the_first_hold_to_the_closed_account(self) -> None:
+    def test_a_card_flow_runs_from_the_first_hold_to_account_closure(self) -> None:
         check_stay(self, self.guarded.connect(), "bank")
 
     def test_a_user_needs_its_rights_over_the_accounts_that_a_request_does_not_name(self) -> None:
@@ -164,13 +164,13 @@ class OldRecords(Case):
 
 
 class Cluster(ForwardingCase):
-    def test_a_follower_forwards_the_whole_stay(self) -> None:
+    def test_a_follower_forwards_the_whole_card_flow(self) -> None:
         gateway = self.followers()[0].start_gateway("--socket", "none", "--users", write_users(self))
         check_stay(self, gateway.connect(), "bank")
 
 
 class Sharded(ClusterCase):
-    def test_a_stay_within_one_slot_is_served_and_a_sweep_across_groups_is_refused(self) -> None:
+    def test_a_card_flow_works_in_one_slot_but_a_cross_group_sweep_fails(self) -> None:
         self.found("--users", write_users(self))
         check_stay(self, self.ask, BANK, f"{{{ALICE}}}")
         self.assert_refused(self.ask(f"CASBOOK.PAY far EUR DEBIT {BANK} 1 CREDIT {ALICE} 1 BALANCING DEBIT"),

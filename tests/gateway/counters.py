@@ -49,35 +49,35 @@ class OrdinaryCounters(BookCase):
             self.assertEqual([till("INCR", key), till("EXPIRE", key, 0)], [1, 1])
         self.assertEqual([count_leases(self.host), till("SET lock me NX")], [0, "OK"])
 
-    def test_a_step_has_room_for_sixteen_keys(self):
+    def test_a_transaction_can_use_sixteen_counters(self):
         for command, reply in ("INCR", 1), ("GET", "1"), ("DEL", 1):
             self.assertEqual(transact(self.redis, *(f"{command} c{n}" for n in range(16))), [reply] * 16)
             replies = transact(self.redis, "SET lock me NX EX 900", *(f"{command} d{n}" for n in range(15)))
             self.assertEqual(replies[1:], [reply] * 15)
 
-    def test_a_crowded_slot_refuses_no_current_number(self):
+    def test_a_slot_with_many_deleted_counters_accepts_current_tokens(self):
         for batch in range(150):
             transact(self.redis, *(f"{command} {{tag}}{batch}-{n}" for n in range(4) for command in ("INCR", "DEL")))
         transact(self.redis, "INCR {tag}new", "SET {tag}set 1")
         self.assertEqual([pay(self.redis, "{tag}" + key, 1) for key in ("new", "set")], ["paid"] * 2)
 
-    def test_a_counter_that_guards_nothing_starts_again(self):
+    def test_a_counter_that_guards_no_payment_restarts_after_deletion(self):
         for _ in range(2):
             self.assertEqual([self.redis("EVAL", TAKE_AND_COUNT, 0, "me"), self.redis("DEL lock count")], [1, 2])
 
-    def test_a_value_that_was_never_counted_may_fall(self):
+    def test_a_value_that_was_never_incremented_may_decrease(self):
         for number in 9, 3, 9:
             self.redis("SET", "nonce", number)
             self.assertEqual(pay(self.redis, "nonce", number), "paid")
 
-    def test_a_number_outlasts_a_key_that_is_not_its_lock(self):
+    def test_a_counter_token_survives_the_deletion_of_an_unrelated_key(self):
         for requests in (["SET other v EX 900"], ["SETNX other v"], ["HINCRBY other f 1", "EXPIRE other 900"],
                          ["SET other 0 NX EX 900", "INCR other"], ["SET other v NX EX 900", "SET own v NX EX 900"]):
             number = transact(self.redis, *requests, "INCR version")[-1]
             self.redis("DEL other")
             self.assertEqual(pay(self.redis, "version", number), "paid", requests)
 
-    def test_a_new_number_does_not_inherit_a_lock(self):
+    def test_a_new_counter_value_does_not_inherit_a_lock(self):
         self.redis("EVAL", TAKE_AND_COUNT, 0, "me")
         self.redis("DEL lock")
         self.assertEqual(pay(self.redis, "count", self.redis("INCR count")), "paid")
@@ -92,7 +92,7 @@ class OrdinaryCounters(BookCase):
 class Fences(BookCase):
     is_served = has_accounts = True
 
-    def test_a_number_ends_with_its_lock(self):
+    def test_a_counter_token_ends_with_its_lock(self):
         for database, name in (0, "job"), (3, LONGEST):
             self.redis("SELECT", database)
             check_release(self, self.redis, self.redis, name)
@@ -108,7 +108,7 @@ class Fences(BookCase):
             self.assertEqual(fields(self.redis(request))["replayed"], 1)
             self.redis("DEL lock")
 
-    def test_a_lock_is_known_only_if_its_name_fits(self):
+    def test_a_counter_is_tied_to_its_lock_only_if_the_names_fit(self):
         lock = "l" * 64
         for database, size, number, outcome in ((0, 64, 10**6, "lease_missing"), (0, 64, 10**7, "paid"),
                                                 (1, 58, 1, "lease_missing"), (1, 256, 1, "paid")):
@@ -120,7 +120,7 @@ class Fences(BookCase):
             self.redis("DEL", lock)
             self.assertEqual(pay(self.redis, key, number), outcome)
 
-    def test_redisson_gets_no_number_twice(self):
+    def test_redisson_gets_no_token_twice(self):
         lock = HashLock(self.redis, "job", is_fenced=True)
         _, old = lock.take()
         for setback in "DEL", "DECR", "DEL":
@@ -130,7 +130,7 @@ class Fences(BookCase):
             self.assertEqual([pay(self.redis, lock.counter, n) for n in (old, new)], ["lease_superseded", "paid"])
             old = new
 
-    def test_a_counter_as_release_0_3_stored_it(self):
+    def test_a_counter_stored_by_release_0_3_still_fences(self):
         lock = HashLock(self.redis, "job", is_fenced=True)
         self.redis("HINCRBY", "job", OWNER, 1)
         self.redis("MSET", lock.counter, 7, "count", 7)

@@ -42,7 +42,7 @@ class Following(GroupCase):
                 for host in self.hosts:
                     host.gateway.expect("book_attached", 2)
 
-    def test_a_follower_is_slow_to_name_a_dead_leader(self) -> None:
+    def test_a_follower_delays_redirects_to_a_dead_leader(self) -> None:
         leader = self.leader()
         follower = next(host for host in self.hosts if host is not leader)
         follower.daemon.pause()  # so that it hears nothing late
@@ -53,7 +53,7 @@ class Following(GroupCase):
         ask_once(follower, "CLUSTER SLOTS")
         self.assertTrue(not was_known or time.monotonic() - began > 0.6)
 
-    def test_a_leader_without_a_majority_tells_nothing(self) -> None:
+    def test_a_leader_without_a_majority_acknowledges_nothing(self) -> None:
         leader = self.leader()
         others = [host for host in self.hosts if host is not leader]
         payer, locker = leader.gateway.connect(), leader.gateway.connect()
@@ -73,7 +73,7 @@ class Following(GroupCase):
 
 
 class PaymentsOnce(GroupCase):
-    def test_what_was_answered_stays_and_the_rest_is_answered_when_sent_again(self) -> None:
+    def test_acknowledged_payments_survive_failover_and_the_rest_pay_once(self) -> None:
         leader, count = self.leader(), 2000
         requests = [encode(payment(n)) for n in range(count)]
         wire = leader.gateway.connect().send_bytes(b"".join(requests[:500]))
@@ -120,8 +120,8 @@ class ClusterClients(GroupCase):
             for number in re.findall(r"won (\d+)\n", client.said()):
                 self.assertEqual(self.ask_leader(f"MGET lock:{number}"), [name])
 
-    def test_they_go_on_after_the_leaders_host_has_died(self) -> None:
+    def test_clients_continue_after_the_leaders_host_has_died(self) -> None:
         self.contend_across(kills_gateway=True)
 
-    def test_they_leave_a_gateway_whose_daemon_has_died(self) -> None:
+    def test_clients_leave_a_gateway_whose_daemon_has_died(self) -> None:
         self.contend_across(kills_gateway=False)

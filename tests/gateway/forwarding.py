@@ -82,7 +82,7 @@ class PlainClients(ForwardingCase):
             self.assertEqual(one("EXEC"), None if disturbs else ["OK"])
         self.assertEqual(leader("GET door"), "again")
 
-    def test_a_follower_hides_a_failover_and_tells_a_stale_read(self):
+    def test_a_follower_hides_a_failover_and_marks_stale_reads(self):
         leader, (follower, other) = self.leader(), self.followers()
         redis, stale = follower.gateway.connect(), follower.gateway.connect()
         redis("SET door mine")

@@ -132,7 +132,7 @@ class Admission(RestoreCase):
 
 
 class Misfits(RestoreCase):
-    def test_an_heir_from_before_the_removal_is_not_admitted_silently(self) -> None:
+    def test_a_backup_that_lacks_inherited_history_is_not_admitted_silently(self) -> None:
         self.groups("apply --drain 2")
         backup = self.back_up(self.one)
         self.groups("remove 2")
@@ -159,7 +159,7 @@ class Misfits(RestoreCase):
                           "slots 0 to 999 have moved since the backup of group 1"])
         self.assert_mute(copy)
 
-    def test_lost_payments_are_named_and_one_that_stays_held_stops_no_other(self) -> None:
+    def test_lost_payments_are_reported_and_a_stuck_one_blocks_no_other(self) -> None:
         self.hold_back(self.one, self.two, payment("open", "7", ALICE, BOB))
         backup = self.back_up(self.one)
         self.start_gateway(self.two)

@@ -105,7 +105,7 @@ class Unjoined(ClusterCase):
         self.assertEqual(wire("CASBOOK.LEVEL durable TIMEOUT 50"), "OK")
         self.assert_refused(wire("SET {shop}job second NX"), "^CLUSTERDOWN not_joined.*could not read from etcd")
 
-    def test_a_book_in_use_is_served_until_it_founds_the_deployment_and_after(self) -> None:
+    def test_a_book_in_use_is_served_throughout_the_deployments_bootstrap(self) -> None:
         wire = self.start_gateway(self.one).connect()
         self.assertEqual(wire("SET job me NX"), "OK")
         adding = Process(self, CASBOOK, "groups", "add", "1", self.one.gateway.endpoint, "--etcd", self.etcd.url)

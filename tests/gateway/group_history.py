@@ -79,7 +79,7 @@ class Statements(HistoryCase):
         self.assertEqual(self.read_statement(f"FROM {self.times[-1]}"), self.LINES[-1:])
         self.start_gateway(self.two)
 
-    def test_a_host_does_not_pass_its_part_off_as_the_whole(self):
+    def test_a_host_reports_that_its_statement_is_partial(self):
         self.assertIn("came from group 2", self.one.run(f"statement b {ALICE}").stderr)
         self.assertIn("slot_moved", self.one.casbook(f"statement b {ALICE} --from 2020-01-01", 1))
         self.assertIn("slot_moved", self.two.casbook(f"statement b {ALICE}", 1))
@@ -92,7 +92,7 @@ class Statements(HistoryCase):
                 with self.assertRaisesRegex(casbook.Error, "slot_moved"):
                     next(pages)
 
-    def test_the_history_outlives_its_group_and_that_groups_heir(self):
+    def test_history_survives_the_removal_of_its_group_and_of_the_successor(self):
         self.groups("apply --drain 2")
         removal = self.rows("remove 2")[0]
         self.assertEqual((removal["heir"], removal["missing_records"]), (1, 0))

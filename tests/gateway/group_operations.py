@@ -80,7 +80,7 @@ class Losses(RestoreCase):
         self.one = self.restore(backup)
         return [requests[0], *later]
 
-    def test_a_reconciliation_books_each_lost_half_once(self):
+    def test_a_reconciliation_books_each_lost_booking_once(self):
         requests = self.lose_after_backup()
         line = f"reconcile 1 {self.one.gateway.endpoint}"
         listed, = self.rows(line + " --check")
@@ -134,7 +134,7 @@ class Losses(RestoreCase):
         self.assertEqual(self.rows("remove 2 --accept-differences")[0]["heir"], 1)
         self.assertIn("does not sum to zero", self.groups("audit --json", None))
 
-    def test_a_stranded_payment_is_ended_as_the_payees_history_has_it(self):
+    def test_a_stranded_payment_is_resolved_from_the_payees_history(self):
         self.lose_after_backup()
         self.admit(f"1 {self.one.gateway.endpoint} --accept-differences")
         self.assertEqual([self.rows(f"end {name}")[0]["outcome"] for name in ("open", "refused")], ["executed", "payee_missing"])

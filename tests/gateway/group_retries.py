@@ -158,7 +158,7 @@ class AfterMove(PartedCase):
 
 
 class AfterJoining(ClusterCase):
-    def test_the_gateway_gives_the_first_answer_to_what_a_group_would_refuse(self) -> None:
+    def test_the_gateway_replays_pre_join_requests_that_sharding_forbids(self) -> None:
         self.one.open_accounts()
         wire = self.start_gateway(self.one).connect()
         self.assertEqual(wire("SET job me NX EX 600"), "OK")

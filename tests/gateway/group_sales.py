@@ -223,7 +223,7 @@ class AfterMoves(SaleCase):
         self.pay(f"CASBOOK.REFUND rest EUR OF sale ACCOUNT {SHOP}")
         self.assertEqual(self.all_funds(), "100.00/0.00 0.00/0.00 0.00/0.00")
 
-    def test_the_records_name_both_parties_and_say_where_a_hold_and_a_balance_went(self):
+    def test_records_name_both_parties_and_report_moved_holds_and_balances(self):
         self.pay(f"CASBOOK.PAY sale EUR {SALE}")
         self.pay(f"CASBOOK.HOLD h EUR DEBIT {ALICE} 20 TTL forever")
         for host, account, others in (self.one, ALICE, [BOB, SHOP]), (self.two, BOB, [ALICE, SHOP]):
@@ -327,7 +327,7 @@ class SmallHost(Host):
 class DeadGroup(ClusterCase):
     host_class = SmallHost
 
-    def test_it_takes_only_its_share_of_the_holds_and_delays_no_other_payment(self):
+    def test_a_dead_group_uses_a_bounded_share_of_holds_and_delays_no_other(self):
         self.found()
         third = SmallHost(self).start()
         self.groups(f"add 3 {self.start_gateway(third).endpoint}")

@@ -139,7 +139,7 @@ class Routing(ClusterCase):
         self.assert_refused(self.ask(f"CASBOOK.HISTORY {ALICE} SINCE {far} GROUP 2"), "SINCE: expected")
         self.assertEqual(fields(self.ask(f"CASBOOK.PAYMENT p ACCOUNT {BANK}"))["outcome"], "executed")
 
-    def test_equal_ids_of_two_groups_stay_their_payers_when_they_meet(self) -> None:
+    def test_equal_ids_of_different_payers_stay_distinct_after_a_move(self) -> None:
         self.found()
         for request in (payment("p", payer=SHOP), payment("q", "70", SHOP), f"CASBOOK.HOLD h EUR DEBIT {SHOP} 9 TTL forever",
                         payment("q", "3", payee=BOB), f"CASBOOK.HOLD h EUR DEBIT {BANK} 1 TTL forever",
@@ -194,7 +194,7 @@ class Across(ClusterCase):
         for host, account, closing in ((self.one, ALICE, "300.00"), (self.two, BANK, "-300.00")):
             self.assertIn(closing, host.casbook(f"statement b {account}").splitlines()[-1])
 
-    def test_a_payment_of_several_postings_gets_its_first_answer_when_its_accounts_have_parted(self) -> None:
+    def test_a_split_payment_replays_after_its_accounts_have_moved_apart(self) -> None:
         self.found()
         self.groups("apply --drain 2")
         request = f"CASBOOK.PAY p EUR DEBIT {BANK} 2 CREDIT {ALICE} 1 CREDIT {BOB} 1 REFERENCE split"
@@ -204,7 +204,7 @@ class Across(ClusterCase):
         again = fields(self.ask(request))
         self.assertEqual((again["replayed"], again["time_ms"]), (1, first["time_ms"]))
 
-    def test_it_waits_for_the_payees_group_and_is_ended_by_the_payers_next_gateway(self) -> None:
+    def test_a_payment_waits_for_the_payees_group_and_survives_a_restart(self) -> None:
         self.found()
         self.hold_back(self.two, self.one, payment("p", "5"))
         wire = self.two.gateway.connect()
@@ -251,7 +251,7 @@ class Across(ClusterCase):
 
 
 class Placement(ClusterCase):
-    def test_payments_and_restarts_need_no_etcd_and_a_lost_one_is_filled_again(self) -> None:
+    def test_payments_and_restarts_need_no_etcd_and_a_lost_etcd_is_refilled(self) -> None:
         self.found()
         self.etcd.server.end(signal.SIGKILL)
         for host in self.hosts:
@@ -269,7 +269,7 @@ class Placement(ClusterCase):
         self.assertRegex(self.two.casbook("account list b"), f"{BANK} .* moved")
         self.assertEqual(fields(self.ask(payment("p")))["replayed"], 1)
 
-    def test_a_plan_changes_nothing_and_goes_by_traffic(self) -> None:
+    def test_a_plan_changes_nothing_and_balances_by_traffic(self) -> None:
         self.found()
         for n in range(50):
             fields(self.ask(payment(n, payer=(BANK, BOB)[n % 2], payee=SHOP)))
@@ -278,7 +278,7 @@ class Placement(ClusterCase):
         self.assertTrue(all(abs(row["planned_load_percent"] - 50) < 12 for row in self.rows("plan")))
         self.assertEqual(self.rows("show"), before)
 
-    def test_what_would_spoil_the_cluster_is_refused_by_name(self) -> None:
+    def test_invalid_layout_changes_are_refused_with_a_reason(self) -> None:
         first, second = (self.start_gateway(host).endpoint for host in self.hosts)
         self.assertIn("must be group 1", self.groups(f"add 2 {second}", 2))
         self.groups(f"add 1 {first}")
@@ -290,7 +290,7 @@ class Placement(ClusterCase):
             self.assertIn(reason, self.groups(line, 2))
         self.assertEqual(len(self.rows("show")), 1)
 
-    def test_a_move_that_cannot_end_says_why_and_goes_on_when_it_can(self) -> None:
+    def test_a_blocked_move_reports_why_and_resumes_when_unblocked(self) -> None:
         self.found()
         fields(self.ask(f"CASBOOK.HOLD h EUR DEBIT {BOB} 1 TTL forever"))
         token = self.two.ask_one(f"lease acquire b {{{BOB}}}job --ttl 1h")["token"]
@@ -304,7 +304,7 @@ class Placement(ClusterCase):
 
 @needs("openssl")
 class Guarded(ClusterCase):
-    def test_groups_log_in_over_tls_and_nobody_else_speaks_for_one(self) -> None:
+    def test_groups_authenticate_over_tls_and_cannot_be_impersonated(self) -> None:
         for name, more in (("ca", ""), ("host", f"-CA ca.pem -CAkey ca.key -addext subjectAltName=DNS:localhost,"
                                                 f"IP:{self.one.address},IP:{self.two.address}")):
             run(*f"openssl req -x509 -newkey ed25519 -nodes -subj /CN={name} -keyout {name}.key -out {name}.pem "
@@ -340,7 +340,7 @@ class Guarded(ClusterCase):
 @needs_node
 @needs_new_redis_py
 class ClusterClients(ClusterCase):
-    def test_they_route_themselves_while_slots_move(self) -> None:
+    def test_cluster_clients_follow_redirects_while_slots_move(self) -> None:
         self.found()
         first = self.one.gateway.endpoint
         clients = {"python": Process(self, sys.executable, HERE / "contender.py", first, env=WITH_CLIENTS),

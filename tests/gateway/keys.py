@@ -16,7 +16,7 @@ def count_leases(host):
 class LongKeys(BookCase):
     is_served = has_accounts = True
 
-    def test_every_size_is_a_lock_and_leaves_nothing_behind(self):
+    def test_keys_and_values_of_every_size_work_as_locks_and_leak_no_lease(self):
         for key in "", "k", "k" * 64, "k" * 65, "casbook~{1}x", LONG_KEY[:100], LONG_KEY:
             for size in 0, 1, 71, 72, 80, 81, 143, 144, 200, 256:
                 value = LONG_VALUE[:size]
@@ -30,7 +30,7 @@ class LongKeys(BookCase):
         self.redis("DEL", LONG_KEY)
         self.assertEqual(count_leases(self.host), 1)
 
-    def test_only_a_key_without_control_characters_is_a_lease_of_its_name(self):
+    def test_a_key_with_control_characters_is_stored_under_a_digest(self):
         for byte in 0, 0x1f, 0x20, 0x7e, 0x7f, 0x80, 0xff:
             for before, after in (0, 2), (0, 10), (7, 3), (10, 0):
                 key = "k" * before + chr(byte) + "k" * after

@@ -57,7 +57,7 @@ class Holders(BookCase):
         self.assertEqual(list_leases(self.host, "name"), [])
         self.assertEqual(list_leases(self.host, "name", options="--all"), [[f"{name}.{end}"] for end in "123n"])
 
-    def test_only_a_value_of_the_clients_form_names_a_process_or_loses_its_end(self):
+    def test_only_client_format_values_yield_a_process_and_lose_the_suffix(self):
         for value, expected in (("a pid 7", ["a", 7, "a pid 7"]), ("a pid 7" + SUFFIX, ["a", 7, "a pid 7"]),
                                 ("a pid 7 job #12", ["a", 7, "a pid 7 job #12"]),
                                 ("a pid 7 #0123456789abcdeg", ["a", 7, "a pid 7 #0123456789abcdeg"]),

@@ -34,7 +34,7 @@ class Levels(BookCase):
         self.host.start()
         self.gateway.expect("book_attached", 2)
 
-    def test_every_answer_waits_for_the_disk_also_at_a_stop(self) -> None:
+    def test_every_reply_waits_for_the_disk_even_during_shutdown(self) -> None:
         wires = self.begin_undurable_answers()
         self.gateway.send_signal(signal.SIGTERM)
         self.assert_closed(self.redis)
@@ -43,14 +43,14 @@ class Levels(BookCase):
             self.assertNotIn("retry=now", str(wire.read()))
         self.assertEqual(self.gateway.wait(60), 0)
 
-    def test_what_a_recovery_undoes_was_never_told(self) -> None:
+    def test_commits_that_a_recovery_undoes_were_never_acknowledged(self) -> None:
         wires = self.begin_undurable_answers()
         self.lose_memory()
         for wire in wires:
             self.assert_refused(wire.read(), "^CASBOOK (outcome_unknown|wait_timeout) retry=now")
         self.assert_refused(self.redis("CASBOOK.WAIT", self.position), "^CASBOOK undone")
 
-    def test_a_lock_that_was_told_free_stays_free(self) -> None:
+    def test_a_lock_reported_as_expired_stays_free_after_recovery(self) -> None:
         self.redis("SET k v PX 1500")
         self.redis("SET l v PX 1500")
         time.sleep(1.51)
@@ -100,7 +100,7 @@ class Moving(BookCase):
         self.redis(payment("last") + guard)
         self.assertEqual(self.available("alice"), f"{count + 1}.00")
 
-    def test_in_another_book_names_are_looked_up_anew(self) -> None:
+    def test_names_are_resolved_again_after_the_book_is_recreated(self) -> None:
         self.redis(payment("p"))
         self.host.casbook("destroy b")
         self.gateway.expect("book_left")

@@ -10,7 +10,7 @@ from scene import until
 
 
 class Limits(BookCase):
-    def test_a_request_is_refused_as_soon_as_it_announces_too_much(self) -> None:
+    def test_an_oversized_request_is_refused_before_it_is_read_in_full(self) -> None:
         gateway = self.another_gateway("--max-request", "1KiB", "--max-arguments", 8)
         for start, limit in ((b"*1\r\n$2000\r\n", "1024 bytes"), (b"x" * 50000, "1024 bytes"), (b"*9\r\n", "8 arg")):
             wire = gateway.connect().send_bytes(start)
@@ -28,7 +28,7 @@ class Limits(BookCase):
         self.assert_refused([self.redis("ECHO", "x" * 60000) for _ in range(18)][-1], "at most 1MiB")
         self.assert_refused(self.redis("EXEC"), "^EXECABORT")
 
-    def test_one_client_too_many_is_told_so(self) -> None:
+    def test_a_client_beyond_max_clients_gets_an_error(self) -> None:
         gateway = self.another_gateway("--max-clients", 2)
         first, second = gateway.connect(), gateway.connect()
         self.assertEqual((first("PING"), second("PING")), ("PONG", "PONG"))

@@ -53,7 +53,7 @@ class Locks(BookCase):
         self.assertGreater(int(self.redis("CASBOOK.TOKEN k")), int(token))
         self.assertIsNone(self.redis("CASBOOK.TOKEN k mine"))
 
-    def test_what_does_not_fit_is_refused_whole(self) -> None:
+    def test_a_command_that_exceeds_a_limit_changes_nothing(self) -> None:
         self.assertEqual(self.redis("SET", "k" * 64, "v" * 80), "OK")
         self.assert_refused(self.redis("MSET", "a", "v", "k" * 257, "v"), "at most 256 bytes")
         self.assert_refused(self.redis("MSET", "a", "v", "b", "v" * 257), "at most 256 bytes")
@@ -72,7 +72,7 @@ class Locks(BookCase):
             for request in (f"SET {key} v", f"DEL {key}", f"EXPIRE {key} 1"):
                 self.assert_refused(self.redis(request), "lease_held")
 
-    def test_a_lock_that_is_being_revoked_is_not_said_to_be_extended(self) -> None:
+    def test_a_lock_that_is_being_revoked_cannot_be_extended(self) -> None:
         self.redis("SET k v")
         revoker = Process(self, CASBOOK, *"lease revoke b k --grace 10m --dir".split(), self.host.shm)
         until(lambda: self.redis("TTL k") > 0)

@@ -53,7 +53,7 @@ class OneHost(Case):
         self.host.configure_table("journal", archive=True)
         sell(self.host.start())
 
-    def test_they_outlast_a_reboot_growth_a_resize_and_a_restore(self):
+    def test_zero_amounts_and_long_ids_survive_reboot_resize_and_restore(self):
         host = self.host
         expect_sold(self, host.reboot())
         with Book.attach("b", host.shm) as book:
@@ -71,7 +71,7 @@ class OneHost(Case):
         host.run(f"restore {self.folder}/backup --dir {host.journal}")
         expect_sold(self, host.start())
 
-    def test_the_feed_shows_them(self):
+    def test_the_feed_shows_zero_amounts_and_long_ids(self):
         rows = self.host.ask("feed b --to - --once")
         self.assertEqual([(line["account"], line["amount"]) for row in rows for line in row.get("postings", [])],
                          [(CUSTOMER, "-1.50"), (MERCHANT, "1.50"), (FEES, "0.00")])
@@ -101,7 +101,7 @@ class OneHost(Case):
 
 
 class InCluster(ForwardingCase):
-    def test_they_are_forwarded_and_replicated(self):
+    def test_zero_amounts_and_long_ids_are_forwarded_and_replicated(self):
         until(lambda: all(host.run("health b", None).returncode == 0 for host in self.hosts))
         sell(self.followers()[0])
         for host in self.hosts:
@@ -109,7 +109,7 @@ class InCluster(ForwardingCase):
 
 
 class InGroups(SaleCase):
-    def test_they_cross_groups_and_move_with_their_slot(self):
+    def test_zero_amounts_and_long_ids_cross_groups_and_move_with_a_slot(self):
         sell(self.one)
         self.pay(payment("there", "2", CUSTOMER, BOB))
         self.pay(payment("back", "1", BOB, FEES))
@@ -134,7 +134,7 @@ class InGroups(SaleCase):
 
 
 class DuringUpgrade(ClusterCase):
-    def test_a_group_of_release_03_gets_none_of_them(self):
+    def test_a_group_of_release_03_gets_no_zero_amounts_or_long_ids(self):
         if not os.environ.get("CASBOOK_RELEASE_03"):
             self.skipTest("scripts/test-upgrade builds the earlier releases")
         for host in self.one, self.two:

@@ -41,7 +41,7 @@ class Line(BookCase):
             self.assert_refused(self.redis(f"{payment(holder)} GUARD k {stale}"), "lease_superseded")
             self.assertEqual(fields(waiter(f"{payment(holder)} GUARD k {token}"))["replayed"], 0)
 
-    def test_the_owner_enters_again_past_the_line_and_keeps_its_token(self):
+    def test_the_owner_reenters_ahead_of_waiters_and_keeps_its_token(self):
         token = self.redis("CASBOOK.LOCK k me TTL 900000")
         waiter = join_line(self.gateway, f"k other {FOREVER}")
         self.assertEqual([self.redis(f"CASBOOK.LOCK k me TTL {ttl}") for ttl in (9000000, 1)], [token, token])
@@ -97,7 +97,7 @@ class Line(BookCase):
 class Shares(BookCase):
     has_accounts = True
 
-    def test_permits_admit_so_many_owners(self):
+    def test_permits_limit_the_number_of_owners(self):
         key = "permits/" + "k" * 100
         tokens = [self.redis(f"CASBOOK.LOCK {key} {owner} TTL forever PERMITS 2") for owner in "abca"]
         self.assertEqual((len(set(tokens[:2])), tokens[2:]), (2, [None, tokens[0]]))
@@ -168,7 +168,7 @@ class Entries(BookCase):
 
 
 class Listing(BookCase):
-    def test_it_shows_whole_keys_of_the_database_in_pages(self):
+    def test_locks_of_the_database_are_listed_in_pages_with_full_keys(self):
         long_key, long_owner = "b" + "\xff" * 255, "o" * 256
         token = [self.redis("CASBOOK.LOCK", long_key, long_owner, "TTL", "forever") for _ in range(2)][0]
         self.redis("SET c v EX 9000")

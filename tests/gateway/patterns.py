@@ -53,7 +53,7 @@ class AsRedis(BookCase):
 
 
 class Patterns(BookCase):
-    def test_a_confined_registry_is_woken_and_hears_no_other_channel(self):
+    def test_a_restricted_subscriber_receives_only_its_permitted_channels(self):
         users = self.folder / "users"
         users.write_text(f"default nopass lease\njob {hashed('pw')} lease:jobs lease:?\n")
         gateway = self.another_gateway("--users", users)
@@ -69,7 +69,7 @@ class Patterns(BookCase):
         waiter.close()
         until(lambda: holder("PUBLISH jobs-channel:jobs:1 m") == 0)
 
-    def test_the_most_and_hardest_patterns_are_matched(self):
+    def test_matching_works_at_the_limits_of_pattern_count_and_length(self):
         listener = self.gateway.connect()
         self.assert_refused(listener("PSUBSCRIBE", "*" * 513), "at most 512 bytes")
         listener("SUBSCRIBE c")

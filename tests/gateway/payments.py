@@ -9,7 +9,7 @@ from scene import until
 class Payments(BookCase):
     is_served = has_accounts = True
 
-    def test_an_id_pays_once_by_any_way(self) -> None:
+    def test_an_id_pays_once_through_the_gateway_and_the_command(self) -> None:
         first = fields(self.redis(payment("p", "12.5")))
         self.assertEqual((first["replayed"], first["level"]), (0, "durable"))
         self.assertEqual(fields(self.redis(payment("p", "12.50"))), {**first, "replayed": 1})
@@ -87,7 +87,7 @@ class Payments(BookCase):
         self.assertEqual([fields(line)["kind"] for line in self.redis("CASBOOK.HISTORY alice COUNT 6")],
                          ["payment", "hold", "hold", "capture", "hold_void", "refund"])
 
-    def test_what_the_ring_has_lost_is_read_from_the_journal(self) -> None:
+    def test_records_evicted_from_the_ring_are_read_from_the_journal(self) -> None:
         first, *_ = [fields(self.redis(payment(n)))["position"] for n in (1, 2, 3)]
         page = [fields(line) for line in self.redis(f"CASBOOK.HISTORY alice SINCE {first}")]
         self.assertEqual([(line["id"], line["change"], line["available"]) for line in page],

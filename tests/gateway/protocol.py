@@ -29,7 +29,7 @@ class Protocol(BookCase):
         for name in ("hset", "ssubscribe", "incrby", "flushall", "wait"):
             self.assert_refused(self.redis(name, "a", "b"), f"^ERR unknown command '{name}'")
 
-    def test_a_long_pipeline_is_answered_in_order_after_half_a_close(self) -> None:
+    def test_a_long_pipeline_is_answered_in_order_after_a_half_close(self) -> None:
         self.redis.send_bytes(b"".join(encode("ECHO", n) for n in range(30000)) + b'set k "a b"\r\n\r\nget k\n')
         self.redis.socket.shutdown(socket.SHUT_WR)
         self.assertEqual([self.redis.read() for _ in range(30002)], [*map(str, range(30000)), "OK", "a b"])
@@ -43,7 +43,7 @@ class Protocol(BookCase):
             self.assert_closed(wire)
         self.assertIsNone(self.redis("GET k"))
 
-    def test_any_words_get_exactly_one_answer(self) -> None:
+    def test_random_commands_get_exactly_one_reply_each(self) -> None:
         self.host.open_accounts()
         left_out = "quit", "auth", "multi", "casbook.level", "select", "blpop"
         names = [row[0] for row in self.redis("COMMAND") if row[0] not in left_out and "subscribe" not in row[0]]
@@ -57,7 +57,7 @@ class Protocol(BookCase):
 
 
 class Starting(BookCase):
-    def test_the_socket_has_the_rights_of_the_book_and_outlives_no_gateway(self) -> None:
+    def test_the_socket_has_the_books_permissions_and_is_removed_on_exit(self) -> None:
         path = self.host.shm / "casbook-gateway.b.sock"
         self.assertEqual(path.stat().st_mode & 0o777, 0o600)
         self.assertEqual(self.redis("SET k v"), "OK")

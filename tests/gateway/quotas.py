@@ -95,7 +95,7 @@ class Quotas(BookCase):
         self.assertIsNone(self.log_in("jobs")("CASBOOK.LOCK k me TTL 1000 WAIT 300"))
         self.assertEqual(self.log_in("free").info("casbook_delayed_requests"), 0)
 
-    def test_a_user_has_a_number_of_connections(self) -> None:
+    def test_a_users_connections_are_limited(self) -> None:
         self.limit("default nopass lease connections=1\ntill nopass lease connections=2")
         implicit = self.limited.connect()
         self.assertEqual(implicit("PING"), "PONG")

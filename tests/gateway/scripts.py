@@ -70,7 +70,7 @@ class Scripts(BookCase):
             self.assertEqual(self.evaluate("return redis.call('exists', 'k')"), 0)
         self.assert_refused(self.evaluate("\x1bLua"), "source text")
 
-    def test_scripts_of_two_gateways_lose_no_write_and_see_one_moment(self) -> None:
+    def test_scripts_on_two_gateways_lose_no_write_and_read_consistently(self) -> None:
         source = """local a, b = redis.call('get', 'a'), redis.call('get', 'b')
                     assert(a == b)
                     redis.call('mset', 'a', a + 1, 'b', b + 1)

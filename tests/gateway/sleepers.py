@@ -35,7 +35,7 @@ class Sleepers(BookCase):
             self.assertRegex(lockers[n].read(), r"^\d+$")
             self.assertEqual(poppers[n].read(), [f"list{n}", "x"])
 
-    def test_a_subscriber_sleeps_through_the_ring_and_a_restart(self):
+    def test_an_idle_subscriber_survives_a_ring_wrap_and_a_restart(self):
         self.host.casbook("account open b carol --ledger EUR")
         wire = self.gateway.connect().send("CASBOOK.FOLLOW 0 ACCOUNT carol WAIT forever")
         for part in range(30):

@@ -33,7 +33,7 @@ def pay_many(redis, ids):
 class OneHost(BookCase):
     is_served = has_accounts = True
 
-    def test_it_delivers_what_was_executed_in_whole_lists(self):
+    def test_follow_delivers_executed_payments_and_never_splits_a_list(self):
         self.redis(payment("paid"))
         self.redis(payment("refused", "9", "alice", "bank"))
         with Book.attach("b", self.host.shm) as book:
@@ -62,7 +62,7 @@ class OneHost(BookCase):
         self.assertEqual([(each["amount"], each["available"], each["held"]) for each in funds],
                          [("7.00", "7.00", "0.00"), ("0.00", "2.00", "5.00"), ("0.00", "7.00", "0.00")])
 
-    def test_it_waits_for_a_payment_that_is_durable_and_readable(self):
+    def test_follow_waits_for_a_payment_that_is_durable_and_readable(self):
         users = self.folder / "users"
         users.write_text(f"till {hashed('pw')} read:EUR:shop\n")
         till = self.another_gateway("--users", users).connect()

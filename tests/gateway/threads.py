@@ -176,7 +176,7 @@ class TooFewSessions(Case):
 class Cluster(ForwardingCase):
     host_class = ThreadedForwardingHost
 
-    def test_what_was_answered_survives_the_leader_and_is_confirmed_again_on_any_host(self):
+    def test_acknowledged_payments_survive_the_leader_and_replay_on_any_host(self):
         def payments(number):
             return [payment(f"{number}-{n}") for n in range(150)]
 

@@ -140,7 +140,7 @@ class Imitated(BookCase):
         self.redis("SELECT 1")
         check_renewal_of_many(self, self.redis)
 
-    def test_no_other_script_is_split(self):
+    def test_only_a_renewal_script_may_exceed_sixteen_keys(self):
         names = [f"job-{n}" for n in range(20)]
         for name in names:
             HashLock(self.redis, name).take()
@@ -182,7 +182,7 @@ class Imitated(BookCase):
             for _ in range(8000):
                 listener.read()
 
-    def test_the_rest_is_refused_by_name(self):
+    def test_unsupported_commands_and_forms_are_refused_with_a_reason(self):
         self.redis("HINCRBY h f 1")
         self.redis("LPUSH l e")
         for request, error in (("HINCRBY h g 1", "one field"), ("LPUSH l e", "one element"),

@@ -87,13 +87,13 @@ class Templates(FileScene):
 
 
 class LastFields(FileScene):
-    def test_a_total_does_not_vouch_for_an_account_that_looks_shortened(self):
+    def test_a_matching_total_does_not_excuse_a_truncated_account(self):
         self.open("acct-1", "acct-13")
         content = "Amount,Payee\n10.00,acct-13\n5.00,"
         self.expect_refused(content + "acct-1", "may be truncated", *PAYOUT, "--expect-total", "15")
         self.assertEqual(self.apply(content + "bob", *PAYOUT, "--expect-total", "15").counts(), (2, 0))
 
-    def test_a_state_may_be_a_truncated_refusal(self):
+    def test_a_truncated_status_in_the_last_field_refuses_the_file(self):
         content = "Payee,Amount,State\nalice,1,Completed\nbob,2,"
         self.expect_refused(content + "Decl", "may be truncated", *PAYOUT)
         self.assertEqual(self.apply(content + "Completed", *PAYOUT).counts(), (2, 0))
@@ -144,7 +144,7 @@ class Batches(FileScene):
             self.assertEqual(self.received(), {payee: amount for payee, amount in owed.items() if amount}, edited)
         self.assertLessEqual({1, 2}, codes)
 
-    def test_an_unpayable_or_later_twin_does_not_swap_with_a_paid_row(self):
+    def test_a_failed_or_future_duplicate_is_not_confused_with_a_paid_row(self):
         heading = "Payee,Amount,Status,Due date"
         rows = ["alice,1,Failed,2020-01-01", "alice,1,Approved,2999-01-01", "alice,1,Approved,2020-01-01"]
         self.assertEqual(self.apply(payouts(*rows, heading=heading), *PAYOUT).counts(), (1, 0))

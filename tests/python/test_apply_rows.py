@@ -207,7 +207,7 @@ class Days(FileScene):
         applied = self.apply(self.rows("Due date", "03/04/2020", "1 May 2020", "", "ASAP", "03/04/2099", "1 May 2099"))
         self.assertEqual(applied.counts("executed reasons"), (4, {"bad_argument": 1, "payment_from_future": 1}))
 
-    def test_a_time_delays_nothing_but_is_pointed_out(self):
+    def test_a_future_time_column_only_causes_a_warning(self):
         applied = self.apply(self.rows("time", "2099-01-01"))
         self.assertEqual(applied.counts(), (1, 0))
         self.assertIn("is on a later day", applied.errors)
@@ -222,7 +222,7 @@ class Days(FileScene):
         chosen = self.apply(self.rows("Payment status", "Frei", "Approved", ""), "--pay-status", "frei")
         self.assertEqual(chosen.counts("executed rejected"), (1, 2))
 
-    def test_a_state_may_be_a_place(self):
+    def test_a_state_column_may_hold_places_or_statuses(self):
         self.assertEqual(self.apply(self.rows("State", "Texas", "DECLINED")).counts("executed rejected"), (1, 1))
 
 

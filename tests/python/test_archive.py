@@ -118,7 +118,7 @@ class Archive(Scene):
             flip_bit_at(checkpoint, 100)
         self.assertEqual(self.list_history(), [name_id(n) for n in range(3)])
 
-    def test_a_damaged_merge_keeps_its_inputs_and_is_mended_from_a_backup(self):
+    def test_a_damaged_merge_keeps_its_inputs_and_is_repaired_from_a_backup(self):
         self.archive_sales(1)
         first = self.list_files()[0]
         content = first.read_bytes()
@@ -178,7 +178,7 @@ class Archive(Scene):
         self.host.run("statement till alice", 3)
         self.host.await_trouble("archive_damaged")
 
-    def test_the_scrub_reads_cold_files_and_mends_the_note_of_a_resize(self):
+    def test_the_scrub_reads_cold_files_and_repairs_a_resize_file(self):
         cold = self.make_folder("/var/tmp")
         self.archive_sales(5)
         oldest = self.list_files()[0]

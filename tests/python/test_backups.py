@@ -143,7 +143,7 @@ class Backups(Scene):
         refusal = host.run(f"restore {host.journal} --dir {self.folder}/new {moments[0][0]}", 2)
         self.assertIn("before the resize", refusal.stderr)
 
-    def test_a_journal_without_an_archive_keeps_its_reach_and_its_tail(self) -> None:
+    def test_a_journal_without_an_archive_restores_to_times_across_resizes(self) -> None:
         host = self.serve(archive=False)
         host.run("resize till --accounts 2500 --drop-history")
         for _ in range(2):

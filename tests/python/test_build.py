@@ -109,7 +109,7 @@ class UnprobedSources(Case):
         return run(need("g++"), "-std=c++20", "-O2", "-DCASBOOK_UNPROBED=1", f"-I{ROOT}/engine/core", f"-I{ROOT}/include",
                    source, "-o", self.folder / "program", code=code).stderr
 
-    def test_one_may_include_the_probes_but_not_reach_them(self):
+    def test_an_unprobed_source_may_include_probes_but_not_call_them(self):
         self.build("pairs->lo.initialise(1)", 0)
         for statement in ("pairs->lo.load_relaxed()", "pairs->cas16_acq_rel({}, {})", "full_fence()", "spin_pause()",
                           "store_words_relaxed(&pairs->lo, words, 4)", "fault_point(FaultPoint::count)",

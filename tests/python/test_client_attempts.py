@@ -31,7 +31,7 @@ class ResentByName(ClientScene):
         self.stalled.close()
         self.relay.drain()
 
-    def test_a_late_attempt_pays_if_nobody_was_told_otherwise(self):
+    def test_a_late_attempt_pays_if_its_id_was_never_declined(self):
         self.leave_unresolved(top_up(1), self.relay.requests_pass)
         self.deliver_late()
         self.assertTrue(self.client.pay(top_up(1)).replayed)
@@ -56,7 +56,7 @@ class ResentByName(ClientScene):
         self.deliver_late()
         self.assertEqual([self.available("carol"), self.available("bob")], [0, 0])
 
-    def test_a_declined_id_stays_so_after_a_resize_and_a_reboot(self):
+    def test_a_declined_id_stays_declined_after_a_resize_and_a_reboot(self):
         self.leave_unresolved(top_up(1, to="carol"), self.relay.requests_pass)
         self.assertRaises(Declined, self.client.pay, top_up(1, to="carol"))
         self.host.run("resize till --payments 100000")

@@ -88,7 +88,7 @@ class Mocks(unittest.TestCase):
             client.pay.assert_awaited_once_with(top_up(mock.ANY, mock.ANY))
             self.assertRaises(AssertionError, client.pay.assert_awaited_with, top_up(1, 101))
 
-    def test_the_mark_survives_the_unwrapping_of_later_pythons(self):
+    def test_an_unwrapped_async_method_is_still_a_coroutine_function(self):
         self.assertTrue(asyncio.iscoroutinefunction(inspect.unwrap(AsyncClient.pay)))
 
     def test_a_mock_of_the_blocking_client_is_not_awaited(self):

@@ -63,7 +63,7 @@ class Config(Scene):
         host.run("upgrade older")
         host.run("config set older app.x=1")
 
-    def test_all_hosts_have_the_same_over_a_resize_and_a_failover(self) -> None:
+    def test_all_hosts_have_the_same_settings_after_a_resize_and_a_failover(self) -> None:
         group = self.served_group()
         group.run("config set till rate.fee=1")
         group.run("resize till --ledgers 5")

@@ -18,7 +18,7 @@ class Divergence(Scene):
         host.run("destroy till")
         host.start()
 
-    def test_a_flip_that_no_payment_met_is_not_backed_up_and_loses_nothing(self) -> None:
+    def test_an_unused_flipped_balance_is_not_backed_up_and_loses_nothing(self) -> None:
         for earlier in ("nothing", "checkpoint", "restart"):
             host = self.served_host()
             host.run(LARGE_PAYMENT)
@@ -37,7 +37,7 @@ class Divergence(Scene):
             self.rebuild(host)
             self.assertEqual(self.balance(host), "76543219.87")
 
-    def test_a_single_host_gives_up_the_payments_from_the_flip_on(self) -> None:
+    def test_a_single_host_is_restored_to_before_the_divergence(self) -> None:
         host = self.served_host()
         host.run(LARGE_PAYMENT)
         host.run("checkpoint till")
@@ -70,7 +70,7 @@ class Divergence(Scene):
         flip_bit(host, "account show till carol")
         self.refused(host, "resize till --accounts 5000")
 
-    def test_no_host_of_a_cluster_rebuilds_or_recovers_over_the_record(self) -> None:
+    def test_no_host_rebuilds_or_recovers_past_a_divergent_record(self) -> None:
         group = self.served_group()
         group.run(LARGE_PAYMENT)
         leader = pay_from_flipped_balance(group)

@@ -116,7 +116,7 @@ class ToPostgres(Scene):
             self.assertEqual(self.sql(f"SELECT DISTINCT mine, postings FROM {table}"), ["7 8"], table)
         self.assertEqual(self.sql("SELECT state FROM holds"), ["voided"])
 
-    def test_each_payment_is_there_once_whichever_of_the_three_is_killed(self) -> None:
+    def test_each_payment_arrives_once_if_feed_daemon_or_postgres_is_killed(self) -> None:
         def start_feed() -> Process:
             feed = host.spawn(self.feed)  # it would end if it did not find the book at first
             until(lambda: feed.said() or "casbook.till" in Path(f"/proc/{feed.pid}/maps").read_text())
@@ -162,7 +162,7 @@ class ToPostgres(Scene):
         pay_cents(restored.start(), range(50))
         self.assertIn("after a restore", restored.run(self.feed + " --once", 1).stderr)
 
-    def test_what_the_journal_has_lost_is_a_gap_and_a_snapshot(self) -> None:
+    def test_records_lost_from_the_journal_yield_a_gap_and_a_snapshot(self) -> None:
         host = self.served_host()
         book = Book.attach("till", host.shm)
         for id in "stays" * 25, "ends in the gap", "ends later":  # a long ID takes cells that are not holds
@@ -237,7 +237,7 @@ class ToRedis(Scene):
 
 
 class ToLines(Scene):
-    def test_only_what_is_durable_is_sent_and_it_goes_on_behind_a_commit_line(self) -> None:
+    def test_only_durable_records_are_sent_and_resume_after_a_commit_line(self) -> None:
         def paid(lines: list[Any]) -> list[str]:
             return [line["id"] for line in lines if line["type"] == "payment"]
 
@@ -260,7 +260,7 @@ class ToLines(Scene):
         self.assertEqual(paid(lines), ["next", "resized"])
         self.assertNotIn("gap:", feed.said())
 
-    def test_in_a_group_a_gap_behind_a_position_has_to_be_asked_for(self) -> None:
+    def test_in_a_cluster_a_gap_after_the_cursor_needs_accept_gaps(self) -> None:
         alone = self.served_host()
         alone.run(payment("sent"))
         feed = f"feed till --to - --after {alone.ask('feed till --to - --once')[-1]['position']}"

@@ -63,7 +63,7 @@ class ByName(Scene):
             self.assertIn(words, refused.stderr)
             self.assertIsNone(self.ask("stop wrong.toml")["daemon"])
 
-    def test_stop_signals_no_stranger_and_no_daemon_of_another_user(self):
+    def test_stop_signals_no_unrelated_process_or_other_users_daemon(self):
         daemon = self.ask("serve shop --background")["pid"]
         stranger = int(self.type("sleep 600 </dev/null >/dev/null 2>&1 & echo $!").stdout)
         self.type(f"printf {stranger} >shop.journal/lock")  # as a daemon in another container would

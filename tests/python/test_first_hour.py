@@ -108,7 +108,7 @@ class FirstHour(Scene):
         self.assertEqual(machine.type("stat -c %U:%a /srv/disk/keys/key /srv/own.key").stdout.split(),
                          ["casbook:600", "ann:600"])
 
-    def test_root_founds_rekeys_restores_and_recovers_a_cluster(self):
+    def test_root_bootstraps_rekeys_restores_and_recovers_a_cluster(self):
         def find_leader():
             def leads(machine):
                 return '"leads":true' in machine.type("casbook cluster status shop --json", code=None).stdout

@@ -245,7 +245,7 @@ class Leases(AnyHostScene):
     def holders(self):
         return {lease["name"]: lease for lease in self.hosts.leader().ask("lease list till")}
 
-    def test_waiters_of_all_hosts_stand_in_one_line(self):
+    def test_waiters_of_all_hosts_share_one_queue(self):
         leader, (first, second) = self.hosts.leader(), self.followers()
         jobs = [self.hold(first, "batch")]
         jobs[0].await_words("running")
@@ -339,7 +339,7 @@ class PreferredLeader(AnyHostScene):
         until(preferred.start().leads)
         self.assertGreater(time.monotonic() - began, 5)
 
-    def test_a_quarantined_node_does_not_get_it(self):
+    def test_a_quarantined_preferred_node_does_not_become_leader(self):
         preferred = self.hosts[2]
         self.transfer_lead(self.hosts[0])
         preferred.run("quarantine till on")

@@ -51,7 +51,7 @@ def read_task_groups():
 
 
 class Help(Scene):
-    def test_a_command_that_is_declared_alone_has_the_same_help(self):
+    def test_the_help_option_and_the_help_command_print_the_same(self):
         for words in list_commands():
             self.assertEqual(read_help(*words), run(BUILD / "casbook", "help", *words).stdout, words)
 

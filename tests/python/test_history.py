@@ -214,7 +214,7 @@ class History(Scene):
         answers = wire("CASBOOK.REFUND back EUR OF sale0"), host.run("refund till sale0 --id back", None).stderr
         self.assertEqual(["wait_timeout" in answer for answer in answers], [True, True], answers)
 
-    def test_the_socket_returns_has_the_permissions_of_the_book_and_survives_bad_requests(self):
+    def test_the_socket_is_recreated_with_book_permissions_and_survives_junk(self):
         host = self.serve()
         book = self.attach(host)
         pay_sales(book, 0, 1)

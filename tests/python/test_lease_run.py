@@ -46,7 +46,7 @@ class LeaseRun(Scene):
         os.close(reading)
         return runner, self.await_pid(f"work{n}")
 
-    def test_when_the_lease_is_revoked(self):
+    def test_job_processes_end_when_the_lease_is_revoked(self):
         for name, escape in ESCAPES.items():
             with self.subTest(name):
                 runner, work = self.start(escape)
@@ -54,7 +54,7 @@ class LeaseRun(Scene):
                 self.assertEqual(runner.wait(PATIENCE), 124)
                 self.assertFalse(lives(work))
 
-    def test_when_the_command_has_ended(self):
+    def test_job_processes_end_when_the_command_has_ended(self):
         for name, escape in ESCAPES.items():
             with self.subTest(name):
                 runner, work = self.start(escape)
@@ -62,21 +62,21 @@ class LeaseRun(Scene):
                 self.assertEqual(runner.wait(PATIENCE), 1)
                 self.assertFalse(lives(work))
 
-    def test_when_the_runners_group_is_killed(self):
+    def test_job_processes_end_when_the_runners_process_group_is_killed(self):
         for name, escape in ESCAPES.items():
             with self.subTest(name):
                 runner, work = self.start(escape)
                 runner.end()
                 until(lambda: not lives(work))
 
-    def test_when_the_guard_is_killed_and_spares_what_the_runner_inherited(self):
+    def test_killing_the_guard_ends_the_job_but_spares_inherited_children(self):
         runner, work = self.start(ESCAPES["setsid and an orphan"], before="sleep 500 & echo $! >bystander;")
         bystander = self.await_pid("bystander")
         os.kill(self.await_pid("guard1"), signal.SIGKILL)
         self.assertEqual(runner.wait(PATIENCE), 128 + signal.SIGKILL)
         self.assertEqual((lives(work), lives(bystander)), (False, True))
 
-    def test_and_asks_them_first(self):
+    def test_job_processes_get_sigterm_first(self):
         self.start(ESCAPES["setsid and an orphan"], on_term="'echo >asked'")
         self.host.spawn("lease revoke till job1 --grace 1h")
         until((self.folder / "asked").exists)

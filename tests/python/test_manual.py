@@ -112,7 +112,7 @@ class Installed(Scene):
 
 
 class Form(Scene):
-    def test_output_is_compared_but_for_its_gaps(self):
+    def test_output_comparison_treats_ellipses_as_wildcards(self):
         self.assertTrue(is_shown_by("id   a\nlevel durable\nposition 7\n", "id a\n...\nposition ...\n"))
         self.assertFalse(is_shown_by("available 25.01\n", "available 25.00\n"))
         self.assertFalse(is_shown_by("paid\npaid\n", "paid\n"))

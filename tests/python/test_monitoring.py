@@ -29,7 +29,7 @@ class Monitoring(Scene):
         count = len(RULES) + ALERTS.read_text().count("- record: ")
         self.assertIn(f"{count} rules found", run(need("promtool"), "check", "config", config).stdout)
 
-    def test_a_sound_group_raises_no_alert_and_fills_the_dashboard(self) -> None:
+    def test_a_healthy_cluster_raises_no_alert_and_fills_the_dashboard(self) -> None:
         group = self.served_group()
         for host in group:
             until(lambda host=host: host.run(f"backup till {host.folder}/backup", None).returncode == 0)

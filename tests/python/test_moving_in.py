@@ -21,7 +21,7 @@ INSERT INTO public.transfers VALUES ('t1', 'gone', 'alice', 30, 'EUR', '2025-11-
 
 
 class Page(Scene):
-    def test_the_page_is_typed_as_it_is(self):
+    def test_the_commands_of_the_page_run_as_printed(self):
         need("psql")
         database, host = Postgres(self), SmallHost(self, book="firm").start()
         database.sql(TABLES)

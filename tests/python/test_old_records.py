@@ -41,7 +41,7 @@ class DueHolds(Scene):
         self.assertTrue(is_due(host))
         self.assertEqual(host.ask("hold capture till short --id c --credit bob", 1)[0]["outcome"], "hold_ended")
 
-    def test_after_the_book_is_rebuilt_under_a_clock_that_went_back(self):
+    def test_a_due_hold_stays_due_after_a_rebuild_with_the_clock_set_back(self):
         host = self.served_host()
         self.place_holds(host)
         until(lambda: is_due(host))
@@ -49,7 +49,7 @@ class DueHolds(Scene):
         self.assert_stays_due(host)
         host.run("hold capture till long --id d --credit bob")
 
-    def test_after_downtime(self):
+    def test_a_hold_becomes_due_during_downtime(self):
         host = self.served_host()
         self.place_holds(host)
         host.daemon.end(signal.SIGKILL)
@@ -57,7 +57,7 @@ class DueHolds(Scene):
         rebuild(host)
         self.assert_stays_due(host)
 
-    def test_after_an_earlier_backup_is_restored(self):
+    def test_a_due_hold_stays_due_after_an_earlier_backup_is_restored(self):
         host, copy = self.served_host(), Host(self)
         self.place_holds(host)
         backup = self.make_folder("/var/tmp") / "backup"
@@ -66,7 +66,7 @@ class DueHolds(Scene):
         copy.run(f"restore {backup} --dir {copy.journal}")
         self.assert_stays_due(copy.start())
 
-    def test_after_a_failover(self):
+    def test_a_due_hold_stays_due_after_a_failover(self):
         group = self.served_group()
         self.place_holds(group)
         leader = group.leader()
@@ -86,7 +86,7 @@ class Readers(Scene):
                 return error.code
         self.assertEqual(until(code), "book_moved")
 
-    def test_of_a_rebuilt_book_are_told_so(self):
+    def test_readers_of_a_rebuilt_book_get_book_moved(self):
         host = self.served_host()
         with Book.observe("till", host.shm) as book:
             self.assertEqual(book.balance("alice").available, 0)
@@ -94,7 +94,7 @@ class Readers(Scene):
             self.assert_moved(lambda: book.balance("alice"))
             self.assert_moved(lambda: book.position)
 
-    def test_of_a_clusters_book_that_another_book_has_replaced_are_told_so(self):
+    def test_readers_of_a_replaced_cluster_book_get_book_moved(self):
         host = self.served_group().leader()
         with Book.observe("till", host.shm) as book:
             self.assertEqual(book.balance("alice").available, 0)

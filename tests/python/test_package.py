@@ -34,7 +34,7 @@ class Payments(Till):
             self.book.pay(transfer(str(id), 11))
         self.assertEqual([each.available for each in self.book.balances("alice", "bob")], [90, 10])
 
-    def test_a_refusal_names_its_posting_and_stays(self) -> None:
+    def test_a_refusal_names_its_posting_and_is_replayed(self) -> None:
         with self.refused("insufficient_available", number=80, posting=0, recorded=True, replayed=False):
             self.book.pay(transfer("big", 101))
         self.book.pay(transfer("more", 100, "bank", "alice"))
@@ -103,7 +103,7 @@ class Payments(Till):
         self.assertEqual(self.book.lookup_hold("h1")[:4], ("alice", "captured", 60, 45))
         self.assertEqual(self.funds("alice"), (55, 0))
 
-    def test_refunds_give_no_more_than_was_paid_also_after_the_ring(self) -> None:
+    def test_refunds_never_exceed_the_payment_even_after_it_leaves_the_ring(self) -> None:
         self.book.pay(transfer("sale", 50, reference="shoes", user_data=2**70))
         sale = self.book.lookup("sale")
         self.book.refund("sale", Payment("r1"), 20)
@@ -151,7 +151,7 @@ class Payments(Till):
         self.assertEqual([info.id for info in self.book.history("bob", limit=1)], ids)
         self.assertEqual(self.book.history("bob", limit=0), [])
 
-    def test_a_book_that_is_observed_forked_destroyed_or_closed_says_so(self) -> None:
+    def test_an_observed_forked_destroyed_or_closed_book_refuses_payments(self) -> None:
         with Book.observe("till", self.host.shm) as observer, self.refused("read_only"):
             observer.pay(transfer("1"))
         if (child := os.fork()) == 0:
@@ -253,7 +253,7 @@ class Batches(Till):
 
 
 class BatchesInACluster(Scene):
-    def test_what_a_killed_leader_alone_had_is_not_reported(self) -> None:
+    def test_unreplicated_payments_of_a_killed_leader_are_not_acknowledged(self) -> None:
         cluster = self.served_group()
         cluster.run(scene.payment("old"))
         leader = cluster.leader()
@@ -324,7 +324,7 @@ class Leases(Till):
         asyncio.run(crowd())
         self.assertEqual(self.funds("bob"), (150, 0))
 
-    def test_it_is_renewed(self) -> None:
+    def test_a_lease_is_renewed_beyond_its_ttl(self) -> None:
         def outlasts_its_ttl() -> bool:
             with contextlib.suppress(casbook.Error), self.book.lease("nightly", ttl=0.2):
                 time.sleep(0.3)

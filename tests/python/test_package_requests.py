@@ -74,7 +74,7 @@ class Requests(Till):
         self.assertEqual([each.replayed for each in self.book.pay_linked(mixed("paid", 62))], [True] * 7)
         self.book.audit()
 
-    def test_a_balancing_receipt_tells_nothing_moved_from_unknown(self) -> None:
+    def test_a_balancing_receipt_distinguishes_zero_from_an_unknown_amount(self) -> None:
         payout = Request.balancing(transfer("payout", 500))
         self.assertEqual([self.book.pay(payout).moved for _ in range(2)], [100, 100])
         empty = self.book.pay(Request.balancing(transfer("empty", 500)))

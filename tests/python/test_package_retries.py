@@ -54,7 +54,7 @@ class Helpers(Scene):
                          end)
         return end
 
-    def test_they_retry_exactly_the_transient_errors(self) -> None:
+    def test_the_helpers_retry_exactly_the_transient_errors(self) -> None:
         self.assertEqual({code for code in NUMBERS if self.end_of(code) == "paid"}, list_codes(Transient))
         for timeout in -1, 0, timedelta(0):
             self.assertEqual(self.end_of("book_closed", timeout=timeout), "book_closed")

@@ -121,7 +121,7 @@ class AtTheStart(Damage):
         self.assertEqual([is_as_before() for is_as_before in checks], [True] * 3)
         self.assertEqual([host.daemon.count("event=entry_repaired") for host in group], [1] * 3)
 
-    def test_what_cannot_be_mended_is_replaced_by_a_copy(self):
+    def test_an_unrepairable_journal_is_replaced_by_a_copy(self):
         group = self.serve_cluster()
 
         def damage_checkpoints(host):
@@ -240,7 +240,7 @@ class AtTheStart(Damage):
 
 
 class Scrub(Damage):
-    def test_a_running_host_mends_entries_small_files_and_its_archive(self):
+    def test_a_running_host_repairs_entries_small_files_and_its_archive(self):
         group = self.serve_cluster(scrub="200ms", archive=True)
         host = group.leader()
         host.run("checkpoint till")
@@ -316,7 +316,7 @@ class Scrub(Damage):
 
 
 class Runs(Damage):
-    def test_a_running_host_notes_on_its_disk_how_far_the_log_is_committed(self):
+    def test_a_running_host_persists_its_commit_index(self):
         group = self.serve_cluster()
         for host in group:
             until(lambda: struct.unpack_from("<Q", (host.journal / "runs").read_bytes(), 40)[0] > self.paid)

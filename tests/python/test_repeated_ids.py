@@ -292,7 +292,7 @@ class RepeatedIds(Scene):
         self.assertIn('"sale" was paid, and its ID has left', host.run(f"apply till {path}", 2).stderr)
         self.assertEqual(host.ask("balance till alice")[0]["available"], "2.00")
 
-    def test_a_new_leader_finds_them_through_its_own_index(self):
+    def test_a_new_leader_finds_evicted_ids_through_its_own_index(self):
         group = Group(RoomyHost(self, node) for node in (1, 2, 3))
         group.configure()
         for host in group:

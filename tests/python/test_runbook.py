@@ -26,7 +26,7 @@ class Runbook(RunbookScene):
         followed.add("Before you begin")  # test_first_hour.py types it before each other block
         self.assertEqual(followed, {heading for heading, blocks in RUNBOOK.items() if blocks})
 
-    def test_a_group_is_sized_upgraded_and_restored(self) -> None:
+    def test_a_cluster_is_sized_upgraded_and_restored(self) -> None:
         group, backup = self.served_group(), self.make_folder("/dev/shm")
         places = {"each host": group, "the leader": group, "any host": group[:1]}
         self.follow("First look", places)
@@ -43,7 +43,7 @@ class Runbook(RunbookScene):
         self.follow("Restore", places, BACKUP=renumbered)
         self.expect_paid(group, 3)
 
-    def test_a_group_changes_its_hosts_and_loses_disks(self) -> None:
+    def test_a_cluster_changes_its_hosts_and_loses_disks(self) -> None:
         def add(host: Host, to: list[Host]) -> None:
             self.follow("Add a host", {"the new host": [host], "the leader": to},
                         NODE=host.node, ADDRESS=f"{host.address}:17400")

@@ -147,7 +147,7 @@ class Spill(Scene):
         host.daemon.send_signal(signal.SIGCONT)
         self.pay_more(host)
 
-    def test_payers_that_have_all_sessions_move_the_spill_on(self):
+    def test_spilling_continues_while_payers_hold_all_sessions(self):
         host = self.serve()
         with self.assertRaises(casbook.Error) as caught:
             books = []

@@ -37,10 +37,10 @@ class StalledLog(Scene):
         fill(writer)
         self.assertEqual(daemon.stop(), 0)
 
-    def test_a_pipe(self):
+    def test_a_stalled_log_pipe_does_not_block_the_daemon(self):
         self.serve_into(*os.pipe())
 
-    def test_a_socket_like_that_of_journald(self):
+    def test_a_stalled_log_socket_does_not_block_the_daemon(self):
         self.serve_into(*(end.detach() for end in socket.socketpair()))
 
 

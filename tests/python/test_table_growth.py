@@ -125,7 +125,7 @@ class TableGrowth(Scene):
         self.assertEqual((refused.exception.code, status(host)["accounts_max"]), ("book_full", 16))
         self.assertEqual(host.daemon.count("table_"), 0)
 
-    def test_growth_ends_at_the_limit_with_one_trouble(self) -> None:
+    def test_growth_stops_at_the_memory_limit_and_reports_it_once(self) -> None:
         host = self.growing_host()
         limit = status(host)["bytes"] + (1 << 20)
         self.set_memory_max(host, '"1GiB"', limit)
@@ -195,7 +195,7 @@ class TableGrowth(Scene):
         self.assertEqual((status(host)["accounts"], host.daemon.count("book_resized")), (40_003, 1))
         host.run("fsck till")
 
-    def test_the_daemon_dies_in_each_window(self):
+    def test_growth_completes_after_the_daemon_dies_in_any_crash_window(self):
         for fault in "growth_after_allocation", "growth_before_approval", "growth_after_approval":
             with self.subTest(fault):
                 host = self.growing_host()

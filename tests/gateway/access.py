@@ -133,7 +133,7 @@ class UsersInTheBook(BookCase):
         self.assert_refused(gateway.connect()("GET k"), "^NOAUTH")
 
 
-class UsersOfAGroup(GroupCase):
+class UsersOfACluster(GroupCase):
     def test_every_host_loads_the_users_from_the_book(self) -> None:
         gateways = [Gateway(self, CASBOOK, host.config, "--listen", "127.0.0.1:0", "--socket", "none", "--users", "book")
                     for host in self.hosts]

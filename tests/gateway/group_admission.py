@@ -131,7 +131,7 @@ class Admission(RestoreCase):
         self.assertTrue(self.rows("audit")[0]["ok"])
 
 
-class Misfits(RestoreCase):
+class AdmissionConflicts(RestoreCase):
     def test_a_backup_that_lacks_inherited_history_is_not_admitted_silently(self) -> None:
         self.groups("apply --drain 2")
         backup = self.back_up(self.one)

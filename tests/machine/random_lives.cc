@@ -24,7 +24,7 @@ void expect_sound_lives(uint64_t hosts, uint64_t seeds, const std::vector<std::s
   for (const std::string& event : events) EXPECT_TRUE(is_one_seed || reached[event] > 0) << event;
 }
 
-TEST(RandomLife, OfOneHostAgreesWithTheModel) {
+TEST(RandomRun, OfOneHostAgreesWithTheModel) {
   expect_sound_lives(
       1, 24,
       {"commits undone", "resize done", "restore done", "restore to a time done",
@@ -33,13 +33,13 @@ TEST(RandomLife, OfOneHostAgreesWithTheModel) {
        "sync journalN: write state"});
 }
 
-TEST(RandomLife, OfAClusterAgreesWithTheModel) {
+TEST(RandomRun, OfAClusterAgreesWithTheModel) {
   expect_sound_lives(3, 8,
                      {"commits undone", "resize done", "backup done", "sync ids: write merge.new",
                       "sync ids.received: write copy.new"});
 }
 
-TEST(RandomLife, IsTheSameForTheSameSeed) {
+TEST(RandomRun, IsTheSameForTheSameSeed) {
   const uint64_t seed = test_support::first_seed();
   for (const uint64_t hosts : {1, 3}) {
     const LifeOptions options{.site = {.hosts = hosts}, .rounds = 10};
@@ -79,9 +79,9 @@ TEST(RebuiltRuns, KeepTheIdsSpilledBeforeAResize) {
   EXPECT_EQ(lose_runs_after_resize(*seed, base::Mutant::none), "");
 }
 
-class MutantInRandomLife : public testing::TestWithParam<base::Mutant> {};
+class MutantInRandomRun : public testing::TestWithParam<base::Mutant> {};
 
-TEST_P(MutantInRandomLife, IsFound) {
+TEST_P(MutantInRandomRun, IsFound) {
   constexpr uint64_t kSeedsMax = 200;
   std::string violation;
   const auto exposes = [&](uint64_t seed) {
@@ -95,7 +95,7 @@ TEST_P(MutantInRandomLife, IsFound) {
   EXPECT_EQ(simulate_life(*seed).violation, "");
 }
 
-INSTANTIATE_TEST_SUITE_P(Of, MutantInRandomLife,
+INSTANTIATE_TEST_SUITE_P(Of, MutantInRandomRun,
                          testing::Values(base::Mutant::filter_unverified,
                                          base::Mutant::handle_unchecked),
                          [](const auto& each) { return base::mutant_name(each.param); });

@@ -43,7 +43,7 @@ class LineScene(ClientScene):
             return lease.fence.token
 
 
-class MixedLine(LineScene):
+class MixedWaiters(LineScene):
     def take_turn_by_command(self):
         line = f"lease run till job --ttl 1h --wait {PATIENCE}s -- printenv CASBOOK_LEASE_TOKEN"
         return int(self.host.run(line).stdout)

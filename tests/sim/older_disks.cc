@@ -187,12 +187,12 @@ TEST_P(RestartedFollower, ComparesDigestsAndIsNotReportedAsAnOlderDisk) {
   EXPECT_FALSE(notice_on(older_, older_).is_trouble());
 }
 
-class GroupOfOne : public testing::Test, public SimScene {
+class ClusterOfOne : public testing::Test, public SimScene {
  protected:
-  GroupOfOne() : SimScene({.nodes = 1, .spares = 2}) {}
+  ClusterOfOne() : SimScene({.nodes = 1, .spares = 2}) {}
 };
 
-TEST_F(GroupOfOne, BeginsATermWithEachStartAndGrowsToThree) {
+TEST_F(ClusterOfOne, BeginsATermWithEachStartAndGrowsToThree) {
   SimNode& one = node(1);
   ASSERT_TRUE(one.is_leading());
   const uint64_t term = one.replicator().rules().term();

@@ -9,9 +9,9 @@ namespace casbook::machine {
 
 namespace {
 
-class RandomLife {
+class RandomRun {
  public:
-  RandomLife(const std::string& directory, const LifeOptions& options)
+  RandomRun(const std::string& directory, const LifeOptions& options)
       : options_(options), site_(directory, options.site) {}
 
   void run() {
@@ -109,7 +109,7 @@ class RandomLife {
 Outcome simulate_life(uint64_t seed, const LifeOptions& options) {
   return simulate(seed, [&](const std::string& directory) {
     base::probes.mutant = options.mutant;
-    RandomLife(directory, options).run();
+    RandomRun(directory, options).run();
   });
 }
 

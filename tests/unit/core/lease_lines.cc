@@ -9,7 +9,7 @@ namespace {
 using namespace test_support;
 using namespace std::chrono_literals;
 
-class LeaseLines : public LeaseBook {
+class LeaseWaitOrder : public LeaseBook {
  protected:
   Child queue_process(const Strike& strike = {.nth = UINT64_MAX}) {
     const uint64_t before = waiters();
@@ -28,7 +28,7 @@ class LeaseLines : public LeaseBook {
 };
 
 // The order of arrival decides who is next, regardless of the waiters' session slots.
-TEST_F(LeaseLines, ThreadsAreWokenAndServedInTheOrderInWhichTheyCame) {
+TEST_F(LeaseWaitOrder, ThreadsAreWokenAndServedInTheOrderInWhichTheyCame) {
   std::vector<Waiting> line;
   std::vector<Session> lower;  // later waiters get lower session slots
   while (lower.size() < 6) lower.push_back(must(book_.open_session()));
@@ -45,7 +45,7 @@ TEST_F(LeaseLines, ThreadsAreWokenAndServedInTheOrderInWhichTheyCame) {
   EXPECT_EQ(waiters(), 0u);
 }
 
-TEST_F(LeaseLines, ANewcomerDoesNotPassAWaiter) {
+TEST_F(LeaseWaitOrder, ANewcomerDoesNotPassAWaiter) {
   Child first = queue_process(kStopped);
   ASSERT_TRUE(first.await_stopped());
   must(session_.release(held_));
@@ -60,7 +60,7 @@ TEST_F(LeaseLines, ANewcomerDoesNotPassAWaiter) {
 }
 
 // A wait that timed out or was cancelled must leave nothing that delays later waiters.
-TEST_F(LeaseLines, ThreadsThatGiveUpLeaveAtOnce) {
+TEST_F(LeaseWaitOrder, ThreadsThatGiveUpLeaveAtOnce) {
   std::stop_source stop;
   Waiting first = queue("a", {.stop = stop.get_token()}), second = queue("a");
   for (int i = 0; i < 40; ++i)
@@ -73,7 +73,7 @@ TEST_F(LeaseLines, ThreadsThatGiveUpLeaveAtOnce) {
 }
 
 // Neither killed waiters nor a jump of the wall clock may keep a live waiter from the lease.
-TEST_F(LeaseLines, AReleaseSkipsDeadWaitersDespiteAWallClockJump) {
+TEST_F(LeaseWaitOrder, AReleaseSkipsDeadWaitersDespiteAWallClockJump) {
   std::vector<Child> dead;
   while (dead.size() < 4) dead.push_back(queue_process());
   step_wall_clock(86'400'000);
@@ -83,7 +83,7 @@ TEST_F(LeaseLines, AReleaseSkipsDeadWaitersDespiteAWallClockJump) {
   granted(living);
 }
 
-TEST_F(LeaseLines, AStoppedWaiterIsPassedOverAndKeepsItsPlace) {
+TEST_F(LeaseWaitOrder, AStoppedWaiterIsPassedOverAndKeepsItsPlace) {
   lease::line_time_factor = 1;
   Child stopped([&] {
     Book book = small_.attach();
@@ -107,14 +107,14 @@ TEST_F(LeaseLines, AStoppedWaiterIsPassedOverAndKeepsItsPlace) {
   granted(later);
 }
 
-TEST_F(LeaseLines, AShortenedTtlWakesTheFirstWaiter) {
+TEST_F(LeaseWaitOrder, AShortenedTtlWakesTheFirstWaiter) {
   Waiting first = queue("a");
   (void)session_.set_ttl(held_, 20ms);  // a busy machine answers lease_expired
   granted(first);
 }
 
 // Timeouts that race with grants must neither exceed the permits nor leak one.
-TEST_F(LeaseLines, ThreadsNeverHoldMoreThanThePermits) {
+TEST_F(LeaseWaitOrder, ThreadsNeverHoldMoreThanThePermits) {
   for (const uint32_t permits : {1u, 3u}) {
     base::AtomicU64 inside{};
     std::vector<std::future<void>> threads;

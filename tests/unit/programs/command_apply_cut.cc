@@ -11,12 +11,12 @@ using test_support::Words;
 
 constexpr const char* kAmountLast = "payment_id,debit_account,credit_account,ledger,amount\n";
 
-class CommandApplyCut : public test_support::ApplyBook {
+class CommandApplyTruncation : public test_support::ApplyBook {
  protected:
-  CommandApplyCut() : ApplyBook(test_support::command_path()) {}
+  CommandApplyTruncation() : ApplyBook(test_support::command_path()) {}
 };
 
-TEST_F(CommandApplyCut, TheLastFieldDecidesWhetherAnUnterminatedRowIsTruncated) {
+TEST_F(CommandApplyTruncation, TheLastFieldDecidesWhetherAnUnterminatedRowIsTruncated) {
   for (const auto& [name, scale] : {std::pair{"JPY", "0"}, {"CZ", "2"}}) {
     expect_done({"ledger", "open", "b", name, "--scale", scale});
     expect_done({"account", "open", "b", std::string("from ") + name, "--ledger", name});
@@ -75,7 +75,7 @@ TEST_F(CommandApplyCut, TheLastFieldDecidesWhetherAnUnterminatedRowIsTruncated) 
   }
 }
 
-TEST_F(CommandApplyCut, ATotalOrAnOptionConfirmsADoubtfulLastRow) {
+TEST_F(CommandApplyTruncation, ATotalOrAnOptionConfirmsADoubtfulLastRow) {
   const std::string text = std::string(kAmountLast) + "a,bank,bob,CZK,10\nb,bank,bob,CZK,52";
   EXPECT_EQ(apply(text, {"--expect-rows", "2"}).exit_code, 2);
   EXPECT_EQ(apply(text, {"--expect-total", "62.50"}).exit_code, 2);
@@ -89,7 +89,7 @@ TEST_F(CommandApplyCut, ATotalOrAnOptionConfirmsADoubtfulLastRow) {
 }
 
 // Were an id, an amount or a name paid cut, the next longer file would not agree with it.
-TEST_F(CommandApplyCut, NoTruncationPaysAnythingThatTheWholeFileDoesNot) {
+TEST_F(CommandApplyTruncation, NoTruncationPaysAnythingThatTheWholeFileDoesNot) {
   const std::string files[] = {
       std::string(kAmountLast) + "a10,bank,bob,CZK,10.25\na11,bank,\"bob\",CZK,1234.50\r\n",
       "ledger,amount,credit_account,debit_account,payment_id\nCZK,21.75,bob,bank,b10\n"
@@ -109,7 +109,7 @@ TEST_F(CommandApplyCut, NoTruncationPaysAnythingThatTheWholeFileDoesNot) {
   EXPECT_EQ(available("bank"), "-1380.00");
 }
 
-TEST_F(CommandApplyCut, AFileThatEndsInItsHeaderOrInQuotesPaysNothing) {
+TEST_F(CommandApplyTruncation, AFileThatEndsInItsHeaderOrInQuotesPaysNothing) {
   const std::pair<std::string, std::string> files[] = {
       {"", "the file is empty"},
       {"payment_id,debit_acc", "the file ends in this line"},
@@ -124,7 +124,7 @@ TEST_F(CommandApplyCut, AFileThatEndsInItsHeaderOrInQuotesPaysNothing) {
   EXPECT_EQ(available("bob"), "0.00");
 }
 
-TEST_F(CommandApplyCut, UnexpectedRowCountsOrTotalsPayNothing) {
+TEST_F(CommandApplyTruncation, UnexpectedRowCountsOrTotalsPayNothing) {
   expect_done({"ledger", "open", "b", "JPY", "--scale", "0"});
   const std::string one = std::string(kApplyHeader) + "a,bank,bob,1.25,CZK\nb,bank,bob,2,CZK\n";
   const std::string two = one + "c,from,to,500,JPY\n";

@@ -16,9 +16,9 @@ namespace {
 using namespace test_support;
 using testing::HasSubstr;
 
-class ApplyInAGroup : public ApplyBook {
+class ApplyInACluster : public ApplyBook {
  protected:
-  ApplyInAGroup() : ApplyBook(command_path()) {}
+  ApplyInACluster() : ApplyBook(command_path()) {}
   void SetUp() override {
     ApplyBook::SetUp();
     expect_done({"resize", "b", "--payments", "20000"});
@@ -54,7 +54,7 @@ class ApplyInAGroup : public ApplyBook {
   std::optional<WillingMajority> majority_;
 };
 
-TEST_F(ApplyInAGroup, WaitsThroughAnElectionThatThisHostWins) {
+TEST_F(ApplyInACluster, WaitsThroughAnElectionThatThisHostWins) {
   ASSERT_NO_FATAL_FAILURE(start_into_an_election());
   announce_leading(*store_, 1);
   const Ended ended = running_->wait();
@@ -62,7 +62,7 @@ TEST_F(ApplyInAGroup, WaitsThroughAnElectionThatThisHostWins) {
   EXPECT_EQ(ended.object().at("executed"), kRows);
 }
 
-TEST_F(ApplyInAGroup, ReportsTheNewLeaderWhenAnotherHostWins) {
+TEST_F(ApplyInACluster, ReportsTheNewLeaderWhenAnotherHostWins) {
   ASSERT_NO_FATAL_FAILURE(start_into_an_election());
   announce_following(*store_, 2);
   const Ended ended = running_->wait();
@@ -72,14 +72,14 @@ TEST_F(ApplyInAGroup, ReportsTheNewLeaderWhenAnotherHostWins) {
   EXPECT_THAT(ended.err, HasSubstr("node 2 at 10.0.0.2:7400 is the leader: apply the same file"));
 }
 
-TEST_F(ApplyInAGroup, ReportsNoRowAsExecutedWithoutAQuorum) {
+TEST_F(ApplyInACluster, ReportsNoRowAsExecutedWithoutAQuorum) {
   const Ended ended = apply(rows(3), {"--wait", "100ms"});
   EXPECT_EQ(ended.exit_code, 4);
   EXPECT_EQ(ended.object().at("unanswered"), 3);
   EXPECT_THAT(apply(rows(3), {"--wait", "0s"}).err, HasSubstr("--wait: expected"));
 }
 
-TEST_F(ApplyInAGroup, RefusesEveryRowOnAFollower) {
+TEST_F(ApplyInACluster, RefusesEveryRowOnAFollower) {
   announce_following(*store_, 2);
   const Ended ended = apply(rows(3), {"--wait", "1h"});
   EXPECT_EQ(ended.exit_code, 1);
@@ -89,7 +89,7 @@ TEST_F(ApplyInAGroup, RefusesEveryRowOnAFollower) {
   EXPECT_THAT(apply(rows(3), {"--wait", "100ms"}).err, HasSubstr("knows of no leader"));
 }
 
-TEST_F(ApplyInAGroup, ABookIsNeverMissingWhileItsFileIsExchanged) {
+TEST_F(ApplyInACluster, ABookIsNeverMissingWhileItsFileIsExchanged) {
   const std::string path = mapping_->path(), other = path + "2";
   std::filesystem::copy_file(path, other);
   std::atomic<int> left = 90;  // fewer than an attach has attempts

@@ -20,7 +20,7 @@ using testing::HasSubstr;
 constexpr uid_t kUnprivileged = 65534;  // and the number of its group
 
 // Books of a user without rights, served with a configuration that changes.
-class BookRights : public testing::Test {
+class BookPermissions : public testing::Test {
  protected:
   void SetUp() override {
     if (getuid() != 0) GTEST_SKIP() << "needs root to become somebody else";
@@ -76,7 +76,7 @@ class BookRights : public testing::Test {
   ScratchDirectory scratch_;
 };
 
-TEST_F(BookRights, UnattainablePermissionsAreRefusedBeforeAJournalIsCreated) {
+TEST_F(BookPermissions, UnattainablePermissionsAreRefusedBeforeAJournalIsCreated) {
   expect_refused("group = \"0\"\nmode = \"0660\"\n", "arena.group");
   expect_refused("owner = \"0\"\n", "arena.owner");
   expect_refused("mode = \"0440\"\n", "arena.mode");
@@ -84,7 +84,7 @@ TEST_F(BookRights, UnattainablePermissionsAreRefusedBeforeAJournalIsCreated) {
   EXPECT_EQ(serve(kUnprivileged, "mode = \"0660\"\n").file.st_mode & 0777, 0660u);
 }
 
-TEST_F(BookRights, TheConfigurationWinsOverWhatWasRecorded) {
+TEST_F(BookPermissions, TheConfigurationWinsOverWhatWasRecorded) {
   serve(0, "group = \"12345\"\nmode = \"0660\"\n");
   // In memory still, then lost and recovered.
   struct stat file = serve(0, "group = \"12346\"\nmode = \"0640\"\n").file;
@@ -101,7 +101,7 @@ TEST_F(BookRights, TheConfigurationWinsOverWhatWasRecorded) {
 }
 
 // As release 185c9c6 left journals, and as one of root's looks to the service's user.
-TEST_F(BookRights, UnattainableRecordedOwnershipOnlyCausesAWarning) {
+TEST_F(BookPermissions, UnattainableRecordedOwnershipOnlyCausesAWarning) {
   serve(0, "owner = \"0\"\ngroup = \"0\"\nmode = \"0660\"\n");
   for (const auto& entry : fs::directory_iterator(journal()))
     ASSERT_EQ(chown(entry.path().c_str(), kUnprivileged, kUnprivileged), 0);

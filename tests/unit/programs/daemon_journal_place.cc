@@ -34,7 +34,7 @@ int where(const std::string& directory, const std::function<bool()>& mount_there
   return WEXITSTATUS(child.wait());
 }
 
-TEST(JournalPlace, InSharedMemoryIsRefusedWithItsNameAndWhatIsExpected) {
+TEST(JournalLocation, InSharedMemoryIsRefusedWithItsNameAndWhatIsExpected) {
   const ScratchDirectory shm;                                // of /dev/shm
   const auto placed = expect_disk(shm.path() + "/journal");  // to be made yet
   ASSERT_EQ(code_of(placed), Code::bad_argument);
@@ -49,7 +49,7 @@ TEST(JournalPlace, InSharedMemoryIsRefusedWithItsNameAndWhatIsExpected) {
   EXPECT_FALSE(std::filesystem::exists(config.journal.directory)) << "nothing was begun";
 }
 
-TEST(JournalPlace, OnRamfsOrAnInMemoryOverlayIsRefused) {
+TEST(JournalLocation, OnRamfsOrAnInMemoryOverlayIsRefused) {
   const std::string root = std::filesystem::temp_directory_path() / "casbook-place-XXXXXX";
   std::string path = root;
   ASSERT_NE(mkdtemp(path.data()), nullptr);

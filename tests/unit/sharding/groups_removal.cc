@@ -98,7 +98,7 @@ class DrainedGroup {
   std::vector<std::string> answers_;
 };
 
-TEST(Heir, AnswersAsTheRemovedGroupDidAfterARepeatedCopy) {
+TEST(InheritingGroup, AnswersAsTheRemovedGroupDidAfterARepeatedCopy) {
   DrainedGroup drained;
   const auto own_answers = drained.ask_about_history(kRemoved);
   ASSERT_THAT(own_answers, testing::Contains(testing::HasSubstr("invoice 1")));
@@ -111,7 +111,7 @@ TEST(Heir, AnswersAsTheRemovedGroupDidAfterARepeatedCopy) {
   EXPECT_EQ(drained.ask_about_history(kHeir), own_answers);
 }
 
-TEST(Heir, UsesOnlyTheLastCopyIfSlotsHaveComeBack) {
+TEST(InheritingGroup, UsesOnlyTheLastCopyIfSlotsHaveComeBack) {
   DrainedGroup drained;
   drained.copy();
   drained.books.move("bob", kRemoved, drained.books.layout.revision + 1);
@@ -123,7 +123,7 @@ TEST(Heir, UsesOnlyTheLastCopyIfSlotsHaveComeBack) {
   EXPECT_EQ(drained.ask_about_history(kHeir), own_answers);
 }
 
-TEST(Heir, DoesNotAnswerFromAnIncompleteCopy) {
+TEST(InheritingGroup, DoesNotAnswerFromAnIncompleteCopy) {
   DrainedGroup drained;
   drained.page.items.pop_back();
   for (const ExportItem& item : drained.page.items) ASSERT_EQ(drained.inherit(item), kDone);
@@ -132,7 +132,7 @@ TEST(Heir, DoesNotAnswerFromAnIncompleteCopy) {
   EXPECT_EQ(code_of(drained.books.ask(kTestCluster, kHeir, question, {})), Code::past_missing);
 }
 
-TEST(Heir, RefusesARecordWhosePartsDoNotFitItsKind) {
+TEST(InheritingGroup, RefusesARecordWhosePartsDoNotFitItsKind) {
   DrainedGroup drained;
   ExportItem item = drained.page.items.at(0);
   const InheritedRecord records[] = {{.kind = InheritedRecord::Kind::payment},
@@ -145,7 +145,7 @@ TEST(Heir, RefusesARecordWhosePartsDoNotFitItsKind) {
   }
 }
 
-TEST(Heir, StoresTheLargestPayment) {
+TEST(InheritingGroup, StoresTheLargestPayment) {
   DrainedGroup drained;
   const ExternalId id = must(ExternalId::parse(std::string(kPaymentIdBytesMax, 'x')));
   sharding::PastPayment payment{.id = id,
@@ -163,7 +163,7 @@ TEST(Heir, StoresTheLargestPayment) {
   EXPECT_EQ(drained.inherit({1, kRemoved, tags, sharding::encode(record)}), kDone);
 }
 
-TEST(Heir, CanReadEachDamagedRecordThatItHasAccepted) {
+TEST(InheritingGroup, CanReadEachDamagedRecordThatItHasAccepted) {
   size_t accepted = 0;
   size_t refused = 0;
   for (uint64_t seed = 1; seed <= 10; ++seed) {

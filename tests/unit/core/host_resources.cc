@@ -33,7 +33,7 @@ Ended create_after(const std::string& directory, const std::function<void()>& be
       .wait();
 }
 
-TEST(HostRoom, ATooSmallDirectoryIsReportedWithBothSizesAndARemedy) {
+TEST(HostResources, ATooSmallDirectoryIsReportedWithBothSizesAndARemedy) {
   const SmallMemoryDisk small(1);
   if (!small.is_there()) GTEST_SKIP() << "only root can mount";
   EXPECT_THAT(
@@ -41,7 +41,7 @@ TEST(HostRoom, ATooSmallDirectoryIsReportedWithBothSizesAndARemedy) {
       ContainsRegex("needs [0-9]+ bytes, but only 1048576 are available .*docker --shm-size"));
 }
 
-TEST(HostRoom, ALimitOnTheSizeOfFilesIsAnErrorAndNoSignal) {
+TEST(HostResources, ALimitOnTheSizeOfFilesIsAnErrorAndNoSignal) {
   const ScratchDirectory scratch;
   const rlimit limit{4096, 4096};
   EXPECT_THAT(create_after(scratch.path(), [&] { setrlimit(RLIMIT_FSIZE, &limit); }).err,
@@ -49,7 +49,7 @@ TEST(HostRoom, ALimitOnTheSizeOfFilesIsAnErrorAndNoSignal) {
 }
 
 // Newer kernels let only fatal signals interrupt it: the filter answers as the older ones do.
-TEST(HostRoom, CreateReturnsThoughEachFallocateIsInterrupted) {
+TEST(HostResources, CreateReturnsThoughEachFallocateIsInterrupted) {
   const ScratchDirectory scratch;
   const Ended ended = create_after(scratch.path(), [] {
     signal(SIGALRM, [](int) {});
@@ -62,7 +62,7 @@ TEST(HostRoom, CreateReturnsThoughEachFallocateIsInterrupted) {
   EXPECT_TRUE(must(Book::attach("b", scratch.path())).check().problems.empty());
 }
 
-TEST(HostRoom, TheTightestCgroupCounts) {
+TEST(HostResources, TheTightestCgroupCounts) {
   const ScratchDirectory root;
   const auto write = [&](const std::string& name, const std::string& text) {
     const std::filesystem::path path = root.path() + name;
@@ -85,7 +85,7 @@ TEST(HostRoom, TheTightestCgroupCounts) {
   EXPECT_EQ(arena::cgroup_memory_bytes(root.path()), 0u);
 }
 
-TEST(HostRoom, AnOlderProcessorIsAnErrorAndNoSigill) {
+TEST(HostResources, AnOlderProcessorIsAnErrorAndNoSigill) {
 #if !defined(__x86_64__) || defined(__SANITIZE_ADDRESS__)
   GTEST_SKIP() << "not for an emulator of x86-64";
 #endif
@@ -98,7 +98,7 @@ TEST(HostRoom, AnOlderProcessorIsAnErrorAndNoSigill) {
   EXPECT_THAT(ended.err, HasSubstr("not x86-64-v2"));
 }
 
-TEST(HostRoom, APlainQueueSyncsAndReportsFailures) {
+TEST(HostResources, APlainQueueSyncsAndReportsFailures) {
   if (!can_forbid_calls()) GTEST_SKIP() << "no seccomp filters here";
   const DiskDirectory disk;
   Started child([&] {
@@ -120,7 +120,7 @@ TEST(HostRoom, APlainQueueSyncsAndReportsFailures) {
   EXPECT_EQ(child.wait().err, "done EIO EBADF ECANCELED ");
 }
 
-TEST(HostRoom, APipelineWorksInParallelWhereItCan) {
+TEST(HostResources, APipelineWorksInParallelWhereItCan) {
   if (oneapi::tbb::info::default_concurrency() < 2) GTEST_SKIP() << "one processor";
   int left = 2;
   base::AtomicU64 taken{};

@@ -9,7 +9,7 @@ namespace {
 using namespace test_support;
 namespace fs = std::filesystem;
 
-class ClusterPast : public ClusterFaults {
+class ClusterPaymentHistory : public ClusterFaults {
  protected:
   Ended run_on(uint32_t host, const std::string& line) {
     Ended ended =
@@ -26,7 +26,7 @@ class ClusterPast : public ClusterFaults {
   }
 };
 
-TEST_F(ClusterPast, IsTheSameOnEveryHostAcrossResizes) {
+TEST_F(ClusterPaymentHistory, IsTheSameOnEveryHostAcrossResizes) {
   begin(3);
   if (IsSkipped() || HasFatalFailure()) return;
   for (const uint32_t host : {1, 2, 3}) fs::create_directory(archive(host));

@@ -17,10 +17,10 @@ constexpr uint64_t kOwn = 7;
 constexpr uint64_t kPeer = 9;
 constexpr uint64_t kLast = 150;
 
-class JournalMending : public testing::Test {
+class JournalEntryRepair : public testing::Test {
  protected:
   // Both have the same log. This one has had a tail replaced, and has synced at other moments.
-  JournalMending() {
+  JournalEntryRepair() {
     CopiedLog own(own_, kOwn);
     CopiedLog peer(peer_, kPeer);
     must(own.open());
@@ -63,7 +63,7 @@ class JournalMending : public testing::Test {
   uint64_t end_lsn_ = 0;
 };
 
-TEST_F(JournalMending, RestoresEveryFieldOfEveryEntry) {
+TEST_F(JournalEntryRepair, RestoresEveryFieldOfEveryEntry) {
   ASSERT_EQ(entries_.size(), kLast);
   ASSERT_GE(entry(kLast).segment, 3u);
   EXPECT_FALSE(find());
@@ -82,14 +82,14 @@ TEST_F(JournalMending, RestoresEveryFieldOfEveryEntry) {
   }
 }
 
-TEST_F(JournalMending, TellsTheLastSyncedEntryFromATornTail) {
+TEST_F(JournalEntryRepair, TellsTheLastSyncedEntryFromATornTail) {
   flip(kLast, 70);
   EXPECT_FALSE(must(find_damage(own_, kOwn)));
   ASSERT_TRUE(mend(find().value().after.value()));
   EXPECT_FALSE(find());
 }
 
-TEST_F(JournalMending, RefusesAnotherEntryOfThatIndex) {
+TEST_F(JournalEntryRepair, RefusesAnotherEntryOfThatIndex) {
   flip(45, 70);
   const JournalEnd after = find().value().after.value();
   const Bytes damaged = own_.content(segment_name(after.segment));
@@ -103,7 +103,7 @@ TEST_F(JournalMending, RefusesAnotherEntryOfThatIndex) {
   EXPECT_TRUE(own_.content(segment_name(after.segment)) == damaged);
 }
 
-TEST_F(JournalMending, GivesOnlyIntactEntriesOfTheLogAsItIsNow) {
+TEST_F(JournalEntryRepair, GivesOnlyIntactEntriesOfTheLogAsItIsNow) {
   flip(44, 3);
   flip(46, 70);
   EXPECT_FALSE(must(find_intact_entry(own_, 44)));
@@ -112,7 +112,7 @@ TEST_F(JournalMending, GivesOnlyIntactEntriesOfTheLogAsItIsNow) {
   EXPECT_EQ(must(find_intact_entry(own_, 45)).value().header.term, 3);
 }
 
-TEST_F(JournalMending, PassesOverDamageOnlyIfNoNeededRecordIsInIt) {
+TEST_F(JournalEntryRepair, PassesOverDamageOnlyIfNoNeededRecordIsInIt) {
   ASSERT_EQ(entry(60).segment, entry(62).segment);
   flip(60, 3);
   flip(61, 70);
@@ -121,7 +121,7 @@ TEST_F(JournalMending, PassesOverDamageOnlyIfNoNeededRecordIsInIt) {
   EXPECT_TRUE(find(entry(60).header.first_lsn));
 }
 
-TEST_F(JournalMending, CountsALastEntryWhoseHeaderIsDamaged) {
+TEST_F(JournalEntryRepair, CountsALastEntryWhoseHeaderIsDamaged) {
   flip(kLast, offsetof(EntryHeader, index));
   EXPECT_GE(must(survey_remains(own_, kOwn)).last_index, kLast);
   EXPECT_FALSE(must(survey_remains(own_, kOwn)).may_have_later_term);
@@ -129,7 +129,7 @@ TEST_F(JournalMending, CountsALastEntryWhoseHeaderIsDamaged) {
   EXPECT_TRUE(must(survey_remains(own_, kOwn)).may_have_later_term);
 }
 
-TEST_F(JournalMending, NeverUnderestimatesWhereTheLogEnded) {
+TEST_F(JournalEntryRepair, NeverUnderestimatesWhereTheLogEnded) {
   const auto expect_end = [&](uint64_t index) {
     const IntactLog remains = must(survey_remains(own_, kOwn));
     EXPECT_EQ(remains.last_index, index);

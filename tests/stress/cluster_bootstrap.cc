@@ -24,7 +24,7 @@ const Words kGrow{"cluster", "grow", "casbook.toml", "--timeout", "25s"};
 const Words kSurvey{"cluster", "recover", "casbook.toml", "--json"};
 const Words kRecover{"cluster", "recover", "casbook.toml", "--yes"};
 
-class ClusterFounding : public ClusterFaults {
+class ClusterBootstrap : public ClusterFaults {
  protected:
   void SetUp() override { make_hosts({}); }
   void TearDown() override {
@@ -115,7 +115,7 @@ void pay_into_till(Tally& tally) noexcept {
   }
 }
 
-TEST_F(ClusterFounding, GrowsWhileASessionPaysAndOutlivesItsFirstHost) {
+TEST_F(ClusterBootstrap, GrowsWhileASessionPaysAndOutlivesItsFirstHost) {
   plan_.election_timeout_ms = 3000;  // the session's host has to keep the lead
   serve_alone();
   open_till();
@@ -137,7 +137,7 @@ TEST_F(ClusterFounding, GrowsWhileASessionPaysAndOutlivesItsFirstHost) {
   expect_group_with(tally->paid + 1);
 }
 
-TEST_F(ClusterFounding, GrowRefusesAMissingKeyAWrongConfigurationOrAQuarantine) {
+TEST_F(ClusterBootstrap, GrowRefusesAMissingKeyAWrongConfigurationOrAQuarantine) {
   serve_alone();
   fs::rename(path(1, "cluster.key"), path(1, "away"));
   EXPECT_THAT(on(1, kGrow).err, HasSubstr("cluster.key"));
@@ -151,7 +151,7 @@ TEST_F(ClusterFounding, GrowRefusesAMissingKeyAWrongConfigurationOrAQuarantine) 
   EXPECT_THAT(daemons().events(1), Not(HasSubstr("founded")));
 }
 
-TEST_F(ClusterFounding, GrowsAnAdoptedBookWithoutItsDaemon) {
+TEST_F(ClusterBootstrap, GrowsAnAdoptedBookWithoutItsDaemon) {
   expect_done(1, {"create", "b", "--accounts", "64", "--records", "4096", "--sessions", "16"});
   open_till();
   serve_alone();
@@ -162,7 +162,7 @@ TEST_F(ClusterFounding, GrowsAnAdoptedBookWithoutItsDaemon) {
   expect_group_with(1);
 }
 
-TEST_F(ClusterFounding, GrowsFromAJournalWithoutACheckpointAndKeepsWhatOnlyMemoryHad) {
+TEST_F(ClusterBootstrap, GrowsFromAJournalWithoutACheckpointAndKeepsWhatOnlyMemoryHad) {
   serve_alone();
   daemons().kill(1);
   open_till();
@@ -172,9 +172,10 @@ TEST_F(ClusterFounding, GrowsFromAJournalWithoutACheckpointAndKeepsWhatOnlyMemor
   expect_group_with(1);
 }
 
-class GrowthKilled : public ClusterFounding, public testing::WithParamInterface<std::string> {};
+class KilledClusterGrow : public ClusterBootstrap,
+                          public testing::WithParamInterface<std::string> {};
 
-TEST_P(GrowthKilled, CanBeRepeatedAndLosesNothing) {
+TEST_P(KilledClusterGrow, CanBeRepeatedAndLosesNothing) {
   serve_alone({"CASBOOK_FAULT=" + GetParam()});
   open_till();
   EXPECT_NE(on(1, kGrow).exit_code, 0);
@@ -192,10 +193,10 @@ TEST_P(GrowthKilled, CanBeRepeatedAndLosesNothing) {
   expect_group_with(1);
 }
 
-INSTANTIATE_TEST_SUITE_P(At, GrowthKilled,
+INSTANTIATE_TEST_SUITE_P(At, KilledClusterGrow,
                          testing::Values("copy_whole", "copy_marked", "copy_after_move:2"));
 
-TEST_F(ClusterFounding, RestoresOneBackupOnThreeHosts) {
+TEST_F(ClusterBootstrap, RestoresOneBackupOnThreeHosts) {
   begin_and_settle();
   expect_done(2, {"backup", "b", "backup"});
   std::string file;
@@ -213,7 +214,7 @@ TEST_F(ClusterFounding, RestoresOneBackupOnThreeHosts) {
   run_->end({});
 }
 
-TEST_F(ClusterFounding, GivesARestoredClustersCopyToAJoiningHost) {
+TEST_F(ClusterBootstrap, GivesARestoredClustersCopyToAJoiningHost) {
   serve_alone();
   open_till();
   expect_done(1, {"backup", "b", "backup"});
@@ -226,7 +227,7 @@ TEST_F(ClusterFounding, GivesARestoredClustersCopyToAJoiningHost) {
   expect_group_with(1);
 }
 
-TEST_F(ClusterFounding, BootstrapsNoSecondClusterOnAJoiningHost) {
+TEST_F(ClusterBootstrap, BootstrapsNoSecondClusterOnAJoiningHost) {
   serve_alone();
   expect_done(1, {"backup", "b", "backup"});
   daemons().lose_disk(2);
@@ -237,7 +238,7 @@ TEST_F(ClusterFounding, BootstrapsNoSecondClusterOnAJoiningHost) {
   EXPECT_THAT(daemons().events(2), HasSubstr("cluster.join: expected"));
 }
 
-TEST_F(ClusterFounding, RecoversFromTheLastDiskAndStopsFormerMembers) {
+TEST_F(ClusterBootstrap, RecoversFromTheLastDiskAndStopsFormerMembers) {
   begin_and_settle();
   const uint64_t settled = run_->truth().token.load();
   daemons().kill(1);
@@ -266,11 +267,11 @@ TEST_F(ClusterFounding, RecoversFromTheLastDiskAndStopsFormerMembers) {
   run_->end({});
 }
 
-class ClusterOfItsOwn : public ClusterFounding {
+class CustomCluster : public ClusterBootstrap {
   void SetUp() override {}
 };
 
-TEST_F(ClusterOfItsOwn, RecoveryNamesTheHostWithTheMostRecentLog) {
+TEST_F(CustomCluster, RecoveryNamesTheHostWithTheMostRecentLog) {
   make_hosts({.count = 5});
   if (IsSkipped()) return;
   daemons().start(1);
@@ -283,7 +284,7 @@ TEST_F(ClusterOfItsOwn, RecoveryNamesTheHostWithTheMostRecentLog) {
               HasSubstr("node " + std::to_string(most) + " has the most recent"));
 }
 
-TEST_F(ClusterOfItsOwn, AClusterWithMemoryForOneArenaSurvivesLeaderChanges) {
+TEST_F(CustomCluster, AClusterWithMemoryForOneArenaSurvivesLeaderChanges) {
   CreateOptions limits;
   limits.accounts = 64, limits.sessions = 16, limits.records = 4096;
   const auto book = must(arena::lay_out(must(api::plan_arena("b", limits)), arena::kPageBytes));

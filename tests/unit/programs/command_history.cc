@@ -14,7 +14,7 @@ using namespace test_support;
 using testing::HasSubstr;
 namespace fs = std::filesystem;
 
-class CommandPast : public testing::Test {
+class CommandHistory : public testing::Test {
  protected:
   void begin(bool has_archive = true) {
     place_.more_config = has_archive ? "archive = true\n" : "";
@@ -69,7 +69,7 @@ class CommandPast : public testing::Test {
   std::optional<DaemonProcess> daemon_;
 };
 
-TEST_F(CommandPast, OutlivesTheRingTheSegmentsAndAResize) {
+TEST_F(CommandHistory, OutlivesTheRingTheSegmentsAndAResize) {
   begin();
   const std::string first = pay(1), second = pay(2, "--reference =rent");
   const std::string position = fields_of(run("payment show b p2"), "position");
@@ -96,7 +96,7 @@ TEST_F(CommandPast, OutlivesTheRingTheSegmentsAndAResize) {
   run("statement b shop --from 2026-02-01 --to 2026-01-01", 2);
 }
 
-TEST_F(CommandPast, ShowsAndRefundsAPaymentThatHasLeftTheWindow) {
+TEST_F(CommandHistory, ShowsAndRefundsAPaymentThatHasLeftTheWindow) {
   place_.limits.insert(place_.limits.end(), {"--window", "\"1s\""});
   begin();
   const std::string token = fields_of(run("lease acquire b night --ttl 1h"), "token");
@@ -127,7 +127,7 @@ TEST_F(CommandPast, ShowsAndRefundsAPaymentThatHasLeftTheWindow) {
   EXPECT_EQ(fields_of(run("refund b p50 --id r3", 1), "outcome"), "payment_too_old");
 }
 
-TEST_F(CommandPast, WithoutAnArchiveReportsTheMissingRecords) {
+TEST_F(CommandHistory, WithoutAnArchiveReportsTheMissingRecords) {
   begin(false);
   const std::string first = pay(1);
   move_on();
@@ -140,7 +140,7 @@ TEST_F(CommandPast, WithoutAnArchiveReportsTheMissingRecords) {
   EXPECT_THAT(fields_of(run("payment show b p1"), "record_missing"), HasSubstr("past_missing"));
 }
 
-TEST_F(CommandPast, AnswersOnBothSidesOfAMissingFileAndNotAcrossIt) {
+TEST_F(CommandHistory, AnswersOnBothSidesOfAMissingFileAndNotAcrossIt) {
   begin();
   pay(1);
   run("account open b other --ledger EUR");
@@ -168,7 +168,7 @@ TEST_F(CommandPast, AnswersOnBothSidesOfAMissingFileAndNotAcrossIt) {
   EXPECT_EQ(run("journal verify " + place_.journal).object()["gaps"].size(), 1u);
 }
 
-TEST_F(CommandPast, AnArchiveThatFailsKeepsTheSegmentsAndStopsNoPayment) {
+TEST_F(CommandHistory, AnArchiveThatFailsKeepsTheSegmentsAndStopsNoPayment) {
   begin();
   fs::remove(archive());
   fs::create_symlink(disk_.path() + "/unmounted", archive());
@@ -185,7 +185,7 @@ TEST_F(CommandPast, AnArchiveThatFailsKeepsTheSegmentsAndStopsNoPayment) {
   EXPECT_EQ(statement(), "0; p1 1; p2 3; 3");
 }
 
-TEST_F(CommandPast, ARestoredBookHasItsOwnHistoryAndRefusesDiscardedFiles) {
+TEST_F(CommandHistory, ARestoredBookHasItsOwnHistoryAndRefusesDiscardedFiles) {
   begin();
   pay(1);
   run("backup b " + disk_.path() + "/backup");
@@ -207,7 +207,7 @@ TEST_F(CommandPast, ARestoredBookHasItsOwnHistoryAndRefusesDiscardedFiles) {
   EXPECT_THAT(run("statement b shop", 3).err, HasSubstr(given_up.filename()));
 }
 
-TEST_F(CommandPast, AnUpgradeKeepsTheHistoryAndTheFirstAnswers) {
+TEST_F(CommandHistory, AnUpgradeKeepsTheHistoryAndTheFirstAnswers) {
   const std::string tar = "tar -xzf " + project_path("tests/stored/stopped.tar.gz") + " -C ";
   ASSERT_EQ(std::system((tar + place_.shm).c_str()), 0);
   place_.book = "stopped", place_.journal = place_.shm + "/journal-stopped";
@@ -221,7 +221,7 @@ TEST_F(CommandPast, AnUpgradeKeepsTheHistoryAndTheFirstAnswers) {
               HasSubstr("time: first none, now 2026-01-02"));
 }
 
-TEST_F(CommandPast, AReaderContinuesWhenItsSegmentsAreArchivedAndRemoved) {
+TEST_F(CommandHistory, AReaderContinuesWhenItsSegmentsAreArchivedAndRemoved) {
   begin();
   pay(1);
   daemon_->kill();
@@ -241,7 +241,7 @@ TEST_F(CommandPast, AReaderContinuesWhenItsSegmentsAreArchivedAndRemoved) {
   EXPECT_EQ(payments, 1);
 }
 
-TEST(PastCut, AClockThatWasWrongForAMomentMovesNoOtherRecord) {
+TEST(HistoryCut, AClockThatWasWrongForAMomentMovesNoOtherRecord) {
   constexpr int64_t kHour = 3'600'000;
   SmallBook small;
   const Account shop = small.open("shop");

@@ -1,5 +1,5 @@
-// The process that moves slots and carries payments for three groups is killed after each of its
-// commits. Another goes on with what the books say.
+// Kills the process that moves slots and delivers payments between three groups after each of its
+// commits. A second process must complete the work from the state stored in the books.
 #include <gtest/gtest.h>
 
 #include "support/child_process.h"

@@ -1,4 +1,4 @@
-// Each kind of lease through the loss of the host's memory.
+// Tests that each kind of lease is recovered after the host loses its memory.
 #include <gtest/gtest.h>
 #include "support/lease_kinds.h"
 #include "support/served_book.h"

@@ -1,4 +1,5 @@
-// Holds, lists and refunds when their sender dies, and when the host loses its memory.
+// Tests holds, linked payments and refunds when their sender dies and when the host loses its
+// memory.
 #include "support/ledger_day.h"
 
 #include <gtest/gtest.h>

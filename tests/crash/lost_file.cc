@@ -1,6 +1,7 @@
-// The file of a served book is removed or exchanged while payers have it open, its daemon alive,
-// stopped or killed. What was told durable is in the book that has the name afterwards, once; what
-// was told in memory too, as long as the daemon lives.
+// Removes or replaces the file of a served book while payers have it open and its daemon is
+// running, paused or killed. Afterwards, the book with that name must contain each payment that was
+// acknowledged as durable exactly once. If the daemon survives, the same holds for payments that
+// were acknowledged in memory.
 #include <filesystem>
 
 #include <gmock/gmock.h>

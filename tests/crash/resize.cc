@@ -1,4 +1,5 @@
-// resize dies at each of its steps: the book is there, once, and the same command ends the work.
+// Kills `resize` at each of its steps. Exactly one copy of the book must remain, and repeating the
+// command must complete the resize.
 #include <gmock/gmock.h>
 
 #include "support/command_book.h"

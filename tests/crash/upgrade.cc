@@ -1,5 +1,5 @@
-// Books and journals of release 0.1 (tests/stored/README.md) come into this release's format with
-// all that they hold, wherever the daemon dies on the way.
+// Tests that books and journals of release 0.1 (tests/stored/README.md) are upgraded to the current
+// format without loss, even if the daemon dies at any step.
 #include <fstream>
 
 #include <gmock/gmock.h>

@@ -1,5 +1,5 @@
-// Forwarded calls and their answers with damaged bytes: the leader runs or refuses each call and
-// its book stays sound, and a caller reads each answer within its bounds.
+// Fuzzes forwarded calls and their answers with damaged bytes. The leader must run or refuse each
+// call and keep its book consistent, and the caller must read each answer within its bounds.
 //
 // CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include <gtest/gtest.h>

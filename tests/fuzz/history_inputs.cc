@@ -1,4 +1,5 @@
-// Manifests, archive files and calls to the catalog, with changed content and right checksums.
+// Fuzzes manifests, archive files and calls to the catalog with altered content and valid
+// checksums.
 //
 // CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include <cstring>

@@ -1,5 +1,5 @@
-// Index runs with any bytes and right checksums: a search stays inside the file and its records,
-// and a merge writes a valid run or reports damage.
+// Fuzzes index runs with arbitrary bytes and valid checksums. A search must stay within the file
+// and its records, and a merge must write a valid run or report damage.
 //
 // CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include "support/index_runs.h"

@@ -1,5 +1,6 @@
-// Packed bodies with any bytes and a right checksum: the reader stays inside them and gives only
-// valid records, and a follower applies or refuses them without leaving its arena.
+// Fuzzes packed bodies with arbitrary bytes and a valid checksum. The reader must stay within the
+// body and return only valid records. A follower must apply or refuse the body without accessing
+// memory outside its arena.
 //
 // CASBOOK_SCALE multiplies the seeds, and CASBOOK_SEED is the first.
 #include <gtest/gtest.h>

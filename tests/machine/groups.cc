@@ -1,6 +1,6 @@
-// One random history goes to a single book and to three groups, with moves, kills, a restore and
-// removals. Payers of different slots often use the same IDs, which the single book gets with a
-// prefix.
+// Sends one random sequence of requests to a single book and to three groups, with slot moves,
+// kills, a restore and group removals. Payers in different slots often use the same IDs, so the
+// single book receives the IDs with a prefix.
 #include <filesystem>
 #include <numeric>
 

@@ -1,4 +1,4 @@
-// Scenes in which the test decides when the daemon's background jobs run.
+// Scenarios in which the test controls when the daemon's background jobs run.
 #include <gtest/gtest.h>
 
 #include "api/book_impl.h"

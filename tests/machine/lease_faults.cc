@@ -1,6 +1,6 @@
-// Sessions, clients and plain connections that compete for leases under random faults.
-// support/lease_callers.h and support/lease_line.h make the calls, and support/lease_model.h
-// judges.
+// Sessions, clients and plain connections compete for leases under random faults.
+// support/lease_callers.h and support/lease_line.h make the calls, and support/lease_model.h checks
+// the results.
 #include <gtest/gtest.h>
 
 #include "machine/support/fault_scene.h"

@@ -1,4 +1,4 @@
-// The rule that turns a time into a place in the log, on dates from sound and wrong clocks.
+// Tests the rule that maps a time to a log position, with timestamps from correct and wrong clocks.
 #include <vector>
 
 #include <gtest/gtest.h>

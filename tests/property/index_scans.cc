@@ -1,4 +1,5 @@
-// On random books, the index changes no statement and no search, however its keys were taken.
+// Tests on random books that the index changes no statement and no search result, regardless of how
+// its keys were extracted.
 #include <filesystem>
 #include <fstream>
 #include <map>

@@ -1,5 +1,6 @@
-// A call on a slot sleeps at any of its accesses while that slot moves, and goes on, in pieces,
-// between the steps of the move. What it was told is what the new owner has.
+// Pauses a call on a slot at any of its memory accesses while that slot moves, and resumes it
+// piecewise between the steps of the move. The result that the caller received must match the state
+// of the new owner.
 #include <gtest/gtest.h>
 
 #include "schedule/support/commit_exploration.h"

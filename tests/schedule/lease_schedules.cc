@@ -1,4 +1,5 @@
-// Random schedules of the lease layer, switched and killed at any access to shared memory.
+// Runs the lease layer under random schedules, which switch or kill processes at any access to
+// shared memory.
 #include <set>
 #include "support/lease_book.h"
 #include "support/run_settings.h"

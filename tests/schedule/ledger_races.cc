@@ -1,6 +1,7 @@
-// Holds and their steps, refunds, balancing payments and lists under random schedules: sessions
-// race for the same ids and accounts, and one of them sleeps in its call until all others are done.
-// Then the log is judged by a plain model, and every answer by the log.
+// Runs holds and their steps, refunds, balancing payments and linked payments under random
+// schedules. Sessions race for the same IDs and accounts, and one of them is paused in its call
+// until all others are done. The log is then checked against a simple model, and every answer
+// against the log.
 #include <map>
 
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
-// Three sessions count two settings up under random schedules, and one of them sleeps in its call
-// until the others are done: no reader sees half a change, and no change is lost.
+// Three sessions increment two settings under random schedules, and one of them is paused in its
+// call until the others are done. No reader may see a partial change, and no change may be lost.
 #include <gtest/gtest.h>
 
 #include "schedule/support/commit_exploration.h"

@@ -1,5 +1,5 @@
-// Random clusters whose disks are damaged while everything else goes wrong too. The variables of
-// seeds.cc apply.
+// Simulates random clusters with disk damage in addition to all other faults. The environment
+// variables of seeds.cc apply.
 #include <gtest/gtest.h>
 
 #include <cstdio>

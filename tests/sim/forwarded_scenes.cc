@@ -1,4 +1,5 @@
-// Forwarded calls at the moments that chance reaches too seldom. The caller is on a follower.
+// Directed scenarios for forwarded calls that random runs reach too rarely. The caller is on a
+// follower.
 #include <gtest/gtest.h>
 
 #include "sim/support/sim_caller.h"

@@ -1,4 +1,4 @@
-// A leader whose disk hangs hands over the lead, but only to a cluster that does better.
+// A leader whose disk hangs transfers leadership, but only if the other hosts' disks do better.
 #include <gtest/gtest.h>
 
 #include "sim/support/sim_scene.h"

@@ -1,5 +1,5 @@
-// Disks that go back in time (replication/node/PROTOCOL.md, section 17), and other returns of a
-// follower; a group of one.
+// Tests disks that are rolled back to an older state (replication/node/PROTOCOL.md, section 17),
+// other ways in which a follower rejoins, and a cluster of one host.
 #include <gtest/gtest.h>
 
 #include "log/durable.h"

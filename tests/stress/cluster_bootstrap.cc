@@ -1,5 +1,6 @@
-// Groups founded on a book that was there: grown from one host, restored from a backup, recovered
-// from the last disk. And groups with room for one book only.
+// Tests clusters that are bootstrapped from an existing book: grown from one host, restored from a
+// backup, or recovered from the last disk. Also tests clusters whose hosts have memory for only one
+// arena.
 #include <fstream>
 
 #include <gmock/gmock.h>

@@ -1,4 +1,5 @@
-// Each kind of lease through a failover, and a handle on the host whose daemon was killed.
+// Tests each kind of lease across a failover, and a lease handle on the host whose daemon was
+// killed.
 #include "stress/support/cluster_fixture.h"
 #include "support/lease_kinds.h"
 

@@ -1,4 +1,4 @@
-// Holds, lists and refunds through a failover.
+// Tests holds, linked payments and refunds across a failover.
 #include "stress/support/cluster_fixture.h"
 #include "support/ledger_day.h"
 

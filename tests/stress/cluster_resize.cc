@@ -1,5 +1,5 @@
-// A group is resized while payers pay on every host. In the end all books have the same cells, and
-// each acknowledged payment once. CASBOOK_RELEASE_01: the command of release 0.1.
+// Resizes a cluster while payers run on every host. At the end, all books must have the same cells
+// and contain each acknowledged payment once. CASBOOK_RELEASE_01 names the command of release 0.1.
 #include <fstream>
 
 #include <gmock/gmock.h>

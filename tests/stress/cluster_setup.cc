@@ -1,5 +1,5 @@
-// Hosts that are set up wrongly, or come back changed: the log and `cluster status` have reason and
-// way out in the same words, and the way out works.
+// Tests hosts that are misconfigured or that rejoin in a changed state. The event log and `cluster
+// status` must give the cause and the remedy in the same words, and the remedy must work.
 #include <filesystem>
 #include <fstream>
 #include <sstream>

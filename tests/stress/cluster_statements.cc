@@ -1,4 +1,4 @@
-// Every host of a group tells the same past, across resizes, while payers pay.
+// Tests that every host of a cluster returns the same history across resizes, under payment load.
 #include "stress/support/cluster_fixture.h"
 #include "support/command_lines.h"
 #include "support/places.h"

@@ -1,4 +1,4 @@
-// Age: payment ids are remembered by the time that has passed, whatever the wall clock says.
+// Tests that payment IDs are retained by elapsed time, regardless of the wall clock.
 #include "book/ids/age.h"
 
 #include <vector>

@@ -1,4 +1,4 @@
-// Which posting and account a refused payment is told to have been refused for, in both lanes.
+// Tests which posting and account a refusal reports as its cause, in both lanes.
 #include <gtest/gtest.h>
 
 #include "support/id_table.h"

@@ -1,4 +1,5 @@
-// The short path of holds and refunds answers and records what the general path does.
+// Tests that the short path of holds and refunds gives the same answers and records as the general
+// path.
 #include <cstdlib>
 #include <future>
 

@@ -1,5 +1,5 @@
-// The short way of the common payment: it answers and records what the general path does, whatever
-// comes between two of its accesses.
+// Tests that the short path of the common payment gives the same answers and records as the general
+// path, whatever happens between two of its memory accesses.
 #include <functional>
 #include <map>
 

@@ -1,5 +1,5 @@
-// One id in several forms: one payment, one account, also beside a process of release 0.1 and in a
-// book that it stored.
+// Tests that the different forms of one ID name the same payment or account, also alongside a
+// process of release 0.1 and in a book that release 0.1 stored.
 #include <cstdlib>
 #include <optional>
 #include <string>

@@ -1,4 +1,4 @@
-// What a book's memory goes to, and that its table takes the ids that it was made for.
+// Tests how much memory a book uses, and that its table holds as many IDs as it was sized for.
 #include <numeric>
 
 #include <gtest/gtest.h>

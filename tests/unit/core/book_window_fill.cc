@@ -1,4 +1,4 @@
-// How many payments a book takes, and what it says of that before and when it is full.
+// Tests how many payments a book accepts, and what it reports before and when its window is full.
 #include <cmath>
 
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-// What creating a book and writing a journal do where the host gives less than usual.
+// Tests creating a book and writing a journal on a host with restricted resources or features.
 #include <filesystem>
 #include <fstream>
 

@@ -1,4 +1,4 @@
-// LeaseHandle: renewal, the news of a loss, release.
+// Tests LeaseHandle: renewal, notification of a lost lease, and release.
 #include <filesystem>
 #include "support/lease_book.h"
 

@@ -1,4 +1,4 @@
-// First come, first served; and waiters that give up, die or stand still.
+// Tests that waiters are served in order of arrival, also when some give up, die or are paused.
 #include "support/lease_book.h"
 #include "support/strike.h"
 #include "unit/support/interruption.h"

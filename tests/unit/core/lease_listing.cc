@@ -1,4 +1,4 @@
-// What a book says of its leases, and keeps of them.
+// Tests what a book stores and reports about its leases.
 #include <fcntl.h>
 #include <gmock/gmock.h>
 #include <sys/inotify.h>

@@ -1,4 +1,4 @@
-// Asking a holder to release its lease, and taking it.
+// Tests asking a holder to release its lease, and revoking the lease by force.
 #include "support/lease_book.h"
 #include "unit/support/interruption.h"
 

@@ -1,4 +1,4 @@
-// Linked lists with holds, their steps, and refunds.
+// Tests linked payments that include holds, the steps of holds, and refunds.
 #include "unit/support/aging.h"
 #include "unit/support/card_book.h"
 

@@ -1,6 +1,6 @@
-// A book whose file is removed, renamed, replaced or destroyed while payers have it open: they
-// learn it, and nothing that was told as done is in no book. fstatat() is caught: it is what a look
-// costs.
+// Removes, renames, replaces or destroys a book's file while payers have it open. The payers must
+// detect the loss, and every acknowledged payment must be in a book. fstatat() is intercepted to
+// count the checks of the file, since that call is their cost.
 #include <fcntl.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>

@@ -1,4 +1,4 @@
-// Settings in one book. Over recovery and failover: tests/python/test_config.py.
+// Tests settings in one book. tests/python/test_config.py covers recovery and failover.
 #include <map>
 
 #include <gmock/gmock.h>

@@ -1,5 +1,5 @@
-// A handle never names another account. Two books with the same beginning stand for one book
-// before and after it has lost an opening.
+// Tests that a handle never refers to another account. Two books with the same initial commits
+// represent one book before and after it has lost the opening of an account.
 #include <gtest/gtest.h>
 
 #include "support/small_book.h"

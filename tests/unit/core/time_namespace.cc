@@ -1,5 +1,5 @@
-// A container may have a time namespace of its own, whose clocks are offset. Processes of one book
-// compare deadlines, so each has to reckon by the host's clocks.
+// A container may have its own time namespace, whose clocks are offset. The processes of one book
+// compare deadlines, so each must use the host's clocks.
 #include <fcntl.h>
 #include <sched.h>
 #include <sys/wait.h>

@@ -1,4 +1,4 @@
-// apply: a file that was cut pays no row that it has not whole, and says so.
+// Tests that `apply` pays no incomplete row of a truncated file, and reports the truncation.
 #include "support/places.h"
 #include "unit/support/apply_book.h"
 

@@ -1,4 +1,5 @@
-// apply: what is no file, a full disk, and a folder that is removed meanwhile.
+// Tests `apply` with a path that is not a file, a full disk, and a directory that is removed during
+// the run.
 #include <sys/stat.h>
 
 #include <filesystem>

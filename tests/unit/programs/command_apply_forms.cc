@@ -1,4 +1,4 @@
-// apply: files as banks, spreadsheets and scripts make them.
+// Tests `apply` with the file formats that banks, spreadsheets and scripts produce.
 #include "support/command_lines.h"
 #include "support/daemon_process.h"
 #include "support/places.h"

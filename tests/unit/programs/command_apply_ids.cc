@@ -1,4 +1,5 @@
-// apply: ids that a spreadsheet changed pay nothing; ordinary ids are never taken for such.
+// Tests that `apply` pays nothing if a spreadsheet has mangled the IDs, and never mistakes ordinary
+// IDs for mangled ones.
 #include <filesystem>
 
 #include "support/places.h"

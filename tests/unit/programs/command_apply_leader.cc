@@ -1,4 +1,4 @@
-// `apply` on a host of a group while the lead moves. The test plays the daemon.
+// Tests `apply` on a host of a cluster during a leader change. The test acts as the daemon.
 #include <atomic>
 #include <filesystem>
 

@@ -1,5 +1,5 @@
-// The wall clock of a host is a day ahead for seconds, as when it synchronises with a wrong server,
-// while processes pay: nothing that was paid is paid again.
+// Sets a host's wall clock a day ahead for a few seconds while processes pay, as happens when it
+// synchronises with a wrong server. No payment may be executed twice.
 #include "support/places.h"
 #include "unit/support/apply_book.h"
 

@@ -1,4 +1,5 @@
-// Statements, old balances and old payments: from the journal and its archive, or refused.
+// Tests that statements, old balances and old payments are read from the journal and its archive,
+// or else refused.
 #include <fstream>
 
 #include "history/book_history.h"

@@ -1,4 +1,5 @@
-// The index changes no answer about the past, whatever happens to it, and it spares the scan.
+// Tests that the index avoids a scan and never changes the result of a history query, whatever
+// happens to the index.
 #include <fstream>
 #include <random>
 

@@ -1,5 +1,5 @@
-// Owner, group and mode of a served book: tried before anything is made, and the configuration's
-// word where the journal recorded another.
+// Tests the owner, group and mode of a served book. They are checked before anything is created,
+// and the configuration overrides the values that the journal recorded.
 #include <filesystem>
 #include <fstream>
 

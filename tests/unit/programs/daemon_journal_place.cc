@@ -1,4 +1,5 @@
-// Where a journal may lie. Mounts need root; without it the host's own tmpfs is what can be tried.
+// Tests which file systems may hold a journal. Mounting needs root; without it, only the host's own
+// tmpfs can be tested.
 #include "maintenance/host/journal_place.h"
 
 #include <sched.h>

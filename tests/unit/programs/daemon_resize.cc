@@ -1,4 +1,5 @@
-// resize(): what a book holds is in the next file, whatever the sizes, and nothing is paid twice.
+// Tests that resize() copies a book's whole content to the new file at any size, and that nothing
+// is paid twice.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

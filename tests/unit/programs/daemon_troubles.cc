@@ -1,4 +1,5 @@
-// A trouble in its four places: event, metric, `status`, `cluster status`.
+// Tests that a trouble is reported in four places: an event, a metric, `status` and `cluster
+// status`.
 #include <filesystem>
 
 #include <gmock/gmock.h>

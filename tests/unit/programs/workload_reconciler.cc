@@ -1,5 +1,5 @@
-// The judgement that demo, stress tests and simulator share: it says nothing of a book that holds
-// what was told, and finds each way in which one does not.
+// Tests the reconciler that the demo, the stress tests and the simulator share. It must report
+// nothing if a book matches the acknowledged results, and detect each kind of mismatch.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

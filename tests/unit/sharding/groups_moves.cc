@@ -1,4 +1,4 @@
-// Slots that move, and what comes along.
+// Tests slot moves and the state that moves with a slot.
 #include <thread>
 
 #include <gmock/gmock.h>

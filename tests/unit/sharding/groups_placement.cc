@@ -1,4 +1,4 @@
-// Slots of ids, the layout as etcd keeps it, balanced maps, and messages that are none.
+// Tests the slots of IDs, the layout as stored in etcd, balanced slot maps, and malformed messages.
 #include <gmock/gmock.h>
 
 #include "slots/layout.h"

@@ -1,4 +1,4 @@
-// The copy of a removed group's history in its heir.
+// Tests the copy of a removed group's history in the group that inherits it.
 #include <gmock/gmock.h>
 
 #include "protocol/inheritance.h"

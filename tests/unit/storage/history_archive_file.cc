@@ -1,4 +1,4 @@
-// A file of the archive is whole or not there, and no damage in it goes unseen.
+// Tests that an archive file is either complete or absent, and that any damage in it is detected.
 #include <gtest/gtest.h>
 
 #include "api/plan.h"

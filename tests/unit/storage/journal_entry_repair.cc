@@ -1,4 +1,4 @@
-// A damaged entry is written again from another journal, exactly as it was or not at all.
+// Tests that a damaged entry is rewritten from another journal exactly as it was, or not at all.
 #include <gtest/gtest.h>
 
 #include "journal/entry_mending.h"

@@ -1,4 +1,4 @@
-// Runs that stay open, and lookups that are remembered, change no answer.
+// Tests that keeping runs open and caching lookups changes no answer.
 #include <filesystem>
 #include <fstream>
 

@@ -1,4 +1,4 @@
-// Payment IDs on disk: what payers are answered, and how runs are merged, expired and damaged.
+// Tests payment IDs on disk: the answers that payers get, and merged, expired and damaged runs.
 #include <filesystem>
 #include <fstream>
 

@@ -156,7 +156,7 @@ Result<void> LeaseHandle::Impl::adopt(LeaseHandleAccess::Adoption adoption) {
 
 Result<void> LeaseHandle::Impl::renew_in_background() {
   if (auto opened = renewal_.open(book_); !opened) return opened;
-  session_ = &*renewal_.line()->session;
+  session_ = &*renewal_.context()->session;
   renewal_.start(plan_pause(), [this] {
     const bool goes_on = !has_ended(update(Visit::tend_in_background).state);
     return goes_on ? std::optional(plan_pause()) : std::nullopt;
@@ -193,7 +193,7 @@ bool LeaseHandle::Impl::is_renewal_due(int64_t now_ns) const {
 }
 
 void LeaseHandle::Impl::advance_forwarded_renewal() {
-  if (!renewal_.line()) caller_.advance(BookAccess::core_of(book_).get());
+  if (!renewal_.context()) caller_.advance(BookAccess::core_of(book_).get());
   if (!forwarded_->is_done()) return;
   if (const auto grant = forwarded_->answer<Grant>()) {
     confirmed_ = {grant->position, forwarded_at_ns_, after(forwarded_at_ns_, grant->remaining)};
@@ -205,7 +205,7 @@ void LeaseHandle::Impl::advance_forwarded_renewal() {
 
 // It waits for no other host, so that the holder learns in time that the lease has ended.
 void LeaseHandle::Impl::renew(int64_t now_ns) {
-  api::RenewalContext* const line = renewal_.line();
+  api::RenewalContext* const line = renewal_.context();
   const auto lock = line ? std::unique_lock(line->mutex) : std::unique_lock<std::mutex>();
   api::Caller& caller = line ? line->caller : caller_;
   Session::Impl& session = *session_->impl_;
@@ -330,7 +330,7 @@ Result<Released> LeaseHandle::Impl::release() {
     if (!has_ended(state_)) state_ = judge(base::boot_clock_ns());
     if (!has_ended(state_)) state_ = LeaseState::released;
   }
-  api::RenewalContext* const line = renewal_.line();
+  api::RenewalContext* const line = renewal_.context();
   auto released = line ? release_by_line(*line, lease()) : session_->release(lease());
   must_release_ = !released;
   turn.unlock();

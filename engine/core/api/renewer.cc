@@ -17,7 +17,7 @@ class Renewer {
   static Result<std::shared_ptr<Renewer>> share();
   ~Renewer();
 
-  Result<std::shared_ptr<RenewalContext>> share_line(Book& book);
+  Result<std::shared_ptr<RenewalContext>> share_context(Book& book);
   void add(Renewal& renewal, std::chrono::nanoseconds pause);
   void hurry(Renewal& renewal);
   void remove(Renewal& renewal);
@@ -35,8 +35,8 @@ class Renewer {
   base::Condition added_;
   base::Condition tended_;
   std::map<const BookAccess::Impl*, std::weak_ptr<RenewalContext>> lines_;
-  std::multimap<int64_t, Renewal*> renewals_;     // by the time at which each is due
-  std::map<RenewalContext*, size_t> used_lines_;  // with the number of their renewals
+  std::multimap<int64_t, Renewal*> renewals_;        // by the time at which each is due
+  std::map<RenewalContext*, size_t> used_contexts_;  // with the number of their renewals
   const Renewal* running_ = nullptr;
   int64_t wake_ns_ = 0;
   bool must_end_ = false;
@@ -72,22 +72,22 @@ Renewer::~Renewer() {
   if (thread_.joinable()) thread_.join();
 }
 
-Result<std::shared_ptr<RenewalContext>> Renewer::share_line(Book& book) {
-  std::shared_ptr<RenewalContext> line;
+Result<std::shared_ptr<RenewalContext>> Renewer::share_context(Book& book) {
+  std::shared_ptr<RenewalContext> context;
   {
     const std::lock_guard lock(mutex_);
     std::erase_if(lines_, [](const auto& entry) { return entry.second.expired(); });
     std::weak_ptr<RenewalContext>& known = lines_[&BookAccess::impl_of(book)];
-    line = known.lock();
-    if (!line) known = line = std::make_shared<RenewalContext>();
+    context = known.lock();
+    if (!context) known = context = std::make_shared<RenewalContext>();
   }
-  const std::lock_guard lock(line->mutex);
-  if (line->session) return line;
+  const std::lock_guard lock(context->mutex);
+  if (context->session) return context;
   auto session = book.open_session();
   if (!session) return session.error();
   SessionAccess::impl_of(*session).resize_wait = {};
-  line->session = std::move(*session);
-  return line;
+  context->session = std::move(*session);
+  return context;
 }
 
 // The caller holds the mutex.
@@ -107,7 +107,7 @@ void Renewer::schedule(Renewal& renewal, std::optional<std::chrono::nanoseconds>
 void Renewer::add(Renewal& renewal, std::chrono::nanoseconds pause) {
   const std::lock_guard lock(mutex_);
   schedule(renewal, pause);
-  ++used_lines_[renewal.line()];
+  ++used_contexts_[renewal.context()];
 }
 
 void Renewer::hurry(Renewal& renewal) {
@@ -121,7 +121,7 @@ void Renewer::remove(Renewal& renewal) {
   tended_.wait(lock, [&] { return running_ != &renewal; });
   if (!renewal.place_) return;
   renewals_.erase(*std::exchange(renewal.place_, std::nullopt));
-  if (--used_lines_[renewal.line()] == 0) used_lines_.erase(renewal.line());
+  if (--used_contexts_[renewal.context()] == 0) used_contexts_.erase(renewal.context());
 }
 
 void Renewer::tend_due(std::unique_lock<std::mutex>& lock) {
@@ -145,11 +145,11 @@ void Renewer::tend_due(std::unique_lock<std::mutex>& lock) {
 // Sends and receives the forwarded renewals. Returns whether some are still under way.
 bool Renewer::advance_callers() {
   bool is_busy = false;
-  for (const auto& [line, count] : used_lines_) {
-    const std::lock_guard lock(line->mutex);
-    if (line->caller.is_idle()) continue;
-    line->caller.advance(SessionAccess::impl_of(*line->session).book->share().get());
-    is_busy |= !line->caller.is_idle();
+  for (const auto& [context, count] : used_contexts_) {
+    const std::lock_guard lock(context->mutex);
+    if (context->caller.is_idle()) continue;
+    context->caller.advance(SessionAccess::impl_of(*context->session).book->share().get());
+    is_busy |= !context->caller.is_idle();
   }
   return is_busy;
 }
@@ -165,17 +165,17 @@ void Renewer::run() {
 }
 
 Result<void> Renewal::open(Book& book) {
-  CASBOOK_ASSERT(!line_);
+  CASBOOK_ASSERT(!context_);
   auto renewer = Renewer::share();
-  auto line = renewer ? (*renewer)->share_line(book) : renewer.error();
-  if (!line) return line.error();
+  auto context = renewer ? (*renewer)->share_context(book) : renewer.error();
+  if (!context) return context.error();
   renewer_ = std::move(*renewer);
-  line_ = std::move(*line);
+  context_ = std::move(*context);
   return {};
 }
 
 void Renewal::start(std::chrono::nanoseconds pause, Tend tend) {
-  CASBOOK_ASSERT(line_ && !tend_);
+  CASBOOK_ASSERT(context_ && !tend_);
   tend_ = std::move(tend);
   renewer_->add(*this, pause);
 }

@@ -44,16 +44,16 @@ class Renewal {
   void start(std::chrono::nanoseconds pause, Tend tend);
   // Cuts the present pause short.
   void hurry();
-  // Waits for a call of `tend` that is running. The line stays usable.
+  // Waits for a call of `tend` that is running. The context stays usable.
   void stop();
   // Returns null before open().
-  RenewalContext* line() const { return line_.get(); }
+  RenewalContext* context() const { return context_.get(); }
 
  private:
   friend class Renewer;
 
   std::shared_ptr<Renewer> renewer_;
-  std::shared_ptr<RenewalContext> line_;
+  std::shared_ptr<RenewalContext> context_;
   Tend tend_;
   std::optional<std::multimap<int64_t, Renewal*>::iterator> place_;  // under the renewer's mutex
 };

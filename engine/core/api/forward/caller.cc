@@ -153,10 +153,10 @@ void Caller::advance(const Core* core) {
 }
 
 void Caller::exchange() {
-  const bool is_open = line_->exchange(out_, in_);
+  const bool is_open = connection_->exchange(out_, in_);
   const bool is_sound =
       base::take_call_frames(in_, [this](const auto& head, auto body) { take_answer(head, body); });
-  if (!is_open || !is_sound) lose_line();
+  if (!is_open || !is_sound) lose_connection();
 }
 
 void Caller::take_answer(const CallHead& head, std::span<const std::byte> body) {
@@ -180,8 +180,8 @@ void Caller::take_answer(const CallHead& head, std::span<const std::byte> body) 
   call->answer_.assign(body.begin(), body.end());
 }
 
-void Caller::lose_line() {
-  line_->close();
+void Caller::lose_connection() {
+  connection_->close();
   is_line_open_ = false;
   out_.clear();
   in_.clear();
@@ -239,10 +239,10 @@ void Caller::give_up(ForwardedCall& call, const Error& reason) {
   call.state_ = State::done;
 }
 
-Result<void> Caller::open_line(const Core& core) {
+Result<void> Caller::open_connection(const Core& core) {
   if (auto known = expect_known_leader(core); !known) return known;
   if (is_line_open_) return {};
-  const auto opened = line_->open(core);
+  const auto opened = connection_->open(core);
   // A daemon that starts attaches the book before it listens.
   if (!opened && opened.error().code == Code::not_served)
     return base::error_of(Code::level_unavailable, opened.error().detail);
@@ -256,10 +256,10 @@ void Caller::send_unsent(const Core& core, int64_t now_ns) {
   const auto is_unsent = [](const CallPtr& call) { return call->state_ == State::unsent; };
   auto next = std::ranges::find_if(calls_, is_unsent);
   if (next == calls_.end() || now_ns < next_attempt_ns_) return;
-  // The daemon may have closed a line that was idle, and no call is in doubt because of that.
+  // The daemon may have closed a connection that was idle, and no call is in doubt because of that.
   if (is_line_open_ && sent_.empty()) exchange();
   if (is_restarting_ && !std::ranges::all_of(calls_, is_unsent)) return;
-  if (const auto opened = open_line(core); !opened) {
+  if (const auto opened = open_connection(core); !opened) {
     obstacle_ = opened.error();
     next_attempt_ns_ = now_ns + 2 * kNsPerMs;
     return;
@@ -316,10 +316,10 @@ Caller::Pause Caller::plan_pause(const Core& core) const {
 }
 
 void Caller::sleep(const Core& core) const {
-  auto [time, position, line] = plan_pause(core);
+  auto [time, position, connection] = plan_pause(core);
   if (position) return (void)wait_unmeasured(core, *position, Level::durable, time);
   if (base::simulate_sleep_until(deadline_after(time))) return;
-  poll(&line, 1, static_cast<int>(time.count()));
+  poll(&connection, 1, static_cast<int>(time.count()));
 }
 
 void Caller::await(BookAccess::Impl& book, ForwardedCall& call, const std::stop_token& stop) {

@@ -1,7 +1,7 @@
 // Brings calls to the leader, and sends them again until this host's book has their outcome.
 //
 //   unsent --> sent --answer--> answered --this host has applied its position--> done
-//      ^--------'------------------'  the line was closed, or the position was undone
+//      ^--------'------------------'  the connection was closed, or the position was undone
 //
 // Calls run in the order in which they were submitted, also when they are sent again. Only await()
 // blocks. One thread at a time.
@@ -94,8 +94,8 @@ void read_payment_answers(const ForwardedCall& call, std::span<Result<Receipt>> 
 
 class Caller {
  public:
-  explicit Caller(std::unique_ptr<DaemonConnection> line = make_socket_connection())
-      : line_(std::move(line)) {}
+  explicit Caller(std::unique_ptr<DaemonConnection> connection = make_socket_connection())
+      : connection_(std::move(connection)) {}
 
   // The next advance() sends it.
   CallPtr submit(const AnyCall& call, const CallOptions& options);
@@ -119,7 +119,7 @@ class Caller {
   bool awaits_answers() const { return !is_idle() && !sent_.empty(); }
   // Returns whether only the descriptor, or a deadline, can bring news.
   bool has_only_sent_hints() const;
-  int descriptor() const { return line_->descriptor(); }
+  int descriptor() const { return connection_->descriptor(); }
   uint64_t lines_opened() const { return lines_opened_; }
   std::optional<Position> awaited_position() const;
   int64_t pause_ns() const;
@@ -127,8 +127,8 @@ class Caller {
   // What a thread should wait for between two calls of advance().
   struct Pause {
     std::chrono::milliseconds time_max{};
-    std::optional<Position> position{};  // in the book. Without one, it polls the line.
-    pollfd line{};
+    std::optional<Position> position{};  // in the book. Without one, it polls the connection.
+    pollfd connection{};
   };
   Pause plan_pause(const Core& core) const;
 
@@ -137,16 +137,16 @@ class Caller {
 
   void exchange();
   void take_answer(const base::CallHead& head, std::span<const std::byte> body);
-  void lose_line();
+  void lose_connection();
   void put_back(ForwardedCall& call);
   void judge(const Core& core, ForwardedCall& call);
   void give_up(ForwardedCall& call, const Error& reason);
-  Result<void> open_line(const Core& core);
+  Result<void> open_connection(const Core& core);
   void send_unsent(const Core& core, int64_t now_ns);
   void send(ForwardedCall& call, int64_t now_ns);
   void sleep(const Core& core) const;
 
-  const std::unique_ptr<DaemonConnection> line_;
+  const std::unique_ptr<DaemonConnection> connection_;
   bool is_line_open_ = false;
   uint64_t lines_opened_ = 0;
   Bytes out_, in_;

@@ -36,14 +36,14 @@ Result<AnyAnswer> read_receipt(const LocalTransfer& transfer, Result<Receipt>& r
   return receipt ? transfer.answer({&*receipt, 1}) : transfer.explain(receipt.error());
 }
 
-api::Bytes encode_lone_call(LocalTransfer& transfer) {
+api::Bytes encode_single_call(LocalTransfer& transfer) {
   if (const auto hold = transfer.find_voided_hold()) return api::encode_call(api::VoidCall{*hold});
   const book::Compound& request = transfer.compound();
   if (is_single_payment(request)) return api::encode_call(api::PayCall{{request.payments}});
   return api::encode_call(api::call_of(request));
 }
 
-Result<AnyAnswer> read_lone_answer(LocalTransfer& transfer, const api::ForwardedCall& done) {
+Result<AnyAnswer> read_single_answer(LocalTransfer& transfer, const api::ForwardedCall& done) {
   if (transfer.find_voided_hold()) {
     const auto hold = done.answer<HoldInfo>();
     if (!hold) return transfer.explain(hold.error());
@@ -93,9 +93,9 @@ void ForwardedBatch::add(const RequestPtr& request, std::unique_ptr<LocalTransfe
 
 void ForwardedBatch::add_alone(const RequestPtr& request, std::unique_ptr<LocalTransfer> transfer) {
   CASBOOK_ASSERT(members_.empty() && !call_);
-  api::Bytes call = encode_lone_call(*transfer);
+  api::Bytes call = encode_single_call(*transfer);
   members_.push_back({request, std::move(transfer)});
-  lone_call_ = std::move(call);
+  single_call_ = std::move(call);
   ++resolved_count_;
 }
 
@@ -115,7 +115,7 @@ void ForwardedBatch::submit(api::Caller& caller, int64_t now_ns) {
                                  .may_precede_book = !is_confirmed_,
                                  .stamp = stamp_,
                                  .is_measured = false};
-  call_ = caller.submit_encoded(lone_call_.empty() ? writer_.encode() : lone_call_, options);
+  call_ = caller.submit_encoded(single_call_.empty() ? writer_.encode() : single_call_, options);
 }
 
 void ForwardedBatch::return_kept(Member& member, AttemptListener& listener) const {
@@ -136,7 +136,7 @@ void ForwardedBatch::return_kept(AttemptListener& listener) {
 
 bool ForwardedBatch::read_answers() {
   if (call_->precedes_book()) BookAccess::impl_of(file_->named).note_own_write(*call_->outcome());
-  if (!lone_call_.empty()) return true;
+  if (!single_call_.empty()) return true;
   answers_ = call_->answer<api::RequestsCall::Answer>();
   if (answers_ && answers_->size() != members_.size())
     answers_ = base::error_of(Code::outcome_unknown, "the leader's answer is incomplete");
@@ -164,7 +164,7 @@ void ForwardedBatch::complete_kept(AttemptListener& listener, Level level) {
 
 Result<AnyAnswer> ForwardedBatch::read_answer(size_t index) {
   const Member& member = members_[index];
-  if (!lone_call_.empty()) return read_lone_answer(*member.transfer, *call_);
+  if (!single_call_.empty()) return read_single_answer(*member.transfer, *call_);
   Result<Receipt> receipt = answers_ ? (*answers_)[index] : answers_.error();
   if (member.transfer) return read_receipt(*member.transfer, receipt);
   if (receipt) return AnyAnswer(paid_of_kept(*receipt));

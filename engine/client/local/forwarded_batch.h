@@ -14,8 +14,8 @@ bool can_share_call(const LocalTransfer& transfer);
 Result<AnyAnswer> read_receipt(const LocalTransfer& transfer, Result<Receipt>& receipt);
 
 // These two are for a transfer that has a call of its own.
-api::Bytes encode_lone_call(LocalTransfer& transfer);
-Result<AnyAnswer> read_lone_answer(LocalTransfer& transfer, const api::ForwardedCall& done);
+api::Bytes encode_single_call(LocalTransfer& transfer);
+Result<AnyAnswer> read_single_answer(LocalTransfer& transfer, const api::ForwardedCall& done);
 
 // The transfers that a follower sends to the leader in one call. Not thread-safe.
 //
@@ -32,7 +32,7 @@ class ForwardedBatch {
   Position stamp() const { return stamp_; }
   size_t size() const { return members_.size(); }
   size_t count_resolved() const { return resolved_count_; }
-  bool is_full() const { return !lone_call_.empty() || writer_.is_full(); }
+  bool is_full() const { return !single_call_.empty() || writer_.is_full(); }
 
   // If one of these three throws, the batch is unchanged. Precondition: it is not full.
   void add_kept(const Backend::Submission& sent, const PaymentRequest& resolved);
@@ -83,7 +83,7 @@ class ForwardedBatch {
   int64_t kept_deadline_ns_ = kNever;
   std::vector<char> copies_;
   api::RequestsWriter writer_;
-  api::Bytes lone_call_;
+  api::Bytes single_call_;
   api::CallPtr call_;
   Result<api::RequestsCall::Answer> answers_ = Code::outcome_unknown;
 };

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/assert.h"
+#include "base/clock.h"
 #include "book/file_block.h"
 #include "service/requests/request_fields.h"
 
@@ -10,8 +11,7 @@ namespace casbook::gateway {
 
 namespace {
 
-constexpr uint64_t kQuotaMillisecondNs = 1'000'000;
-constexpr uint64_t kQuotaSecondNs = 1000 * kQuotaMillisecondNs;
+constexpr uint64_t kNsPerSecond = 1000 * base::kNsPerMs;
 
 // Returns how many requests this one counts as. A batch has four words for each payment.
 uint64_t weigh_request(Words request) {
@@ -36,16 +36,16 @@ RateLimiter::Schedule& RateLimiter::update_schedule(const Client& client, uint64
   Schedule& schedule = schedules_[client.user->name];
   if (std::exchange(schedule.rate, rate) != rate) schedule.free_ns = 0;
   // An idle user saves up the requests of one second.
-  const uint64_t now_ns = now_ms * kQuotaMillisecondNs;
-  schedule.free_ns = std::max(schedule.free_ns, now_ns - std::min(now_ns, kQuotaSecondNs));
+  const uint64_t now_ns = now_ms * base::kNsPerMs;
+  schedule.free_ns = std::max(schedule.free_ns, now_ns - std::min(now_ns, kNsPerSecond));
   return schedule;
 }
 
 bool RateLimiter::try_start(const Client& client, Words request, uint64_t now_ms) {
   Schedule& schedule = update_schedule(client, now_ms);
   if (!schedule.line.empty() && &schedule.line.front() != client.turn.get()) return false;
-  if (schedule.free_ns / kQuotaMillisecondNs > now_ms) return false;
-  schedule.free_ns += (weigh_request(request) * kQuotaSecondNs + schedule.rate - 1) / schedule.rate;
+  if (schedule.free_ns / base::kNsPerMs > now_ms) return false;
+  schedule.free_ns += (weigh_request(request) * kNsPerSecond + schedule.rate - 1) / schedule.rate;
   return true;
 }
 
@@ -53,7 +53,7 @@ uint64_t RateLimiter::estimate_start_ms(const Client& client, uint64_t now_ms) {
   const Schedule& schedule = update_schedule(client, now_ms);
   if (client.turn && &schedule.line.front() != client.turn.get()) return now_ms;
   const uint64_t line_ms = client.turn ? 0 : schedule.line_weight * 1000 / schedule.rate;
-  return std::max(now_ms, schedule.free_ns / kQuotaMillisecondNs + line_ms);
+  return std::max(now_ms, schedule.free_ns / base::kNsPerMs + line_ms);
 }
 
 std::shared_ptr<RateTurn> RateLimiter::join(Client& client, Words request, uint64_t now_ms) {

@@ -292,7 +292,7 @@ Result<void> Node::check_own_disk() {
                .detail = "node " + std::to_string(by) + " knows node " +
                          std::to_string(parts_.options.self.id) +
                          " with another disk. A host that has lost its journal needs a new node "
-                         "ID: follow 'Loss of a disk' in RUNBOOK.md"};
+                         "ID: follow 'Loss of a disk' in runbook.md"};
 }
 
 void Node::note_progress_of_disk() {

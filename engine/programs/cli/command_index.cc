@@ -16,7 +16,8 @@ struct CommandSet {
 constexpr CommandSet kCommandSets[] = {
     {add_init_command, {"init"}},
     {add_book_commands, {"create", "destroy"}},
-    {add_health_commands, {"list", "health"}},
+    {add_list_command, {"list"}},
+    {add_health_commands, {"health"}},
     {add_resize_commands, {"resize", "upgrade"}},
     {add_status_commands, {"status", "sessions"}},
     {add_top_command, {"top"}},

@@ -1,7 +1,4 @@
-// list, health: which books are here, and whether they work.
-#include <filesystem>
-#include <set>
-
+// health: whether a book works.
 #include "api/admission.h"
 #include "api/book_impl.h"
 #include "base/error.h"
@@ -16,13 +13,6 @@
 namespace casbook::cli {
 
 namespace {
-
-constexpr CommandText kListBooksText{
-    "list", "List the books on this host",
-    "Lists the books in --dir, which defaults to CASBOOK_DIR or /dev/shm.\n"
-    "\n"
-    "Example:\n"
-    "  casbook list --json"};
 
 constexpr CommandText kHealthText{
     "health", "Check whether a book is working, for scripts and probes",
@@ -198,53 +188,8 @@ ExitCode show_health(const std::string& name, const Common& common) {
   return health.problems.empty() ? ExitCode::done : ExitCode::refused;
 }
 
-Json describe_book(const std::string& name, const Common& common) {
-  const auto book = Book::observe(name, common.directory);
-  if (!book) return {{"book", name}, {"state", code_name(book.error().code)}};
-  const BookStatus status = book->status();
-  return {{"book", name},
-          {"state", status.quarantined         ? "quarantined"
-                    : status.cluster.clustered ? status.cluster.role
-                    : status.open              ? "open"
-                                               : "closed"},
-          {"accounts", status.accounts},
-          {"bytes", status.bytes},
-          {"daemon", status.journal.state},
-          {"journal", status.journal.directory}};
-}
-
-ExitCode list_books(const Common& common) {
-  constexpr std::string_view kPrefix = "casbook.";
-  std::set<std::string> names;
-  std::error_code failure, is_gone;
-  for (std::filesystem::directory_iterator entry(common.directory, failure), end;
-       !failure && entry != end; entry.increment(failure))
-    if (const std::string file = entry->path().filename();
-        file.starts_with(kPrefix) && entry->is_regular_file(is_gone))
-      names.insert(file.substr(kPrefix.size()));
-  if (failure)
-    return refuse(common,
-                  base::error_of(Code::io_error, common.directory + ": " + failure.message()));
-  Table table({{"book"},
-               {"state"},
-               {"accounts", Align::right},
-               {"bytes", Align::right},
-               {"daemon"},
-               {"journal"}},
-              common.json);
-  for (const std::string& name : names)
-    if (const Json book = describe_book(name, common); book["state"] != "bad_argument")
-      table.add(book);
-  table.finish();
-  if (names.empty() && !common.json) print_error("no books in " + common.directory);
-  return ExitCode::done;
-}
-
 }  // namespace
 
-void add_health_commands(Menu& menu) {
-  menu.command(menu.root(), kListBooksText, list_books);
-  add_on_book(menu, kHealthText, show_health);
-}
+void add_health_commands(Menu& menu) { add_on_book(menu, kHealthText, show_health); }
 
 }  // namespace casbook::cli

@@ -1,4 +1,4 @@
-#include "cli/recommended_config.h"
+#include "cli/init/recommended_config.h"
 
 #include <algorithm>
 #include <bit>
@@ -8,7 +8,7 @@
 #include "arena/available_memory.h"
 #include "base/assert.h"
 #include "base/byte_size.h"
-#include "cli/host_addresses.h"
+#include "cli/init/host_addresses.h"
 #include "maintenance/host/arena_room.h"
 #include "maintenance/host/book_rights.h"
 #include "shared/output.h"

@@ -8,7 +8,7 @@
 #include <filesystem>
 #include <set>
 
-#include "cli/recommended_config.h"
+#include "cli/init/recommended_config.h"
 
 namespace casbook::cli {
 

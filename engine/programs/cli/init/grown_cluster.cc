@@ -1,4 +1,4 @@
-#include "cli/grown_cluster.h"
+#include "cli/init/grown_cluster.h"
 
 #include <algorithm>
 #include <cerrno>
@@ -7,7 +7,7 @@
 
 #include "base/error.h"
 #include "base/quote.h"
-#include "cli/host_addresses.h"
+#include "cli/init/host_addresses.h"
 #include "journal/directory_storage.h"
 #include "journal/state_file.h"
 #include "maintenance/host/config.h"
@@ -66,8 +66,8 @@ Result<void> expect_single_host(const daemon::Config& config, const ConfigText& 
   if (source.has("cluster") || (state && state->cluster != 0))
     return bad_argument(
         "--grow: expected a single host, but its configuration has a table [cluster] or its "
-        "journal "
-        "belongs to a cluster. To finish growing, run `casbook cluster grow`. For more hosts, see "
+        "journal belongs to a cluster. To finish growing, run `casbook cluster grow`. For more "
+        "hosts, see "
         "'Add a host' in runbook.md");
   if (!state && state.error().code == Code::book_missing)
     return bad_argument("--grow: expected the book's journal in " + directory +

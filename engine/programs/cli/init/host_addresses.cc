@@ -1,4 +1,4 @@
-#include "cli/host_addresses.h"
+#include "cli/init/host_addresses.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "cli/new_files.h"
+#include "cli/init/new_files.h"
 
 #include <cstdio>
 #include <filesystem>

@@ -1,0 +1,82 @@
+#include "cli/init/init_files.h"
+
+#include <fstream>
+#include <sstream>
+
+#include <sodium.h>
+
+#include "base/error.h"
+#include "base/quote.h"
+#include "gateway/protocol/passwords.h"
+#include "shared/output.h"
+#include "support/listen_address.h"
+
+namespace casbook::cli {
+
+namespace {
+
+constexpr uint16_t kPortsTried = 100;
+
+Result<GatewayLogin> generate_login() {
+  if (sodium_init() < 0)
+    return base::error_of(
+        Code::io_error,
+        "cannot generate a password, because libsodium has no source of randomness");
+  std::array<unsigned char, 16> random{};
+  randombytes_buf(random.data(), random.size());
+  std::array<char, 2 * random.size() + 1> text{};
+  sodium_bin2hex(text.data(), text.size(), random.data(), random.size());
+  const auto hash = gateway::hash_password(text.data());
+  if (!hash) return hash.error();
+  return GatewayLogin{.password = text.data(), .hash = *hash};
+}
+
+}  // namespace
+
+Result<GatewayLogins> generate_logins() {
+  const auto payer = generate_login();
+  const auto admin = payer ? generate_login() : payer;
+  if (!admin) return admin.error();
+  return GatewayLogins{*payer, *admin};
+}
+
+std::filesystem::path absolute_path(const std::string& path) {
+  std::error_code ignored;
+  return std::filesystem::absolute(path.empty() ? "." : path, ignored).lexically_normal();
+}
+
+std::string shell_word(const std::string& path) {
+  const std::string here = absolute_path("");
+  const std::string shown = here != "/" && path.starts_with(here) ? path.substr(here.size()) : path;
+  const auto is_plain = [](unsigned char letter) {
+    return std::isalnum(letter) || std::string_view("/._-").find(letter) != std::string::npos;
+  };
+  if (std::ranges::all_of(shown, is_plain)) return shown.starts_with('-') ? "./" + shown : shown;
+  std::string quoted = "'";
+  for (const char letter : shown) quoted += letter == '\'' ? "'\\''" : std::string(1, letter);
+  return quoted + "'";
+}
+
+uint16_t choose_port(uint16_t usual, const std::filesystem::path& folder) {
+  std::ostringstream others;
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator(folder, ignored))
+    if (entry.path().extension() == ".toml" && entry.path().stem() != "casbook" &&  // the example
+        entry.is_regular_file(ignored))
+      others << ' ' << std::ifstream(entry.path()).rdbuf();
+  for (uint16_t port = usual; port < usual + kPortsTried; ++port) {
+    const std::string end = ":" + std::to_string(port);
+    if (others.str().find(end + '"') == std::string::npos && daemon::listen_at("127.0.0.1" + end))
+      return port;
+  }
+  return usual;
+}
+
+Result<void> check_path_text(const std::string& option, const std::string& path) {
+  if (Json::accept('"' + path + '"') && path.find('\\') == std::string::npos) return {};
+  return base::bad_argument(option +
+                            ": expected a path in UTF-8 without quotes or backslashes, got " +
+                            base::quoted(path));
+}
+
+}  // namespace casbook::cli

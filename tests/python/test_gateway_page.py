@@ -1,4 +1,4 @@
-"""Generates the table of gateway commands from a gateway, and uses the guide's configuration in a cluster."""
+"""Generates the tables of gateway commands from a gateway, and uses the guide's configuration in a cluster."""
 import re
 
 from manual import read_blocks, read_rows
@@ -10,6 +10,7 @@ from harness.wire import Refusal, Wire
 
 GUIDE = "engine/docs/gateway.md"
 PAGE = "engine/docs/reference/gateway-commands.md"
+PROTOCOL = "engine/client/PROTOCOL.md"
 PERMISSIONS = ["read", "lease", "pay", "manage", "settings", "operate", "cluster"]
 WITHOUT_OPTIONS = ["TOKEN", "GROUP", "IDENTITY", "ASYNC"]
 # A placeholder that is not listed here is sent as it is printed.
@@ -24,10 +25,14 @@ def list_quoted(cell):
     return re.findall(r"`([^`]+)`", cell)
 
 
+def read_rows_of_both_pages(first_column):
+    return read_rows(PAGE, first_column) + read_rows(PROTOCOL, first_column)
+
+
 def list_commands():
     """Returns (synopsis, permission) for each form of a command."""
     return [(synopsis, row["Permission"].strip("`"))
-            for row in read_rows(PAGE, "Command") for synopsis in list_quoted(row["Command"])]
+            for row in read_rows_of_both_pages("Command") for synopsis in list_quoted(row["Command"])]
 
 
 def list_commands_with_option(row):
@@ -62,16 +67,23 @@ class Tables(Scene):
         return next(f"`{user}`" if user != "none" else user for user in ["none", *PERMISSIONS]
                     if not re.match("NOPERM", str(self.ask(user, *make_request(synopsis)))))
 
-    def test_the_page_has_exactly_the_commands_of_the_gateway(self):
-        names = {name.upper() for name, *_ in self.ask("none", "COMMAND")}
+    def find_facts(self, page, names):
+        """Returns the permission for each row of the page whose commands are among these names."""
         facts = {}
-        for row in read_rows(PAGE, "Command"):
+        for row in read_rows(page, "Command"):
             synopses = list_quoted(row["Command"])
             if all(synopsis.split()[0] in names for synopsis in synopses):
                 facts[row["Command"]] = {"Permission": self.find_permission(synopses[0])}
-        listed = {synopsis.split()[0] for cell in facts for synopsis in list_quoted(cell)}
-        facts |= dict.fromkeys(sorted(names - listed), {})
-        expect_generated(self, PAGE, ["Command"], facts, name_row=lambda row: row["Command"])
+        return facts
+
+    def test_the_pages_have_exactly_the_commands_of_the_gateway(self):
+        """A command that both pages lack is added to the reference."""
+        names = {name.upper() for name, *_ in self.ask("none", "COMMAND")}
+        public, internal = self.find_facts(PAGE, names), self.find_facts(PROTOCOL, names)
+        listed = {synopsis.split()[0] for cell in public | internal for synopsis in list_quoted(cell)}
+        public |= dict.fromkeys(sorted(names - listed), {})
+        for page, facts in (PAGE, public), (PROTOCOL, internal):
+            expect_generated(self, page, ["Command"], facts, name_row=lambda row: row["Command"])
 
     def test_each_synopsis_is_accepted_with_its_permission_and_no_less(self):
         for synopsis, permission in list_commands():
@@ -83,14 +95,14 @@ class Tables(Scene):
                 if permission != "none":
                     self.assertRegex(self.ask("none", *request), "^NOPERM")
 
-    def test_the_page_has_exactly_the_options_of_each_command(self):
+    def test_the_pages_have_exactly_the_options_of_each_command(self):
         compared = 0
         for synopsis, _ in list_commands():
             name = synopsis.split()[0]
             if not name.startswith("CASBOOK.") or name.removeprefix("CASBOOK.") in WITHOUT_OPTIONS:
                 continue
             documented = set(re.findall(r" \[?([A-Z]+)\b", synopsis.replace("postings", "DEBIT CREDIT")))
-            for row in read_rows(PAGE, "Option"):
+            for row in read_rows_of_both_pages("Option"):
                 if name.removeprefix("CASBOOK.") in list_commands_with_option(row):
                     documented |= {option.split()[0] for option in list_quoted(row["Option"])}
             refusal = self.ask("lease", *make_request(synopsis), "NO-SUCH-OPTION")

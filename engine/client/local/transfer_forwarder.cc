@@ -14,7 +14,8 @@ constexpr size_t kUnansweredTransfersMax = 8 * api::kPayCallPaymentsMax;
 constexpr size_t kResolvedTransfersMax = 4096;
 // The thread sleeps for less than this while it has a batch.
 constexpr std::chrono::milliseconds kKeptDeadlineLead{20};
-// While the thread polls its line, it notices this late that earlier answers have been applied.
+// While the thread polls its connection, it notices this late that earlier answers have been
+// applied.
 constexpr std::chrono::milliseconds kAppliedPollPeriod{2};
 
 arena::EventLine& applied_event_of(const api::Core& core) {

@@ -1,7 +1,7 @@
 // Keeps a book's ID runs open for all threads that use one Core.
 //
 // A removed run holds its disk space for as long as it is open. So only a part of the process that
-// wakes regularly can be the keeper. Without one, each lookup opens the runs that it needs.
+// wakes regularly can be the owner. Without one, each lookup opens the runs that it needs.
 #pragma once
 
 #include <memory>

@@ -14,7 +14,6 @@ namespace casbook::files {
 
 // What a dry run has to remember of payments in order to judge their refunds. It is kept in
 // temporary files, so memory does not grow with the number of rows.
-
 // Errors of all calls: io_error.
 class DryRunPayments {
  public:

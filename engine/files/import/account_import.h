@@ -1,4 +1,5 @@
-// Imports accounts with their balances from another system, in three steps.
+// Imports accounts with their balances from another system, in three steps: it reads the file,
+// plans the payments, and runs the import.
 #pragma once
 
 #include "files/plan/apply_plan.h"

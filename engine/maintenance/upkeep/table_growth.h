@@ -1,4 +1,7 @@
-// Makes the tables of a book grow.
+// Decides which tables of a book have to grow, and makes them grow.
+//
+// A table is due when it is three quarters full, or when a call has found no room in it. It then
+// doubles in place. If the file has no addresses for that, a resize into another file comes first.
 #pragma once
 
 #include <array>
@@ -8,11 +11,6 @@
 #include "maintenance/rebuild/resize.h"
 
 namespace casbook::daemon {
-
-// Decides which tables of a book have to grow, and how.
-//
-// A table is due when it is three quarters full, or when a call has found no room in it. It then
-// doubles in place. If the file has no addresses for that, a resize into another file comes first.
 
 // Returns how much of a table's capacity is taken. For holds and leases, this reads cells.
 uint64_t measure_use(const api::Core& core, arena::GrowingTable table);
@@ -26,15 +24,6 @@ struct GrowthPlan {
 Result<GrowthPlan> plan_growth(const Config& config, const api::Core& core,
                                arena::GrowingTable table, bool may_convert);
 
-// Watches the tables for the daemon of a single host or the leader of a cluster, and asks for one
-// growth at a time (table_growth.h). If a table cannot grow, it raises the trouble
-// `table_not_growing` and withdraws the offer to callers, who then get book_full.
-//
-// An obstacle is looked at again every second. A resize that fails may have paused payments and
-// used a term, so the wait before the next attempt doubles.
-//
-// One object outlasts all lives of a daemon. One thread at a time may call it.
-
 // Offers the growth of all tables, or of none if the configuration does not allow it.
 void offer_configured_growth(const Config& config, const commit::Store& store);
 
@@ -43,6 +32,14 @@ void offer_configured_growth(const Config& config, const commit::Store& store);
 Result<void> grow_in_place(const api::Core& core, arena::Doublings doublings,
                            const std::function<Result<void>()>& reserve_on_peers = {});
 
+// Watches the tables for the daemon of a single host or the leader of a cluster, and asks for one
+// growth at a time. If a table cannot grow, it raises the trouble `table_not_growing` and withdraws
+// the offer to callers, who then get book_full.
+//
+// An obstacle is looked at again every second. A resize that fails may have paused payments and
+// used a term, so the wait before the next attempt doubles.
+//
+// One object outlasts all lives of a daemon. One thread at a time may call it.
 class TableGrowth {
  public:
   // `config` must outlive this.

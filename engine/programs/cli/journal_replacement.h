@@ -44,7 +44,7 @@ class FormerHistory {
 //
 // The two directories are exchanged in one step where the file system can do that. After a crash, a
 // daemon therefore finds either the old book or the restored one.
-
+//
 // Calls `restore` with a directory to fill, removes the book from memory, and exchanges the
 // journals. Returns the new path of the old journal, or "" if there was none.
 // Errors: already_served, bad_argument, any error of `restore` or of the disk.

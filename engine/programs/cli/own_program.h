@@ -15,7 +15,6 @@ namespace casbook::cli {
 ExitCode become_program(const std::string& name, std::vector<std::string> words);
 
 // Adds an option that is passed to such a program as a key and a value.
-
 // `words` must outlive the command.
 inline CLI::Option* add_key_option(CLI::App& command, const gateway::ConfigKey& key,
                                    std::vector<std::string>& words) {

@@ -14,10 +14,6 @@
 
 namespace casbook::feed {
 
-// Checks a PostgreSQL URL before libpq can quote a part of its password.
-//
-// If a password contains a '/' or an '@' that is not percent-encoded, libpq takes pieces of it for
-// the host, the port or the database, and names those in its errors.
 constexpr const char* kEncodingAdvice =
     "In a user name, a password or a database name, write / as %2F, @ as %40 and % as %25";
 
@@ -27,6 +23,10 @@ struct PostgresUrl {
   bool is_ambiguous = false;
 };
 
+// Checks a PostgreSQL URL before libpq can quote a part of its password.
+//
+// If a password contains a '/' or an '@' that is not percent-encoded, libpq takes pieces of it for
+// the host, the port or the database, and names those in its errors.
 // Precondition: `text` contains "://". Errors: bad_argument, which quotes nothing of the URL.
 Result<PostgresUrl> parse_postgres_url(const std::string& text);
 

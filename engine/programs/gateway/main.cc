@@ -25,7 +25,6 @@ namespace casbook::gateway {
 namespace {
 
 // The gateway's part of `casbook serve --check`.
-
 // Returns the first problem that would keep this gateway from starting, apart from a missing book.
 // It reads the users and the TLS files, and tries the addresses unless the book has a gateway.
 Result<void> check_start(const GatewayConfig& config) {

@@ -46,7 +46,7 @@ size_t count_leaving(const Owners& now, const Owners& wanted, uint32_t group = 0
   return count;
 }
 
-// Checks the terms of each two groups between which a slot would move.
+// Checks the settings of each two groups between which a slot would move.
 Result<void> check_moves(const GroupStates& found, const Owners& planned) {
   std::set<std::pair<uint32_t, uint32_t>> moves;
   for (uint32_t slot = 0; slot < kSlotCount; ++slot)

@@ -30,7 +30,7 @@ class HostedBook {
   virtual bool is_undone(Position position) const = 0;
   virtual void tell_quorum(Position position) = 0;
   virtual void tell_durable(Position position) = 0;
-  // As announce_committed() in hosted_book.h.
+  // As announce_committed() below.
   virtual void tell_committed(const raft::Log& log, uint64_t index) = 0;
   virtual void tell_leader(const std::optional<Server>& leader, uint64_t term) = 0;
   virtual void tell_leading_until(int64_t ns) = 0;  // 0 if the node is not leading
@@ -41,13 +41,12 @@ class HostedBook {
   virtual void quarantine(const std::optional<Divergence>& divergence) = 0;
 };
 
-// Tells the callers in an arena that is being replaced, or that is catching up, what the cluster
-// has committed meanwhile (PROTOCOL.md, section 6).
-
 // Returns whether the log continues the arena's durable records. Only then do the arena's account
 // handles mean the same to the leader.
 bool continues_arena(const raft::Log& log, const commit::Store& store);
 
+// Tells the callers in an arena that is being replaced, or that is catching up, what the cluster
+// has committed meanwhile (PROTOCOL.md, section 6).
 // Does nothing unless the log continues the arena. Preconditions: entry `index` is committed, and
 // an arena whose role is sealed will never follow again.
 void announce_committed(const commit::Store& store, const raft::Log& log, uint64_t index);

@@ -70,8 +70,8 @@ class Crossings {
   // Ends the attempt, or begins the next. Does nothing where it is over.
   Result<void> finish(const book::PeerIdentity& target, const Credit& credit,
                       const Decision& decision);
-  // Books the payer's booking of a payment that `target` has credited and this book has lost. Does
-  // nothing if the ID has been executed. Errors: account_missing, and the window's errors.
+  // Books the debit of a payment that `target` has credited and this book has lost. Does nothing
+  // if the ID has been executed. Errors: account_missing, and the window's errors.
   Result<void> restore_debit(const book::PeerIdentity& target, const Credit& credit);
 
   // Returns the same for each call with one attempt. Errors, after which it is undecided:

@@ -42,8 +42,8 @@ struct RecordedPayment {
 
 // Returns whether the account has received money by the payment, so that it can refund it.
 bool is_refundable_by(const PaymentInfo& payment, Account account);
-// Errors: payment_too_old if its book has discarded the sums; bad_argument for booking of a payment
-// that does not name the other.
+// Errors: payment_too_old if its book has discarded the sums; bad_argument for one group's booking
+// of a payment if it does not name the other group's.
 Result<RecordedPayment> describe_recorded(const PastPayment& payment);
 
 struct Original {

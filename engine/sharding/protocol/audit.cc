@@ -76,7 +76,7 @@ void sum_ledgers(const Transits& groups, bool has_all_terms, DeploymentAudit& au
     for (const TransitLine& line : report.transit) {
       LedgerSum& sum = audit.ledgers.try_emplace(line.ledger, LedgerSum{line.scale}).first->second;
       sum.transit[group] = line.balance;
-      // Only for groups of release 0.2: the scales of the others are compared with their terms.
+      // Only for groups of release 0.2: the scales of the others are compared with their settings.
       if (sum.scale != line.scale && !has_all_terms)
         audit.problems.push_back("ledger " + line.ledger +
                                  " has different scales in different groups");

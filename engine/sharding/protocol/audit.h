@@ -42,7 +42,7 @@ Result<DeploymentAudit> audit_deployment(Link& link, const Layout& layout,
 bool is_stranded(const DeploymentAudit& audit, uint32_t source, const CrossingLine& open);
 bool is_redirected(const DeploymentAudit& audit, uint32_t source, const CrossingLine& open);
 
-// Returns the differences between the terms of `group` and the first lower group that differs.
+// Returns the differences between the settings of `group` and the first lower group that differs.
 std::vector<std::string> list_mismatches_with_earlier(
     uint32_t group, const std::map<uint32_t, Description>& groups);
 
@@ -63,7 +63,7 @@ Result<std::map<uint32_t, typename Question::Answer>> ask_all(Link& link, const 
   return answers;
 }
 
-// One group's part in the audit of a sharded deployment. Neither function writes to the book.
+// One group's part in the audit of a sharded deployment. These two do not write to the book.
 
 // Runs Book::audit(), and checks that accounts in other groups' slots have no money here. That
 // check is valid only while the book takes part in no move.

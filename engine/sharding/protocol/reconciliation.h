@@ -8,7 +8,7 @@
 namespace casbook::sharding {
 
 // The bookings of payments across groups, as the groups' records have them. After one group has
-// lost data, the other bookings say what it lacks.
+// lost data, the other groups' bookings say what it lacks.
 
 // Returns the booking that a record has executed, if it is one that `request` asks for.
 std::optional<Booking> read_booking(const api::Core& core, const log::Record& record,

@@ -1,5 +1,6 @@
-// Reads the history of an account from all groups in which it has been. Each interval names the
-// group of the one before it, so only those groups are asked, and only as far back as necessary.
+// Reads the history of an account from all groups in which it has been. Each ownership interval
+// names the group of the one before it, so only those groups are asked, and only as far back as
+// necessary.
 #pragma once
 
 #include "protocol/group_reader.h"
@@ -65,7 +66,7 @@ class StatementSearch {
   // ones.
   Result<bool> load_interval(size_t index);
   Error name_readable_period(Error error) const;
-  // Returns the latest stay that is wanted, or else the first of all.
+  // Returns the latest interval that is wanted, or else the first of all.
   Result<size_t> find_ownership_interval(
       const std::function<bool(const book::OwnershipInterval&)>& is_wanted);
   Result<Point> find_time(int64_t time_ms);

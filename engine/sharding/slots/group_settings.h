@@ -1,5 +1,5 @@
 // The settings of a group that decide what its answers promise. All groups of a sharded
-// deployment need the same terms, because accounts and payment ids move between them.
+// deployment need the same settings, because accounts and payment ids move between them.
 #pragma once
 
 #include <map>
@@ -11,7 +11,7 @@
 namespace casbook::sharding {
 
 struct GroupSettings {
-  uint64_t window_ms = 0;  // 0: the group runs release 0.2, which does not report its terms
+  uint64_t window_ms = 0;  // 0: the group runs release 0.2, which does not report its settings
   Level best_level = Level::memory;
   bool is_replicated = false;
   std::map<std::string, uint32_t> scales{};  // by ledger; empty if they were not asked for
@@ -20,12 +20,12 @@ struct GroupSettings {
   bool is_known() const { return window_ms != 0; }
 };
 
-// Returns the book's terms without its ledgers.
+// Returns the book's settings without its ledgers.
 GroupSettings read_terms(const api::Core& core);
 std::map<std::string, uint32_t> read_scales(const api::Core& core);
 
 // Returns one sentence for each difference that could pay twice, lose money or strand an account.
-// Terms that are not known differ from none.
+// Settings that are not known differ from none.
 std::vector<std::string> list_mismatches(uint32_t group, const GroupSettings& terms,
                                          uint32_t other_group, const GroupSettings& other);
 // Fails with bad_argument, naming each mismatch.

@@ -1,5 +1,5 @@
 // The directory that a restore reads: a backup with a manifest, a backup of an earlier release, or
-// a journal, whose daemon may be running. restore_source.h adds further journals to it.
+// a journal, whose daemon may be running. add_journal() adds further journals to it.
 #pragma once
 
 #include "backup/history_reader.h"
@@ -66,7 +66,6 @@ Result<std::unique_ptr<RestoreSource>> open_remains(const std::string& path, boo
                                                     const Warn& warn);
 
 // Extends the source of a restore by what is left of a journal of the same history.
-
 // Adds the checkpoints and records in `path` to the source. Any of its files may be missing.
 // Errors: bad_argument if it has another book, or if the two histories have parted; any disk error.
 Result<void> add_journal(RestoreSource& source, const std::string& path);

@@ -7,8 +7,8 @@
 // A clock that was fast would leave all later records behind, so belief is withdrawn in two cases:
 //
 // 1. The dates jumped ahead, ran on for less time than the jump, and have now returned to where the
-// clock would be without that jump. Only the newest such jump can be taken back at once. 2. The
-// records that are behind have run on for an hour longer than the believed dates above them.
+//    clock would be without that jump. Only the newest such jump can be taken back at once.
+// 2. The records that are behind have run on for an hour longer than the believed dates above them.
 //
 // In a served book the daemon writes a dated record every minute, so only a downtime looks like a
 // jump. Case 1 takes that back only for a clock that is slow by as much as the book was down.

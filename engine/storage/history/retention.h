@@ -1,5 +1,5 @@
-// What an archive says about its oldest history: how much of it an operator has dropped, and to
-// which directory old files move.
+// What an archive says about its oldest history: how much of it an operator has dropped, at which
+// checkpoint the rest begins, and to which directory old files move.
 #pragma once
 
 #include <span>

@@ -12,7 +12,7 @@
 
 namespace casbook::journal {
 
-// Use a new kind if the meaning of a field or the result of book::carry_over() changes.
+// Use a new kind if the meaning of a field or the result of book::migrate_book() changes.
 constexpr auto kResizeKind = static_cast<log::Kind>(66);
 
 // The notes of the record.

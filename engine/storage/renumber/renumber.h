@@ -5,9 +5,10 @@
 //
 // This file is the only list of the places that store a position. Besides the versions, these are:
 //
-//   cell 0 of the holds   kRefundFloor, kSpilled   refunded sums         the first word of the key,
-// which also decides where the cell belongs   a lease               kReleasedToken   an incarnation
-// where it left its parent, and the terms that it skipped
+//   cell 0 of the holds   kRefundFloor, kSpilled
+//   refunded sums         the first word of the key, which also decides where the cell belongs
+//   a lease               kReleasedToken
+//   an incarnation        where it left its parent, and the terms that it skipped
 //
 // The slot table and the payments across groups also have positions, of this book and of others.
 // Such a book cannot be renumbered.
@@ -48,7 +49,6 @@ class PositionWords {
 };
 
 // Renumbers the cells of a book that no other process or thread can see.
-
 // `history` has the records of this book, before they are renumbered. After an error the cells are
 // unusable. Errors: book_full, if the table of holds is too full; read errors.
 Result<void> renumber_cells(const commit::Store& store, const history::StoredRecords& history);

@@ -34,7 +34,7 @@ Result<void> check_feature(const commit::Store& store, const Tables& tables,
 Result<void> enable_feature(log::LogWriter& writer, const Tables& tables,
                             LaterFeature what = kLongIds);
 
-// Is the name under which the files of release 0.1 call enable_feature().
+// The name under which the files of release 0.1 call enable_feature().
 inline Result<void> admit_long_ids(log::LogWriter& writer, const Tables& tables,
                                    LaterFeature what = kLongIds) {
   return enable_feature(writer, tables, what);

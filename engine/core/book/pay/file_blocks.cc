@@ -17,10 +17,11 @@
 namespace casbook::book {
 namespace {
 
-// Keeps malformed blocks out of the record of files, where they would stay for ever.
+// These checks keep malformed blocks out of the record of files, where they would stay for ever.
 //
-// The check reads only blocks that exist, and those never change. So its result still holds at the
+// They read only blocks that exist, and those never change. So their result still holds at the
 // commit. The blocks of a blob are not judged, because nothing reads them without a valid link.
+
 Error refuse_blocks(const std::string& expected) {
   return base::bad_argument("blocks: expected " + expected);
 }

@@ -78,10 +78,10 @@ class OpenRuns {
   bool has_daemon_failed_ = false;
 };
 
-// What the threads of one process share of a book's IDs on disk. Threads that change it at the same
-// time may undo each other's change, which only costs opening the files again.
 class OpenRuns;
 
+// What the threads of one process share of a book's IDs on disk. Threads that change it at the same
+// time may undo each other's change, which only costs opening the files again.
 struct SharedSpill {
   std::shared_ptr<const FilterFile> filter{};
   // Runs stay open only while they have an owner, which also closes them in time.

@@ -27,7 +27,7 @@ namespace {
 
 // Runs the command of `lease run`. All its processes must end with the runner, and by a deadline. A
 // guard process (lease_guard.h) enforces that even if the runner is killed or stopped.
-
+//
 // Use only one instance, in a single-threaded process. Forwarded signals stay blocked afterwards.
 class LeaseJob {
  public:

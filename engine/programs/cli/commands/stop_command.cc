@@ -1,4 +1,4 @@
-// stop: ends the gateways and the daemon of a book.
+// stop: ends the gateways and the daemon of a book, and waits until they have exited.
 #include <fcntl.h>
 #include <poll.h>
 #include <sys/syscall.h>
@@ -25,8 +25,6 @@
 
 namespace casbook::cli {
 namespace {
-
-// Stops a book's daemon and gateways, and waits until they have exited.
 
 // A process ID that was read from a file may be stale, or may come from another container. So a
 // service is identified by that ID together with the file on which it holds a lock.

@@ -1,4 +1,4 @@
-// The request by which the command asks a daemon for a resize.
+// Resizes a book, whether or not a daemon serves it. The command asks a daemon by a request.
 #pragma once
 
 #include <condition_variable>
@@ -53,9 +53,7 @@ class ResizeMailbox {
   Result<void> outcome_;
 };
 
-// Resizing a book, whether or not a daemon serves it.
-
-// Works as resize_or_ask(), with the requests of resize_request.h.
+// Works as resize_or_ask(), with the requests above.
 Result<Resized> resize(const std::string& directory, const std::string& book,
                        const NewLimits& limits, History history = History::keep);
 // Converts the book to the format of this release, unless it has that format already.

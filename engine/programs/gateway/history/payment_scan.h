@@ -1,4 +1,4 @@
-// Reads the payments of a stretch of the log for CASBOOK.FOLLOW. It blocks, and runs as a job.
+// Reads the payments of a range of the log for CASBOOK.FOLLOW. It blocks, and runs as a job.
 #pragma once
 
 #include <memory>

@@ -13,12 +13,12 @@
 
 namespace casbook::gateway {
 
+constexpr size_t kChannelBytesMax = 512;
+
 // Matches one channel against Redis's glob patterns: `*`, `?`, `[a-z]`, `[^a-z]` and `\`.
 //
 // It follows all ways to match at once, as a set of offsets into the channel. It never backtracks,
 // so the time is linear in the length of the pattern.
-constexpr size_t kChannelBytesMax = 512;
-
 class ChannelMatcher {
  public:
   // Precondition: the channel has at most kChannelBytesMax bytes.

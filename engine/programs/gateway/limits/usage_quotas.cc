@@ -12,10 +12,6 @@
 namespace casbook::gateway {
 namespace {
 
-// Counts what a user has in the book, by the tag that book::tag_of_user() gives it.
-//
-// Both functions read a whole table, one cell at a time, and write nothing.
-
 // A follower lacks the clock of the deadlines. It goes by the date of the lock's last commit, or by
 // the later date of the oldest record in the ring.
 bool has_lock_expired(const commit::Store& store, const lease::Slot& slot) {
@@ -32,6 +28,9 @@ bool has_lock_expired(const commit::Store& store, const lease::Slot& slot) {
   return base::wall_clock_ms() - date_ms > static_cast<int64_t>(slot[lease::kTtl] / base::kNsPerMs);
 }
 
+// The next two functions count what a user has in the book, by the tag that book::tag_of_user()
+// gives it. Both read a whole table, one cell at a time, and write nothing.
+//
 // Expired locks are not counted. Their parts outlast them, so the result is at least the number of
 // keys that could fill all the user's leases. Precondition of both: the tag is not 0.
 uint64_t count_held_locks(const api::Core& core, uint32_t user_tag) {

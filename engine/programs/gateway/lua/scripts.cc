@@ -14,7 +14,6 @@ namespace casbook::gateway {
 namespace {
 
 // The Lua source that builds the environment for scripts.
-
 // It receives the table `redis`, and returns the environment and the table for KEYS and ARGV.
 //
 // The environment is read-only, so scripts share no state. Only Lua instructions are counted, so C

@@ -79,7 +79,7 @@ Result<void> check_against_groups(CommandContext& context, uint32_t group,
           "group " + std::to_string(group) +
           " already has a different book, which is missing from etcd but known to group " +
           std::to_string(number) + ". Choose an unused group number");
-    if (auto same = sharding::check_same_terms(number, other->terms, group, book.terms); !same)
+    if (auto same = sharding::check_same_settings(number, other->terms, group, book.terms); !same)
       return same;
     warn_of_differences(number, other->terms, group, book.terms);
   }

@@ -53,8 +53,8 @@ Result<void> check_moves(const GroupStates& found, const Owners& planned) {
     moves.emplace(found.owners[slot], planned[slot]);
   for (const auto& [source, target] : moves) {
     if (!found.books.contains(source)) continue;  // an older layout from etcd's backup lacks it
-    auto same = sharding::check_same_terms(source, found.books.at(source).terms, target,
-                                           found.books.at(target).terms);
+    auto same = sharding::check_same_settings(source, found.books.at(source).terms, target,
+                                              found.books.at(target).terms);
     if (!same) return same;
   }
   return {};

@@ -69,7 +69,7 @@ void check_owners(const Descriptions& groups, DeploymentAudit& audit) {
                                std::to_string(run.last) + " have no owner or more than one owner");
 }
 
-void sum_ledgers(const Transits& groups, bool has_all_terms, DeploymentAudit& audit) {
+void sum_ledgers(const Transits& groups, bool has_all_settings, DeploymentAudit& audit) {
   std::set<std::tuple<uint32_t, uint32_t, uint64_t>> open;  // source, target, attempt
   for (const auto& [group, report] : groups) {
     for (const CrossingLine& line : report.open) open.emplace(group, line.peer, line.attempt);
@@ -77,7 +77,7 @@ void sum_ledgers(const Transits& groups, bool has_all_terms, DeploymentAudit& au
       LedgerSum& sum = audit.ledgers.try_emplace(line.ledger, LedgerSum{line.scale}).first->second;
       sum.transit[group] = line.balance;
       // Only for groups of release 0.2: the scales of the others are compared with their settings.
-      if (sum.scale != line.scale && !has_all_terms)
+      if (sum.scale != line.scale && !has_all_settings)
         audit.problems.push_back("ledger " + line.ledger +
                                  " has different scales in different groups");
     }

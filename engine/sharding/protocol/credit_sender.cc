@@ -51,7 +51,7 @@ Result<size_t> CreditSender::deliver(const std::function<void()>& finished) {
   asked_at_ = now, is_settled_ = false;
   // Every attempt up to until() was collected or has ended. Sync that before telling the target.
   Credits request{session_.slots().head().group, changes_.until().value + 1};
-  request.level = read_terms(session_.core()).best_level;
+  request.level = read_group_settings(session_.core()).best_level;
   if (!credits.empty()) request.settled = std::min(request.settled, credits.front()->attempt);
   if (auto synced = session_.sync(kCreditTimeout); !synced) return synced.error();
   size_t decided = 0;

@@ -31,7 +31,7 @@ Description describe(const api::Core& core, const Describe& request) {
         if (auto hosts = table.hosts(group); hosts.revision != 0) own.groups[group] = hosts;
     }
     own.admission = read_admission(core);
-    own.terms = read_terms(core);
+    own.terms = read_group_settings(core);
     if (core.accounts.ledgers_opened() != request.known_ledgers)
       own.terms.scales = read_scales(core);
     if (table.version() == head.version) return own;
@@ -81,7 +81,7 @@ Result<Decisions> decide(PinnedSession& session, const Credits& request, uint32_
   if (!is_cluster(request.source) || !std::ranges::all_of(request.credits, &Credit::is_sound))
     return base::bad_argument("malformed list of credits from another group");
   if (auto done = session.crossings().settle(source, request.settled); !done) return done.error();
-  if (!request.credits.empty() && read_terms(session.core()).best_level < request.level)
+  if (!request.credits.empty() && read_group_settings(session.core()).best_level < request.level)
     return base::error_of(Code::level_unavailable,
                           "the payee's group has no journal, but the payer's group promises the "
                           "level durable. Run casbook serve for the payee's book");

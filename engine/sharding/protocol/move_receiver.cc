@@ -101,7 +101,8 @@ Result<void> take_move_step(PinnedSession& session, const MoveStep& step, uint32
   // Check with every page too, because a resize may change the window during the copy.
   if (step.kind == MoveStep::Kind::receive || step.kind == MoveStep::Kind::write) {
     const uint32_t own = session.slots().head().group;
-    auto same = check_same_terms(step.source, step.terms, own, read_terms(session.core()));
+    auto same =
+        check_same_settings(step.source, step.terms, own, read_group_settings(session.core()));
     if (!same) return same;
   }
   const auto edit_by = [&](auto plan) {

@@ -140,9 +140,9 @@ Result<void> Mover::compare_terms(const book::SlotHead& head, uint32_t target) {
   constexpr book::LaterFeature kValues{"the slots of an upgraded group", book::kZeroAmounts.format};
   if (book::is_feature_enabled(session_.core().store, session_.core().tables, kValues))
     if (auto known = check_group_knows(target, theirs->terms.format, kValues); !known) return known;
-  GroupSettings own = read_terms(session_.core());
+  GroupSettings own = read_group_settings(session_.core());
   own.scales = read_scales(session_.core());
-  return check_same_terms(head.group, own, target, theirs->terms);
+  return check_same_settings(head.group, own, target, theirs->terms);
 }
 
 Result<bool> Mover::move_next(const Layout& wanted) {
@@ -261,7 +261,7 @@ Result<void> Mover::tell(MoveStep::Kind kind, std::vector<uint32_t> slots, SlotC
   const book::SlotHead head = session_.slots().head();
   MoveStep step{kind, head.group,         move_.epoch, move_.attempt, std::move(slots),
                 0,    std::move(contents)};
-  step.terms = read_terms(session_.core());
+  step.terms = read_group_settings(session_.core());
   if (kind == MoveStep::Kind::write) step.page = ++pages_;
   const auto told = link_.ask(session_.core(), move_.peer, std::move(step), remaining_timeout());
   return told ? Result<void>() : told.error();

@@ -20,7 +20,7 @@ std::string describe_level(const GroupSettings& terms) {
 
 }  // namespace
 
-GroupSettings read_terms(const api::Core& core) {
+GroupSettings read_group_settings(const api::Core& core) {
   const auto accepted = book::check_feature(core.store, core.tables, book::kZeroAmounts);
   return {.window_ms = core.mapping->geometry().window_ms,
           .best_level = api::best_level(core),
@@ -54,8 +54,8 @@ std::vector<std::string> list_mismatches(uint32_t group, const GroupSettings& te
   return mismatches;
 }
 
-Result<void> check_same_terms(uint32_t group, const GroupSettings& terms, uint32_t other_group,
-                              const GroupSettings& other) {
+Result<void> check_same_settings(uint32_t group, const GroupSettings& terms, uint32_t other_group,
+                                 const GroupSettings& other) {
   std::string text;
   for (const std::string& mismatch : list_mismatches(group, terms, other_group, other))
     text += (text.empty() ? "" : ", and ") + mismatch;

@@ -21,7 +21,7 @@ struct GroupSettings {
 };
 
 // Returns the book's settings without its ledgers.
-GroupSettings read_terms(const api::Core& core);
+GroupSettings read_group_settings(const api::Core& core);
 std::map<std::string, uint32_t> read_scales(const api::Core& core);
 
 // Returns one sentence for each difference that could pay twice, lose money or strand an account.
@@ -29,8 +29,8 @@ std::map<std::string, uint32_t> read_scales(const api::Core& core);
 std::vector<std::string> list_mismatches(uint32_t group, const GroupSettings& terms,
                                          uint32_t other_group, const GroupSettings& other);
 // Fails with bad_argument, naming each mismatch.
-Result<void> check_same_terms(uint32_t group, const GroupSettings& terms, uint32_t other_group,
-                              const GroupSettings& other);
+Result<void> check_same_settings(uint32_t group, const GroupSettings& terms, uint32_t other_group,
+                                 const GroupSettings& other);
 
 // Fails with format_older unless a group with that GroupSettings::format understands the feature.
 Result<void> check_group_knows(uint32_t group, uint32_t format, book::LaterFeature feature);

@@ -93,7 +93,7 @@ void Deployment::keep_running(uint32_t group, const std::string& name, const Rol
     if (!session) return session.error();
     const auto pinned = sharding::PinnedSession::open(BookAccess::core_of(*book));
     if (!pinned) return pinned.error();
-    if (sharding::read_terms((*pinned)->core()).best_level == Level::memory)
+    if (sharding::read_group_settings((*pinned)->core()).best_level == Level::memory)
       return Code::not_served;
     const sharding::GroupReader reader = test_support::make_reader(**pinned, *this);
     Gateway gateway{**pinned, *book, *session, reader};

@@ -99,7 +99,7 @@ Result<void> add_refund_facts(const api::Core& core, const log::Record& record, 
   if (const auto note =
           past.peer != 0 ? book::read_crossing_note(core.tables, record) : std::nullopt) {
     past.attempt = note->attempt;
-    if (note->details.empty()) past.half_debit = note->payer_debit;
+    if (note->details.empty()) past.booked_debit = note->payer_debit;
   }
   const book::HoldTable table(core.store, core.tables);
   const auto sums = book::read_sums(

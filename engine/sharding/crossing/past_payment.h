@@ -44,7 +44,7 @@ struct PastPayment {
 
   // add_refund_facts() fills the rest.
   uint64_t attempt = 0;
-  Amount half_debit = -1;  // CrossingNote::payer_debit, if the note lacks the whole payment
+  Amount booked_debit = -1;  // CrossingNote::payer_debit, if the note lacks the whole payment
   book::Refunded refunded{};
   bool are_refunds_forgotten = false;
   bool has_scoped_id = false;  // see book::has_scoped_id()

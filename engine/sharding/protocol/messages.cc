@@ -147,7 +147,7 @@ CASBOOK_FIELDS(PastPayment::Line, of.account, of.ledger, of.scale, of.side, of.a
 CASBOOK_FIELDS(PastPayment, of.group, of.id, of.refusal, of.position, of.time_ms, of.kind,
                of.related, of.lines, of.code, of.user_data, of.reference, of.user, of.ttl_ms,
                of.linked, of.keeps_hold, of.balanced, of.closes_account, of.asked, of.hold_line,
-               of.hold, of.counterparty, of.peer, of.attempt, of.half_debit, of.refunded,
+               of.hold, of.counterparty, of.peer, of.attempt, of.booked_debit, of.refunded,
                of.are_refunds_forgotten, of.has_scoped_id)
 CASBOOK_FIELDS(PastPayments, of.payments, of.held, of.may_have_more)
 CASBOOK_FIELDS(FindUses, of.group, of.id)

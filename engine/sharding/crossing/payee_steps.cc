@@ -103,7 +103,7 @@ Result<Decision> Crossings::judge_slots(const Credit& credit,
   for (const CreditLine& line : lines) {
     if (!line.is_of_target) continue;
     const book::SlotState slot = book::SlotTable(store_).state(slot_of(AccountId{line.account}));
-    const book::SlotStatus standing = book::standing_of(slots_.head(), slot);
+    const book::SlotStatus standing = book::status_of(slots_.head(), slot);
     if (standing == book::SlotStatus::fenced) return Code::slot_moving;
     if (standing == book::SlotStatus::served) continue;
     return credit.is_more_than_credit() ? Decision{Code::payee_missing}

@@ -71,7 +71,7 @@ Result<void> SlotCheck::admit_slot(uint32_t slot) const {
   if (!is_member()) return {};
   if (head_.is_replaced) return replaced_refusal();
   const SlotState state = table_.state(slot);
-  if (standing_of(head_, state) == SlotStatus::served) return {};
+  if (status_of(head_, state) == SlotStatus::served) return {};
   return slot_refusal(head_, slot, state);
 }
 

@@ -45,7 +45,7 @@ SlotHead unpack_slot_head(const commit::CellImage& cell) {
 
 }  // namespace
 
-SlotStatus standing_of(const SlotHead& head, const SlotState& state) {
+SlotStatus status_of(const SlotHead& head, const SlotState& state) {
   if (!head.is_member()) return SlotStatus::served;
   const MovePhase phase = state.is_moving ? head.move.phase : MovePhase::none;
   if (state.group == head.group)
@@ -55,8 +55,7 @@ SlotStatus standing_of(const SlotHead& head, const SlotState& state) {
 
 Error slot_refusal(const SlotHead& head, uint32_t slot, const SlotState& state) {
   const std::string name = "slot " + std::to_string(slot);
-  if (standing_of(head, state) == SlotStatus::fenced)
-    return base::error_of(Code::slot_moving, name);
+  if (status_of(head, state) == SlotStatus::fenced) return base::error_of(Code::slot_moving, name);
   return base::error_of(Code::slot_moved, name + " is in group " + std::to_string(state.group));
 }
 

@@ -83,7 +83,7 @@ enum class SlotStatus {
   arriving,  // owned by another group, which is copying it here
   elsewhere
 };
-SlotStatus standing_of(const SlotHead& head, const SlotState& state);
+SlotStatus status_of(const SlotHead& head, const SlotState& state);
 // Returns slot_moving for a slot that is fenced, else slot_moved.
 Error slot_refusal(const SlotHead& head, uint32_t slot, const SlotState& state);
 // Fails with slot_moved unless this book's group owned the slot in the state `then`.

@@ -121,7 +121,7 @@ Error reroute(Call& call, const Error& refusal) {
   if (state.group == head.group)
     return redis_error(
         "CROSSSLOT Keys in request belong to different groups. Give them the same {tag}");
-  if (call.client.is_asking && standing_of(head, state) == book::SlotStatus::arriving)
+  if (call.client.is_asking && status_of(head, state) == book::SlotStatus::arriving)
     return call.postpone({.code = Code::slot_moving});
   const bool is_handed_over = !state.is_moving || head.move.phase != book::MovePhase::given;
   const uint64_t now_ms = call.service.loop.now_ms();

@@ -45,7 +45,7 @@ class Node {
   Result<void> disk_moved(int64_t now_ns);
   // Ends the write delay, for a node that is going to stop.
   Result<void> write_at_once(int64_t now_ns);
-  void set_keys(const transport::ClusterKeys& keys) const { parts_.transport->set_keys(keys); }
+  void set_keys(const transport::ClusterKeys& keys) const { context_.transport->set_keys(keys); }
   // Pass false if the disk is full or the node is stopping. It then gives up and avoids leadership.
   Result<void> set_able(bool is_able, int64_t now_ns);
   // Seals the term of a leading book. Unless the node hands over or is no longer able to lead, it
@@ -54,7 +54,7 @@ class Node {
   // Queues a request about the members (membership.h); a later event brings the answer.
   Result<uint64_t> ask(const MemberRequest& request, int64_t now_ns);
   std::optional<Result<void>> take_answer(uint64_t ticket) {
-    return parts_.membership.take_answer(ticket);
+    return context_.membership.take_answer(ticket);
   }
   // Allows the log to drop its entries up to `index`. Returns false if consensus still needs them.
   Result<bool> compacted(uint64_t index, int64_t now_ns);
@@ -105,24 +105,24 @@ class Node {
     Position digest_position;  // of the last digest that this node computed or matched
   };
   const Counts& counts() const { return counts_; }
-  Standing standing() const { return parts_.standing.get(); }
-  const ReplicaState& book() const { return parts_.standing; }
-  const raft::Consensus& consensus() const { return parts_.consensus; }
-  const raft::Rules& rules() const { return parts_.rules(); }
-  bool are_members_current() const { return parts_.are_members_current(); }
-  bool do_members_read_format_10() const { return parts_.do_members_read_format_10(); }
-  const transport::Transport& transport() const { return *parts_.transport; }
+  Standing standing() const { return context_.standing.get(); }
+  const ReplicaState& book() const { return context_.standing; }
+  const raft::Consensus& consensus() const { return context_.consensus; }
+  const raft::Rules& rules() const { return context_.rules(); }
+  bool are_members_current() const { return context_.are_members_current(); }
+  bool do_members_read_format_10() const { return context_.do_members_read_format_10(); }
+  const transport::Transport& transport() const { return *context_.transport; }
   bool is_disk_stalled() const { return disk_watch_.is_stalled(); }
   // As in DigestJudge.
   bool awaits_own_check() const { return leadership_ && leadership_->awaits_own_check(); }
   void note_own_check() {
     if (leadership_) leadership_->note_own_check();
   }
-  bool is_pacing_elections() const { return !term_pace_.allows_election(parts_.now_ns); }
+  bool is_pacing_elections() const { return !term_pace_.allows_election(context_.now_ns); }
   const HistoryCheck& history() const { return history_; }
   const transport::PeerDisks& disks() const { return disks_; }
   // The node's owner must call sync() on it periodically, and at shutdown.
-  transport::DiskRuns& runs() { return parts_.runs; }
+  transport::DiskRuns& runs() { return context_.runs; }
 
  private:
   Node(const NodeOptions& options, const NodeStart& start, transport::PeerDisks disks);
@@ -148,12 +148,12 @@ class Node {
   MembershipView membership_view() const;
 
   transport::PeerDisks disks_;
-  NodeContext parts_;
+  NodeContext context_;
   std::optional<Leadership> leadership_;
   std::optional<FollowerState> following_;
-  HistoryCheck history_{parts_};
-  CallRelay relay_{parts_};
-  PreferredLeader preferred_{parts_};
+  HistoryCheck history_{context_};
+  CallRelay relay_{context_};
+  PreferredLeader preferred_{context_};
   DiskWatch disk_watch_;
   ElectionRateLimiter term_pace_;
   int64_t current_ns_ = 0;

@@ -4,13 +4,13 @@
 namespace casbook::replicate {
 
 Result<void> Node::submit_calls(uint32_t caller, base::Bytes& frames, int64_t now_ns) {
-  parts_.now_ns = now_ns;
+  context_.now_ns = now_ns;
   relay_.submit(caller, frames);
   return settle();
 }
 
 Result<void> Node::forget_caller(uint32_t caller, int64_t now_ns) {
-  parts_.now_ns = now_ns;
+  context_.now_ns = now_ns;
   relay_.forget(caller);
   return settle();
 }
@@ -22,13 +22,13 @@ std::optional<base::CallBatch> Node::take_calls() {
 }
 
 Result<void> Node::finish_calls(base::CallBatch answers, int64_t now_ns) {
-  parts_.now_ns = now_ns;
+  context_.now_ns = now_ns;
   if (leadership_) leadership_->calls().finish(std::move(answers));
   return send_answers(now_ns);
 }
 
 Result<void> Node::answer_calls_late(base::CallBatch answers, int64_t now_ns) {
-  parts_.now_ns = now_ns;
+  context_.now_ns = now_ns;
   if (leadership_) leadership_->calls().answer_late(std::move(answers));
   return send_answers(now_ns);
 }
@@ -50,7 +50,7 @@ void Node::deliver_call_data(uint64_t from, const CallData& frame) {
 
 // The leader's own callers use a link too, whose frames do not leave this function.
 void Node::exchange_calls(std::vector<Outgoing>& messages) {
-  const uint64_t self = parts_.options.self.id;
+  const uint64_t self = context_.options.self.id;
   relay_.aim_at(leadership_ ? self : following_ ? following_->leader() : 0, rules().term());
   std::vector<Outgoing> frames;
   // Progress: each further round has delivered a frame, and an acknowledgement causes no other.

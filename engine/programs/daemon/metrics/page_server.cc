@@ -34,7 +34,7 @@ std::string remove_port(const std::string& authority) {
 
 }  // namespace
 
-HttpRequest parse_page_request(const std::string& text) {
+HttpRequest parse_http_request(const std::string& text) {
   HttpRequest request;
   std::istringstream lines(text);
   std::string line, target, authority;
@@ -123,7 +123,7 @@ bool PageServer::advance(Client& client) const {
 }
 
 std::string PageServer::answer(const std::string& text) const {
-  const HttpRequest request = parse_page_request(text);
+  const HttpRequest request = parse_http_request(text);
   const std::string& method = request.method;
   const Page page = method == "GET" || method == "HEAD"
                         ? pages_(request)

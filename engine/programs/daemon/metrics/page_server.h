@@ -23,7 +23,7 @@ struct HttpRequest {
 
 // Parses the request line and the headers, and accepts any input. If the target is a whole URL,
 // its host takes precedence over the Host header (RFC 9112, section 3.2.2).
-HttpRequest parse_page_request(const std::string& text);
+HttpRequest parse_http_request(const std::string& text);
 
 // Returns a host name in the form that HttpRequest::host has.
 std::string normalize_host_name(std::string name);

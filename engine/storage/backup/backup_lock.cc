@@ -50,8 +50,8 @@ bool has_readers(const journal::File& lock) {
   return fcntl(lock.descriptor(), F_OFD_GETLK, &other) == 0 && other.l_type != F_UNLCK;
 }
 
-void ReplacedFiles::tidy(journal::DirectoryStorage& backup, const Manifest& manifest,
-                         bool may_remove) {
+void ReplacedFiles::clean_up(journal::DirectoryStorage& backup, const Manifest& manifest,
+                             bool may_remove) {
   const int64_t now_ns = base::monotonic_ns();
   const std::string name = kEarlierManifestPrefix + std::to_string(manifest.head.written_ms);
   if (now_ns >= copy_due_ns_ && backup.lacks(name) && write_manifest(backup, manifest, name))

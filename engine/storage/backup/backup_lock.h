@@ -27,7 +27,7 @@ bool has_readers(const journal::File& lock);
 class ReplacedFiles {
  public:
   // Call it after `manifest` was written. What it cannot do now, the next call does.
-  void tidy(journal::DirectoryStorage& backup, const Manifest& manifest, bool may_remove);
+  void clean_up(journal::DirectoryStorage& backup, const Manifest& manifest, bool may_remove);
 
  private:
   int64_t copy_due_ns_ = 0;

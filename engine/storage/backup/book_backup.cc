@@ -394,7 +394,7 @@ Result<void> BackupWriter::commit(Manifest next) {
   if (const auto stamp = target_->read_stamp(kManifestName)) manifest_stamp_ = *stamp;
   // The next update removes what this one cannot.
   if (replaced_)
-    replaced_->tidy(*target_, manifest_, !has_readers(*lock_));
+    replaced_->clean_up(*target_, manifest_, !has_readers(*lock_));
   else if (!has_readers(*lock_))
     (void)!remove_unlisted(*target_, manifest_.files);
   return {};

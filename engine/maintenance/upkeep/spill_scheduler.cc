@@ -219,9 +219,11 @@ void SpillScheduler::maintain_runs(const FetchRuns& fetch) {
   if (!checked) return;
   const uint64_t set_aside = ids_.state().set_aside;
   report_set_aside(set_aside - std::exchange(reported_set_aside_, set_aside));
-  if (const uint64_t mended = ids_.state().mended; mended != reported_repaired_)
-    log_event(Severity::warn, "id_filter_repaired",
-              {{"entries", mended - std::exchange(reported_repaired_, mended)}});
+  if (const uint64_t repaired_entries = ids_.state().repaired_entries;
+      repaired_entries != reported_repaired_)
+    log_event(
+        Severity::warn, "id_filter_repaired",
+        {{"entries", repaired_entries - std::exchange(reported_repaired_, repaired_entries)}});
   repair_gaps(fetch);
   compact();
 }

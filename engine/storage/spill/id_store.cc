@@ -217,7 +217,7 @@ Result<void> IdStore::publish_locked(const MustStop& must_stop) {
   }
   const std::lock_guard lock(state_mutex_);
   state_ = {reach,  catalog.head, sound,
-            damage, set_aside_,   filter_.is_damaged ? state_.mended : repaired_};
+            damage, set_aside_,   filter_.is_damaged ? state_.repaired_entries : repaired_};
   return {};
 }
 

@@ -22,9 +22,9 @@ struct IdStoreState {
   uint64_t reach = 0;  // the end of the last run
   book::CatalogHead published{};
   std::vector<SpillRange> sound{};
-  std::string damage{};    // the first reason why a run is not sound
-  uint64_t set_aside = 0;  // files of another book or history, so far
-  uint64_t mended = 0;     // entries that replaced filters had lost, so far
+  std::string damage{};           // the first reason why a run is not sound
+  uint64_t set_aside = 0;         // files of another book or history, so far
+  uint64_t repaired_entries = 0;  // entries that replaced filters had lost, so far
 };
 
 // One thread may spill while another compacts. state() never waits for the disk.

@@ -116,7 +116,7 @@ PeerRepairs ClusterHistory::offer_repairs() {
     return repair_entry_from_peers(address_repair_peers(catch_up_, must_stop), *node.storage,
                                    node.state.journal_id, after);
   };
-  repairs.repair_history = std::bind_front(&ClusterHistory::mend, this);
+  repairs.repair_history = std::bind_front(&ClusterHistory::repair, this);
   repairs.note_damaged_history = [this](history::RangeSet damaged) {
     const std::lock_guard lock(mutex_);
     own_.damaged = std::move(damaged);
@@ -125,7 +125,8 @@ PeerRepairs ClusterHistory::offer_repairs() {
 }
 
 // This host is the last source, because its copy may be sound where the others are damaged.
-Result<void> ClusterHistory::mend(const DamagedHistory& damaged, const MustStop& must_stop) const {
+Result<void> ClusterHistory::repair(const DamagedHistory& damaged,
+                                    const MustStop& must_stop) const {
   const auto archive = journal::DirectoryStorage::open(damaged.directory);
   if (!archive) return archive.error();
   std::vector<HistorySource> sources = ask_other_members(must_stop);

@@ -33,7 +33,7 @@ class ClusterHistory {
   RepairPeer address(const raft::Server& host, const MustStop& must_stop) const;
   std::vector<HistorySource> ask_other_members(const MustStop& must_stop) const;
   uint64_t count_reserved_bytes() const;
-  Result<void> mend(const DamagedHistory& damaged, const MustStop& must_stop) const;
+  Result<void> repair(const DamagedHistory& damaged, const MustStop& must_stop) const;
   void run_round(const history::Lineage& lineage);
   Result<void> complete(const history::StoredRanges& own, const history::Lineage& lineage);
 

@@ -204,16 +204,16 @@ Result<void> JournalRepair::find_obstacle() {
 }
 
 // An entry that is damaged again after it was repaired needs another place on the disk.
-Result<void> JournalRepair::mend(const RepairPeers& peers) {
+Result<void> JournalRepair::repair_in_place(const RepairPeers& peers) {
   const std::optional<journal::JournalEnd>& after = damage_->after;
   if (!after || after->index < repaired_index_) return damage_->error;
-  auto mended = repair_entry_from_peers(peers, *storage_, journal_id_, *after);
-  if (mended) repaired_index_ = after->index + 1;
-  return mended;
+  auto repaired = repair_entry_from_peers(peers, *storage_, journal_id_, *after);
+  if (repaired) repaired_index_ = after->index + 1;
+  return repaired;
 }
 
 Result<void> JournalRepair::repair_or_replace(const RepairPeers& peers) {
-  return mend(peers) ? Result<void>() : replace_journal(peers, own_);
+  return repair_in_place(peers) ? Result<void>() : replace_journal(peers, own_);
 }
 
 // The verdict comes first, so that a host which starts meanwhile causes no needless copy.
@@ -225,7 +225,8 @@ Result<void> JournalRepair::settle_torn_tail(const RepairPeers& peers) {
                       .has_bad_block = arena::is_bad_block(damage_->error)};
   const TailVerdict verdict = judge_torn_tail(peers, *storage_, tail);
   using Action = TailVerdict::Action;
-  if (auto mended = mend(peers); mended || verdict.action == Action::wait) return mended;
+  if (auto repaired = repair_in_place(peers); repaired || verdict.action == Action::wait)
+    return repaired;
   if (verdict.action == Action::replace || after.index < repaired_index_)
     return replace_journal(peers, own_);
   if (verdict.action == Action::overwrite) {

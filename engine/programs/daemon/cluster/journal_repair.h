@@ -34,7 +34,7 @@ class JournalRepair {
  private:
   JournalRepair(journal::Storage& storage, uint64_t journal_id, arena::CreateRequest book);
   Result<void> find_obstacle();
-  Result<void> mend(const RepairPeers& peers);
+  Result<void> repair_in_place(const RepairPeers& peers);
   Result<void> repair_or_replace(const RepairPeers& peers);
   Result<void> settle_torn_tail(const RepairPeers& peers);
 

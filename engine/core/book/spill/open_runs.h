@@ -78,8 +78,6 @@ class OpenRuns {
   bool has_daemon_failed_ = false;
 };
 
-class OpenRuns;
-
 // What the threads of one process share of a book's IDs on disk. Threads that change it at the same
 // time may undo each other's change, which only costs opening the files again.
 struct SharedSpill {

@@ -69,7 +69,7 @@ class Forecaster {
     const size_t rows = step_.rows.size();
     forecast_.duplicates += is_duplicate_ ? rows : 0;
     if (!is_new) {
-      const Error error =
+      Error error =
           service::explain_refusal(requests_[is_new.error().payment.value_or(0)], is_new.error());
       if (!is_about_row(error)) return error;
       return base::error_of(error.code, describe_refusal(error, requests_));

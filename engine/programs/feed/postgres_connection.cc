@@ -85,7 +85,7 @@ Result<void> PostgresConnection::connect() {
   connection_.reset();  // releases the locks of an abandoned batch before the wait for a new one
   connection_.reset(PQconnectdbParams(keys.data(), values.data(), 1));
   if (PQstatus(connection_.get()) != CONNECTION_OK || PQsetnonblocking(connection_.get(), 1) != 0) {
-    const Error failure = describe_connect_failure();
+    Error failure = describe_connect_failure();
     connection_.reset();
     return failure;
   }

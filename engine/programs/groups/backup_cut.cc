@@ -29,7 +29,7 @@ std::string BackupCut::text() const {
 Result<BackupCut> BackupCut::read(std::string path) {
   std::error_code ignored;
   if (std::filesystem::is_directory(path, ignored)) path += "/cut.json";
-  const Error wrong = base::bad_argument(
+  Error wrong = base::bad_argument(
       path + ": expected the file cut.json that casbook groups backup has written");
   std::string text(kCutBytesMax, '\0');
   text.resize(static_cast<size_t>(std::ifstream(path).read(text.data(), kCutBytesMax).gcount()));

@@ -33,7 +33,7 @@ Result<void> send_run(const book::RunReader& run, const PageSink& sink) {
 }
 
 Result<void> RunReceiver::take(std::span<const book::RunPage> pages) {
-  const Error damaged = base::error_of(Code::damaged, "the copy of " + range_.name());
+  Error damaged = base::error_of(Code::damaged, "the copy of " + range_.name());
   if (pages.empty() || is_whole()) return damaged;
   if (next_page_ == 0) {
     const auto header = book::decode_run_header(pages.front(), range_);

@@ -82,7 +82,7 @@ Result<void> FilterFile::map(const arena::OsFile& file, bool is_writer) {
   void* const address =
       mmap(aligned, bytes, rights, aligned ? MAP_SHARED | MAP_FIXED : MAP_SHARED, file.fd(), 0);
   if (address == MAP_FAILED) {
-    const Error failure = arena::os_error(errno, "map", path_);
+    Error failure = arena::os_error(errno, "map", path_);
     if (aligned) munmap(aligned, bytes);
     return failure;
   }

@@ -64,6 +64,7 @@ Result<void> add_new_cluster(NewFiles& files, const std::filesystem::path& folde
   const std::string& book = plans.front().book;
   const std::string config_name = book + ".toml";
   std::vector<HostFiles> hosts;
+  hosts.reserve(plans.size());
   for (const HostPlan& plan : plans)
     hosts.push_back(
         {{config_name, format_config(plan)}, {book + ".users", logins->format_users_file(plan)}});

@@ -119,7 +119,7 @@ Result<void> try_replace_file(const HistoryFetch& fetch, history::ArchiveBounds 
 
 Result<history::StoredRanges> ask_for_stored_ranges(const RepairPeer& peer) {
   std::optional<history::StoredRanges> stored_ranges;
-  const Error invalid = base::error_of(Code::damaged, "the host has sent no valid holdings");
+  Error invalid = base::error_of(Code::damaged, "the host has sent no valid holdings");
   const auto take = [&](std::span<const std::byte> message) -> Result<void> {
     if (stored_ranges) return invalid;
     stored_ranges = history::decode_stored_ranges(message);

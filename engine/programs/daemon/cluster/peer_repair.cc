@@ -74,8 +74,8 @@ Result<void> repair_entry_from_peers(const RepairPeers& peers, journal::Storage&
 }
 
 Result<void> replace_journal(const RepairPeers& peers, const journal::OwnLog& own) {
-  const Error too_short = base::error_of(
-      Code::past_missing, "its log may lack entries that this host has acknowledged");
+  Error too_short = base::error_of(Code::past_missing,
+                                   "its log may lack entries that this host has acknowledged");
   const auto replace = [&](const RepairPeer& peer) -> Result<void> {
     const auto offer = peer.peek_at_copy();
     if (!offer) return offer.error();

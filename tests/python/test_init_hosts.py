@@ -54,7 +54,7 @@ class InitHosts(Scene):
                 self.assertEqual(self.type(f"casbook init shop {options}").stderr, "")
                 self.assertEqual([config["gateway"]["listen"] for config in self.read_configs()], expected)
 
-    def test_all_hosts_get_the_settings_of_a_single_host_and_the_others_join(self):
+    def test_all_hosts_get_the_settings_of_a_single_host_and_join(self):
         self.serve_single_host()
         self.configure(f"[gateway]\n{USERS}\nthreads = 2")
         self.assertEqual(self.type(GROW).stderr, "")
@@ -68,7 +68,7 @@ class InitHosts(Scene):
         for node, config in enumerate(self.read_configs(), 1):
             cluster = config.pop("cluster")
             self.assertEqual((cluster["node"], cluster.get("join", False), cluster["key_file"]),
-                             (node, node != 1, "/home/ann/shop.key"))
+                             (node, True, "/home/ann/shop.key"))
             self.assertEqual(config, tomllib.loads(original))
         self.assertIn("add --grow shop.toml", self.type(f"casbook init shop {NODES}").stderr)
 
@@ -129,6 +129,18 @@ class InitHosts(Scene):
         self.type(f"{GROW}; mv shop-hosts/1/* .; rm -r shop-hosts; casbook cluster grow shop.toml")
         self.configure()
         self.expect_refusal(GROW, 2, "belongs to a cluster")
+
+    def test_the_first_host_begins_no_empty_book_without_its_journal(self):
+        self.serve_single_host()
+        self.type("casbook init shop --nodes 127.0.0.1,127.0.0.2,127.0.0.3 --grow shop.toml; mv shop-hosts/1/* .")
+        self.type("casbook destroy shop --yes; mv journal unmounted")
+        self.type("mkdir /dev/shm/second; sed -e s/ann.journal/ann\\\\/second/ shop-hosts/2/shop.toml >second.toml")
+        self.type("""sed -i 's|^arena = {|&directory = "/dev/shm/second", |' second.toml""")
+        for config in "shop.toml", "second.toml":
+            self.type(f"casbook serve {config} >{config}.log 2>&1 &")
+            until(lambda: self.type(f"casbook status {config}", code=None).returncode == 0)
+        self.assertNotEqual(self.type("casbook ledger open shop.toml EUR --timeout 3s", code=None).returncode, 0)
+        self.assertIn("expected the book's journal", self.type("casbook cluster grow shop.toml", code=2).stderr)
 
     def test_growing_overwrites_no_other_key(self):
         self.serve_single_host()

@@ -183,9 +183,9 @@ Result<GrownCluster> derive_cluster(const std::filesystem::path& path, HostPlan 
                             " is not an address of this host. Behind NAT, set cluster.bind");
   if (source->has("gateway.peers"))
     cluster.warnings.insert("give gateway.peers an entry for each node, on every host");
+  plan.is_joining = true;
   for (plan.node = 1; plan.node <= plan.nodes.size(); ++plan.node) {
-    plan.is_joining = plan.node != 1;
-    HostFiles files = plan.is_joining ? *shared : HostFiles{};
+    HostFiles files = plan.node == 1 ? HostFiles{} : *shared;
     files[path.filename()] = format_host_config(*source, *listen, plan, cluster);
     cluster.hosts.push_back(std::move(files));
   }

@@ -1,8 +1,8 @@
 // Derives the files of a cluster from those of a single host, for `casbook init --grow`.
 //
-// The single host becomes node 1, and the others join. Because they wait for a copy of its book,
-// they cannot found an empty cluster of their own. Every host gets the single host's configuration
-// with its comments. Only [cluster] and the addresses to listen on differ.
+// The single host becomes node 1. Every host gets join = true, so that none can found an empty
+// cluster, not even node 1 without its journal. Every host also gets the single host's
+// configuration with its comments. Only [cluster] and the addresses to listen on differ.
 #pragma once
 
 #include <filesystem>

@@ -10,6 +10,7 @@
 #include "daemon/cluster/founding.h"
 #include "daemon/cluster/node_ground.h"
 #include "daemon/serving/resize_request.h"
+#include "journal/entry_reader.h"
 #include "log/durable.h"
 #include "maintenance/host/bind_address.h"
 #include "maintenance/host/introduction.h"
@@ -28,15 +29,25 @@ namespace {
 constexpr milliseconds kAskAgain{10}, kAnswerGrace{2'000};
 constexpr milliseconds kFoundingTimeout = std::chrono::minutes(10);
 
-Result<void> expect_founder(const ClusterConfig& cluster) {
+bool has_book(const Config& config) {
+  const auto storage = journal::DirectoryStorage::at(config.journal.directory);
+  const auto segments = journal::list_segments(storage, 0);
+  return segments && !segments->empty();
+}
+
+// The founder may have join = true too, which keeps it from founding an empty cluster if its
+// journal is missing.
+Result<void> expect_founder(const Config& config) {
+  const ClusterConfig& cluster = config.cluster;
   // The daemon checks this too, because the command that asks it may be of another build.
   if (auto linked = raft::expect_libraft(); !linked) return linked;
   if (!cluster.is_set())
     return bad_argument(
         "cluster: expected a [cluster] table with id, node, nodes and key_file in the "
         "configuration");
-  if (!cluster.is_joining) return {};
-  return bad_argument("cluster.join: expected false on the host that has the book, got true");
+  if (!cluster.is_joining || has_book(config)) return {};
+  return bad_argument("journal.directory: expected the book's journal in " +
+                      config.journal.directory + ". Run this on the host that has the book");
 }
 
 Result<void> try_key_and_addresses(const ClusterConfig& cluster) {
@@ -106,7 +117,7 @@ Result<Json> await_vote(const std::string& socket, uint64_t node, int64_t until_
 Result<Json> grow(const std::string& config_file, milliseconds timeout) {
   const auto config = read_config(config_file);
   if (!config) return config.error();
-  if (auto founder = expect_founder(config->cluster); !founder) return founder.error();
+  if (auto founder = expect_founder(*config); !founder) return founder.error();
   const auto socket = control_path(config->create.directory, config->book);
   if (!socket) return socket.error();
   if (auto served = arena::is_served(config->create.directory, config->book); !served || !*served) {
@@ -125,7 +136,7 @@ Result<Json> grow(const std::string& config_file, milliseconds timeout) {
 
 Result<void> expect_able_to_grow(const Config& next, const journal::Storage& storage,
                                  const ServedArena& arena) {
-  if (auto founder = expect_founder(next.cluster); !founder) return founder;
+  if (auto founder = expect_founder(next); !founder) return founder;
   std::error_code ignored;
   if (!std::filesystem::equivalent(next.journal.directory, storage.describe(), ignored))
     return bad_argument("journal.directory: expected " + storage.describe() +

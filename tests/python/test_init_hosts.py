@@ -111,6 +111,7 @@ class InitHosts(Scene):
         self.serve_single_host()
         for line, words in [(GROW.replace("init shop", "init other"), "a configuration of other, not of shop"),
                             (GROW.replace("10.0.0.1,10.0.0.2", "10.0.0.2,10.0.0.1"), "10.0.0.1:7400 first"),
+                            (GROW.replace("10.0.0.1,10.0.0.2", "pay-2.invalid,localhost"), "localhost:7400 first"),
                             (GROW.replace("shop.toml", "''"), "--grow"),
                             (GROW.replace(NODES, ""), "--nodes"),
                             (GROW + " --local", "--local"),
@@ -121,6 +122,7 @@ class InitHosts(Scene):
                                   ('[gateway]\nusers = "/home/ann/lost"', 3, "/home/ann/lost"),
                                   (f'[gateway]\n{USERS}\nlisten = "pay:1"', 2, "gateway.listen: expected an address"),
                                   (f'[gateway]\n{USERS}\nlisten = "none"', 2, "expected a TCP address"),
+                                  ('[gateway]\nusers = ""', 2, "expected gateway.users"),
                                   ("[cluster]", 2, "expected a single host")]:
             self.configure(more)
             self.expect_refusal(GROW + " --public-gateway", code, words)

@@ -5,9 +5,11 @@
 #include <fstream>
 #include <sstream>
 
+#include "base/assert.h"
 #include "base/error.h"
 #include "base/quote.h"
 #include "cli/init/host_addresses.h"
+#include "daemon/cluster/name_lookup.h"
 #include "journal/directory_storage.h"
 #include "journal/state_file.h"
 #include "maintenance/host/config.h"
@@ -75,11 +77,25 @@ Result<void> expect_single_host(const daemon::Config& config, const ConfigText& 
   return state ? Result<void>() : state.error();
 }
 
-// Behind NAT, none of the addresses is one of this host.
-Result<void> expect_this_host_first(const std::vector<std::string>& nodes) {
-  if (!daemon::is_missing_address(nodes.front())) return {};
-  for (const std::string& node : nodes)
-    if (daemon::parse_listen_address(node) && !daemon::is_missing_address(node))
+bool is_this_host(const std::string& node) {
+  constexpr std::chrono::seconds kLookupTimeout{5};
+  const auto address = transport::parse_member_address("--nodes", node);
+  CASBOOK_ASSERT(address);  // parse_nodes() has accepted it.
+  auto lookup = daemon::begin_lookup(*address);
+  if (lookup.wait_for(kLookupTimeout) != std::future_status::ready) return false;
+  const daemon::FoundAddresses found = lookup.get();
+  return found && std::ranges::any_of(*found, [](const transport::SocketAddress& each) {
+           return !daemon::is_missing_address(each.text());
+         });
+}
+
+// Behind NAT, none of the addresses is one of this host, and this only warns.
+Result<void> expect_this_host_first(const std::vector<std::string>& nodes, GrownCluster& cluster) {
+  if (is_this_host(nodes.front())) return {};
+  cluster.warnings.insert(nodes.front() +
+                          " is not an address of this host. Behind NAT, set cluster.bind");
+  for (const std::string& node : std::span(nodes).subspan(1))
+    if (is_this_host(node))
       return bad_argument("--nodes: expected this host's address " + node + " first, got " +
                           nodes.front());
   return {};
@@ -87,7 +103,9 @@ Result<void> expect_this_host_first(const std::vector<std::string>& nodes) {
 
 // Returns the gateway's TCP addresses on the single host.
 Result<std::vector<std::string>> read_listen(const ConfigText& source, const HostPlan& plan) {
-  if (plan.is_gateway_public && !source.has("gateway.users"))
+  const auto users = source.list_strings("gateway.users");
+  const bool has_users = !users.empty() && !users.front().empty();
+  if (plan.is_gateway_public && !has_users)
     return bad_argument("--public-gateway: expected gateway.users in the configuration");
   std::vector<std::string> listen{"127.0.0.1:" + std::to_string(kGatewayPort)};
   if (source.has("gateway.listen")) listen = source.list_strings("gateway.listen");
@@ -167,20 +185,17 @@ Result<ConfigText> read_single_host(const std::filesystem::path& path, const std
 Result<GrownCluster> derive_cluster(const std::filesystem::path& path, HostPlan plan) {
   const auto source = read_single_host(path, plan.book);
   if (!source) return source.error();
-  if (auto first = expect_this_host_first(plan.nodes); !first) return first.error();
   const auto listen = read_listen(*source, plan);
   if (!listen) return listen.error();
   plan.files = path.parent_path() / path.stem();
   GrownCluster cluster{.config_file = path, .key_file = plan.files + kKeyEnding};
+  if (auto first = expect_this_host_first(plan.nodes, cluster); !first) return first.error();
   // Installing the cluster's key would overwrite that file, which may be a key for TLS.
   if (std::error_code ignored; std::filesystem::exists(cluster.key_file, ignored))
     return base::error_of(Code::file_exists,
                           cluster.key_file + ", where the cluster's key belongs");
   const auto shared = collect_shared_files(*source, cluster);
   if (!shared) return shared.error();
-  if (daemon::is_missing_address(plan.nodes.front()))
-    cluster.warnings.insert(plan.nodes.front() +
-                            " is not an address of this host. Behind NAT, set cluster.bind");
   if (source->has("gateway.peers"))
     cluster.warnings.insert("give gateway.peers an entry for each node, on every host");
   plan.is_joining = true;

@@ -162,5 +162,11 @@ class InitHosts(Scene):
             until(lambda: self.type(line, code=None, REDISCLI_AUTH=password).returncode == 0,
                   lambda: self.type(line, code=None, REDISCLI_AUTH=password))
 
+    def test_trials_and_books_in_one_directory_get_different_ports(self):
+        self.type(f"casbook init remote {NODES}")
+        gateways = [address for line in ("init one --local", "init two --local", "init three")
+                    for address in self.machine.ask(line, user="ann")["gateway"].split(",")]
+        self.assertEqual(gateways, [f"127.0.0.1:{port}" for port in range(7379, 7386)])
+
 
 main()

@@ -188,8 +188,10 @@ std::vector<HostPlan> plan_local_hosts(const std::string& book, const std::files
 
 Result<void> add_private_directory(NewFiles& files, const std::string& path) {
   if (mkdir(path.c_str(), 0700) != 0)
-    return errno == EEXIST ? base::error_of(Code::file_exists, path)
-                           : journal::creation_error(errno, path);
+    return errno == EEXIST
+               ? base::error_of(Code::file_exists,
+                                path + ". Choose another name, or end the trial that has this one")
+               : journal::creation_error(errno, path);
   files.adopt(path);
   return {};
 }

@@ -31,6 +31,34 @@ Result<GatewayLogin> generate_login() {
   return GatewayLogin{.password = text.data(), .hash = *hash};
 }
 
+std::vector<std::string> read_configs(const std::filesystem::path& folder) {
+  std::vector<std::string> configs;
+  std::error_code ignored;
+  for (const auto& entry : std::filesystem::directory_iterator(folder, ignored)) {
+    const bool is_example = entry.path().stem() == "casbook";
+    if (entry.path().extension() != ".toml" || is_example || !entry.is_regular_file(ignored))
+      continue;
+    std::ostringstream text;
+    text << std::ifstream(entry.path()).rdbuf();
+    configs.push_back(text.str());
+  }
+  return configs;
+}
+
+// Returns the configurations that --local has written. Unlike those for other machines, they name
+// their own directory.
+std::vector<std::string> read_local_host_configs(const std::filesystem::path& folder) {
+  std::vector<std::string> configs;
+  std::error_code ignored;
+  for (const auto& trial : std::filesystem::directory_iterator(folder, ignored)) {
+    if (!trial.path().native().ends_with("-hosts")) continue;
+    for (const auto& host : std::filesystem::directory_iterator(trial, ignored))
+      for (const std::string& config : read_configs(host))
+        if (config.find(host.path().native()) != std::string::npos) configs.push_back(config);
+  }
+  return configs;
+}
+
 }  // namespace
 
 Result<GatewayLogins> generate_logins() {
@@ -58,15 +86,12 @@ std::string shell_word(const std::string& path) {
 }
 
 uint16_t choose_port(uint16_t usual, const std::filesystem::path& folder) {
-  std::ostringstream others;
-  std::error_code ignored;
-  for (const auto& entry : std::filesystem::directory_iterator(folder, ignored))
-    if (entry.path().extension() == ".toml" && entry.path().stem() != "casbook" &&  // the example
-        entry.is_regular_file(ignored))
-      others << ' ' << std::ifstream(entry.path()).rdbuf();
+  std::string others;
+  for (const std::string& config : read_configs(folder)) others += config;
+  for (const std::string& config : read_local_host_configs(folder)) others += config;
   for (uint16_t port = usual; port < usual + kPortsTried; ++port) {
     const std::string end = ":" + std::to_string(port);
-    if (others.str().find(end + '"') == std::string::npos && daemon::listen_at("127.0.0.1" + end))
+    if (others.find(end + '"') == std::string::npos && daemon::listen_at("127.0.0.1" + end))
       return port;
   }
   return usual;

@@ -75,6 +75,10 @@ class Restart(Scene):
         self.fill_segments()
         self.pay(2200)
         host = self.group.leader()
+        # A start skips only entries that this file calls committed, and it is written once a second.
+        saved = (host.journal / "runs").read_bytes()
+        self.pay(1)
+        until(lambda: (host.journal / "runs").read_bytes() != saved)
         host.daemon.end()
         flip_bit_at(max(host.journal.glob("checkpoint-*")), 4096 + 100)
         self.expect_current(host.start())

@@ -133,16 +133,21 @@ class InitHosts(Scene):
         self.expect_refusal(GROW, 2, "belongs to a cluster")
 
     def test_the_first_host_begins_no_empty_book_without_its_journal(self):
-        self.serve_single_host()
+        self.configure()
+        self.type("casbook serve shop --background; casbook ledger open shop EUR --scale 2; casbook stop shop")
         self.type("casbook init shop --nodes 127.0.0.1,127.0.0.2,127.0.0.3 --grow shop.toml; mv shop-hosts/1/* .")
         self.type("casbook destroy shop --yes; mv journal unmounted")
-        self.type("mkdir /dev/shm/second; sed -e s/ann.journal/ann\\\\/second/ shop-hosts/2/shop.toml >second.toml")
-        self.type("""sed -i 's|^arena = {|&directory = "/dev/shm/second", |' second.toml""")
-        for config in "shop.toml", "second.toml":
-            self.type(f"casbook serve {config} >{config}.log 2>&1 &")
-            until(lambda: self.type(f"casbook status {config}", code=None).returncode == 0)
-        self.assertNotEqual(self.type("casbook ledger open shop.toml EUR --timeout 3s", code=None).returncode, 0)
+        self.type("casbook serve shop.toml >log 2>&1 &")
+        until(lambda: self.type("casbook status shop", code=None).returncode == 0)
         self.assertIn("expected the book's journal", self.type("casbook cluster grow shop.toml", code=2).stderr)
+
+        self.type("casbook stop shop; casbook destroy shop --yes; rm -r journal; mv unmounted journal")
+        self.type("casbook cluster grow shop.toml")
+        for _ in range(2):
+            self.type("casbook serve shop --background")
+            until(lambda: "EUR" in self.type("casbook ledger list shop", code=None).stdout)
+            until(lambda: self.type("casbook ledger open shop USD --scale 2", code=None).returncode == 0)
+            self.type("casbook stop shop; casbook destroy shop --yes")
 
     def test_growing_overwrites_no_other_key(self):
         self.serve_single_host()

@@ -229,7 +229,8 @@ TEST(ForwardedBatches, EndWhenTheClientCloses) {
   EXPECT_EQ(outcome.violation, "");
 }
 
-// The leader opens a second session only while its first one runs the calls of another host.
+// The leader opens a second session only while its first one runs the calls of another host. That
+// takes a preemption at the right moment, which the scheduler provides in about 3 rounds of 10.
 TEST(ForwardedBatches, OfTwoHostsRunInParallel) {
   expect_sound(1, [](Site& site, AnswerModel& model) {
     Till first(find_follower(site, 0), model);
@@ -239,7 +240,7 @@ TEST(ForwardedBatches, OfTwoHostsRunInParallel) {
                                    [](const SessionStatus& one) { return one.commits >= 40; });
     };
     for (int round = 0; count_busy_sessions() < 2; ++round) {
-      require(round < 10, "one session has run all calls");
+      require(round < 60, "one session has run all calls");
       for (int n = 0; n < 40; ++n) {
         first.submit(first.make_payout());
         second.submit(second.make_payout());

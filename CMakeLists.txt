@@ -47,6 +47,10 @@ set(CMAKE_C_STANDARD 11)
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wno-missing-field-initializers)
 if(CASBOOK_WERROR)
   add_compile_options(-Werror)
+elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+  # At -O3, g++ 12 can take any `" " + std::string(...)` for a copy of 2^63 bytes (GCC bug 105329).
+  # Embedders are spared that. The release preset, at -O2, keeps these warnings as errors.
+  add_compile_options(-Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
 endif()
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   # The 16-byte CAS inline, without libatomic; CRC-32C. Both are part of x86-64-v2.

@@ -17,6 +17,16 @@ void UnsyncedFile::read(uint64_t offset, std::span<std::byte> into) const {
   std::copy_n(now_.begin() + static_cast<ptrdiff_t>(offset), into.size(), into.begin());
 }
 
+void UnsyncedFile::read_past_cache(uint64_t offset, std::span<std::byte> into) const {
+  read(offset, into);
+  for (const uint64_t sector : lost_) {
+    if (unsynced_.contains(sector)) continue;
+    const uint64_t end = std::min((sector + 1) * kSectorBytes, offset + into.size());
+    for (uint64_t at = std::max(sector * kSectorBytes, offset); at < end; ++at)
+      into[at - offset] = durable_[at];
+  }
+}
+
 void UnsyncedFile::grow(uint64_t bytes, Stamp stamp) {
   if (bytes <= bytes_) return;
   bytes_ = bytes;

@@ -34,6 +34,8 @@ class UnsyncedFile {
   uint64_t bytes() const { return bytes_; }
   // Within bytes().
   void read(uint64_t offset, std::span<std::byte> into) const;
+  // The same, but for a sector that a failed sync has lost, it returns what the disk has.
+  void read_past_cache(uint64_t offset, std::span<std::byte> into) const;
   // Whole sectors; makes the file longer where it ends before.
   void write(uint64_t offset, std::span<const std::byte> bytes, Stamp stamp);
   // Never shorter.

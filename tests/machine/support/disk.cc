@@ -133,6 +133,24 @@ void Disk::sync(const Inode& inode, const std::string& path) {
   directory.unsynced.clear();
 }
 
+void Disk::fail_sync(const Inode& inode) {
+  inode->fail_sync(scheduler().random());
+  if (!is_directory(inode)) failed_files_[inode] = true;
+}
+
+void Disk::drop_cache(const Inode& file) {
+  cached_files.erase(file);
+  if (failed_files_.contains(file)) failed_files_[file] = false;
+}
+
+void Disk::correct_read(const Inode& file, bool is_direct, uint64_t offset,
+                        std::span<std::byte> bytes) const {
+  const auto failed = failed_files_.find(file);
+  if (failed == failed_files_.end() || (failed->second && !is_direct)) return;
+  CASBOOK_ASSERT(offset + bytes.size() <= file->bytes());
+  file->read_past_cache(offset, bytes);
+}
+
 void Disk::write_out(const Inode& inode, const std::string& path) {
   if (!is_directory(inode)) {
     const std::vector<std::byte> content = read_content(*inode);
@@ -152,6 +170,7 @@ void Disk::write_out(const Inode& inode, const std::string& path) {
 
 void Disk::lose_power() {
   const Unrecorded unrecorded;
+  failed_files_.clear();
   std::filesystem::remove_all(root_);
   write_out(root_inode_, root_);
 }

@@ -60,6 +60,12 @@ class Disk {
   void write(const Inode& file, uint64_t offset, std::span<const std::byte> bytes);
   void allocate(const Inode& file, uint64_t bytes) { file->allocate(bytes, ++stamps_); }
   void sync(const Inode& inode, const std::string& path);
+  void fail_sync(const Inode& inode);
+  void drop_cache(const Inode& file);
+  // The real file stands for the page cache, which keeps what a failed sync has lost. This corrects
+  // `bytes`, which were read from it, if Linux would have read them from the disk.
+  void correct_read(const Inode& file, bool is_direct, uint64_t offset,
+                    std::span<std::byte> bytes) const;
 
  private:
   test::FaultyDisk& parent_of(const std::string& path);
@@ -69,6 +75,8 @@ class Disk {
   const Inode root_inode_ = std::make_shared<test::UnsyncedFile>();
   std::map<Inode, test::FaultyDisk> directories_;
   std::set<std::pair<Inode, uint64_t>> bad_blocks_;  // with their offsets
+  // The files whose sync has failed, and whether the cache still has their pages.
+  std::map<Inode, bool> failed_files_;
   test::UnsyncedFile::Stamp stamps_ = 0;
 };
 

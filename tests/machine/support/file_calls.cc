@@ -95,16 +95,21 @@ int close(int fd) {
 ssize_t pread(int fd, void* into, size_t bytes, off_t offset) {
   const DiskFile file = find_file(fd);
   if (file.fails(Operation::read)) return -1;
-  if (!file.disk || (!file.is_direct && file.disk->cached_files.contains(file.inode)) ||
-      !file.disk->has_bad_block(file.inode, static_cast<uint64_t>(offset), bytes))
-    return CASBOOK_REAL(pread)(fd, into, bytes, offset);
-  errno = EIO;
-  return -1;
+  if (file.disk && (file.is_direct || !file.disk->cached_files.contains(file.inode)) &&
+      file.disk->has_bad_block(file.inode, static_cast<uint64_t>(offset), bytes)) {
+    errno = EIO;
+    return -1;
+  }
+  const ssize_t count = CASBOOK_REAL(pread)(fd, into, bytes, offset);
+  if (count > 0 && file.disk)
+    file.disk->correct_read(file.inode, file.is_direct, static_cast<uint64_t>(offset),
+                            {static_cast<std::byte*>(into), static_cast<size_t>(count)});
+  return count;
 }
 
 int posix_fadvise(int fd, off_t, off_t, int advice) noexcept {
   const DiskFile file = find_file(fd);
-  if (file.disk && advice == POSIX_FADV_DONTNEED) file.disk->cached_files.erase(file.inode);
+  if (file.disk && advice == POSIX_FADV_DONTNEED) file.disk->drop_cache(file.inode);
   return 0;
 }
 
@@ -131,7 +136,7 @@ int fsync(int fd) {
   if (!file.disk) return 0;
   const bool is_directory = file.disk->is_directory(file.inode);
   if (file.fails(is_directory ? Operation::sync_directory : Operation::sync)) {
-    file.inode->fail_sync(machine::scheduler().random());
+    file.disk->fail_sync(file.inode);
     return -1;
   }
   file.disk->sync(file.inode, file.path);

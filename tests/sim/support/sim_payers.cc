@@ -79,6 +79,7 @@ struct SimPayers::Client {
   // Stopped in the middle of it.
   std::unique_ptr<Coroutine> coroutine;
   std::shared_ptr<Place> sleeps_in;
+  uint64_t sleeps = 0;
   // A lease, and a question.
   std::optional<Lease> lease;
   uint64_t lease_node = 0;
@@ -305,8 +306,9 @@ void SimPayers::sleep(Client& client, uint64_t accesses) {
   }
   events_.note(client.who(), "sleeps in payment", client.id, client.at);
   const int64_t ns = random_.one_in(2) ? some(20 * kSimMs) : some(kSleepNs);
-  events_.after(ns, [this, &client, coroutine = client.coroutine.get()] {
-    if (client.coroutine.get() == coroutine) wake(client);
+  // A loss of power may end this sleep, and the next one's coroutine may get the same address.
+  events_.after(ns, [this, &client, sleeps = ++client.sleeps] {
+    if (client.coroutine && client.sleeps == sleeps) wake(client);
   });
 }
 

@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 3.25)
-project(casbook VERSION 0.5.0 LANGUAGES CXX
+project(casbook VERSION 0.6.0 LANGUAGES CXX
   DESCRIPTION "Lock-free shared-memory transaction engine for payments")
 
 # Whoever embeds casbook (FetchContent, add_subdirectory) gets the library and nothing else.

@@ -25,7 +25,7 @@ from .values import Account, Balance, Hold, Level, PaymentInfo, Posting, Receipt
 # Release 0.2 had `from casbook.errors import retrying`. That module cannot import the one that depends on it.
 setattr(errors, "retrying", retrying)
 
-__version__ = "0.5.0"
+__version__ = "0.6.0"
 
 __all__ = [
     "Account", "AccountView", "AsyncClient", "AsyncLeaseLock", "BadArgument", "Balance", "Book", "Client", "Declined",

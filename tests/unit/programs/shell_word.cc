@@ -1,0 +1,28 @@
+#include "support/shell_word.h"
+
+#include <gtest/gtest.h>
+
+namespace casbook {
+namespace {
+
+TEST(ShellWord, LeavesPlainTextAsItIs) {
+  EXPECT_EQ(shell_word("/var/lib/casbook/shop-2.toml"), "/var/lib/casbook/shop-2.toml");
+  EXPECT_EQ(shell_word("127.0.0.1:7400"), "127.0.0.1:7400");
+}
+
+TEST(ShellWord, QuotesWhatAShellWouldSplitDropOrExpand) {
+  EXPECT_EQ(shell_word(""), "''");
+  EXPECT_EQ(shell_word("my books"), "'my books'");
+  EXPECT_EQ(shell_word("~/shop"), "'~/shop'");
+  EXPECT_EQ(shell_word("=shop"), "'=shop'");
+  EXPECT_EQ(shell_word("\"$HOME\"*"), "'\"$HOME\"*'");
+  EXPECT_EQ(shell_word("ann's"), "'ann'\\''s'");
+}
+
+TEST(ShellWord, KeepsAPathFromLookingLikeAnOption) {
+  EXPECT_EQ(shell_path("-shop"), "./-shop");
+  EXPECT_EQ(shell_path("-my books"), "'./-my books'");
+}
+
+}  // namespace
+}  // namespace casbook

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Any, Sequence, TypeVar
 
 from .addresses import DAEMON_PORT, GATEWAY_PORT, own_address
+from .gateway_access import complete_access
 from .process import Process, run
 from .workspace import Owner, make_folder
 
@@ -17,7 +18,7 @@ class Gateway(Process):
     """Runs `casbook gateway`, and is ready for clients when the constructor returns."""
 
     def __init__(self, owner: Owner, program: Path, *arguments: object) -> None:
-        super().__init__(owner, program, "gateway", *arguments)
+        super().__init__(owner, program, "gateway", *complete_access(owner, arguments))
         self.await_words("event=gateway_ready")
         ip, port = self.expect(r'event=listening address="?([\d.]+):(\d+)')
         self.address: tuple[str, int] = (ip, int(port))

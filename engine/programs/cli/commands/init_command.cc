@@ -93,11 +93,11 @@ Result<void> write_single_host(const HostPlan& plan) {
 }
 
 Json describe_single_host(const HostPlan& plan) {
-  const std::string config = shell_word(plan.files + ".toml");
+  const std::string config = short_shell_path(plan.files + ".toml");
   const auto found = find_config_file(plan.book);
   const bool is_found = found && absolute_path(*found) == plan.files + ".toml";
   const std::string serve =
-      "casbook serve " + (is_found ? shell_word(plan.book) : config) + " --background";
+      "casbook serve " + (is_found ? short_shell_path(plan.book) : config) + " --background";
   const bool has_systemd = plan.is_for_service && access("/run/systemd/system", F_OK) == 0;
   Json said{{"config", plan.files + ".toml"},
             {"journal", plan.journal_directory},

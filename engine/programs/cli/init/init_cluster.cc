@@ -142,7 +142,7 @@ Result<Json> init_grown_cluster(const HostPlan& plan, const std::filesystem::pat
   said["note"] = "install the files of each numbered directory in " + path.parent_path().string() +
                  " on its host, for the daemon's user. Start the other hosts' daemons, and run the "
                  "next command here";
-  said["next"] = "casbook cluster grow " + shell_word(path);
+  said["next"] = "casbook cluster grow " + short_shell_path(path);
   return said;
 }
 
@@ -226,7 +226,7 @@ Result<Json> init_local_cluster(const std::string& book, const std::filesystem::
   said["gateway"] = gateways;
   said["note"] = "the books are in " + memory.string() +
                  ". After a reboot, create its directories 1, 2 and 3 again";
-  said["next"] = "for n in 1 2 3; do casbook serve " + shell_word(folder) + "/$n/" + book +
+  said["next"] = "for n in 1 2 3; do casbook serve " + short_shell_path(folder) + "/$n/" + book +
                  ".toml --background --gateway; done";
   return said;
 }

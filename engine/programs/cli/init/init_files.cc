@@ -10,6 +10,7 @@
 #include "gateway/protocol/passwords.h"
 #include "shared/output.h"
 #include "support/listen_address.h"
+#include "support/shell_word.h"
 
 namespace casbook::cli {
 
@@ -73,16 +74,9 @@ std::filesystem::path absolute_path(const std::string& path) {
   return std::filesystem::absolute(path.empty() ? "." : path, ignored).lexically_normal();
 }
 
-std::string shell_word(const std::string& path) {
+std::string short_shell_path(const std::string& path) {
   const std::string here = absolute_path("");
-  const std::string shown = here != "/" && path.starts_with(here) ? path.substr(here.size()) : path;
-  const auto is_plain = [](unsigned char letter) {
-    return std::isalnum(letter) || std::string_view("/._-").find(letter) != std::string::npos;
-  };
-  if (std::ranges::all_of(shown, is_plain)) return shown.starts_with('-') ? "./" + shown : shown;
-  std::string quoted = "'";
-  for (const char letter : shown) quoted += letter == '\'' ? "'\\''" : std::string(1, letter);
-  return quoted + "'";
+  return shell_path(here != "/" && path.starts_with(here) ? path.substr(here.size()) : path);
 }
 
 uint16_t choose_port(uint16_t usual, const std::filesystem::path& folder) {

@@ -41,7 +41,7 @@ Result<GatewayLogins> generate_logins();
 
 std::filesystem::path absolute_path(const std::string& path);
 // Returns the path as a word for a shell, relative if it is in the current directory.
-std::string shell_word(const std::string& path);
+std::string short_shell_path(const std::string& path);
 // Refuses a path that a configuration cannot contain as it is. Errors: bad_argument.
 Result<void> check_path_text(const std::string& option, const std::string& path);
 

@@ -7,7 +7,7 @@ import sys
 from decimal import Decimal
 from pathlib import Path
 
-from client_scene import top_up
+from client_scene import top_up, top_up_major
 from scene import LIBRARY, ROOT, Scene, main, need, run
 
 from casbook import BadArgument, Book, Client, Error, Level
@@ -68,7 +68,7 @@ class Package(Scene):
     def test_calls_leak_no_objects(self):
         def count_blocks_after_calls():
             for _ in range(500):
-                client.pay(top_up(2**70, Decimal(1)).describe("text", user_data=2**100), timeout=60)
+                client.pay(top_up_major(2**70, Decimal(1)).describe("text", user_data=2**100), timeout=60)
                 client.find_payment(2**70)
                 self.assertRaises(Error, client.pay, top_up(2**70, 5))
                 self.assertRaises(Error, client.pay, top_up(1, 0.5))

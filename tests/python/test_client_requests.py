@@ -1,5 +1,6 @@
 """Sends every kind of request through casbook.Client by name and by URL, and compares the answers of both ways."""
 import decimal
+import json
 import math
 import pickle
 import time
@@ -8,7 +9,7 @@ from datetime import timedelta
 from decimal import Decimal
 from uuid import UUID
 
-from client_scene import ClientScene, top_up
+from client_scene import ClientScene, top_up, top_up_major
 from scene import main, until
 
 from casbook import (UNLIMITED, AccountView, BadArgument, Book, Declined, Effect, LeaseLost, LeaseState, Payment,
@@ -96,17 +97,34 @@ class ByName(ClientScene):
         exact = {"1E+2": 10000, "1.000": 100, "0.01": 1, "2." + "0" * 200: 200, "12345678901234.56": 1234567890123456}
         with decimal.localcontext(decimal.Context(prec=3)):
             for text, units in exact.items():
-                transfer = Transfer(units, "EUR").debit("bank", units).credit("alice", Decimal(text))
-                self.client.pay(transfer.credit("bob", Decimal("0E-999999")))
+                transfer = Transfer(units, "EUR").debit("bank", units).credit_major("alice", Decimal(text))
+                self.client.pay(transfer.credit_major("bob", Decimal("0E-999999")))
         invalid = -1, *map(Decimal, ("0.001", "-1", "1E+30", "1." + "1" * 200))
         decimals = "1E+999999999", "1E-999999999", "NaN", "sNaN", "Infinity"
         unconvertible = 1.0, True, "1", None, 2**63, 10**5000, *map(Decimal, decimals)
         for kind, amounts in (Declined, invalid), (Unresolved, unconvertible):
             for amount in amounts:
                 with self.raises(kind, "bad_argument") as caught:
-                    self.client.pay(top_up("wrong", amount))
+                    self.client.pay((top_up_major if isinstance(amount, Decimal) else top_up)("wrong", amount))
                 self.assertIn("amount", str(caught.exception))
         self.assertEqual(self.funds(), (sum(exact.values()), 0))
+
+    def test_the_name_chooses_the_unit_and_never_the_type(self):
+        for text in "25", "25.00":
+            self.client.pay(top_up_major(text, json.loads(text, parse_float=Decimal)))
+        self.assertEqual(self.funds(), (5000, 0))
+        price = Decimal("25.00")
+        for send, remedy in ((lambda: self.client.pay(top_up("wrong", price)), "debit_major"),
+                             (lambda: self.client.pay(Transfer.refund(1, "EUR", "25", amount=price)), "amount_major"),
+                             (lambda: self.client.open_account("carol", "EUR", min_available=-price), "_major"),
+                             (lambda: self.client.change_account("alice", limits=(0, price)), "_major"),
+                             (lambda: top_up_major("wrong", 25.0), "a Decimal or an int"),
+                             (lambda: Transfer.refund(1, "EUR", "25", amount=1, amount_major=1), "amount is given"),
+                             (lambda: self.client.change_account("alice", limits=(0, 1), limits_major=(0, 1)), "given")):
+            with self.raises(Unresolved, "bad_argument") as caught:
+                send()
+            self.assertIn(remedy, str(caught.exception))
+        self.assertEqual(self.funds(), (5000, 0))
 
     def test_a_retry_may_guard_its_transfer_again(self):
         transfer = top_up(1)
@@ -142,10 +160,10 @@ class ByName(ClientScene):
 
     def test_accounts_are_opened_changed_and_closed(self):
         for _ in range(2):
-            self.client.open_account("carol", "EUR", min_available=Decimal(-5), max_available=900, code=3)
+            self.client.open_account("carol", "EUR", min_available_major=Decimal(-5), max_available=900, code=3)
         view = self.read(lambda client: client.read_account("carol"))
         self.assertEqual(view, AccountView("carol", "EUR", 2, 0, 0, -500, 900, 3, "no", False, view.opened_ms))
-        self.client.change_account("carol", limits=(None, Decimal(7)), code=4, frozen="credits")
+        self.client.change_account("carol", limits_major=(None, Decimal(7)), code=4, frozen="credits")
         with self.raises(Declined, "account_frozen"):
             self.client.pay(top_up(1, to="carol"))
         self.client.close_account("carol")
@@ -158,7 +176,7 @@ class ByName(ClientScene):
         pay = self.client.pay
         pay(top_up(1, 1000))
         pay(Transfer.hold("stay", "EUR", timedelta(days=1)).debit("alice", 100).describe(code=9))
-        pay(Transfer.change_hold("longer", "EUR", "stay", amount=Decimal(3), ttl=7200, payer="alice"))
+        pay(Transfer.change_hold("longer", "EUR", "stay", amount_major=Decimal(3), ttl=7200, payer="alice"))
         pay(Transfer.capture("night", "EUR", "stay", keeps_hold=True).debit("alice", 80).credit("bob", 80))
         self.assertEqual(self.funds(), (700, 220))
         self.assertAlmostEqual(self.client.read_hold("stay", payer="alice").remaining, 7200, delta=600)
@@ -182,7 +200,7 @@ class ByName(ClientScene):
 
         self.client.pay(top_up(1))
         self.client.pay(Transfer.hold("auth", "EUR", 600).debit("alice", 90))
-        first = self.client.pay(capture("a").credit("bob", Decimal("0.20")).credit("bank", 5))
+        first = self.client.pay(capture("a").credit_major("bob", Decimal("0.20")).credit("bank", 5))
         self.assertEqual(self.funds(), (10, 65))
         explicit = capture("a").debit("alice", 25).credit("bob", 20).credit("bank", 5)
         self.assertEqual(self.other.pay(explicit), replace(first, replayed=True))
@@ -204,7 +222,7 @@ class ByName(ClientScene):
             for id, kind in ("unused", Declined), ("used", Unresolved):
                 transfer = Transfer.capture(id, "EUR", of)
                 for credit in credits:
-                    transfer.credit(*credit)
+                    (transfer.credit_major if isinstance(credit[1], Decimal) else transfer.credit)(*credit)
                 with self.raises(kind, code):
                     self.client.pay(transfer)
         with self.raises(Declined, "hold_missing") as caught:
@@ -231,7 +249,7 @@ class ByName(ClientScene):
 
     def test_refunds_are_bounded_by_their_payment(self):
         sale = self.client.pay(top_up("sale"))
-        self.client.pay(Transfer.refund(1, "EUR", "sale", amount=Decimal("0.10"), original=sale.position))
+        self.client.pay(Transfer.refund(1, "EUR", "sale", amount_major=Decimal("0.10"), original=sale.position))
         self.client.pay(Transfer.refund(2, "EUR", "sale").debit("alice", 20).credit("bank", 20))
         self.assertEqual(self.read(lambda client: client.find_payment("sale")).postings[1].refunded, 30)
         with self.raises(Declined, "refund_exceeded"):
@@ -254,7 +272,7 @@ class ByName(ClientScene):
         self.client.open_ledger("JPY", 0)
         for account in "yen-bank", "yen":
             self.client.open_account(account, "JPY", min_available=None)
-        self.client.pay(top_up(1, Decimal(1)).debit("yen-bank", Decimal(160), "JPY").credit("yen", 160, "JPY"))
+        self.client.pay(top_up_major(1, Decimal(1)).debit_major("yen-bank", Decimal(160), "JPY").credit("yen", 160, "JPY"))
         postings = self.read(lambda client: client.find_payment(1)).postings
         self.assertEqual([(each.scale, each.amount) for each in postings], [(2, 100)] * 2 + [(0, 160)] * 2)
 

@@ -10,7 +10,7 @@ from decimal import Decimal
 from unittest import mock
 from uuid import UUID
 
-from client_scene import top_up
+from client_scene import top_up, top_up_major
 from scene import main
 
 from casbook import AsyncClient, Client, Fence, Leg, Transfer
@@ -19,7 +19,7 @@ FENCE = Fence("job", 7, 0)
 
 
 def list_different_transfers():
-    return [top_up(1), top_up(2), top_up(1, 101), top_up(1, Decimal(100)), top_up(1, 100.0), top_up(1, to="bob"),
+    return [top_up(1), top_up(2), top_up(1, 101), top_up_major(1, Decimal(100)), top_up(1, 100.0), top_up(1, to="bob"),
             Transfer(1, "USD").debit("bank", 100).credit("alice", 100), top_up(1).credit("bob", 0),
             Transfer(1, "EUR").credit("alice", 100).debit("bank", 100), top_up(1).guard(FENCE),
             top_up(1).guard(Fence("job", 8, 0)), top_up(1).describe("rent"), top_up(1).describe(code=1),
@@ -27,7 +27,7 @@ def list_different_transfers():
             Transfer(1, "EUR").debit("bank", 1), Transfer.hold(1, "EUR", 1), Transfer.hold(1, "EUR", math.inf),
             Transfer.capture(1, "EUR", 2), Transfer.capture(1, "EUR", 3), Transfer.capture(1, "EUR", 2, keeps_hold=True),
             Transfer.capture(1, "EUR", 2, payer="bank"), Transfer.refund(1, "EUR", 2),
-            Transfer.refund(1, "EUR", 2, amount=5), Transfer.refund(1, "EUR", 2, amount=Decimal(5)),
+            Transfer.refund(1, "EUR", 2, amount=5), Transfer.refund(1, "EUR", 2, amount_major=Decimal(5)),
             Transfer.refund(1, "EUR", 2, original=9), Transfer.change_hold(1, "EUR", 2), Transfer.void_hold(1),
             Transfer.balancing(1, "EUR"), Transfer.balancing(1, "EUR", "credit"),
             Transfer.balancing(1, "EUR", closes_account=True)]
@@ -35,7 +35,7 @@ def list_different_transfers():
 
 class Transfers(unittest.TestCase):
     def test_the_fields_return_what_was_given(self):
-        capture = Transfer.capture("sale", "EUR", "auth", keeps_hold=True).credit("shop", Decimal("2.50"))
+        capture = Transfer.capture("sale", "EUR", "auth", keeps_hold=True).credit_major("shop", Decimal("2.50"))
         capture.credit("fees", 3, "USD").guard(Fence("job", 6, 0)).guard(FENCE).describe("old", code=4).describe("new")
         self.assertEqual((capture.kind, capture.id, capture.ledger, capture.related, capture.keeps_hold, capture.amount),
                          ("capture", "sale", "EUR", "auth", True, None))
@@ -55,7 +55,7 @@ class Transfers(unittest.TestCase):
 
     def test_other_spellings_of_the_same_transfer_are_equal(self):
         for one, other in ((top_up(17), top_up("17")), (top_up(UUID(int=5)), top_up(str(UUID(int=5)))),
-                           (top_up(1, Decimal("2.5")), top_up(1, Decimal("2.50"))),
+                           (top_up_major(1, Decimal("2.5")), top_up_major(1, Decimal("2.50"))),
                            (top_up(1).describe("a").describe(code=2), top_up(1).describe("a", code=2)),
                            (top_up(1).describe(user_data=UUID(int=5)), top_up(1).describe(user_data=5)),
                            (Transfer(1, "EUR").debit("a", 1, "EUR"), Transfer(1, "EUR").debit("a", 1)),

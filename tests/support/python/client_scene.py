@@ -12,6 +12,10 @@ def top_up(id: Any, amount: Any = 100, to: Any = "alice") -> Transfer:
     return Transfer(id, "EUR").debit("bank", amount).credit(to, amount)
 
 
+def top_up_major(id, amount):
+    return Transfer(id, "EUR").debit_major("bank", amount).credit_major("alice", amount)
+
+
 class ClientScene(Scene):
     """`client` opens the book as `by_url` says, and `other` opens it the other way."""
 

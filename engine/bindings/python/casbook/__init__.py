@@ -3,7 +3,7 @@
     with casbook.Client("shop") as shop:
         shop.pay(casbook.Transfer("order-17", "EUR").debit("alice", 2500).credit("shop", 2500))
 
-An int amount is in minor units, and a Decimal is in major units. A duration is a timedelta or seconds.
+An amount is an int in minor units, unless its name ends in _major. A duration is a timedelta or seconds.
 Client and AsyncClient retry by themselves, and raise Declined or Unresolved. Book is the low-level interface.
 """
 from . import errors

@@ -7,7 +7,7 @@ from uuid import UUID
 from .errors import BadArgument
 
 Id = str | int | UUID
-Amount = int | Decimal  # an int is in minor units, and a Decimal in major units
+Amount = int | Decimal  # as a request stores it: an int is in minor units, and a Decimal in major units
 Duration = float | timedelta  # a number is in seconds
 
 UINT32, UINT64, INT64 = range(2**32), range(2**64), range(-(2**63), 2**63)

@@ -63,10 +63,31 @@ def to_id(value: Any, field: str) -> str:
         raise wrong_argument(value, field, "a str, a UUID or an int of at most 128 digits") from None
 
 
+class Major(Decimal):
+    """An amount that was given under a name for major units. A plain Decimal is refused."""
+
+
+def to_major(value: object, field: str) -> Major:
+    if isinstance(value, bool) or not isinstance(value, (Decimal, int)):
+        raise wrong_argument(value, field, "a Decimal or an int of major units")
+    return Major(value)
+
+
+def choose_amount(minor: int | None, major: Decimal | int | None, field: str,
+                  default: int | None = None) -> int | Major | None:
+    """Returns the amount that was given as `field`, or as `field`_major."""
+    if major is None:
+        return minor
+    if minor != default:
+        raise wrong_argument(major, f"{field}_major", f"None, because {field} is given")
+    return to_major(major, f"{field}_major")
+
+
 def to_decimal(value: object, field: str) -> str:
     """Returns the exact digits, whatever the precision of the decimal context is."""
-    if not isinstance(value, Decimal):
-        raise wrong_argument(value, field, "a 64-bit int of minor units or a Decimal of major units")
+    if not isinstance(value, Major):
+        names = "debit_major, credit_major or amount_major" if field == "amount" else "the argument that ends in _major"
+        raise wrong_argument(value, field, f"a 64-bit int of minor units (for major units, use {names})")
     if value.is_zero():
         return "0"
     if not value.is_finite() or abs(value.adjusted()) > _EXPONENT_MAX:

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import os
+from decimal import Decimal
 from typing import Any, Callable, ContextManager, Iterable, Iterator, Sequence, TypeVar
 
-from ._arguments import Amount, Duration, Id
-from ._bridge import wrong_argument
+from ._arguments import Duration, Id
+from ._bridge import choose_amount, to_major, to_pair, wrong_argument
 from ._extension import open_client
 from ._signatures import listing, request, scope
 from .answers import AccountView, Frozen, HoldView, Page, Paid, PaymentView
@@ -68,16 +69,26 @@ class Operations:
         return self._call(("OpenLedger", name, scale), timeout)
 
     @request
-    def open_account(self, account: Id, ledger: str, *, min_available: Amount | None = 0,
-                     max_available: Amount | None = None, code: int = 0, timeout: Duration | None = None) -> None:
-        """Opens an account. Idempotent. By default it cannot be overdrawn, and None means no limit."""
-        return self._call(("OpenAccount", account, ledger, (min_available, max_available), code), timeout)
+    def open_account(self, account: Id, ledger: str, *, min_available: int | None = 0, max_available: int | None = None,
+                     min_available_major: Decimal | int | None = None, max_available_major: Decimal | int | None = None,
+                     code: int = 0, timeout: Duration | None = None) -> None:
+        """Opens an account. Idempotent. It cannot be overdrawn, unless its minimum is negative or None."""
+        limits = (choose_amount(min_available, min_available_major, "min_available", default=0),
+                  choose_amount(max_available, max_available_major, "max_available"))
+        return self._call(("OpenAccount", account, ledger, limits, code), timeout)
 
     @request
-    def change_account(self, account: Id, *, limits: tuple[Amount | None, Amount | None] | None = None,
+    def change_account(self, account: Id, *, limits: tuple[int | None, int | None] | None = None,
+                       limits_major: tuple[Decimal | int | None, Decimal | int | None] | None = None,
                        code: int | None = None, frozen: Frozen | None = None, timeout: Duration | None = None) -> None:
-        """Changes the given properties. `limits` replaces both min_available and max_available."""
-        return self._call(("ChangeAccount", account, limits, code, frozen), timeout)
+        """Changes the given properties. `limits` replaces both the minimum and the maximum, and None is no limit."""
+        bounds: object = limits
+        if limits_major is not None:
+            if limits is not None:
+                raise wrong_argument(limits_major, "limits_major", "None, because limits is given")
+            bounds = [None if limit is None else to_major(limit, "limits_major")
+                      for limit in to_pair(limits_major, "limits_major")]
+        return self._call(("ChangeAccount", account, bounds, code, frozen), timeout)
 
     @request
     def close_account(self, account: Id, *, timeout: Duration | None = None) -> None:

@@ -7,6 +7,7 @@ from typing import Any, Generic, NamedTuple, Sequence, TypeVar, overload
 from uuid import UUID
 
 from ._arguments import Amount, Id, identifier, milliseconds
+from ._bridge import Major
 from .answers import Fence
 from .values import Side
 
@@ -50,7 +51,7 @@ def format_fields(request: Sequence[Any]) -> str:
 
 
 def normalize_fields(request: Sequence[Any]) -> dict[str, Any]:
-    """Gives one form to the spellings that mean the same, and keeps 25 apart from Decimal(25)."""
+    """Gives one form to the spellings that mean the same, and keeps minor and major units apart."""
     fields = read_fields(request)
     for name in "id", "related", "payer":
         fields[name] = normalize_id(fields[name])
@@ -72,9 +73,9 @@ def normalize_id(value: Any) -> object:
 
 def _tag_unit(amount: object) -> object:
     """Leaves other objects alone, so that mock.ANY matches."""
-    if isinstance(amount, Decimal):
+    if isinstance(amount, Major):
         return "major units", amount
-    return ("refused", amount) if isinstance(amount, (float, bool)) else amount
+    return ("refused", amount) if isinstance(amount, (Decimal, float, bool)) else amount
 
 
 def _is_same_lease(one: object, other: object) -> bool:

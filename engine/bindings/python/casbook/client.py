@@ -23,7 +23,7 @@ class Client(Operations, BlockingCalls):
     KeyboardInterrupt, cancels the request and leaves it unresolved. A forked child can keep using the client,
     which then has none of the parent's leases and requests.
 
-    An ID is a str, an int or a UUID. An int amount is in minor units, and a Decimal is in major units.
+    An ID is a str, an int or a UUID. An amount is an int in minor units, unless its name ends in _major.
     A duration is a timedelta or a number of seconds.
     """
 

@@ -1,10 +1,12 @@
 """A client's request that has a payment ID."""
 from __future__ import annotations
 
+from decimal import Decimal
 from typing import Any
 from uuid import UUID
 
 from ._arguments import Amount, Duration, Id
+from ._bridge import choose_amount, to_major
 from ._terms import Field, Leg, format_fields, normalize_fields, normalize_id
 from .answers import Fence
 from .held_lease import HeldLease
@@ -14,13 +16,13 @@ from .values import Side
 class Transfer:
     """A payment, or another operation for Client.pay(). Its ID is the idempotency key.
 
-        Transfer("order-17", "EUR").debit("alice", 2500).credit("shop", Decimal("25.00"))
+        Transfer("order-17", "EUR").debit("alice", 2500).credit_major("shop", Decimal("25.00"))
 
-    An int amount is in minor units, and a Decimal is in major units. The class methods make the other kinds. The
-    other methods change the transfer and return it. Nothing is checked before it is sent.
+    An amount is an int in minor units. Only the names that end in _major take major units. The class methods make the
+    other kinds. The other methods change the transfer and return it. The client checks it when it is sent.
 
-    Its fields return what was given. Two transfers are equal if all fields are, but an int amount never equals a
-    Decimal. In a sharded deployment, a transfer without a debit needs `payer`, which is the account that it debits.
+    Its fields return what was given, with major units as a Decimal. Two transfers are equal if all fields are, in the
+    same units. In a sharded deployment, a transfer without a debit needs `payer`, which is the debited account.
     """
 
     __slots__ = ("_request",)
@@ -59,10 +61,12 @@ class Transfer:
         return cls(id, ledger)._set(kind="capture", of=of, keeps_hold=keeps_hold)._set_given(payer=payer)
 
     @classmethod
-    def change_hold(cls, id: Id, ledger: str, of: Id, *, amount: Amount | None = None, ttl: Duration | None = None,
+    def change_hold(cls, id: Id, ledger: str, of: Id, *, amount: int | None = None,
+                    amount_major: Decimal | int | None = None, ttl: Duration | None = None,
                     payer: Id | None = None) -> Transfer:
         """Gives the hold `of` a new total, which includes its captures, or a new TTL, which counts from now."""
-        return cls(id, ledger)._set(kind="hold_change", of=of)._set_given(amount=amount, ttl=ttl, payer=payer)
+        total = choose_amount(amount, amount_major, "amount")
+        return cls(id, ledger)._set(kind="hold_change", of=of)._set_given(amount=total, ttl=ttl, payer=payer)
 
     @classmethod
     def void_hold(cls, id: Id, of: Id | None = None, *, payer: Id | None = None) -> Transfer:
@@ -73,13 +77,15 @@ class Transfer:
         return cls(id, "")._set(kind="hold_void")._set_given(of=of, payer=payer)
 
     @classmethod
-    def refund(cls, id: Id, ledger: str, of: Id, *, amount: Amount | None = None, original: int | None = None,
+    def refund(cls, id: Id, ledger: str, of: Id, *, amount: int | None = None,
+               amount_major: Decimal | int | None = None, original: int | None = None,
                payer: Id | None = None) -> Transfer:
         """Refunds the payment `of`. Without `amount` and postings, it refunds all that is left.
 
         `original` is the position of that payment, in case its ID was paid more than once.
         """
-        return cls(id, ledger)._set(kind="refund", of=of)._set_given(amount=amount, original=original, payer=payer)
+        part = choose_amount(amount, amount_major, "amount")
+        return cls(id, ledger)._set(kind="refund", of=of)._set_given(amount=part, original=original, payer=payer)
 
     @classmethod
     def balancing(cls, id: Id, ledger: str, side: Side = "debit", *, closes_account: bool = False) -> Transfer:
@@ -95,14 +101,24 @@ class Transfer:
         given: Id = self._request[1]
         return given
 
-    def debit(self, account: Id, amount: Amount, ledger: str | None = None) -> Transfer:
-        """Adds a posting that takes `amount` from the account. Pass `ledger` if it differs from the transfer's."""
+    def debit(self, account: Id, amount: int, ledger: str | None = None) -> Transfer:
+        """Adds a posting that takes minor units from the account. Pass `ledger` if it is not the transfer's."""
         self._request += (("debit", account, amount, ledger),)
         return self
 
-    def credit(self, account: Id, amount: Amount, ledger: str | None = None) -> Transfer:
-        """Adds a posting that gives `amount` to the account. Pass `ledger` if it differs from the transfer's."""
+    def credit(self, account: Id, amount: int, ledger: str | None = None) -> Transfer:
+        """Adds a posting that gives minor units to the account. Pass `ledger` if it is not the transfer's."""
         self._request += (("credit", account, amount, ledger),)
+        return self
+
+    def debit_major(self, account: Id, amount: Decimal | int, ledger: str | None = None) -> Transfer:
+        """Is debit() in major units, so that both 25 and Decimal("25.00") are 25 euros."""
+        self._request += (("debit", account, to_major(amount, "amount"), ledger),)
+        return self
+
+    def credit_major(self, account: Id, amount: Decimal | int, ledger: str | None = None) -> Transfer:
+        """Is credit() in major units."""
+        self._request += (("credit", account, to_major(amount, "amount"), ledger),)
         return self
 
     def guard(self, lease: HeldLease | Fence) -> Transfer:

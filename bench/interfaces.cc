@@ -17,7 +17,8 @@ struct Till {
   Till() {
     (void)*session.open_ledger("EUR", 2);
     for (uint32_t i = 0; i < kAccounts; ++i)
-      accounts[i] = *session.open_account({ExternalId::of_number(i)}, {.ledger = "EUR"});
+      accounts[i] =
+          *session.open_account({ExternalId::of_number(i)}, {.ledger = "EUR", .limits = kNoLimits});
   }
   ~Till() { (void)!Book::destroy(name); }
 
@@ -34,7 +35,7 @@ struct Till {
 
   const std::string name = "bench-interfaces-" + std::to_string(getpid());
   Book book = *Book::create(name, {.payments = 1'000'000});
-  Session session = *book.open_session();
+  Session session = *book.open_session(Level::memory);
   Account accounts[kAccounts];
 };
 

@@ -69,7 +69,7 @@ void renew(benchmark::State& state, const Sizes& sizes) {
 void try_in_vain(benchmark::State& state, const Sizes& sizes) {
   OwnBook own(own_name(), sizes.few, 1'000);
   Book other = must(Book::attach(own.name()));
-  const Lease held = must(must(other.open_session()).try_acquire("lease", {.ttl = kTtl})).lease;
+  const Lease held = must(must(other.open_session(Level::memory)).try_acquire("lease", {.ttl = kTtl})).lease;
   bool ok = true;
   const double ns = time_loop(state, [&] {
     const auto grant = own.session().try_acquire("lease", {.ttl = kTtl, .owner_id = 8});

@@ -79,9 +79,9 @@ class OwnBook {
         directory_(options.directory),
         book_(must(Book::create(name_, options))) {
     accounts_.reserve(accounts);
-    session_.emplace(must(book_.open_session()));
+    session_.emplace(must(book_.open_session(Level::memory)));
     must(session_->open_ledger("EUR", 2));
-    bank_ = must(session_->open_account({id("bank")}, {.ledger = "EUR"}));
+    bank_ = must(session_->open_account({id("bank")}, {.ledger = "EUR", .limits = kNoLimits}));
     for (uint64_t i = 0; i < accounts; ++i) accounts_.push_back(open(ExternalId::of_number(i + 1)));
     poor_ = open(id("poor"));
     for (uint64_t i = 0; i < accounts; i += kFundedTogether) fund(i);

@@ -29,7 +29,7 @@ void run_payers(Book& book, uint32_t payers, double seconds, Window& window, con
   const int64_t start = now_ns(), until = start + static_cast<int64_t>(seconds * 1e9);
   for (uint32_t i = 0; i < payers; ++i)
     threads.emplace_back([&, i] {
-      Session session = must(book.open_session());
+      Session session = must(book.open_session(Level::memory));
       Random random(i + 1);
       while (now_ns() < until) made[i] += turn(session, random, 1000 + i);
     });

@@ -15,9 +15,9 @@ class Bench {
  public:
   Bench(uint64_t accounts, uint64_t payments, std::chrono::seconds window)
       : book_(make(name_, accounts, payments, window)) {
-    session_.emplace(must(book_.open_session()));
+    session_.emplace(must(book_.open_session(Level::memory)));
     must(session_->open_ledger("EUR", 2));
-    bank_ = must(session_->open_account({ExternalId::of_number(0)}, {.ledger = "EUR"}));
+    bank_ = must(session_->open_account({ExternalId::of_number(0)}, {.ledger = "EUR", .limits = kNoLimits}));
     for (uint64_t i = 1; i <= accounts; ++i)
       accounts_.push_back(must(session_->open_account(
           {ExternalId::of_number(i)}, {.ledger = "EUR", .limits = {.min_available = 0}})));
@@ -114,7 +114,7 @@ OneCaller in_book(uint64_t accounts, Body body, uint64_t together = 1,
 OneCaller commit_of_two_cells() {
   struct Work {
     bench::OwnArena arena{16};
-    bench::Transfers<log::LogWriter> transfers{arena, arena.open_session()};
+    bench::Transfers<log::LogWriter> transfers{arena, arena.open_session(Level::memory)};
     bench::Random random{7};
   };
   return {16, [](uint64_t) -> Operation {

@@ -30,6 +30,8 @@ def pay(host: Host, name: str, count: int) -> None:
         rows.write("payment_id,debit_account,credit_account,amount,ledger\n")
         rows.writelines(f"p{draw.getrandbits(60):x},a{draw.randrange(ACCOUNTS)},b{draw.randrange(ACCOUNTS)},"
                         f"{draw.randrange(1, 10000)},EUR\n" for _ in range(count))
+    payers = " ".join(f"a{number}" for number in range(ACCOUNTS))
+    host.run(f"account open b {payers} --ledger EUR --min-available none")
     host.run(f"apply b {file} --open-accounts --paid-before pay", timeout=None)
     host.run("checkpoint b", timeout=None)
 

@@ -77,7 +77,7 @@ def measure(side: Side, arguments: list[int], directory: Path) -> float:
             if side.way == "idle":
                 arguments = [*arguments, daemon.pid]
         run(casbook, "ledger", "open", BOOK, "EUR", "--scale", 2)
-        run(casbook, "account", "open", BOOK, *(f"a{i}" for i in range(1000)), "--ledger", "EUR")
+        run(casbook, "account", "open", BOOK, *(f"a{i}" for i in range(1000)), "--ledger", "EUR", "--min-available", "none")
         book = start_gateway(space, casbook) if side.by_url else BOOK
         return float(run(*side.command, book, side.way, *arguments, env=make_environment(side), timeout=None).stdout)
 

@@ -115,7 +115,7 @@ double pay_by_client(const char* name, const Orders& orders, uint64_t count) {
 uint64_t pay_in_batches(const char* name, const Orders& orders, uint64_t size,
                         Clock::time_point end) {
   Book book = *Book::attach(name);
-  Session session = *book.open_session();
+  Session session = *book.open_session(Level::memory);
   std::vector<Account> accounts;
   for (const std::string& id : orders.names())
     accounts.push_back(*book.find_account(*AccountId::parse(id)));

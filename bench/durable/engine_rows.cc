@@ -23,7 +23,7 @@ void pin_daemon(const ServedBook& book, int core) { pin_process(book.daemon(), c
 // Commits a batch, then waits for its last position where a level is asked for.
 uint64_t pay_batches(Book& book, const std::vector<Account>& accounts, uint64_t series,
                      int64_t until_ns, Level level) {
-  Session session = must(book.open_session());
+  Session session = must(book.open_session(Level::memory));
   Random random(series);
   std::vector<Payment> payments(kInFlight, Payment(PaymentId{}));
   std::vector<Result<Receipt>> answers(kInFlight, Receipt{});
@@ -58,7 +58,7 @@ struct PlainBook {
   explicit PlainBook(const Effort& effort)
       : name(own_name()),
         book(must(Book::create(name, book_options(effort.accounts + 1, effort.payments)))) {
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     accounts = open_accounts(session, effort.accounts);
   }
   std::string name;
@@ -73,7 +73,7 @@ struct PlainBook {
 void add_one_caller_rows(const std::string& what, const Effort& effort, ServedBook& book,
                          SyncedFile& file, Table& table) {
   CASBOOK_ASSERT(effort.blocks > 0 && effort.rounds > 0);
-  Session session = must(book.book().open_session());
+  Session session = must(book.book().open_session(Level::memory));
   const uint64_t series = next_series();
   Random random(series);
   const Blocks block(kBlockBytes);
@@ -105,7 +105,7 @@ void print_one_voter(const Effort& effort, ServedBook& alone, ServedBook& voter)
     ServedBook& book = *books[block % 2];
     pin_daemon(book, kDaemonCore);
     const Pinned pinned(kCallerCore);
-    Session session = must(book.book().open_session());
+    Session session = must(book.book().open_session(Level::memory));
     for (uint64_t series = next_series(), i = 0; i < effort.rounds; ++i)
       times[block % 2].time([&] {
         must(session.pay(transfer(book.accounts(), random, series, i), Level::durable, kPatience));

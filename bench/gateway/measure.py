@@ -61,7 +61,7 @@ def start_casbook(workspace: Workspace, options: argparse.Namespace, level: str,
         pids.append(host.start().daemon.pid)
     else:
         host.run(f"create b --leases {2 * KEYS} --payments {payments}")
-    for line in ("ledger open b EUR --scale 2", "account open b bank --ledger EUR", "account open b shop --ledger EUR"):
+    for line in ("ledger open b EUR --scale 2", "account open b bank --ledger EUR --min-available none", "account open b shop --ledger EUR"):
         host.run(line)
     gateway = host.start_gateway("--listen", host.gateway_endpoint, "--timeout", "2m")
     return Server(*gateway.address, [*pids, gateway.pid])

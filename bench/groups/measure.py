@@ -53,7 +53,7 @@ def compare_payments(options: argparse.Namespace, host_count: int) -> None:
         for group, accounts in {1: [NEAR + "bank", NEAR + "shop"], 2: [FAR + "shop"], 3: [NEAR + "bank", NEAR + "shop"]}.items():
             deployment.on_leader(group, "ledger", "open", "shop", "EUR", "--scale", 2)
             for account in accounts:
-                deployment.on_leader(group, "account", "open", "shop", account, "--ledger", "EUR")
+                deployment.on_leader(group, "account", "open", "shop", account, "--ledger", "EUR", "--min-available", "none")
         ways = [(3, NEAR), (1, NEAR), (1, FAR)]
         for number, (clients, pipeline, count) in enumerate(loads):
             rates = [[measure_rate(deployment.leader(group).gateway, f"{chr(97 + 3 * number + way)}{turn}-",
@@ -76,7 +76,7 @@ def compare_with_former(options: argparse.Namespace, host_count: int) -> None:
             deployment.groups("apply")
             for group, account in (1, NEAR + "bank"), (2, FAR + "shop"):
                 deployment.on_leader(group, "ledger", "open", "shop", "EUR", "--scale", 2)
-                deployment.on_leader(group, "account", "open", "shop", account, "--ledger", "EUR")
+                deployment.on_leader(group, "account", "open", "shop", account, "--ledger", "EUR", "--min-available", "none")
             return measure_rate(deployment.leader(1).gateway, "p", FAR, 50, 16, count)
 
     turns = [(measure(options.former), measure(options.casbook)) for _ in range(options.rounds)]
@@ -104,7 +104,7 @@ def measure_moves(options: argparse.Namespace, host_count: int, ids: int) -> Non
         with (workspace.folder / "payments.csv").open("w") as file:
             file.write("payment_id,debit,credit,amount,ledger\n")
             file.writelines(f"{n + 1},c{n % accounts},c{(n + 1) % accounts},{n % 97 + 1},EUR\n" for n in range(ids))
-        deployment.on_leader(1, "apply", "shop", file.name, "--open-accounts")
+        deployment.on_leader(1, "apply", "shop", file.name, "--open-accounts", "--min-available", "none")
         with concurrent.futures.ThreadPoolExecutor() as pool:
             longest = pool.submit(find_longest_wait_ms, deployment.gateways(), accounts, stop := threading.Event())
             try:
@@ -133,7 +133,7 @@ def measure_removal(options: argparse.Namespace, host_count: int, count: int) ->
         deployment = ShardedDeployment(workspace, options.casbook, host_count, payments=20 * count)
         found(deployment, has_archive=True)
         for account in "bank", "shop":
-            deployment.on_leader(1, "account", "open", "shop", NEAR + account, "--ledger", "EUR")
+            deployment.on_leader(1, "account", "open", "shop", NEAR + account, "--ledger", "EUR", "--min-available", "none")
         measure_rate(deployment.leader(1).gateway, "p", NEAR, 10, 10, count)
         deployment.groups("apply", "--drain", 1, "--timeout", "1h")
         before = measure_history_bytes(deployment, 2)

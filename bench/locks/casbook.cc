@@ -18,7 +18,7 @@ class CasbookLock : public Lock {
  public:
   CasbookLock(const Place& place, Level level)
       : book_(attached_book(place.address)),
-        session_(*book_.open_session()),
+        session_(*book_.open_session(Level::memory)),
         name_(place.name),
         level_(level),
         options_{.ttl = std::chrono::milliseconds(place.ttl_ms),

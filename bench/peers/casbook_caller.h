@@ -52,7 +52,7 @@ class CasbookCaller : public Caller {
     auto book = Book::attach(place.name);
     if (!book) return nullptr;
     bench::touch_book(place.name);
-    auto session = book->open_session();
+    auto session = book->open_session(Level::memory);
     if (!session) return nullptr;
     return std::unique_ptr<Caller>(
         new CasbookCaller(place, shape, spare, std::move(*book), std::move(*session)));

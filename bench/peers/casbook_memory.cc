@@ -59,7 +59,7 @@ class CasbookMemory : public Design {
     options.leases = 256;
     auto book = Book::create(place_.name, options);
     if (!book) return book.error().message();
-    auto session = book->open_session();
+    auto session = book->open_session(Level::memory);
     return session ? open_casbook_accounts(*session, shape(), place_) : session.error().message();
   }
 
@@ -71,7 +71,7 @@ class CasbookMemory : public Design {
 }  // namespace
 
 std::string open_casbook_accounts(Session& session, const Shape& shape, CasbookPlace& place) {
-  AccountOptions options{.ledger = "EUR"};
+  AccountOptions options{.ledger = "EUR", .limits = kNoLimits};
   if (auto ledger = session.open_ledger("EUR", 2); !ledger) return ledger.error().message();
   const auto bank = session.open_account({*ExternalId::parse("bank")}, options);
   if (!bank) return bank.error().message();

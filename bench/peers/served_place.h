@@ -22,7 +22,7 @@ inline std::string serve_place(const Shape& shape, uint64_t sessions,
   place.name = served->name();
   auto book = Book::attach(place.name);
   if (!book) return book.error().message();
-  auto session = book->open_session();
+  auto session = book->open_session(Level::memory);
   return session ? open_casbook_accounts(*session, shape, place) : session.error().message();
 }
 

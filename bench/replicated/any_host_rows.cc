@@ -46,7 +46,7 @@ class AnyHostTurns {
 
   void time_one_caller(uint32_t host, HostFigures& figures) const {
     Book book = must(Book::attach(cluster_.name()));
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     const std::vector<Account> accounts = accounts_of(book, cluster_.accounts());
     Random random(series_);
     Latencies payments, reads;
@@ -67,7 +67,7 @@ class AnyHostTurns {
     const int64_t until_ns = start_ns + static_cast<int64_t>(2e9 * effort_.seconds);
     base::AtomicU64 paid{};
     const auto pay = [&](uint64_t series) {
-      Session session = must(book.open_session());
+      Session session = must(book.open_session(Level::memory));
       Random random(series);
       std::vector<Payment> payments(kInFlight, Payment(PaymentId{}));
       std::vector<Result<Receipt>> answers(kInFlight, Receipt{});

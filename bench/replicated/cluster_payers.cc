@@ -25,7 +25,7 @@ struct Payer {
 };
 
 uint64_t pay_batches(Payer& payer, uint64_t series, int64_t until_ns, Level level) {
-  Session session = must(payer.book.open_session());
+  Session session = must(payer.book.open_session(Level::memory));
   Random random(series);
   std::vector<Payment> payments(kInFlight, Payment(PaymentId{}));
   std::vector<Result<Receipt>> answers(kInFlight, Receipt{});
@@ -56,7 +56,7 @@ struct FailoverLines {
   for (uint64_t number = 0;; nanosleep(&nap, nullptr)) {
     auto book = Book::attach(cluster.name());
     if (!book) continue;
-    auto session = book->open_session();
+    auto session = book->open_session(Level::memory);
     const auto from = book->find_account({ExternalId::of_number(1)});
     const auto to = book->find_account({ExternalId::of_number(2)});
     if (!session || !from || !to) continue;
@@ -93,7 +93,7 @@ Latencies pay_one_by_one(const ServedCluster& cluster, uint32_t host, const Effo
   const bool ok = cluster.run_on(host, [&] {
     const Pinned pinned(kCallerCore);
     Payer payer(cluster);
-    Session session = must(payer.book.open_session());
+    Session session = must(payer.book.open_session(Level::memory));
     Random random(series);
     for (uint64_t i = 0; i < calls; ++i) {
       const int64_t start = now_ns();

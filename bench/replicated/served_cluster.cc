@@ -33,7 +33,7 @@ bool leads(const std::string& name) {
   if (!book) return false;
   if (const ClusterStatus cluster = book->activity().cluster; cluster.forwards)
     return cluster.leads;
-  auto session = book->open_session();
+  auto session = book->open_session(Level::memory);
   return session && session->open_ledger("EUR", 2) &&
          session->open_ledger("probe" + std::to_string(getpid()), 2);
 }
@@ -54,7 +54,7 @@ std::string ServedCluster::serve() {
   if (leader == 0) return "nobody leads within a minute: " + said(1);
   const bool is_filled = run_on(leader, [this] {
     Book book = must(Book::attach(name_));
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     open_accounts(session, shape_.accounts);
     must(book.wait(book.position(), Level::durable, std::chrono::seconds(60)));
   });

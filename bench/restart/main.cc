@@ -52,7 +52,7 @@ double seconds_since(int64_t start_ns, int64_t end_ns) {
 // One payer's share, in batches; what the ring has no room for is sent again. The last position.
 Position pay_share(ServedBook& book, uint64_t series, uint64_t count) {
   constexpr uint64_t kBatch = 256;
-  Session session = must(book.book().open_session());
+  Session session = must(book.book().open_session(Level::memory));
   Random random(series);
   std::vector<Payment> payments(kBatch, Payment(PaymentId{}));
   std::vector<Result<Receipt>> answers(kBatch, Receipt{});

@@ -156,7 +156,7 @@ const arena::JournalLines& ServedBook::journal() const { return view_->mapping->
 
 void ServedBook::fill() {
   book_.emplace(must(Book::attach(name_, kArenaDirectory)));
-  Session session = must(book_->open_session());
+  Session session = must(book_->open_session(Level::memory));
   accounts_ = open_accounts(session, shape_.accounts);
 }
 
@@ -204,7 +204,7 @@ Command ServedBook::command(const char* subcommand) const {
 
 std::vector<Account> open_accounts(Session& session, uint64_t count) {
   must(session.open_ledger("EUR", 2));
-  const Account bank = must(session.open_account({id("bank")}, {.ledger = "EUR"}));
+  const Account bank = must(session.open_account({id("bank")}, {.ledger = "EUR", .limits = kNoLimits}));
   std::vector<Account> accounts = must(
       workload::open_accounts(session, workload::numbered_accounts(1, static_cast<uint32_t>(count)),
                               {.ledger = "EUR", .limits = {.min_available = 0}}));

@@ -89,7 +89,7 @@ class InitBook(Ledger):
         for first in range(0, len(numbers), OPENED_TOGETHER):
             names = " ".join(f"{self._account_prefix}{each}" for each in numbers[first:first + OPENED_TOGETHER]
                              if each != EMPTY_ACCOUNT)
-            self._run_on_leader(f"account open {BOOK} {names} --ledger EUR")
+            self._run_on_leader(f"account open {BOOK} {names} --ledger EUR --min-available none")
 
     def _run_on_leader(self, line: str) -> None:
         """Repeats the command until it succeeds, because a growing table can interrupt it."""

@@ -17,9 +17,9 @@ int main(int argc, char** argv) {
     const LedgerInfo euro = *session.open_ledger("EUR", 2);
 
     // Money enters through an account without a lower limit. Alice cannot go below zero.
-    const Account bank = *session.open_account(*AccountId::parse("bank"), {.ledger = "EUR"});
-    const Account alice = *session.open_account(*AccountId::parse("alice"),
-                                                {.ledger = "EUR", .limits = {.min_available = 0}});
+    const Account bank =
+        *session.open_account(*AccountId::parse("bank"), {.ledger = "EUR", .limits = kNoLimits});
+    const Account alice = *session.open_account(*AccountId::parse("alice"), {.ledger = "EUR"});
 
     const Grant grant = *session.try_acquire("top-ups", {.ttl = std::chrono::seconds(30)});
     Payment payment(*PaymentId::parse("top-up-1"));

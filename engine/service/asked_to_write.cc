@@ -31,7 +31,7 @@ Result<Writer> open_writer(const std::string& name, const std::string& directory
   auto book = Book::attach(name, directory);
   if (!book) return book.error();
   if (auto current = catch_up_if_forwarding(*book, timeout); !current) return current.error();
-  auto session = book->open_session();
+  auto session = book->open_session(Level::memory);
   if (!session) return session.error();
   return Writer{std::move(*book), std::move(*session)};
 }

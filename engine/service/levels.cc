@@ -15,7 +15,7 @@ Until LevelOptions::to_send_in(const Book& book) const {
 
 ChangeOptions LevelOptions::to_change_in(const Book& book) const {
   const bool is_clustered = BookAccess::core_of(book)->store.is_replicated();
-  return {is_clustered && !is_given() ? Level::durable : required().level, timeout};
+  return {is_clustered && !is_given() ? Level::durable : *required().level, timeout};
 }
 
 Result<void> check_level(const std::string& book, const std::string& directory, Level level) {
@@ -47,7 +47,7 @@ Result<void> LevelWait::wait_while_available(const Book& book, Position position
 }
 
 Result<std::string> LevelWait::finish(const Book& book, Position position) const {
-  if (options_.is_given()) return std::string(level_name(options_.required().level));
+  if (options_.is_given()) return std::string(level_name(*options_.required().level));
   const Level best = book.best_level();
   if (best == Level::memory || position <= durable_before_) return std::string(level_name(best));
   const auto reached = wait_while_available(book, position, best);

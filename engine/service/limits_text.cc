@@ -7,6 +7,8 @@ namespace {
 Result<void> parse_limit(const char* option, const std::string& text, uint32_t scale,
                          std::optional<Amount>& limit) {
   if (text.empty()) return {};
+  limit.reset();
+  if (text == "none") return {};
   auto amount = parse_signed_amount(text, scale);
   if (!amount)
     return Error{.code = Code::bad_argument,
@@ -17,8 +19,7 @@ Result<void> parse_limit(const char* option, const std::string& text, uint32_t s
 
 }  // namespace
 
-Result<AccountLimits> parse_limits(const LimitsText& text, uint32_t scale) {
-  AccountLimits limits;
+Result<AccountLimits> parse_limits(const LimitsText& text, uint32_t scale, AccountLimits limits) {
   if (auto ok = parse_limit("--min-available", text.min_available, scale, limits.min_available);
       !ok)
     return ok.error();

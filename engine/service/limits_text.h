@@ -8,10 +8,10 @@
 namespace casbook::service {
 
 struct LimitsText {
-  std::string min_available, max_available;  // empty: no limit
+  std::string min_available, max_available;  // "none": no limit; empty: not given
 };
 
 // bad_argument, naming the option: more decimals than the ledger has, more than 63 bits.
-Result<AccountLimits> parse_limits(const LimitsText& text, uint32_t scale);
+Result<AccountLimits> parse_limits(const LimitsText& text, uint32_t scale, AccountLimits limits = {});
 
 }  // namespace casbook::service

@@ -21,9 +21,11 @@ struct LedgerInfo {
 // Bounds on what is available, in minor units. Absent: none. A debit may not take what is available
 // below `min_available`, a credit may not raise it above `max_available`.
 struct AccountLimits {
-  std::optional<Amount> min_available{}, max_available{};
+  std::optional<Amount> min_available = 0, max_available{};
   bool operator==(const AccountLimits&) const = default;
 };
+// For an account through which money enters the book. It can be overdrawn by any amount.
+constexpr AccountLimits kNoLimits{std::nullopt, std::nullopt};
 
 // Which postings an account refuses. Its open holds can still be captured and voided, and expire.
 enum class Frozen : uint8_t { no = 0, debits = 1, credits = 2, both = 3 };

@@ -160,8 +160,9 @@ class CASBOOK_EXPORT Book {
   Book& operator=(Book&&) noexcept;
   ~Book();
 
-  // Errors: sessions_full (after taking the dead over), read_only, forked.
-  Result<Session> open_session();
+  // `level` is that of the session's payments and leases, if a call names none. It defaults to
+  // best_level(). Errors: sessions_full (after taking the dead over), read_only, forked.
+  Result<Session> open_session(std::optional<Level> level = {});
 
   // Ledgers and accounts. Errors: ledger_missing; account_missing. In a cluster, find_ledger() and
   // find_account() block for up to 5 s until the commit that opened it is durable, and then

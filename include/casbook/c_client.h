@@ -37,7 +37,8 @@ typedef struct {
   const char* decimal;  // major units, such as "2.50"
 } casbook_money;
 
-// Bounds of an account's available amount. NULL sets no bound.
+// Bounds of an account's available amount. NULL sets a minimum of zero, and no maximum. The decimal
+// text "none" removes the minimum.
 typedef struct {
   const casbook_money* min;
   const casbook_money* max;

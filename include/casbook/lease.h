@@ -33,10 +33,10 @@ struct AcquireOptions {
   std::chrono::milliseconds ttl{5000};  // up to kLeaseTtlMax, or kNoEnd
   // Who holds it, chosen by the caller, within this attachment: the same owner may acquire again
   // (re-entry: same token, count + 1, never a shorter deadline). Work may move between threads.
+  // With 0, each acquisition is a separate owner.
   uint64_t owner_id = 0;
   // Bound (the default): free at once when this process dies. Detached: kept by TTL and token
-  // alone, for what is handed from process to process. A detached lease re-enters only under an
-  // owner_id other than 0.
+  // alone, for what is handed from process to process.
   bool detached = false;
   // A retry under the same id is the same operation. 0: no retry.
   uint64_t operation_id = 0;
@@ -45,8 +45,7 @@ struct AcquireOptions {
   // Ends the wait with wait_cancelled at once.
   std::stop_token stop{};
   // 1: exclusive. Else so many may hold it, each with its own token and deadline, if all ask with
-  // the same number; a caller with another waits until they have left. A share is re-entered only
-  // under an owner_id other than 0.
+  // the same number; a caller with another waits until they have left.
   uint32_t permits = 1;
   // Says who holds it (host, process, job). Any bytes; a re-entry keeps the first.
   std::string value{};

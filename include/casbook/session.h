@@ -24,7 +24,7 @@ class Book;
 
 // How safe an answer has to be before it is given, as in pay(payment, level, timeout).
 struct Until {
-  Level level = Level::memory;
+  std::optional<Level> level{};  // absent: the session's level
   std::chrono::milliseconds timeout{5000};
 };
 
@@ -44,9 +44,13 @@ struct ChangeOptions {
 // process ends. While one thread is in a call, a call of another thread fails with session_busy
 // and does nothing.
 //
+// A payment or a change of a lease that names no level waits up to 5 s for the session's level,
+// which is Book::best_level() unless Book::open_session() was given another. Only release() never
+// waits. Ledgers and accounts default to the best level in every session.
+//
 // Commits are lock-free: a killed or stopped process delays no other process. These calls block:
-// wait_acquire(), wait_acquire_all(), revoke(), and any call with a level above `memory`, which is
-// the default for ledgers and accounts. All calls can answer book_closed, book_moved,
+// wait_acquire(), wait_acquire_all(), revoke(), and any call with a level above `memory`.
+// All calls can answer book_closed, book_moved,
 // backpressure and forked beside what is listed; in a cluster also not_leader with the leader's
 // address, in place of book_closed, and where a daemon had to move the book, what Book::attach()
 // answers. Where several groups share the accounts (<casbook/slots.h>), slot_moved or slot_moving
@@ -56,8 +60,8 @@ struct ChangeOptions {
 // With the key cluster.forward, the leader carries out the calls of a follower's sessions. Such a
 // call blocks until its result is durable and this host has applied it, and it outlasts a change of
 // leader. It waits for its timeout, or for 5 s beyond any wait for a lease if it takes none. Then
-// it answers outcome_unknown, or not_leader if it never left this host. Only pay() and pay_batch()
-// without a level, and calls with a timeout of 0, are not forwarded.
+// it answers outcome_unknown, or not_leader if it never left this host. Calls with a timeout of 0
+// are not forwarded, and neither are the plain pay() and pay_batch() of a session at `memory`.
 //
 // While the daemon of a single host resizes the book, every call that commits waits, for at most 10
 // s or its timeout, and then answers book_closed. open_ledger() and open_account() also wait while
@@ -106,15 +110,15 @@ class CASBOOK_EXPORT Session {
   // account_closed*, account_frozen*; amount_overflow; insufficient_available*, ceiling_exceeded*;
   // payment_window_full, backpressure. Those with * are recorded: the id keeps this answer.
   // Crash: the payment happened or not; sending the same id again gives the answer.
-  // Cost: no allocation, and one system call in 100 ms.
+  // Cost at `memory`: no allocation, and one system call in 100 ms.
   Result<Receipt> pay(const Payment& payment);
-  // As pay(), and then waits until the answer is as safe as `level`: the payment, or what a refusal
+  // As pay(), but waits until the answer is as safe as `level`: the payment, or what a refusal
   // saw. Also: level_unavailable (nothing was done; at once when no daemon serves the book, 10 ms
   // after its death), outcome_unknown (the time is over; it may get there yet), undone.
   Result<Receipt> pay(const Payment& payment, Level level, std::chrono::milliseconds timeout);
   // Calls pay() for each payment in turn, and prefetches the memory that the next ones need. That
   // only hides some cache misses, so the gain is modest. The payments succeed or fail separately,
-  // at level `memory`; answers[i] is the result of payments[i]. Precondition: at least as many
+  // and share one wait; answers[i] is the result of payments[i]. Precondition: at least as many
   // answers as payments; asserted.
   void pay_batch(std::span<const Payment> payments, std::span<Result<Receipt>> answers);
   // The same, but each answer means what that of pay() with a level means. The payments share one
@@ -167,6 +171,7 @@ class CASBOOK_EXPORT Session {
   Result<Position> configure(std::span<const SettingChange> changes, Until until = {},
                              std::optional<Position> expected = {});
 
+  // A grant that does not reach the session's level is released, and the call fails.
   // A book of format 7 answers format_older to values, permits, kNoEnd, revocation and steps.
 
   // One try. Errors: bad_argument; lease_held (also when it is free and a waiter is about to take

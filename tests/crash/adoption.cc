@@ -42,16 +42,16 @@ class Adoption : public testing::Test {
     options.directory = place_.shm, options.payments = 50'000, options.records = 4096;
     must(Book::create(place_.book, options));
     Book book = attach();
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     must(session.open_ledger("EUR", 2));
     for (const char* id : {"world", "a"})
-      must(session.open_account(account_id(id), {.ledger = "EUR"}));
+      must(session.open_account(account_id(id), {.ledger = "EUR", .limits = kNoLimits}));
   }
 
   Book attach() const { return must(Book::attach(place_.book, place_.shm)); }
   Result<Receipt> pay(std::optional<std::chrono::milliseconds> durable_within = {}) {
     Book book = attach();
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     const Payment payment = Payment(payment_id(++number_))
                                 .debit(must(book.find_account(account_id("world"))), 1)
                                 .credit(must(book.find_account(account_id("a"))), 1);

@@ -40,7 +40,7 @@ struct Holder {
 
 Holder hold_till(Stage& stage) {
   Book book = stage.book.attach();
-  Result<Session> session = book.open_session();
+  Result<Session> session = book.open_session(Level::memory);
   require(static_cast<bool>(session), "no session");
   const Result<Grant> grant = session->try_acquire("till", {.ttl = std::chrono::hours(1)});
   require(static_cast<bool>(grant), "the lease is not free");
@@ -72,7 +72,7 @@ const Operation kOperations[] = {
     {"lease_acquire", 100,
      [](Stage& stage, uint64_t) {
        Book book = stage.book.attach();
-       Result<Session> session = book.open_session();
+       Result<Session> session = book.open_session(Level::memory);
        require(static_cast<bool>(session), "no session");
        stage.begin();
        (void)!session->try_acquire("till", {.ttl = std::chrono::hours(1)});
@@ -160,7 +160,7 @@ Payment pick(const Stage& stage, uint64_t number) {
 
 void pay_struck(const Stage& stage, uint64_t number, const Strike& strike) {
   Book book = stage.book.attach();
-  Result<Session> session = book.open_session();
+  Result<Session> session = book.open_session(Level::memory);
   require(static_cast<bool>(session), "no session");
   arm(strike);
   (void)!session->pay(pick(stage, number));

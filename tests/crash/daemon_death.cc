@@ -52,7 +52,7 @@ void create_unjournaled(const ServedBook& served) {
   options.payments = std::stoull(served.place().limits[3]);
   options.records = 4096, options.leases = 32, options.ledgers = 4;
   Book book = must(Book::create(served.place().book, options));
-  Session session = must(book.open_session());
+  Session session = must(book.open_session(Level::memory));
   ASSERT_TRUE(workload::Clients::open(session, kPayersMax));
 }
 
@@ -75,7 +75,7 @@ void commit_in_every_session(ServedBook& served) {
   {
     Book book = must(Book::attach(served.place().book, served.place().shm));
     std::vector<Session> sessions;
-    while (auto session = book.open_session()) {
+    while (auto session = book.open_session(Level::memory)) {
       const auto grant = must(session->try_acquire("used", {.ttl = std::chrono::hours(1)}));
       EXPECT_TRUE(session->release(grant.lease));
       sessions.push_back(std::move(*session));

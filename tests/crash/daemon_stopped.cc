@@ -20,7 +20,7 @@ uint64_t pay_in_memory(const DaemonPlace& place, uint64_t& number) {
   const BoundedTime bounded("payments beside a stopped daemon");
   auto book = Book::attach(place.book, place.shm);
   if (!book) return 0;
-  Session session = must(book->open_session());
+  Session session = must(book->open_session(Level::memory));
   const Account world = must(book->find_account(account_id("1000000")));
   const Account own = must(book->find_account(account_id("8")));
   uint64_t paid = 0;

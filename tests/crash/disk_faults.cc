@@ -30,7 +30,7 @@ constexpr int kDiskMebibytes = 40;
 class Teller {
  public:
   explicit Teller(const DaemonPlace& place)
-      : book_(must(Book::attach(place.book, place.shm))), session_(must(book_.open_session())) {}
+      : book_(must(Book::attach(place.book, place.shm))), session_(must(book_.open_session(Level::memory))) {}
 
   Book& book() { return book_; }
   std::string state() const { return book_.status().journal.state; }

@@ -36,7 +36,7 @@ TEST_P(FollowerArenaKilled, TheNextAttemptGoesOn) {
   must(old->promote(5));
   announce_leading(old.store(), 5);
   Book book = must(Book::attach("book", book_.path()));
-  Session session = must(book.open_session());
+  Session session = must(book.open_session(Level::memory));
   const Payment payment =
       Payment(payment_id(9)).debit(leader_.book.world, 5).credit(leader_.accounts[0], 5);
   must(session.pay(payment));

@@ -66,7 +66,7 @@ class HostLimits : public testing::Test {
   // Makes a commit that takes no payment id, and returns whether it is synced in that time.
   bool syncs(std::chrono::milliseconds timeout = 30s) {
     Book book = attach();
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     must(session.release(must(session.try_acquire("probe", {.ttl = 1h})).lease));
     return static_cast<bool>(book.wait(book.position(), Level::durable, timeout));
   }
@@ -324,7 +324,8 @@ TEST_F(NodeWithoutDescriptors, KeepsTheRightsThatTheJournalRecorded) {
   if (geteuid() != 0) GTEST_SKIP() << "only root gives a book to any group";
   journal::BookShape shape = host_.served()->shape();
   shape.group = 4711;
-  must(journal::Appender::open(disk_, 1, shape, {}, {.segment_bytes = journal::kSegmentBytesMin}));
+  must(journal::Appender::open(disk_, 1, shape, kNoLimits,
+                               {.segment_bytes = journal::kSegmentBytesMin}));
   set_limit(0, RLIMIT_NOFILE, 0);
   expect_waited_out();
   EXPECT_EQ(host_.served()->shape().group, shape.group);

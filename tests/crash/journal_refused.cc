@@ -210,7 +210,7 @@ class ArenaRejected : public JournalRefused {
   void expect_rebuilt(uint64_t damaged_offset, ServedBook::End end) {
     serve_once();
     std::optional<Book> old(must(Book::attach(place().book, place().shm)));
-    Session session = must(old->open_session());
+    Session session = must(old->open_session(Level::memory));
     const Payment payment = Payment(payment_id(99))
                                 .debit(must(old->find_account(account_id("1000000"))), 1)
                                 .credit(must(old->find_account(account_id("8"))), 1);

@@ -17,7 +17,7 @@ TEST(LeaseRecovery, EachKindComesBackFromTheJournalAndFromACheckpoint) {
     DaemonProcess daemon(served.place());
     ASSERT_TRUE(daemon.await_serving()) << daemon.events();
     Book book = must(Book::attach(served.place().book, served.place().shm));
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     if (life == 0) kinds.grant(session, 5h);
     must(book.wait(kinds.last(), Level::durable, 30s));
     if (life > 0) kinds.expect_kept(book, Level::durable);

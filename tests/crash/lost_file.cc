@@ -29,7 +29,7 @@ class LostFile : public testing::Test {
   struct Teller {
     explicit Teller(const ServedBook& served)
         : book(must(Book::attach(served.place().book, served.place().shm))),
-          session(must(book.open_session())),
+          session(must(book.open_session(Level::memory))),
           clients(must(workload::Clients::find(book, kPayersMax))) {}
     Result<Receipt> pay() { return session.pay(clients.payment(kPayersMax - 1, number + 1)); }
     // Until the book has moved; when the last receipt was given.
@@ -157,7 +157,7 @@ TEST_F(LostFile, AForeignBookWithCommitsIsNotOverwritten) {
   options.directory = served_.place().shm;
   {
     Book other = must(Book::create("b", options));
-    must(must(other.open_session()).open_ledger("USD", 2));
+    must(must(other.open_session(Level::memory)).open_ledger("USD", 2));
   }
   daemon.signal(SIGCONT);
   const Ended ended = daemon.wait();

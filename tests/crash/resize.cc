@@ -80,7 +80,9 @@ TEST_F(ResizeOfAJournalDies, AtAnyStepAndTheNextDaemonRecoversEveryPayment) {
   auto daemon = serve();
   ASSERT_EQ(run({"ledger", "open", "b", "CZK", "--scale", "2"}).exit_code, 0);
   for (const char* account : {"bank", "alice"})
-    ASSERT_EQ(run({"account", "open", "b", account, "--ledger", "CZK"}).exit_code, 0);
+    ASSERT_EQ(run({"account", "open", "b", account, "--ledger", "CZK", "--min-available", "none"})
+                  .exit_code,
+              0);
   ASSERT_EQ(pay("p0").exit_code, 0);
   int payments = 1;
   const std::pair<const char*, int> points[] = {

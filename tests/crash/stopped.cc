@@ -128,7 +128,7 @@ Code code_of(const Result<T>& result) {
 // Takes the lease "till" for 20 ms, is stopped at `point` of its payment, and goes on when woken.
 void pay_stopped(const Stage& stage, FaultPoint point, Answer& answer) {
   Book book = stage.book.attach();
-  Result<Session> session = book.open_session();
+  Result<Session> session = book.open_session(Level::memory);
   require(static_cast<bool>(session), "no session");
   const Result<Grant> grant = session->try_acquire("till", {.ttl = std::chrono::milliseconds(20)});
   require(static_cast<bool>(grant), "the lease is not free");

@@ -121,7 +121,7 @@ TEST(StoppedForSeconds, ADatedIdIsPaidOnceThoughItsPayerSleptThroughTheWindow) {
       Nap& nap = *naps.back();
       nap.payer = std::make_unique<Child>([&] {
         Book book = nap.stage.book.attach();
-        Result<Session> session = book.open_session();
+        Result<Session> session = book.open_session(Level::memory);
         require(static_cast<bool>(session), "no session");
         arm({nap.point, 1, SIGSTOP});
         const Result<Receipt> answer = session->pay(nap.payment(dated_ms));

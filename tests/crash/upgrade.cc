@@ -29,7 +29,7 @@ class Upgrade : public testing::Test {
               .book = book,
               .shm = bench_->directory(),
               .journal = bench_->directory() + "/journal-" + book,
-              .limits = {}};
+              .limits = kNoLimits};
     ASSERT_EQ(std::system(("cd " + place_.shm + " && " + command).c_str()), 0);
   }
   void unpack(const std::string& book) {
@@ -63,7 +63,8 @@ class Upgrade : public testing::Test {
   }
   Receipt pay(const std::string& id, Level level = Level::durable) const {
     Book book = attach();
-    return must(must(book.open_session()).pay(payment(book, id), level, std::chrono::seconds(20)));
+    return must(must(book.open_session(Level::memory))
+                    .pay(payment(book, id), level, std::chrono::seconds(20)));
   }
 
   void expect_answer(Words words, const json& expected) const {
@@ -149,7 +150,7 @@ TEST_F(Upgrade, EnablesFeaturesThatTheOldFormatRefuses) {
   unpack("killed");
   const auto try_all = [&] {
     Book book = attach();
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     const Account tokyo = must(book.find_account(account_id("tokyo")));
     const Payment list[] = {payment(book, "first"), payment(book, "second")};
     return std::vector{
@@ -171,7 +172,7 @@ TEST_F(Upgrade, EnablesFeaturesThatTheOldFormatRefuses) {
 TEST_F(Upgrade, GivesNoReceiptInTheOldFile) {
   unpack("killed");
   Book old = attach();
-  Session payer = must(old.open_session());
+  Session payer = must(old.open_session(Level::memory));
   const Payment late = payment(old, "late");
   const Receipt early = must(payer.pay(payment(old, "early")));
   daemon_.emplace(

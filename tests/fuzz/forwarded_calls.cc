@@ -62,7 +62,7 @@ void run_spoiled_calls(uint64_t seed, Counts& counts) {
   const std::vector<Bytes> samples = encode_sample_calls(handles);
   announce_leading(BookAccess::core_of(small.book)->store, 1);
   Book pinned = BookAccess::pin(BookAccess::core_of(small.book));
-  Session session = must(pinned.open_session());
+  Session session = must(pinned.open_session(Level::memory));
   for (int i = 0; i < 400; ++i) {
     const auto call = api::decode_call(spoil(samples[random.below(samples.size())], random));
     counts.malformed += !call;

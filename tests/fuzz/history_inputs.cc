@@ -39,9 +39,9 @@ class HistoryInputs : public testing::Test {
     DaemonProcess daemon(place_);
     ASSERT_TRUE(daemon.await_serving()) << daemon.events();
     type_in(bench_, "ledger open b EUR --scale 0", 0);
-    type_in(bench_, "account open b bank shop --ledger EUR", 0);
+    type_in(bench_, "account open b bank shop --ledger EUR --min-available none", 0);
     Book book = must(Book::attach("b", place_.shm));
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     const Account bank = must(book.find_account(account_id("bank")));
     const Account shop = must(book.find_account(account_id("shop")));
     for (uint64_t n = 1; n <= kSales; ++n)

@@ -112,7 +112,7 @@ void use_book(Book& book, Session* session, const Subject& subject) {
 
 void try_everything(const std::string& directory, const Subject& subject) {
   if (auto book = Book::attach("book", directory)) {
-    auto session = book->open_session();
+    auto session = book->open_session(Level::memory);
     use_book(*book, session ? &*session : nullptr, subject);
   }
   if (auto observer = Book::observe("book", directory)) use_book(*observer, nullptr, subject);
@@ -144,7 +144,7 @@ void run_arena_seed(const std::string& directory, const Subject& subject, Random
   if (!is_attached_before) scribble(**mapping, random);
   if (!is_attached_before) return try_everything(directory, subject);
   Book book = must(Book::attach("book", directory));
-  Session session = must(book.open_session());
+  Session session = must(book.open_session(Level::memory));
   scribble(**mapping, random);
   use_book(book, &session, subject);
 }

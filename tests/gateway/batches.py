@@ -89,7 +89,7 @@ class Results(BookCase):
 
     def test_the_user_needs_permission_for_every_debit(self) -> None:
         self.host.casbook("ledger open b USD --scale 2")
-        self.host.casbook("account open b bank-usd --ledger USD")
+        self.host.casbook("account open b bank-usd --ledger USD --min-available none")
         users = self.folder / "users"
         users.write_text("default nopass pay:EUR:ba pay:USD")
         wire = self.another_gateway("--users", users).connect()

@@ -67,7 +67,7 @@ class NodeCardService(BookCase):
 
     def setUp(self) -> None:
         super().setUp()
-        self.host.casbook("account open b fees --ledger EUR")
+        self.host.casbook("account open b fees --ledger EUR --min-available none")
 
     def start(self, scenario: str) -> Process:
         return Process(self, "node", HERE / "card_customers.js", scenario, self.host.gateway.endpoint,

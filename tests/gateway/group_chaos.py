@@ -104,7 +104,7 @@ class Chaos(Case):
             self.addCleanup(customer.client.close)
         self.deployment.on_leader(1, "ledger", "open", "shop", "EUR", "--scale", 0)
         for account in "bank", "closed", *MERCHANTS, *(customer.fees for customer in self.customers):
-            self.deployment.on_leader(1, "account", "open", "shop", account, "--ledger", "EUR")
+            self.deployment.on_leader(1, "account", "open", "shop", account, "--ledger", "EUR", "--min-available", "none")
         for customer in self.customers:
             self.deployment.on_leader(1, "account", "open", "shop", customer.name, "--ledger", "EUR", "--min-available", 0)
         self.deployment.on_leader(1, "account", "close", "shop", "closed")

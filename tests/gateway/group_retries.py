@@ -24,7 +24,7 @@ class PartedCase(ClusterCase):
         for group, host in enumerate(self.hosts, 1):
             self.groups(f"add {group} {self.start_gateway(host).endpoint}")
         self.one.open_accounts()
-        self.one.casbook(f"account open b {BOB} --ledger EUR")
+        self.one.casbook(f"account open b {BOB} --ledger EUR --min-available none")
 
     def part(self) -> None:
         self.want_slots((0, 8191, 1), (8192, 16383, 2))
@@ -68,7 +68,7 @@ class AfterMove(PartedCase):
     def test_an_assumed_scale_gives_no_conflict(self) -> None:
         self.one.casbook("ledger open b JPY --scale 0")
         for account in ("{bank}yen", "{alice}yen"):
-            self.one.casbook(f"account open b {account} --ledger JPY")
+            self.one.casbook(f"account open b {account} --ledger JPY --min-available none")
         line = f"pay b --id fx --debit {BANK}=1 --debit {{bank}}yen=5 --credit {ALICE}=1 --credit {{alice}}yen=5"
         self.one.casbook(line)
         self.part()

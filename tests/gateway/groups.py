@@ -78,7 +78,7 @@ class ClusterCase(Case):
         for host, accounts in ((self.one, (f"{ALICE} --min-available 0", SHOP)), (self.two, (BOB, BANK))):
             host.casbook("ledger open b EUR --scale 2")
             for account in accounts:
-                host.casbook(f"account open b {account} --ledger EUR")
+                host.casbook(f"account open b {account} --ledger EUR --min-available none")
 
     def ask(self, request: str) -> Any:
         """Follows a redirect, and waits for a group that was down a moment ago."""
@@ -117,7 +117,7 @@ class Routing(ClusterCase):
         self.assert_refused(wire(f"MSET {ALICE} 1 {BOB} 2"), "^CROSSSLOT")
         self.assertEqual(wire(f"MGET {ALICE} {SHOP}"), [None, None])
         self.assert_refused(wire("CASBOOK.PAYMENT p"), "ACCOUNT is required")
-        self.assertIn("slot 8955 is in group 2", self.one.casbook(f"account open b {BOB} --ledger EUR", 1))
+        self.assertIn("slot 8955 is in group 2", self.one.casbook(f"account open b {BOB} --ledger EUR --min-available none", 1))
         with casbook.Book.observe("b", self.one.shm) as book:  # by the C interface
             self.assertEqual([book.route(ALICE), book.route(BOB)], [(749, 1, True), (8955, 2, False)])
         for host in self.hosts:

@@ -60,7 +60,7 @@ class TwoGroups(SaleCase):
         for host in self.hosts:
             host.casbook("ledger open b USD --scale 2")
         for host, account in (self.one, ALICE), (self.one, SHOP), (self.two, BOB):
-            host.casbook(f"account open b usd{{{account}}} --ledger USD")
+            host.casbook(f"account open b usd{{{account}}} --ledger USD --min-available none")
 
     def test_credits_that_have_swapped_their_ledgers(self):
         def exchange(first, second):

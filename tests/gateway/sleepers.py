@@ -50,7 +50,7 @@ class Sleepers(BookCase):
 
     def test_subscribers_that_come_and_go_get_each_of_their_payments_once(self):
         accounts = [f"abcdef0{n}-2345-4678-9abc-def012345678" for n in range(8)]
-        self.host.casbook(f"account open b {' '.join(accounts)} --ledger EUR")
+        self.host.casbook(f"account open b {' '.join(accounts)} --ledger EUR --min-available none")
         count = 30
         with ThreadPoolExecutor(len(accounts)) as pool:
             results = [pool.submit(follow, self.gateway.connect(), 0, count, f"ACCOUNT {account.upper()}")

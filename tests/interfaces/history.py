@@ -54,7 +54,7 @@ class History(Scene):
         for ledger, (bank, *others) in ACCOUNTS.items():
             others += ["guest", "outlet", "wallet"] * (ledger == "EUR")  # for the scripted cases
             self.cluster.hosts.run(f"ledger open till {ledger} --scale {SCALES[ledger]}")
-            self.cluster.hosts.run(f"account open till {bank} --ledger {ledger}")
+            self.cluster.hosts.run(f"account open till {bank} --ledger {ledger} --min-available none")
             self.cluster.hosts.run(f"account open till {' '.join(others)} --ledger {ledger} --min-available 0")
             self.model.open_account(bank, ledger)
             for account in others:

@@ -71,7 +71,7 @@ class ForwardingCluster(Cluster):
             book.pay_batch([casbook.Payment(next(fillers)).debit("filler", 1).credit("filler", 1) for _ in range(count)])
 
         fillers = (f"filler-{number}" for number in itertools.count())
-        self.hosts.run("account open till filler --ledger EUR")
+        self.hosts.run("account open till filler --ledger EUR --min-available none")
         self._resize("--window 1s")
         with casbook.Book.attach("till", self.leader.shm) as book:
             for _ in range(8):  # A book notes the passing of time when it pays.

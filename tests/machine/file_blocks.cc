@@ -35,7 +35,7 @@ Result<void> run_on(Site& site, Host& host, const std::function<Result<void>(Boo
 }
 
 Result<void> write_series(Book& book, uint64_t series) {
-  auto session = book.open_session();
+  auto session = book.open_session(Level::memory);
   if (!session) return session.error();
   return SessionAccess::impl_of(*session).write_file_blocks({book::kFirstHashedSeries + series},
                                                             make_bytes(series), {Level::durable});

@@ -161,7 +161,7 @@ class Comparison {
  public:
   explicit Comparison(const std::string& directory)
       : single_(create_single(directory + "/single")),
-        session_(must(single_.open_session(), "open_session")),
+        session_(must(single_.open_session(Level::memory), "open_session")),
         groups_(directory) {}
 
   void run() {
@@ -341,7 +341,7 @@ class Comparison {
       if (!book.account_info({0, 0})) return;  // No slot with accounts has come to this group.
       const Payment payment =
           Payment(*PaymentId::parse("early")).debit({0, 0}, 1).credit({1, 0}, 1);
-      const auto paid = must(book.open_session(), "open_session").pay(payment);
+      const auto paid = must(book.open_session(Level::memory), "open_session").pay(payment);
       require(!paid && paid.error().code == Code::not_admitted, "a restored book pays");
     });
   }

@@ -178,10 +178,12 @@ TEST(HistoryLag, ThrottlesTheJournalWithAPausePerRecord) {
 uint64_t count_paced_syncs(Site& site) {
   constexpr int64_t kStepNs = 50 * kMicrosecond;
   const std::shared_ptr<api::Core> core = BookAccess::core_of(site.client().book());
-  Session session = must(BookAccess::wrap(core).open_session(), "open_session");
+  Session session = must(BookAccess::wrap(core).open_session(Level::memory), "open_session");
   must(session.open_ledger("PACE", 2), "open_ledger");
   const auto open = [&](uint64_t number) {
-    return must(session.open_account({ExternalId::of_number(number)}, {.ledger = "PACE"}), "open");
+    return must(session.open_account({ExternalId::of_number(number)},
+                                     {.ledger = "PACE", .limits = kNoLimits}),
+                "open");
   };
   const Account from = open(7001);
   const Account to = open(7002);

@@ -19,11 +19,12 @@ constexpr Until kDurable{Level::durable, 60s};
 struct Till {
   explicit Till(const Host& host)
       : book(must(Book::attach(host.config().book, host.shared_memory()), "attach")),
-        session(must(book.open_session(), "open_session")),
+        session(must(book.open_session(Level::memory), "open_session")),
         last_id(host.config().cluster.node << 32) {
     must(session.open_ledger("EUR", 2), "open_ledger");
     for (Account* account : {&payer, &payee})
-      *account = must(session.open_account({ExternalId::of_number(++last_id)}, {"EUR"}), "opening");
+      *account = must(session.open_account({ExternalId::of_number(++last_id)}, {"EUR", kNoLimits}),
+                      "opening");
   }
 
   Payment make_payment() {
@@ -162,7 +163,8 @@ TEST(KilledLeader, IsSucceededByAHostWhoseSessionsAreAllInUse) {
     for (const Host& host : site.hosts()) {
       if (&host == &leader) continue;
       Book& book = tills.emplace_back(host).book;
-      while (auto session = book.open_session()) sessions.push_back(std::move(*session));
+      while (auto session = book.open_session(Level::memory))
+        sessions.push_back(std::move(*session));
     }
     leader.kill_processes();
     scheduler().sleep(5 * kSecond);

@@ -162,7 +162,7 @@ TEST(RetryingClient, EndsTheAttemptThatAStampedSessionForwards) {
     site.await_followers();
     const Host& host = site.hosts()[&site.await_leader() == &site.hosts()[0] ? 1 : 0];
     Book book = must(Book::attach(host.config().book, host.shared_memory()), "attach");
-    Session session = must(book.open_session(), "a session");
+    Session session = must(book.open_session(Level::memory), "a session");
     auto shop =
         must(client::Client::open(host.config().book, {.directory = host.shared_memory()}), "open");
     must_succeed(shop.call(client::OpenLedger{"EUR", 2}), "the ledger");
@@ -170,7 +170,8 @@ TEST(RetryingClient, EndsTheAttemptThatAStampedSessionForwards) {
     const auto resent = shop.call(Transfer::payment("late", "EUR").debit("x", 1).credit("y", 1));
     require(resent.resolution == client::Resolution::declined, "the resend was not declined");
     const auto open = [&](const char* id) {
-      return must(session.open_account(*AccountId::parse(id), {.ledger = "EUR"}), id);
+      return must(
+          session.open_account(*AccountId::parse(id), {.ledger = "EUR", .limits = kNoLimits}), id);
     };
     Payment late(*PaymentId::parse("late"));
     late.debit(open("x"), 1).credit(open("y"), 1);

@@ -127,7 +127,7 @@ class Trial:
         if account in self.model.funds:
             return
         command = self.interfaces["command"]
-        limit = "" if min_available is None else f"--min-available {decimal(min_available, 'EUR')}"
+        limit = "--min-available none" if min_available is None else f"--min-available {decimal(min_available, 'EUR')}"
         self.steadily(lambda: (command.ask(account, "ledger open", f"EUR --scale {SCALES['EUR']}"),
                                command.ask(account, "account open", f"{account} --ledger EUR {limit}")))
         self.model.open_account(account, min_available=min_available)

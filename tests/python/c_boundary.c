@@ -126,7 +126,8 @@ int main(int count, char** words) {
       .size = sizeof limits, .payments = 100, .sessions = 4, .records = 64};
   CASBOOK_CHECK(count == 2 && casbook_create("till", words[1], &limits, &book) == 0);
   CASBOOK_CHECK(!casbook_session_open(book, &session) && !casbook_open_ledger(session, "EUR", 2));
-  CASBOOK_CHECK(casbook_open_account(session, "a", "EUR", NULL, &postings[0].account) == 0);
+  const casbook_terms no_minimum = {.size = sizeof no_minimum, .flags = CASBOOK_NO_MIN};
+  CASBOOK_CHECK(casbook_open_account(session, "a", "EUR", &no_minimum, &postings[0].account) == 0);
   CASBOOK_CHECK(casbook_open_account(session, "b", "EUR", NULL, &postings[1].account) == 0);
   wrong_arguments_pay_nothing();
   structs_of_a_later_release_work_while_their_new_fields_are_zero();

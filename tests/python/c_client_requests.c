@@ -20,7 +20,10 @@ static void accounts_are_opened_changed_and_closed(void) {
   CASBOOK_CHECK(!CASBOOK_CALL(CASBOOK_CHANGE_ACCOUNT, .account = "zoë", .code = &(uint32_t){0},
                               .bounds = &(casbook_bounds){NULL, NULL}));
   view = read_account("zoë");
-  CASBOOK_CHECK(!view->min_available && view->code == 0 && view->frozen == 2);
+  CASBOOK_CHECK(*view->min_available == 0 && view->code == 0 && view->frozen == 2);
+  const casbook_bounds none = {.min = &(casbook_money){.decimal = "none"}};
+  CASBOOK_CHECK(!CASBOOK_CALL(CASBOOK_CHANGE_ACCOUNT, .account = "zoë", .bounds = &none));
+  CASBOOK_CHECK(!read_account("zoë")->min_available);
   CASBOOK_CHECK(!CASBOOK_CALL(CASBOOK_CLOSE_ACCOUNT, .account = "plain"));
   CASBOOK_CHECK(read_account("plain")->closed);
   CASBOOK_CHECK(!CASBOOK_CALL(CASBOOK_REOPEN_ACCOUNT, .account = "plain"));

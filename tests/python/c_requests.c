@@ -193,7 +193,8 @@ static void every_call_fails_after_a_fork(void) {
 int main(int count, char** words) {
   CASBOOK_CHECK(count == 2 && casbook_create("till", words[1], NULL, &book) == 0);
   CASBOOK_CHECK(!casbook_session_open(book, &session) && !casbook_open_ledger(session, "EUR", 2));
-  CASBOOK_CHECK(casbook_open_account(session, "a", "EUR", NULL, &postings[0].account) == 0);
+  const casbook_terms no_minimum = {.size = sizeof no_minimum, .flags = CASBOOK_NO_MIN};
+  CASBOOK_CHECK(casbook_open_account(session, "a", "EUR", &no_minimum, &postings[0].account) == 0);
   CASBOOK_CHECK(casbook_open_account(session, "b", "EUR", NULL, &postings[1].account) == 0);
   wrong_requests_pay_nothing();
   a_request_replays_the_call_of_the_same_kind();

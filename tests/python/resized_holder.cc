@@ -26,7 +26,7 @@ T must(Result<T> result, const char* what) {
 int main(int argc, char** argv) {
   expect(argc == 2, "one argument");
   Book book = must(Book::attach("till", argv[1]), "attach");
-  Session session = must(book.open_session(), "open a session");
+  Session session = must(book.open_session(Level::memory), "open a session");
   const Account bank = must(book.find_account(*AccountId::parse("bank")), "find bank");
   const Account alice = must(book.find_account(*AccountId::parse("alice")), "find alice");
   const auto pay = [&](const char* id, const Lease& lease) {

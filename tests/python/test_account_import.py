@@ -172,7 +172,7 @@ class Imports(ImportScene):
                                         f"--partial --payments {self.payments}")
 
     def test_an_account_that_exists_must_fit(self):
-        for line in ("ledger open till USD --scale 2", "account open till dollars --ledger USD",
+        for line in ("ledger open till USD --scale 2", "account open till dollars --ledger USD --min-available none",
                      "account open till iced --ledger EUR", "account open till used --ledger EUR",
                      "pay till --id t --debit iced=5 --credit used=5", "account freeze till iced"):
             self.host.run(line)

@@ -152,7 +152,7 @@ class Groups(AlertScene):
         payer.run(f"groups apply --etcd {etcd.url}")
         for host, account in (payer, "alice"), (payee, "bob"):
             host.run("ledger open till EUR --scale 2")
-            host.run(f"account open till {account} --ledger EUR")
+            host.run(f"account open till {account} --ledger EUR --min-available none")
         payer.run("lease acquire till {alice}job --ttl 1h")
         recording = self.record_sound(payer)
         payer.run(f"groups apply --drain 1 --timeout 1s --etcd {etcd.url}", code=4)

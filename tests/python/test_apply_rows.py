@@ -73,7 +73,7 @@ class Rejects(FileScene):
 
     def test_a_refusal_names_its_account(self):
         self.host.run("ledger open till USD --scale 2")
-        self.host.run("account open till dollars --ledger USD")
+        self.host.run("account open till dollars --ledger USD --min-available none")
         self.host.run("account open till empty --ledger EUR --min-available 0")
         rows = (f"{HEADER},link_id,postings\n"
                 "a,empty,bob,1,EUR,,\n"

@@ -51,7 +51,7 @@ class CardExamples(Scene):
             host.start()
         self.hosts.run(f"ledger open {BOOK} EUR --scale 2")
         cards = " ".join(f"card-{n}" for n in range(CUSTOMERS))
-        self.hosts.run(f"account open {BOOK} {cards} shop fees --ledger EUR --durable")
+        self.hosts.run(f"account open {BOOK} {cards} shop fees --ledger EUR --min-available none --durable")
         for host in self.hosts:
             host.start_gateway("--listen", host.gateway_endpoint, "--socket", "none")
         self.orders = 0

@@ -31,7 +31,7 @@ class ByName(ClientScene):
         self.host.run(f"backup till {self.folder}/backup")
         for scale in 2, 4:
             self.host.run(f"ledger open till X --scale {scale}")
-            self.host.run("account open till x y --ledger X")
+            self.host.run("account open till x y --ledger X --min-available none")
             self.client.pay(Transfer(scale, "X").debit("x", 100).credit("y", 100))
             self.assertEqual(self.available("y"), 100)
             self.restore()

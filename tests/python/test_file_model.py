@@ -66,7 +66,7 @@ class Model(Scene):
         self.numbers, self.unopened, self.reported, self.tried = itertools.count(), set(), set(), set()
         self.is_frozen = False
         self.insist("ledger open till EUR --scale 2")
-        self.insist("account open till one two --ledger EUR")
+        self.insist("account open till one two --ledger EUR --min-available none")
         files = [File("pain.001", "PAYROLL-2025-01-31", "one"), File("pain.001", "PAYROLL-2025-01-31", "two"),
                  File("batch", "may", "one"), File("table", "list.csv", "one")]
         for file in files:
@@ -76,7 +76,7 @@ class Model(Scene):
             chance.choice(actions)(chance.choice(files))
             if step % 30 == 29:
                 self.reboot()
-        self.insist(f"account open till {' '.join(self.unopened)} spare --ledger EUR")
+        self.insist(f"account open till {' '.join(self.unopened)} spare --ledger EUR --min-available none")
         self.insist("account unfreeze till one")
         self.unopened, self.is_frozen = set(), False
         for file in files:

@@ -34,7 +34,7 @@ class Served(FileScene):
         return re.findall("<TxSts>(.*?)<", (self.folder / "status").read_text())
 
     def limit_firm(self, minimum):
-        self.host.run("account open till firm --ledger EUR", None)
+        self.host.run("account open till firm --ledger EUR --min-available none", None)
         self.host.run(f"account set till firm --min-available={minimum}")
 
 

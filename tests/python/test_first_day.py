@@ -9,7 +9,7 @@ import subprocess
 from machine import Machine
 from scene import BUILD, Host, Process, Scene, main, open_accounts, payment, until
 
-OPEN_ACCOUNTS = "casbook ledger open shop EUR --scale 2; casbook account open shop bank alice --ledger EUR"
+OPEN_ACCOUNTS = "casbook ledger open shop EUR --scale 2; casbook account open shop bank alice --ledger EUR --min-available none"
 PAY = "pay shop --id 1 --debit bank --credit alice --amount 1 --durable"
 
 

@@ -117,7 +117,7 @@ class Defaults(Scene):
 class Refusals(Scene):
     def test_a_refusal_names_what_it_is_about(self):
         host = self.served_host()
-        for line in ["ledger open till JPY --scale 0", "account open till tokyo --ledger JPY", payment("paid"),
+        for line in ["ledger open till JPY --scale 0", "account open till tokyo --ledger JPY --min-available none", payment("paid"),
                      "hold place till --id auth-1 --debit bank --amount 1 --ttl 1h",
                      "hold capture till auth-1 --id sale --credit alice"]:
             host.run(line)

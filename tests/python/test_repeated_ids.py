@@ -151,10 +151,10 @@ class RepeatedIds(Scene):
         path = self.folder / "rows.csv"
         path.write_text(HEADER.rstrip() + ",credit_bank\ni,bank,NL91ABNA0417164300,1,EUR,\nn,bank,555,1,EUR,200000\n")
         for account in "'NL91 ABNA 0417 1643 00'", "555":
-            host.run(f"account open till {account} --ledger EUR")
+            host.run(f"account open till {account} --ledger EUR --min-available none")
         host.run(f"apply till {path}")
         for account in "NL91ABNA0417164300", "200000/555":
-            host.run(f"account open till {account} --ledger EUR")
+            host.run(f"account open till {account} --ledger EUR --min-available none")
         pay_until_forgotten(host, "i", "n")
         self.assertIn("shows 2 of the 2 rows as paid", host.run(f"apply till {path}", 2).stderr)
 

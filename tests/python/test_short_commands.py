@@ -13,7 +13,7 @@ class Commands(Scene):
         self.host.run("create till --accounts 16 --payments 100")
         open_accounts(self.host)
         self.host.run("ledger open till JPY --scale 0")
-        self.host.run("account open till tokyo osaka --ledger JPY")
+        self.host.run("account open till tokyo osaka --ledger JPY --min-available none")
 
     def available(self, account):
         return self.host.ask(f"balance till {account}")[0]["available"]
@@ -42,7 +42,7 @@ class Commands(Scene):
         self.host.run(f"account open till first {'x' * 65} --ledger EUR", 2)
         self.host.run("account open till first [a,b] --ledger EUR", 2)
         self.host.run("balance till first", 1)
-        refusal, = self.host.ask("account open till first tokyo last --ledger EUR", 1)
+        refusal, = self.host.ask("account open till first tokyo last --ledger EUR --min-available none", 1)
         self.assertEqual((refusal["account"], refusal["outcome"]), ("tokyo", "account_exists"))
         self.host.run("balance till first", 1)
         answers = self.host.ask("account open till [a,b] alice last --ledger EUR --min-available 0")

@@ -178,7 +178,7 @@ INSTANTIATE_TEST_SUITE_P(On, StampedAttempt,
 
 // Opens two accounts in the slot of `tag`, and returns a payment between them whose ID is the tag.
 Payment prepare_payment(GroupBooks& books, const std::string& tag) {
-  const Account payer = books.open(tag + "1", {});
+  const Account payer = books.open(tag + "1", kNoLimits);
   return transfer(tag, payer, books.open(tag + "2"), 10);
 }
 

@@ -71,7 +71,7 @@ std::string look(GroupBooks& books) {
 
 void set_up(GroupBooks& books, bool crosses) {
   books.found();
-  books.open("{a}1"), books.open("{a}2"), books.open("bank", {});
+  books.open("{a}1"), books.open("{a}2"), books.open("bank", kNoLimits);
   must(books.pay(payment_id("funds"), "bank", "{a}1", 100));
   must(home(books).hold(Payment(payment_id("h")).debit(books.handle_of("{a}1"), 10), 1h));
   if (!crosses) return;
@@ -190,7 +190,7 @@ std::string race_rivals(Random random) {
   set_up(books, false);
   books.move("bank", 2, 1);
   must(books.pay(payment_id("sale"), "bank", "{a}2", 20));
-  must(home(books).change_account(books.handle_of("{a}2"), {.limits = AccountLimits{}}));
+  must(home(books).change_account(books.handle_of("{a}2"), {.limits = kNoLimits}));
   const Rivals& rivals = kRivals[random.below(std::size(kRivals))];
   Schedule schedule;
   schedule.spawn(0, [&] { rivals.first(own); });

@@ -28,7 +28,7 @@ class HandOver : public SimScene, public testing::Test {
   }
   Result<Grant> acquire() {
     leader()->enter();
-    auto session = BookAccess::wrap(leader()->book().core()).open_session();
+    auto session = BookAccess::wrap(leader()->book().core()).open_session(Level::memory);
     return session->try_acquire("abandoned", {.ttl = 10s, .detached = true});
   }
 };

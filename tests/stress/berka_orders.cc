@@ -112,11 +112,11 @@ class BerkaOrders : public ::testing::Test {
     ASSERT_EQ(bench_.run({"ledger", "open", "berka", "CZK", "--scale", "2"}).exit_code, 0);
     auto book = Book::attach("berka", bench_.directory());
     ASSERT_TRUE(book);
-    auto session = book->open_session();
+    auto session = book->open_session(Level::memory);
     ASSERT_TRUE(session);
     size_t opened = 0;
     for (const Words& row : read_rows(data_folder() + "account.asc")) {
-      ASSERT_TRUE(session->open_account({*ExternalId::parse(row.at(0))}, {.ledger = "CZK"}));
+      ASSERT_TRUE(session->open_account({*ExternalId::parse(row.at(0))}, {.ledger = "CZK", .limits = kNoLimits}));
       ++opened;
     }
     ASSERT_EQ(opened, kAccounts);

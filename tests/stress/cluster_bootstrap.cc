@@ -77,7 +77,7 @@ class ClusterBootstrap : public ClusterFaults {
   void open_till() {
     expect_done(1, {"ledger", "open", "b", "TIL", "--scale", "0"});
     for (const char* id : {"safe", "till"})
-      expect_done(1, {"account", "open", "b", id, "--ledger", "TIL"});
+      expect_done(1, {"account", "open", "b", id, "--ledger", "TIL", "--min-available", "none"});
     expect_done(1, {"pay", "b", "--id", "first", "--debit", "safe", "--credit", "till", "--amount",
                     "1", "--ledger", "TIL"});
   }
@@ -103,7 +103,7 @@ struct Tally {
 // NOLINTNEXTLINE(bugprone-exception-escape): a failure has to end the forked process
 void pay_into_till(Tally& tally) noexcept {
   Book book = must(Book::attach("b"));
-  Session session = must(book.open_session());
+  Session session = must(book.open_session(Level::memory));
   const Account safe = must(book.find_account(*AccountId::parse("safe")));
   const Account till = must(book.find_account(*AccountId::parse("till")));
   for (bool is_last = false; !is_last; sleep_us(1000)) {

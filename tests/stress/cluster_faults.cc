@@ -78,11 +78,11 @@ Told pay_here(const std::string& book_name, uint64_t id, Amount amount,
               std::chrono::milliseconds patience) {
   auto book = Book::attach(book_name);
   if (!book) return {book.error().code, 0, 0};
-  auto session = book->open_session();
+  auto session = book->open_session(Level::memory);
   if (!session) return {session.error().code, 0, 0};
   const auto from = book->find_account(workload::Clients::world_id());
   auto to = book->find_account(teller_account_id());
-  if (!to) to = session->open_account(teller_account_id(), {.ledger = "CZK"});
+  if (!to) to = session->open_account(teller_account_id(), {.ledger = "CZK", .limits = kNoLimits});
   if (!from || !to) return {to ? from.error().code : to.error().code, 0, 0};
   Payment payment({ExternalId::of_number(77, id)});
   payment.debit(*from, amount).credit(*to, amount);

@@ -28,7 +28,7 @@ TEST_F(ClusterLeases, EachKindGuardsPaymentsAfterAFailover) {
   ASSERT_NE(run_->await_leader(former), 0u) << run_->all_events();
   EXPECT_TRUE(run_->on_host(former, [&] {
     Book book = must(Book::attach(run_->book()));
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     require(!LeaseHandle::acquire(session, "alone", {.ttl = 1h}), "granted without a majority");
   }));
   const auto go_on = [&](Book& book, Session& session) {

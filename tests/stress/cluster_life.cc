@@ -336,11 +336,11 @@ class ClusterPath : public ClusterLife {
     for (uint64_t number = uint64_t{host} << 40;; sleep_us(2000)) {
       auto book = Book::attach(load.daemons().book());
       if (!book) continue;
-      auto session = book->open_session();
+      auto session = book->open_session(Level::memory);
       if (!session || !session->open_ledger("HUF", 2)) continue;
       const auto from =
-          session->open_account({ExternalId::of_number(2'000'000)}, {.ledger = "HUF"});
-      const auto to = session->open_account({ExternalId::of_number(2'000'001)}, {.ledger = "HUF"});
+          session->open_account({ExternalId::of_number(2'000'000)}, {.ledger = "HUF", .limits = kNoLimits});
+      const auto to = session->open_account({ExternalId::of_number(2'000'001)}, {.ledger = "HUF", .limits = kNoLimits});
       while (from && to) {
         Payment payment({ExternalId::of_number(1000, ++number)});
         payment.debit(*from, 1).credit(*to, 1);

@@ -31,7 +31,8 @@ TEST_F(ClusterPaymentHistory, IsTheSameOnEveryHostAcrossResizes) {
   if (IsSkipped() || HasFatalFailure()) return;
   for (const uint32_t host : {1, 2, 3}) fs::create_directory(archive(host));
   lead("ledger open b PTS --scale 0");
-  for (const std::string id : {"mint", "till"}) lead("account open b " + id + " --ledger PTS");
+  for (const std::string id : {"mint", "till"})
+    lead("account open b " + id + " --ledger PTS --min-available none");
   // After three, no checkpoint has the layout between the first two.
   for (const std::string round : {"1", "2", "3"}) {
     lead("pay b --debit mint=5 --credit till=5 --durable --timeout 25s --id p" + round);

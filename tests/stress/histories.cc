@@ -127,7 +127,7 @@ class LargeHistory {
   void work(uint32_t worker, uint32_t number, uint64_t seed) {
     test::Random random(seed);
     Book book = book_.attach();
-    HistoryCaller caller(*world_, book, must(book.open_session()), accounts_, {.process = number});
+    HistoryCaller caller(*world_, book, must(book.open_session(Level::memory)), accounts_, {.process = number});
     base::probes.mutant = mutant_;
     std::atomic<uint64_t>& at = (*at_)[worker];
     if (at != 0) caller.pay(at);

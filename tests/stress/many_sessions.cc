@@ -62,7 +62,7 @@ class ManySessions : public testing::Test {
 
   void pay_all(uint32_t process, Board& board) const {
     Book book = small_.attach();
-    Result<Session> session = book.open_session();
+    Result<Session> session = book.open_session(Level::memory);
     require(static_cast<bool>(session), "no session");
     while (board.is_open.load_acquire() == 0) sleep_us(1000);
     // Somewhere in the middle of its payments, each at another place.

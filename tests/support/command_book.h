@@ -17,7 +17,7 @@ class CommandBook : public ::testing::Test {
     expect_done({"create", "b", "--accounts", "64", "--payments", "2000", "--leases", "8",
                  "--sessions", "16", "--records", "1024", "--ledgers", "4"});
     expect_done({"ledger", "open", "b", "CZK", "--scale", "2"});
-    expect_done({"account", "open", "b", "bank", "--ledger", "CZK"});
+    expect_done({"account", "open", "b", "bank", "--ledger", "CZK", "--min-available", "none"});
     for (const char* account : {"alice", "bob"})
       expect_done({"account", "open", "b", account, "--ledger", "CZK", "--min-available", "0"});
     ASSERT_EQ(pay("fund", "bank", "alice", "100.00").exit_code, 0);

@@ -72,7 +72,7 @@ void DurablePayers::pay(uint32_t payer) const {
 
 // Until it is told to stop, or is answered anything but a receipt.
 std::optional<Error> DurablePayers::pay_into(Book& book, uint32_t payer) const {
-  auto session = book.open_session();
+  auto session = book.open_session(Level::memory);
   if (!session) return Error{.code = Code::backpressure};  // all slots in use, for now
   const auto clients = workload::Clients::find(book, kPayersMax);
   if (!clients) return {};

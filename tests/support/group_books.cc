@@ -18,7 +18,7 @@ GroupFiles::GroupFiles(uint32_t count, CreateOptions options) : directories(coun
 GroupBooks::GroupBooks(const GroupFiles& files) {
   for (const ScratchDirectory& directory : files.directories) {
     Book book = must(Book::attach("book", directory.path()));
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     auto core = must(api::open_core(directory.path(), "book", arena::Access::read_write));
     groups_.push_back(
         {std::move(book), std::move(session), must(sharding::PinnedSession::open(core))});
@@ -209,7 +209,7 @@ void tell_group_story(GroupBooks& books) {
   };
   books.move("bank", 1, 1);
   (void)books.deliver(), (void)books.deliver();
-  books.open("bank", {});
+  books.open("bank", kNoLimits);
   books.open("alice"), books.open("bob"), books.open("carol", {.max_available = 10});
   expect(books.pay(payment_id("funds"), "bank", "alice", 1000), kDone);
   must(books.home_of("alice").session.hold(
@@ -228,7 +228,7 @@ void tell_group_story(GroupBooks& books) {
   expect(books.pay(payment_id("too much"), "alice", "carol", 11), Code::ceiling_exceeded);
   // Group 3 has not heard that carol has left group 1.
   expect(books.pay(payment_id("by hearsay"), "alice", "carol", 7), kDone);
-  books.open("{alice}fee", {});
+  books.open("{alice}fee", kNoLimits);
   expect_code(
       books.settle("sale", {{"alice", -10}, {"bob", 9}, {"{alice}fee", 1}}, part_of("hold")),
       kDone);

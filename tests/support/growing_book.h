@@ -33,7 +33,7 @@ class GrowingBook {
   void grow(arena::GrowingTable table) const { must(daemon::grow_in_place(*core, doubled(table))); }
 
   static Result<Account> open(Session& own, const std::string& id) {
-    return own.open_account(account_id(id), {.ledger = "EUR"});
+    return own.open_account(account_id(id), {.ledger = "EUR", .limits = kNoLimits});
   }
   Result<Receipt> hold(Session& own, const std::string& id) const {
     return own.hold(Payment(payment_id(id)).debit(bank, 1), std::chrono::hours(1));
@@ -47,7 +47,7 @@ class GrowingBook {
   ScratchDirectory directory;
   std::shared_ptr<api::Core> core = create();
   Book book = BookAccess::wrap(core);  // Its calls do not wait for a growth.
-  Session session = must(book.open_session());
+  Session session = must(book.open_session(Level::memory));
   Account bank;
 
  private:

@@ -10,7 +10,7 @@ namespace casbook::test_support {
 class KeptWaiters {
  public:
   explicit KeptWaiters(Book& book)
-      : session_(must(book.open_session())),
+      : session_(must(book.open_session(Level::memory))),
         place_(*SessionAccess::impl_of(session_).place),
         queues(place_.core->store, place_.core->attachment->ref(), place_.core->lives,
                place_.writer.session(), true) {}

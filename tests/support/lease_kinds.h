@@ -32,10 +32,12 @@ class LeaseKinds {
   Position last() const { return step_; }
 
   void expect_kept(Book& book, Level level) const {
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     must(session.open_ledger("KINDS", 0));
-    const Account from = must(session.open_account(account_id("kinds 1"), {.ledger = "KINDS"}));
-    const Account to = must(session.open_account(account_id("kinds 2"), {.ledger = "KINDS"}));
+    const Account from =
+        must(session.open_account(account_id("kinds 1"), {.ledger = "KINDS", .limits = kNoLimits}));
+    const Account to =
+        must(session.open_account(account_id("kinds 2"), {.ledger = "KINDS", .limits = kNoLimits}));
     const auto pays = [&](const Lease& lease) {
       Payment payment(payment_id("k" + std::to_string(book.position().value)));
       return static_cast<bool>(session.pay(payment.debit(from, 1).credit(to, 1).guard(lease), level,

@@ -20,12 +20,15 @@ inline Payment hold_on(std::string_view id, Account account, Amount amount) {
 class LedgerDay {
  public:
   explicit LedgerDay(Book& book, Level level = Level::memory)
-      : book_(book), session_(must(book.open_session())), until_{level, std::chrono::seconds(60)} {
+      : book_(book),
+        session_(must(book.open_session(Level::memory))),
+        until_{level, std::chrono::seconds(60)} {
     must(session_.open_ledger("DAY", 2));
     for (uint32_t i = 0; i < kLinkedPostingsMax; ++i) {
       const AccountId id = account_id("day " + std::to_string(i));
       const Result<Account> known = book.find_account(id);
-      accounts_.push_back(known ? *known : must(session_.open_account(id, {.ledger = "DAY"})));
+      accounts_.push_back(
+          known ? *known : must(session_.open_account(id, {.ledger = "DAY", .limits = kNoLimits})));
     }
   }
 

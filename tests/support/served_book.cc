@@ -27,7 +27,7 @@ ServedBook::ServedBook(uint32_t payers, const std::string& journal)
 bool ServedBook::open_accounts() {
   auto book = Book::attach(place_.book, place_.shm);
   if (!book) return false;
-  auto session = book->open_session();
+  auto session = book->open_session(Level::memory);
   return session && workload::Clients::open(*session, kPayersMax);
 }
 
@@ -63,10 +63,10 @@ std::string ServedBook::newest_segment() const {
 bool ServedBook::rotate(DaemonProcess& daemon) {
   auto book = Book::attach(place_.book, place_.shm);
   if (!book) return false;
-  auto session = book->open_session();
+  auto session = book->open_session(Level::memory);
   if (!session) return false;
   const auto account =
-      session->open_account({ExternalId::of_number(77)}, {.ledger = "CZK"}, {Level::memory});
+      session->open_account({ExternalId::of_number(77)}, {.ledger = "CZK", .limits = kNoLimits}, {Level::memory});
   const std::string before = newest_segment();
   const int64_t end_ns = monotonic_ns() + kRotationNsMax;
   for (Amount limit = 1; account && newest_segment() == before; ++limit) {
@@ -98,7 +98,7 @@ void ServedBook::go_on_in_memory() {
   if (!book) return;
   if (was_lost_) check_terms(*book);
   was_lost_ = false;  // that the daemon that died has made good
-  auto session = book->open_session();
+  auto session = book->open_session(Level::memory);
   if (!session) return;
   if (const auto grant = session->try_acquire("lost", {.ttl = kLeaseTtl, .detached = true})) {
     EXPECT_GT(grant->lease.token, newest_token_);
@@ -153,7 +153,7 @@ void ServedBook::check_terms(const Book& book) {
 }
 
 void ServedBook::check_leases(Book& book) {
-  auto session = book.open_session();
+  auto session = book.open_session(Level::memory);
   ASSERT_TRUE(session) << session.error().message();
   if (kept_token_.value != 0) {
     const auto lease = book.lease("kept");

@@ -76,11 +76,11 @@ inline void step_time(int64_t ms) { step_wall_clock(ms), step_boot_clock(ms); }
 class SmallBook {
  public:
   explicit SmallBook(CreateOptions options = small_options())
-      : book(create(directory, std::move(options))), session(must(book.open_session())) {
+      : book(create(directory, std::move(options))), session(must(book.open_session(Level::memory))) {
     must(session.open_ledger("EUR", 2));
     must(session.open_ledger("USD", 2));
-    world = open("world EUR", {});
-    world_usd = open("world USD", {}, "USD");
+    world = open("world EUR", kNoLimits);
+    world_usd = open("world USD", kNoLimits, "USD");
   }
 
   Account open(std::string_view id, const AccountLimits& limits = {.min_available = 0},

@@ -14,10 +14,10 @@ namespace casbook::test_support {
 class VariedPayments {
  public:
   VariedPayments() : book(make_options()), replica(book.directory.path(), "book") {
-    const std::vector<Account> accounts = {book.open("a", {}), book.open("b", {}),
-                                           book.open("c", {}), book.world};
-    const std::vector<Account> others = {book.open("d", {}), book.open("e", {}), book.open("f", {}),
-                                         book.open("g", {})};
+    const std::vector<Account> accounts = {book.open("a", kNoLimits), book.open("b", kNoLimits),
+                                           book.open("c", kNoLimits), book.world};
+    const std::vector<Account> others = {book.open("d", kNoLimits), book.open("e", kNoLimits),
+                                         book.open("f", kNoLimits), book.open("g", kNoLimits)};
     const Grant grant = must(book.session.try_acquire("job", {.ttl = std::chrono::hours(1)}));
     std::mt19937_64 random(7);
     for (uint64_t n = 1; n <= 900; ++n) {

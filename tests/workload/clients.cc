@@ -17,7 +17,8 @@ Result<void> Clients::open(Session& session, uint32_t count) {
   const auto own =
       open_accounts(session, ids_of(count), {.ledger = kLedger, .limits = {.min_available = 0}});
   if (!own) return own.error();
-  if (auto world = session.open_account(world_id(), {.ledger = kLedger}); !world)
+  if (auto world = session.open_account(world_id(), {.ledger = kLedger, .limits = kNoLimits});
+      !world)
     return world.error();
   return {};
 }

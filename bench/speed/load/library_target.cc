@@ -16,7 +16,9 @@ PaymentId to_payment_id(Uuid id) { return {ExternalId::of_uuid(id.high, id.low)}
 class LibraryTarget final : public Target {
  public:
   LibraryTarget(std::shared_ptr<Book> book, uint32_t account_count)
-      : book_(std::move(book)), session_(*book_->open_session()), accounts_(account_count + 1) {
+      : book_(std::move(book)),
+        session_(*book_->open_session(Level::memory)),
+        accounts_(account_count + 1) {
     for (uint32_t number = 1; number <= account_count; ++number)
       accounts_[number] = *book_->find_account({ExternalId::of_number(number)});
   }

@@ -39,9 +39,11 @@ CreateOptions options_of(const casbook_limits& limits, const char* directory) {
 }
 
 AccountLimits limits_in(const casbook_terms& terms) {
-  expect(terms.flags < 2 * CASBOOK_SET_FROZEN, "terms.flags",
-         "only CASBOOK_HAS_* and CASBOOK_SET_* flags");
-  AccountLimits limits;
+  expect(terms.flags < 2 * CASBOOK_NO_MIN, "terms.flags",
+         "only CASBOOK_HAS_*, CASBOOK_SET_* and CASBOOK_NO_MIN");
+  expect(!(terms.flags & CASBOOK_HAS_MIN) || !(terms.flags & CASBOOK_NO_MIN), "terms.flags",
+         "only one of CASBOOK_HAS_MIN and CASBOOK_NO_MIN");
+  AccountLimits limits = terms.flags & CASBOOK_NO_MIN ? kNoLimits : AccountLimits{};
   if (terms.flags & CASBOOK_HAS_MIN) limits.min_available = terms.min_available;
   if (terms.flags & CASBOOK_HAS_MAX) limits.max_available = terms.max_available;
   expect(terms.min_available == limits.min_available.value_or(0) &&
@@ -59,7 +61,8 @@ AccountOptions account_options_of(const char* ledger, const casbook_terms* terms
 casbook_account_info account_for_c(const AccountInfo& found, const casbook_account_info* theirs) {
   const auto& [min, max] = found.limits;
   casbook_account_info ours{
-      .flags = static_cast<uint32_t>((min ? CASBOOK_HAS_MIN : 0) | (max ? CASBOOK_HAS_MAX : 0)),
+      .flags = static_cast<uint32_t>((min ? CASBOOK_HAS_MIN : CASBOOK_NO_MIN) |
+                                     (max ? CASBOOK_HAS_MAX : 0)),
       .code = found.code,
       .frozen = static_cast<uint32_t>(found.frozen),
       .scale = found.scale,
@@ -121,7 +124,7 @@ CASBOOK_EXPORT void casbook_detach(casbook_book* book) { delete book; }
 CASBOOK_EXPORT int casbook_session_open(casbook_book* book, casbook_session** session) {
   return answer([&] {
     *given(session, "session") = nullptr;
-    Session opened = *book_of(book).open_session();
+    Session opened = *book_of(book).open_session(Level::memory);
     *session = new casbook_session{book->book, book->handles, std::move(opened)};
   });
 }

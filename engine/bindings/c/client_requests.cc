@@ -44,8 +44,10 @@ std::optional<client::Money> read_optional_money(const casbook_money* money, con
 
 std::optional<client::Bounds> read_bounds(const casbook_bounds* bounds) {
   if (!bounds) return std::nullopt;
-  return client::Bounds{read_optional_money(bounds->min, "bounds.min"),
-                        read_optional_money(bounds->max, "bounds.max")};
+  client::Bounds read{.max = read_optional_money(bounds->max, "bounds.max")};
+  if (bounds->min) read.min = read_money(*bounds->min, "bounds.min");
+  if (read.min == client::Money("none")) read.min.reset();
+  return read;
 }
 
 BalancedSide read_balanced_side(uint32_t flags) {

@@ -138,7 +138,7 @@ CASBOOK_EXPORT int casbook_pay(casbook_session* session, const casbook_payment* 
       auto receipt_here = session->session.pay(ours);
       if (receipt_here || receipt_here.error().code != Code::not_leader) return receipt_here;
     }
-    return session->session.pay(ours, until.level, until.timeout);
+    return session->session.pay(ours, *until.level, until.timeout);
   });
 }
 

@@ -69,7 +69,7 @@ void AttachedBook::replace_file(FilePtr next) {
 
 Result<void> AttachedBook::open_session(PooledSession& pooled, const FilePtr& file) {
   if (!file || file != known_file()) return Code::book_moved;
-  auto session = file->book.open_session();
+  auto session = file->book.open_session(Level::memory);
   if (!session) return session.error();
   pooled.session.reset();
   pooled.file.reset();

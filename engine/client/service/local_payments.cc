@@ -137,7 +137,7 @@ service::PipelineRules LocalService::begin_pipelines() {
   const ClusterStatus cluster = book_.activity().cluster;
   const bool is_forwarding = cluster.forwards && !cluster.leads;
   confirming_level_ =
-      cluster.clustered && !level_.is_given() ? Level::quorum : level_.required().level;
+      cluster.clustered && !level_.is_given() ? Level::quorum : *level_.required().level;
   // The leader sends without a timeout, so that a change of leader ends the pipeline.
   if (cluster.forwards)
     sending_level_ =

@@ -347,7 +347,7 @@ Result<Settings> RemoteService::settings() {
 }
 
 std::string RemoteService::level_word() const {
-  return level_.is_given() ? level_name(level_.required().level) : "best";
+  return level_.is_given() ? level_name(*level_.required().level) : "best";
 }
 
 // Reads do not wait for the disk, just as on the book's host, so each change names its level.

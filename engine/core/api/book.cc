@@ -94,14 +94,14 @@ Result<Book> Book::observe(std::string_view name, const std::string& directory) 
   return Book(std::make_shared<Impl>(std::move(*core)));
 }
 
-Result<Session> Book::open_session() {
+Result<Session> Book::open_session(std::optional<Level> level) {
   const auto core = impl_->share();
   if (core->is_forked()) return Code::forked;
   if (core->is_lost()) return Code::book_moved;
   if (!core->attachment) return Code::read_only;
   auto slot = core->attachment->open_session();
   if (!slot) return api::count_refusal(*core, slot.error());
-  return Session(std::make_unique<Session::Impl>(impl_, core, *slot));
+  return Session(std::make_unique<Session::Impl>(impl_, core, *slot, level));
 }
 
 namespace {

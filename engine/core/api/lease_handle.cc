@@ -55,7 +55,7 @@ class LeaseHandle::Impl {
  private:
   static constexpr int64_t kPauseNsMax = 20'000'000;
   static constexpr int64_t kWatchPauseNs = 80'000'000;
-  static constexpr std::chrono::milliseconds kGrantWait{5000}, kRenewalWait{1};
+  static constexpr std::chrono::milliseconds kRenewalWait{1};
   struct Renewed {
     Position position;
     int64_t at_ns = 0, until_ns = 0;
@@ -114,25 +114,21 @@ Result<void> LeaseHandle::Impl::wait_for_majority(Position position,
   return is_alone ? Result<void>() : reached;
 }
 
-// Waits until the grant is safe, because a recovery that loses it would allow a second holder. A
-// lost renewal is harmless, because recovery gives the lease its whole TTL.
+// Waits for the best level in any session. A renewal does not wait, because recovery gives the
+// lease its whole TTL.
 Result<Grant> LeaseHandle::Impl::acquire_safely(const AcquireOptions& options) {
-  const api::SessionEntry entry(session_->impl_->user);
+  Session::Impl& session = *session_->impl_;
+  const api::SessionEntry entry(session.user);
   if (!entry) return Code::session_busy;
-  // Progress: each further round follows a failover.
-  for (;;) {
-    auto grant = session_->wait_acquire(name_, options);
-    if (!grant) return grant;
-    lease_ = grant->lease;
-    const auto kept = book_.wait(grant->position, book_.best_level(), kGrantWait);
-    must_release_ = kept || kept.error().code != Code::undone;
-    if (kept) return grant;
-    if (must_release_ || !session_->impl_->forwards()) return kept.error();
-  }
+  const auto own_level = std::exchange(session.chosen_level, book_.best_level());
+  auto grant = session_->wait_acquire(name_, options);
+  session.chosen_level = own_level;
+  if (grant) lease_ = grant->lease;
+  must_release_ = static_cast<bool>(grant);
+  return grant;
 }
 
 Result<void> LeaseHandle::Impl::acquire(AcquireOptions options) {
-  if (options.owner_id == 0 && !options.detached) options.owner_id = base::random_word() | 1;
   ttl_ = options.ttl;
   const auto grant = acquire_safely(options);
   if (!grant) return grant.error();

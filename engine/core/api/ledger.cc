@@ -105,7 +105,7 @@ Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until
     return api::count_refusal(*place->core, sound.error());
   const auto pay_here = [&] {
     const ResizeWait patience(*this, until.timeout);
-    if (until.level == Level::memory) return commit(work);
+    if (level_of(until) == Level::memory) return commit(work);
     return at_level(until, &Receipt::position, [&] { return commit(work); });
   };
   return anywhere(until.timeout, pay_here, [&](const api::CallOptions& options) -> Result<Receipt> {
@@ -200,7 +200,7 @@ Result<std::vector<Receipt>> Session::submit_linked(std::span<const PaymentReque
 }
 
 Result<Receipt> Session::submit(const PaymentRequest& request, Until until) {
-  if (book::is_plain(request.terms)) return pay(request.payment, until.level, until.timeout);
+  if (book::is_plain(request.terms)) return impl_->pay_at_level(request.payment, until);
   return impl_->submit_one(request.payment, request.terms, until);
 }
 

@@ -13,7 +13,7 @@ class LevelWaiter {
   // The timeout begins here. If a position may be of a very old term, create it before the calls.
   LevelWaiter(BookAccess::Impl& book, Until until)
       : book_(book),
-        level_(until.level),
+        level_(until.level.value()),
         deadline_ns_(deadline_after(until.timeout)),
         durable_before_(log::durable_position(book.view()->store)) {}
 

@@ -83,7 +83,7 @@ Result<std::shared_ptr<RenewalContext>> Renewer::share_context(Book& book) {
   }
   const std::lock_guard lock(context->mutex);
   if (context->session) return context;
-  auto session = book.open_session();
+  auto session = book.open_session(Level::memory);
   if (!session) return session.error();
   SessionAccess::impl_of(*session).resize_wait = {};
   context->session = std::move(*session);

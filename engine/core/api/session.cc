@@ -85,47 +85,66 @@ bool Session::Impl::retry_after_move(const Payment& payment, Result<Receipt>& an
   return has_moved;
 }
 
-Result<Receipt> Session::pay(const Payment& payment) {
+[[gnu::always_inline]] static inline Result<Receipt> commit_payment(SessionAccess::Impl& session,
+                                                             const Payment& payment) {
   Result<Receipt> answer{Receipt{}};
-  const api::SessionEntry entry(impl_->user);
-  if (!entry || impl_->is_forked()) {
-    answer = entry ? Code::forked : Code::session_busy;
+  if (session.is_forked()) {
+    answer = Code::forked;
     return answer;
   }
-  const int64_t sample = impl_->begin_sample();
+  const int64_t sample = session.begin_sample();
   book::Payer::Key key;
-  impl_->place->payer.prefetch(payment, key);
-  impl_->pay(payment, key, answer);
+  session.place->payer.prefetch(payment, key);
+  session.pay(payment, key, answer);
   if (sample != 0) [[unlikely]]
-    impl_->end_sample(sample, answer);
-  if (!answer) impl_->handle_refusal(payment, answer);
+    session.end_sample(sample, answer);
+  if (!answer) session.handle_refusal(payment, answer);
   return answer;
 }
 
-void Session::pay_batch(std::span<const Payment> payments, std::span<Result<Receipt>> answers) {
-  constexpr size_t kAhead = 8;  // more does not help: as many misses as a core keeps in flight
-  CASBOOK_ASSERT(answers.size() >= payments.size());
+Result<Receipt> Session::Impl::pay_in_memory(const Payment& payment) {
+  return commit_payment(*this, payment);
+}
+
+Result<Receipt> Session::pay(const Payment& payment) {
   const api::SessionEntry entry(impl_->user);
-  if (!entry || impl_->is_forked()) {
-    std::fill_n(answers.begin(), payments.size(), entry ? Code::forked : Code::session_busy);
+  if (!entry) return Code::session_busy;
+  if (impl_->level_of() != Level::memory) return impl_->pay_at_level(payment, {});
+  return commit_payment(*impl_, payment);
+}
+
+void Session::Impl::pay_batch_in_memory(std::span<const Payment> payments,
+                                        std::span<Result<Receipt>> answers) {
+  constexpr size_t kAhead = 8;  // more does not help: as many misses as a core keeps in flight
+  if (is_forked()) {
+    std::fill_n(answers.begin(), payments.size(), Code::forked);
     return;
   }
   std::array<book::Payer::Key, kAhead> keys;
   for (size_t i = 0; i < std::min(kAhead, payments.size()); ++i)
-    impl_->place->payer.prefetch(payments[i], keys[i]);
+    place->payer.prefetch(payments[i], keys[i]);
   bool has_moved = false;  // and then the keys are of another file
   for (size_t i = 0; i < payments.size(); ++i) {
     if (has_moved) {
-      answers[i] = pay(payments[i]);
+      answers[i] = pay_in_memory(payments[i]);
       continue;
     }
     book::Payer::Key& key = keys[i % kAhead];
     answers[i] = Receipt{};
-    impl_->pay(payments[i], key, answers[i]);
-    if (!answers[i]) has_moved = impl_->handle_refusal(payments[i], answers[i]);
+    pay(payments[i], key, answers[i]);
+    if (!answers[i]) has_moved = handle_refusal(payments[i], answers[i]);
     if (!has_moved && i + kAhead < payments.size())
-      impl_->place->payer.prefetch(payments[i + kAhead], key);
+      place->payer.prefetch(payments[i + kAhead], key);
   }
+}
+
+void Session::pay_batch(std::span<const Payment> payments, std::span<Result<Receipt>> answers) {
+  CASBOOK_ASSERT(answers.size() >= payments.size());
+  const api::SessionEntry entry(impl_->user);
+  if (entry && impl_->level_of() == Level::memory)
+    impl_->pay_batch_in_memory(payments, answers);
+  else
+    pay_batch(payments, answers, {});
 }
 
 void Session::prefetch(const Payment& payment) const {

@@ -52,7 +52,7 @@ template <class Work>
 auto change_here(SessionImpl& impl, const ChangeOptions& how, Work work)
     -> decltype(work(*impl.place)) {
   const Until until = until_of_change(impl, how);
-  if (auto given = expect_change_possible(impl, until.level); !given) return given.error();
+  if (auto given = expect_change_possible(impl, *until.level); !given) return given.error();
   const SessionImpl::ResizeWait patience(impl, until.timeout);
   auto answer = impl.commit(work);
   if (until.level == Level::memory) return answer;
@@ -115,7 +115,7 @@ class OpeningList {
 
  private:
   void open_here() {
-    if (const auto given = expect_change_possible(impl_, until_.level); !given) {
+    if (const auto given = expect_change_possible(impl_, *until_.level); !given) {
       std::ranges::fill(answers_, given.error());
       return;
     }

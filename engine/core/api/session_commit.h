@@ -46,7 +46,8 @@ inline Result<void> Session::Impl::expect_level(Level level) {
 
 template <class Answer, class Work>
 Result<Answer> Session::Impl::at_level(Until until, Position Answer::*shown, Work work) {
-  const auto [level, timeout] = until;
+  const Level level = level_of(until);
+  const std::chrono::milliseconds timeout = until.timeout;
   const ResizeWait patience(*this, timeout);
   if (auto given = expect_level(level); !given) return given.error();
   Result<Answer> answer = work();

@@ -69,12 +69,22 @@ struct Session::Impl {
     const std::chrono::milliseconds before_;
   };
 
-  Impl(std::shared_ptr<Book::Impl> of, std::shared_ptr<api::Core> core, uint32_t slot)
-      : book(std::move(of)) {
+  Impl(std::shared_ptr<Book::Impl> of, std::shared_ptr<api::Core> core, uint32_t slot,
+       std::optional<Level> level)
+      : book(std::move(of)), chosen_level(level) {
     place.emplace(std::move(core), slot);
   }
 
   bool is_forked() const { return place->core->is_forked(); }
+  // Returns the level of a payment or a lease. The caller has entered the session.
+  Level level_of(Until until = {}) const {
+    if (until.level) return *until.level;
+    return chosen_level ? *chosen_level : book->default_level(*place->core);
+  }
+  // These two commit on this host, and wait for no level. The caller has entered the session.
+  Result<Receipt> pay_in_memory(const Payment& payment);
+  void pay_batch_in_memory(std::span<const Payment> payments, std::span<Result<Receipt>> answers);
+  Result<Receipt> pay_at_level(const Payment& payment, Until until);
   void pay(const Payment& payment, const book::Payer::Key& key, Result<Receipt>& answer);
   void pay_guarded(const Payment& payment, const book::Payer::Key& key, Result<Receipt>& answer);
   // Nothing is committed here any more: tries again where the book has moved, else says why. True:
@@ -156,6 +166,7 @@ struct Session::Impl {
 
   api::SessionUser user{};
   std::shared_ptr<Book::Impl> book;
+  std::optional<Level> chosen_level;  // by Book::open_session()
   std::optional<Place> place;
   uint32_t until_sample = kSampledOneIn;
   std::chrono::milliseconds resize_wait = std::chrono::milliseconds::max();

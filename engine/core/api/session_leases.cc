@@ -1,5 +1,6 @@
 // The calls of a session that change leases.
 #include "api/forward/lease_forwarding.h"
+#include "api/lease_levels.h"
 #include "base/quote.h"
 #include "base/random_word.h"
 #include "lease/arguments.h"
@@ -75,9 +76,6 @@ template <class Place>
   return {};
 }
 
-std::span<const Grant> span_of_grants(const Grant& grant) { return {&grant, 1}; }
-std::span<const Grant> span_of_grants(const std::vector<Grant>& grants) { return grants; }
-
 // Runs an acquisition, and keeps its grants only if this group serves the slots of the names.
 //
 // A mover fences a slot and then looks for its holders. This function commits the grant and then
@@ -98,7 +96,7 @@ auto acquire_in_slots(Place& at, std::span<const std::string_view> names, Acquir
   if (!grants || table.version() == 0) [[likely]]
     return grants;
   if (auto served = check_names_served(*at.core, names); !served) {
-    const std::span<const Grant> made = span_of_grants(*grants);
+    const std::span<const Grant> made = api::span_of_grants(*grants);
     // A re-entry adds no holder, and its retry would be replayed if it were undone here.
     if (made[0].count > 1) return grants;
     for (const Grant& grant : made)
@@ -187,8 +185,10 @@ template <class Local>
 // Runs a call that changes a held lease and returns its grant.
 template <class Local>
 Result<Grant> change_grant(SessionAccess::Impl& session, Local local, const auto& call) {
-  return session.anywhere(api::kForwardTimeout, local, [&](const api::CallOptions& options) {
-    return api::forward_for_grant(session, call, options);
+  return api::change_lease_at_level(session, [&] {
+    return session.anywhere(api::kForwardTimeout, local, [&](const api::CallOptions& options) {
+      return api::forward_for_grant(session, call, options);
+    });
   });
 }
 
@@ -201,12 +201,14 @@ Result<Revoked> revoke_anywhere(SessionAccess::Impl& session, const api::RevokeC
     return revoke_in_slot(at, call.name, [&] { return revoke(at); });
   };
   const auto wait = call.evicts ? call.options.grace : std::chrono::milliseconds(0);
-  return session.anywhere(
-      api::timeout_with_wait(wait), [&] { return session.commit(work); },
-      [&](api::CallOptions options) {
-        options.may_have_run |= has_begun;
-        return api::forward_revoke(session, call, options);
-      });
+  return api::change_lease_at_level(session, [&] {
+    return session.anywhere(
+        api::timeout_with_wait(wait), [&] { return session.commit(work); },
+        [&](api::CallOptions options) {
+          options.may_have_run |= has_begun;
+          return api::forward_revoke(session, call, options);
+        });
+  });
 }
 
 }  // namespace
@@ -219,11 +221,11 @@ Result<Grant> Session::try_acquire(std::string_view lease, const AcquireOptions&
       });
     });
   };
-  const api::SessionEntry entry(impl_->user);
-  if (!entry) return Code::session_busy;
-  if (!impl_->forwards()) [[likely]]
-    return acquire_here();
-  return acquire_one_anywhere(*impl_, lease, options, {}, acquire_here);
+  return api::acquire_at_level(*this, [&] {
+    if (!impl_->forwards()) [[likely]]
+      return acquire_here();
+    return acquire_one_anywhere(*impl_, lease, options, {}, acquire_here);
+  });
 }
 
 Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions& options) {
@@ -235,11 +237,11 @@ Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions
                               [&] { return at.leases.acquire(at.writer, lease, now, date_ms); });
     });
   };
-  const api::SessionEntry entry(impl_->user);
-  if (!entry) return Code::session_busy;
-  if (!impl_->forwards()) [[likely]]
-    return acquire_here();
-  return acquire_one_anywhere(*impl_, lease, options, options.wait, acquire_here);
+  return api::acquire_at_level(*this, [&] {
+    if (!impl_->forwards()) [[likely]]
+      return acquire_here();
+    return acquire_one_anywhere(*impl_, lease, options, options.wait, acquire_here);
+  });
 }
 
 Result<Grant> Session::wait_acquire(std::string_view lease, const AcquireOptions& options,
@@ -300,11 +302,13 @@ Result<Position> Session::set_permits(std::string_view lease, uint32_t permits) 
   const auto work = [&](Impl::Place& at) {
     return at.leases.set_permits(at.writer, lease, permits);
   };
-  return impl_->here_or_forwarded(
-      api::kForwardTimeout, [&] { return impl_->commit(work); },
-      [&] {
-        return api::PermitsCall{std::string(lease), permits};
-      });
+  return api::change_lease_at_level(*impl_, [&] {
+    return impl_->here_or_forwarded(
+        api::kForwardTimeout, [&] { return impl_->commit(work); },
+        [&] {
+          return api::PermitsCall{std::string(lease), permits};
+        });
+  });
 }
 
 Result<Revoked> Session::request_release(std::string_view lease, const RevokeOptions& options) {
@@ -328,10 +332,10 @@ Result<std::vector<Grant>> Session::wait_acquire_all(std::span<const std::string
                             [&] { return at.leases.acquire_all(at.writer, leases, now); });
   };
   const auto acquire_here = [&] { return impl_->commit(work); };
-  const api::SessionEntry entry(impl_->user);
-  if (!entry) return Code::session_busy;
-  if (!impl_->forwards()) return acquire_here();
-  return acquire_anywhere(*impl_, {{leases.begin(), leases.end()}, true, options}, acquire_here);
+  return api::acquire_at_level(*this, [&] {
+    if (!impl_->forwards()) return acquire_here();
+    return acquire_anywhere(*impl_, {{leases.begin(), leases.end()}, true, options}, acquire_here);
+  });
 }
 
 Result<Position> Session::run_lease_step(const std::function<Result<void>(LeaseStep&)>& work) {
@@ -354,9 +358,11 @@ Result<Position> Session::run_lease_step(const std::function<Result<void>(LeaseS
     if (position && position->value == 0) return log::last_position(at.core->store);
     return position;
   };
-  return impl_->anywhere(
-      api::kForwardTimeout, [&] { return impl_->commit(run_step); },
-      [&](const api::CallOptions& options) { return api::forward_step(*impl_, work, options); });
+  return api::change_lease_at_level(*impl_, [&] {
+    return impl_->anywhere(
+        api::kForwardTimeout, [&] { return impl_->commit(run_step); },
+        [&](const api::CallOptions& options) { return api::forward_step(*impl_, work, options); });
+  });
 }
 
 Book Session::share_book() const { return Book(impl_->book); }

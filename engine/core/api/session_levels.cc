@@ -10,17 +10,17 @@ namespace {
 
 using Answers = std::span<Result<Receipt>>;
 
-void pay_batch_here(Session& session, std::span<const Payment> payments, Answers answers,
+void pay_batch_here(SessionAccess::Impl& impl, std::span<const Payment> payments, Answers answers,
                     Until until) {
-  SessionAccess::Impl& impl = SessionAccess::impl_of(session);
+  until.level = impl.level_of(until);
   const SessionAccess::Impl::ResizeWait patience(impl, until.timeout);
-  if (until.level == Level::memory) return session.pay_batch(payments, answers);
-  if (const auto given = impl.expect_level(until.level); !given) {
+  if (until.level == Level::memory) return impl.pay_batch_in_memory(payments, answers);
+  if (const auto given = impl.expect_level(*until.level); !given) {
     std::ranges::fill(answers, given.error());
     return;
   }
   api::LevelWaiter waiter(*impl.book, until);
-  session.pay_batch(payments, answers);
+  impl.pay_batch_in_memory(payments, answers);
   // The last one first, because it usually vouches for all the others.
   for (auto answer = answers.rbegin(); answer != answers.rend(); ++answer) {
     const Position position = *answer ? (*answer)->position : Position{answer->error().position};
@@ -76,16 +76,20 @@ void forward_interrupted(SessionAccess::Impl& impl, std::span<const Payment> pay
 
 }  // namespace
 
-Result<Receipt> Session::pay(const Payment& payment, Level level,
-                             std::chrono::milliseconds timeout) {
+Result<Receipt> Session::Impl::pay_at_level(const Payment& payment, Until until) {
   const auto pay_here = [&] {
-    return impl_->at_level({level, timeout}, &Receipt::position, [&] { return pay(payment); });
+    return at_level(until, &Receipt::position, [&] { return pay_in_memory(payment); });
   };
-  return impl_->anywhere(timeout, pay_here, [&](const api::CallOptions& options) {
+  return anywhere(until.timeout, pay_here, [&](const api::CallOptions& options) {
     Result<Receipt> answer = Code::outcome_unknown;
-    forward_batch(*impl_, {&payment, 1}, {&answer, 1}, options);
+    forward_batch(*this, {&payment, 1}, {&answer, 1}, options);
     return answer;
   });
+}
+
+Result<Receipt> Session::pay(const Payment& payment, Level level,
+                             std::chrono::milliseconds timeout) {
+  return impl_->pay_at_level(payment, {level, timeout});
 }
 
 void Session::pay_batch(std::span<const Payment> payments, std::span<Result<Receipt>> answers,
@@ -98,12 +102,12 @@ void Session::pay_batch(std::span<const Payment> payments, std::span<Result<Rece
     return;
   }
   if (!impl_->forwards() || until.timeout.count() <= 0)
-    return pay_batch_here(*this, payments, answers, until);
+    return pay_batch_here(*impl_, payments, answers, until);
   api::CallOptions options{.deadline_ns = api::deadline_after(until.timeout)};
   const bool is_leader = impl_->leads();
   options.begun_after = log::durable_position(impl_->place->core->store);
   if (!is_leader) return forward_batch(*impl_, payments, answers, options);
-  pay_batch_here(*this, payments, answers, until);
+  pay_batch_here(*impl_, payments, answers, until);
   forward_interrupted(*impl_, payments, answers, options);
 }
 

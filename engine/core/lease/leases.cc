@@ -88,8 +88,7 @@ Code Leases::refuse_held(const Key& key, const Slot& slot, int64_t deadline_ns) 
     grant->replayed = true;
     return grant;
   }
-  const bool is_known = options.owner_id != 0 || (!options.detached && is_same_kind);
-  if (!is_known || !owners_.is_owner(slot, options) || slot.is_revoking())
+  if (options.owner_id == 0 || !owners_.is_owner(slot, options) || slot.is_revoking())
     return refuse_held(request.key, slot, slot.deadline());
   if (!is_same_kind) return Code::lease_deadlock;
   if (may_have_forgotten(slot, kAcquireOperation)) return Code::outcome_unknown;

@@ -29,7 +29,7 @@ uint64_t identify_by_value(std::string_view value) {
 }
 
 uint64_t identify_by_owner(uint64_t holder_word, uint64_t owner_id) {
-  if (holder_word == kDetached && owner_id == 0) return 0;
+  if (owner_id == 0) return 0;
   const uint64_t words[] = {holder_word, owner_id};
   return base::hash_bytes(words, sizeof words);
 }

@@ -25,7 +25,6 @@ struct AccountsFile {
   std::vector<ImportedAccount> accounts;
   std::unordered_map<std::string, size_t> places;  // in `accounts`, by key_of() their IDs
   std::vector<std::string> unread_headings;
-  bool has_minimum = false;
 };
 
 // Of the options it takes the encoding, the decimal mark, the ledger, the choice of columns and

@@ -147,7 +147,6 @@ class AccountsReader {
             " may have the balances. Choose them with --column balance=HEADING, or none with "
             "--column balance=");
     file_.unread_headings = std::move(unread);
-    file_.has_minimum = places_[kMin].has_value();
     for (width_ = headings.size(); trim_blanks(headings[width_ - 1]).empty();) --width_;
     return {};
   }
@@ -228,6 +227,7 @@ class AccountsReader {
   Result<std::optional<Amount>> read_amount(const CsvRecord& record, Field field,
                                             const LedgerInfo& ledger) {
     std::string text(find_cell(record, field));
+    if (text.empty() && field == kMin) return AccountLimits{}.min_available;
     if (text.empty() || (field >= kMin && text == "none")) return std::optional<Amount>();
     const char* const sign = take_minus(text) ? "-" : "";
     marks_.settle(text, ledger.name, record.line);

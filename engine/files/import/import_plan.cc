@@ -163,7 +163,7 @@ class ImportPlanner {
     if (limits.min_available > lowest) limits.min_available = static_cast<Amount>(lowest);
     if (limits.max_available && *limits.max_available < highest)
       limits.max_available = static_cast<Amount>(highest);
-    if (account.id == counter) limits = {};
+    if (account.id == counter) limits = kNoLimits;
     plan_.has_opening.push_back(opening != 0 || taken_ids_.contains(make_opening_id(account)));
     counter_paths_[account.ledger].move_by(-opening);
     Result<void> added;
@@ -191,7 +191,7 @@ class ImportPlanner {
                          "ledger: expected " + file_.ledgers[ledger].name + " for this account");
     if (!is_new) return {};
     file_.accounts.push_back({.id = id, .ledger = ledger});
-    plan_.interim_limits.emplace_back();
+    plan_.interim_limits.push_back(kNoLimits);
     plan_.has_opening.push_back(false);
     return {};
   }

@@ -157,7 +157,8 @@ class Planner {
     greatest_id_ = std::max(greatest_id_, number);
     if (!options_.ids_as_written) changed_ids_.add(row.line, order);
     if (!options_.opens_accounts && !options_.only_checks) return;
-    for (const service::NamedPosting& posting : order.postings) named_.push_back({posting.account, row.ledger});
+    for (const service::NamedPosting& posting : order.postings)
+      if (posting.side == Side::credit) named_.push_back({posting.account, row.ledger});
   }
 
   void note_new_accounts() {

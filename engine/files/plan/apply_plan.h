@@ -14,7 +14,7 @@ namespace casbook::files {
 // An account that a row names and the book lacks.
 struct PlannedAccount {
   AccountId id;
-  uint32_t ledger = 0;  // of the first row that names it: place in Plan::ledgers
+  uint32_t ledger = 0;  // of the first row that credits it: place in Plan::ledgers
 };
 
 struct HashOfId {

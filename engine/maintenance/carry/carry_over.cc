@@ -190,7 +190,7 @@ Result<CarryTotals> carry_over(const backup::RestoreSource& from, uint64_t from_
     return base::bad_argument(
         "BOOK: expected a book that is not sharded. See `casbook groups admit` instead");
   if (auto leading = api::check_leading(*core); !leading) return leading.error();
-  auto session = book.open_session();
+  auto session = book.open_session(Level::memory);
   if (!session) return session.error();
   // It is free again when this process ends.
   const auto grant =

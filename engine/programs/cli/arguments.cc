@@ -135,6 +135,12 @@ CLI::Option* add_amount(CLI::App& command, const std::string& name, std::string&
       ->check(check_amount, "", "");
 }
 
+CLI::Option* add_limit(CLI::App& command, const std::string& name, std::string& limit,
+                       const std::string& purpose) {
+  const auto check = [](const std::string& text) { return text == "none" ? "" : check_amount(text); };
+  return command.add_option(name, limit, purpose)->type_name("AMOUNT|none")->check(check, "", "");
+}
+
 AccountId account_id(const std::string& text) { return *AccountId::parse(text); }
 PaymentId payment_id(const std::string& text) { return *PaymentId::parse(text); }
 

@@ -59,6 +59,8 @@ CLI::Option* add_window(CLI::App& command, std::chrono::milliseconds& window);
 // An amount keeps its text until the scale of its ledger is known.
 CLI::Option* add_amount(CLI::App& command, const std::string& name, std::string& amount,
                         const std::string& purpose);
+CLI::Option* add_limit(CLI::App& command, const std::string& name, std::string& limit,
+                       const std::string& purpose);
 
 // Precondition: add_id() or add_payment_id() checked the text.
 AccountId account_id(const std::string& text);

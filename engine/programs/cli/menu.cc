@@ -40,8 +40,8 @@ constexpr const char* kRootFooter =
     "Example:\n"
     "  casbook init demo       # then run the command that it prints as \"next\"\n"
     "  casbook ledger open demo CZK --scale 2\n"
-    "  casbook account open demo bank --ledger CZK\n"
-    "  casbook account open demo alice --ledger CZK --min-available 0\n"
+    "  casbook account open demo bank --ledger CZK --min-available none\n"
+    "  casbook account open demo alice --ledger CZK\n"
     "  casbook pay demo --id 1 --debit bank --credit alice --amount 100.50 --durable\n"
     "  casbook balance demo alice";
 

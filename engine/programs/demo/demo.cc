@@ -39,7 +39,7 @@ constexpr int64_t kTickUs = 2'000;
 constexpr int64_t kJoinNsMax = 10 * kSecond;
 
 Result<Economy> set_up(Book& book) {
-  auto session = book.open_session();
+  auto session = book.open_session(Level::memory);
   if (!session) return session.error();
   return open_economy(*session, kSize);
 }

@@ -12,8 +12,8 @@ std::vector<Payment> opening_payments(const Economy& economy) {
 }
 
 Result<Economy> open_economy(Session& session, const EconomySize& size) {
-  const AccountOptions on_credit{.ledger = "EUR"};
-  const AccountOptions limited{.ledger = "EUR", .limits = {.min_available = 0}};
+  const AccountOptions on_credit{.ledger = "EUR", .limits = kNoLimits};
+  const AccountOptions limited{.ledger = "EUR"};
   if (auto ledger = session.open_ledger("EUR", kScale); !ledger) return ledger.error();
   auto bank = session.open_account(*AccountId::parse("bank"), on_credit);
   auto fees = session.open_account(*AccountId::parse("fees"), limited);

@@ -211,7 +211,7 @@ Payment payout_payment(const Setting& setting, uint32_t worker, uint64_t number)
 int run_worker(const Setting& setting, uint32_t worker) {
   auto book = Book::attach(setting.book, setting.directory);
   if (!book) return fail("worker " + std::to_string(worker + 1), book.error());
-  auto session = book->open_session();
+  auto session = book->open_session(Level::memory);
   if (!session) return fail("worker " + std::to_string(worker + 1), session.error());
   return Worker(setting, worker, *book, std::move(*session)).run();
 }

@@ -33,7 +33,8 @@ class CommitRequest {
     CASBOOK_ASSERT(receipts.size() == compound_.payments.size());
     const auto pay = [&](const Payment& payment) {
       const bool is_immediate = until.level == Level::memory && until.timeout.count() == 0;
-      return is_immediate ? session.pay(payment) : session.pay(payment, until.level, until.timeout);
+      return is_immediate ? session.pay(payment)
+                          : session.pay(payment, until.level.value(), until.timeout);
     };
     const auto first = is_single_payment() ? pay(compound_.payments[0])
                                            : SessionAccess::impl_of(session).pay_compound(

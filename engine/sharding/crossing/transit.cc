@@ -13,8 +13,8 @@ Result<Account> open_transit(log::LogWriter& writer, const book::Tables& tables,
   if (!id) return id.error();
   auto account = accounts.find(*id);
   if (!account)
-    account = accounts.open(writer, *id, {.ledger = info->name}, base::wall_clock_ms(),
-                            book::kNamed | book::kTransit);
+    account = accounts.open(writer, *id, {.ledger = info->name, .limits = kNoLimits},
+                            base::wall_clock_ms(), book::kNamed | book::kTransit);
   if (!account && account.error().code == Code::book_full)
     return base::error_of(Code::book_full,
                           "the table of accounts has no room for the transit account of ledger " +

@@ -93,7 +93,7 @@ Result<void> SlotStore::write_account(const MovedAccount& moved) {
     if (!ledger) return ledger.error();
     auto account = accounts_.find(id);
     if (!account) {
-      AccountOptions options{.ledger = moved.ledger, .code = moved.code};
+      AccountOptions options{.ledger = moved.ledger, .limits = kNoLimits, .code = moved.code};
       options.user_data = moved.user_data;
       if (moved.traits & book::kHasMin) options.limits.min_available = moved.min_available;
       if (moved.traits & book::kHasMax) options.limits.max_available = moved.max_available;

@@ -51,13 +51,13 @@ CrashBook::CrashBook(uint64_t payments, std::chrono::milliseconds window) {
   options.sessions = kSessions;
   options.records = 64;
   book_ = must(Book::create(kName, options), "create");
-  session_ = must(book_->open_session(), "session");
+  session_ = must(book_->open_session(Level::memory), "session");
   must(session_->open_ledger("CZK", 2), "ledger");
   accounts_ = must(workload::open_accounts(*session_, workload::numbered_accounts(1, kAccounts),
                                            {.ledger = "CZK", .limits = {.min_available = 0}}),
                    "accounts");
   accounts_.push_back(must(
-      session_->open_account({ExternalId::of_number(kAccounts + 1)}, {.ledger = "CZK"}), "world"));
+      session_->open_account({ExternalId::of_number(kAccounts + 1)}, {.ledger = "CZK", .limits = kNoLimits}), "world"));
   const auto limited = std::span(accounts_).first(kAccounts);
   for (const Payment& funding :
        workload::fundings(accounts_.back(), limited, kFunds, 0, own_payments_ + 1)) {
@@ -164,7 +164,7 @@ void CrashBook::check_sessions() {
   const BoundedTime bounded("reusing the sessions of the dead");
   std::vector<Session> reused;
   for (uint32_t i = 1; i < kSessions; ++i) {
-    Result<Session> session = book_->open_session();
+    Result<Session> session = book_->open_session(Level::memory);
     ASSERT_TRUE(session) << i << ": " << session.error().message();
     reused.push_back(std::move(*session));
   }

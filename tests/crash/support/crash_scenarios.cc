@@ -22,7 +22,7 @@ void Stage::begin() const {
 namespace {
 
 Session must_open(Book& book) {
-  Result<Session> session = book.open_session();
+  Result<Session> session = book.open_session(Level::memory);
   require(static_cast<bool>(session), "no session");
   return std::move(*session);
 }
@@ -193,7 +193,7 @@ Scenario create() {
             EXPECT_TRUE(created || created.error().code == Code::book_exists);
             Result<Book> attached = Book::attach("other", stage.book.directory());
             ASSERT_TRUE(attached) << attached.error().message();
-            EXPECT_TRUE(attached->open_session());
+            EXPECT_TRUE(attached->open_session(Level::memory));
             EXPECT_EQ(stage.book.files(), (std::set<std::string>{"casbook.book", "casbook.other"}));
           }};
 }

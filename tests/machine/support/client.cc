@@ -62,7 +62,7 @@ bool Client::try_connect(Host& host) {
   for (; !pending_.empty() && pending_.front() <= book.durable_position(); pending_.pop_front())
     acknowledged_ = pending_.front();
   ledger_.rewind((pending_.empty() ? acknowledged_ : pending_.back()).lsn());
-  session_ = must(book.open_session(), "open_session");
+  session_ = must(book.open_session(Level::memory), "open_session");
   book_ = std::move(book);
   core_ = std::move(*core);
   host_ = &host;

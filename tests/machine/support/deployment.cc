@@ -89,7 +89,7 @@ void Deployment::keep_running(uint32_t group, const std::string& name, const Rol
   Host& host = host_of(group);
   command = &host.run(name, [this, &host, role]() -> Result<void> {
     auto book = Book::attach(host.config().book, host.shared_memory());
-    auto session = book ? book->open_session() : book.error();
+    auto session = book ? book->open_session(Level::memory) : book.error();
     if (!session) return session.error();
     const auto pinned = sharding::PinnedSession::open(BookAccess::core_of(*book));
     if (!pinned) return pinned.error();

@@ -261,7 +261,7 @@ void LeaseCallers::await_revocation(const Claim& claim, const client::HeldLease&
 Result<Revoked> LeaseCallers::revoke(const client::Fence& fence, std::chrono::milliseconds grace) {
   const Host& host = site_.any_host();
   auto book = Book::attach(host.config().book, host.shared_memory());
-  auto session = book ? book->open_session() : book.error();
+  auto session = book ? book->open_session(Level::memory) : book.error();
   if (!session) return session.error();
   auto revoked = session->revoke(fence.lease, {.grace = grace, .token = fence.token});
   if (!revoked) return revoked;

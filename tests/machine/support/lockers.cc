@@ -43,13 +43,13 @@ class SessionLocker final : public Locker {
 
   Result<HolderPtr> acquire(const Claim& claim) override {
     std::shared_ptr<Book> book = book_;
-    auto session = book ? book->open_session() : Code::book_moved;
+    auto session = book ? book->open_session(Level::memory) : Code::book_moved;
     if (!session || deaths_ != count_deaths()) {
       deaths_ = count_deaths();
       auto attached = Book::attach(place_.config().book, place_.shared_memory());
       if (!attached) return attached.error();
       book_ = book = std::make_shared<Book>(std::move(*attached));
-      session = book->open_session();
+      session = book->open_session(Level::memory);
     }
     if (!session) return session.error();
     const AcquireOptions options{.ttl = claim.ttl,

@@ -170,7 +170,7 @@ SimPayers::Place* SimPayers::place_of(Client& client, uint64_t id) {
   }
   std::shared_ptr<Place>& place = client.places[id];
   if (!place || place->core != core) {
-    auto session = BookAccess::wrap(core).open_session();
+    auto session = BookAccess::wrap(core).open_session(Level::memory);
     if (!session) {
       truth_.fail("a session cannot be opened: " + session.error().message());
       return nullptr;
@@ -218,7 +218,7 @@ bool SimPayers::open_all(const Place& place) {
   truth_.on_request({.call = LedgerCall::open_ledger, .name = "EUR", .scale = 2});
   bool is_done = place.core->accounts.open_ledger(writer, "EUR", 2, now_ms).operator bool();
   for (uint32_t i = 0; i < kSimAccounts && is_done; ++i) {
-    AccountOptions options{.ledger = "EUR"};
+    AccountOptions options{.ledger = "EUR", .limits = kNoLimits};
     if (i != 0) options.limits.min_available = 0;
     const std::string name = sim_account_id(i).value.text();
     truth_.on_request({.call = LedgerCall::open_account, .name = name, .opening = options});

@@ -45,7 +45,7 @@ bool SimProcess::attach() {
   if (session_) return true;
   host_.enter();
   auto book = Book::attach(SimBook::kName, host_.directory());
-  auto session = book ? book->open_session() : book.error();
+  auto session = book ? book->open_session(Level::memory) : book.error();
   if (!session) return false;
   book_ = std::move(*book);
   session_ = std::move(*session);

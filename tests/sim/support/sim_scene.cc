@@ -75,7 +75,7 @@ void SimScene::cut_off(const std::set<uint64_t>& side) {
 void SimScene::pay(SimNode& node, int bursts, uint64_t burst_size, int64_t pause_ns) {
   auto core = api::open_core(node.directory(), SimBook::kName, arena::Access::read_write);
   if (!core) return;
-  auto session = BookAccess::wrap(*core).open_session();
+  auto session = BookAccess::wrap(*core).open_session(Level::memory);
   const auto from = (*core)->accounts.find({*ExternalId::parse("account 0")});
   const auto to = (*core)->accounts.find({*ExternalId::parse("account 1")});
   if (!session || !from || !to) return;

@@ -131,14 +131,14 @@ class Run {
   }
 
   void open_accounts() {
-    Session session = must(book_->open_session(), "session");
+    Session session = must(book_->open_session(Level::memory), "session");
     must(session.open_ledger("CZK", 2), "ledger");
     const auto accounts =
         must(workload::open_accounts(session, workload::numbered_accounts(1, kAccounts),
                                      {.ledger = "CZK", .limits = {.min_available = 0}}),
              "accounts");
     const Account world = must(
-        session.open_account({ExternalId::of_number(kAccounts + 1)}, {.ledger = "CZK"}), "world");
+        session.open_account({ExternalId::of_number(kAccounts + 1)}, {.ledger = "CZK", .limits = kNoLimits}), "world");
     must(workload::pay_all(session, workload::fundings(world, accounts, kFunds, 0, kSetUp << 40)),
          "funding");
   }

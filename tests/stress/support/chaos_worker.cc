@@ -24,7 +24,7 @@ class Worker {
         self_(context.board->workers[context.worker]),
         random_(context.random_seed),
         book_(must(Book::attach(kName, context.directory), "attach")),
-        session_(must(book_.open_session(), "session")),
+        session_(must(book_.open_session(Level::memory), "session")),
         accounts_(must(workload::find_accounts(book_, workload::numbered_accounts(1, kAccounts)),
                        "accounts")) {}
 

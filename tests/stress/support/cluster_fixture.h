@@ -66,7 +66,7 @@ class ClusterFaults : public testing::Test {
     const auto attached = [&] {
       try {
         Book book = must(Book::attach(run_->book()));
-        Session session = must(book.open_session());
+        Session session = must(book.open_session(Level::memory));
         body(book, session);
       } catch (const std::exception& failure) {
         require(false, failure.what());

@@ -131,7 +131,7 @@ void pay_on_host(uint32_t host, const std::string& book_name, ClusterTruth& trut
   for (; truth.must_stop == 0; sleep_us(kNapUs)) {
     auto book = Book::attach(book_name);
     if (!book) continue;
-    auto session = book->open_session();
+    auto session = book->open_session(Level::memory);
     if (session) Payer(host, *book, std::move(*session), truth).run();
   }
 }

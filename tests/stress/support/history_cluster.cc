@@ -37,9 +37,9 @@ bool HistoryCluster::begin(uint32_t accounts) {
   const auto open_all = [&] {
     auto book = Book::attach(load_.daemons().book());
     require(static_cast<bool>(book), "no book");
-    auto session = book->open_session();
+    auto session = book->open_session(Level::memory);
     require(session && session->open_ledger("CZK", 2), "no ledger");
-    const auto world = session->open_account({ExternalId::of_number(kFirstId)}, {.ledger = "CZK"});
+    const auto world = session->open_account({ExternalId::of_number(kFirstId)}, {.ledger = "CZK", .limits = kNoLimits});
     const auto others =
         workload::open_accounts(*session, workload::numbered_accounts(kFirstId + 1, accounts - 1),
                                 {.ledger = "CZK", .limits = {.min_available = 0}});
@@ -68,7 +68,7 @@ Child HistoryCluster::start_caller(uint32_t host, uint32_t number, bool is_uncon
     for (; world_->must_stop == 0 && !world_->board.is_full(); sleep_us(2000)) {
       auto book = Book::attach(load_.daemons().book());
       if (!book) continue;
-      auto session = book->open_session();
+      auto session = book->open_session(Level::memory);
       if (!session) continue;
       HistoryCaller caller(*world_, *book, std::move(*session), accounts,
                            {.process = number,

@@ -38,7 +38,7 @@ std::vector<Account> HistoryRounds::accounts_of(uint32_t round) const {
 void HistoryRounds::be_caller(uint32_t number, uint64_t seed, bool is_struck) {
   test::Random random(seed);
   Book book = book_.attach();
-  HistoryCaller caller(*world_, book, must(book.open_session()), accounts_of(round_),
+  HistoryCaller caller(*world_, book, must(book.open_session(Level::memory)), accounts_of(round_),
                        {.process = number});
   base::probes.mutant = mutant_;
   if (is_struck) arm({.nth = 1 + random.below(kAccessesMax)});
@@ -83,7 +83,7 @@ std::set<uint32_t> HistoryRounds::run_callers(uint64_t seed) {
 
 // What nobody may have done unseen.
 void HistoryRounds::look_at_the_end() {
-  HistoryCaller caller(*world_, book_.book, must(book_.book.open_session()), accounts_of(round_),
+  HistoryCaller caller(*world_, book_.book, must(book_.book.open_session(Level::memory)), accounts_of(round_),
                        {.process = 0});
   for (const uint32_t account : {1, 2}) caller.read_latest(account), caller.peek(account);
   caller.acquire(round_, std::chrono::milliseconds(10'000), true);

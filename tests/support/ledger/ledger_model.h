@@ -28,7 +28,7 @@ struct ModelLedger {
 
 struct ModelProfile {
   uint32_t ledger = 0;
-  AccountLimits limits{};
+  AccountLimits limits = kNoLimits;
   uint32_t code = 0;
   Frozen frozen = Frozen::no;
   bool is_closed = false;

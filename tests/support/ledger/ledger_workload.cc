@@ -55,7 +55,7 @@ struct RequestDraw : TransferDraw {
   static AccountLimits draw_limits(Random& source) {
     constexpr Amount kMinima[] = {0, 0, -10, -100, 5};
     constexpr Amount kMaxima[] = {4, 40, 40, 400, -3};
-    AccountLimits limits;
+    AccountLimits limits = kNoLimits;
     if (source.one_in(2)) limits.min_available = kMinima[source.below(std::size(kMinima))];
     if (source.one_in(5)) limits.max_available = kMaxima[source.below(std::size(kMaxima))];
     return limits;

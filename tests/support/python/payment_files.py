@@ -75,7 +75,7 @@ class FileScene(Scene):
 
     def open(self, *accounts: str) -> None:
         for account in accounts:
-            self.host.run(f"account open till '{account}' --ledger EUR")
+            self.host.run(f"account open till '{account}' --ledger EUR --min-available none")
 
     def command(self, *words: object, **options: Any) -> "subprocess.CompletedProcess[str]":
         return run(self.program, *words, code=None, env=self.host.env, cwd=self.folder, **options)

@@ -92,7 +92,7 @@ def issue_certificate(host: Host, days_past: float, days_left: float) -> list[ob
 
 def open_accounts(place: Host | Group) -> None:
     place.run("ledger open till EUR --scale 2")
-    place.run("account open till bank --ledger EUR")
+    place.run("account open till bank --ledger EUR --min-available none")
     for account in "alice", "bob":
         place.run(f"account open till {account} --ledger EUR --min-available 0")
 

@@ -104,7 +104,7 @@ TEST_F(LeaseLockThreads, ReportsALostLeaseAndDoesNotReenterIt) {
   std::unique_lock outer(lock_);
   lock_.lock();
   const HeldLease lost = lock_.lease();
-  must(must(book_.open_session()).revoke("job"));
+  must(must(book_.open_session(Level::memory)).revoke("job"));
   EXPECT_TRUE(lost.wait_for_loss());
   EXPECT_EQ(code_thrown_by([&] { lock_.lock(); }), Code::lease_expired);
   EXPECT_GT(in_thread([&] { return take_turn(); }).get(), lost.fence().token);

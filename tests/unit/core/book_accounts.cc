@@ -85,7 +85,7 @@ TEST_F(Accounts, OpeningAgainDifferentlyNamesTheFirstDifference) {
   EXPECT_EQ(difference(other), "account a differs in: user data");
   other.code = 2;
   EXPECT_EQ(difference(other), "account a differs in: code");
-  other.limits = {};
+  other.limits = kNoLimits;
   EXPECT_EQ(difference(other), "account a differs in: limits");
   other.ledger = "USD";
   EXPECT_EQ(difference(other), "account a differs in: ledger");
@@ -127,8 +127,8 @@ TEST_F(Accounts, LimitsChangeAndAreJudgedByLaterPayments) {
   EXPECT_EQ(pay(a, book_.world, 150), kDone);
   EXPECT_EQ(pay(book_.world, a, 171), Code::ceiling_exceeded);
   EXPECT_EQ(pay(book_.world, a, 170), kDone);
-  must(book_.session.set_limits(a, {}));
-  EXPECT_EQ(must(book_.book.account_info(a)).limits, AccountLimits{});
+  must(book_.session.set_limits(a, kNoLimits));
+  EXPECT_EQ(must(book_.book.account_info(a)).limits, kNoLimits);
 }
 
 TEST_F(Accounts, LimitsMayLeaveWhatIsThereOutside) {
@@ -169,7 +169,7 @@ TEST_F(Accounts, CloseOnlyWhenEmptyAndForGood) {
 
 TEST_F(Accounts, NegativeBalancesAreNotEmptyEither) {
   EXPECT_EQ(code_of(book_.session.close_account(book_.world)), kDone);
-  book_.fund(book_.open("b", {}, "USD"), 1);
+  book_.fund(book_.open("b", kNoLimits, "USD"), 1);
   EXPECT_EQ(code_of(book_.session.close_account(book_.world_usd)), Code::account_not_empty);
 }
 

@@ -55,7 +55,7 @@ TEST_F(Audit, TheChainIsFollowedThoughTheRingTurnsOver) {
   const uint64_t ring = book_.book.status().records_max;
   Session other = must(book_.book.open_session());
   const auto turn_over = [&] {
-    for (uint64_t i = 0; i < 2 * ring; ++i) must(other.set_limits(b_, {}));
+    for (uint64_t i = 0; i < 2 * ring; ++i) must(other.set_limits(b_, kNoLimits));
   };
   turn_over();
   uint64_t shorter = 0;

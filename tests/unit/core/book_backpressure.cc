@@ -160,8 +160,8 @@ TEST_F(Backpressure, ReplayingAllRecordsFromTheFirstGivesTheBook) {
   LogFollower follower = must(book.follow("auditor", FullPolicy::refuse_payments, true));
   Session session = must(book.open_session());
   must(session.open_ledger("EUR", 2));
-  const Account a = must(session.open_account(account_id("a"), {.ledger = "EUR"}));
-  const Account b = must(session.open_account(account_id("b"), {.ledger = "EUR"}));
+  const Account a = must(session.open_account(account_id("a"), {.ledger = "EUR", .limits = kNoLimits}));
+  const Account b = must(session.open_account(account_id("b"), {.ledger = "EUR", .limits = kNoLimits}));
   std::map<std::pair<uint64_t, uint32_t>, uint64_t> words;
   const auto replay = [&] {
     for (auto record = must(follower.next()); record; record = must(follower.next()))

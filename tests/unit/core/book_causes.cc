@@ -57,7 +57,7 @@ TEST_P(Causes, AreReportedForUnrecordedRefusals) {
   expect_cause(book_.session.pay(crediting(nobody)), Code::account_missing, nobody);
   const Account lied{book_.world_usd.index, book_.world.ledger};
   expect_cause(book_.session.pay(crediting(lied)), Code::ledger_mismatch, lied);
-  const Account vault = book_.open("vault", {}), source = book_.open("source", {});
+  const Account vault = book_.open("vault", kNoLimits), source = book_.open("source", kNoLimits);
   must(book_.session.pay(Payment(book_.fresh_id()).debit(source, kMost).credit(vault, kMost)));
   expect_cause(book_.session.pay(crediting(vault)), Code::amount_overflow, vault);
 }

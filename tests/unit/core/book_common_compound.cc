@@ -172,9 +172,9 @@ class Traffic : SmallBook {
                                           open("b", {.min_available = -20}),
                                           open("c", {.min_available = 0, .max_available = 30}),
                                           open("closed"),
-                                          open("frozen", {}),
+                                          open("frozen", kNoLimits),
                                           world_usd};
-  const Account fees_ = open("fees", {});
+  const Account fees_ = open("fees", kNoLimits);
   const Lease stale_ = must(session.try_acquire("job")).lease;
   Lease held_;
   std::vector<PaymentRequest> sent_;

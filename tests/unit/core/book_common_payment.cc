@@ -90,7 +90,7 @@ Answers answers_to_traffic(bool has_short_way) {
                                    small.open("a"),
                                    small.open("b", {.min_available = -20}),
                                    small.open("c", {.min_available = 0, .max_available = 30}),
-                                   small.open("d", {}),
+                                   small.open("d", kNoLimits),
                                    small.open("closed")};
   must(small.session.close_account(accounts.back()));
   const Lease stale = must(small.session.try_acquire("job")).lease;

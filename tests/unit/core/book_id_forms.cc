@@ -91,7 +91,7 @@ TEST_F(IdForms, OfAnAccountAreEquivalentInAnyOrder) {
 
 // Whoever comes second finds the first, wherever in its call that is.
 TEST_F(IdForms, OpenedConcurrentlyYieldOneAccount) {
-  const AccountOptions options{.ledger = "EUR"};
+  const AccountOptions options{.ledger = "EUR", .limits = kNoLimits};
   bool has_happened = true;
   for (uint64_t nth = 1; has_happened; ++nth) {
     SmallBook book;

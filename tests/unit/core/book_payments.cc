@@ -119,7 +119,7 @@ TEST_F(Payments, ReplayAndConflictOutliveTheRecord) {
   const Payment payment = Payment(payment_id(1)).debit(a_, 10).credit(b_, 10);
   const Receipt first = must(pay(payment));
   for (uint64_t i = 0; i < 2 * book_.book.status().records_max; ++i)
-    must(book_.session.set_limits(b_, {}));
+    must(book_.session.set_limits(b_, kNoLimits));
   const Receipt again = must(pay(payment));
   EXPECT_TRUE(again.replayed);
   EXPECT_EQ(again.position, first.position);
@@ -212,7 +212,7 @@ TEST_F(Payments, AnExchangeMovesTwoLedgersInOneCommit) {
 }
 
 TEST_F(Payments, AmountsGoTo63BitsAndSumsAreChecked) {
-  const Account vault = book_.open("vault"), deep = book_.open("deep", {});
+  const Account vault = book_.open("vault"), deep = book_.open("deep", kNoLimits);
   const Receipt receipt = must(pay(Payment(payment_id(1)).debit(deep, kMost).credit(vault, kMost)));
   EXPECT_EQ(receipt.available[0], -kMost);
   EXPECT_EQ(receipt.available[1], kMost);
@@ -231,7 +231,7 @@ TEST_F(Payments, AmountsGoTo63BitsAndSumsAreChecked) {
 }
 
 TEST_F(Payments, GrossSumsBeyond63BitsAreNoTrouble) {
-  const Account x = book_.open("x", {}), y = book_.open("y", {});
+  const Account x = book_.open("x", kNoLimits), y = book_.open("y", kNoLimits);
   const Payment back_and_forth = Payment(payment_id(1))
                                      .credit(x, kMost)
                                      .credit(x, kMost)
@@ -288,7 +288,7 @@ TEST_F(Payments, LookupTellsAllWhileTheRecordIsHeldAndTheAnswerAfter) {
   EXPECT_EQ(info.code, 3u);
   EXPECT_EQ(info.user_data, (std::array<uint64_t, 2>{4, 5}));
   for (uint64_t i = 0; i < 2 * book_.book.status().records_max; ++i)
-    must(book_.session.set_limits(b_, {}));
+    must(book_.session.set_limits(b_, kNoLimits));
   const PaymentInfo later = must(book_.book.lookup(payment_id(1)));
   EXPECT_FALSE(later.record_held);
   EXPECT_TRUE(later.executed);

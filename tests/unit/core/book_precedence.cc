@@ -123,7 +123,7 @@ class Precedence : public testing::Test {
   SmallBook book_{options()};
   Account world_ = book_.world;
   Account rich_ = book_.open("rich"), closed_ = book_.open("closed");
-  Account vault_ = book_.open("vault", {}), source_ = book_.open("source", {});
+  Account vault_ = book_.open("vault", kNoLimits), source_ = book_.open("source", kNoLimits);
   Account low_, full_;
   Lease superseded_, missing_;
   PaymentId evicted_ = evicted_id(book_, world_, book_.open("old"));

@@ -49,7 +49,7 @@ class Reading : public testing::Test {
   }
   void overrun_the_ring() {
     for (uint64_t i = 0; i < 2 * book_.book.status().records_max; ++i)
-      must(book_.session.set_limits(b_, {}));
+      must(book_.session.set_limits(b_, kNoLimits));
   }
 
   SmallBook book_;
@@ -137,7 +137,7 @@ TEST_F(Reading, TheWholeBookWhileAnAccountIsOpenedAndPaidSumsToZero) {
     {
       Interruption opening(nth, [&] {
         const Account opened =
-            must(other.open_account(account_id("new " + std::to_string(nth)), {.ledger = "EUR"}));
+            must(other.open_account(account_id("new " + std::to_string(nth)), {.ledger = "EUR", .limits = kNoLimits}));
         must(other.pay(Payment(payment_id(nth)).debit(a_, 1).credit(opened, 1)));
       });
       seen = must(book_.book.snapshot());

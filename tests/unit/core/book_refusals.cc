@@ -75,7 +75,7 @@ class Refusals : public testing::Test {
 
   SmallBook book_;
   Account a_ = book_.open_with("a", 100, {.min_available = 0, .max_available = 150});
-  Account b_ = book_.open("b", {});
+  Account b_ = book_.open("b", kNoLimits);
 };
 
 TEST_F(Refusals, BookClosed) {
@@ -191,7 +191,7 @@ TEST_F(Refusals, AccountClosed) {
 }
 
 TEST_F(Refusals, AmountOverflow) {
-  const Account vault = book_.open("vault", {});
+  const Account vault = book_.open("vault", kNoLimits);
   must(pay(Payment(book_.fresh_id()).debit(b_, kMost).credit(vault, kMost)));
   expect_unrecorded(Payment(payment_id(1)).debit(a_, 1).credit(vault, 1), Code::amount_overflow,
                     [&] { must(pay(Payment(book_.fresh_id()).debit(vault, 1).credit(b_, 1))); });

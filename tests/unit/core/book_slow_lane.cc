@@ -50,7 +50,7 @@ class SlowLane : public testing::Test {
   Account world_ = book_.world;
   Account a_ = book_.open_with("a", 100);
   Account to_[5] = {book_.open("1"), book_.open("2"), book_.open("3", {.max_available = 30}),
-                    book_.open("4", {}), book_.open("5")};
+                    book_.open("4", kNoLimits), book_.open("5")};
 };
 
 TEST_F(SlowLane, WidePaymentsAreExecutedOnce) {
@@ -173,7 +173,7 @@ TEST_F(SlowLane, AnAccountClosedMeanwhileIsARefusal) {
 }
 
 TEST_F(SlowLane, AnAccountFullTo63BitsMeanwhileIsAnOverflow) {
-  const Account source = book_.open("source", {});
+  const Account source = book_.open("source", kNoLimits);
   Interruption payment(base::FaultPoint::payment_planned, [&] {
     base::probes.fault = nullptr;
     pay_other(source, to_[3], INT64_MAX);

@@ -71,7 +71,7 @@ TEST_F(BalancingPayments, AreRefundedByWhatTheyMovedAlsoFromAKeptLookup) {
   must(session.submit(up_to("b", 999)));
   fund(shop_, 999);
   PaymentInfo kept = must(book.lookup(payment_id("b")));
-  while (must(book.lookup(kept.id)).record_held) must(session.set_limits(world, {}));
+  while (must(book.lookup(kept.id)).record_held) must(session.set_limits(world, kNoLimits));
   EXPECT_EQ(must(session.submit(up_to("b", 999))).moved, std::nullopt);
   EXPECT_EQ(code_of(session.refund({kept.id, 101, kept}, without_postings("r"))),
             Code::refund_exceeded);

@@ -118,7 +118,7 @@ TEST_F(PartialCaptures, AreRefundedSeparately) {
   must(session.submit(part("h", "a", 20)));
   must(session.submit(part("h", "b", 25)));
   const PaymentInfo kept = must(book.lookup(payment_id("a")));
-  while (must(book.lookup(kept.id)).record_held) must(session.set_limits(world, {}));
+  while (must(book.lookup(kept.id)).record_held) must(session.set_limits(world, kNoLimits));
   EXPECT_EQ(code_of(session.refund({kept.id, 21, kept}, without_postings("r"))),
             Code::refund_exceeded);
   must(session.refund({kept.id, 20, kept}, without_postings("r")));
@@ -171,7 +171,7 @@ TEST_F(DueHoldSearch, LearnsOfHoldsFromTheTableAndThenFromTheLogAlone) {
 TEST_F(DueHoldSearch, ReadsTheTableAgainWhenTheRingHasLostARecord) {
   EXPECT_EQ(find_due(), "");
   must(session.submit(hold("a", 1)));
-  while (must(book.lookup(payment_id("a"))).record_held) must(session.set_limits(world, {}));
+  while (must(book.lookup(payment_id("a"))).record_held) must(session.set_limits(world, kNoLimits));
   step_time(3'700'000);
   EXPECT_EQ(find_due(0), "");
   EXPECT_EQ(find_due(), "a");

@@ -179,7 +179,7 @@ class HoldsNear63Bits : public Holds {
  protected:
   static constexpr Amount kRoom = INT64_MAX - 100;  // beside what the card has
 
-  const Account source_ = open("source", {});
+  const Account source_ = open("source", kNoLimits);
 };
 
 TEST_F(HoldsNear63Bits, HeldMoneyCountsTowardsOverflowOnEveryPath) {
@@ -282,7 +282,8 @@ TEST_F(Holds, FillTheirTableAndAreEvictedOneWindowAfterTheyEnd) {
 
 TEST_F(Holds, ThatAreDamagedAreFoundByAuditAndCheck) {
   must(place("h", 10));
-  for (int i = 0; i < 2000; ++i) must(session.set_limits(shop_, {}));  // its record leaves the ring
+  for (int i = 0; i < 2000; ++i)
+    must(session.set_limits(shop_, kNoLimits));  // its record leaves the ring
   const IdTable below(*this);
   const uint32_t index = book::HoldTable(below.store, below.tables)
                              .find(book::HoldKey::of_hold(payment_id("h")))
@@ -303,7 +304,7 @@ TEST_F(Freezing, RefusesTheSidesThatAreFrozenInEachLane) {
     if (slow != 0) begin_slow({slow});
     for (const Frozen frozen : {Frozen::debits, Frozen::credits, Frozen::both, Frozen::no}) {
       must(session.change_account(card_, {.frozen = frozen}));
-      must(session.set_limits(card_, {}));
+      must(session.set_limits(card_, kNoLimits));
       EXPECT_EQ(must(book.account_info(card_)).frozen, frozen);
       const auto unless = [&](Frozen other) {
         return frozen == Frozen::no || frozen == other ? kDone : Code::account_frozen;

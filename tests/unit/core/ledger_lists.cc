@@ -85,8 +85,8 @@ TEST_F(Lists, Take64PostingsWithTheLongestIds) {
   std::vector<Payment> list;
   for (int i = 10; i < 42; ++i) {
     const std::string number = std::to_string(i);
-    list.push_back(
-        transfer(std::string(38, 'x') + number, open("from" + number, {}), open("to" + number), i));
+    list.push_back(transfer(std::string(38, 'x') + number, open("from" + number, kNoLimits),
+                            open("to" + number), i));
   }
   std::vector more = list;
   more[0].debit(a_, 1).credit(b_, 1);

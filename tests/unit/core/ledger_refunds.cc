@@ -22,7 +22,7 @@ class Refunds : public testing::Test, protected SmallBook {
     return session.refund(what, Payment(payment_id(id)));
   }
   void lap_the_ring() {
-    for (int i = 0; i < 2000; ++i) must(session.set_limits(world, {}));
+    for (int i = 0; i < 2000; ++i) must(session.set_limits(world, kNoLimits));
   }
 
   const Account buyer_ = open_with("buyer", 100, {.min_available = 0}, "USD");

@@ -66,7 +66,7 @@ TEST_F(Limits, Accounts) {
   fill(
       [&](int i) {
         return small_.session.open_account(account_id("more " + std::to_string(i)),
-                                           {.ledger = "EUR"});
+                                           {.ledger = "EUR", .limits = kNoLimits});
       },
       Code::book_full, "enlarge it with casbook resize");
   EXPECT_EQ(small_.book.status().accounts, small_.book.status().accounts_max);
@@ -165,7 +165,7 @@ TEST_F(Limits, Attachments) {
 }
 
 TEST_F(Limits, AmountsOf63Bits) {
-  const Account rich = small_.open("rich", {});
+  const Account rich = small_.open("rich", kNoLimits);
   constexpr Amount kMost = std::numeric_limits<Amount>::max();
   must(small_.session.pay(
       Payment(small_.fresh_id()).debit(small_.world, kMost).credit(rich, kMost)));

@@ -15,11 +15,11 @@ class StaleHandle : public testing::Test {
 
   SmallBook before_;
   SmallBook after_;
-  const Account alice_ = before_.open("alice", {});
+  const Account alice_ = before_.open("alice", kNoLimits);
 };
 
 TEST_F(StaleHandle, IsRefusedByEveryCall) {
-  const Account bob = after_.open("bob", {});
+  const Account bob = after_.open("bob", kNoLimits);
   ASSERT_EQ(bob.index, alice_.index);
   EXPECT_NE(bob, alice_);
   Session& session = after_.session;
@@ -60,8 +60,8 @@ TEST_F(StaleHandle, IsRefusedIfItsLedgerHasAnotherNameOrScale) {
        {std::tuple{"CHF", "GBP", 2U}, {"JPY", "JPY", 0U}}) {
     must(before_.session.open_ledger(name, 2));
     must(after_.session.open_ledger(other_name, other_scale));
-    const Account lost = before_.open(name, {}, name);
-    ASSERT_EQ(after_.open(name, {}, other_name), (Account{lost.index, lost.ledger}));
+    const Account lost = before_.open(name, kNoLimits, name);
+    ASSERT_EQ(after_.open(name, kNoLimits, other_name), (Account{lost.index, lost.ledger}));
     EXPECT_EQ(code_of(after_.book.balance(lost)), Code::account_missing);
   }
 }

@@ -280,7 +280,7 @@ TEST_P(Threads, OpenAccountsWhileTheBookIsAudited) {
     start(i, [this, &names](Session& session, Random&) {
       // The second of two openings of one name finds the first.
       const std::string name = "new " + std::to_string(names.fetch_add(1) / 2);
-      const auto opened = session.open_account(account_id(name), {.ledger = "EUR"});
+      const auto opened = session.open_account(account_id(name), {.ledger = "EUR", .limits = kNoLimits});
       if (!opened) return;  // full in the end
       must(session.pay(Payment(next_id())
                            .debit(pool_[0], 1)

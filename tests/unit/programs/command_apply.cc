@@ -190,11 +190,11 @@ TEST_F(CommandApply, WithoutRoomForASessionItSaysSoAndLosesNothing) {
   ASSERT_TRUE(book);
   std::ofstream(file()) << kHeader << "p,alice,bob,1,CZK\n";
   {
-    auto session = book->open_session();
+    auto session = book->open_session(Level::memory);
     ASSERT_TRUE(session);
     ASSERT_TRUE(session->open_ledger("CZK", 2));
     for (const char* id : {"alice", "bob"})
-      ASSERT_TRUE(session->open_account({*ExternalId::parse(id)}, {.ledger = "CZK"}));
+      ASSERT_TRUE(session->open_account({*ExternalId::parse(id)}, {.ledger = "CZK", .limits = kNoLimits}));
     const Ended ended = run({"apply", "one", file(), "--json"});
     EXPECT_EQ(ended.exit_code, 3);
     EXPECT_NE(ended.err.find("sessions_full"), ended.err.npos) << ended.err;
@@ -287,7 +287,7 @@ TEST_F(CommandApplyKilled, AnInterruptLeavesRowsToBeSentAgain) {
 }
 
 TEST_F(CommandApplyKilled, WorkersThatDieWithoutAnAnswerAreGivenUp) {
-  expect_done({"account", "open", "b", "payer", "--ledger", "CZK"});
+  expect_done({"account", "open", "b", "payer", "--ledger", "CZK", "--min-available", "none"});
   const std::string text = std::string(kHeader) + "p,payer,bob,1,CZK\nq,payer,bob,1,CZK\n";
   const Ended ended = apply(text, {}, {"CASBOOK_FAULT=payment_planned:1"});
   EXPECT_EQ(ended.exit_code, 4);

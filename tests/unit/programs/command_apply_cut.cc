@@ -19,7 +19,8 @@ class CommandApplyTruncation : public test_support::ApplyBook {
 TEST_F(CommandApplyTruncation, TheLastFieldDecidesWhetherAnUnterminatedRowIsTruncated) {
   for (const auto& [name, scale] : {std::pair{"JPY", "0"}, {"CZ", "2"}}) {
     expect_done({"ledger", "open", "b", name, "--scale", scale});
-    expect_done({"account", "open", "b", std::string("from ") + name, "--ledger", name});
+    expect_done({"account", "open", "b", std::string("from ") + name, "--ledger", name,
+                 "--min-available", "none"});
     expect_done({"account", "open", "b", std::string("to ") + name, "--ledger", name});
   }
   const std::string amounts = kAmountLast, ledgers = kApplyHeader;

@@ -21,7 +21,8 @@ class CommandHistory : public testing::Test {
     place_.more_config = has_archive ? "archive = true\n" : "";
     serve();
     run("ledger open b EUR --scale 0");
-    for (const std::string id : {"bank", "shop"}) run("account open b " + id + " --ledger EUR");
+    for (const std::string id : {"bank", "shop"})
+      run("account open b " + id + " --ledger EUR --min-available none");
   }
   void serve() { ASSERT_TRUE(daemon_.emplace(place_).await_serving()) << daemon_->events(); }
   void stop() { ASSERT_EQ(daemon_->stop().exit_code, 0) << daemon_->events(); }
@@ -104,7 +105,7 @@ TEST_F(CommandHistory, ShowsAndRefundsAPaymentThatHasLeftTheWindow) {
   pay(50, "--reference invoice-7 --lease night --token " + token);
   {
     Book book = must(Book::attach("b", place_.shm));
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     uint64_t id = 0;
     ASSERT_TRUE(await(
         [&] {

@@ -90,7 +90,7 @@ TEST_F(CommandLog, SaysHowManyRecordsAFollowerMissed) {
   {
     auto book = Book::attach("b", bench_.directory());
     ASSERT_TRUE(book);
-    auto session = book->open_session();
+    auto session = book->open_session(Level::memory);
     ASSERT_TRUE(session);
     // Renewals need no room but that of the ring, which turns over.
     auto grant = session->try_acquire("work", {.ttl = std::chrono::hours(1)});
@@ -132,7 +132,7 @@ TEST_F(CommandLog, SessionsListsWhoIsAttached) {
   EXPECT_EQ(run({"sessions", "b", "--json"}).out, "");
   auto book = Book::attach("b", bench_.directory());
   ASSERT_TRUE(book);
-  auto session = book->open_session();
+  auto session = book->open_session(Level::memory);
   ASSERT_TRUE(session);
   const json listed = run({"sessions", "b", "--json"}).object();
   EXPECT_EQ(listed.at("pid"), getpid());

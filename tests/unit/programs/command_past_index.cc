@@ -24,7 +24,7 @@ class CommandPastIndex : public testing::Test {
   void SetUp() override {
     serve();
     run("ledger open b EUR --scale 0");
-    run("account open b bank shop --ledger EUR");
+    run("account open b bank shop --ledger EUR --min-available none");
     run("account open b quiet --ledger EUR --min-available 0");
   }
   void serve() { ASSERT_TRUE(daemon_.emplace(place_).await_serving()) << daemon_->events(); }
@@ -39,7 +39,7 @@ class CommandPastIndex : public testing::Test {
 
   void pay_noise(uint64_t count) {
     Book book = must(Book::attach("b", place_.shm));
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     const Account bank = must(book.find_account(account_id("bank")));
     const Account shop = must(book.find_account(account_id("shop")));
     for (uint64_t left = count; left > 0; --left)

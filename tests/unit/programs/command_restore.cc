@@ -19,7 +19,8 @@ class RestoreUntil : public testing::Test {
     // Payments that no caller waits for share an entry.
     serve("journal", "flush_interval = \"10s\"\n");
     run({"ledger", "open", "b", "EUR", "--scale", "0"});
-    for (const char* id : {"bank", "shop"}) run({"account", "open", "b", id, "--ledger", "EUR"});
+    for (const char* id : {"bank", "shop"})
+      run({"account", "open", "b", id, "--ledger", "EUR", "--min-available", "none"});
   }
   void serve(const std::string& journal, const std::string& more = {}) {
     daemon_.reset();

@@ -54,7 +54,7 @@ class CommandServe : public testing::Test {
   }
   void open_accounts() const {
     expect_done({"ledger", "open", "b", "CZK", "--scale", "2"});
-    expect_done({"account", "open", "b", "bank", "--ledger", "CZK"});
+    expect_done({"account", "open", "b", "bank", "--ledger", "CZK", "--min-available", "none"});
     expect_done({"account", "open", "b", "alice", "--ledger", "CZK", "--min-available", "0"});
   }
   static Words pay_words(const std::string& id, const Words& more) {

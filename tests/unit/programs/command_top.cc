@@ -33,7 +33,7 @@ TEST_F(CommandTop, CountsWhatSessionsDidThatAreGone) {
 TEST_F(CommandTop, ShowsTheRateOfWhatHappensBetweenTwoLooks) {
   auto book = Book::attach("b", bench_.directory());
   ASSERT_TRUE(book);
-  auto session = book->open_session();
+  auto session = book->open_session(Level::memory);
   ASSERT_TRUE(session);
   const Account alice = *book->find_account({*ExternalId::parse("alice")});
   const Account bob = *book->find_account({*ExternalId::parse("bob")});

@@ -66,7 +66,7 @@ TEST_F(FollowerRebuild, OfAllIsTheLeadersArena) {
   const AuditReport audit = must(book.audit());
   EXPECT_TRUE(audit.ok);
   EXPECT_EQ(audit.position, built.last);
-  Session session = must(book.open_session());
+  Session session = must(book.open_session(Level::memory));
   EXPECT_EQ(code_of(session.try_acquire("till")), Code::not_leader);
   EXPECT_TRUE(book.check().ok);
 }
@@ -134,7 +134,7 @@ TEST_F(FollowerRebuild, WithoutALogIsOfTheGivenGeometry) {
   EXPECT_EQ(must(arena->promote(2)), Position::of(2, 1));
   announce_leading(arena.store(), 2);
   Book book = must(Book::attach("book", directory_.path()));
-  EXPECT_EQ(code_of(must(book.open_session()).open_ledger("EUR", 2, {Level::memory})), kDone);
+  EXPECT_EQ(code_of(must(book.open_session(Level::memory)).open_ledger("EUR", 2, {Level::memory})), kDone);
 }
 
 TEST_F(FollowerRebuild, TakesTheNameFromTheOneThatItReplaces) {
@@ -143,7 +143,7 @@ TEST_F(FollowerRebuild, TakesTheNameFromTheOneThatItReplaces) {
   must((*old)->promote(5));
   announce_leading(old->store(), 5);
   Book book = must(Book::attach("book", directory_.path()));
-  Session session = must(book.open_session());
+  Session session = must(book.open_session(Level::memory));
   const Payment payment =
       Payment(payment_id(9)).debit(leader_.book.world, 5).credit(leader_.accounts[0], 5);
   const Position undone = must(session.pay(payment)).position;

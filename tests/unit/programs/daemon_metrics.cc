@@ -100,7 +100,7 @@ TEST_F(DaemonMetrics, TellsHowFullTheTablesAreAndWhatWasRefusedWithoutARecord) {
   const Account a = book_.open("a");
   must(book_.session.try_acquire("work", {.ttl = std::chrono::hours(1)}));
   std::vector<Session> sessions;
-  while (auto session = book_.book.open_session()) sessions.push_back(std::move(*session));
+  while (auto session = book_.book.open_session(Level::memory)) sessions.push_back(std::move(*session));
   const Payment payment = Payment(book_.fresh_id()).debit(book_.world, 1).credit(a, 1);
   EXPECT_FALSE(book_.session.pay(payment, Level::durable, std::chrono::seconds(1)));
   must(book_.book.set_quarantine(true));

@@ -60,7 +60,7 @@ class ResizedBook : public testing::Test {
   // In the file that has the name now.
   void expect_everything() const {
     Book book = book_.attach();
-    Session session = must(book.open_session());
+    Session session = must(book.open_session(Level::memory));
     const CheckReport checked = book.check();
     EXPECT_TRUE(checked.ok) << testing::PrintToString(checked.problems);
     for (uint64_t i = 1; i <= kPayments; ++i) {
@@ -107,7 +107,7 @@ TEST_F(ResizedBook, KeepsAllContentAtAnySize) {
 TEST_F(ResizedBook, KeepsFencingTokensValid) {
   must(resize({.leases = 100}));
   Book book = book_.attach();
-  Session session = must(book.open_session());
+  Session session = must(book.open_session(Level::memory));
   const Lease lease = must(book.lease("batch")).lease;
   const auto guarded = [&](uint64_t number, const Lease& under) {
     return session.pay(
@@ -140,13 +140,13 @@ TEST_F(ResizedBook, RefusesTooSmallLimitsAndStaysInService) {
 TEST_F(ResizedBook, ReturnsBookMovedToUsersOfTheOldFile) {
   must(resize({.accounts = 100}));
   EXPECT_EQ(code_of(book_.session.pay(pay(1000))), Code::book_moved);
-  EXPECT_EQ(code_of(book_.book.open_session()), Code::book_moved);
+  EXPECT_EQ(code_of(book_.book.open_session(Level::memory)), Code::book_moved);
 }
 
 // The quarantine is lifted while everything is copied, and somebody pays.
 TEST_F(ResizedBook, IsNotReplacedIfItsQuarantineIsLiftedDuringTheCopy) {
   Book other = book_.attach();
-  Session payer = must(other.open_session());
+  Session payer = must(other.open_session(Level::memory));
   {
     const Interruption opened(FaultPoint::create_before_rename, [&] {
       must(other.set_quarantine(false));
@@ -162,7 +162,7 @@ TEST_F(ResizedBook, IsNotReplacedIfItsQuarantineIsLiftedDuringTheCopy) {
 // The same a moment later: the old file opens, and nobody commits in it.
 TEST_F(ResizedBook, TakesNoPaymentInAFileThatHasRetired) {
   Book other = book_.attach();
-  Session payer = must(other.open_session());
+  Session payer = must(other.open_session(Level::memory));
   {
     const Interruption opened(FaultPoint::replace_before_rename, [&] {
       (void)other.set_quarantine(false);
@@ -185,7 +185,7 @@ TEST_F(ResizedBook, WaitsForSubscribersAndKeepsTheirPositions) {
   follower.release();
   must(resize({.accounts = 100}));
   Book book = book_.attach();
-  must(must(book.open_session()).pay(pay(1000)));
+  must(must(book.open_session(Level::memory)).pay(pay(1000)));
   LogFollower resumed = must(book.follow("auditor", FullPolicy::refuse_payments));
   bool has_payment = false;
   while (const auto record = must(resumed.next()))
@@ -205,7 +205,7 @@ TEST_F(ResizedBook, StaysConsistentIfALeaseHoldersAttachmentSlotIsDropped) {
   must(resize({.sessions = 40}));
   std::vector<Book> attached;
   while (attached.size() < 30) attached.push_back(book_.attach());
-  Session holder = must(attached.back().open_session());
+  Session holder = must(attached.back().open_session(Level::memory));
   must(holder.try_acquire("late", {.ttl = std::chrono::hours(1)}));
   must(resize({.sessions = 2}));
   EXPECT_THAT(book_.attach().check().problems, testing::IsEmpty());
@@ -234,7 +234,7 @@ TEST(ResizedWindow, StillRefusesEvictedDatedIds) {
   }
   must(daemon::resize(book.directory.path(), "book", {.payments = 1000}));
   Book next = book.attach();
-  Session session = must(next.open_session());
+  Session session = must(next.open_session(Level::memory));
   const Amount before = must(next.balance(a)).available;
   uint64_t refused = 0;
   for (const PaymentId& id : old) {

@@ -51,7 +51,7 @@ class Recorded : public testing::Test {
  protected:
   Recorded() : reader_(must(book_.book.read_log())) {
     const std::vector<Account> accounts{book_.world, book_.open("a"), book_.open("b")};
-    HistoryCaller caller(*world_, book_.book, must(book_.book.open_session()), accounts, {});
+    HistoryCaller caller(*world_, book_.book, must(book_.book.open_session(Level::memory)), accounts, {});
     caller.acquire(1, std::chrono::milliseconds(10'000), true);
     for (uint64_t id = 1; id <= 15; ++id) {
       caller.pay(id, id % 3 ? std::nullopt : caller.held());

@@ -106,7 +106,7 @@ TEST_F(Cluster, AShutGateIsThatOfAFollower) {
 // The time is over while a caller waits for a lease.
 TEST_F(Cluster, WhoWaitsForALeaseLearnsThatItMovedOn) {
   must(book_.session.try_acquire("till", {.ttl = std::chrono::hours(1)}));
-  Session other = must(book_.book.open_session());
+  Session other = must(book_.book.open_session(Level::memory));
   std::jthread later([&] {
     EXPECT_TRUE(await_asleep());
     announce_leading_until(store(), 1);
@@ -216,7 +216,7 @@ TEST_F(Cluster, NoHandleIsGivenOutBeforeAMajorityHasTheOpening) {
     sleep_us(60'000);
     log::publish_durable(store(), book_.book.position());
   });
-  const auto opened = book_.session.open_account(account_id("new"), {.ledger = "EUR"});
+  const auto opened = book_.session.open_account(account_id("new"), {.ledger = "EUR", .limits = kNoLimits});
   EXPECT_EQ(code_of(opened), kDone);
   EXPECT_GE(monotonic_ns() - began, 50'000'000);
   EXPECT_EQ(must(book_.book.find_account(account_id("new"))), *opened);
@@ -225,7 +225,7 @@ TEST_F(Cluster, NoHandleIsGivenOutBeforeAMajorityHasTheOpening) {
 TEST_F(Cluster, NorByFindingIt) {
   {
     const WillingMajority majority(store());
-    must(book_.session.open_account(account_id("new"), {.ledger = "EUR"}, {Level::quorum}));
+    must(book_.session.open_account(account_id("new"), {.ledger = "EUR", .limits = kNoLimits}, {Level::quorum}));
   }
   const int64_t began = monotonic_ns();
   std::jthread majority([&] {
@@ -377,7 +377,7 @@ TEST_F(Moving, SessionsAndBooksGoToTheNewFile) {
   EXPECT_EQ(book_.available(a_), 2);
   EXPECT_TRUE(must(pay(1)).replayed);
   EXPECT_TRUE(book_.audit_is_ok());
-  EXPECT_EQ(must(attached.open_session().operator*().pay(payment(7))).position.term(), 5u);
+  EXPECT_EQ(must(attached.open_session(Level::memory).operator*().pay(payment(7))).position.term(), 5u);
 }
 
 TEST_F(Moving, APaymentOfABatchGoesOnInTheNewFile) {
@@ -417,7 +417,7 @@ TEST_F(Moving, WaitersAreAnsweredFromTheNewFile) {
 TEST_F(Moving, APaymentThatWaitsIsToldThatItWasUndone) {
   Result<Receipt> answer = Code::backpressure;
   std::jthread payer([&] {
-    Session session = must(book_.book.open_session());
+    Session session = must(book_.book.open_session(Level::memory));
     answer = session.pay(payment(8), Level::quorum, std::chrono::seconds(20));
   });
   await([&] { return book_.book.position().lsn() > undone_.lsn(); });
@@ -480,7 +480,7 @@ TEST_F(Moving, ALeaseKeepsWorkingByItsToken) {
 // The old file is not kept by those who left it.
 TEST_F(Moving, TheOldFileIsUnmappedWhenAllHaveLeft) {
   Book attached = book_.attach();
-  Session session = must(attached.open_session());
+  Session session = must(attached.open_session(Level::memory));
   const auto count_mapped = [] {
     std::FILE* maps = std::fopen("/proc/self/maps", "r");
     char line[512];

@@ -313,7 +313,7 @@ TEST_F(ReplicaApply, OthersReadMeanwhile) {
 TEST_F(ReplicaApply, OpensATermOfItsOwnWhenPromoted) {
   apply_all(follower_, leader_.entries());
   Book book = book_.attach();
-  Session session = must(book.open_session());
+  Session session = must(book.open_session(Level::memory));
   const auto pay = [&](uint64_t id) {
     return session.pay(
         Payment(payment_id(id)).debit(leader_.book.world, 1).credit(leader_.accounts[0], 1));

@@ -18,7 +18,7 @@ class Crossing : public testing::Test {
   Crossing() {
     books->found();
     books->move("bob", 2, 1);
-    books->open("bank", {}), books->open("alice"), books->open("bob");
+    books->open("bank", kNoLimits), books->open("alice"), books->open("bob");
     must(books->pay(payment_id("funds"), "bank", "alice", 100));
   }
   Code send(const char* id, Amount amount, const char* to = "bob") {
@@ -92,13 +92,13 @@ TEST_F(Crossing, ThatThePayeeRefusesFreesTheMoneyAndStaysRefused) {
   const Account bob = books->handle_of("bob");
   must(payees.set_limits(bob, {.max_available = 10}));
   EXPECT_EQ(pay("ceiling", 11), Code::ceiling_exceeded);
-  must(payees.change_account(bob, {.limits = AccountLimits{}, .frozen = Frozen::credits}));
+  must(payees.change_account(bob, {.limits = kNoLimits, .frozen = Frozen::credits}));
   EXPECT_EQ(pay("frozen", 11), Code::account_frozen);
   must(payees.change_account(bob, {.frozen = Frozen::no}));
   EXPECT_EQ(pay("ceiling", 11), Code::ceiling_exceeded);
   EXPECT_EQ(pay("missing", 11, "{bob}s"), Code::payee_missing);
   must(payees.open_ledger("USD", 2));
-  must(payees.open_account(account_id("{bob}usd"), {.ledger = "USD"}));
+  must(payees.open_account(account_id("{bob}usd"), {.ledger = "USD", .limits = kNoLimits}));
   EXPECT_EQ(pay("ledger", 11, "{bob}usd"), Code::payee_missing);
   must(payees.close_account(bob));
   EXPECT_EQ(pay("closed", 11), Code::account_closed);
@@ -132,7 +132,7 @@ TEST_F(Crossing, IsCreditedOnceEvenIfTheReplyComesAfterBothIdWindows) {
   send("p", 30);
   lose(Fate::answer_lost);
   (void)books->deliver();
-  books->open("{bob}x", {});
+  books->open("{bob}x", kNoLimits);
   const auto has_id = [&] { return group(1).pinned_session->core().ids.find(payment_id("p")); };
   // Whatever may be evicted is. Long IDs take the first expired entries of their buckets.
   for (uint64_t n = 1; n < 700 || (has_id() && n < 20'000); ++n)
@@ -212,7 +212,7 @@ TEST_F(Crossing, IsRefusedIfTheHoldTableIsFullWhileOthersComplete) {
 }
 
 TEST_F(Crossing, ThatThePayersGroupCouldNotCaptureIsRefusedBeforeItIsCredited) {
-  books->open("{bank}2", {}), books->open("{bob}2");
+  books->open("{bank}2", kNoLimits), books->open("{bob}2");
   EXPECT_EQ(code_of(books->pay(payment_id("huge"), "{bank}2", "{bob}2", INT64_MAX)),
             Code::ceiling_exceeded);
   must(books->pay(payment_id("large"), "{bank}2", "{bob}2", (Amount{1} << 58) - 1));
@@ -222,7 +222,7 @@ TEST_F(Crossing, ThatThePayersGroupCouldNotCaptureIsRefusedBeforeItIsCredited) {
 }
 
 TEST_F(Crossing, CompletesWhenBothGroupsHoldTablesAreFull) {
-  books->open("{bob}x", {});
+  books->open("{bob}x", kNoLimits);
   for (uint64_t n = 1; n < 2000; n += 2) {
     (void)books->send(payment_id(n), "bank", "bob", 1);
     (void)books->send(payment_id(n + 1), "{bob}x", "alice", 1);

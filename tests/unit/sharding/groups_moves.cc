@@ -21,7 +21,7 @@ class SlotMove : public testing::Test {
  public:
   SlotMove() {
     books.found();
-    books.open("bank", {}), books.open("{a}1"), books.open("{a}2");
+    books.open("bank", kNoLimits), books.open("{a}1"), books.open("{a}2");
     must(books.pay(payment_id("funds"), "bank", "{a}1", 100));
   }
   Payment payment(const PaymentId& id, Amount amount) {
@@ -277,7 +277,7 @@ TEST_F(SlotMove, AcceptsPaymentsDuringTheCopyEvenIfTheRingWraps) {
     must(session().pay(payment(payment_id(++paid), 1)));
     must(session().void_hold(payment_id("hold")));
     for (int i = 0; i < 2000 && paid == 2; ++i)
-      must(session().set_limits(books.handle_of("bank"), {}));
+      must(session().set_limits(books.handle_of("bank"), kNoLimits));
   });
   move_to(2);
   ASSERT_GE(paid, 3u);
@@ -325,7 +325,7 @@ TEST_F(SlotMove, RollsBackWhileOneOfItsPaymentsWaitsForAnotherGroup) {
 
 TEST_F(SlotMove, RollsBackAndReportsWhyIfTheTargetIsFull) {
   books.move("bob", 2, 1);
-  books.open("bob", {});
+  books.open("bob", kNoLimits);
   books.want("{a}", 2, 2);
   for (int n = 0; books[2].session.open_account(account_id("{bob}" + std::to_string(n)), {"EUR"});)
     ++n;
@@ -349,7 +349,7 @@ TEST_F(SlotMove, IsNotUndoneByAnOlderLayoutOrASecondHandOwnerUpdate) {
 TEST(Founding, WithABookInUseKeepsItsAnswersAndMovesSlotsAtOnce) {
   const GroupFiles files(2);
   GroupBooks books(files);
-  books.open("bank", {}), books.open("alice");
+  books.open("bank", kNoLimits), books.open("alice");
   EXPECT_EQ(must(books[1].book.route(account_id("alice"))).group, 0u);
   must(books.pay(payment_id("before"), "bank", "alice", 100));
   books.found();

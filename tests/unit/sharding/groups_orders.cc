@@ -20,7 +20,7 @@ class Orders : public testing::Test {
   Orders() {
     books->found();
     books->move("bob", 2, 1);
-    books->open("bank", {});
+    books->open("bank", kNoLimits);
     for (const char* account : {"alice", "bob", "fee"}) books->open(account);
     must(books->pay(payment_id("funds"), "bank", "alice", 100));
   }
@@ -119,7 +119,7 @@ TEST_F(Orders, MayHaveSevenPayers) {
   Legs legs;
   for (int i = 0; i < 7; ++i) {
     legs.emplace_back("{alice}" + std::to_string(i), -1);
-    books->open(legs.back().first, {});
+    books->open(legs.back().first, kNoLimits);
   }
   legs.emplace_back("bob", 7);
   EXPECT_EQ(books->settle(std::string(128, 'x'), legs), kDone);

@@ -21,7 +21,7 @@ class SharedId : public testing::TestWithParam<uint32_t> {
  public:
   SharedId() {
     books.found();
-    for (const char* name : {"ann", "{ann}2", "ben", "{ben}2", "shop"}) books.open(name, {});
+    for (const char* name : {"ann", "{ann}2", "ben", "{ben}2", "shop"}) books.open(name, kNoLimits);
     books.move("shop", 3, 1);
     books.move("ben", GetParam(), 2);
   }
@@ -111,7 +111,7 @@ TEST(ShardedBook, ShortPathPaymentsAreReplayedByTheNextSlotOwner) {
   const GroupFiles files(2);
   GroupBooks books(files);
   books.found();
-  for (const char* name : {"{a}1", "{a}2"}) books.open(name, {});
+  for (const char* name : {"{a}1", "{a}2"}) books.open(name, kNoLimits);
   const auto make = [&](const std::string& id) {
     return Payment(payment_id(id))
         .credit(books.handle_of("{a}2"), 1)
@@ -143,7 +143,7 @@ TEST(ShardedBook, CountsRefundsOfAnOlderPaymentWhereRelease03Did) {
   const GroupFiles files(2);
   GroupBooks books(files);
   Session& session = books[1].session;
-  const Account payer = books.open("{a}1", {});
+  const Account payer = books.open("{a}1", kNoLimits);
   const Account payee = books.open("{a}2");
   must(session.pay(Payment(payment_id("p")).debit(payer, 5).credit(payee, 5)));
   const PaymentInfo sale = must(books[1].book.lookup(payment_id("p")));
@@ -162,8 +162,8 @@ TEST(ShardedBook, CountsRefundsOfAnOlderPaymentWhereRelease03Did) {
 TEST(ShardedBook, FindsBothKindsOfRefundedSumAfterAResize) {
   const GroupFiles files(2);
   std::optional<GroupBooks> books(files);
-  const Account payer = books->open("{a}1", {});
-  const Account payee = books->open("{a}2", {});
+  const Account payer = books->open("{a}1", kNoLimits);
+  const Account payee = books->open("{a}2", kNoLimits);
   must((*books)[1].session.pay(Payment(payment_id("old")).debit(payer, 5).credit(payee, 5)));
   books->found();
   must(books->pay(payment_id("new"), "{a}1", "{a}2", 5));

@@ -130,7 +130,7 @@ TEST_F(JournalCheckpoint, OfABookInWhichNothingWasCommitted) {
 
 // Every checkpoint that is written while another thread pays as fast as it can.
 TEST_F(JournalCheckpoint, IsExactWhilePaymentsGoOn) {
-  Session session = must(live_.book.book.open_session());
+  Session session = must(live_.book.book.open_session(Level::memory));
   base::AtomicU64 is_over{}, redone{};
   std::thread payer([&] {
     for (int i = 0; i < 20'000; ++i) {
@@ -367,7 +367,7 @@ TEST_F(DamagedCheckpoint, IsRefusedWhereItsPiecesWereNotWrittenTogether) {
     // The same cells again, and as many records as the tail may lag, so that the chunks are equally
     // long.
     for (uint64_t i = 0; i < 2 * kTailLagMax; ++i)
-      must(live_.book.session.set_limits(live_.accounts[0], {}));
+      must(live_.book.session.set_limits(live_.accounts[0], kNoLimits));
     FaultyStorage disk(1);
     name_ = must(write(disk)).name;
     content = disk.content(name_);

@@ -218,7 +218,7 @@ TEST(SpilledIds, NeedAFilter) {
     b.push_out();
     std::filesystem::remove(arena::id_filter_path(b.core->mapping->path()));
     Book other = b.attach();
-    Session session = must(other.open_session());
+    Session session = must(other.open_session(Level::memory));
     base::probes.mutant = mutant;
     EXPECT_EQ(code_of(session.pay(b.sale(payment_id("old")))),
               mutant == base::Mutant::none ? Code::backpressure : kDone);

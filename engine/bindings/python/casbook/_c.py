@@ -7,7 +7,7 @@ from ._library import library
 from .errors import Error, Retry, class_of
 
 DEBIT, CREDIT, FOREVER, NO_WAIT = 1, 2, -1, -1
-HAS_MIN, HAS_MAX, SET_LIMITS, SET_FROZEN = 1, 2, 4, 8
+HAS_MIN, HAS_MAX, SET_LIMITS, SET_FROZEN, NO_MIN = 1, 2, 4, 8, 16
 KINDS = "payment", "capture", "refund", "hold", "hold_void", "hold_expiry", "hold_change", "hold_move"
 KEEPS_HOLD, CLOSES_ACCOUNT = 1, 8
 BALANCES: dict[Literal["debit", "credit"] | None, int] = {None: 0, "debit": 2, "credit": 4}

@@ -31,8 +31,8 @@ def encode_until(level: Level, timeout: Duration) -> Until:
 def encode_limits(min_available: Amount | None, max_available: Amount | None,
                   find_scale: Callable[[], int]) -> _c.Terms:
     terms = _c.Terms(_c.SET_LIMITS)
+    terms.flags |= _c.NO_MIN if min_available is None else _c.HAS_MIN
     if min_available is not None:
-        terms.flags |= _c.HAS_MIN
         terms.min_available = _minor_units(min_available, find_scale, "min_available", INT64)
     if max_available is not None:
         terms.flags |= _c.HAS_MAX

@@ -200,6 +200,7 @@ class CallReader {
   }
   template <class T>
   void get(std::optional<T>& value) {
+    value.reset();
     if (get_number(1) != 0) get(value.emplace());
   }
   template <class T>

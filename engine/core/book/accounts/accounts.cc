@@ -41,7 +41,7 @@ uint64_t traits_of(uint32_t ledger, const AccountLimits& limits, bool closed) {
 }
 
 AccountLimits limits_of(uint64_t traits, const CellImage& profile) {
-  AccountLimits limits;
+  AccountLimits limits = kNoLimits;
   if (traits & kHasMin) limits.min_available = static_cast<Amount>(profile.value[kMinAvailable]);
   if (traits & kHasMax) limits.max_available = static_cast<Amount>(profile.value[kMaxAvailable]);
   return limits;

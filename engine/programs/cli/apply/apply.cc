@@ -258,7 +258,7 @@ bool is_best_level(const ApplyTarget& target, const std::string& level) {
 Result<std::optional<service::LevelWait>> begin_level(const ApplyArguments& arguments,
                                              const Common& common) {
   if (is_url(arguments.book)) return std::optional<service::LevelWait>();
-  const Level required = arguments.level.required().level;
+  const Level required = *arguments.level.required().level;
   if (auto available = service::check_level(arguments.book, common.directory, required); !available)
     return available.error();
   const auto book = Book::observe(arguments.book, common.directory);

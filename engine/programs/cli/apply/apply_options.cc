@@ -163,9 +163,9 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
   add_whole_number(command, "--processes", arguments.processes,
                    "Has no effect: one process pays the rows in order");
   CLI::Option* open = command.add_flag("--open-accounts", arguments.plan.opens_accounts,
-                                       "Open each missing account, in the ledger of its row");
-  add_amount(command, "--min-available", arguments.limits.min_available,
-             "Lowest available balance of the accounts that are opened (default: no limit)")
+                                       "Open each missing payee, in the ledger of its row");
+  add_limit(command, "--min-available", arguments.limits.min_available,
+            "Lowest available balance of the accounts that are opened (default: 0)")
       ->needs(open);
   command
       .add_option("--rejects", arguments.rejects,

@@ -126,7 +126,7 @@ Result<FileTurn> take_local_turn(const ApplyTarget& target, const std::string& d
   auto book = Book::attach(target.book(), target.directory());
   if (!book) return book.error();
   if (auto leading = expect_leading(*book, target); !leading) return leading.error();
-  auto session = book->open_session();
+  auto session = book->open_session(Level::memory);
   if (!session) return session.error();
   const AcquireOptions options{.ttl = kTurnTtl, .value = description};
   auto grant = session->try_acquire(service::kMessageLease, options);

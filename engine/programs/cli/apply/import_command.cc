@@ -102,10 +102,6 @@ Result<files::ImportPlan> plan_import(const ImportArguments& arguments, const Ap
   if (!file) return file.error();
   warn_of_unread("FILE", file->unread_headings);
   warn_of_code_page(file->form);
-  if (!file->has_minimum)
-    print_error(
-        "warning: FILE has no column min_available, so the accounts can be overdrawn without "
-        "limit");
   auto payments = plan_old_payments(arguments, **book);
   if (!payments) return payments.error();
   return files::make_import_plan(std::move(*file), std::move(*payments), arguments.is_partial);

@@ -13,16 +13,16 @@ namespace {
 constexpr CommandText kOpenText{
     "open", "Open one or more accounts",
     "An account ID is a number (1 to 38 digits without a leading zero), a UUID, or\n"
-    "any other text of up to 64 bytes. Without --min-available, the balance can\n"
-    "become negative.\n"
+    "any other text of up to 64 bytes. An account cannot be overdrawn, unless you\n"
+    "lower --min-available. Give none to an account through which money enters the book.\n"
     "\n"
     "Opening an account again with the same properties changes nothing. If one of the\n"
     "accounts already exists with other properties, the command fails and opens no\n"
     "account.\n"
     "\n"
     "Examples:\n"
-    "  casbook account open demo bank fees --ledger CZK\n"
-    "  casbook account open demo alice --ledger CZK --min-available 0\n"
+    "  casbook account open demo bank --ledger CZK --min-available none\n"
+    "  casbook account open demo alice fees --ledger CZK\n"
     "  casbook account open demo bob --ledger CZK --min-available -500.00 --max-available 10000"};
 
 constexpr CommandText kShowText{"show", "Show the balance, limits and state of an account",
@@ -97,9 +97,7 @@ ExitCode open_and_list(service::LedgerService& book, std::span<const std::string
   bool has_opened = false;
   for (size_t i = 0; i < results.size(); ++i) {
     if (!results[i]) continue;
-    Json said{{"account", ids[i]}, {"ledger", options.ledger}, {"level", *level}};
-    if (!common.json && !options.limits.min_available) said["note"] = "this account can be overdrawn without limit (see --min-available)";
-    print_object(said, common.json);
+    print_object({{"account", ids[i]}, {"ledger", options.ledger}, {"level", *level}}, common.json);
     has_opened |= i >= existing_count;
   }
   const auto failure = std::ranges::find_if(results, has_failed);
@@ -208,10 +206,8 @@ ExitCode set_account(const ChangeArguments& arguments, const Common& common) {
   if (!arguments.code && min.empty() && max.empty())
     return refuse_usage(common, "expected --min-available, --max-available or --code");
   return change_account(arguments, common, [&](const AccountInfo& info) -> Result<AccountChange> {
-    auto limits = service::parse_limits({min == "none" ? "" : min, max == "none" ? "" : max}, info.scale);
+    auto limits = service::parse_limits(arguments.limits, info.scale, info.limits);
     if (!limits) return limits.error();
-    if (min.empty()) limits->min_available = info.limits.min_available;
-    if (max.empty()) limits->max_available = info.limits.max_available;
     AccountChange change{.code = arguments.code};
     if (!min.empty() || !max.empty()) change.limits = *limits;
     return change;
@@ -270,10 +266,10 @@ void add_open(Menu& menu, CLI::App& group) {
                   "Ledger of the account, which must already be open")
       ->required()
       ->type_name("LEDGER");
-  add_amount(command, "--min-available", arguments->limits.min_available,
-             "Lowest available balance, may be negative (default: no limit)");
-  add_amount(command, "--max-available", arguments->limits.max_available,
-             "Highest available balance (default: no limit)");
+  add_limit(command, "--min-available", arguments->limits.min_available,
+            "Lowest available balance, may be negative (default: 0)");
+  add_limit(command, "--max-available", arguments->limits.max_available,
+            "Highest available balance (default: none)");
   add_whole_number(command, "--code", arguments->code,
                    "Your own category number, stored for reconciliation");
   add_level_options(command, arguments->level);
@@ -296,12 +292,8 @@ void add_changes(Menu& menu, CLI::App& group) {
     return &command;
   };
   CLI::App& set = *add(kSetText, set_account);
-  set.add_option("--min-available", arguments->limits.min_available,
-                 "Lowest available balance, or none for no limit")
-      ->type_name("AMOUNT|none");
-  set.add_option("--max-available", arguments->limits.max_available,
-                 "Highest available balance, or none for no limit")
-      ->type_name("AMOUNT|none");
+  add_limit(set, "--min-available", arguments->limits.min_available, "Lowest available balance");
+  add_limit(set, "--max-available", arguments->limits.max_available, "Highest available balance");
   add_whole_number(set, "--code", arguments->code,
                    "Your own category number, stored for reconciliation");
   for (CLI::App* command :

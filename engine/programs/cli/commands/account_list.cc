@@ -72,8 +72,7 @@ Json listed_account_json(const service::AccountReading& account, bool is_now, bo
   Json object = balance_json({info.id.value.text(), info.ledger, info.scale}, account.balance);
   const bool is_marked = info.closed || info.frozen != Frozen::no || info.code != 0;
   if (is_now && (is_marked || !as_json)) add_state(info, object);
-  if (!as_json && info.limits.min_available)
-    object["min_available"] = format_amount(*info.limits.min_available, info.scale);
+  if (!as_json) object["min_available"] = format_limit(info.limits.min_available, info.scale);
   if (!as_json && info.limits.max_available)
     object["max_available"] = format_amount(*info.limits.max_available, info.scale);
   if (is_now && account.has_moved) object["state"] = "moved";

@@ -159,7 +159,7 @@ ExitCode expire_holds(const HoldArguments& arguments, const Common& common) {
   if (!writer) return refuse(common, writer.error());
   const Book& book = writer->book;
   const Until required = arguments.level.required();
-  if (auto available = service::check_level(arguments.book, common.directory, required.level);
+  if (auto available = service::check_level(arguments.book, common.directory, *required.level);
       !available)
     return refuse(common, available.error());
   const service::LevelWait wait(book, arguments.book, common.directory, arguments.level);
@@ -167,7 +167,7 @@ ExitCode expire_holds(const HoldArguments& arguments, const Common& common) {
   if (!count) return refuse(common, count.error());
   const Position position = book.position();
   if (required.level != Level::memory)
-    if (auto reached = book.wait(position, required.level, required.timeout); !reached)
+    if (auto reached = book.wait(position, *required.level, required.timeout); !reached)
       return refuse(common, reached.error());
   const auto level = wait.finish(book, position);
   if (!level) return refuse(common, level.error());

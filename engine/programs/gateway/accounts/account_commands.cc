@@ -65,9 +65,8 @@ Result<void> parse_limit(std::string_view field, std::string_view word, uint32_t
 }
 
 Result<AccountLimits> parse_limits(const AccountRequest& request, uint32_t scale) {
-  CASBOOK_ASSERT(request.min);
-  AccountLimits limits;
-  auto parsed = parse_limit("MIN", *request.min, scale, limits.min_available);
+  AccountLimits limits = kNoLimits;
+  auto parsed = parse_limit("MIN", request.min.value_or("0"), scale, limits.min_available);
   if (parsed)
     parsed = parse_limit("MAX", request.max.value_or("none"), scale, limits.max_available);
   if (!parsed) return parsed.error();
@@ -139,9 +138,6 @@ Result<void> run_open_ledger(Call& call) {
 Result<void> run_open_account(Call& call) {
   AccountRequest request{call};
   if (auto parsed = parse_account_request(request, 3, kOpenOptions); !parsed) return parsed;
-  if (!request.min)
-    return base::bad_argument(
-        "the option MIN is required. Give the lowest balance, such as 0, or none for no limit");
   if (!call.user().has_over_account(Right::manage, call.words[2], request.id))
     return call.user().lacks(Right::manage, request.id.value.text());
   if (auto routed = route_by(call, request.id); !routed) return routed;

@@ -20,7 +20,7 @@ Result<std::unique_ptr<BookFile>> BookFile::open(const std::string& directory,
 Result<std::unique_ptr<BookFile>> BookFile::open_session(const std::shared_ptr<api::Core>& core,
                                                          uv_async_t* wake) {
   Book book = BookAccess::wrap(core);
-  auto session = book.open_session();
+  auto session = book.open_session(Level::memory);
   if (!session) return session.error();
   // As for a forwarded call, an owner then finds its share whichever host or file has granted it.
   SessionAccess::impl_of(*session).holder = arena::HolderName{};

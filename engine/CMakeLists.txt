@@ -50,7 +50,7 @@ set_target_properties(casbook_shared PROPERTIES
   OUTPUT_NAME casbook
   EXPORT_NAME casbook
   VERSION ${PROJECT_VERSION}
-  SOVERSION 3)  # of the ABI, not of the version: tests/install/abi says when it has to grow
+  SOVERSION 4)  # of the ABI, not of the version: tests/install/abi says when it has to grow
 target_compile_features(casbook_shared INTERFACE cxx_std_20)
 target_sources(casbook_shared PUBLIC FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR}/include
                                      FILES ${public_headers})

@@ -32,9 +32,10 @@ class CommitRequest {
   Result<void> submit(Session& session, Until until, std::span<Receipt> receipts) const {
     CASBOOK_ASSERT(receipts.size() == compound_.payments.size());
     const auto pay = [&](const Payment& payment) {
-      const bool is_immediate = until.level == Level::memory && until.timeout.count() == 0;
+      const bool is_immediate =
+          !until.level || (until.level == Level::memory && until.timeout.count() == 0);
       return is_immediate ? session.pay(payment)
-                          : session.pay(payment, until.level.value(), until.timeout);
+                          : session.pay(payment, *until.level, until.timeout);
     };
     const auto first = is_single_payment() ? pay(compound_.payments[0])
                                            : SessionAccess::impl_of(session).pay_compound(

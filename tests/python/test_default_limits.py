@@ -56,7 +56,7 @@ class DefaultLimits(Scene):
             self.assertEqual([client.read_account(name).min_available for name in ("source", "plain")], [None, 0])
         with Book.attach("till", follower.shm) as book:
             book.set_limits("plain", min_available=None, max_available=None)
-        self.assertIsNone(self.minimum(group, "plain"))
+        self.assertIsNone(self.minimum(leader, "plain"))
 
 
 if __name__ == "__main__":

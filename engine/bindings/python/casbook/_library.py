@@ -6,7 +6,7 @@ import platform
 CHOSEN = os.environ.get("CASBOOK_LIBRARY") or None
 _BUNDLE = os.path.join(os.path.dirname(os.path.abspath(__file__)), "bundle")
 # A later soname changes only the C++ interface, which this package does not call.
-_SONAMES = [f"libcasbook.so.{number}" for number in range(9, 2, -1)]
+_SONAMES = [f"libcasbook.so.{number}" for number in range(9, 3, -1)]
 
 
 def load_bundled() -> ctypes.CDLL:

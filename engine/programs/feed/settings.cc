@@ -3,9 +3,11 @@
 #include <algorithm>
 #include <cstdlib>
 
+#include "arena/core_dumps.h"
 #include "base/duration.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "journal/secret_file.h"
 #include "support/listen_address.h"
 
 namespace casbook::feed {
@@ -49,6 +51,9 @@ Result<Settings> read_settings() {
   }
   const auto files = tls::read_tls_files("CASBOOK_FEED_TLS_");
   if (!files) return files.error();
+  if (auto guarded = journal::guard_secret_file("CASBOOK_FEED_TLS_KEY", files->key); !guarded)
+    return guarded.error();
+  arena::keep_memory_out_of_core_dumps();  // The target's password may come from a variable.
   settings.tls = *files;
   return settings;
 }

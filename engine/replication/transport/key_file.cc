@@ -9,6 +9,7 @@
 #include <sys/file.h>
 
 #include "arena/os_file.h"
+#include "journal/secret_file.h"
 #include "journal/synced_file.h"
 
 namespace casbook::transport {
@@ -103,23 +104,10 @@ Result<ClusterKeys> parse(std::string_view text, const std::string& path) {
 enum class Use { seal, change };
 
 // Root changes the key file of any user, but seals only with keys that no other user has chosen.
-bool is_owner_trusted(uid_t owner, Use use) {
-  if (owner == geteuid() || owner == 0) return true;
-  if (use == Use::change) return geteuid() == 0;
-  const auto service = journal::find_service_user_as_root();
-  return service && service->user == owner;
-}
-
-Result<void> check_rights(const struct stat& status, const std::string& path, Use use) {
+Result<void> check_rights(struct stat status, const std::string& path, Use use) {
   if (!S_ISREG(status.st_mode)) return error_in(path, Code::damaged, " is not a regular file");
-  if (!is_owner_trusted(status.st_uid, use))
-    return error_in(path, Code::no_permission,
-                    " belongs to user " + std::to_string(status.st_uid) +
-                        ". It must belong to the user who runs the daemon, or to root");
-  if (status.st_mode & (S_IRWXG | S_IRWXO))
-    return error_in(path, Code::no_permission,
-                    " is accessible to the group or to others. Change its mode to 0600 or 0400");
-  return {};
+  if (use == Use::change && geteuid() == 0) status.st_uid = 0;
+  return journal::guard_secret(status, "key file " + path);
 }
 
 // A daemon must not wait for a stopped command. A file system without locks is used without them.

@@ -17,6 +17,7 @@ sys.path.append(str(ROOT / "scripts"))
 import harness.host
 from harness.addresses import METRICS_PORT, REDIS_PORT, own_address
 from harness.etcd import Etcd
+from harness.gateway_access import write_secret
 from harness.group import Group
 from harness.host import Gateway
 from harness.polling import PATIENCE, until
@@ -24,7 +25,8 @@ from harness.process import Process, run
 from harness.workspace import make_folder
 
 # The tests import these names from here.
-__all__ = ["PATIENCE", "REDIS_PORT", "Etcd", "Gateway", "Group", "Process", "own_address", "run", "until"]
+__all__ = ["PATIENCE", "REDIS_PORT", "Etcd", "Gateway", "Group", "Process", "own_address", "run", "until",
+           "write_secret"]
 
 PASSWORD = "0123456789abcdef"
 LOGIN = {"Authorization": f"Bearer {PASSWORD}"}
@@ -66,8 +68,7 @@ class Host(harness.host.Host):
 
     def require_password(self) -> None:
         """Configures PASSWORD as that of the page and the metrics. Call it before start()."""
-        file = self.folder / "page.password"
-        file.write_text(PASSWORD + "\n")
+        file = write_secret(self.folder / "page.password", PASSWORD + "\n")
         self.configure_table("metrics", password_file=str(file))
 
     def get(self, path: str, headers: dict[str, str] | None = None) -> str:

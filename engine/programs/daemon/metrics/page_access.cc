@@ -11,6 +11,7 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "daemon/metrics/page_server.h"
+#include "journal/secret_file.h"
 #include "support/listen_address.h"
 
 namespace casbook::daemon {
@@ -21,6 +22,8 @@ namespace {
 constexpr size_t kPagePasswordBytesMin = 16, kPagePasswordBytesMax = 256;
 
 Result<std::string> read_page_password(const std::string& path) {
+  if (auto guarded = journal::guard_secret_file("metrics.password_file", path); !guarded)
+    return guarded.error();
   const arena::OsFile file(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));
   std::string password(2 * kPagePasswordBytesMax, '\0');
   const ssize_t bytes = file.is_open() ? read(file.fd(), password.data(), password.size()) : -1;

@@ -5,7 +5,7 @@ import signal
 import socket
 
 from recorded_metrics import read_metric
-from scene import LOGIN, METRICS_PORT, PASSWORD, PATIENCE, Group, Host, Scene, main, open_accounts, payment, until
+from scene import LOGIN, METRICS_PORT, PASSWORD, PATIENCE, Group, Host, Scene, main, open_accounts, payment, until, write_secret
 
 from harness.wire import Wire
 
@@ -30,7 +30,7 @@ class Access(Scene):
     def hold_lease_with_waiter(self, host):
         host.run("lease acquire till nightly --ttl 1h --value owner-word")
         host.spawn("lease acquire till nightly --ttl 1s --wait 10m")
-        until(lambda: read_metric(host, 'casbook_lease_holder_waiters{lease="nightly"'))
+        until(lambda: read_metric(host, 'casbook_lease_holder_waiters{'))
 
     def test_only_the_page_checks_the_host_name(self):
         host = Host(self)
@@ -54,13 +54,13 @@ class Access(Scene):
         self.assertEqual(request(host, "http://localhost/ui", "Host: shop.example")[0], 200)
         self.assertEqual(request(host, "http://shop.example/ui", "Host: localhost")[0], 403)
 
-    def test_without_a_password_file_no_request_gets_the_values_of_leases(self):
+    def test_without_a_password_file_no_request_gets_the_names_or_values_of_leases(self):
         host = Host(self).start()
         self.hold_lease_with_waiter(host)
         for path in "/metrics", "/ui.json":
             for headers in {}, {"Authorization": "Bearer "}, LOGIN:
                 text = host.get(path, headers)
-                self.assertIn("nightly", text)
+                self.assertNotIn("nightly", text)
                 self.assertNotIn("owner-word", text)
 
     def test_only_the_right_password_gets_the_values_of_leases(self):
@@ -69,7 +69,8 @@ class Access(Scene):
         self.hold_lease_with_waiter(host.start())
         for path in "/metrics", "/ui.json":
             self.assertIn("owner-word", host.get(path, LOGIN))
-            self.assertNotIn("owner-word", host.get(path))
+            self.assertIn("nightly", host.get(path, LOGIN))
+            self.assertNotRegex(host.get(path), "owner-word|nightly")
             for wrong in PASSWORD[:-1], PASSWORD + "0", PASSWORD.upper():
                 self.assertEqual(request(host, path, f"Authorization: Bearer {wrong}"),
                                  (401, "Authorization: expected the password from metrics.password_file\n"))
@@ -77,8 +78,8 @@ class Access(Scene):
     def test_bad_settings_are_refused_by_name(self):
         host = Host(self)
         sound = host.config.read_text()
-        (host.folder / "short").write_text("tiny-secret\n")
-        (host.folder / "lines").write_text(f"{PASSWORD}\n{PASSWORD}\n")
+        write_secret(host.folder / "short", "tiny-secret\n")
+        write_secret(host.folder / "lines", f"{PASSWORD}\n{PASSWORD}\n")
         for line, expected in [('hosts = "a"', "hosts: expected a list of strings"),
                                ("hosts = [1]", "hosts: expected a string in quotes, got 1"),
                                ('hosts = ["a:80"]', "hosts: expected a host name without a port"),

@@ -47,7 +47,7 @@ class Page(Scene):
         host.run(f"lease acquire till '{MARKUP}' --ttl forever --value '</script>\udcff{'w' * 80}'")
         host.spawn(f"lease acquire till '{MARKUP}' --ttl 1s --wait 10m")
         host.run("checkpoint till")
-        browser.await_text("leases", f"{MARKUP} – never 1")
+        browser.await_text("leases", "hidden – never 1")
         self.log_in("wrong")
         browser.await_text("login-error", "The password is wrong.")
         self.assertNotIn("www", browser.text("leases"))

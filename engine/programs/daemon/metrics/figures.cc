@@ -143,8 +143,11 @@ void add_lease_holders(Figures& figures, const api::Core& core, bool shows_value
   const auto add_each = [&](const char* name, const char* help, auto figure) {
     for (const ListedHolder& holder : holders) {
       const LeaseInfo& info = holder.lease;
-      Labels labels{{"lease", as_label(info.name)}};
-      if (shows_values) labels.push_back({"value", as_label(holder.description)});
+      Labels labels;
+      if (shows_values) {
+        labels.push_back({"lease", as_label(info.name)});
+        labels.push_back({"value", as_label(holder.description)});
+      }
       labels.push_back({"token", std::to_string(info.lease.token.value)});
       figures.add(name, help, figure(info), labels);
     }

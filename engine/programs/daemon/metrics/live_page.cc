@@ -152,6 +152,7 @@ Look render_hosts(const ClusterStatus& cluster) {
   return hosts;
 }
 
+// A lease's name needs the login, because it may be that of a customer or an account.
 // A Redis client can release a detached lease by presenting its value. Without a login, the process
 // is therefore shown only if that leaves a client's random suffix secret.
 Look render_holder(const ListedHolder& holder, bool shows_values) {
@@ -159,11 +160,11 @@ Look render_holder(const ListedHolder& holder, bool shows_values) {
   const bool has_suffix = holder.description != holder.value;
   const bool shows_process = holder.pid != 0 && (shows_values || !info.detached || has_suffix);
   return {
-      {"name", base::visible(info.name)},
+      {"name", shows_values ? base::visible(info.name) : ""},
       {"value", shows_values ? base::visible(holder.description) : ""},
       {"remaining_ns", info.remaining == kNoEndRemaining ? Look() : Look(info.remaining.count())},
       {"waiters", info.waiters},
-      {"key", base::visible(holder.key)},
+      {"key", shows_values ? base::visible(holder.key) : ""},
       {"host", shows_process ? Look(base::visible(holder.host)) : Look()},
       {"pid", shows_process ? Look(holder.pid) : Look()}};
 }

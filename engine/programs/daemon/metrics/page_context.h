@@ -15,7 +15,7 @@ struct PageContext {
   HostCapacity room{};
   uint64_t memory_bytes_max = 0;  // arena.memory_max
   bool offers_login = false;
-  bool is_logged_in = false;  // only then may the values of leases be shown
+  bool is_logged_in = false;  // only then may the names and values of leases be shown
 };
 
 // Sets the cluster.id that the pages of this process report. It changes when a single host grows

@@ -35,6 +35,10 @@ void write_config(const std::string& path, const std::string& book, const std::s
   if (shape.spin_us != 0) file << "spin_us = " << shape.spin_us << "\n";
   file << "[checkpoint]\nevery_bytes = " << shape.checkpoint_bytes << "\n"
        << "every = \"0s\"\n";
+  const std::string users = path + ".users";
+  std::ofstream(users) << "default nopass read lease pay operate\n";
+  chmod(users.c_str(), 0600);
+  file << "[gateway]\nusers = \"" << users << "\"\n";
 }
 
 // Leaves out the page, whose port another book may have.

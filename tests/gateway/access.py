@@ -23,7 +23,7 @@ class Users(BookCase):
     def guard(self, users: str, listen: str = "127.0.0.1:0") -> None:
         self.users = self.folder / "users"
         self.users.write_text(users)
-        self.guarded = self.another_gateway("--users", self.users, listen=listen)
+        self.guarded = self.another_gateway("--users", self.users, "--trust-network", "true", listen=listen)
 
     def log_in(self, name: str) -> Wire:
         wire = self.guarded.connect()
@@ -94,7 +94,8 @@ class Users(BookCase):
 
     def test_no_other_address_than_loopback_is_served_without_a_password(self) -> None:
         other = "::ffff:127.0.0.1"  # counts as another, and no other host reaches it
-        self.assertIn("with a password", self.host.casbook(f"gateway b --listen [{other}]:0", 2))
+        self.assertIn("with a password", self.host.casbook(
+            f"gateway b --listen [{other}]:0 --trust-network true --users {self.folder}/open.users", 2))
         try:
             with socket.socket(socket.AF_INET6) as probe:
                 probe.bind((other, 0))

@@ -346,6 +346,7 @@ class Logins(ClusterCase):
         self.post("enable")
         self.assertRegex(self.groups("show", 3), "etcdserver: user name is empty.*etcd_user")
         password = self.folder / "etcd.password"
+        password.touch(0o600)
         password.write_text("wrong\n")
         self.options = ("--etcd-user", "root", "--etcd-password-file", password)
         self.assertIn("invalid user ID or password", self.groups("show", 3))

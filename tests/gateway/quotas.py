@@ -135,6 +135,7 @@ class Quotas(BookCase):
 
     def test_a_wrong_quota_is_named(self) -> None:
         users = self.folder / "users"
+        users.touch(0o600)
         for words in ("rate=0", "rate=", "rate=1k", "connections=-1", "rate=1 rate=2", "ids=", "ids=a*", "ids=a ids=b",
                       "locks=0", "holds=1 holds=1"):
             users.write_text(f"till nopass {words}")

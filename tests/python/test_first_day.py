@@ -117,9 +117,6 @@ class ByName(Scene):
             self.type(allowed.format(command, options))
         self.assertEqual(self.type("stat -c %a shop.admin-password").stdout, "600\n")
 
-    def test_a_gateway_that_ignores_the_file_says_so(self):
-        self.assertIn("shop.toml is not read", self.type("casbook gateway shop", code=3).stderr)
-
     def test_status_shows_the_limits_that_bind(self):
         self.ask("serve shop --background")
         self.machine.type("mount -o remount,size=3g /dev/shm")
@@ -156,7 +153,7 @@ class Cluster(Scene):
 
     def test_the_gateway_waits_for_the_book_of_a_rebooted_host(self):
         host = self.served_group().follower()
-        host.configure(f'[gateway]\nlisten = "{host.gateway_endpoint}"')
+        host.configure("[gateway]")
         host.run(f"stop {host.config}")
         host.run("destroy till --yes")
         self.addCleanup(host.run, f"stop {host.config}")

@@ -3,7 +3,7 @@ import re
 
 from manual import read_blocks, read_rows
 from reference import expect_generated
-from scene import BUILD, ROOT, Group, Host, Scene, main, run, until
+from scene import BUILD, ROOT, Group, Host, Scene, main, run, until, write_secret
 
 from harness.addresses import GATEWAY_PORT
 from harness.wire import Refusal, Wire
@@ -119,7 +119,7 @@ class Redirects(Scene):
         (example,) = [block.text for block in read_blocks(GUIDE) if block.language == "toml"]
         users = self.folder / "users"
         password = run(BUILD / "casbook", "gateway", "--hash-password", input="secret").stdout.strip()
-        users.write_text(f"default {password} read")
+        write_secret(users, f"default {password} read")
         example = example.replace("127.0.0.1:7379", "127.0.0.1:0").replace("/etc/casbook/shop.users", str(users))
         cluster = Group(Host(self, node) for node in (1, 2, 3))
         cluster.configure()

@@ -54,6 +54,31 @@ class InitHosts(Scene):
                 self.assertEqual(self.type(f"casbook init shop {options}").stderr, "")
                 self.assertEqual([config["gateway"]["listen"] for config in self.read_configs()], expected)
 
+    def test_each_host_gets_a_certificate_for_its_address_but_not_the_key_of_the_authority(self):
+        line = "init shop --nodes 10.0.0.1:7500,pay-2.example,10.0.0.3 --dir 'my files'"
+        said = self.machine.ask(line + " --public-gateway", user="ann")
+        self.assertEqual(said["url"], "rediss://10.0.0.1:7379,pay-2.example:7379,10.0.0.3:7379"
+                                      "?ca=/home/ann/my%20files/shop-hosts/shop.ca.pem")
+        self.type("mv 'my files/shop-hosts' .")
+        verify = "cd shop-hosts; openssl verify -x509_strict -purpose sslserver -CAfile shop.ca.pem "
+        self.type(verify + "-verify_ip 10.0.0.1 1/shop.tls.pem")
+        self.type(verify + "-verify_hostname pay-2.example 2/shop.tls.pem")
+        self.type(verify + "-verify_ip 10.0.0.1 3/shop.tls.pem", code=2)
+        self.assertEqual(self.type("find . -name '*.ca.key' -perm 600").stdout, "./shop-hosts/shop.ca.key\n")
+        self.assertEqual(self.read_configs()[2]["gateway"]["tls_key"], "/etc/casbook/shop.tls.key")
+
+        self.assertNotIn("url", self.machine.ask(line, user="ann"))
+        self.type("mv 'my files/shop-hosts' .; test -s shop-hosts/3/shop.tls.key")
+        self.assertNotIn("tls_key", self.read_configs()[2]["gateway"])
+
+    def test_growing_issues_certificates_unless_the_network_is_trusted(self):
+        self.serve_single_host()
+        for trust, key in ("false", "/home/ann/shop.tls.key"), ("true", None):
+            self.configure(f"[gateway]\n{USERS}\ntrust_network = {trust}")
+            self.type(GROW + " --public-gateway")
+            self.type("test -s shop-hosts/1/shop.tls.key", code=0 if key else 1)
+            self.assertEqual(self.read_configs()[0]["gateway"].get("tls_key"), key)
+
     def test_all_hosts_get_the_settings_of_a_single_host_and_join(self):
         self.serve_single_host()
         self.configure(f"[gateway]\n{USERS}\nthreads = 2")

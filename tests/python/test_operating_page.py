@@ -27,7 +27,8 @@ class OperatingPage(Administrator):
     def expect_paid_through_each_gateway(self, id, password):
         """Sends the same payment of 1.00 to each gateway."""
         for host in self.hosts:
-            line = f"redis-cli -c -h {host.address} -p 7379 CASBOOK.PAY {id} EUR DEBIT bank 1.00 CREDIT alice 1.00"
+            line = f"redis-cli --tls --cacert /etc/casbook/shop.ca.pem -c -h {host.address} -p 7379 " \
+                   f"CASBOOK.PAY {id} EUR DEBIT bank 1.00 CREDIT alice 1.00"
             until(lambda: "durable" in self.hosts[0].type(line, REDISCLI_AUTH=password).stdout.split(),
                   lambda: self.hosts[0].type(line, REDISCLI_AUTH=password))
 
@@ -102,7 +103,8 @@ class OperatingPage(Administrator):
         self.expect_available("alice", "31.00")
 
         # The steps that the runbook gives in words.
-        first.type("scp -p /etc/casbook/shop.{toml,key,users} root@10.0.0.4:")
+        first.type("scp -p /etc/casbook/shop.{toml,key,users,ca.pem} root@10.0.0.4:")
+        first.type("cd shop-hosts; casbook gateway shop --issue-certificate 10.0.0.4; scp -p shop.tls.* root@10.0.0.4:")
         fourth.type("""
             install -D -o casbook -g casbook -m 0600 -t /etc/casbook shop.*
             sed -i -e 's/^node = 1/node = 4/' -e '/^nodes = /a {id = 4, address = "10.0.0.4:7400"},' \\

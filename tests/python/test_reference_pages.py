@@ -21,7 +21,7 @@ TYPE_OF_READER = {"text": "string", "parsed": "string", "number": "integer", "fl
                   "texts": "list",
                   "duration": "duration", "bytes": "size", "set_path": "string", "set_time": "duration",
                   "set_size": "size", "parse_within": "integer", "add_address": "list", "add_peer": "list",
-                  "add_etcd": "list"}
+                  "add_etcd": "list", "set_flag": "boolean"}
 
 
 def read_source(path):
@@ -150,7 +150,8 @@ class Keys(Scene):
     def test_the_gateway_has_an_option_for_just_these_keys(self):
         options = set(re.findall(r"^ +--([\w-]+)", Host(self).run("gateway --help").stdout, re.M))
         documented = {key.split(".")[1].replace("_", "-") for key in self.rows if key.startswith("gateway.")}
-        self.assertEqual(documented, options - {"help", "json", "dir", "hash-password", "background"})
+        self.assertEqual(documented, options - {"help", "json", "dir", "hash-password", "issue-certificate",
+                                                "background"})
 
     def test_a_file_without_limits_gives_the_documented_book(self):
         host = Host(self)

@@ -42,6 +42,10 @@ bool ConfigText::has(const std::string& key) const {
   return static_cast<bool>(toml::parse(text_).at_path(key));
 }
 
+bool ConfigText::is_true(const std::string& key) const {
+  return toml::parse(text_).at_path(key).value_exact<bool>().value_or(false);
+}
+
 std::vector<std::string> ConfigText::list_strings(const std::string& key) const {
   const toml::table file = toml::parse(text_);
   const auto node = file.at_path(key);

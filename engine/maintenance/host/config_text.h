@@ -15,6 +15,7 @@ class ConfigText {
   static Result<ConfigText> parse(std::string text);
 
   bool has(const std::string& key) const;
+  bool is_true(const std::string& key) const;
   // Returns the strings of a list, or a single string as a list of one. A missing key has none.
   std::vector<std::string> list_strings(const std::string& key) const;
   // Sets a key to `value`, which is written in TOML. If the key was missing, the whole text is

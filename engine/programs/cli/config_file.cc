@@ -21,24 +21,46 @@ bool is_config_path(const std::string& word) {
   return word.find('/') != word.npos || word.ends_with(".toml");
 }
 
-Result<std::string> find_config_file(const std::string& word) {
-  if (is_config_path(word)) return word;
-  if (is_plain_file(word)) return "./" + word;
-  const std::string here = word + ".toml";
+Result<std::optional<std::string>> find_named_config(const std::string& name) {
+  const std::string here = name + ".toml";
   const std::string of_service = kServiceFiles + here;
   const bool is_here = is_plain_file(here);
   const bool is_of_service = is_plain_file(of_service);
-  if (!is_here && !is_of_service)
-    return Error{.code = Code::io_error,
-                 .detail = "neither " + here + " nor " + of_service +
-                           " exists. Pass the path of the configuration file, or create one with "
-                           "`casbook init " +
-                           word + "`"};
+  if (!is_here && !is_of_service) return std::optional<std::string>();
   std::error_code unknown;
   if (is_here && is_of_service && !std::filesystem::equivalent(here, of_service, unknown))
     return base::bad_argument("expected the path of a configuration file, because both " + here +
                               " and " + of_service + " exist");
-  return is_here ? here : of_service;
+  return std::optional(is_here ? here : of_service);
+}
+
+Result<std::string> find_config_file(const std::string& word) {
+  if (is_config_path(word)) return word;
+  const auto named = find_named_config(word);
+  if (!named) return named.error();
+  if (*named) return **named;
+  if (is_plain_file(word)) return "./" + word;
+  return Error{.code = Code::io_error,
+               .detail = "neither " + word + ".toml nor " + kServiceFiles + word +
+                         ".toml exists. Pass the path of the configuration file, or create one "
+                         "with `casbook init " +
+                         word + "`"};
+}
+
+Result<std::string> find_book_directory(const std::string& name, const std::string& usual) {
+  const auto usual_path = arena::book_path(usual, name);
+  if (!usual_path) return usual;
+  const auto file = find_named_config(name);
+  if (!file || !*file) return usual;
+  const auto config = daemon::read_config(**file);
+  if (!config || config->book != name) return usual;
+  const std::string& configured = config->create.directory;
+  if (!is_plain_file(*usual_path)) return configured;
+  if (std::error_code unknown; std::filesystem::equivalent(configured, usual, unknown))
+    return usual;
+  return base::bad_argument("there is a book " + name + " in " + usual + ", but " + **file +
+                            " configures one in " + configured +
+                            ". Pass that file's path in place of the name, or pass --dir");
 }
 
 Result<BookLocation> locate_book(const std::string& word, const std::string& directory) {

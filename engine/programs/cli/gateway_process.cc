@@ -38,22 +38,29 @@ void await_book(const daemon::Config& config) {
 
 }  // namespace
 
-Result<void> check_gateway_config(const std::string& path) {
+Result<std::string> run_gateway_program(std::vector<std::string> words) {
   std::array<int, 2> ends{};
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return arena::os_error(errno, "open", "a pipe");
   const arena::OsFile reader(ends[0]);
   const pid_t child = fork();
   if (child == 0) {
+    dup2(ends[1], STDOUT_FILENO);
     dup2(ends[1], STDERR_FILENO);
-    _exit(static_cast<int>(become_program("gateway", {"check", path, ""})));
+    _exit(static_cast<int>(become_program("gateway", std::move(words))));
   }
   close(ends[1]);
   if (child < 0) return arena::os_error(errno, "fork", "the gateway");
   std::istringstream output(read_until_closed(reader));
   int status = 0;
   waitpid(child, &status, 0);
-  if (status == 0) return {};
-  Error error = read_child_error(status, output);
+  if (status == 0) return output.str();
+  return read_child_error(status, output);
+}
+
+Result<void> check_gateway_config(const std::string& path) {
+  const auto checked = run_gateway_program({"check", path, ""});
+  if (checked) return {};
+  Error error = checked.error();
   error.detail.insert(0, "the gateway cannot start: ");
   return error;
 }

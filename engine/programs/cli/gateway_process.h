@@ -9,6 +9,9 @@
 
 namespace casbook::cli {
 
+// Runs the program to its end, and returns what it has printed. Errors: bad_argument, io_error.
+Result<std::string> run_gateway_program(std::vector<std::string> words);
+
 // Returns the first problem that would keep the gateway of this configuration file from starting.
 Result<void> check_gateway_config(const std::string& path);
 

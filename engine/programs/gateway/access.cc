@@ -3,6 +3,7 @@
 #include <cerrno>
 #include <fstream>
 
+#include "journal/secret_file.h"
 #include "support/event_log.h"
 #include "support/listen_address.h"
 
@@ -26,10 +27,29 @@ Users users_among(const Settings& settings) {
 
 }  // namespace
 
+Result<void> check_listeners(const GatewayConfig& config) {
+  for (const std::string& address : config.listen) {
+    if (config.users_file.empty())
+      return base::bad_argument(
+          "listen: a gateway without users serves only its Unix socket. To listen on " + address +
+          ", name a users file in the key users or in --users. Its line \"default nopass read "
+          "lease pay\" would let every user of this host pay without a password");
+    const bool is_protected = !config.tls.certificate.empty() || config.trusts_network;
+    if (!is_protected && !daemon::parse_listen_address(address)->is_loopback)
+      return base::bad_argument(
+          "listen: " + base::quoted(address) +
+          " is not a loopback address, so it needs TLS. Set tls_certificate and tls_key, which "
+          "casbook gateway --issue-certificate can write. If the network is trusted, set "
+          "trust_network = true instead");
+  }
+  return {};
+}
+
 Result<Users> read_users(const GatewayConfig& config) {
   constexpr size_t kUsersBytesMax = 1 << 20;
   const std::string& path = config.users_file;
   if (path.empty()) return parse_users("default nopass read lease pay operate cluster");
+  if (auto guarded = journal::guard_secret_file("users", path); !guarded) return guarded.error();
   std::ifstream file(path);
   if (!file) return arena::os_error(errno, "open", path);
   std::string text(kUsersBytesMax, '\0');

@@ -5,7 +5,10 @@
 
 namespace casbook::gateway {
 
-// Reads the file of users. Without one, the default user has every right and no password.
+// Fails with bad_argument if the gateway is to serve TCP without users, or to serve other hosts
+// in plain text on a network that is not trusted.
+Result<void> check_listeners(const GatewayConfig& config);
+// Reads the file of users. Without one, the default user of the Unix socket needs no password.
 Result<Users> read_users(const GatewayConfig& config);
 // Fails with bad_argument if other hosts can connect and no user has a password or certificate.
 Result<void> check_exposure(const GatewayConfig& config, const Users& users);

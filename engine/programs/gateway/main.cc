@@ -3,6 +3,8 @@
 //   casbook-gateway serve BOOK|CONFIG DIR [KEY VALUE]...
 //   casbook-gateway check CONFIG DIR
 //   casbook-gateway hash
+//   casbook-gateway authority
+//   casbook-gateway certify AUTHORITY_FILE AUTHORITY_KEY_FILE HOST...
 //
 // The key `ready_pipe` names a descriptor to which the gateway writes a byte when it is ready.
 #include <csignal>
@@ -11,9 +13,11 @@
 
 #include <sodium.h>
 
+#include "arena/core_dumps.h"
 #include "daemon/metrics/gateway_status.h"
 #include "gateway/access.h"
 #include "gateway/peers/peer_link.h"
+#include "gateway/protocol/certificate_issuer.h"
 #include "gateway/protocol/channel.h"
 #include "gateway/protocol/config.h"
 #include "gateway/protocol/passwords.h"
@@ -28,6 +32,7 @@ namespace {
 // Returns the first problem that would keep this gateway from starting, apart from a missing book.
 // It reads the users and the TLS files, and tries the addresses unless the book has a gateway.
 Result<void> check_start(const GatewayConfig& config) {
+  if (auto checked = check_listeners(config); !checked) return checked;
   if (const auto tls = load_tls(config.tls); !tls) return tls.error();
   if (const auto peer_access = load_peer_access(config); !peer_access) return peer_access.error();
   if (!config.has_users_in_book()) {
@@ -51,9 +56,18 @@ Result<void> print_password_hash() {
   return std::cout << "password=" << *hash << std::endl ? Result<void>() : Code::io_error;
 }
 
+Result<void> print_issued(const Result<std::string>& pem) {
+  if (!pem) return pem.error();
+  return std::cout << *pem << std::flush ? Result<void>() : Code::io_error;
+}
+
 Result<void> run_program(const std::vector<std::string>& words) {
+  arena::keep_memory_out_of_core_dumps();  // Requests contain passwords.
   if (sodium_init() < 0) return base::error_of(Code::io_error, "cannot initialize libsodium");
   if (words.size() == 2 && words[1] == "hash") return print_password_hash();
+  if (words.size() == 2 && words[1] == "authority") return print_issued(issue_authority());
+  if (words.size() > 4 && words[1] == "certify")
+    return print_issued(issue_host_certificate(words[2], words[3], std::span(words).subspan(4)));
   if (words.size() < 4 || words.size() % 2 != 0 || (words[1] != "serve" && words[1] != "check"))
     return base::bad_argument("do not start this program directly. Run casbook gateway instead");
   ConfigTexts options;

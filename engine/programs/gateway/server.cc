@@ -99,6 +99,7 @@ Result<void> GatewayServer::start() {
         signals_.emplace_back(loop_, this, uv_signal_init).get(),
         [](uv_signal_t* handle, int got) { owner_of<GatewayServer>(handle).handle_signal(got); },
         number);
+  if (auto checked = check_listeners(config()); !checked) return checked;
   if (auto loaded = load_access(); !loaded) return loaded;
   if (auto started = parallel_turn_.start(); !started) return started;
   attach();
@@ -160,13 +161,6 @@ Result<void> GatewayServer::listen() {
     const bool is_local = daemon::parse_listen_address(address)->is_loopback;
     if (listeners_.empty()) first_address_ = bound;
     log_event(Severity::info, "listening", {{"address", bound.text()}});
-    if (config().users_file.empty())
-      log_event(Severity::warn, "open_to_this_host",
-                {{"advice",
-                  "every user of this host can make payments without a password. Pass --users to "
-                  "require one"}});
-    if (!is_local && !tls_)
-      log_event(Severity::warn, "passwords_in_plain_text", {{"address", address}});
     add_listener(std::move(*socket), {}, is_local);
   }
   if (config().socket.empty()) return {};

@@ -51,9 +51,7 @@ Result<cli::ExitCode> run_groups(const std::string& command, bool as_json, Keys 
   const char* const usual_timeout = is_brief ? "30s" : "10m";
   const auto timeout = base::parse_duration(timeouts.empty() ? usual_timeout : timeouts[0]);
   if (!timeout) return bad_word("--timeout", "a time such as 30s", timeouts[0]);
-  const std::string file = files.empty()                             ? ""
-                           : files[0].find('/') == std::string::npos ? "./" + files[0]
-                                                                     : files[0];
+  const std::string file = files.empty() ? "" : files[0];
   const auto config = gateway::read_gateway_config(file, "", std::move(keys));
   if (!config) return config.error();
   if (config->etcd.empty())

@@ -1,5 +1,6 @@
 #include "machine/support/gateways.h"
 
+#include <filesystem>
 #include <fstream>
 
 #include "arena/beside_book.h"
@@ -91,6 +92,7 @@ void Gateways::start(Member& member) {
                                 .listen = {"127.0.0.1:" + std::to_string(member.port)}};
   config.users_file = config.directory + "/../users";
   std::ofstream(config.users_file) << "default nopass read pay lease manage\n";
+  std::filesystem::permissions(config.users_file, std::filesystem::perms::owner_all);
   if (site_.is_cluster())
     for (const Member& peer : members_)
       config.peers[peer.host->config().cluster.node] = {peer.address, kGatewayPort};

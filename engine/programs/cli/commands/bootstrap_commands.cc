@@ -4,6 +4,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/commands/cluster_commands.h"
+#include "cli/config_file.h"
 #include "daemon/cluster/cluster_growth.h"
 #include "daemon/cluster/majority_loss.h"
 #include "raft/libraft.h"
@@ -127,9 +128,15 @@ ExitCode recover_book(const BootstrapArguments& arguments, const Common& common)
 void add_founding_commands(Menu& menu, CLI::App& group) {
   auto arguments = std::make_shared<BootstrapArguments>();
   const auto add = [&](const CommandText& text, auto run) -> CLI::App& {
-    CLI::App& command = menu.plain_command(
-        group, text, [arguments, run](const Common& common) { return run(*arguments, common); });
-    command.add_option("CONFIG", arguments->file, "Configuration file of this host's daemon")
+    CLI::App& command = menu.plain_command(group, text, [arguments, run](const Common& common) {
+      const auto file = find_config_file(arguments->file);
+      if (!file) return refuse(common, file.error());
+      arguments->file = *file;
+      return run(*arguments, common);
+    });
+    command
+        .add_option("CONFIG", arguments->file,
+                    "Name of the book, or path of its configuration file")
         ->required()
         ->type_name("");
     return command;

@@ -1,4 +1,6 @@
 // groups: parses the options, and becomes the program that deals with etcd and the gateways.
+#include "cli/answers.h"
+#include "cli/config_file.h"
 #include "cli/menu.h"
 #include "cli/own_program.h"
 
@@ -112,6 +114,7 @@ constexpr CommandText kGroupsWhereText{
 
 struct GroupsArguments {
   std::vector<std::string> keys_and_values, operands;
+  std::optional<std::string> config;
 };
 
 // A key in `own_keys` that has no type is a flag.
@@ -122,6 +125,11 @@ void add_groups_command(Menu& menu, CLI::App& group, const CommandText& text,
   CLI::App& command = menu.plain_command(group, text, [arguments, text](const Common& common) {
     std::vector<std::string> words{text.name, common.json ? "json" : "text"};
     words.insert(words.end(), arguments->keys_and_values.begin(), arguments->keys_and_values.end());
+    if (arguments->config) {
+      const auto file = find_config_file(*arguments->config);
+      if (!file) return refuse(common, file.error());
+      words.insert(words.end(), {"config", *file});
+    }
     for (const std::string& operand : arguments->operands)
       words.insert(words.end(), {"operand", operand});
     return become_program("groups", std::move(words));
@@ -136,9 +144,11 @@ void add_groups_command(Menu& menu, CLI::App& group, const CommandText& text,
     else
       command.add_flag_callback(std::string("--") + key.name, set, key.purpose);
   }
-  add_key_option(command,
-                 {"config", "FILE", "Read the options below from a gateway's configuration file"},
-                 words);
+  command
+      .add_option_function<std::string>(
+          "--config", [arguments](const std::string& word) { arguments->config = word; },
+          "Read the options below from the configuration with this path or book's name")
+      ->type_name("CONFIG");
   for (const gateway::ConfigKey& key : gateway::kConfigKeys)
     if (key.is_of_groups) add_key_option(command, key, words);
 }

@@ -8,6 +8,7 @@
 #include "base/assert.h"
 #include "base/error.h"
 #include "base/quote.h"
+#include "cli/init/certificate_files.h"
 #include "cli/init/host_addresses.h"
 #include "daemon/cluster/name_lookup.h"
 #include "journal/directory_storage.h"
@@ -107,7 +108,8 @@ Result<std::vector<std::string>> read_listen(const ConfigText& source, const Hos
   const bool has_users = !users.empty() && !users.front().empty();
   if (plan.is_gateway_public && !has_users)
     return bad_argument("--public-gateway: expected gateway.users in the configuration");
-  std::vector<std::string> listen{"127.0.0.1:" + std::to_string(kGatewayPort)};
+  std::vector<std::string> listen;
+  if (has_users) listen.push_back("127.0.0.1:" + std::to_string(kGatewayPort));
   if (source.has("gateway.listen")) listen = source.list_strings("gateway.listen");
   std::erase(listen, "none");
   for (const std::string& address : listen)
@@ -127,6 +129,33 @@ std::string translate_or_warn(const std::string& key, const std::string& address
   cluster.warnings.insert(key + " has " + address +
                           ", for which the other hosts get a loopback address");
   return "127.0.0.1" + port_suffix(address);
+}
+
+// Inserts the line under the table's header if it has one, because set() would drop the comments.
+void add_gateway_key(ConfigText& text, const std::string& key, const std::string& value) {
+  constexpr std::string_view kHeader = "\n[gateway]\n";
+  std::string longer = text.text();
+  if (const size_t at = longer.find(kHeader); at != std::string::npos)
+    longer.insert(at + kHeader.size(), key + " = " + value + "\n");
+  if (auto parsed = ConfigText::parse(longer); parsed && parsed->has("gateway." + key))
+    text = std::move(*parsed);
+  else
+    text.set("gateway." + key, value);
+}
+
+// Gives public gateways TLS, unless the single host has it or trusts its network.
+Result<void> plan_certificates(ConfigText& source, const std::vector<std::string>& listen,
+                               const HostPlan& plan, GrownCluster& cluster) {
+  if (!plan.is_gateway_public || source.has("gateway.tls_certificate") ||
+      source.is_true("gateway.trust_network"))
+    return {};
+  for (const auto& [key, path] : list_tls_settings(plan.files)) {
+    if (std::error_code ignored; std::filesystem::exists(path, ignored))
+      return base::error_of(Code::file_exists, path + ", where a new certificate's file belongs");
+    if (!source.has("gateway." + key)) add_gateway_key(source, key, Json(path).dump());
+  }
+  cluster.tls_port = port_suffix(listen.front());
+  return {};
 }
 
 std::string format_host_config(ConfigText text, const std::vector<std::string>& listen,
@@ -183,7 +212,7 @@ Result<ConfigText> read_single_host(const std::filesystem::path& path, const std
 }  // namespace
 
 Result<GrownCluster> derive_cluster(const std::filesystem::path& path, HostPlan plan) {
-  const auto source = read_single_host(path, plan.book);
+  auto source = read_single_host(path, plan.book);
   if (!source) return source.error();
   const auto listen = read_listen(*source, plan);
   if (!listen) return listen.error();
@@ -198,6 +227,8 @@ Result<GrownCluster> derive_cluster(const std::filesystem::path& path, HostPlan 
   if (!shared) return shared.error();
   if (source->has("gateway.peers"))
     cluster.warnings.insert("give gateway.peers an entry for each node, on every host");
+  if (auto planned = plan_certificates(*source, *listen, plan, cluster); !planned)
+    return planned.error();
   plan.is_joining = true;
   for (plan.node = 1; plan.node <= plan.nodes.size(); ++plan.node) {
     HostFiles files = plan.node == 1 ? HostFiles{} : *shared;

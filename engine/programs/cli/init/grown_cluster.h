@@ -2,7 +2,8 @@
 //
 // The single host becomes node 1. Every host gets join = true, so that none can found an empty
 // cluster, not even node 1 without its journal. Every host also gets the single host's
-// configuration with its comments. Only [cluster] and the addresses to listen on differ.
+// configuration with its comments. Only [cluster], the addresses to listen on and new certificates
+// differ.
 #pragma once
 
 #include <filesystem>
@@ -17,6 +18,9 @@ struct GrownCluster {
   std::string key_file;
   std::vector<HostFiles> hosts;    // without the key
   std::set<std::string> warnings;  // of what is left for the operator to do
+  // The gateways' port, like ":7379", if the configurations name certificates that are to be
+  // issued.
+  std::optional<std::string> tls_port{};
 };
 
 // Reads the configuration at the absolute `path`, and writes nothing. Of `plan`, it uses the book,

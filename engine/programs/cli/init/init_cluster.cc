@@ -8,6 +8,7 @@
 #include "base/file_rights.h"
 #include "cli/answers.h"
 #include "cli/config_file.h"
+#include "cli/init/certificate_files.h"
 #include "cli/init/grown_cluster.h"
 #include "cli/init/host_addresses.h"
 #include "maintenance/host/config.h"
@@ -68,6 +69,10 @@ Result<void> add_new_cluster(NewFiles& files, const std::filesystem::path& folde
   for (const HostPlan& plan : plans)
     hosts.push_back(
         {{config_name, format_config(plan)}, {book + ".users", logins->format_users_file(plan)}});
+  if (plans.front().has_certificate)
+    if (auto issued = certify_hosts(files, folder / book, book, plans.front().nodes, hosts);
+        !issued)
+      return issued;
   if (auto added = add_hosts(files, folder, hosts, config_name); !added) return added;
   // A service's file names its user and group, which only the cluster's hosts need to have.
   if (!plans.front().is_for_service ||
@@ -82,6 +87,16 @@ Json describe_hosts(const HostPlan& plan, const std::filesystem::path& folder) {
     said["host_" + std::to_string(node)] = plan.nodes[node - 1];
   said["directory"] = folder.string();
   return said;
+}
+
+// `port` is like ":7379", and is absent if the gateways do not use their certificates yet.
+void describe_certificates(const HostPlan& plan, const std::string& authority,
+                           const std::optional<std::string>& port, Json& said) {
+  said["authority_key_file"] = authority + kAuthorityKeyEnding;
+  if (!port) return;
+  std::vector<std::string> gateways = plan.nodes;
+  for (std::string& node : gateways) node.replace(node.rfind(':'), std::string::npos, *port);
+  said["url"] = format_tls_url(gateways, authority);
 }
 
 Json describe_new_cluster(const HostPlan& plan, const std::filesystem::path& folder) {
@@ -106,6 +121,7 @@ Result<Json> init_new_cluster(HostPlan plan, const std::filesystem::path& folder
   plan.journal_directory = kServiceJournals + plan.book;
   plan.files = kServiceFiles + plan.book;
   plan.is_for_service = true;
+  plan.has_certificate = true;
   plan.book_memory_bytes = find_book_memory(plan.arena_directory);
   std::vector<HostPlan> plans;
   for (plan.node = 1; plan.node <= plan.nodes.size(); ++plan.node) plans.push_back(plan);
@@ -114,6 +130,9 @@ Result<Json> init_new_cluster(HostPlan plan, const std::filesystem::path& folder
   files.keep();
   warn_of_existing_book(plan.book);
   Json said = describe_new_cluster(plan, folder);
+  const std::string port = ":" + std::to_string(plan.gateway_port);
+  describe_certificates(plan, folder / plan.book,
+                        plan.is_gateway_public ? std::optional(port) : std::nullopt, said);
   said["note"] =
       "copy each numbered directory to its host over a secure channel, and run the next "
       "command in it as root";
@@ -129,9 +148,14 @@ Result<Json> init_grown_cluster(const HostPlan& plan, const std::filesystem::pat
   if (!found) return found.error();
   const std::filesystem::path path = absolute_path(*found);
   if (auto text = check_path_text("--grow", path); !text) return text.error();
-  const auto cluster = derive_cluster(path, plan);
+  auto cluster = derive_cluster(path, plan);
   if (!cluster) return cluster.error();
   NewFiles files;
+  const std::string authority = folder / path.stem();
+  if (cluster->tls_port)
+    if (auto issued = certify_hosts(files, authority, path.stem(), plan.nodes, cluster->hosts);
+        !issued)
+      return issued.error();
   if (auto added = add_hosts(files, folder, cluster->hosts, path.filename()); !added)
     return added.error();
   if (auto valid = check_host_configs(folder, plan.nodes.size(), path.filename()); !valid)
@@ -139,6 +163,7 @@ Result<Json> init_grown_cluster(const HostPlan& plan, const std::filesystem::pat
   files.keep();
   for (const std::string& warning : cluster->warnings) print_error("warning: " + warning);
   Json said = describe_hosts(plan, folder);
+  if (cluster->tls_port) describe_certificates(plan, authority, cluster->tls_port, said);
   said["note"] = "install the files of each numbered directory in " + path.parent_path().string() +
                  " on its host, for the daemon's user. Start the other hosts' daemons, and run the "
                  "next command here";

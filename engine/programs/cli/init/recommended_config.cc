@@ -8,6 +8,7 @@
 #include "arena/available_memory.h"
 #include "base/assert.h"
 #include "base/byte_size.h"
+#include "cli/init/certificate_files.h"
 #include "cli/init/host_addresses.h"
 #include "maintenance/host/arena_room.h"
 #include "maintenance/host/book_rights.h"
@@ -90,12 +91,15 @@ void format_gateway(const HostPlan& plan, std::ostream& out) {
   if (plan.is_gateway_public) listen = add_own_address(listen, plan.own_address());
   out << R"(
 # Locks and payments for Redis clients. For clients on other hosts, "listen" needs
-# an address of this host. Set tls_certificate and tls_key unless you trust the network.
+# an address of this host. That needs tls_certificate and tls_key, or trust_network = true.
 )";
   if (!plan.nodes.empty())
     out << "# In a cluster, this applies to every host: each of them serves any client.\n";
   out << "[gateway]\nlisten = " << format_toml_list(listen)
       << "\nusers = " << toml_string(plan.files + ".users") << '\n';
+  if (plan.has_certificate)
+    for (const auto& [key, path] : list_tls_settings(plan.files))
+      out << (plan.is_gateway_public ? "" : "#") << key << " = " << toml_string(path) << '\n';
   if (!plan.gateway_peers.empty())
     out << "peers = " << format_toml_list(plan.gateway_peers) << '\n';
 }
@@ -126,7 +130,7 @@ archive = true             # keeps all records, compressed, for statements and l
   out << R"(
 # Serves the status page /ui, /metrics, /healthz and /readyz, without a password.
 # To open the page under another name than this host's, list that name in "hosts".
-# To see the values of leases after a login, name a file in "password_file".
+# To see the names and values of leases after a login, name a file in "password_file".
 [metrics]
 address = "127.0.0.1:)"
       << plan.metrics_port << "\"\n";

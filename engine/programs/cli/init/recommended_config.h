@@ -32,6 +32,7 @@ struct HostPlan {
   uint64_t book_memory_bytes = 0;    // from which the limits follow
   uint64_t book_count = 1;           // of the books that share the file system in memory
   bool is_joining = false;
+  bool has_certificate = false;              // which only a public gateway uses
   bool is_gateway_public = false;            // it also listens on this host's address in `nodes`
   std::vector<std::string> gateway_peers{};  // "1=127.0.0.1:7379"
 

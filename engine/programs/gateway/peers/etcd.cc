@@ -99,6 +99,9 @@ Etcd::Etcd(const GatewayConfig& config, std::function<bool()> is_cancelled)
       key_(to_base64(config.etcd_key)),
       user_(config.etcd_user),
       password_file_(config.etcd_password_file),
+      needs_authentication_(
+          read_etcd_variable("ETCDCTL_CERT").empty() &&
+          std::ranges::any_of(urls_, [&](auto& url) { return needs_protection(config, url); })),
       is_cancelled_(std::move(is_cancelled)) {}
 
 Result<std::string> Etcd::post_to(const std::string& url, const std::string& body, bool is_watch) {
@@ -121,6 +124,8 @@ Result<std::string> Etcd::post_to(const std::string& url, const std::string& bod
                                          {CURLOPT_SSLKEY, "ETCDCTL_KEY"}})
     if (const char* const path = getenv(variable)) set(option, path);
   const char* const authorities = getenv("ETCDCTL_CACERT");
+  // curl would otherwise also trust the system's directory of authorities.
+  if (authorities) set(CURLOPT_CAPATH, static_cast<const char*>(nullptr));
   if (authorities && has_revocation_list(authorities)) set(CURLOPT_CRLFILE, authorities);
   set(CURLOPT_ERRORBUFFER, reason);
   const std::unique_ptr<curl_slist, void (*)(curl_slist*)> headers(
@@ -140,14 +145,20 @@ Result<std::string> Etcd::post_to(const std::string& url, const std::string& bod
   return failure;
 }
 
-// Succeeds without a token while etcd's authentication is off.
+// Succeeds without a token while etcd's authentication is off, if that is allowed.
 Result<void> Etcd::log_in() try {
   token_.clear();
   const auto password = read_password("etcd_password_file", password_file_);
   if (!password) return password.error();
   const nlohmann::json request{{"name", user_}, {"password", *password}};
   const auto answer = post_to_any("/v3/auth/authenticate", request.dump(), false);
-  if (!answer) return answer.error().code == kAuthenticationOff ? Result<void>() : answer.error();
+  if (!answer && answer.error().code != kAuthenticationOff) return answer.error();
+  if (!answer && needs_authentication_)
+    return base::error_of(
+        Code::no_permission,
+        "etcd's authentication is off, so every client can change the layout. Run "
+        "etcdctl auth enable, or set trust_network = true");
+  if (!answer) return {};
   const auto token = nlohmann::json::parse(*answer).at("token").get<std::string>();
   if (token.find_first_of("\r\n") != token.npos) throw std::invalid_argument("invalid token");
   token_ = token;

@@ -40,6 +40,7 @@ class Etcd {
   const std::vector<std::string> urls_;
   const std::string key_;  // in base64
   const std::string user_, password_file_;
+  const bool needs_authentication_;  // An etcd whose authentication is off is then refused.
   const std::function<bool()> is_cancelled_;
   std::string token_;
   size_t member_ = 0;

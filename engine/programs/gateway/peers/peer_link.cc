@@ -85,7 +85,7 @@ Result<void> pipeline_requests(Channel& channel, std::span<const std::string> re
 Result<PeerAccess> load_peer_access(const GatewayConfig& config) {
   auto tls = load_client_tls(config.tls, config.peer_ca);
   if (!tls) return tls.error();
-  PeerAccess access{config.peer_user, {}, std::move(*tls)};
+  PeerAccess access{config.peer_user, {}, std::move(*tls), config.trusts_network};
   if (config.peer_password_file.empty()) return access;
   auto password = read_password("peer_password_file", config.peer_password_file);
   if (!password) return password.error();
@@ -135,6 +135,11 @@ Result<std::string> PeerLink::exchange(uint32_t group, const std::string& reques
   if (!peer.endpoint) take_next_host(group, peer);
   std::string why;
   for (uint32_t tries = 0; peer.endpoint; ++tries) {
+    if (!access_.tls && !access_.trusts_network && !peer.endpoint->is_loopback())
+      return base::error_of(Code::no_permission,
+                            std::exchange(peer.endpoint, std::nullopt)->text() +
+                                " is not a loopback address, so the link needs TLS. Set peer_ca, "
+                                "or trust_network = true if the network is trusted");
     const auto answer = try_exchange(peer, request, deadline);
     if (answer && answer->type == client::RespValue::Type::text) return answer->text;
     peer.channel.reset();

@@ -11,6 +11,7 @@ namespace casbook::gateway {
 struct PeerAccess {
   std::string user, password;
   TlsContext tls;
+  bool trusts_network = false;
 };
 // Reads the files that the configuration names.
 Result<PeerAccess> load_peer_access(const GatewayConfig& config);

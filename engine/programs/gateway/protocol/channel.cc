@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "base/assert.h"
+#include "journal/secret_file.h"
 #include "tls/revocation_lists.h"
 
 namespace casbook::gateway {
@@ -44,6 +45,7 @@ Result<void> set_up_tls(SSL_CTX* tls, const ServerTlsFiles& files) {
                             SSL_MODE_RELEASE_BUFFERS);
   SSL_CTX_set_default_passwd_cb(tls, [](char*, int, int, void*) { return 0; });  // never prompts
   if (files.certificate.empty()) return {};
+  if (auto guarded = journal::guard_secret_file("tls_key", files.key); !guarded) return guarded;
   if (SSL_CTX_use_certificate_chain_file(tls, files.certificate.c_str()) != 1)
     return tls_file_error("tls_certificate", files.certificate);
   if (SSL_CTX_use_PrivateKey_file(tls, files.key.c_str(), SSL_FILETYPE_PEM) != 1 ||

@@ -7,6 +7,7 @@
 #include "base/byte_size.h"
 #include "base/duration.h"
 #include "gateway/protocol/config_keys.h"
+#include "journal/secret_file.h"
 #include "maintenance/host/config.h"
 #include "support/listen_address.h"
 
@@ -35,6 +36,12 @@ Result<void> set_time(std::string_view key, std::string_view text, std::chrono::
 Result<void> set_path(std::string_view key, std::string_view text, std::string& into) {
   if (text.empty()) return bad_word(key, "a path", text);
   into = text;
+  return {};
+}
+
+Result<void> set_flag(std::string_view key, std::string_view text, bool& into) {
+  if (text != "true" && text != "false") return bad_word(key, "true or false", text);
+  into = text == "true";
   return {};
 }
 
@@ -74,6 +81,7 @@ Result<void> apply_key(std::string_view key, const std::string& text, GatewayCon
   if (key == "tls_key") return set_path(key, text, to.tls.key);
   if (key == "tls_client_ca") return set_path(key, text, to.tls.client_ca);
   if (key == "tls_client_crl") return set_path(key, text, to.tls.client_crl);
+  if (key == "trust_network") return set_flag(key, text, to.trusts_network);
   if (key == "timeout") return set_time(key, text, kAnswerTimeoutMax, to.timeout);
   if (key == "max_request") return set_size(key, text, 1 << 10, 128 << 10, to.request.bytes);
   if (key == "max_arguments") return parse_within(key, text, 8, 8192, to.request.words);
@@ -100,6 +108,8 @@ Result<std::vector<std::string>> texts_of(std::string_view key, const toml::node
                   [&](const ConfigKey& known) { return known.is_list && known.name == key; });
   if (const auto text = node.value_exact<std::string>()) return std::vector{*text};
   if (const auto number = node.value_exact<int64_t>()) return std::vector{std::to_string(*number)};
+  if (const auto flag = node.value_exact<bool>(); flag && key == "trust_network")
+    return std::vector<std::string>{*flag ? "true" : "false"};
   if (!is_list || !node.is_array())
     return base::bad_argument(std::string(key) + ": expected a quoted string or an integer");
   std::vector<std::string> texts;
@@ -135,6 +145,24 @@ Result<void> read_gateway_table(const std::string& path, ConfigTexts& texts) try
   return base::bad_argument(path + ": " + std::string(error.description()));
 }
 
+// A client that can write etcd's layout, or forge its replies, can redirect payments.
+Result<void> check_etcd_access(const GatewayConfig& config) {
+  if (config.etcd_user.empty() != config.etcd_password_file.empty())
+    return base::bad_argument("a login to etcd needs both etcd_user and etcd_password_file");
+  const bool has_login = !config.etcd_user.empty() || !read_etcd_variable("ETCDCTL_CERT").empty();
+  for (const std::string& url : config.etcd)
+    if (needs_protection(config, url) && !(has_login && url.starts_with("https://")))
+      return base::bad_argument(
+          "etcd: " + base::quoted(url) +
+          " is not a loopback address, so it needs https and a login (etcd_user or ETCDCTL_CERT). "
+          "If the network is trusted, set trust_network = true instead");
+  if (config.etcd.empty()) return {};
+  if (auto guarded = journal::guard_secret_file("etcd_password_file", config.etcd_password_file);
+      !guarded)
+    return guarded;
+  return journal::guard_secret_file("ETCDCTL_KEY", read_etcd_variable("ETCDCTL_KEY"));
+}
+
 }  // namespace
 
 std::optional<Endpoint> Endpoint::parse(std::string_view text) {
@@ -148,7 +176,27 @@ std::optional<Endpoint> Endpoint::parse(std::string_view text) {
   return Endpoint{std::string(host), *port};
 }
 
+bool Endpoint::is_loopback() const {
+  const bool is_v6 = host.find(':') != std::string::npos;
+  const auto address = daemon::parse_listen_address(is_v6 ? "[" + host + "]:0" : host + ":0");
+  return address && address->is_loopback;
+}
+
+bool needs_protection(const GatewayConfig& config, const std::string& etcd_url) {
+  const size_t start = etcd_url.find("//") + 2;
+  const std::string server = etcd_url.substr(start, etcd_url.find('/', start) - start);
+  const bool has_port = server.find(':') != std::string::npos && !server.ends_with(']');
+  const auto endpoint = Endpoint::parse(has_port ? server : server + ":80");
+  return !config.trusts_network && !(endpoint && endpoint->is_loopback());
+}
+
+std::string read_etcd_variable(const char* name) {
+  const char* const value = std::getenv(name);
+  return value ? value : "";
+}
+
 Result<std::string> read_password(const char* key, const std::string& path) {
+  if (auto guarded = journal::guard_secret_file(key, path); !guarded) return guarded.error();
   std::ifstream file(path);
   std::string password;
   std::getline(file, password);
@@ -169,7 +217,9 @@ Result<GatewayConfig> read_gateway_config(const std::string& target, const std::
     for (const auto& node : file->cluster.nodes) config.daemons[node.id] = node.address;
     if (auto read = read_gateway_table(target, options); !read) return read.error();
   }
-  options.insert({"listen", {"127.0.0.1:7379"}});
+  // TLS applies only to TCP, so a certificate asks for it as users do.
+  if (options.contains("users") || options.contains("tls_certificate"))
+    options.insert({"listen", {"127.0.0.1:7379"}});
   options.insert({"socket", {config.directory + "/casbook-gateway." + config.book + ".sock"}});
   for (const auto& [key, texts] : options)
     for (const std::string& text : texts)
@@ -179,11 +229,11 @@ Result<GatewayConfig> read_gateway_config(const std::string& target, const std::
     return base::bad_argument("TLS needs both tls_certificate and tls_key");
   if (tls.client_ca.empty() && !tls.client_crl.empty())
     return base::bad_argument("tls_client_crl needs tls_client_ca");
-  if (config.etcd_user.empty() != config.etcd_password_file.empty())
-    return base::bad_argument("a login to etcd needs both etcd_user and etcd_password_file");
+  if (auto checked = check_etcd_access(config); !checked) return checked.error();
   if (config.listen.empty() && config.socket.empty())
     return base::bad_argument(
-        "listen and socket are both none, so no client could connect. Set at least one of them");
+        "listen and socket are both none, so no client could connect. Set at least one of them. "
+        "Without users, listen is none");
   return config;
 }
 

@@ -18,6 +18,8 @@ struct Endpoint {
   // Parses "HOST:PORT"; the host may be a name, which is not looked up.
   static std::optional<Endpoint> parse(std::string_view text);
   std::string text() const { return host + ":" + std::to_string(port); }
+  // Returns false for every name but localhost.
+  bool is_loopback() const;
 };
 
 struct ServerTlsFiles {
@@ -33,6 +35,7 @@ struct GatewayConfig {
   std::map<uint64_t, std::string> daemons;  // cluster.nodes
   std::string users_file;
   ServerTlsFiles tls;
+  bool trusts_network = false;
   std::chrono::milliseconds timeout{5000}, idle_max = std::chrono::hours(1);
   RequestLimits request;
   size_t threads = 1;
@@ -48,8 +51,14 @@ struct GatewayConfig {
   bool has_users_in_book() const { return users_file == "book"; }
 };
 
-// Returns the first line of the file that `key` names. Errors: bad_argument.
+// Returns the first line of the file that `key` names. Errors: bad_argument, no_permission.
 Result<std::string> read_password(const char* key, const std::string& path);
+
+// Returns whether etcd at this URL must be reached through TLS and must demand a login.
+bool needs_protection(const GatewayConfig& config, const std::string& etcd_url);
+
+// Returns the value of one of the variables ETCDCTL_*, or "".
+std::string read_etcd_variable(const char* name);
 
 using ConfigTexts = std::map<std::string, std::vector<std::string>>;
 

@@ -13,20 +13,24 @@ struct ConfigKey {
 };
 
 constexpr ConfigKey kConfigKeys[] = {
-    {"listen", "ADDRESS:PORT", "TCP address to listen on, or none (default: 127.0.0.1:7379)", true},
+    {"listen", "ADDRESS:PORT",
+     "TCP address to listen on, or none (default: 127.0.0.1:7379 with --users, and otherwise none)",
+     true},
     {"socket", "PATH", "Path of the Unix socket, or none (default: DIR/casbook-gateway.BOOK.sock)"},
     {"peers", "NODE=HOST:PORT",
      "Address at which clients reach a node's gateway (default: the host in the node's address, "
      "with this gateway's port)",
      true},
     {"users", "FILE|book",
-     "File of users and permissions, or book to read them from the book's settings (default: local "
-     "clients may do everything)"},
+     "File of users and permissions, or book to read them from the book's settings (default: only "
+     "the Unix socket is served, without a login)"},
     {"tls_certificate", "FILE",
      "PEM certificate chain to present. Turns on TLS for every TCP connection", false, true},
     {"tls_key", "FILE", "PEM private key of the TLS certificate", false, true},
     {"tls_client_ca", "FILE", "Require client certificates signed by a CA in this PEM file"},
     {"tls_client_crl", "FILE", "Refuse client certificates that a CRL in this PEM file revokes"},
+    {"trust_network", "true|false",
+     "Allow plain text beyond loopback, and an etcd without a login (default: false)", false, true},
     {"timeout", "TIME", "How long a request may wait for its level (default: 5s)"},
     {"max_request", "SIZE", "Maximum size of one request (default: 64KiB)"},
     {"max_arguments", "N", "Maximum number of arguments in one request (default: 1024)"},

@@ -170,7 +170,8 @@ ExitCode Menu::explain(const CLI::ParseError& error) {
   return exit_code_of_usage(*app);
 }
 
-// Replaces a configuration file in the argument BOOK by its book and that book's directory.
+// Replaces a configuration file in the argument BOOK by its book and that book's directory. A name
+// gets the directory of its configuration, unless the caller has chosen one.
 Result<void> Menu::resolve_book() {
   CLI::App* command = &app_;
   while (!command->get_subcommands().empty()) command = command->get_subcommands().front();
@@ -181,7 +182,15 @@ Result<void> Menu::resolve_book() {
     return {};
   const auto place = locate_book(option->results().front(), common_.directory);
   if (!place) return place.error();
-  if (place->name == option->results().front()) return {};
+  if (place->name == option->results().front()) {
+    const CLI::Option* const own = command->get_option_no_throw("--dir");
+    const bool is_given = !own || !own->empty() || app_.count("--dir") != 0;
+    if (is_given || common_.directory != Common{}.directory) return {};
+    auto directory = find_book_directory(place->name, common_.directory);
+    if (!directory) return directory.error();
+    common_.directory = std::move(*directory);
+    return {};
+  }
   common_.directory = place->directory;
   option->clear();
   option->add_result(place->name)->run_callback();

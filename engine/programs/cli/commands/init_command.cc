@@ -28,7 +28,7 @@ constexpr CommandText kInitText{
     "cluster, including the cluster's secret key. The gateways listen on the loopback\n"
     "interface only, unless you pass --public-gateway. They then also listen on their\n"
     "host's IP address, or on all IPv4 addresses if the host is given by name. They\n"
-    "use TLS only if you configure it.\n"
+    "then use TLS, with each host's own certificate from a new authority.\n"
     "\n"
     "Such a cluster begins with an empty book. To keep the book of a single host, run\n"
     "the command there with --grow, and list that host first. All hosts then get its\n"

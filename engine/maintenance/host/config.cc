@@ -294,6 +294,7 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   metrics.flag("public", config.metrics.is_public);
   metrics.texts("hosts", config.metrics.hosts);
   metrics.text("password_file", config.metrics.password_file);
+  metrics.flag("trust_network", config.metrics.trusts_network);
   metrics.refuse_others();
   Section log(file, "log", fault);
   log.text("level", config.log_level);
@@ -481,6 +482,11 @@ MaybeFault find_fault(const Config& config) {
     return Fault{"metrics.address",
                  "expected a loopback address with a port, like \"127.0.0.1:9464\", got " +
                      base::quoted(address) + ". Other IP addresses require metrics.public = true"};
+  if (parsed && !parsed->is_loopback && !config.metrics.password_file.empty() &&
+      !config.metrics.trusts_network)
+    return Fault{"metrics.password_file",
+                 "the password would cross the network in plain text. Use a loopback address "
+                 "behind a proxy with TLS, or set metrics.trust_network = true"};
   if (auto fault = find_fault_of_page_hosts(config.metrics.hosts)) return fault;
   const std::string& level = config.log_level;
   if (level != "debug" && level != "info" && level != "warn" && level != "error")

@@ -16,6 +16,7 @@ struct MetricsConfig {
   bool is_public = false;  // the address may be another than of the loopback interface
   std::vector<std::string> hosts{};  // further host names under which the page is served
   std::string password_file{};       // empty: there is no login
+  bool trusts_network = false;       // the password may travel beyond loopback
 };
 
 struct JournalConfig {

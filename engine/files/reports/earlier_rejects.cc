@@ -76,7 +76,7 @@ bool drop_repeated_rows(const std::string& path, const Plan& plan, const std::st
   const auto noted = listed_only.empty() ? note_plan_rows(plan, repeated)
                                          : note_listed_rows(listed_only, repeated);
   RejectsFile shorter(path);
-  if (!noted || !shorter.open()) return true;
+  if (!noted || !shorter.open(path)) return true;
   FileForm form;
   uint64_t kept = 0, dropped = 0;
   const auto read = read_payment_file(path, {}, form, [&](const CsvRecord& record) -> Result<void> {

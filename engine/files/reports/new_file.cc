@@ -5,6 +5,7 @@
 #include <filesystem>
 
 #include <fcntl.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "base/error.h"
@@ -26,6 +27,23 @@ bool try_rename_to_unused(const std::string& from, const std::string& to) {
   return false;
 }
 
+// Another user could keep a descriptor, so the file must never have the wrong group and its access.
+Result<arena::OsFile> create_like(const std::string& path, const std::string& source) {
+  struct stat model {};
+  if (source == "-" || stat(source.c_str(), &model) != 0 || !S_ISREG(model.st_mode))
+    return journal::create_new_file(path);
+  auto file = journal::create_new_file(path, (model.st_mode & 0066) | 0600);
+  struct stat made {};
+  if (!file || (model.st_mode & S_IROTH) != 0 || fstat(file->fd(), &made) != 0 ||
+      made.st_gid == model.st_gid || (made.st_mode & S_IRWXG) == 0)
+    return file;
+  (void)unlink(path.c_str());
+  file = journal::create_new_file(path);
+  if (file && fchown(file->fd(), made.st_uid, model.st_gid) == 0)
+    (void)fchmod(file->fd(), made.st_mode & ACCESSPERMS);
+  return file;
+}
+
 }  // namespace
 
 NewFile::~NewFile() {
@@ -40,7 +58,7 @@ Error NewFile::cannot_write(int error_number) const {
                         option_ + (": cannot write " + path_) + ": " + std::strerror(error_number));
 }
 
-Result<void> NewFile::open(std::string_view head) {
+Result<void> NewFile::open(std::string_view head, const std::optional<std::string>& source) {
   std::error_code unknown;
   const auto target = std::filesystem::status(path_, unknown);
   const bool is_replaced = (!exists(target) || is_regular_file(target)) &&
@@ -48,7 +66,8 @@ Result<void> NewFile::open(std::string_view head) {
   if (is_replaced) {
     temporary_ = path_ + ".part" + std::to_string(getpid());
     (void)unlink(temporary_.c_str());  // A killed process with the same ID may have left it.
-    auto created = journal::create_new_file(temporary_, 0666);
+    auto created =
+        source ? create_like(temporary_, *source) : journal::create_new_file(temporary_, 0666);
     if (!created) return cannot_write(created.error().error_number);
     file_ = std::move(*created);
   } else {

@@ -2,6 +2,7 @@
 // part of it. A path that is not a regular file, like /dev/null, is written directly.
 #pragma once
 
+#include <optional>
 #include <string>
 
 #include "arena/os_file.h"
@@ -16,8 +17,10 @@ class NewFile {
   NewFile(const NewFile&) = delete;
   NewFile& operator=(const NewFile&) = delete;
 
-  // Writes `head` at once, which finds a full disk before anything is paid.
-  Result<void> open(std::string_view head);
+  // Writes `head` at once, which finds a full disk before anything is paid. Only users who may read
+  // the regular file `source` get access, as far as the umask allows. If there is no such file,
+  // it is private. A text without payments passes std::nullopt, and only the umask applies.
+  Result<void> open(std::string_view head, const std::optional<std::string>& source);
   bool is_open() const { return file_.is_open(); }
   // Buffers the text. publish() reports a failure to write it. Precondition: is_open().
   void write(std::string_view text);

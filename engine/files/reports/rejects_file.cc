@@ -42,7 +42,9 @@ bool is_without_rows(const std::string& path) {
 }
 
 // The first row adds its columns to the header.
-Result<void> RejectsFile::open() { return file_.open(kRejectsHeader); }
+Result<void> RejectsFile::open(const std::string& source) {
+  return file_.open(kRejectsHeader, source);
+}
 
 void RejectsFile::write_row(const FileHeader& header, const std::string& cells) {
   std::string text;

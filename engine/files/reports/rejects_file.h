@@ -26,7 +26,8 @@ class RejectsFile {
   explicit RejectsFile(std::string path) : file_("--rejects", std::move(path)) {}
 
   // io_error, naming the path. Before anything is paid: a full disk is found early.
-  Result<void> open();
+  // `source` is as for NewFile::open().
+  Result<void> open(const std::string& source = {});
   // Does nothing unless it is open.
   void add(const FileHeader& header, const PlannedRow& row, const Error& why);
   // Adds a row of another rejects file as it is.

@@ -21,7 +21,10 @@ class StatusReport {
  public:
   explicit StatusReport(std::string path) : file_("--status-report", std::move(path)) {}
 
-  Result<void> open() { return file_.open("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n"); }
+  // `source` is as for NewFile::open().
+  Result<void> open(const std::string& source = {}) {
+    return file_.open("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n", source);
+  }
   // `is_settled` is false if a recovery can undo the states. All transfers are then pending.
   Result<void> write(const RecordedFile& message, bool is_settled);
 

@@ -91,7 +91,8 @@ Result<void> save_template(const std::string& path, const FileOptions& options) 
   }
   if (options.is_strict.value_or(false)) object[kStrictKey] = true;
   files::NewFile file("--save-template", path);
-  const auto opened = file.open(object.dump(2, ' ', false, Json::error_handler_t::replace) + "\n");
+  const auto opened =
+      file.open(object.dump(2, ' ', false, Json::error_handler_t::replace) + "\n", std::nullopt);
   const auto published = opened ? file.publish(true) : opened.error();
   return published ? Result<void>() : published.error();
 }

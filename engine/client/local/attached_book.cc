@@ -1,5 +1,6 @@
 #include "client/local/attached_book.h"
 
+#include "arena/life_lock.h"
 #include "client/calls/resolution.h"
 
 namespace casbook::client {
@@ -7,6 +8,32 @@ namespace casbook::client {
 AttachedBook::AttachedBook(Identity identity, const ClientOptions& options)
     : identity_(std::move(identity)), directory_(options.directory), pool_(options.sessions) {
   CASBOOK_ASSERT(!pool_.empty());
+}
+
+AttachedBook::Identity AttachedBook::identity() const {
+  const arena::ForkPause pause;
+  return identity_;
+}
+
+// The mapping outlasts the file's name, so payments need not note anything.
+void AttachedBook::note_durable(const AttachedFile& file) {
+  const LogOutline outline = LogOutline::read(*file.core);
+  was_handed_over_ = file.core->has_retired();
+  const arena::ForkPause pause;
+  identity_.marks.note(outline);
+}
+
+Result<void> AttachedBook::check_marks(const api::Core& next) {
+  using Finding = DurableMarks::Finding;
+  const LogOutline outline = LogOutline::read(next);
+  const Finding finding = identity_.marks.judge(outline);
+  // The file that a running daemon has rebuilt is about to catch up.
+  if (finding == Finding::behind && was_handed_over_) return {};
+  const arena::ForkPause pause;
+  if (finding == Finding::lost) identity_.marks.condemn(outline);
+  if (finding != Finding::kept) return describe_finding(finding, Code::book_moved);
+  identity_.marks.note(outline);
+  return {};
 }
 
 FilePtr AttachedBook::known_file() {
@@ -21,6 +48,7 @@ Result<FilePtr> AttachedBook::find_file() {
   const auto followed = file ? BookAccess::core_of(file->named) : nullptr;
   const bool is_same_book = followed && !followed->is_lost();
   if (is_same_book && followed == file->core) return file;
+  if (file) note_durable(*file);
   auto named =
       is_same_book ? BookAccess::share(file->named) : Book::attach(identity_.name, directory_);
   if (!named) return named.error();
@@ -30,6 +58,7 @@ Result<FilePtr> AttachedBook::find_file() {
   if (identity_.hash_seed != core->mapping->geometry().hash_seed)
     return without_retry(
         base::error_of(Code::book_moved, "another book has the name, and needs a new client"));
+  if (auto kept = check_marks(*core); !kept) return kept.error();
   file =
       std::make_shared<AttachedFile>(AttachedFile{std::move(*named), core, BookAccess::pin(core)});
   replace_file(file);
@@ -45,6 +74,8 @@ void AttachedBook::keep_renewer(const FilePtr& file) {
 
 void AttachedBook::leave_replaced_file() {
   const FilePtr file = known_file();
+  // A forked child has only the marks that were noted before the fork.
+  if (const std::unique_lock turn(attaching_, std::try_to_lock); file && turn) note_durable(*file);
   if (!file || !api::is_over(*file->core) || file->core->mapping->name().holds()) return;
   (void)find_file();
   const std::lock_guard turn(attaching_);

@@ -7,6 +7,7 @@
 #include "api/session_impl.h"
 #include "client/calls/backend.h"
 #include "client/local/cached_names.h"
+#include "client/wire/durable_marks.h"
 
 namespace casbook::client {
 
@@ -39,16 +40,17 @@ class AttachedBook {
     std::string name;
     // All files of one book have the same, also after a restore. The first attachment sets it.
     std::optional<uint64_t> hash_seed{};
+    DurableMarks marks{};  // A ForkPause guards their changes.
   };
 
   AttachedBook(Identity identity, const ClientOptions& options);
 
-  // It no longer changes after the first success of find_file().
-  const Identity& identity() const { return identity_; }
+  // Precondition: find_file() has succeeded, here or for the identity that this object began with.
+  Identity identity() const;
 
   // Returns the file that has the name now, and attaches it if necessary. While a daemon builds the
   // next file, that is still the old one. Errors: those of Book::attach(); book_moved if another
-  // book has the name.
+  // book has the name, or one that lacks what was durable.
   Result<FilePtr> find_file();
   // Errors: those of Book::open_session().
   Result<LockedSession> take_session(const FilePtr& file);
@@ -65,6 +67,8 @@ class AttachedBook {
   void close();
 
  private:
+  void note_durable(const AttachedFile& file);
+  Result<void> check_marks(const api::Core& next);
   void replace_file(FilePtr next);
   Result<void> open_session(PooledSession& pooled, const FilePtr& file);
 
@@ -72,7 +76,8 @@ class AttachedBook {
   const std::string directory_;
   std::mutex attaching_;
   bool is_closed_ = false;
-  std::mutex mutex_;  // of the next two
+  bool was_handed_over_ = false;  // A daemon has retired the last file in favour of another.
+  std::mutex mutex_;              // of the next two
   FilePtr file_;
   std::unique_ptr<api::Renewal> idle_renewal_;
   std::vector<PooledSession> pool_;

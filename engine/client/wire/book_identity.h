@@ -43,12 +43,15 @@ class BookIdentity {
   void note_working(int64_t since_ns) { worked_ns_ = std::max(worked_ns_, since_ns); }
   int64_t worked_ns() const { return worked_ns_; }
   void adopt(uint64_t book, std::span<const uint64_t> lineage = {});
+  DurableMarks& marks() { return marks_; }
+  const DurableMarks& marks() const { return marks_; }
 
  private:
   std::optional<uint64_t> book_;
   int64_t worked_ns_ = INT64_MIN;
   bool knows_lineage_ = false;
   std::set<uint64_t> known_incarnations_;
+  DurableMarks marks_;
 };
 
 }  // namespace casbook::client

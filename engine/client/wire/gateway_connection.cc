@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "client/wire/reply_reader.h"
 #include "support/redis_url.h"
+#include "support/words.h"
 
 namespace casbook::client {
 
@@ -21,6 +22,19 @@ constexpr int64_t kIdleKeepAliveNs = 5000 * base::kNsPerMs;
 constexpr size_t kSentRequestsMax = 4096;
 constexpr size_t kSentSearchesMax = 256;
 constexpr size_t kAbandonedBacklogMax = 16;
+
+LogOutline read_outline(const ReplyPart& identity, const std::vector<uint64_t>& lineage) {
+  identity.expect(!lineage.empty());
+  LogOutline file{.lineage = lineage,
+                  .last = identity["position"].position(),
+                  .durable = identity["durable"].position(),
+                  .opener = identity["opener"].number(),
+                  .is_replicated = identity["cluster"].flag(),
+                  .leads = identity["leads"].flag()};
+  for (const ReplyPart& start : identity["terms"].items())
+    file.term_starts.push_back(start.position());
+  return file;
+}
 
 }  // namespace
 
@@ -135,11 +149,38 @@ Result<void> GatewayConnection::take_own_reply(const std::string& command, RespV
     login_.served_since_ns =
         base::boot_clock_ns() - identity["served_ms"].integer(0, int64_t{1} << 42) * base::kNsPerMs;
     for (const ReplyPart& one : identity["lineage"].items()) login_.lineage.push_back(one.number());
+    if (identity.has("durable")) login_.log = read_outline(identity, login_.lineage);
     return identity["book"].number();
   });
   if (!book) return book.error();
   login_.book = *book;
   return {};
+}
+
+Result<void> GatewayConnection::check_marks() {
+  if (!options_.marks || !login_.log) return {};
+  const DurableMarks::Finding finding = earlier_marks_.judge(*login_.log);
+  if (finding == DurableMarks::Finding::lost) options_.marks->condemn(*login_.log);
+  if (finding != DurableMarks::Finding::kept) return describe_finding(finding, Code::io_error);
+  options_.marks->note(*login_.log);
+  return {};
+}
+
+// In a sharded deployment, a replayed receipt or a token may have the position of another group.
+void GatewayConnection::note_durable(const GatewayRequest& request, const RespValue& reply) const {
+  if (!options_.marks || !login_.log || login_.log->durable.value == 0 || !request.is_stamped)
+    return;
+  const bool is_sharded = login_.book != login_.lineage.back();
+  bool is_sound = true;
+  const ReplyPart whole(reply, is_sound);
+  Position position;
+  if (request.lane == Lane::leases) {
+    if (!is_sharded) position = {parse_integer<uint64_t>(reply.text).value_or(0)};
+  } else if (options_.are_payments_durable) {
+    const ReplyPart receipt = whole.at(0).is_list() ? whole.at(0) : whole;
+    if (!is_sharded || !receipt["replayed"].flag()) position = receipt["position"].position();
+  }
+  if (position.term() != 0) options_.marks->note(*login_.log, position);
 }
 
 Result<void> GatewayConnection::take_reply(RespValue& reply, Replies& replies) {
@@ -158,6 +199,7 @@ Result<void> GatewayConnection::take_reply(RespValue& reply, Replies& replies) {
     replies.emplace_back(std::move(exchange), std::move(reply));
   }
   if (!replies.back().first.request.is_change) return {};
+  note_durable(replies.back().first.request, replies.back().second);
   // A replayed receipt may have the position of another group.
   bool is_sound = true;
   const ReplyPart receipt(replies.back().second, is_sound);

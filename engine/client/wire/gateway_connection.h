@@ -8,6 +8,7 @@
 
 #include <casbook/types.h>
 
+#include "client/wire/durable_marks.h"
 #include "client/wire/gateway_request.h"
 #include "client/wire/tls_tunnel.h"
 
@@ -18,6 +19,8 @@ struct LoginOptions {
   std::string level;                  // a word of CASBOOK.LEVEL
   bool pins = false;                  // A restore then ends it. Release 0.3 refuses that.
   bool reads_ledgers = false;         // The login then waits until the ledgers are durable.
+  DurableMarks* marks = nullptr;      // If set, it gets the positions of durable receipts.
+  bool are_payments_durable = false;
 };
 
 struct Login {
@@ -25,6 +28,7 @@ struct Login {
   std::vector<uint64_t> lineage;  // The incarnations, oldest first. Release 0.4 names none.
   int64_t served_since_ns = 0;    // by the boot clock
   std::chrono::milliseconds window{};
+  std::optional<LogOutline> log;   // An older gateway does not show it.
   std::optional<RespValue> facts;  // The reply to CASBOOK.BOOK, which ends the login.
 };
 
@@ -39,6 +43,8 @@ class GatewayConnection {
   const GatewayPtr& gateway() const { return gateway_; }
   const LoginOptions& options() const { return options_; }
   const Login& login() const { return login_; }
+  // Judges the login by the marks as they were before it, since they rise while it is under way.
+  Result<void> check_marks();
   bool is_of_older_release() const { return login_.lineage.empty(); }
   // Returns whether it expects a reply, other than to a request that waits.
   bool is_busy() const { return !in_order_.empty() || tagged_.size() > waiting_count_; }
@@ -60,11 +66,13 @@ class GatewayConnection {
   void send_own(std::vector<std::string> words);
   Result<void> take_own_reply(const std::string& command, RespValue& reply);
   Result<void> take_reply(RespValue& reply, Replies& replies);
+  void note_durable(const GatewayRequest& request, const RespValue& reply) const;
   Error explain_end(Error cause) const;
 
   const GatewayPtr gateway_;
   const GatewayUrl& url_;
   LoginOptions options_;
+  const DurableMarks earlier_marks_ = options_.marks ? *options_.marks : DurableMarks();
   TlsTunnel tunnel_;
   arena::OsFile socket_;
   bool is_connected_ = false;

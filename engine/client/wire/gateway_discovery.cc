@@ -70,7 +70,8 @@ KnownBook GatewayRouter::describe_book() const {
 
 bool GatewayRouter::is_described_by(const KnownBook& known) const {
   return known.identity.book() == book() && known.facts.has_value() == facts_.has_value() &&
-         known.group_load_count == group_load_count_;
+         known.group_load_count == group_load_count_ &&
+         known.identity.marks().revision() == identity_.marks().revision();
 }
 
 void GatewayRouter::dial(const GroupPtr& group, Lane lane) {
@@ -104,9 +105,10 @@ void GatewayRouter::dial(const GroupPtr& group, Lane lane) {
   if (!socket) (*best)->book.reset();
   if (!socket) return (*best)->note_failure(socket.error());
   const bool follows = options_.follows_book;
-  Connection& connection =
-      connections_.emplace_back(std::move(*socket), *best, url_,
-                                LoginOptions{timeout, level_of(lane), follows, follows && !facts_});
+  Connection& connection = connections_.emplace_back(
+      std::move(*socket), *best, url_,
+      LoginOptions{timeout, level_of(lane), follows, follows && !facts_,
+                   follows ? &identity_.marks() : nullptr, options_.level == Level::durable});
   connection.group = group;
   connection.lane = lane;
   queue.next_dial_ns = now_ns + delay_ns;
@@ -171,6 +173,7 @@ Result<void> GatewayRouter::finish_login(Connection& connection) {
                : base::error_of(Code::io_error, base::cause_of(parse_gateway_error(line).error));
   const auto facts = read_reply(*login.facts, BookFacts::read);
   if (!facts) return facts.error();
+  if (auto kept = connection.check_marks(); !kept) return kept;
   if (facts_ && facts->is_sharded && groups_[0] == seeds_) next_refresh_ns_ = 0;
   // The commands that wait here were written without their payers.
   if (options_.follows_book && facts_ && facts->is_sharded &&

@@ -1,10 +1,8 @@
 // CASBOOK.BOOK, .IDENTITY, .LEDGERS and .SETTINGS. They name no account, so each group of a sharded
 // deployment answers from its own book.
-#include "base/hash.h"
+#include "client/wire/durable_marks.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/query.h"
-#include "log/incarnations.h"
-#include "log/log_reader.h"
 
 namespace casbook::gateway {
 
@@ -33,21 +31,11 @@ Result<void> run_ledgers(Call& call) {
   return {};
 }
 
-// Returns a number for each incarnation of the book, oldest first.
-std::vector<uint64_t> list_lineage(const api::Core& core) {
-  std::vector<uint64_t> lineage;
-  for (const Incarnation& incarnation : log::Ancestry(core.store).list()) {
-    const uint64_t words[] = {core.mapping->geometry().hash_seed, incarnation.id};
-    lineage.push_back(base::hash_bytes(words, sizeof words));
-  }
-  return lineage;
-}
-
 // Returns a number that all gateways of one book share, until a restore. In a sharded deployment,
 // all groups share it.
 uint64_t identify_book(Call& call) {
   const auto slots = slots_of(call.service);
-  return slots ? slots->head().cluster : list_lineage(call.file->core()).back();
+  return slots ? slots->head().cluster : client::LogOutline::read(call.file->core()).lineage.back();
 }
 
 Result<void> run_identity(Call& call) {
@@ -56,15 +44,20 @@ Result<void> run_identity(Call& call) {
     return bad_word("option", "only PIN", call.words.back());
   call.wait_policy.level = Level::memory;
   if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
-  if (pins) call.client.pinned_incarnation = log::current_incarnation(call.file->core().store);
+  if (pins) call.client.pinned_incarnation = call.service.make_pin(*call.file);
   const uint64_t window_ms = call.file->core().mapping->geometry().window_ms;
-  call.reply.map(5).text("book").text(std::to_string(identify_book(call)));
+  const auto file = client::LogOutline::read(call.file->core());
+  call.reply.map(10).text("book").text(std::to_string(identify_book(call)));
   call.reply.text("window_ms").text(std::to_string(window_ms));
-  call.reply.text("position").position(log::last_position(call.file->core().store));
+  call.reply.text("position").position(file.last);
   call.reply.text("served_ms").integer(call.file->served_ms());
-  const std::vector<uint64_t> lineage = list_lineage(call.file->core());
-  call.reply.text("lineage").array(lineage.size());
-  for (const uint64_t incarnation : lineage) call.reply.text(std::to_string(incarnation));
+  call.reply.text("lineage").array(file.lineage.size());
+  for (const uint64_t incarnation : file.lineage) call.reply.text(std::to_string(incarnation));
+  call.reply.text("durable").position(file.durable);
+  call.reply.text("opener").text(std::to_string(file.opener));
+  call.reply.text("cluster").integer(file.is_replicated).text("leads").integer(file.leads);
+  call.reply.text("terms").array(file.term_starts.size());
+  for (const Position start : file.term_starts) call.reply.position(start);
   return {};
 }
 

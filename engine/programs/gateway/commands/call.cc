@@ -65,8 +65,7 @@ Result<void> Call::enter(Effect effect, bool needs_leader) {
     return base::error_of(Code::book_moved,
                           current ? "" : base::cause_of(service.attached.error()));
   }
-  if (client.pinned_incarnation != 0 &&
-      client.pinned_incarnation != log::current_incarnation(current->core().store))
+  if (client.pinned_incarnation != 0 && client.pinned_incarnation != service.make_pin(*current))
     return redis_error("TRYAGAIN the book was restored or replaced after CASBOOK.IDENTITY PIN");
   if (effect != Effect::reads && api::is_being_resized(current->core())) return Code::book_closed;
   if (!is_between_groups)

@@ -17,6 +17,7 @@
 #include "gateway/lua/scripts.h"
 #include "gateway/peers/shared_peer_state.h"
 #include "gateway/protocol/passwords.h"
+#include "log/incarnations.h"
 
 namespace casbook::gateway {
 
@@ -44,6 +45,7 @@ struct Service {
 
   Result<std::unique_ptr<BookFile>> attached = Code::book_missing;
   uint64_t file_number = 0;                 // counts the files that were attached
+  uint64_t lost_file_count = 0;             // of those that no daemon has handed over
   std::optional<uint64_t> down_since_ms{};  // since when the book is closed or lacks its daemon
   uint64_t turn_ms = 0;                     // how long this turn of the loop has run requests
   uint64_t crossing_begun_ms = 0;           // when the latest crossing began
@@ -80,6 +82,10 @@ struct Service {
   bool is_in_parallel_phase = false;
 
   BookFile* file() const { return attached ? attached->get() : nullptr; }
+  // Returns a number other than 0, which changes whenever the book may have lost durable commits.
+  uint64_t make_pin(const BookFile& served) const {
+    return log::current_incarnation(served.core().store) + 2 * lost_file_count;
+  }
   // main() gives libuv's pool a thread for each of these queues.
   bool has_jobs() const {
     return !std::ranges::all_of(

@@ -173,4 +173,4 @@ class SharedBackup02(Shared02):
         return SHARED / "6c9d419/backup.tar.xz"
 
     def install(self, host: Server) -> None:
-        host.run(f"restore {host.folder}/backup --dir {host.journal}")
+        host.run(f"restore {host.folder}/backup --dir {host.journal} --after-term 0")

@@ -28,7 +28,7 @@ class BackupAge(Scene):
 
     def expect_restored(self, backup, available):
         copy = Host(self)
-        copy.run(f"restore {backup} --dir {copy.journal}")
+        copy.run(f"restore {backup} --dir {copy.journal} --after-term 0")
         self.assertEqual(copy.start().ask("balance till alice")[0]["available"], available)
 
     def test_a_host_that_is_cut_off_warns_and_its_age_grows(self):
@@ -60,26 +60,27 @@ class BackupAge(Scene):
         self.await_backed_up(host, self.backup)
         until(lambda: read_age(host) is not None)
 
-    def test_a_target_in_memory_or_in_the_journal_does_not_count(self):
+    def test_a_target_in_memory_or_in_the_journal_is_refused(self):
         memory, self.folder = self.folder, self.make_folder(BUILD)
         if run("stat", "-f", "-c", "%T", self.folder).stdout.strip() == "tmpfs":
             self.skipTest("the build directory is in memory")
         host = self.served_host()
         for target, words in (memory / "backup", "lost at a reboot"), (host.journal / "backup", "inside the journal"):
-            self.assertIn(words, host.run(f"backup till {target}").stderr)
+            self.assertIn(words, host.run(f"backup till {target}", 2).stderr)
+            self.assertFalse(target.exists())
             self.assertIsNone(read_age(host))
         (self.folder / "disk/lost+found").mkdir(parents=True)
         host.run(f"backup till {self.folder}/disk")
         until(lambda: read_age(host) is not None)
 
-    def test_a_mount_point_without_its_disk_does_not_count(self):
+    def test_a_mount_point_without_its_disk_is_refused(self):
         if self.ran_in_namespaces():
             return
         host = self.served_host()
         (self.folder / "fstab").write_text(f"/dev/sdz1 {self.backup} ext4 nofail 0 0\n")
         if run("mount", "--bind", self.folder / "fstab", "/etc/fstab", code=None).returncode != 0:
             self.skipTest("this machine has no /etc/fstab")
-        self.assertIn("not mounted", host.run(f"backup till {self.backup}/till").stderr)
+        self.assertIn("not mounted", host.run(f"backup till {self.backup}/till", 2).stderr)
         self.assertIsNone(read_age(host))
 
     def test_a_slow_copy_of_a_following_backup_restores(self):

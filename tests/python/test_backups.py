@@ -72,7 +72,7 @@ class Backups(Scene):
         host.run("resize till --accounts 3000")
         self.pay(host, 5)
         host.run(f"backup till {self.backup}")
-        files = [path for path in self.backup.rglob("*") if path.is_file() and path.stat().st_size]
+        files = [path for path in self.backup.rglob("[!.]*") if path.is_file() and path.stat().st_size]
         self.assertEqual({path.name[:4] for path in files} - {"0001"}, {"chec", "conf", "mani", "reco", "resi", "0000"})
         for path in files:
             content = path.read_bytes()
@@ -275,7 +275,8 @@ class Backups(Scene):
             self.pay(host, 1)
             host.daemon.stop()
             done = run(need("strace"), "-o", "/dev/null", "-e", f"inject={call}:signal=KILL:when={number}",
-                       BUILD / "casbook", "restore", self.backup, "--replace", host.config, env=host.env, code=None)
+                       BUILD / "casbook", "restore", self.backup, "--replace", host.config, "--drop-after", "0",
+                       env=host.env, code=None)
             self.assertIn(done.returncode, (0, -9), done.stderr)
             with Book.attach("till", host.start().shm) as book:
                 self.assertEqual(book.balance("alice").available, self.paid if done.returncode else 30)

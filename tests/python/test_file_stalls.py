@@ -48,7 +48,7 @@ class StallScene(FileScene):
     def lose_work(self):
         """Restores the backup, and returns the journal with what has happened since."""
         self.host.daemon.stop()
-        restored = self.host.ask(f"restore {self.folder}/backup --replace {self.host.config}")[0]
+        restored = self.host.ask(f"restore {self.folder}/backup --replace {self.host.config} --drop-after 0")[0]
         self.host.start()
         return restored["old_journal"]
 

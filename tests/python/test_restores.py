@@ -16,10 +16,11 @@ def replace_by_restore(host, backup, forget_earlier_restores=False):
     host.daemon.end(signal.SIGTERM)
     host.run("destroy till")
     shutil.rmtree(host.journal)
-    if forget_earlier_restores:  # as on another host
-        for note in host.folder.glob(".casbook-restores-*"):
-            note.unlink()
-    host.run(f"restore {backup} --dir {host.journal}")
+    if forget_earlier_restores:  # as on another host, from a copy, and by an operator who does not know
+        for folder in host.folder, backup, backup.parent:
+            for note in folder.glob(".casbook-restores-*"):
+                note.unlink()
+    host.run(f"restore {backup} --dir {host.journal}" + " --after-term 0" * forget_earlier_restores)
     host.start()
 
 

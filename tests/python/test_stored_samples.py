@@ -52,7 +52,7 @@ class Samples:
 
     def test_backup(self):
         host = Host(self, book="stopped")
-        host.run(f"restore {self.unpack('backup', host)} --dir {host.journal}")
+        host.run(f"restore {self.unpack('backup', host)} --dir {host.journal} --after-term 0")
         self.expect_whole(host)
 
     def host_with_arena(self):

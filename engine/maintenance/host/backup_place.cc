@@ -2,6 +2,7 @@
 
 #include <filesystem>
 
+#include "base/error.h"
 #include "journal/ownership.h"
 #include "maintenance/host/mounts.h"
 
@@ -20,12 +21,12 @@ bool may_skip_syncs(const Mount& mount) {
 
 }  // namespace
 
-backup::TargetDurability judge_backup_place(const std::string& target,
-                                            const std::string& journal_directory,
-                                            const backup::Warn& warn) {
+Result<backup::TargetDurability> judge_backup_place(const std::string& target,
+                                                    const std::string& journal_directory,
+                                                    const backup::Warn& warn) {
   const auto refuse = [&](const std::string& where) {
-    warn(target + " is " + where + ". It does not count for the age of the last backup");
-    return backup::TargetDurability::unsafe;
+    return base::bad_argument("TARGET: expected a directory on another disk, but " + target +
+                              " is " + where);
   };
   const std::string path = resolve_path(target);
   const std::string missing = journal::find_missing_parent(path + "/any");
@@ -33,7 +34,7 @@ backup::TargetDurability judge_backup_place(const std::string& target,
       missing.empty() ? path : std::filesystem::path(missing).parent_path().string();
   if (is_within(path, resolve_path(journal_directory)))
     return refuse("inside the journal, and would be lost with it");
-  // A journal in memory is one for tests.
+  // A journal in memory needs journal.in_memory, which declares the book to be one for tests.
   if (const std::string memory = memory_under(existing);
       !memory.empty() && memory_under(journal_directory).empty())
     return refuse("on " + memory + ", and would be lost at a reboot");

@@ -5,10 +5,10 @@
 
 namespace casbook::daemon {
 
-// Warns of a target that is in memory, inside the journal, below a mount point whose disk is not
-// mounted, or on a mount that may not sync. The target need not exist.
-backup::TargetDurability judge_backup_place(const std::string& target,
-                                            const std::string& journal_directory,
-                                            const backup::Warn& warn);
+// Refuses, with bad_argument, a target that is in memory, inside the journal, or below a mount
+// point whose disk is not mounted. Warns of a mount that may not sync. The target need not exist.
+Result<backup::TargetDurability> judge_backup_place(const std::string& target,
+                                                    const std::string& journal_directory,
+                                                    const backup::Warn& warn);
 
 }  // namespace casbook::daemon

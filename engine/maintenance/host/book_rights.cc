@@ -6,6 +6,10 @@
 #include <pwd.h>
 
 #include "api/plan.h"
+#include "book/spill/run_format.h"
+#include "history/retention.h"
+#include "history/stored_records.h"
+#include "journal/readers.h"
 #include "maintenance/host/arena_room.h"
 #include "support/event_log.h"
 
@@ -38,6 +42,16 @@ Result<void> attempt(const arena::CreateRequest& trial, const char* key,
   return Error{.code = tried.error().code,
                .detail = std::string(key) + ": expected " + expected + ", got " + got + " (" +
                          tried.error().detail + ")"};
+}
+
+// The journal's folders can be links to other disks.
+Result<void> restrict_journal(const std::string& directory, journal::Readers readers) {
+  const auto cold = history::read_cold_path(directory);
+  for (const std::string& path : {directory, history::archive_path(directory),
+                                  book::id_runs_path(directory), cold ? *cold : ""})
+    if (auto restricted = journal::restrict_directory(path, readers); !restricted)
+      return restricted;
+  return {};
 }
 
 }  // namespace
@@ -96,8 +110,11 @@ void update_rights(const Config& config, const arena::Mapping& mapping) {
   wanted.owner = config.create.owner;
   wanted.group = config.create.group;
   if (config.has_mode) wanted.mode = config.create.mode;
-  if (auto changed = arena::change_rights(mapping, wanted); !changed)
-    log_event(Severity::warn, "rights_not_changed", {{"error", changed.error().message()}});
+  for (const Result<void>& changed :
+       {arena::change_rights(mapping, wanted),
+        restrict_journal(config.journal.directory, journal::find_readers(mapping.path()))})
+    if (!changed)
+      log_event(Severity::warn, "rights_not_changed", {{"error", changed.error().message()}});
 }
 
 }  // namespace casbook::daemon

@@ -10,6 +10,7 @@
 #include "journal/backup.h"
 #include "journal/installation.h"
 #include "journal/prefixed_storage.h"
+#include "journal/readers.h"
 #include "maintenance/host/lock_file.h"
 #include "maintenance/rebuild/one_history.h"
 #include "spill/run_directory.h"
@@ -162,12 +163,8 @@ Result<RestoredBook> fill_restored_journal(const backup::RestoreSource& from,
   const auto gaps = backup::restore_history(from, book->checkpoint.header, options.places, to);
   if (!gaps) return gaps.error();
   if (auto whole = expect_old_ids(from, *book, *gaps, to.describe()); !whole) return whole.error();
-  const auto warn_of_note = [&](const Error& error) {
-    from.warn(
-        "this restore could not be recorded in the parent directory of --dir, so another restore "
-        "of the book may repeat its positions and fencing tokens: " +
-        error.message());
-  };
+  const auto notes =
+      options.notes.value_or(std::vector{journal::RestoreNote(to.describe(), start.header.shape)});
   const journal::PrefixedStorage scratch(to, journal::kReceivedPrefix);
   const journal::Storage& source = *start.storage;
   const auto restored =
@@ -175,7 +172,9 @@ Result<RestoredBook> fill_restored_journal(const backup::RestoreSource& from,
                        {.book = options.book.empty() ? book_name_in(from) : options.book,
                         .checkpoint = book->checkpoint.name,
                         .promised_term = from.promised_term,
-                        .on_note_failure = warn_of_note});
+                        .used_term = options.used_term,
+                        .notes = notes,
+                        .needs_note = options.needs_note});
   if (!restored) return restored.error();
   // The checkpoint of a journal may have been written by a restore, long after its last record.
   if (book->last_time_ms == 0) book->last_time_ms = plan.last_time_ms;
@@ -205,6 +204,10 @@ Result<RestoredBook> restore_book(const backup::RestoreSource& from,
   if (!to) return to.error();
   const auto lock = LockFile::hold(options.directory);
   if (!lock) return lock.error();
+  const journal::BookShape& shape = from.starts.front().header.shape;
+  if (auto hidden = journal::restrict_directory(options.directory, {shape.mode, shape.group});
+      !hidden)
+    return hidden.error();
   if (auto cleared = backup::clear_earlier_restore(**to); !cleared) return cleared.error();
   auto restored = fill_restored_journal(from, *plan, options, **to);
   (void)!journal::discard_copy(**to);  // Otherwise the first daemon or the next restore does it.

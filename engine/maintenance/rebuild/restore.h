@@ -2,6 +2,7 @@
 #pragma once
 
 #include "backup/book_restore.h"
+#include "journal/restore_terms.h"
 #include "maintenance/rebuild/history_replay.h"
 
 namespace casbook::daemon {
@@ -15,6 +16,10 @@ struct RestoreOptions {
   std::optional<Position> until{};
   backup::HistoryDirectories places{};
   Position start_max{UINT64_MAX};  // Later checkpoints are not trusted.
+  // These are as in journal::RestoreRequest. By default there is a note beside the new journal.
+  uint64_t used_term = 0;
+  std::optional<std::vector<journal::RestoreNote>> notes{};
+  bool needs_note = true;
 };
 
 struct RestoredBook {

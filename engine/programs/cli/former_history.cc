@@ -7,17 +7,23 @@
 #include "api/book_impl.h"
 #include "backup/restore_source.h"
 #include "base/clock.h"
+#include "base/error.h"
 #include "history/archive.h"
 #include "journal/ownership.h"
+#include "journal/readers.h"
 #include "maintenance/host/mounts.h"
+#include "renumber/renumber.h"
 
 namespace casbook::cli {
 
 namespace {
 
-std::unique_ptr<backup::RestoreSource> try_open_remains(const std::string& directory) {
-  auto opened = backup::open_remains(directory, true, [](const std::string&) {});
-  return opened ? std::move(*opened) : nullptr;
+// Returns null if nothing is left there, apart from an interrupted restore.
+Result<std::unique_ptr<backup::RestoreSource>> open_if_present(const std::string& directory) {
+  const auto storage = journal::DirectoryStorage::at(directory);
+  if (storage.lacks(".") || (storage.has("restoring") && storage.lacks("state")))
+    return std::unique_ptr<backup::RestoreSource>();
+  return backup::open_remains(directory, true, [](const std::string&) {});
 }
 
 bool is_housekeeping(std::span<const uint64_t> words) {
@@ -29,83 +35,130 @@ bool is_housekeeping(std::span<const uint64_t> words) {
          (kind >= RecordKind::lease_acquire && kind <= RecordKind::lease_change);
 }
 
-// Returns the records of `former` that the restored book lacks, unless none is a change by a user.
-std::optional<history::Range> find_left_out(const backup::RestoreSource* former,
-                                            const backup::RestoreSource& from, Position restored) {
-  if (!former) return std::nullopt;
-  // A renumbering keeps every record, in a lower term.
-  const auto last = backup::find_dated_mark(former->marks(), former->last.lsn());
+bool is_of_other_book(const backup::RestoreSource& former, const backup::RestoreSource& from) {
+  const auto seed = former.find_hash_seed();
+  return seed && seed != from.find_hash_seed();
+}
+
+// A renumbering keeps every record, in the first term, and writes no manifest.
+bool is_renumbering_of(const backup::RestoreSource& former, const backup::RestoreSource& from) {
+  if (from.manifest || from.last.term() != renumber::kRenumberedTerm ||
+      former.last.term() <= from.last.term() || from.last.lsn() < former.last.lsn() ||
+      is_of_other_book(former, from))
+    return false;
+  const auto last = backup::find_dated_mark(former.marks(), former.last.lsn());
   const auto kept = last ? from.marks()(last->position.lsn()) : std::nullopt;
-  if (restored.lsn() >= former->last.lsn() && restored.term() < former->last.term() &&
-      (!kept || kept->time_ms == last->time_ms))
-    return std::nullopt;
-  const uint64_t fork = backup::find_fork(from.marks(), former->marks(),
-                                          std::min(restored.lsn(), former->last.lsn()));
-  const history::Range later{fork + 1, former->last.lsn()};
-  backup::RecordCursor cursor{later};
-  (void)!former->read(cursor, [](auto record, const auto*) { return is_housekeeping(record); });
-  return cursor.rest.is_empty() ? std::nullopt : std::optional(later);
+  return !kept || kept->time_ms == last->time_ms;
+}
+
+// Returns the last LSN up to which the source has the history of `former`.
+uint64_t find_shared_lsn(const backup::RestoreSource& former, const backup::RestoreSource& from) {
+  if (is_of_other_book(former, from)) return 0;
+  const uint64_t common = std::min(from.last.lsn(), former.last.lsn());
+  const uint64_t fork = backup::find_fork(from.marks(), former.marks(), common);
+  if (fork != common) return fork;
+  // A backup without an archive has too few records to show where two histories have parted.
+  const backup::RecordMark witness =
+      from.manifest ? from.manifest->tail.witness : backup::RecordMark{};
+  const auto found = witness.time_ms == 0 ? std::nullopt : former.marks()(witness.position.lsn());
+  const bool has_parted = (found && found != witness) ||
+                          (former.last.lsn() == common && former.last.term() > from.last.term());
+  return has_parted ? 0 : common;
 }
 
 }  // namespace
 
 FormerHistory::~FormerHistory() {
   std::error_code ignored;
-  const bool is_only_copy = !is_reported_ && !Book::observe(config_.book, config_.create.directory);
+  const bool is_only_copy =
+      is_memory_needed_ && !Book::observe(config_.book, config_.create.directory);
   if (!saved_memory_.empty() && !is_only_copy) std::filesystem::remove_all(saved_memory_, ignored);
 }
 
-Result<void> FormerHistory::save_memory(backup::RestoreSource& from, bool must_replay) {
-  journal_ = try_open_remains(config_.journal.directory);
+Result<void> FormerHistory::save_memory(const backup::RestoreSource* journal) {
   const std::string place = daemon::resolve_path(config_.journal.directory) + ".memory";
   const auto book = Book::observe(config_.book, config_.create.directory);
   if (!book) {
-    const auto earlier = try_open_remains(place);
-    if (!earlier || earlier->find_hash_seed() != from.find_hash_seed()) return {};
-    saved_memory_ = place;
-    // If it is of another history, compare() finds that.
-    if (must_replay) (void)!backup::add_journal(from, place);
+    if (journal::DirectoryStorage::at(place).has(".")) saved_memory_ = place;
     return {};
   }
   std::error_code ignored;
   std::filesystem::remove_all(place, ignored);
-  const auto core = BookAccess::core_of(*book);
   const uint64_t lsn = book->position().lsn();
-  const bool is_saved =
-      lsn <= from.last.lsn() || (journal_ && journal_->end && lsn <= journal_->last.lsn());
-  // A cluster's other hosts have the records of this one.
-  if (is_saved || config_.cluster.is_set() || book->status().quarantined ||
-      from.find_hash_seed() != core->mapping->geometry().hash_seed)
+  if (lsn <= (journal && journal->end ? journal->last.lsn() : 0) || book->status().quarantined)
     return {};
   saved_memory_ = place;
-  auto done = journal::make_directory_for(saved_memory_, std::nullopt);
-  if (done) done = history::archive_ring(saved_memory_, core->store, lsn + 1);
-  return done && must_replay ? backup::add_journal(from, saved_memory_) : done;
+  auto done = journal::make_directory_for(place, std::nullopt);
+  if (done) done = journal::restrict_directory(place, {});
+  return done ? history::archive_ring(place, BookAccess::core_of(*book)->store, lsn + 1) : done;
 }
 
-void FormerHistory::compare(const backup::RestoreSource& from, Position restored) {
-  in_journal_ = find_left_out(journal_.get(), from, restored);
-  if (!saved_memory_.empty())
-    in_memory_ = find_left_out(try_open_remains(saved_memory_).get(), from, restored);
-}
-
-void FormerHistory::report(const std::string& old_journal, Json& said) {
-  is_reported_ = true;
-  if (!in_journal_ && !in_memory_) return;
-  history::Range lost = in_journal_.value_or(history::Range{UINT64_MAX, 0});
-  std::string places = in_journal_ ? old_journal : "";
-  if (in_memory_) {
-    lost = {std::min(lost.first, in_memory_->first), std::max(lost.last, in_memory_->last)};
-    const std::string pending = std::exchange(saved_memory_, {});
-    std::string kept = pending + "-" + std::to_string(base::wall_clock_ms());
-    if (std::rename(pending.c_str(), kept.c_str()) != 0) kept = pending;
-    places += (places.empty() ? "" : " and ") + kept;
-    said["old_memory"] = kept;
+Result<void> FormerHistory::open(backup::RestoreSource& from, bool is_continued) {
+  auto journal = open_if_present(config_.journal.directory);
+  if (!journal)
+    return base::reword(journal.error(), journal.error().detail + ". To give up the records in " +
+                                             config_.journal.directory + ", move it away");
+  if (auto saved = save_memory(journal->get()); !saved) return saved;
+  if (*journal) parts_.push_back({std::move(*journal)});
+  if (!saved_memory_.empty()) {
+    auto memory = open_if_present(saved_memory_);
+    if (!memory) return memory.error();
+    parts_.push_back({std::move(*memory)});
   }
-  said["left_out"] = {{"first_lsn", lost.first}, {"last_lsn", lost.last}};
-  print_error("warning: the restored book lacks " + backup::describe_records(lost) +
-              ", even if they were acknowledged as durable. What is left of them is in " + places +
-              ". See 'Restore' in runbook.md before you start the programs that pay");
+  is_renumbered_ = std::erase_if(parts_, [&](const Part& part) {
+                     return is_renumbering_of(*part.remains, from);
+                   }) != 0;
+  for (auto& [remains, is_added] : parts_) {
+    const std::string path = daemon::resolve_path(remains->directory());
+    is_added = std::ranges::any_of(from.parts(), [&](const backup::RestoreSource* part) {
+      return part->own_last == remains->last && daemon::resolve_path(part->directory()) == path;
+    });
+    if (is_added || !is_continued ||
+        find_shared_lsn(*remains, from) != std::min(from.last.lsn(), remains->last.lsn()))
+      continue;
+    const auto added = backup::add_journal(from, path);
+    if (!added && added.error().code != Code::bad_argument) return added;
+    is_added = static_cast<bool>(added);
+  }
+  return {};
+}
+
+uint64_t FormerHistory::promised_term() const {
+  uint64_t term = 0;
+  for (const Part& part : parts_)
+    term = std::max(term, part.remains->storage->has("state") ? part.remains->promised_term
+                                                              : part.remains->last.term() + 1);
+  return term;
+}
+
+std::optional<FormerHistory::Loss> FormerHistory::find_loss(const backup::RestoreSource& from,
+                                                            uint64_t restored_lsn) const {
+  std::optional<Loss> loss;
+  for (const auto& [former, is_added] : parts_) {
+    const uint64_t shared = std::min(restored_lsn, find_shared_lsn(*former, from));
+    Loss own{.records = {shared + 1, former->last.lsn()}};
+    backup::RecordCursor cursor{own.records};
+    (void)!former->read(cursor, [&](auto record, const auto*) {
+      if (!is_housekeeping(record)) own.first_change = backup::mark_record(record);
+      return !own.first_change;
+    });
+    // The restore itself reports the damaged end of a part that it reads.
+    if (!own.first_change && cursor.rest.is_empty() && (is_added || former->end)) continue;
+    const auto last_shared = former->marks()(shared);
+    if (last_shared) own.after = last_shared->position;
+    if (!last_shared && shared == from.last.lsn()) own.after = from.last;
+    const uint64_t last = std::max({own.records.last, shared + 1, loss ? loss->records.last : 0});
+    if (!loss || own.records.first < loss->records.first) loss = own;
+    loss->records.last = last;
+  }
+  return loss;
+}
+
+std::string FormerHistory::keep_memory() {
+  if (saved_memory_.empty()) return {};
+  const std::string pending = std::exchange(saved_memory_, {});
+  const std::string kept = pending + "-" + std::to_string(base::wall_clock_ms());
+  return std::rename(pending.c_str(), kept.c_str()) == 0 ? kept : pending;
 }
 
 }  // namespace casbook::cli

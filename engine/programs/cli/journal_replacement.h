@@ -18,26 +18,46 @@ namespace casbook::cli {
 class FormerHistory {
  public:
   explicit FormerHistory(const daemon::Config& config) : config_(config) {}
-  // Removes the saved records, unless report() has named them or the next attempt needs them.
+  // Removes the saved records, unless keep_memory() has named them or the next attempt needs them.
   ~FormerHistory();
   FormerHistory(const FormerHistory&) = delete;
   FormerHistory& operator=(const FormerHistory&) = delete;
 
-  // Saves the ring if it has records that neither the source nor the old journal has. With
-  // `must_replay`, it adds them to the source. Precondition: no daemon serves the book.
-  Result<void> save_memory(backup::RestoreSource& from, bool must_replay);
-  // Finds the changes that a book restored up to that position lacks.
-  void compare(const backup::RestoreSource& from, Position restored);
-  // Warns of them, and adds their range to the command's answer.
-  void report(const std::string& old_journal, Json& said);
+  // Opens the old journal, and saves the ring if it has further records. With `is_continued`, it
+  // adds to the source those of the two that have its history. Precondition: no daemon serves the
+  // book.
+  Result<void> open(backup::RestoreSource& from, bool is_continued);
+  // Returns whether the source is this history after `casbook journal renumber`.
+  bool is_renumbered() const { return is_renumbered_; }
+  // Returns the last term that this history may have used.
+  uint64_t promised_term() const;
+
+  struct Loss {
+    history::Range records;
+    Position after;  // the last commit that the source has too, or {} if none is known
+    // The first change by a user among the records, unless it cannot be read.
+    std::optional<backup::RecordMark> first_change;
+  };
+  // Returns what a book that is restored up to that LSN lacks, unless a user has changed nothing.
+  std::optional<Loss> find_loss(const backup::RestoreSource& from, uint64_t restored_lsn) const;
+  // Keeps the saved records for good, and returns their directory, or "" if there are none.
+  std::string keep_memory();
+  // Says that the restored book has all saved records.
+  void release_memory() { is_memory_needed_ = false; }
 
  private:
+  struct Part {
+    std::unique_ptr<backup::RestoreSource> remains;
+    bool is_added = false;
+  };
+
+  Result<void> save_memory(const backup::RestoreSource* journal);
+
   const daemon::Config& config_;
-  std::unique_ptr<backup::RestoreSource> journal_;
+  std::vector<Part> parts_;
   std::string saved_memory_;
-  bool is_reported_ = false;
-  std::optional<history::Range> in_journal_;
-  std::optional<history::Range> in_memory_;
+  bool is_memory_needed_ = true;
+  bool is_renumbered_ = false;
 };
 
 // Puts a restored journal in the place of a stopped book's journal, which is kept beside it.

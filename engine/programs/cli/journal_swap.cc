@@ -14,6 +14,7 @@
 #include "history/retention.h"
 #include "journal/backup.h"
 #include "journal/directory_storage.h"
+#include "journal/readers.h"
 #include "maintenance/host/lock_file.h"
 #include "maintenance/host/mounts.h"
 
@@ -71,6 +72,7 @@ Result<void> link_like_old(const std::string& staged, const std::string& live) {
     if (place.filename().string().starts_with(backup::kRestoredPrefix)) place = place.parent_path();
     place /= backup::kRestoredPrefix + std::to_string(base::wall_clock_ms());
     auto made = journal::make_directory_for(place, owner);
+    if (made) made = journal::restrict_directory(place, journal::find_readers(live));
     if (made) made = journal::make_directory_for(staged, owner);
     if (!made) return made;
     fs::create_directory_symlink(place, fs::path(staged) / name, failure);

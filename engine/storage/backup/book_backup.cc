@@ -26,6 +26,7 @@
 #include "history/timeline.h"
 #include "journal/backup.h"
 #include "journal/ownership.h"
+#include "journal/readers.h"
 #include "journal/resize_note.h"
 #include "log/durable.h"
 #include "log/incarnations.h"
@@ -414,6 +415,8 @@ Result<BackupReport> BackupWriter::try_update(const Original& original) {
   if (done && !is_current_) done = forget_lost_files(next);
   const FileList former = next.files;
   if (done) done = describe_original(original, archive_, next);
+  if (done && (!is_current_ || next.head.shape.mode != manifest_.head.shape.mode))
+    done = journal::restrict_directory(path_, {next.head.shape.mode, next.head.shape.group});
   if (done) done = add_beginning(original, next);
   if (done) done = add_checkpoint(original, next);
   if (done) done = add_small_files(original, next);
@@ -456,7 +459,7 @@ Result<BackupReport> BackupWriter::update(const Original& original) {
     return base::reword(history_damage_.error(),
                         "the book was copied completely to " + path_ +
                             ", but its archive was not: " + history_damage_.error().detail);
-  if (report->last == original.last && durability_ != TargetDurability::unsafe)
+  if (report->last == original.last)
     note_time(original.directory, original.current_ms.value_or(begun_ms));
   return report;
 }

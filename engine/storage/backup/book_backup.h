@@ -29,11 +29,10 @@ struct Original {
   std::optional<int64_t> current_ms{};
 };
 
-// How far the target can be trusted to keep a backup.
+// Where the target is.
 enum class TargetDurability {
   local,   // The backup's age is shown for as long as its files exist.
   remote,  // Only the writer looks for the files.
-  unsafe,  // It would not outlast the journal, so it does not count as a backup of the book.
 };
 
 struct BackupReport {

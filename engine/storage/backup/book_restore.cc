@@ -15,6 +15,7 @@
 #include "journal/backup.h"
 #include "journal/entry_mending.h"
 #include "journal/installation.h"
+#include "journal/readers.h"
 #include "log/incarnations.h"
 #include "spill/id_merge.h"
 #include "spill/run_directory.h"
@@ -104,6 +105,7 @@ Result<std::unique_ptr<journal::DirectoryStorage>> make_cold_directory(
   if (done)
     done =
         journal::make_directory_for(path, geteuid() == 0 ? journal::find_owner(to) : std::nullopt);
+  if (done) done = journal::restrict_directory(path, journal::find_readers(to));
   if (!done) return done.error();
   return journal::DirectoryStorage::open(path);
 }

@@ -8,6 +8,7 @@
 #include "base/error.h"
 #include "history/index/indexer.h"
 #include "history/retention.h"
+#include "journal/readers.h"
 
 namespace casbook::history {
 
@@ -247,6 +248,9 @@ Result<void> adopt_cold_directory(const std::string& journal_directory, const st
   if (path == *former) return {};
   if (former->empty()) {
     if (const auto made = journal::DirectoryStorage::open(path); !made) return made.error();
+    if (auto hidden = journal::restrict_directory(path, journal::find_readers(journal_directory));
+        !hidden)
+      return hidden;
   } else if (!journal::DirectoryStorage::at(*former).lacks(".") ||
              !journal::DirectoryStorage::at(path).has(".")) {
     return base::bad_argument("journal.cold_directory has changed. Move " + *former + " to " +

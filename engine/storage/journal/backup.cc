@@ -190,15 +190,14 @@ Result<CheckpointInfo> restore(const Storage& backup, Storage& journal,
   JournalState state{
       .journal_id = base::random_word(),
       .reserved_term = std::max<uint64_t>(header->shape.restored_term, promised_term)};
-  const RestoreNote note(journal.describe(), header->shape);
-  if (request.on_note_failure)
-    state.reserved_term = note.skip_earlier_restores(term, state.reserved_term);
+  if (request.used_term > state.reserved_term)
+    state.reserved_term = last_term_to_skip(term, request.used_term);
   if (auto renamed = rename_book(header->shape, request.book); !renamed) return renamed.error();
   auto restored = restore_checkpoint(backup, name, journal, state.journal_id, &header->shape);
   if (!restored) return restored;
-  if (request.on_note_failure)
-    if (auto noted = note.write(state.reserved_term); !noted)
-      request.on_note_failure(noted.error());
+  const auto reserved = reserve_terms(request.notes, term, state.reserved_term, request.needs_note);
+  if (!reserved) return reserved.error();
+  state.reserved_term = *reserved;
   if (auto done = write_state(journal, state); !done) return done.error();
   return restored;
 }

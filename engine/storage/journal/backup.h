@@ -2,6 +2,7 @@
 #pragma once
 
 #include "journal/checkpoint.h"
+#include "journal/restore_terms.h"
 
 namespace casbook::journal {
 
@@ -22,9 +23,10 @@ struct RestoreRequest {
   std::string book;         // its name from now on; empty: as it was
   std::string checkpoint{};  // its name in the backup
   uint64_t promised_term = 0;  // The original may have used the terms up to this one.
-  // Set if `journal` is a directory of the file system: a RestoreNote is then kept beside it. The
-  // function is told if the note cannot be written, which does not fail the restore.
-  std::function<void(const Error&)> on_note_failure{};
+  // The rest can differ between the hosts of a cluster, because it does not change the mark.
+  uint64_t used_term = 0;  // Another history may have used the terms up to this one.
+  std::span<const RestoreNote> notes{};
+  bool needs_note = true;  // as for reserve_terms()
 };
 // Makes `journal` the journal of a book that is as a checkpoint of `backup` says, under an
 // identity of its own: what the original journal wrote later never fits. The book skips terms

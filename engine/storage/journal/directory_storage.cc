@@ -16,6 +16,7 @@
 #include "arena/file_room.h"
 #include "journal/disk_queue.h"
 #include "journal/ownership.h"
+#include "journal/readers.h"
 
 namespace casbook::journal {
 
@@ -44,8 +45,9 @@ void ask_for_writes_in_place(const OsFile& file) {
 // Opens, and waits for a descriptor. Sets errno.
 OsFile open_patiently(const Shortage& shortage, const std::string& path, int flags) {
   int fd = -1, failure = 0;
+  const mode_t mode = (flags & O_CREAT) != 0 ? choose_file_mode(fs::path(path).parent_path()) : 0;
   (void)shortage.wait_out([&] {
-    fd = ::open(path.c_str(), flags | O_CLOEXEC, 0640);
+    fd = ::open(path.c_str(), flags | O_CLOEXEC, mode);
     failure = fd < 0 ? errno : 0;
     return failure == EMFILE || failure == ENFILE ? failure : 0;
   });
@@ -128,7 +130,8 @@ Error no_directory(const std::string& path, const std::string& why) {
 // an empty book in place of its own.
 Result<void> make_if_missing(const std::string& path) {
   if (path.empty()) return {};
-  if (mkdir(path.c_str(), 0750) == 0) {
+  const bool is_shared = (choose_file_mode(fs::path(path).parent_path() / ".") & S_IRGRP) != 0;
+  if (mkdir(path.c_str(), is_shared ? 0750 : 0700) == 0) {
     const auto owner = find_inherited_owner(path);
     return owner ? give_directory(path, *owner) : Result<void>();
   }

@@ -5,6 +5,7 @@
 
 #include <fcntl.h>
 #include <pwd.h>
+#include <sys/file.h>
 
 #include "journal/directory_storage.h"
 
@@ -38,6 +39,14 @@ Result<void> make_synced_directory(const std::string& path, mode_t mode) {
 }
 
 }  // namespace
+
+bool may_write_in(const std::string& directory) { return access(directory.c_str(), W_OK) == 0; }
+
+arena::OsFile lock_directory(const std::string& path) {
+  arena::OsFile directory = open_directory(path);
+  (void)flock(directory.fd(), LOCK_EX);
+  return directory;
+}
 
 Error creation_error(int error_number, const std::string& path) {
   if (error_number == ENOENT) return arena::os_error(error_number, "create", path);

@@ -34,6 +34,11 @@ Result<void> give_directory(const std::string& path, Owner owner);
 // is not. What root creates at `path` has to be given to that user.
 std::optional<Owner> find_inherited_owner(const std::string& path);
 
+// Returns whether this process may create files in the directory.
+bool may_write_in(const std::string& directory);
+// Waits for a lock that lasts while the result is open. Not every file server can lock a directory.
+arena::OsFile lock_directory(const std::string& path);
+
 // As disk_error(), but it never says that a book is missing.
 Error creation_error(int error_number, const std::string& path);
 // Returns the outermost directory above `path` that does not exist, or an empty text.

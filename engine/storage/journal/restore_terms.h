@@ -1,10 +1,11 @@
 // The terms that a restore skips, so that the restored book repeats no position or fencing token.
 //
 // It skips the terms that the original may have opened since the backup. It also skips those that
-// earlier restores and recoveries of the book handed out, which it learns from a note beside the
-// journal. That protects callers who keep a position without its incarnation.
+// earlier restores and recoveries of the book handed out, which it learns from their notes. That
+// protects callers who keep a position without its incarnation.
 #pragma once
 
+#include <span>
 #include <string>
 
 #include "journal/shape.h"
@@ -18,24 +19,38 @@ uint64_t last_term_to_skip(uint64_t term, uint64_t wanted);
 // The refusal of anything that needs a term when none is left.
 Error no_term_left();
 
-// The file `.casbook-restores-ID` in the directory that contains the restored journal.
+// The file `.casbook-restores-ID`. Writing it syncs it, and fails with the errors of the disk.
 class RestoreNote {
  public:
+  // The note in the directory that contains `journal_directory`.
   RestoreNote(const std::string& journal_directory, const BookShape& book);
+  static RestoreNote inside(const std::string& directory, const BookShape& book);
 
-  // Returns the last term to skip after `term`, so that the book begins after the terms of the
-  // previous restore. After 16 restores from equally old backups it returns `last_skipped` again,
-  // or else daily drills would use up the book's terms.
-  uint64_t skip_earlier_restores(uint64_t term, uint64_t last_skipped) const;
-  // Syncs the note. Errors: those of the disk.
+  const std::string& directory() const { return directory_; }
+  // Returns the last term that a restore has skipped, or 0.
+  uint64_t read() const;
   Result<void> write(uint64_t last_skipped) const;
-  // Writes the note unless it has that term already, or a later one that a restore would skip.
+  // Writes the note unless it has that term already, or a later one.
   Result<void> raise_to(uint64_t last_skipped) const;
 
- private:
-  uint64_t read() const;  // 0 if there is no note
+  // A copy of a directory does not learn of the restores from the original, or from other copies.
+  enum class Origin { unknown, original, copy };
+  Origin find_origin() const;
+  Result<void> mark_original() const;
 
-  std::string directory_, name_;
+ private:
+  std::string directory_;
+  std::string name_;
 };
+
+// Returns whether a note is so far ahead that it may be from before a renumbering.
+bool is_out_of_reach(uint64_t noted, uint64_t last_skipped);
+
+// Returns the last term to skip after `term`, which is at least `last_skipped` and follows the
+// terms of all notes within reach. It writes that term into the notes. Concurrent calls with the
+// same first note get different terms. Errors: those of writing the first note, if `needs_note` is
+// set.
+Result<uint64_t> reserve_terms(std::span<const RestoreNote> notes, uint64_t term,
+                               uint64_t last_skipped, bool needs_note);
 
 }  // namespace casbook::journal

@@ -13,6 +13,7 @@
 #include "maintenance/rebuild/one_history.h"
 #include "maintenance/rebuild/opening.h"
 #include "maintenance/rebuild/point_in_time.h"
+#include "maintenance/rebuild/restore_notes.h"
 #include "shared/progress_ticker.h"
 #include "support/time_text.h"
 
@@ -38,9 +39,10 @@ constexpr CommandText kBackupText{
     "directory TARGET, checks the copies, and writes a manifest last. Payments continue\n"
     "meanwhile.\n"
     "\n"
-    "TARGET must be new, be empty, or hold an earlier backup of this book, to which\n"
-    "only what is new is added. An interrupted backup can be repeated. If root runs\n"
-    "the command, the backup belongs to the owner of the journal.\n"
+    "TARGET must be on a disk and outside the journal. It must be new, be empty, or\n"
+    "hold an earlier backup of this book, to which only what is new is added. An\n"
+    "interrupted backup can be repeated. If root runs the command, the backup belongs\n"
+    "to the owner of the journal.\n"
     "\n"
     "The daemon need not be running. If the book is not in memory either, as after a\n"
     "reboot, name its journal with --journal.\n"
@@ -92,6 +94,14 @@ Result<void> check_earlier_backup(backup::BackupWriter& writer, const std::strin
   return is_proven ? Result<void>() : is_proven.error();
 }
 
+Result<void> check_target(backup::BackupWriter& writer, const std::string& target,
+                          const std::string& journal) {
+  const auto durability = daemon::judge_backup_place(target, journal, print_backup_warning);
+  if (!durability) return durability.error();
+  writer.set_keeping(*durability);
+  return {};
+}
+
 Result<backup::BackupReport> back_up_journal(backup::BackupWriter& writer,
                                              const BackupArguments& arguments,
                                              const Common& common) {
@@ -113,8 +123,8 @@ Result<backup::BackupReport> back_up_journal(backup::BackupWriter& writer,
     if (source.request.name == arguments.book) report = writer.update(original);
     return Result<void>();
   };
-  writer.set_keeping(
-      daemon::judge_backup_place(arguments.target, arguments.journal, print_backup_warning));
+  if (auto fit = check_target(writer, arguments.target, arguments.journal); !fit)
+    return fit.error();
   if (auto built = daemon::with_scratch_book(*locked->storage, common.directory, update); !built)
     return built.error();
   return report;
@@ -132,8 +142,8 @@ Result<backup::BackupReport> back_up_book(backup::BackupWriter& writer,
   if (!book) return book.error();
   const JournalStatus journal = book->status().journal;
   if (journal.journaled)
-    writer.set_keeping(
-        daemon::judge_backup_place(arguments.target, journal.directory, print_backup_warning));
+    if (auto fit = check_target(writer, arguments.target, journal.directory); !fit)
+      return fit.error();
   auto report = writer.update(*book, *position);
   if (report && !*position && book->status().position > report->last)
     print_backup_warning(
@@ -217,6 +227,9 @@ ExitCode take_backup(const BackupArguments& arguments, const Common& common) {
     return refuse(common, sound.error());
   const auto report = arguments.journal.empty() ? back_up_book(writer, arguments, common)
                                                 : back_up_journal(writer, arguments, common);
+  if (writer.is_current())
+    if (auto marked = daemon::mark_original_backup(arguments.target); !marked)
+      return refuse(common, marked.error());
   // Damage to old history must not keep new payments out of the backup.
   if (!report && !(arguments.follows && writer.is_current())) return refuse(common, report.error());
   if (arguments.follows) catch_end_of_following();

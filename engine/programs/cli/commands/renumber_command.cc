@@ -2,10 +2,13 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "daemon/cluster/founding.h"
+#include "journal/backup.h"
 #include "journal/directory_storage.h"
 #include "journal/ownership.h"
+#include "journal/readers.h"
 #include "maintenance/host/lock_file.h"
 #include "maintenance/rebuild/renumbering.h"
+#include "maintenance/rebuild/restore_notes.h"
 
 namespace casbook::cli {
 
@@ -46,10 +49,18 @@ Result<daemon::Renumbered> renumber_journal(const RenumberArguments& arguments,
   if (auto made = journal::make_directory_for(arguments.target, owner); !made) return made.error();
   const auto to = journal::DirectoryStorage::open(arguments.target);
   if (!to) return to.error();
-  return daemon::renumber_terms(
+  auto ready = journal::expect_empty(**to);
+  if (ready)
+    ready =
+        journal::restrict_directory(arguments.target, journal::find_readers(arguments.directory));
+  if (!ready) return ready.error();
+  auto renumbered = daemon::renumber_terms(
       **from, **to,
       {.shm_directory = arguments.shm.empty() ? common.directory : arguments.shm,
        .accepts_gaps = arguments.accepts_gaps});
+  if (!renumbered) return renumbered;
+  const auto marked = daemon::mark_original_backup(arguments.target);
+  return marked ? renumbered : marked.error();
 }
 
 }  // namespace

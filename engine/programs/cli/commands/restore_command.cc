@@ -13,6 +13,8 @@
 #include "maintenance/host/mounts.h"
 #include "maintenance/rebuild/divergence.h"
 #include "maintenance/rebuild/restore.h"
+#include "maintenance/rebuild/restore_notes.h"
+#include "support/shell_word.h"
 #include "support/time_text.h"
 #include "support/words.h"
 
@@ -22,29 +24,30 @@ namespace {
 
 constexpr CommandText kRestoreText{
     "restore", "Create a journal from a backup",
-    "With --journal, the command replays the records that are left of the book's own\n"
-    "journal after the backup, so every answer that survives returns as it was.\n"
-    "Without it, the restored book has the state of the backup. It then lacks all later\n"
-    "payments, openings, freezes and other changes, even durable ones. The book begins\n"
-    "a new incarnation, in which the positions of lost commits are invalid.\n"
+    "--replace restores the stopped book that a configuration file describes. It keeps\n"
+    "every later record that is left in this host's journal or memory, sets the old\n"
+    "journal aside, and prints the next step. If it cannot keep them, as in a cluster,\n"
+    "it refuses until --drop-after or --until says what to drop. To restore a cluster,\n"
+    "restore the same backup on every host.\n"
     "\n"
-    "BACKUP can also be a journal directory or a copy of one. The command keeps all\n"
-    "of its records, unless you name a checkpoint file, or pass --until or\n"
-    "--before-divergence. The latter drops the records that casbook journal divergence\n"
-    "lists. Replaying records needs room for the book, and twice that for a resize.\n"
-    "\n"
-    "--replace restores the stopped book that a configuration file describes. It sets\n"
-    "the old journal aside, removes the book from memory, and prints the next step.\n"
     "--dir only creates a journal, which can also serve as the backup for other hosts.\n"
-    "To restore a cluster, restore the same backup on every host. An interrupted\n"
+    "It has the state of BACKUP, continued by each --journal. With --book and another\n"
+    "name, it is a separate book for a drill or an audit.\n"
+    "\n"
+    "BACKUP can also be a journal directory, or a checkpoint file in one. Replaying\n"
+    "records needs room for the book, and twice that for a resize. An interrupted\n"
     "restore can be repeated, and no daemon serves its result.\n"
+    "\n"
+    "The book begins a new incarnation, and repeats no fencing token of an earlier\n"
+    "restore. It learns of those from a note in BACKUP, so a copied or read-only\n"
+    "backup needs --after-term.\n"
     "\n"
     "Missing parent directories are created. If root runs the command, the journal\n"
     "belongs to the first of these that applies: --owner, the owner of the directory\n"
     "or of its parent (unless that is root), or the user casbook.\n"
     "\n"
     "Examples:\n"
-    "  casbook restore /backup/demo --journal /var/lib/casbook/demo --replace demo\n"
+    "  casbook restore /backup/demo --replace demo\n"
     "  casbook restore /backup/demo --dir /srv/audit --book audit\n"
     "  casbook restore /backup/demo --dir /srv/demo2 --until 2026-11-26T09:30:00Z"};
 
@@ -54,6 +57,8 @@ struct RestoreArguments {
   std::string config;
   daemon::RestoreOptions options;
   std::optional<std::string> until;
+  std::optional<uint64_t> drop_after;
+  std::optional<uint64_t> after_term;
   bool is_before_divergence = false;
   bool accepts_gaps = false;
   bool may_build_on_disk = false;
@@ -100,10 +105,25 @@ Result<std::unique_ptr<backup::RestoreSource>> open_sources(const RestoreArgumen
   return from;
 }
 
+Result<void> plan_terms(const backup::RestoreSource& from, RestoreArguments& arguments) {
+  daemon::RestoreOptions& options = arguments.options;
+  // Daily drills would use up the terms of the book itself.
+  const bool is_drill = arguments.config.empty() && !options.book.empty() &&
+                        options.book != daemon::book_name_in(from);
+  options.notes.emplace();
+  if (!is_drill) options.notes = daemon::list_restore_notes(from, options.directory);
+  options.needs_note = !arguments.after_term;
+  if (arguments.after_term)
+    options.used_term = std::max(options.used_term, *arguments.after_term + kTermStarts);
+  if (is_drill || arguments.after_term) return {};
+  return daemon::expect_known_restores(from, *options.notes, options.used_term);
+}
+
 // The book may have grown into the memory that its second copy needs.
 Result<daemon::RestoredBook> restore_wherever_it_fits(const backup::RestoreSource& from,
                                                       RestoreArguments arguments) {
   daemon::RestoreOptions& options = arguments.options;
+  if (auto planned = plan_terms(from, arguments); !planned) return planned.error();
   if (arguments.is_before_divergence)
     if (auto limited = limit_to_sound_part(*from.storage, options); !limited)
       return limited.error();
@@ -149,13 +169,72 @@ Result<void> adapt_to_host(const daemon::Config& config, RestoreArguments& argum
   return {};
 }
 
+std::string write_dropping_command(const RestoreArguments& arguments, Position after) {
+  const daemon::RestoreOptions& options = arguments.options;
+  std::string line = "casbook restore " + shell_path(arguments.backup) + " --replace " +
+                     shell_path(arguments.config);
+  for (const std::string& journal : arguments.journals) line += " --journal " + shell_path(journal);
+  if (!options.book.empty()) line += " --book " + shell_word(options.book);
+  if (!arguments.may_build_on_disk) line += " --shm " + shell_path(options.shm_directory);
+  if (arguments.until) line += " --until " + shell_word(*arguments.until);
+  if (arguments.is_before_divergence) line += " --before-divergence";
+  if (arguments.accepts_gaps) line += " --accept-gaps";
+  if (arguments.after_term) line += " --after-term " + std::to_string(*arguments.after_term);
+  return line + " --drop-after " + std::to_string(after.value);
+}
+
+// Refuses to drop a change of this host that the arguments have not given up.
+Result<void> expect_consent(const FormerHistory::Loss& loss, const RestoreArguments& arguments,
+                            bool is_cluster) {
+  const daemon::RestoreOptions& options = arguments.options;
+  const uint64_t first = loss.records.first;
+  if ((arguments.drop_after && Position{*arguments.drop_after}.lsn() < first) ||
+      (options.until && options.until->lsn() < first) ||
+      (loss.first_change && options.limit.time_ms < loss.first_change->time_ms))
+    return {};
+  const std::string way_to_keep =
+      is_cluster ? "To keep them, see 'Loss of a majority' in runbook.md"
+                 : "They do not continue the backup, but you can carry them over afterwards";
+  return base::bad_argument(
+      "the restored book would lack " + backup::describe_records(loss.records) +
+      " of this host, which may have been acknowledged as durable. " + way_to_keep +
+      ". To drop them, run: " + write_dropping_command(arguments, loss.after));
+}
+
+// Continues the source with the host's own records, as far as the arguments keep them.
+Result<void> take_former_history(FormerHistory& former, backup::RestoreSource& from,
+                                 RestoreArguments& arguments, bool is_cluster) {
+  daemon::RestoreOptions& options = arguments.options;
+  const Position last_kept{arguments.drop_after.value_or(UINT64_MAX)};
+  const bool keeps_later_records =
+      std::min(last_kept.lsn(), options.until.value_or(last_kept).lsn()) > from.last.lsn();
+  // Each host of a cluster has to begin with the same state, but their journals end elsewhere.
+  const bool is_continued = keeps_later_records && !is_cluster && !arguments.is_before_divergence &&
+                            std::filesystem::is_directory(arguments.backup);
+  if (auto opened = former.open(from, is_continued); !opened) return opened;
+  const auto loss = former.find_loss(from, from.last.lsn());
+  if (loss)
+    if (auto given = expect_consent(*loss, arguments, is_cluster); !given) return given;
+  // The source keeps what it has after the place at which the host's history has left it.
+  const bool is_at_fork = last_kept.value == 0 || (loss && loss->after == last_kept);
+  if (arguments.drop_after && !is_at_fork && !arguments.until && last_kept != from.last) {
+    if (!is_continued)
+      return base::bad_argument("--drop-after: expected " + std::to_string(from.last.value) +
+                                ", where the backup ends. To go back further, use --until");
+    options.until = last_kept;
+  }
+  options.used_term = former.promised_term();
+  if (former.is_renumbered() && !arguments.after_term) arguments.after_term = 0;
+  return {};
+}
+
 Result<Json> restore_in_place(RestoreArguments arguments) {
   const auto file = find_config_file(arguments.config);
   const auto config = file ? daemon::read_config(*file) : file.error();
   if (!config) return config.error();
-  const bool keeps_all = !arguments.journals.empty();
   if (auto adapted = adapt_to_host(*config, arguments); !adapted) return adapted.error();
   FormerHistory former(*config);
+  std::optional<FormerHistory::Loss> loss;
   Json said;
   const auto aside = swap_journal(*config, [&](const std::string& directory) -> Result<void> {
     const auto from = open_sources(arguments);
@@ -165,22 +244,28 @@ Result<Json> restore_in_place(RestoreArguments arguments) {
         book != config->book)
       return base::bad_argument("--replace: expected a backup of " + config->book + ", not of " +
                                 book + ". To rename the book, pass --book " + config->book);
-    if (auto saved = former.save_memory(**from, keeps_all); !saved) return saved;
+    if (auto taken = take_former_history(former, **from, arguments, config->cluster.is_set());
+        !taken)
+      return taken;
     arguments.options.directory = directory;
     const auto restored = restore_wherever_it_fits(**from, arguments);
     if (!restored) return restored.error();
     said = describe_restored(*restored, arguments);
-    former.compare(**from, restored->checkpoint.position);
+    loss = former.find_loss(**from, restored->checkpoint.position.lsn());
     return {};
   });
   if (!aside) return aside.error();
   said["old_journal"] = aside->empty() ? Json() : Json(*aside);
-  former.report(*aside, said);
+  if (loss) {
+    if (const std::string kept = former.keep_memory(); !kept.empty()) said["old_memory"] = kept;
+    said["left_out"] = {{"first_lsn", loss->records.first}, {"last_lsn", loss->records.last}};
+  }
+  former.release_memory();
   said["next"] =
       std::string(config->cluster.is_set() ? "restore the same backup on the other hosts, and then "
                                            : "") +
-      "run `systemctl start casbook@" + config->book + "` or `casbook serve " + arguments.config +
-      " --background`";
+      "run `systemctl start casbook@" + config->book + "` or `casbook serve " +
+      shell_path(arguments.config) + " --background`";
   return said;
 }
 
@@ -200,6 +285,8 @@ Result<Json> restore(RestoreArguments arguments, const Common& common) {
     return base::reword(restored.error(),
                         restored.error().detail + ". To replace a stopped book, use --replace");
   if (!restored) return restored.error();
+  // Other hosts may restore the result. Without this mark, they would take a copy for the original.
+  if (auto marked = daemon::mark_original_backup(options.directory); !marked) return marked.error();
   Json said = describe_restored(*restored, arguments);
   said["next"] = "use " + options.directory +
                  " as a backup, or serve it with `casbook serve --book NAME --dir`";
@@ -238,6 +325,16 @@ void add_restore_command(Menu& menu) {
                   "Replace the stopped book of this name or configuration file")
       ->type_name("CONFIG")
       ->excludes("--dir");
+  command
+      .add_option("--drop-after", arguments->drop_after,
+                  "Give up this host's records after that position (0: all)")
+      ->type_name("POSITION")
+      ->needs("--replace");
+  command
+      .add_option("--after-term", arguments->after_term,
+                  "Highest term of any restore since the backup, or 0 if there was none")
+      ->type_name("TERM")
+      ->check(CLI::Range(uint64_t{0}, uint64_t{kTermMax}).description(""));
   command.add_flag("--accept-gaps", arguments->accepts_gaps,
                    "Restore what is left of an incomplete or damaged source");
   command.add_option("--book", options.book, "Restore the book under this name")->type_name("NAME");

@@ -6,6 +6,7 @@
 #include "gateway/peers/history_answers.h"
 #include "gateway/protocol/config.h"
 #include "maintenance/host/backup_place.h"
+#include "maintenance/rebuild/restore_notes.h"
 #include "protocol/group_server.h"
 #include "protocol/messages.h"
 
@@ -52,13 +53,16 @@ Result<sharding::BackupState> copy_backup(const GatewayConfig& config, uint32_t 
   if (!path) return path.error();
   const auto book = Book::observe(config.book, config.directory);
   if (!book) return book.error();
-  // The warnings for a new directory concern only the age of the last backup.
-  backup::BackupWriter writer(*path, backup::Archive::included, [](const std::string&) {});
-  writer.set_keeping(daemon::judge_backup_place(*path, book->status().journal.directory,
-                                                [](const std::string&) {}));
+  const auto ignore = [](const std::string&) {};
+  const auto durability =
+      daemon::judge_backup_place(*path, book->status().journal.directory, ignore);
+  if (!durability) return durability.error();
+  backup::BackupWriter writer(*path, backup::Archive::included, ignore);
+  writer.set_keeping(*durability);
   writer.attach("cut.json", request.cut);
   const auto copied = writer.update(*book, Position{request.position});
   if (!copied) return copied.error();
+  if (auto marked = daemon::mark_original_backup(*path); !marked) return marked.error();
   return sharding::BackupState{copied->last.value, *path};
 }
 

@@ -316,7 +316,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   if (auto made = board.open(plan.steps.is_small()); !made) return refuse(common, made.error());
   std::optional<files::StatusReport> status_report;
   if (!arguments.status_report.empty())
-    if (auto made = status_report.emplace(arguments.status_report).open(); !made)
+    if (auto made = status_report.emplace(arguments.status_report).open(arguments.file); !made)
       return refuse(common, made.error());
   Result<std::vector<files::PlannedAccount>> opened = std::vector<files::PlannedAccount>{};
   if (arguments.plan.opens_accounts) {
@@ -388,7 +388,7 @@ ExitCode apply(const ApplyArguments& given, const Common& common) {
       return refuse(common, loaded.error());
   files::RejectsFile rejects(find_rejects_path(arguments));
   if (!rejects.path().empty())
-    if (auto opened = rejects.open(); !opened) return refuse(common, opened.error());
+    if (auto opened = rejects.open(arguments.file); !opened) return refuse(common, opened.error());
   const service::Access access = arguments.plan.only_checks ? service::Access::read : service::Access::write;
   const auto target = ApplyTarget::open(arguments.book, common, access, arguments.level);
   if (!target) return refuse(common, target.error());

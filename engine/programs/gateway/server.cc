@@ -218,6 +218,7 @@ void GatewayServer::attach() {
 void GatewayServer::follow_book() {
   if (service_.file() && service_.file()->is_abandoned()) {
     send_answers(true);
+    if (!service_.file()->core().has_retired()) ++service_.lost_file_count;
     service_.attached = Code::book_missing;
     service_.peer_state.with([](auto& state) { state.core.reset(); });
     service_.peer_state.wake_all();

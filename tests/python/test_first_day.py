@@ -134,7 +134,7 @@ class ByName(Scene):
         self.type(f"casbook serve shop --background; {OPEN_ACCOUNTS}; casbook backup shop backup")
         self.type(f"casbook {PAY}; casbook account freeze shop alice --debits; casbook stop shop")
         self.assertIn("--replace", self.type("casbook restore backup --dir shop.journal", code=3).stderr)
-        restored = self.ask("restore backup --replace shop")
+        restored = self.ask("restore backup --replace shop --drop-after 0")
         self.assertRegex(restored["as_of"], r"^20\d\d-.*Z$")
         self.assertNotIn("as_of", self.ask("restore shop.journal --dir copy"), "its checkpoint is younger than its state")
         dump = f"casbook journal dump {restored['old_journal']} --from {restored['position']}"

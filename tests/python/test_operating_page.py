@@ -98,7 +98,7 @@ class OperatingPage(Administrator):
         self.follow("Backup and restore")
         self.type_on_leader(pay("after-the-backup"))
         first.type("for n in 2 3; do scp -rp /srv/backup root@10.0.0.$n:/srv; done")
-        self.follow_runbook("Restore", BACKUP="/srv/backup/shop-1")
+        self.follow_runbook("Restore", BACKUP="/srv/backup/shop-1", LAST_TERM="0")
         self.expect_paid_through_each_gateway("restored", password)
         self.expect_available("alice", "31.00")
 

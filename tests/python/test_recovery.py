@@ -164,10 +164,10 @@ class WhatSurvives(RecoveryScene):
         self.sell(range(50))
         host.run(f"backup till {self.folder}/later")
         host.daemon.stop()
-        self.restore()
+        self.restore("--drop-after 0")
         host.start().run(payment("new"))
         host.daemon.stop()
-        self.assertIn("left_out", host.ask(f"restore {self.folder}/later --replace {host.config}")[0])
+        self.assertIn("left_out", host.ask(f"restore {self.folder}/later --replace {host.config} --drop-after 0")[0])
 
     def test_the_journal_of_another_book_or_history_is_refused(self):
         host = self.serve()
@@ -196,7 +196,7 @@ class CarryingOver(RecoveryScene):
     def go_back(self):
         """Returns the old journal."""
         self.host.daemon.stop()
-        answer, = self.host.ask(f"restore {self.backup} --replace {self.host.config}")
+        answer, = self.host.ask(f"restore {self.backup} --replace {self.host.config} --drop-after 0")
         self.assertIn("left_out", answer)
         self.host.start()
         return answer["old_journal"]
@@ -368,7 +368,7 @@ class OneHistory(RecoveryScene):
             host.run(line)
         host.program, host.env = present
         self.assertEqual(host.run(f"backup --verify {self.folder}/sound").stderr, "")
-        for line in "backup --verify {}", "backup till {}", f"restore {{}} --dir {self.folder}/new":
+        for line in "backup --verify {}", "backup till {}", f"restore {{}} --dir {self.folder}/new --after-term 0":
             self.assertIn("joins two histories", host.run(line.format(self.backup), 3).stderr)
 
 

@@ -69,7 +69,7 @@ class StoredBooks:
         self.expect_whole()
 
     def test_the_backup(self):
-        self.host.run(f"restore {self.folder}/backup --dir {self.host.journal}")
+        self.host.run(f"restore {self.folder}/backup --dir {self.host.journal} --after-term 0")
         self.expect_whole()
 
     def test_an_arena_before_and_after_its_adoption(self):

@@ -5,6 +5,7 @@
 #include <cstring>
 
 #include "base/assert.h"
+#include "journal/state_file.h"
 
 namespace casbook::journal {
 
@@ -212,6 +213,22 @@ Result<bool> EntryReader::pass_unneeded_damage() {
   return false;
 }
 
+// Returns whether every sector of the invalid entry at the end has been written. A segment begins
+// as zeros and a disk writes whole sectors, so a loss of power cannot have torn such an entry.
+Result<bool> EntryReader::is_completely_written() {
+  buffer_bytes_ = 0;  // A daemon may have been writing the entry during the first read.
+  const auto bytes = entry_window(end_.offset);
+  if (!bytes) return bytes.error();
+  EntryHeader header;
+  std::memcpy(&header, bytes->data(), sizeof header);
+  if (!find_fault(header, *bytes)) return false;
+  const auto is_zero = [](std::byte byte) { return byte == std::byte{}; };
+  for (uint64_t at = 0; at < bytes->size(); at += kSectorBytes)
+    if (std::ranges::all_of(bytes->subspan(at, std::min(kSectorBytes, bytes->size() - at)), is_zero))
+      return false;
+  return true;
+}
+
 // `why`: nothing readable stands at the end of what was read, which is no cut. In the last segment
 // a torn tail is what nobody says was synced.
 Result<void> EntryReader::end_of_segment(const char* why) {
@@ -224,7 +241,14 @@ Result<void> EntryReader::end_of_segment(const char* why) {
     return damage(end_.offset, what + ". A later entry shows that this entry had been synced");
   has_unreadable_tail_ = why[0] != 0 && bad_block_ && bad_block_->offset >= end_.offset;
   if (has_unreadable_tail_) return damage(end_.offset, what);
-  was_torn_ = why[0] != 0;
+  if (why[0] == 0) return {};
+  if (const auto state = read_state(storage_); state && state->cluster == 0) {
+    const auto is_written = is_completely_written();
+    if (!is_written) return is_written.error();
+    if (*is_written)
+      return damage(end_.offset, what + ". The entry was written completely, so it is not torn");
+  }
+  was_torn_ = true;
   return {};
 }
 

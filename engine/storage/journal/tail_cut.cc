@@ -7,6 +7,7 @@
 
 #include "arena/bad_block.h"
 #include "journal/checkpoint.h"
+#include "journal/lost_tail.h"
 #include "journal/state_file.h"
 #include "journal/storage.h"
 
@@ -94,6 +95,13 @@ Result<TailCut> find_tail_cut(const Storage& storage, uint64_t journal_id) {
     cut.bytes_lost = segments->back().header.bytes - cut.offset;
     return cut;
   }
+  if (const Position durable = read_own_witness(storage).durable;
+      cut.damage.empty() && reader.end().next_lsn <= durable.lsn()) {
+    cut.damage = describe_lost_tail(storage, reader.end().next_lsn - 1, durable).detail;
+    cut.last_good = reader.end().position();
+    cut.segment = reader.end().segment;
+    cut.offset = reader.end().offset;
+  }
   if (cut.damage.empty()) return cut;
   if (cut.last_good.lsn() < cut.checkpoint.lsn()) return cut_all(storage, std::move(cut));
   for (const Segment& segment : *segments) {
@@ -106,6 +114,7 @@ Result<TailCut> find_tail_cut(const Storage& storage, uint64_t journal_id) {
 }
 
 Result<void> cut_tail(Storage& storage, const TailCut& cut) {
+  if (auto noted = note_cut(storage, cut.last_good); !noted) return noted;
   // The newest first, so that those that are left follow each other at any time.
   for (auto number = cut.later.rbegin(); number != cut.later.rend(); ++number) {
     const std::string name = segment_name(*number);

@@ -64,6 +64,9 @@ std::string ServedCluster::serve() {
 void ServedCluster::join(uint32_t host) {
   mkdir((folder(host) + "/journal").c_str(), 0700);
   std::ofstream(folder(host) + "/casbook.toml") << config_of(host);
+  // This fails on a host that joins, which needs no format.
+  (void)run_to_end({.words = {casbook_command(), "format", folder(host) + "/casbook.toml"},
+                    .output = folder(host) + "/format.log"});
   start_daemon(host);
 }
 

@@ -44,6 +44,8 @@ class Host:
         self.shm = make_folder(owner, "/dev/shm")
         self.config = self.folder / f"{book}.toml"
         self.journal = self.folder / "journal"
+        self.witness = self.folder / f"{book}.served"
+        self._is_formatted = False
         self.env = {**os.environ, "CASBOOK_DIR": str(self.shm), "PATH": f"{program.parent}:{os.environ['PATH']}"}
         self._command = program.name
         self.configure(f'book = "{book}"')
@@ -74,8 +76,21 @@ class Host:
             mode = "unicast"
             election_timeout = "{election_timeout}" """)
 
+    def format(self, *options: str) -> None:
+        """Lets the daemon begin a book. A failure is left for the daemon to report.
+
+        The command also fails where none is needed: on a journal, on a joining host, and in an earlier release.
+        """
+        self._is_formatted |= run(self.program, "format", self.config, *options, code=None, env=self.env).returncode == 0
+
+    def format_once(self) -> None:
+        """Formats a host that has neither been formatted nor served."""
+        if not self._is_formatted and not hasattr(self, "daemon") and not (self.journal / "state").exists():
+            self.format()
+
     def launch(self, *wrapper: object) -> Process:
         """Starts the daemon without waiting. `wrapper` is a command that executes it, such as strace."""
+        self.format_once()
         self.daemon = Process(self.owner, *wrapper, self.program, "serve", self.config, env=self.env)
         return self.daemon
 
@@ -115,6 +130,8 @@ class Host:
 
     def run(self, line: str, code: int | None = 0, **options: Any) -> "subprocess.CompletedProcess[str]":
         """Runs the command `casbook LINE` on this host."""
+        if line.startswith("serve ") and str(self.config) in line:
+            self.format_once()
         return run(self._command, *shlex.split(line), code=code, env=self.env, **options)
 
     def ask(self, line: str, code: int | None = 0) -> list[Any]:

@@ -46,6 +46,7 @@ class ByName(ClientScene):
         self.host.daemon.stop()
         self.host.run("destroy till")
         shutil.rmtree(self.host.journal)
+        self.host.format("--forget-lost-book")
         open_accounts(self.host.start())
         with self.assertRaisesRegex(Unresolved, "new client") as caught:
             self.client.pay(top_up(1))

@@ -58,6 +58,12 @@ class Container(Host):
                                   env={"PATH": "/opt:/usr/bin:/bin", **self.service.get("environment", {})})
         return self
 
+    def run_once(self, command: list[str]) -> None:
+        """Runs another command than the service's, as `docker run --rm` does."""
+        usual, self.service = self.service, {**self.service, "command": command}
+        self.scene.assertEqual(self.start().daemon.wait(PATIENCE), 0, self.daemon.said())
+        self.service = usual
+
     def stop(self, by: int) -> int:
         first, = run("pgrep", "--parent", self.daemon.pid).stdout.split()
         os.kill(int(first), by)
@@ -83,7 +89,7 @@ class Containers(Scene):
     def test_the_image_serves_stops_and_recovers(self) -> None:
         if self.ran_in_namespaces():
             return
-        build, start, wait, client = record_docker_calls(0)
+        build, first, start, wait, client = record_docker_calls(0)
         options = dict(zip(start, start[1:]))
         self.assertEqual(build, ["build", "-f", str((FOLDER / "Dockerfile").relative_to(ROOT)), "-t", start[-1], "."])
         self.assertEqual(options["-v"].split(":")[1], IMAGE["VOLUME"])
@@ -93,6 +99,9 @@ class Containers(Scene):
         service = {"entrypoint": json.loads(IMAGE["ENTRYPOINT"]), "command": json.loads(IMAGE["CMD"]),
                    "volumes": [options["-v"] + ":rw"], "shm_size": options["--shm-size"]}
         container = Container(self, service, self.make_folder("/var/tmp"))
+        self.assertEqual(container.start().daemon.wait(PATIENCE), 3)
+        self.assertEqual(first[:5], ["run", "--rm", "-v", options["-v"], start[-1]])
+        container.run_once(first[5:])
         container.start().daemon.await_words("event=serving")
         run(*wait[2:], env=container.env)
         run(*service["entrypoint"], *client[5:], env=container.env)
@@ -124,10 +133,15 @@ class Containers(Scene):
         for service in services.values():
             run(need("ip", "/sbin/ip"), "address", "add", service["networks"]["group"]["ipv4_address"], "dev", "lo")
         group = Group(Container(self, service, volumes) for service in services.values())
+        calls = record_docker_calls(1)
+        for name, host, call in zip(services, group, calls):
+            self.assertEqual(call[:4], ["compose", "run", "--rm", name])
+            assert isinstance(host, Container)
+            host.run_once(call[4:])
         for host in group:
             host.start().daemon.await_words("event=started")
         open_accounts(group)
-        up, *commands = record_docker_calls(1)
+        up, *commands = calls[len(services):]
         self.assertEqual(up, ["compose", "up", "-d"])
         for command in commands:
             self.assertEqual(command[:2], ["compose", "exec"])

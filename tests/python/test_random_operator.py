@@ -71,7 +71,6 @@ class RandomOperator(RunbookScene):
         self.chance = random.Random(SEED)
         self.numbers = itertools.count()
         self.host = host = SmallHost(self)
-        host.configure_table("journal", marker_file=str(self.folder / "till.served"))
         mount_disk(self, host.folder, "96m")
         self.client = Client("till", directory=host.start().shm)
         self.addCleanup(self.client.close)

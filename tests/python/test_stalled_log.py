@@ -20,6 +20,7 @@ class StalledLog(Scene):
             self.addCleanup(os.close, descriptor)
         fill(writer)
         host = Host(self)
+        host.format()
         daemon = Process(self, host.program, "serve", host.config, env=host.env, stderr=writer)
         until(lambda: host.run("health till", None).returncode == 0)
         open_accounts(host)

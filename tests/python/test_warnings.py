@@ -27,6 +27,7 @@ class Warnings(Scene):
             host.run("health till")
             self.assertEqual(host.daemon.stop(), 0)
         for option, keys in ("--window=24h", ["journal.archive"]), ("--archive", ["arena.window"]):
+            host.run(f"format --book till --dir {host.journal} --in-memory", None)  # unless it has a journal
             daemon = host.spawn(f"serve --book till --dir {host.journal} --in-memory {option}")
             self.assertEqual(list_risky_keys(daemon), keys)
             daemon.stop()

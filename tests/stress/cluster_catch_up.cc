@@ -219,7 +219,8 @@ TEST_F(ClusterCatchUp, AHostThatLostItsDiskIsRefused) {
   daemons_->kill(3);
   ASSERT_TRUE(hosts_->lose_memory(3));
   fs::remove_all(hosts_->disk(3) + "/journal");
-  fs::create_directory(hosts_->disk(3) + "/journal");
+  const Words format = {"format", hosts_->disk(3) + "/casbook.toml", "--forget-lost-book"};
+  ASSERT_EQ(Started(command_path(), format).wait().exit_code, 0);
   daemons_->start(3);
   EXPECT_TRUE(await([&] { return !daemons_->is_running(3); }, kSeconds)) << all_events();
   EXPECT_THAT(daemons_->events(3), HasSubstr("lost its journal needs a new node ID"));

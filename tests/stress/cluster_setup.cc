@@ -60,6 +60,7 @@ class ClusterSetup : public testing::Test {
     run_.lose_memory(3);
     fs::remove_all(journal(3));
     edit(3, wrong, right);
+    EXPECT_EQ(run_on(3, {"format", "casbook.toml", "--forget-lost-book"}).exit_code, 0);
     expect_mended();
   }
 
@@ -121,6 +122,7 @@ TEST_F(ClusterSetup, ReportsOnAllHostsThatAnOlderDiskHasLostPayments) {
   run_.lose_memory(1), run_.lose_memory(2);
   fs::remove_all(journal(2));
   fs::rename(journal(2) + ".copy", journal(2));
+  fs::remove(fs::path(journal(2)).replace_filename("casbook.served"));  // The whole host is older.
   daemons().start(2), daemons().start(3);
   ASSERT_TRUE(run_.await_leader()) << run_.all_events();
   daemons().start(1);
@@ -130,9 +132,11 @@ TEST_F(ClusterSetup, ReportsOnAllHostsThatAnOlderDiskHasLostPayments) {
 
 TEST_F(ClusterSetup, ServeCheckValidatesAHostWithoutSideEffects) {
   const Words check = {"serve", "--check", "casbook.toml"};
-  fs::remove(journal(1));
-  EXPECT_EQ(run_on(1, check).exit_code, 0);
+  fs::remove_all(journal(1));
+  EXPECT_THAT(run_on(1, check).err, HasSubstr("casbook format"));
   EXPECT_FALSE(fs::exists(journal(1)));
+  EXPECT_EQ(run_on(1, {"format", "casbook.toml"}).exit_code, 0);
+  EXPECT_EQ(run_on(1, check).exit_code, 0);
   EXPECT_THAT(run_on(1, {"status", "b"}).err, HasSubstr("book_missing"));
   daemons().start_all();
   ASSERT_TRUE(run_.await_leader() && run_.await_caught_up(1));

@@ -3,6 +3,7 @@
 #include <fstream>
 
 #include "daemon/daemon.h"
+#include "maintenance/host/formatting.h"
 #include "support/process_state.h"
 
 namespace casbook::test_support {
@@ -34,7 +35,10 @@ void DaemonPlace::write_config() const {
   for (size_t i = 0; i + 1 < limits.size(); i += 2)
     file << limits[i].substr(2) << " = " << limits[i + 1] << "\n";
   file << "[journal]\nin_memory = true\ndirectory = \"" << journal << "\"\nsegment = \"4MiB\"\n"
-       << more_config;
+       << more_config << std::flush;
+  // This fails where a journal exists, or where the daemon will report a problem.
+  if (const auto config = daemon::read_config(config_file()))
+    (void)!daemon::format_journal(*config, {.forgets_lost_book = true});
 }
 
 DaemonProcess::DaemonProcess(const DaemonPlace& place, const Strike& strike) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cctype>
 #include <cerrno>
+#include <filesystem>
 #include <initializer_list>
 #include <sstream>
 
@@ -69,6 +70,8 @@ class Section {
   }
 
   bool has(const char* key) const { return table_ && table_->contains(key); }
+  // Accepts a key that stored configurations have, and that has no effect.
+  void ignore(const char* key) { ignored_.emplace_back(key); }
   void text(const char* key, std::string& into) {
     if (const toml::node* node = take(key)) {
       if (const auto value = node->value_exact<std::string>())
@@ -165,6 +168,7 @@ class Section {
       const std::string_view key = entry.first.str();
       const auto is = [key](std::string_view known) { return known == key; };
       if (std::none_of(known_.begin(), known_.end(), is) &&
+          std::none_of(ignored_.begin(), ignored_.end(), is) &&
           std::none_of(tables.begin(), tables.end(), is))
         note({path(key), "unknown key, expected one of " + list_known(tables)});
     }
@@ -194,7 +198,7 @@ class Section {
   const toml::table* table_ = nullptr;
   std::string name_;
   MaybeFault& fault_;
-  std::vector<std::string> known_;
+  std::vector<std::string> known_, ignored_;
 };
 
 void read_arena(const toml::table& file, Config& config, MaybeFault& fault) {
@@ -277,7 +281,7 @@ Config read_tables(const toml::table& file, MaybeFault& fault) {
   config.omits_archive = !journal.has("archive");
   journal.text("cold_directory", config.journal.cold_directory);
   journal.duration("cold_after", config.journal.cold_after);
-  journal.text("marker_file", config.journal.marker_file);
+  journal.ignore("marker_file");
   journal.refuse_others();
   Section checkpoint(file, "checkpoint", fault);
   checkpoint.bytes("every_bytes", config.checkpoint.every_bytes);
@@ -466,8 +470,6 @@ MaybeFault find_fault(const Config& config) {
     return Fault{"journal.directory", "this key is required. Set it to a directory on a disk"};
   if (const std::string& cold = config.journal.cold_directory; !cold.empty() && cold[0] != '/')
     return Fault{"journal.cold_directory", "expected an absolute path, got " + base::quoted(cold)};
-  if (const std::string& file = config.journal.marker_file; !file.empty() && file[0] != '/')
-    return Fault{"journal.marker_file", "expected an absolute path, got " + base::quoted(file)};
   if (!config.journal.cold_directory.empty() && !config.journal.archive)
     return Fault{"journal.cold_directory", "expected journal.archive = true with this key"};
   if (auto fault = find_out_of_range(config)) return fault;
@@ -537,6 +539,8 @@ Result<Config> read_config(const std::string& path) {
     std::ostringstream text;
     text << toml::toml_formatter(file, toml::format_flags::indent_array_elements) << '\n';
     config.text = text.str();
+    if (std::error_code unknown; std::filesystem::is_regular_file(path, unknown))
+      config.file = std::filesystem::canonical(path, unknown);
     return config;
   } catch (const toml::parse_error& error) {
     return bad_argument(path + ":" + std::to_string(error.source().begin.line) + ": " +

@@ -31,7 +31,6 @@ struct JournalConfig {
   bool archive = false;    // keeps an archive; an active one is kept up in any case
   std::string cold_directory{};  // for archive files that are older than `cold_after`
   std::chrono::milliseconds cold_after{std::chrono::days(90)};
-  std::string marker_file{};  // see journal_marker.h
 };
 
 struct CheckpointConfig {
@@ -100,6 +99,7 @@ struct Config {
   std::string log_level = "info";  // debug, info, warn, error
   // The file's keys without its comments. Secrets are in other files, which these keys name.
   std::string text{};
+  std::string file{};  // its path without links; empty unless it is a regular file
 };
 
 // bad_argument: names the file, the line, the key and what was expected, also for a key that is

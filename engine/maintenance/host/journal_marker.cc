@@ -49,63 +49,7 @@ Result<void> replace_marker(const std::string& path, const std::string& text) {
   return {};
 }
 
-// Other checks explain a journal that is there in part.
-bool has_journal_files(const std::string& directory) {
-  const auto storage = journal::DirectoryStorage::at(directory);
-  const auto names = storage.list();
-  if (!names) return !storage.lacks(".");
-  return std::ranges::any_of(*names, [](const std::string& name) {
-    return journal::segment_number(name) || journal::checkpoint_position(name) ||
-           name == "restoring" || name == "install";
-  });
-}
-
-bool uses_marker(const Config& config) {
-  return !config.journal.marker_file.empty() && !config.cluster.is_set();
-}
-
 }  // namespace
-
-Result<void> expect_marked_journal(const Config& config) {
-  if (!uses_marker(config)) return {};
-  const auto whole =
-      journal::expect_segments(journal::DirectoryStorage::at(config.journal.directory));
-  if (!whole)
-    return base::reword(whole.error(),
-                        whole.error().detail + ". See 'Recover a single host' in runbook.md");
-  if (has_journal_files(config.journal.directory)) return {};
-  const auto marker = read_marker(config.journal.marker_file);
-  if (!marker) return marker.error();
-  if (*marker != format_marker(config.book)) return {};
-  return base::error_of(
-      Code::book_missing,
-      "the book " + config.book + " has been served before, but " + config.journal.directory +
-          " has no journal. Mount its disk, or bring the book back with `casbook restore BACKUP "
-          "--replace " +
-          config.book +
-          "`. To begin a new, empty book that would pay old IDs again, run `truncate --size 0 " +
-          config.journal.marker_file + "`");
-}
-
-void write_journal_marker(const Config& config) {
-  const std::string link = marker_link_path(config.create.directory, config.book);
-  unlink(link.c_str());
-  if (!uses_marker(config)) return;
-  const std::string& path = config.journal.marker_file;
-  const std::string text = format_marker(config.book);
-  const auto present = read_marker(path);
-  Result<void> written = present ? Result<void>() : present.error();
-  if (present && *present != text)
-    written = text.starts_with(*present) ? replace_marker(path, text)
-                                         : base::bad_argument(path + " has another content");
-  if (written) {
-    (void)!symlink(path.c_str(), link.c_str());
-    return;
-  }
-  log_event(Severity::warn, "marker_not_written",
-            {{"error", written.error().message()},
-             {"hint", "if the journal is lost, the daemon will begin an empty book"}});
-}
 
 std::optional<std::string> find_journal_marker(const std::string& directory,
                                                const std::string& book) {

@@ -14,12 +14,6 @@
 
 namespace casbook::daemon {
 
-// Errors: book_missing if the marker says that the book had a journal, and there is none;
-// damaged if the journal has lost its segments.
-Result<void> expect_marked_journal(const Config& config);
-// A failure is only logged, because the journal is there.
-void write_journal_marker(const Config& config);
-
 // Returns the marker of a book that is in memory, if its daemon had one.
 std::optional<std::string> find_journal_marker(const std::string& directory,
                                                const std::string& book);

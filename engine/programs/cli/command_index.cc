@@ -34,6 +34,7 @@ constexpr CommandSet kCommandSets[] = {
     {add_log_commands, {"log", "history"}},
     {add_feed_command, {"feed"}},
     {add_lease_commands, {"lease"}},
+    {add_format_command, {"format"}},
     {add_serve_command, {"serve"}},
     {add_stop_command, {"stop"}},
     {add_gateway_command, {"gateway"}},

@@ -22,7 +22,7 @@ std::vector<TaskGroup> list_task_groups(const CLI::App& root) {
     for (const std::string& name : names)
       tasks.back().commands.push_back(root.get_subcommand(name));
   };
-  add("Set up a book", {"init", "create", "ledger", "account", "config"});
+  add("Set up a book", {"init", "format", "create", "ledger", "account", "config"});
   add("Move money", {"pay", "refund", "hold", "apply", "file", "lease"});
   add("Read balances and history", {"balance", "payment", "history", "statement", "log"});
   add("Run services", {"serve", "stop", "gateway", "feed"});

@@ -84,6 +84,7 @@ void add_file_commands(Menu& menu);
 void add_demo_command(Menu& menu);
 void add_document_commands(Menu& menu);
 void add_serve_command(Menu& menu);
+void add_format_command(Menu& menu);
 void add_stop_command(Menu& menu);
 void add_gateway_command(Menu& menu);
 void add_groups_commands(Menu& menu);

@@ -9,8 +9,9 @@
 #include "daemon/serving/history_service.h"
 #include "journal/entry_mending.h"
 #include "maintenance/host/book_rights.h"
-#include "maintenance/host/journal_marker.h"
+#include "maintenance/host/formatting.h"
 #include "maintenance/host/journal_place.h"
+#include "maintenance/host/start_check.h"
 #include "maintenance/host/troubles.h"
 #include "raft/libraft.h"
 #include "support/event_log.h"
@@ -82,11 +83,12 @@ Result<void> serve(const Config& at_start) {
   if (auto opened = open_event_log(config.log_level); !opened) return opened;
   if (auto tried = try_rights(config); !tried) return tried;
   if (auto checked = check_address_space(config); !checked) return checked;
-  if (auto present = expect_marked_journal(config); !present) return present;
+  if (auto present = expect_journal_or_format(config); !present) return present;
   const auto storage = open_journal_directory(config.journal);
   if (!storage) return storage.error();
   const auto lock = LockFile::hold((*storage)->describe());
   if (!lock) return lock.error();
+  if (auto admitted = admit_journal(config); !admitted) return admitted;
   // The service may have to wait for a thread, before the reporter exists that would say so.
   std::optional<PublishedTroubles> early_troubles(std::in_place, config.create.directory,
                                                   config.book);

@@ -18,9 +18,10 @@
 #include "maintenance/host/arena_room.h"
 #include "maintenance/host/bind_address.h"
 #include "maintenance/host/book_rights.h"
-#include "maintenance/host/journal_marker.h"
+#include "maintenance/host/formatting.h"
 #include "maintenance/host/journal_place.h"
 #include "maintenance/host/lock_file.h"
+#include "maintenance/host/start_check.h"
 #include "maintenance/rebuild/opening.h"
 #include "support/listen_address.h"
 #include "transport/key_file.h"
@@ -144,12 +145,15 @@ std::vector<Error> check_host(const Config& config) {
   if (problems.empty()) note(check_memory(config));
   note(check_file_limits(config.journal));
   note(check_address_space(config));
-  note(expect_marked_journal(config));
-  note(check_journal(config));
+  const bool is_served = LockFile::find_holder(config.journal.directory).has_value();
+  auto journal = check_journal(config);
+  if (journal) journal = expect_journal_or_format(config);
+  if (journal && !is_served) journal = check_against_witness(config);
+  note(journal);
   note(check_cold_disk(config.journal));
   if (config.cluster.is_set()) note(transport::read_keys(config.cluster.key_file));
   note(PageAccess::load(config.metrics));
-  if (LockFile::find_holder(config.journal.directory)) return problems;
+  if (is_served) return problems;
   if (!config.metrics.address.empty()) note(listen_at(config.metrics.address));
   if (!config.cluster.is_set()) return problems;
   const auto network = open_network(config.cluster);

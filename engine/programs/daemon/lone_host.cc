@@ -12,8 +12,10 @@
 #include "log/durable.h"
 #include "maintenance/host/arena_room.h"
 #include "maintenance/host/background_job.h"
+#include "maintenance/host/formatting.h"
 #include "maintenance/host/introduction.h"
-#include "maintenance/host/journal_marker.h"
+#include "maintenance/host/journal_advice.h"
+#include "maintenance/host/witness.h"
 #include "maintenance/rebuild/build_arena.h"
 #include "support/event_log.h"
 #include "support/service_manager.h"
@@ -32,7 +34,9 @@ class StandaloneHost {
       : config_(config), storage_(storage), opened_(std::move(opened)), legacy_(legacy) {}
 
   Result<Left> run(const StopSignal& stop) {
-    write_journal_marker(config_);
+    // After a resize the witness knows this journal, and payments must not wait for it.
+    if (!opened_.is_adopted && legacy_.resized.shut_ns == 0)
+      if (auto begun = begin_witness(); !begun) return give_up(begun.error());
     begin_service();
     open_control();
     keeper_.emplace(arena_, *opened_.appender, config_.journal);
@@ -58,12 +62,26 @@ class StandaloneHost {
       if (const auto lsn = legacy_.history.take_damaged_lsn()) arena_.suspect_history(*lsn);
       arena_.look_after(counts.bytes, !opened_.is_adopted);
       arena_.keep_segments(counts.segments);
+      if (!opened_.is_adopted) witness_.write_if_due(describe_reach());
     }
     if (auto closed = close(); !closed) return closed.error();
     return Left::stopped;
   }
 
  private:
+  journal::Witnessed describe_reach() const {
+    return {.has_served = true,
+            .journal_id = opened_.state.journal_id,
+            .reserved_term = opened_.state.reserved_term,
+            .durable = log::durable_position(store_)};
+  }
+
+  Result<void> begin_witness() {
+    if (auto ended = end_format(config_); !ended) return ended;
+    witness_.write(describe_reach());
+    return {};
+  }
+
   void begin_service() {
     arena_.begin_service(storage_, opened_.state.journal_id, [this](Checkpoints& checkpoints) {
       checkpoints.begin_journal_at(opened_.adopted_lsn);
@@ -262,6 +280,7 @@ class StandaloneHost {
     if (safe.value != 0) log::publish_durable(store_, safe);
     opened_.is_adopted = false;
     if (auto opened = open_gate(storage_, opened_); !opened) return opened;
+    if (auto begun = begin_witness(); !begun) return begun;
     tell_ready();
     return {};
   }
@@ -321,6 +340,7 @@ class StandaloneHost {
       if (auto taken = arena_.checkpoints()->take(); !taken) return give_up(taken.error());
     } while (log::durable_position(store_).lsn() + 1 < log::log_end(store_));
     keeper_.reset();
+    witness_.write(describe_reach());
     arena_.publish_state(arena::JournalState::stopped);
     log_event(Severity::info, "stopped", {{"durable", log::durable_position(store_).value}});
     return {};
@@ -333,6 +353,7 @@ class StandaloneHost {
   ServedArena& arena_ = *opened_.arena;
   const commit::Store& store_ = arena_.store();
   std::optional<Keeper> keeper_;
+  WitnessWriter witness_{config_, storage_};
   std::mutex mutex_;  // guards growth_
   std::optional<ClusterConfig> growth_;
   std::promise<Result<void>> founded_;
@@ -347,7 +368,7 @@ class StandaloneHost {
 Result<Left> serve_alone(const Config& config, journal::DirectoryStorage& storage,
                          const StopSignal& stop, Legacy& legacy) {
   auto opened = open_alone(config, storage, legacy.resized.incarnation);
-  if (!opened) return opened.error();
+  if (!opened) return advise_cut(storage, opened.error());
   return StandaloneHost(config, storage, std::move(*opened), legacy).run(stop);
 }
 

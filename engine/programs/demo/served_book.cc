@@ -50,6 +50,8 @@ ServedBook::ServedBook(const cli::DemoOptions& options, const DiskFolder& folder
 
 Result<Book> ServedBook::serve(const SignalDelay& signals) {
   if (auto written = write_config(); !written) return written.error();
+  if (!std::filesystem::exists(journal_path_))
+    if (auto formatted = format_journal(); !formatted) return formatted.error();
   start_daemon();
   // Progress: the daemon becomes ready or exits. A rebuild takes as long as the journal requires.
   while (!is_ready()) {
@@ -60,18 +62,25 @@ Result<Book> ServedBook::serve(const SignalDelay& signals) {
   return Book::attach(name_, directory_);
 }
 
+Result<void> ServedBook::format_journal() const {
+  if (workload::Child([this] { execute("format"); }).succeeded()) return {};
+  return base::error_of(Code::io_error, "casbook format has failed: " + read_last_line(log_path_));
+}
+
+void ServedBook::execute(const char* verb) const {
+  setsid();                   // Signals from the terminal are for the supervisor alone.
+  unsetenv("NOTIFY_SOCKET");  // This daemon is not the service that may be running the demo.
+  const int log = open(log_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+  dup2(log, STDOUT_FILENO);
+  dup2(log, STDERR_FILENO);
+  execl(command_.c_str(), "casbook", verb, config_path_.c_str(), nullptr);
+  std::perror(command_.c_str());
+  _exit(127);
+}
+
 void ServedBook::start_daemon() {
   CASBOOK_ASSERT(!daemon_);
-  daemon_.emplace([this] {
-    setsid();                   // Signals from the terminal are for the supervisor alone.
-    unsetenv("NOTIFY_SOCKET");  // This daemon is not the service that may be running the demo.
-    const int log = open(log_path_.c_str(), O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
-    dup2(log, STDOUT_FILENO);
-    dup2(log, STDERR_FILENO);
-    execl(command_.c_str(), "casbook", "serve", config_path_.c_str(), nullptr);
-    std::perror(command_.c_str());
-    _exit(127);
-  });
+  daemon_.emplace([this] { execute("serve"); });
 }
 
 // Book::destroy() would shut the book first, which a reboot does not. It would also miss the

@@ -38,6 +38,9 @@ class ServedBook {
 
  private:
   Result<void> write_config() const;
+  Result<void> format_journal() const;
+  // Replaces this child process by the command, which writes to the log.
+  [[noreturn]] void execute(const char* verb) const;
   bool is_ready() const;
 
   const std::string command_, directory_;

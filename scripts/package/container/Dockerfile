@@ -15,6 +15,7 @@ RUN groupadd --system --gid 740 casbook && \
     apt-get install -y --no-install-recommends /tmp/casbook_*.deb && \
     rm -rf /tmp/casbook_*.deb /var/lib/apt/lists/*
 COPY scripts/package/container/till.toml /etc/casbook/till.toml
+# Once for each new volume, before the first start: docker run --rm -v VOLUME:/var/lib/casbook casbook format till
 USER 740:740
 VOLUME /var/lib/casbook
 EXPOSE 9464 7400/tcp 7400/udp

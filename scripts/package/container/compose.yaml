@@ -14,7 +14,10 @@ x-host: &host
   tmpfs: [/tmp]
   restart: on-failure
   stop_grace_period: 2m
-  command:
+  command: [serve]  # Before the first start, run each host once with the command "format".
+  entrypoint:
+    - sh
+    - -ec
     - |
       cat /etc/casbook/till.toml - >/tmp/till.toml <<END
       [cluster]
@@ -29,7 +32,7 @@ x-host: &host
       mode = "unicast"
       election_timeout = "500ms"
       END
-      exec casbook serve /tmp/till.toml
+      exec casbook "$$0" /tmp/till.toml
 
 services:
   key:

@@ -5,6 +5,7 @@
 #include "base/assert.h"
 #include "daemon/daemon.h"
 #include "machine/support/simulation.h"
+#include "maintenance/host/formatting.h"
 #include "maintenance/host/stop_signal.h"
 
 namespace casbook::machine {
@@ -15,6 +16,7 @@ Host::Host(const std::string& directory, daemon::Config config)
   config_.journal.directory = make_path("journal");
   if (!config_.journal.cold_directory.empty()) config_.journal.cold_directory = disk_.root();
   config_.journal.in_memory = true;
+  config_.file = disk_.root() + "/book.toml";  // It only says where the witness is.
   clear_memory();
 }
 
@@ -40,6 +42,10 @@ void Host::start_daemon() {
   daemon_ = &run("daemon", [this] {
     // This forgets a SIGTERM that a killed daemon had taken.
     (void)daemon::StopSignal();
+    // An operator repeats a format that has not succeeded.
+    if (!is_formatted_ && !config_.cluster.is_joining)
+      if (auto formatted = daemon::format_journal(config_); !formatted) return formatted;
+    is_formatted_ = true;
     return daemon::serve(config_);
   });
   scheduler().sleep(kMicrosecond);
@@ -56,6 +62,7 @@ void Host::stop_daemon() {
 void Host::replace_journal(const std::string& directory) {
   CASBOOK_ASSERT(!daemon_->is_running());
   disk_.erase(std::exchange(config_.journal.directory, directory));
+  is_formatted_ = true;
   clear_memory();
   ++memory_losses_;
 }

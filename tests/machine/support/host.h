@@ -59,6 +59,7 @@ class Host {
   uint64_t paths_ = 0;
   uint64_t memory_losses_ = 0;
   bool has_power_ = true;
+  bool is_formatted_ = false;
 };
 
 }  // namespace casbook::machine

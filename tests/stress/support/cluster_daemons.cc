@@ -3,6 +3,7 @@
 #include <filesystem>
 #include <fstream>
 
+#include "maintenance/host/formatting.h"
 #include "support/daemon_process.h"
 #include "transport/key_file.h"
 
@@ -17,6 +18,9 @@ ClusterDaemons::ClusterDaemons(const Hosts& hosts, std::string program, ClusterP
   for (uint32_t host = 1; host <= hosts.count(); ++host) {
     std::filesystem::create_directory(hosts.disk(host) + "/journal");
     std::ofstream(hosts.disk(host) + "/casbook.toml") << cluster_config(hosts, host, plan_);
+    // This fails on a host that joins, which needs no format.
+    if (const auto config = daemon::read_config(hosts.disk(host) + "/casbook.toml"))
+      (void)!daemon::format_journal(*config);
   }
 }
 

@@ -50,6 +50,7 @@ class CommandCluster : public CommandBook {
         << "\"}, {id = 2, address = \"127.0.0.1:7410\"}, "
         << "{id = 3, address = \"127.0.0.1:7420\"}]\nkey_file = \"" << key_file << "\"\n"
         << more;
+    (void)run_plain({"format", path("till.toml")});  // It fails for a wrong configuration.
     return run_plain({"serve", path("till.toml")});
   }
 };

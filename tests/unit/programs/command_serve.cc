@@ -43,6 +43,8 @@ class CommandServe : public testing::Test {
   }
   DaemonProcess serve() { return serve("b", journal()); }
   DaemonProcess serve(const std::string& book, const std::string& directory) {
+    // This fails where there is a journal.
+    (void)Started(bench_.program(), {"format", "--in-memory", "--book", book, "--dir", directory}).wait();
     DaemonProcess daemon(std::make_unique<Started>(bench_.program(), serve_words(book, directory)));
     EXPECT_TRUE(daemon.await_serving()) << daemon.events();
     return daemon;

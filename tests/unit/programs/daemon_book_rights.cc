@@ -7,6 +7,7 @@
 #include <gmock/gmock.h>
 #include <grp.h>
 
+#include "maintenance/host/formatting.h"
 #include "support/daemon_process.h"
 #include "support/places.h"
 
@@ -46,6 +47,8 @@ class BookPermissions : public testing::Test {
       // Opened before: the clone may lie where others cannot look.
       const int program = open(command_path().c_str(), O_RDONLY | O_CLOEXEC);
       if (setgroups(0, nullptr) != 0 || setgid(user) != 0 || setuid(user) != 0) return 126;
+      // Formatting fails where there is a journal, and where the daemon reports a problem too.
+      if (const auto read = daemon::read_config(path)) (void)!daemon::format_journal(*read);
       const char* const words[] = {"casbook", "serve", path.c_str(), nullptr};
       fexecve(program, const_cast<char* const*>(words), environ);
       return 127;

@@ -68,6 +68,7 @@ listen = ["none"]
 socket = "$folder/gateway"
 users = "$folder/users"
 END
+casbook format "$folder/book.toml" 2>&1 >/dev/null
 start serve serving
 start gateway gateway_ready
 echo "serving $name unix://$folder/gateway"

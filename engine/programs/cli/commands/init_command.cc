@@ -7,7 +7,9 @@
 #include "cli/config_file.h"
 #include "cli/init/init_cluster.h"
 #include "maintenance/host/config.h"
+#include "maintenance/host/formatting.h"
 #include "maintenance/host/journal_place.h"
+#include "support/shell_word.h"
 
 namespace casbook::cli {
 
@@ -18,6 +20,7 @@ constexpr CommandText kInitText{
     "The configuration enables a journal with an archive. It puts the status page and\n"
     "the gateway on the loopback interface. The gateway gets two users with random\n"
     "passwords: default may pay, and admin may open and change accounts.\n"
+    "The command also formats the journal's directory, as casbook format does.\n"
     "The output names the command to run next. No existing file is overwritten.\n"
     "\n"
     "If root runs the command, it writes to /etc/casbook and /var/lib/casbook, for\n"
@@ -30,9 +33,10 @@ constexpr CommandText kInitText{
     "host's IP address, or on all IPv4 addresses if the host is given by name. They\n"
     "then use TLS, with each host's own certificate from a new authority.\n"
     "\n"
-    "Such a cluster begins with an empty book. To keep the book of a single host, run\n"
-    "the command there with --grow, and list that host first. All hosts then get its\n"
-    "settings, paths and users. Install the files, and run casbook cluster grow.\n"
+    "Such a cluster begins with an empty book, after casbook format on each host. To\n"
+    "keep the book of a single host, run the command there with --grow, and list that\n"
+    "host first. All hosts then get its settings, paths and users. Install the files,\n"
+    "and run casbook cluster grow.\n"
     "\n"
     "With --local, the directories are for three hosts on this machine, which you\n"
     "serve where they are. Each has its own ports, journal and shared memory.\n"
@@ -77,17 +81,20 @@ Result<void> write_single_host(const HostPlan& plan) {
       !added)
     return added;
   if (auto added = logins->add_password_files(files, plan.files); !added) return added;
-  // The marker of an earlier book keeps protecting it.
-  if (auto added = files.add(plan.files + kMarkerEnding, "", 0644, service);
-      !added && added.error().code != Code::file_exists)
-    return added;
-  if (const auto config = daemon::read_config(plan.files + ".toml"); !config) return config.error();
+  const auto config = daemon::read_config(plan.files + ".toml");
+  if (!config) return config.error();
   if (service)
     if (auto made = journal::make_directory_for(kServiceJournals, service); !made) return made;
   if (auto made = files.make_parents(plan.journal_directory); !made) return made;
   if (auto on_disk = daemon::expect_disk(plan.journal_directory); !on_disk)
     return base::bad_argument(on_disk.error().detail + ". Choose another --dir");
   if (auto made = journal::make_directory_for(plan.journal_directory, service); !made) return made;
+  // The configuration of an earlier book may be written again, to serve or to restore that book.
+  if (auto formatted = daemon::format_journal(*config); !formatted) {
+    if (formatted.error().code != Code::book_exists) return formatted;
+    print_error("warning: these files do not begin a new book, because " +
+                formatted.error().detail);
+  }
   files.keep();
   return {};
 }
@@ -119,16 +126,39 @@ Json describe_single_host(const HostPlan& plan) {
 Result<Json> init_single_host(const InitArguments& arguments, const Common& common) {
   const HostPlan plan = plan_single_host(arguments, common);
   if (auto written = write_single_host(plan); !written) return written.error();
-  if (std::error_code ignored; !std::filesystem::is_empty(plan.journal_directory, ignored))
-    print_error("warning: " + plan.journal_directory +
-                " is not empty. If it contains a journal, the daemon will serve that journal's "
-                "book instead of creating a new one");
   return describe_single_host(plan);
+}
+
+// A new cluster under the name of a book that exists would pay that book's IDs again.
+Result<void> expect_no_book(const std::string& book) {
+  const std::string here = book + ".toml";
+  for (const std::string& file : {here, kServiceFiles + here})
+    if (access(file.c_str(), F_OK) == 0)
+      return base::error_of(Code::book_exists,
+                            file +
+                                " exists, and a new cluster would begin another, empty book. To "
+                                "keep a single host's book, add --grow " +
+                                shell_path(file) + ". Otherwise choose another name");
+  return {};
+}
+
+Result<void> format_local_hosts(const std::string& book, const std::filesystem::path& folder) {
+  for (const char* node : {"1", "2", "3"}) {
+    const auto config = daemon::read_config(folder / node / (book + ".toml"));
+    if (!config) return config.error();
+    if (auto formatted = daemon::format_journal(*config); !formatted) return formatted;
+  }
+  return {};
 }
 
 Result<Json> write_files(const InitArguments& arguments, const Common& common) {
   if (arguments.nodes.empty() && !arguments.is_local) return init_single_host(arguments, common);
-  return write_cluster_files(arguments, common);
+  if (!arguments.is_local && !arguments.grown_config)
+    if (auto absent = expect_no_book(arguments.book); !absent) return absent.error();
+  auto said = write_cluster_files(arguments, common);
+  if (!said || !arguments.is_local) return said;
+  const auto formatted = format_local_hosts(arguments.book, said->value("directory", ""));
+  return formatted ? said : formatted.error();
 }
 
 ExitCode initialise(const InitArguments& arguments, const Common& common) {

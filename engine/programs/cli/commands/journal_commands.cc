@@ -15,11 +15,13 @@
 #include "journal/checkpoint.h"
 #include "journal/directory_storage.h"
 #include "journal/header_damage.h"
+#include "journal/lost_tail.h"
 #include "journal/resize_order.h"
 #include "journal/segment_records.h"
 #include "journal/state_file.h"
 #include "journal/tail_cut.h"
 #include "log/record.h"
+#include "maintenance/host/journal_advice.h"
 #include "maintenance/host/lock_file.h"
 #include "maintenance/rebuild/divergence.h"
 #include "maintenance/rebuild/named_records.h"
@@ -154,12 +156,18 @@ ExitCode verify(const JournalArguments& arguments, const Common& common) {
   auto storage = DirectoryStorage::observe(arguments.directory);
   if (!storage) return refuse(common, storage.error());
   uint64_t bad_entries = 0;
+  // Read it first, because a running daemon advances it.
+  const Position durable = journal::read_own_witness(**storage).durable;
   const auto walked = walk(**storage, 0, [&](const journal::Entry& entry) {
     if (journal::is_of_consensus(entry.header)) return true;
     bad_entries += !journal::for_each_record(entry, [](std::span<const uint64_t>) {});
     return true;
   });
-  if (!walked) return refuse(common, walked.error());
+  if (!walked) return refuse(common, daemon::advise_cut(**storage, walked.error()));
+  if (walked->segments != 0 && walked->end.next_lsn <= durable.lsn()) {
+    const Error lost = journal::describe_lost_tail(**storage, walked->end.next_lsn - 1, durable);
+    return refuse(common, daemon::advise_cut(**storage, lost));
+  }
   if (bad_entries != 0)
     return refuse(
         common, Error{.code = Code::damaged,

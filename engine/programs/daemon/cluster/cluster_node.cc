@@ -61,6 +61,7 @@ Result<void> ClusterNode::start() {
                          base::monotonic_ns());
   if (!node) return node.error();
   node_ = std::move(*node);
+  if (auto begun = witness_.begin(node_->runs(), *log_); !begun) return begun;
   if (ground_.is_quarantined) settle(node_->quarantine(base::monotonic_ns()));
   arena_->tie_to_log([this] { return log_->position_at(log_->persisted_index()).lsn(); },
                      &catch_up_->holds());

@@ -32,6 +32,7 @@
 #include "daemon/cluster/node_events.h"
 #include "daemon/cluster/node_ground.h"
 #include "daemon/cluster/node_health.h"
+#include "daemon/cluster/node_witness.h"
 #include "daemon/cluster/peer_names.h"
 #include "daemon/cluster/published_members.h"
 #include "daemon/cluster/tie_check.h"
@@ -196,6 +197,7 @@ class ClusterNode {
   PeerNames peer_names_{config_.cluster};
   PublishedMembers published_members_{config_};
   NodeEvents events_{config_};
+  NodeWitness witness_{config_, storage_, ground_.state};  // the reader's, once that runs
   std::vector<std::thread> threads_;
   std::unique_ptr<ControlSocket> control_;
   BackgroundJob growing_{"table-growth", Haste::work};  // main thread

@@ -159,7 +159,9 @@ void ClusterNode::read_back() {
     if (!log_->read_wanted()) log_->await_wanted(kIdle);
     // The main thread must not do this, because it has to report a disk that hangs.
     node_->runs().sync(base::monotonic_ns());
+    witness_.update(node_->runs(), false);
   }
+  witness_.update(node_->runs(), true);
 }
 
 // --- worker ---

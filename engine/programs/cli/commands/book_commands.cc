@@ -9,7 +9,6 @@
 #include "cli/arguments.h"
 #include "cli/book_size.h"
 #include "daemon/metrics/gateway_status.h"
-#include "maintenance/host/journal_marker.h"
 
 namespace casbook::cli {
 
@@ -120,11 +119,7 @@ ExitCode destroy(const DestroyArguments& arguments, const Common& common) {
     print_error("nothing was destroyed");
     return ExitCode::refused;
   }
-  const auto marker = daemon::find_journal_marker(common.directory, book);
   const auto destroyed = Book::destroy(book, common.directory);
-  if (destroyed && marker)
-    if (const auto cleared = daemon::clear_journal_marker(common.directory, book, *marker); !cleared)
-      print_error("warning: the daemon will not begin a new book: " + cleared.error().detail);
   if (destroyed || destroyed.error().code == Code::book_missing)
     daemon::remove_stale_gateway_statuses(common.directory, book);
   if (!destroyed) return refuse(common, destroyed.error());

@@ -106,16 +106,6 @@ Json describe_new_cluster(const HostPlan& plan, const std::filesystem::path& fol
   return said;
 }
 
-// This is only a warning, because scripts of release 0.4 grow a host by editing these files.
-void warn_of_existing_book(const std::string& book) {
-  const auto file = find_config_file(book);
-  if (!file || !file->ends_with(".toml")) return;
-  print_error("warning: " + *file +
-              " exists, but these files begin another, empty book. To keep a single host's book, "
-              "delete them and add --grow " +
-              *file);
-}
-
 Result<Json> init_new_cluster(HostPlan plan, const std::filesystem::path& folder) {
   plan.arena_directory = Common{}.directory;
   plan.journal_directory = kServiceJournals + plan.book;
@@ -128,7 +118,6 @@ Result<Json> init_new_cluster(HostPlan plan, const std::filesystem::path& folder
   NewFiles files;
   if (auto added = add_new_cluster(files, folder, plans); !added) return added.error();
   files.keep();
-  warn_of_existing_book(plan.book);
   Json said = describe_new_cluster(plan, folder);
   const std::string port = ":" + std::to_string(plan.gateway_port);
   describe_certificates(plan, folder / plan.book,
@@ -137,7 +126,8 @@ Result<Json> init_new_cluster(HostPlan plan, const std::filesystem::path& folder
       "copy each numbered directory to its host over a secure channel, and run the next "
       "command in it as root";
   said["next"] = "install -D -o casbook -g casbook -m 0600 -t /etc/casbook ./" + plan.book +
-                 ".* && systemctl enable --now --no-block casbook@" + plan.book;
+                 ".* && casbook format " + kServiceFiles + plan.book +
+                 ".toml && systemctl enable --now --no-block casbook@" + plan.book;
   return said;
 }
 

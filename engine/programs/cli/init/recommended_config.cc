@@ -122,11 +122,7 @@ directory = )"
       << toml_string(plan.journal_directory) << R"(
 archive = true             # keeps all records, compressed, for statements and late refunds
 )";
-  if (plan.nodes.empty())
-    out << "# Once this file says that the book was served, a missing journal is an error.\n"
-        << "marker_file = " << toml_string(plan.files + kMarkerEnding) << '\n';
-  else
-    out << format_cluster_table(plan);
+  if (!plan.nodes.empty()) out << format_cluster_table(plan);
   out << R"(
 # Serves the status page /ui, /metrics, /healthz and /readyz, without a password.
 # To open the page under another name than this host's, list that name in "hosts".

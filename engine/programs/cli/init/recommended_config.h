@@ -12,8 +12,7 @@ namespace casbook::cli {
 // The files with the passwords of the gateway's two users end in these.
 constexpr const char* kPayerEnding = ".password";
 constexpr const char* kAdminEnding = ".admin-password";
-constexpr const char* kMarkerEnding = ".served";  // for journal.marker_file
-constexpr const char* kKeyEnding = ".key";        // for cluster.key_file
+constexpr const char* kKeyEnding = ".key";  // for cluster.key_file
 
 constexpr uint16_t kMetricsPort = 9464;
 constexpr uint16_t kGatewayPort = 7379;

@@ -112,6 +112,9 @@ ServedBook::ServedBook(std::string folder, const ServedShape& shape)
   const std::string journal = folder_ + "/journal";
   mkdir(journal.c_str(), 0700);
   write_config(folder_ + "/casbook.toml", name_, journal, shape_);
+  // If this fails, the daemon refuses to start and serve() says why.
+  (void)run_to_end({.words = {casbook_command(), "format", folder_ + "/casbook.toml"},
+                    .output = folder_ + "/command.log"});
 }
 
 ServedBook::ServedBook(std::string folder) : folder_(std::move(folder)), name_(own_name()) {

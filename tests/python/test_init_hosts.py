@@ -33,7 +33,7 @@ class InitHosts(Scene):
 
     def serve_single_host(self):
         self.configure()
-        self.type("echo the-users >people; casbook serve shop --background; casbook stop shop")
+        self.type("echo the-users >people; casbook format shop; casbook serve shop --background; casbook stop shop")
 
     def expect_refusal(self, line, code, words):
         with self.subTest(line, words=words):
@@ -159,6 +159,7 @@ class InitHosts(Scene):
 
     def test_the_first_host_begins_no_empty_book_without_its_journal(self):
         self.configure()
+        self.type("casbook format shop")
         self.type("casbook serve shop --background; casbook ledger open shop EUR --scale 2; casbook stop shop")
         self.type("casbook init shop --nodes 127.0.0.1,127.0.0.2,127.0.0.3 --grow shop.toml; mv shop-hosts/1/* .")
         self.type("casbook destroy shop --yes; mv journal unmounted")

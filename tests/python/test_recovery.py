@@ -1,4 +1,4 @@
-"""A restore brings back what survives, a backup holds one history, and a lost journal is noticed."""
+"""A restore brings back what survives, and a backup holds one history."""
 import os
 import shutil
 from pathlib import Path
@@ -17,8 +17,6 @@ class RecoveryScene(Scene):
         super().setUp()
         self.backup = self.folder / "backup"
         self.host = SmallHost(self)
-        self.marker = self.folder / "till.served"
-        self.host.configure_table("journal", marker_file=str(self.marker))
 
     def serve(self):
         open_accounts(self.host.start())
@@ -370,38 +368,6 @@ class OneHistory(RecoveryScene):
         self.assertEqual(host.run(f"backup --verify {self.folder}/sound").stderr, "")
         for line in "backup --verify {}", "backup till {}", f"restore {{}} --dir {self.folder}/new --after-term 0":
             self.assertIn("joins two histories", host.run(line.format(self.backup), 3).stderr)
-
-
-class LostJournal(RecoveryScene):
-    def expect_refused_start(self):
-        said = self.host.run(f"serve {self.host.config}", 3).stderr
-        self.assertIn("casbook restore", said)
-        self.assertIn(f"truncate --size 0 {self.marker}", said)
-
-    def test_the_daemon_waits_for_a_restore_or_for_the_decision_to_begin_anew(self):
-        host = self.serve()
-        for remedy in self.restore, lambda: self.marker.write_text(""):
-            cut_power(host)
-            shutil.rmtree(host.journal)
-            self.expect_refused_start()
-            host.journal.mkdir()  # the mount point of a disk that is not mounted
-            self.expect_refused_start()
-            remedy()
-            host.start()
-            self.assertEqual(len(host.ask("account list till")), 3 if remedy == self.restore else 0)
-
-    def test_a_destroyed_book_begins_anew(self):
-        host = self.serve()
-        host.daemon.stop()
-        host.run("destroy till --yes")
-        shutil.rmtree(host.journal)
-        self.assertEqual(host.start().ask("account list till"), [])
-
-    def test_init_configures_the_marker(self):
-        self.folder = self.make_folder(BUILD)
-        self.host.run(f"init shop --dir {self.folder}")
-        self.assertIn(f'marker_file = "{self.folder}/shop.served"', (self.folder / "shop.toml").read_text())
-        self.assertEqual((self.folder / "shop.served").read_text(), "")
 
 
 main()

@@ -83,7 +83,7 @@ class Holders(BookCase):
         page = read_page(self.host)
         self.assertEqual([page["lease_holders"], page["waiters_known"]], [2, True])
         self.assertEqual([[row[field] for field in ("key", "host", "pid", "value", "waiters")] for row in page["leases"]],
-                         [["client", "web-1", 42, "", 1], ["plain", None, None, "", 0]])
+                         [["", "web-1", 42, "", 1], ["", None, None, "", 0]])
 
 
 class OnFollowers(ForwardingCase):

@@ -5,7 +5,8 @@ import signal
 import socket
 
 from recorded_metrics import read_metric
-from scene import LOGIN, METRICS_PORT, PASSWORD, PATIENCE, Group, Host, Scene, main, open_accounts, payment, until, write_secret
+from scene import (LOGIN, METRICS_PORT, PASSWORD, PATIENCE, Group, Host, Scene, main, open_accounts, payment, until,
+                   write_secret)
 
 from harness.wire import Wire
 
@@ -30,7 +31,7 @@ class Access(Scene):
     def hold_lease_with_waiter(self, host):
         host.run("lease acquire till nightly --ttl 1h --value owner-word")
         host.spawn("lease acquire till nightly --ttl 1s --wait 10m")
-        until(lambda: read_metric(host, 'casbook_lease_holder_waiters{'))
+        until(lambda: read_metric(host, "casbook_lease_holder_waiters"))
 
     def test_only_the_page_checks_the_host_name(self):
         host = Host(self)

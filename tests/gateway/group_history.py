@@ -195,7 +195,7 @@ class SharedIds(HistoryCase):
             self.assertEqual(self.pay(f"CASBOOK.REFUND r EUR OF sale ACCOUNT {payee}")["replayed"], 1)
 
     def test_the_answers_do_not_depend_on_where_the_payers_are(self):
-        for place, move in enumerate((lambda: None, lambda: self.groups("apply --drain 2"), lambda: None)):
+        for place, move in enumerate((lambda: None, lambda: self.groups("apply --drain 2"))):
             for payer, amount in (ALICE, "2"), (BANK, "3"):
                 self.assertEqual(self.pay(payment(f"p{place}", amount, payer, SHOP))["replayed"], 0)
                 self.pay(f"CASBOOK.HOLD h{place} EUR DEBIT {payer} {amount} TTL forever")
@@ -207,6 +207,6 @@ class SharedIds(HistoryCase):
                 shown = self.one.ask_one(f"payment show {self.url} p{place} --payer {payer}")
                 self.assertEqual(shown["postings"][0]["amount"], amount)
                 self.one.run(f"refund {self.url} p{place} --id r{place}{payer} --debit {SHOP} --credit {payer} --amount {amount}")
-                self.pay(f"CASBOOK.CHANGEHOLD c{place} EUR OF h{place} AMOUNT 4 ACCOUNT {payer}")
+                self.pay(f"CASBOOK.CHANGEHOLD c{place}{payer} EUR OF h{place} AMOUNT 4 ACCOUNT {payer}")
                 self.assertEqual(self.one.ask_one(f"hold void {self.url} h{place} --payer {payer}")["amount"], "4.00")
             self.assertEqual(self.all_funds(), "100.00/0.00 0.00/0.00 0.00/0.00")

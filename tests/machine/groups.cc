@@ -1,6 +1,6 @@
 // Sends one random sequence of requests to a single book and to three groups, with slot moves,
-// kills, a restore and group removals. Payers in different slots often use the same IDs, so the
-// single book receives the IDs with a prefix.
+// kills, a restore and group removals. Payers in different slots often use the same IDs. That is a
+// conflict only within a group, so the single book receives the IDs with a prefix.
 #include <filesystem>
 #include <numeric>
 
@@ -32,6 +32,7 @@ struct Request {
   Legs legs{};
   PaymentTerms terms{};
   std::string related_payer = payer;
+  bool is_id_shared = false;
 
   Request make_unique() const {
     Request unique = *this;
@@ -233,6 +234,7 @@ class Comparison {
     if (random_.one_in(3) && book::is_given(last_id_) && last_id_ != request.terms.related &&
         !used_.contains(add_slot(last_id_, request.payer).value.text())) {
       request.id = last_id_;
+      request.is_id_shared = true;
       note("shared ID");
     }
     used_.insert(request.make_unique().id.value.text());
@@ -280,14 +282,36 @@ class Comparison {
     if (outcome == "ambiguous")
       return require(std::ranges::count(sales_, request.terms.related, &Request::id) > 1, outcome);
     if (outcome == "unsupported") return;
+    if (outcome == "payment_conflict")
+      return require(request.is_id_shared, request.id.value.text() + " conflicts with nothing");
     const Request unique = request.make_unique();
     expect_same(request.id.value.text(), outcome,
                 tell_outcome(session_.submit({unique.make_payment(single_), unique.terms})));
     if (outcome != "executed") return;
+    check_other_payer(request);
     (kind == PaymentKind::hold     ? holds_
      : kind == PaymentKind::refund ? refunds_
                                    : sales_)
         .push_back(request);
+  }
+
+  // Slots may part at any time, so the duplicate goes to the group of the first payer.
+  void check_other_payer(const Request& paid) {
+    const char* const other = kAccounts[random_.below(std::size(kAccounts))];
+    if (used_.contains(add_slot(paid.id, other).value.text())) return;
+    const Request duplicate{
+        paid.id, other, {{other, -1}}, {.kind = PaymentKind::hold, .ttl = kHoldForever}};
+    const std::string outcome =
+        groups_.call(paid.payer, [=](Gateway& gateway) -> Result<std::string> {
+          const auto& slots = gateway.pinned.slots();
+          if (!slots.is_own(slot_of(paid.payer))) return Code::slot_moved;
+          if (!slots.is_own(slot_of(other))) return std::string("elsewhere");
+          return tell_outcome(
+              gateway.session.submit({duplicate.make_payment(gateway.book), duplicate.terms}));
+        });
+    note("duplicate " + outcome);
+    require(outcome == "payment_conflict" || outcome == "elsewhere",
+            paid.id.value.text() + " of another payer in its group: " + outcome);
   }
 
   void send_with_faults(uint32_t count) {
@@ -428,8 +452,9 @@ TEST(ThreeGroups, AnswerAsOneBookDoes) {
     EXPECT_EQ(outcome.violation, "") << "seed " << seed;
     for (const auto& [event, count] : outcome.counts) counts[event] += count;
   }
-  for (const char* event : {"move", "strike", "shared ID", "halves compared", "repaired payment",
-                            "refund executed", "refund refund_exceeded"})
+  for (const char* event :
+       {"move", "strike", "shared ID", "halves compared", "repaired payment", "refund executed",
+        "refund refund_exceeded", "duplicate payment_conflict"})
     EXPECT_GT(counts[event], 0u) << event;
 }
 

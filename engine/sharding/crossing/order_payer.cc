@@ -7,6 +7,7 @@
 #include "book/ids/long_ids.h"
 #include "book/pay/attempt_floors.h"
 #include "book/pay/compound.h"
+#include "book/pay/foreign_ids.h"
 #include "crossing/crossings.h"
 
 namespace casbook::sharding {
@@ -153,6 +154,8 @@ Result<bool> OrderPayer::check_id(Attempt& now, book::IdPlan& planned) {
   if (planned.kind == Kind::raced || planned.kind == Kind::found ||
       holds_.table().has_crossing(id, now.slot))
     return false;
+  if (auto unused = book::check_foreign_use(ids_, slots_, id, now.slot); !unused)
+    return unused.error();
   slots_.judge_date(now.key, planned);
   if (planned.kind == Kind::too_old) return Code::payment_too_old;
   if (planned.kind == Kind::from_future) return Code::payment_from_future;

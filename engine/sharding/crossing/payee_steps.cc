@@ -10,6 +10,23 @@
 
 namespace casbook::sharding {
 
+namespace {
+
+// A refund that debits both groups can be sent to either, by reordering its postings. Each attempt
+// stores its ID before its target looks here, so at least one of two such attempts sees the other.
+Result<bool> has_begun_here(const book::PaymentIds& ids, const book::SlotCheck& slots,
+                            const PaymentId& id, std::span<const CreditLine> lines) {
+  for (const CreditLine& line : lines) {
+    if (!line.is_of_target || line.side != Side::debit) continue;
+    const auto use = ids.find(id, slots.scope_of(slot_of(AccountId{line.account})));
+    if (book::is_unreadable(use)) return book::spill_unreadable();
+    if (use) return true;
+  }
+  return false;
+}
+
+}  // namespace
+
 Result<Decision> Crossings::decide(const book::PeerIdentity& identity, const Credit& credit,
                                    DecisionPolicy policy) {
   const uint32_t source = identity.group;
@@ -75,6 +92,9 @@ Result<Decision> Crossings::judge_credit(uint32_t source, const Credit& credit,
   if (policy == DecisionPolicy::credit) {
     if (auto added = add_postings(*payment); !added) return added.error();
   } else {
+    const Result<bool> is_duplicate = has_begun_here(ids_, slots_, {credit.id}, lines);
+    if (!is_duplicate) return is_duplicate.error();
+    if (*is_duplicate) return Decision{Code::payment_conflict};
     if (const Code refusal = judge_shares(shares, *sums); refusal != Code{})
       return Decision{refusal};
     decision = judge_balances(*payment);

@@ -5,6 +5,7 @@
 #include "log/incarnations.h"
 #include "protocol/admission.h"
 #include "protocol/audit.h"
+#include "protocol/id_search.h"
 #include "protocol/inheritance.h"
 #include "protocol/mover.h"
 #include "protocol/original_search.h"
@@ -67,7 +68,8 @@ Result<void> admit(PinnedSession& session, const Admit& request) {
 // A book that is not admitted still answers the requests needed to audit and admit it.
 Result<void> check_may_act(const api::Core& core, const Envelope& envelope) {
   const Request& request = envelope.request;
-  if (!is_one_of<Join, Credits, MoveStep, CancelAttempt, ReadMovedSums, Inherit>(request) &&
+  if (!is_one_of<Join, Credits, MoveStep, CancelAttempt, ReadMovedSums, ReadIdUse, Inherit>(
+          request) &&
       !is_history_request(request))
     return {};
   if (envelope.to_admission > book::SlotTable(core.store).head().admission &&
@@ -114,7 +116,7 @@ Result<void> end_attempt(PinnedSession& session, const EndAttempt& request) {
   const Code code = request.decision.code;
   const bool is_decision = code == Code{} || code == Code::slot_moved ||
                            code == Code::payee_missing || code == Code::refund_exceeded ||
-                           book::is_recorded(code);
+                           code == Code::payment_conflict || book::is_recorded(code);
   if (!is_cluster(open.peer) || !open.hold || !is_decision ||
       (request.decision.later_attempt != 0 && !is_cluster(request.decision.group)))
     return base::bad_argument("malformed end of a payment across groups");
@@ -218,6 +220,8 @@ Result<Answer> answer_quick(PinnedSession& session, const Envelope& envelope) {
     return as_answer(mend(session, *asked));
   if (const auto* asked = std::get_if<ReadMovedSums>(&request))
     return as_answer(read_moved_sums(session.core(), *asked));
+  if (const auto* asked = std::get_if<ReadIdUse>(&request))
+    return as_answer(read_id_use(session.core(), *asked));
   if (const auto* asked = std::get_if<ReadOpenCredit>(&request))
     return Answer(read_open_credit(session, asked->open));
   if (const auto* asked = std::get_if<Inherit>(&request))

@@ -139,6 +139,8 @@ CASBOOK_GROWN_FIELDS(ListBookings, 4, of.peer, of.since_ms, of.first_lsn, of.id,
 CASBOOK_FIELDS(ReadOpenCredit, of.open)
 CASBOOK_FIELDS(MovedSumsReport, of.sums)
 CASBOOK_FIELDS(ReadMovedSums, of.slot, of.epoch, of.hash)
+CASBOOK_FIELDS(IdUse, of.is_used)
+CASBOOK_FIELDS(ReadIdUse, of.id, of.slot)
 CASBOOK_FIELDS(BackupState, of.position, of.path)
 CASBOOK_FIELDS(TakeCheckpoint, of.name)
 CASBOOK_FIELDS(CopyBackup, of.name, of.position, of.cut)

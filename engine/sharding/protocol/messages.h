@@ -190,6 +190,16 @@ struct ReadMovedSums {
   uint64_t hash = 0;  // as in MovedSums
 };
 
+struct IdUse {
+  bool is_used = false;
+};
+// Asks whether a payer of the slot has used the ID. Fails with slot_moving unless it is served.
+struct ReadIdUse {
+  using Answer = IdUse;
+  ExternalId id;
+  uint32_t slot = 0;
+};
+
 // The gateway answers those of the following that need the book's history or its daemon.
 
 struct Bookings {
@@ -237,11 +247,12 @@ using Request =
     std::variant<Describe, Join, Credits, MoveStep, Pause, MeasureSlots, AuditBook, ReadTransit,
                  Admit, CancelAttempt, EndAttempt, RepairBookings, FindPayment, ListBookings,
                  TakeCheckpoint, CopyBackup, ReadMovedSums, ReadOpenCredit, FindUses, ListOwnership,
-                 ReadLines, FindCut, ReadPastBalance, DescribeHistory, ReadHistoryExport, Inherit>;
+                 ReadLines, FindCut, ReadPastBalance, DescribeHistory, ReadHistoryExport, Inherit,
+                 ReadIdUse>;
 using Answer =
     std::variant<Done, Description, Decisions, SlotWeights, BookReport, TransitReport, FoundPayment,
                  Bookings, BackupState, MovedSumsReport, PastPayments, book::OwnershipHistory,
-                 TimeCut, PastBalance, HistorySettings, ExportPage, Inherited>;
+                 TimeCut, PastBalance, HistorySettings, ExportPage, Inherited, IdUse>;
 
 template <class... Question>
 bool is_one_of(const Request& request) {

@@ -142,13 +142,12 @@ class IdAuditor {
     for (const Execution& other : others) {
       if (!one.entry().form().is_same(other.entry().form())) continue;
       if (one.position() == other.position()) return Met::itself;
-      // Among groups an ID is unique within its slot, and a slot that returns brings a copy of it.
-      if (placed_ != 0 && std::max(one.position(), other.position()) > placed_) {
-        if (std::min(one.position(), other.position()) <= placed_ ||
-            book::slot_in_content(one.entry().content()) !=
-                book::slot_in_content(other.entry().content()))
-          continue;
-        if (one.entry().time_ms() == other.entry().time_ms()) return Met::itself;
+      // A slot that returns brings a copy of its IDs. A copy of one from before the join has
+      // another content.
+      if (placed_ != 0 && std::max(one.position(), other.position()) > placed_ &&
+          one.entry().time_ms() == other.entry().time_ms()) {
+        if (std::min(one.position(), other.position()) <= placed_) continue;
+        if (one.entry().content() == other.entry().content()) return Met::itself;
       }
       duplicate = &other;
     }
@@ -209,10 +208,10 @@ class IdAuditor {
           name = "payment ID " + base::quoted(payment.id.value.text());
       return true;
     };
-    const uint64_t lsn =
-        Position{std::max(problem.first.position(), problem.second_position)}.lsn();
-    if (const history::Range record{lsn, lsn}; timeline_.has(record))
-      (void)!timeline_.read(record, take_name);  // The positions identify it too.
+    // The commit that has brought an ID from another group does not name it.
+    for (const Position at : {Position{problem.first.position()}, {problem.second_position}})
+      if (const history::Range record{at.lsn(), at.lsn()}; at.value != 0 && timeline_.has(record))
+        (void)!timeline_.read(record, take_name);  // The positions identify it too.
     const std::string first = std::to_string(problem.first.position());
     if (problem.second_position == 0)
       return name + " was executed at position " + first + ", but the book has forgotten it";

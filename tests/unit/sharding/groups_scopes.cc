@@ -16,7 +16,7 @@ namespace {
 using namespace test_support;
 using namespace std::chrono_literals;
 
-// The parameter is the group of ben.
+// The parameter is the group of ben, which is not that of ann.
 class SharedId : public testing::TestWithParam<uint32_t> {
  public:
   SharedId() {
@@ -87,7 +87,52 @@ TEST_P(SharedId, HasARefundedSumForEachPayerAfterThePayeeHasMoved) {
   EXPECT_EQ(books.funds_of("shop") + books.find_problems(), "0/0");
 }
 
-INSTANTIATE_TEST_SUITE_P(InGroup, SharedId, testing::Values(1, 2, 3));
+INSTANTIATE_TEST_SUITE_P(InGroup, SharedId, testing::Values(2, 3));
+
+// Both payers have received a part of one sale, in different groups.
+class ReorderedRefund : public testing::Test {
+ public:
+  ReorderedRefund() {
+    books.found();
+    for (const char* name : {"ann", "fees", "shop"}) books.open(name, kNoLimits);
+    books.move("shop", 2, 1);
+    EXPECT_EQ(books.settle("sale", {{"ann", -20}, {"fees", 10}, {"shop", 10}}), kDone);
+  }
+
+  const GroupBooks::Legs first{{"fees", -1}, {"shop", -1}, {"ann", 2}};
+  const GroupBooks::Legs second{{"shop", -1}, {"fees", -1}, {"ann", 2}};
+  GroupFiles files{2};
+  GroupBooks books{files};
+};
+
+TEST_F(ReorderedRefund, IsRefusedByTheGroupThatHasPaidIt) {
+  EXPECT_EQ(books.settle("r", first, refund_of("sale")), kDone);
+  EXPECT_EQ(books.settle("r", second, refund_of("sale")), Code::payment_conflict);
+  EXPECT_EQ(books.funds_of("ann") + books.find_problems(), "-18/0");
+}
+
+TEST_F(ReorderedRefund, IsNotPaidTwiceIfBothOrdersBeginTogether) {
+  for (const GroupBooks::Legs& legs : {first, second})
+    EXPECT_EQ(code_of(books.order("r", legs, refund_of("sale"))), Code::outcome_unknown);
+  for (const GroupBooks::Legs& legs : {first, second})
+    EXPECT_EQ(books.settle("r", legs, refund_of("sale")), Code::payment_conflict);
+  EXPECT_EQ(books.funds_of("ann") + books.find_problems(), "-20/0");
+}
+
+TEST(ShardedBook, RefusesTheIdOfAnotherSlotUnlessThePayerHasLeft) {
+  const GroupFiles files(2);
+  GroupBooks books(files);
+  books.found();
+  const Account ann = books.open("ann", kNoLimits);
+  const Account ben = books.open("ben", kNoLimits);
+  const auto pay = [&](Account payer, Account payee) {
+    return code_of(books[1].session.pay(Payment(payment_id("p")).debit(payer, 1).credit(payee, 1)));
+  };
+  EXPECT_EQ(pay(ann, ben), kDone);
+  EXPECT_EQ(pay(ben, ann), Code::payment_conflict);
+  books.move("ben", 2, 1);
+  EXPECT_EQ(pay(ben, ann), Code::slot_moved);
+}
 
 // Packs the payment as the journal does, copies it as the archive does, and reads the copy.
 std::vector<uint64_t> pack_and_read(const commit::Store& store, const commit::PaymentImage& payment,

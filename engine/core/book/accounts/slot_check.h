@@ -3,7 +3,7 @@
 // An account's traits store its name, which is its slot and a hash of its ID. Unlike a handle, a
 // name is the same in every group. The content stored under a payment ID is computed from names,
 // and includes the slot of the first debit. The ID belongs to that slot and moves with it. So the
-// new group recognises a retry, and an entry of another slot never affects a payment.
+// new group recognises a retry. An entry of another slot is a conflict (pay/foreign_ids.h).
 //
 //   content = slot:14 | hash:50
 //

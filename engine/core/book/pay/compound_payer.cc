@@ -4,6 +4,7 @@
 #include "book/accounts/accounts.h"
 #include "book/ids/long_ids.h"
 #include "book/pay/attempt_floors.h"
+#include "book/pay/foreign_ids.h"
 #include "book/pay/request_prefetch.h"
 
 namespace casbook::book {
@@ -188,6 +189,8 @@ Result<CompoundPayer::Step> CompoundPayer::add_ids(Attempt& now) {
     if (plan.kind == IdPlan::Kind::found) return replay(now);
     if (slots_.is_placed() && holds_.table().has_crossing(now.request.payments[p].id(), slot))
       return now.request.at_payment(still_crossing(), p);
+    if (auto unused = check_foreign_use(ids_, slots_, now.request.payments[p].id(), slot); !unused)
+      now.refuse(now.request.at_payment(unused.error(), p));
     slots_.judge_date(key, plan);
     if (plan.kind == IdPlan::Kind::fresh) {
       ids_.insert(id_set_, now.answer_of(p), kept_contents_[p], now.date_ms);

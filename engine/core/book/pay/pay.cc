@@ -14,6 +14,7 @@
 #include "book/ids/window_fill.h"
 #include "book/pay/attempt_floors.h"
 #include "book/pay/compound.h"
+#include "book/pay/foreign_ids.h"
 #include "book/remote_handle.h"
 #include "book/spill/spill_state.h"
 #include "log/log_reader.h"
@@ -271,9 +272,10 @@ void Payer::begin_slot_check(const Payment& payment) {
 
 // A crossing that ends after the id was planned writes its bucket, so this commit fails.
 Result<void> Payer::admit_in_cluster(const Payment& payment, const Key& key, IdPlan& plan) {
+  const PayerSlot slot = slots_.find_payer_slot(payment);
   const bool has_holds = std::any_of(legs_, legs_ + leg_count_, std::mem_fn(&Leg::has_holds));
-  if (has_holds && holds_.table().has_crossing(payment.id(), slots_.find_payer_slot(payment)))
-    return still_crossing();
+  if (has_holds && holds_.table().has_crossing(payment.id(), slot)) return still_crossing();
+  if (auto unused = check_foreign_use(ids_, slots_, payment.id(), slot); !unused) return unused;
   slots_.judge_date(key, plan);
   return slots_.admit(payment);
 }

@@ -4,6 +4,7 @@
 #include "book/pay/attempt_floors.h"
 #include "gateway/payments/group_search.h"
 #include "gateway/payments/lookups.h"
+#include "protocol/id_search.h"
 
 namespace casbook::gateway {
 
@@ -84,7 +85,22 @@ struct AwaitedCrossing {
   }
 };
 
+// The payment may have been sent before with another of its debits first.
+Result<void> check_other_debits(Call& call, const sharding::Order& order) {
+  auto slots = sharding::list_remote_debit_slots(call.file->core(), order);
+  if (slots.empty()) return {};
+  const auto search = [groups = GroupSearch(call), id = order.payment.id(),
+                       slots = std::move(slots)] {
+    return groups.run(
+        [&](const auto& reader) { return sharding::check_unused_in_slots(reader, id, slots); });
+  };
+  auto unused = call.offload(call.service.peer_jobs, "debits", search);
+  if (!unused && unused.error().code == Code::slot_moving) call.client.job.reset();
+  return unused;
+}
+
 Result<sharding::OrderOutcome> pay_order(Call& call, const sharding::Order& order) {
+  if (auto unused = check_other_debits(call, order); !unused) return unused.error();
   Service& service = call.service;
   const api::Core& core = call.file->core();
   const auto session = call.file->pinned_session();
@@ -282,7 +298,8 @@ std::optional<Result<void>> try_refund_across(Submission& sent) {
     if (auto allowed = check_returning_accounts(call, request, *order.original); !allowed)
       return allowed;
   auto answered = answer_across(call, order, sent.make_details(request));
-  if (!answered && answered.error().code == Code::refund_exceeded)
+  const Code code = answered ? Code{} : answered.error().code;
+  if (code == Code::refund_exceeded || code == Code::payment_conflict)
     if (const auto earlier = find_refund_of_other_payee(core, order))
       return answer_payment(call, *earlier, sent.make_details(request));
   if (!answered && book::is_slot_refusal(answered.error())) call.client.original_lookup.reset();

@@ -51,7 +51,7 @@ class LongKeys(BookCase):
         self.host.daemon.end()
         self.host.clear_shm()
         redis = self.host.start().start_gateway("--socket", "none").connect()
-        self.assertEqual([redis("GET", LONG_KEY), redis("CASBOOK.TOKEN", LONG_KEY)], [LONG_VALUE, token])
+        self.assertEqual([redis("GET", LONG_KEY), redis("CASBOOK.TOKEN", LONG_KEY, LONG_VALUE)], [LONG_VALUE, token])
         self.assertTrue(all(lease["remaining_seconds"] > 8000 for lease in self.host.ask("lease list b --all")))
         self.assertEqual(fields(redis(*payment("one").split(), "GUARD", LONG_KEY, token))["replayed"], 0)
         redis("SET", LONG_KEY, "next")
@@ -68,8 +68,7 @@ class LongKeys(BookCase):
         tokens = [redis("CASBOOK.ACQUIRE k 1 TTL forever") for redis in (self.redis, other)]
         self.assert_refused(other(f"{payment('one')} GUARD k {tokens[0]}"), "lease_superseded")
         self.assertEqual(fields(other(f"{payment('one')} GUARD k {tokens[1]}"))["replayed"], 0)
-        other("SELECT 0")
-        self.assertEqual(other("CASBOOK.TOKEN k 1"), tokens[0])
+        self.assertEqual([redis("CASBOOK.TOKEN k 1") for redis in (self.redis, other)], tokens)
         other("SELECT 1")
         self.assertEqual([other("DEL k"), self.redis("EXISTS k")], [0, 1])
         self.assert_refused(other("SELECT 16"), "0 to 15")

@@ -71,7 +71,7 @@ class Line(BookCase):
         gone.close()
         until(lambda: list_locks(self.redis)[0]["waiters"] == 1)
         self.redis("CASBOOK.UNLOCK k me")
-        self.assertEqual(last.read(), self.redis("CASBOOK.TOKEN k c"))
+        self.assertEqual(last.read(), last("CASBOOK.TOKEN k c"))
 
     def test_a_wait_outlasts_the_timeout_a_resize_and_a_holder_on_the_host(self):
         token = self.host.ask_one("lease acquire b k --ttl 1h")["token"]

@@ -3,12 +3,15 @@ from cases import BookCase, payment
 from harness.wire import Wire, encode, fields
 from scene import until
 
+NONCE = "0123456789abcdef"
+
 
 class Tokens(BookCase):
     has_accounts = True
 
     def assert_holds(self, key: str, token: str) -> None:
-        self.assertEqual(self.gateway.connect()("CASBOOK.TOKEN", key), token)
+        holder = fields(self.redis("CASBOOK.LOCKS PREFIX " + key)[0])
+        self.assertEqual((holder["key"], holder["token"]), (key, token))
         fields(self.redis(f"{payment(f'{key}-{token}')} GUARD {key} {token}"))
 
     def transaction(self, *requests: str) -> object:
@@ -77,17 +80,24 @@ class Tokens(BookCase):
             self.redis(f"SET {key} 1 NX")
             self.assert_holds(key, self.redis(f"CASBOOK.TOKEN {key} 1"))
 
+    def test_a_new_connection_gets_no_token_for_a_short_value(self) -> None:
+        self.redis("SET", "k", NONCE[1:], "NX")
+        self.lose("k", NONCE[1:])
+        for wire in self.gateway.connect(), self.another_gateway().connect():
+            for request in f"CASBOOK.TOKEN k {NONCE[1:]}", "CASBOOK.TOKEN k":
+                self.assert_refused(wire(request), "CASBOOK.ACQUIRE.*16 bytes")
+
     def test_a_pool_asks_through_another_connection(self) -> None:
-        other = self.gateway.connect()
-        self.redis("MSET", "taken-over", "first", "released", "1")
+        self.redis("MSET", "taken-over", "first", "released", "1", "short", "first")
         self.redis("DEL released")
-        other("MSET", "taken-over", "second", "released", "1")
-        self.assert_holds("taken-over", self.redis("CASBOOK.TOKEN taken-over second"))
-        self.assert_holds("released", self.redis("CASBOOK.TOKEN released 1"))
+        self.gateway.connect()("MSET", "taken-over", NONCE, "released", NONCE, "short", "second")
+        for key in "taken-over", "released":
+            self.assert_holds(key, self.redis("CASBOOK.TOKEN", key, NONCE))
+        self.assert_refused(self.redis("CASBOOK.TOKEN short second"), "CASBOOK.ACQUIRE")
 
     def test_a_forgotten_grant_is_refused_unless_its_value_can_be_a_nonce(self) -> None:
         self.redis("SET k 1 NX")
-        self.lose("k", "1")("SET", "pooled", "0123456789abcdef")
+        self.lose("k", "1")("SET", "pooled", NONCE)
         script = "for i = 1, 16 do redis.call('set', ARGV[1] .. '/' .. i, ARGV[2]) end"
         flood = self.gateway.connect()
         sha = flood("SCRIPT", "LOAD", script)
@@ -97,4 +107,4 @@ class Tokens(BookCase):
             self.assertEqual([wire.read() for _ in range(4)], [None] * 4)
             wire.close()
         self.assert_refused(self.redis("CASBOOK.TOKEN k 1"), "CASBOOK.ACQUIRE")
-        self.assert_holds("pooled", self.redis("CASBOOK.TOKEN pooled 0123456789abcdef"))
+        self.assert_holds("pooled", self.redis("CASBOOK.TOKEN pooled " + NONCE))

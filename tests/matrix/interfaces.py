@@ -426,10 +426,9 @@ class Gateway(Interface):
         return Record(reply["outcome"], int(reply["position"]), postings or None)
 
     def token(self, lease: str) -> Token | None:
-        owner = self.ask(lease, "GET", lease)
-        if owner is None:
+        if self.ask(lease, "GET", lease) is None:
             return None
-        epoch, _, position = self.ask(lease, "CASBOOK.TOKEN", lease, owner).rpartition(":")
+        epoch, _, position = fields(self.ask(lease, "CASBOOK.LOCKS", "PREFIX", lease)[0])["token"].rpartition(":")
         return Token(int(epoch or 0), int(position))
 
     def take_lease(self, lease: str, owner: str) -> Token:

@@ -151,12 +151,6 @@ KeyHead read_key_head(std::string_view lease, std::string_view stored) {
   return head;
 }
 
-std::string_view read_bound_lock(std::string_view lease, std::string_view stored) {
-  if (!is_encoded(stored)) return {};
-  const KeyHead head = read_key_head(lease, stored);
-  return slice(stored, kKeyHeadBytes + head.value_bytes + head.key_bytes, kLeaseNameBytesMax);
-}
-
 DecodedKey decode_key(std::string_view lease, std::string stored, bool needs_key,
                       const std::function<std::string(const std::string&)>& read_part) {
   const KeyHead head = read_key_head(lease, stored);

@@ -7,7 +7,7 @@
 //
 //   "\0cb" | type:1 | database:1 | bytes of the value:2 | bytes of the key:2 | value | key
 //
-// A counter without parts may be followed by the name of its lock's lease. Release 0.3 ignores it.
+// A stored counter may be followed by further bytes, which readers ignore.
 //
 // All these names have a hash tag of the key's slot, so they move between groups together.
 #pragma once
@@ -60,8 +60,6 @@ struct KeyHead {
 };
 // Precondition: is_encoded(stored), which is the value of `lease` or the whole encoded key.
 KeyHead read_key_head(std::string_view lease, std::string_view stored);
-// Returns the name that follows an encoded counter, or an empty text for any other value.
-std::string_view read_bound_lock(std::string_view lease, std::string_view stored);
 
 struct DecodedKey {
   std::string value;

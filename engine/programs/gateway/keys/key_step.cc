@@ -135,16 +135,6 @@ void KeyStep::set_entries(std::string_view key, const LockEntries& entries) {
     step_.grant(name_count(lease), stored, outlast(time_left(*own)));
 }
 
-void KeyStep::bind_to_lock(std::string_view key, std::string_view lock) {
-  const auto view = read(key);
-  if (!view || !view->held || view->type != KeyType::string) return;
-  const std::string lease = lease_name_of({database_, key});
-  const std::string stored = encode_key({database_, key}, view->type, view->value).append(lock);
-  if (lease.size() + stored.size() > kLeaseTextBytesMax) return;
-  is_plain_ = false;
-  grant_own_lease(lease, stored, time_left(*view));
-}
-
 void KeyStep::release(std::string_view key) {
   if (is_plain_) return release_own_lease(key);
   const std::string lease = lease_name_of({database_, key});

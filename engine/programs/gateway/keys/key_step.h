@@ -45,9 +45,6 @@ class KeyStep {
   // The entries are the count together with its IDs. Precondition: the key is held and has a count.
   Result<LockEntries> read_entries(std::string_view key);
   void set_entries(std::string_view key, const LockEntries& entries);
-  // Stores the name of a lock's lease with a string, until its next grant. Does nothing unless both
-  // fit into the key's own lease. Precondition: this step has granted the key.
-  void bind_to_lock(std::string_view key, std::string_view lock);
 
   // Returns the first error that the step on leases does not know of.
   const Result<void>& outcome() const { return outcome_; }

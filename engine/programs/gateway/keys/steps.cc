@@ -2,7 +2,6 @@
 
 #include "gateway/cluster/forwarding.h"
 #include "gateway/cluster/routing.h"
-#include "gateway/keys/counters.h"
 #include "gateway/keys/key_access.h"
 #include "gateway/keys/split_script.h"
 #include "gateway/limits/usage_quotas.h"
@@ -167,7 +166,6 @@ Result<void> run_work(Call& call, const std::function<Result<void>(Call&)>& work
   call.step = &keys;
   call.changes = &changes.emplace(call.client);
   auto done = work(call);
-  if (done) bind_counters(call);
   call.step = nullptr;
   call.changes = nullptr;
   if (!keys.outcome()) done = keys.outcome();
@@ -179,8 +177,6 @@ Result<void> run_work(Call& call, const std::function<Result<void>(Call&)>& work
 void finish_step(Call& call, const StepChanges& changes, Position position) {
   Service& service = call.service;
   changes.finish(position, call.reply, service.grants);
-  for (const auto& [key, number] : changes.incremented_keys)
-    service.counted.remember(call.client.lease_of(key), number, position);
   if (changes.added_keys < 0)
     return_quota(call, QuotaKind::locks, static_cast<uint32_t>(-changes.added_keys));
   for (const std::string& lease : changes.news.leases) service.lines.call_first(lease);

@@ -71,14 +71,10 @@ Result<void> run_count(Call& call) {
   if (!view) return view.error();
   const auto before = view->held ? parse_redis_integer(view->value) : int64_t{0};
   if (!before) return before.error();
-  const int64_t start = Increment > 0 ? skip_used_numbers(call, key, *view, *before) : *before;
+  const int64_t start = Increment > 0 ? skip_used_numbers(key, *view, *before) : *before;
   const auto after = add_checked(start, Increment);
   if (!after) return after.error();
   grant_key(call, key, KeyType::string, std::to_string(*after), time_left(*view));
-  if (Increment > 0) {
-    int64_t& highest = call.changes->incremented_keys.emplace(key, *after).first->second;
-    highest = std::max(highest, *after);
-  }
   return answered(call.reply.integer(*after));
 }
 

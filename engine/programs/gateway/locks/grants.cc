@@ -30,9 +30,8 @@ GrantMemory::Verdict GrantMemory::judge(const Client& client, std::string_view k
   const Verdict by_value =
       value && value->size() >= kNonceBytesMin ? Verdict::permitted : Verdict::uncertain;
   const Grant* const own = find(name_grant(client.id, client.database, key));
-  if (!own) return client.has_forgotten_grants ? by_value : Verdict::permitted;
   // A pool of connections may ask here about a grant that it got through another connection.
-  if (value && hash_for_client(client.id, *value) != own->value_hash) return Verdict::permitted;
+  if (!own || (value && hash_for_client(client.id, *value) != own->value_hash)) return by_value;
   // A move of the slot gives the same grant a new token.
   if (own->token.epoch != current.epoch) return by_value;
   return own->token.position == current.position ? Verdict::permitted : Verdict::lost;
@@ -49,9 +48,6 @@ void GrantMemory::remember(uint64_t name, const Grant& grant) {
   older_.erase(name);
   newer_.insert_or_assign(name, grant);
   if (newer_.size() < kGenerationGrantsMax) return;
-  for (const auto& [old_name, old] : older_)
-    if (const auto client = clients_.find(old.client_id); client != clients_.end())
-      client->second->has_forgotten_grants = true;
   older_.clear();
   std::swap(older_, newer_);
 }
@@ -76,9 +72,7 @@ StepChanges::Change& StepChanges::change_of(std::string_view key) {
 }
 
 void StepChanges::note_grant(std::string_view key, std::string_view value, uint32_t epoch) {
-  change_of(key).grant = {.client_id = client_id_,
-                          .value_hash = hash_for_client(client_id_, value),
-                          .token = {.epoch = epoch}};
+  change_of(key).grant = {hash_for_client(client_id_, value), {.epoch = epoch}};
 }
 
 void StepChanges::note_release(std::string_view key, Position token) {

@@ -2,10 +2,9 @@
 //
 // A lock's value does not identify its holder if clients reuse the value, as in `SET key 1 NX`. The
 // gateway therefore remembers the token of each grant until its connection releases the lock, and
-// gives that connection no other token for it.
+// gives that connection no other token for it. Any other connection has to know a long value.
 #pragma once
 
-#include <map>
 #include <set>
 #include <unordered_map>
 
@@ -34,7 +33,7 @@ class GrantMemory {
   static constexpr size_t kNonceBytesMin = 16;
 
   struct Grant {
-    uint64_t client_id = 0, value_hash = 0;
+    uint64_t value_hash = 0;
     FencingToken token{};
   };
   enum class Verdict {
@@ -43,7 +42,7 @@ class GrantMemory {
     uncertain  // the same may be true
   };
 
-  explicit GrantMemory(const std::map<uint64_t, Client*>& clients) : clients_(clients) {}
+  explicit GrantMemory(const std::map<uint64_t, Client*>&) {}
 
   // Judges whether `client` may be told `current`, the token of the key's present holder. `value`
   // is the one that the client named, which equals the holder's.
@@ -58,7 +57,6 @@ class GrantMemory {
   void remember(uint64_t name, const Grant& grant);
   void forget(uint64_t name, Position token);
 
-  const std::map<uint64_t, Client*>& clients_;
   Generation newer_, older_;
 };
 
@@ -86,9 +84,7 @@ class StepChanges {
   void finish(Position position, Reply& reply, GrantMemory& memory) const;
 
   StepEvents news;
-  int32_t added_keys = 0;                  // see KeyStep::count_added_keys()
-  std::set<std::string> keys_set_if_free;  // by a script or transaction, for bind_counters()
-  std::map<std::string, int64_t> incremented_keys;  // with the highest number of each
+  int32_t added_keys = 0;  // see KeyStep::count_added_keys()
 
  private:
   struct Change {

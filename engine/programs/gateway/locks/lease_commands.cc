@@ -64,8 +64,6 @@ Result<void> assign(Call& call, const Assignment& set) {
   const bool applies = set.applies_to(*view);
   if (applies)
     if (auto put = put_value(call, set, *view); !put) return put;
-  if (applies && call.request && set.when == Assignment::if_free)
-    call.changes->keys_set_if_free.emplace(set.key);
   if (set.answer == Assignment::former_value) return answered(write_value(call.reply, *view));
   if (set.answer == Assignment::count) return answered(call.reply.integer(applies));
   if (set.answer == Assignment::token && applies) return write_own_token(call, set.key);
@@ -258,8 +256,8 @@ Result<void> run_acquire(Call& call) {
   return assign(call, set);
 }
 
-// A client whose lock has expired must not get its successor's token. The value tells the two apart
-// if they use different ones, and the connection's own grant does if they use the same.
+// A client whose lock has expired must not get its successor's token. Only the connection's own
+// grant tells the two apart, or a value that is long enough to be random.
 Result<void> run_token(Call& call) {
   if (call.words.size() > 3) return wrong_arity(call.words[0]);
   const std::string_view key = call.words[1];
@@ -276,8 +274,9 @@ Result<void> run_token(Call& call) {
   if (verdict == GrantMemory::Verdict::lost) return answered(call.reply.nil());
   if (verdict == GrantMemory::Verdict::permitted) return answered(call.reply.text(token.text()));
   return base::bad_argument(
-      "CASBOOK.TOKEN: cannot tell whether this connection has lost the lock " + base::quoted(key) +
-      ". Take the lock with CASBOOK.ACQUIRE, or use a random value of at least 16 bytes");
+      "CASBOOK.TOKEN: cannot tell whether the caller holds the lock " + base::quoted(key) +
+      ". Take the lock with CASBOOK.ACQUIRE, or pass its value, which must be random and have at "
+      "least 16 bytes");
 }
 
 constexpr KeyRange kKeysAndValues{1, -1, 2};

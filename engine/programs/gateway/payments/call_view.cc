@@ -35,6 +35,11 @@ Result<void> CallView::resolve_names(NamedRequest& request) {
   // The lock is the fence. Its counter adds only the case of a new number for another lock.
   for (const Lease& counter : counters_of_locks_)
     if (request.payment.guard_count() < kPaymentGuardsMax) request.payment.guard(counter);
+  for (const service::NamedGuard& guard : request.guards)
+    if (auto unique =
+            guard.token ? Result<void>() : check_counter_number(guard.lease, guard.counter);
+        !unique)
+      object_to(request, unique.error());
   // Such a lock might move to another group, and have another holder there, before the commit.
   for (const service::NamedGuard& guard : request.guards)
     if (call_.slot && slot_of(guard.lease) != *call_.slot)
@@ -104,15 +109,13 @@ Result<service::FoundGuard> CallView::find_guard(const service::NamedGuard& guar
 }
 
 Result<service::FoundGuard> CallView::find_counter_guard(const service::NamedGuard& guard) {
-  if (call_.worker) return call_.leave_to_loop();  // The gateway remembers the counter as a fence.
   const CounterFence fence = find_counter_fence(call_, guard.lease, guard.counter);
-  const Lease lease = fence.lock.value_or(fence.counter);
   if (fence.is_current) {
-    if (fence.lock) counters_of_locks_.push_back(fence.counter);
-    return service::FoundGuard{lease, true};
+    counters_of_locks_.push_back(fence.counter);
+    return service::FoundGuard{fence.lock, true};
   }
   if (auto current = catch_up(call_); !current) return current.error();
-  return service::FoundGuard{{.place = lease.place, .token = service::kTokenOfNoLease}};
+  return service::FoundGuard{{.place = fence.lock.place, .token = service::kTokenOfNoLease}};
 }
 
 Result<bool> CallView::check_hold(const HoldInfo& hold) {

@@ -1,4 +1,5 @@
 // CASBOOK.FINDPAYMENT, .SEARCH, .MOVEMENTS and .BALANCESAT. They read the history in a job.
+#include "book/ids/retry_id.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/query.h"
 #include "gateway/history/cross_group_reads.h"
@@ -117,6 +118,7 @@ void write_bounds(Reply& reply, const PageBounds& bounds, uint32_t more) {
 struct SearchPage {
   PageBounds bounds;
   std::vector<PaymentInfo> payments{};
+  std::vector<PaymentInfo> refusals{};  // An export names them in the rows of their retries.
 };
 
 struct SearchJob {
@@ -136,9 +138,12 @@ struct SearchJob {
     uint64_t records = 0;
     const auto take = [&](const LogRecord& record) {
       for (const PaymentInfo& payment : api::payments_of(record))
-        if (wanted.takes(payment) && may_read_payment(*core, *user, payment))
-          page.payments.push_back(payment);
-      if (page.payments.size() < request.count && ++records < kRecordsInSearchPageMax) return true;
+        if ((wanted.takes(payment) || book::may_be_retried(payment)) &&
+            may_read_payment(*core, *user, payment))
+          (payment.executed ? page.payments : page.refusals).push_back(payment);
+      if (std::max(page.payments.size(), page.refusals.size()) < request.count &&
+          ++records < kRecordsInSearchPageMax)
+        return true;
       page.bounds.period.after = record.position.lsn();
       return false;
     };
@@ -169,7 +174,9 @@ Result<void> run_search(Call& call) {
   const auto page =
       call.offload(call.service.search_jobs, std::to_string(call.service.file_number), search);
   if (!page) return page.error();
-  write_bounds(call.reply, page->bounds, 1);
+  write_bounds(call.reply, page->bounds, 2);
+  call.reply.text("refusals");
+  if (auto written = write_payment_details(call, page->refusals); !written) return written;
   call.reply.text("payments");
   return write_payment_details(call, page->payments);
 }

@@ -1,4 +1,5 @@
 // Implements the holds, refunds and linked payments of Session and Book.
+#include "api/declines.h"
 #include "api/forward/session_forwarding.h"
 #include "api/payment_search.h"
 #include "api/retry_search.h"
@@ -103,10 +104,15 @@ Result<Receipt> Session::Impl::pay_compound(const book::Compound& request, Until
   if (is_forked()) return Code::forked;
   if (auto sound = book::check_compound(request); !sound)
     return api::count_refusal(*place->core, sound.error());
+  const bool must_finish = api::must_end_attempts(*this, until.timeout);
+  const auto attempt = [&] {
+    return api::attempt_finally(must_finish, *this, request.payments[0],
+                                [&] { return commit(work); });
+  };
   const auto pay_here = [&] {
     const ResizeWait patience(*this, until.timeout);
-    if (level_of(until) == Level::memory) return commit(work);
-    return at_level(until, &Receipt::position, [&] { return commit(work); });
+    if (level_of(until) == Level::memory) return attempt();
+    return at_level(until, &Receipt::position, attempt);
   };
   return anywhere(until.timeout, pay_here, [&](const api::CallOptions& options) -> Result<Receipt> {
     const auto core = api::settle_handles(*book, request.payments, options);
@@ -227,7 +233,10 @@ Result<HoldInfo> Session::Impl::void_hold(const PaymentId& hold, Until until, st
                                           book::PayerSlot slot) {
   const auto work = [&](Place& at) { return at.payer.holds().void_hold(hold, by, slot); };
   const auto void_here = [&] {
-    return at_level(until, &HoldInfo::ended, [&] { return commit(work); });
+    return at_level(until, &HoldInfo::ended, [&] {
+      return api::attempt_finally(api::must_end_attempts(*this, until.timeout), *this,
+                                  Payment(hold), [&] { return commit(work); });
+    });
   };
   return here_or_forwarded(until.timeout, void_here, [&] {
     return api::VoidCall{hold, std::string(by)};

@@ -1,6 +1,7 @@
 // Session::pay() and pay_batch() with a level.
 #include <algorithm>
 
+#include "api/declines.h"
 #include "api/forward/session_forwarding.h"
 #include "api/level_waiter.h"
 
@@ -14,13 +15,17 @@ void pay_batch_here(SessionAccess::Impl& impl, std::span<const Payment> payments
                     Until until) {
   until.level = impl.level_of(until);
   const SessionAccess::Impl::ResizeWait patience(impl, until.timeout);
-  if (until.level == Level::memory) return impl.pay_batch_in_memory(payments, answers);
+  const auto pay_all = [&] {
+    impl.pay_batch_in_memory(payments, answers);
+    if (api::must_end_attempts(impl, until.timeout)) api::finish_refusals(impl, payments, answers);
+  };
+  if (until.level == Level::memory) return pay_all();
   if (const auto given = impl.expect_level(*until.level); !given) {
     std::ranges::fill(answers, given.error());
     return;
   }
   api::LevelWaiter waiter(*impl.book, until);
-  impl.pay_batch_in_memory(payments, answers);
+  pay_all();
   // The last one first, because it usually vouches for all the others.
   for (auto answer = answers.rbegin(); answer != answers.rend(); ++answer) {
     const Position position = *answer ? (*answer)->position : Position{answer->error().position};
@@ -78,7 +83,10 @@ void forward_interrupted(SessionAccess::Impl& impl, std::span<const Payment> pay
 
 Result<Receipt> Session::Impl::pay_at_level(const Payment& payment, Until until) {
   const auto pay_here = [&] {
-    return at_level(until, &Receipt::position, [&] { return pay_in_memory(payment); });
+    return at_level(until, &Receipt::position, [&] {
+      return api::attempt_finally(api::must_end_attempts(*this, until.timeout), *this, payment,
+                                  [&] { return pay_in_memory(payment); });
+    });
   };
   return anywhere(until.timeout, pay_here, [&](const api::CallOptions& options) {
     Result<Receipt> answer = Code::outcome_unknown;

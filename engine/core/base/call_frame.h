@@ -34,6 +34,7 @@ constexpr uint8_t kCallNeedsConfirmation =
 constexpr uint8_t kCallMayHaveRun = 2;     // an earlier attempt got no answer
 constexpr uint8_t kCallIsConditional = 4;  // even a first attempt yields to later changes
 constexpr uint8_t kCallIsStamped = 8;      // its position is its stamp, which release 0.4 ignores
+constexpr uint8_t kCallEndsAttempts = 16;  // the leader makes its declines final (api/declines.h)
 
 // In a cancellation, these stand for all callers of a link and for all calls of a caller.
 constexpr uint32_t kAllCallers = 0;

@@ -38,6 +38,9 @@ Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel
       poll_(service.loop, this, uv_poll_init, channel_.fd()),
       client_(std::move(client)) {
   service_.clients.emplace(id(), &client_);
+  client_.stamps = std::make_shared<SenderStamps>(
+      channel_.fd(), buffers_.poll_positions.front(),
+      service_.file() ? service_.file()->last_position() : Position{});
   client_.deliver = [this](std::string_view message) { deliver(message); };
   client_.wake = [this] { wake(); };
   client_.add_tagged = [this](uint64_t tag, Words words) { return tagged_.add(tag, words); };
@@ -47,6 +50,7 @@ Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel
 }
 
 Connection::~Connection() {
+  client_.stamps->note_close();
   service_.clients.erase(id());
   service_.channels.unsubscribe_all(client_);
   service_.client_bytes -= memory_bytes_;
@@ -86,6 +90,7 @@ void Connection::run_parallel_slice(RequestBuffers& buffers, Worker& worker) {
   if (slice.received) {
     slice.received = channel_.read(buffers.received);
     input_.append(buffers.received.data(), slice.received->bytes);
+    if (slice.received->bytes != 0) client_.stamps->note_input();
   }
   if (!slice.may_run_requests || !worker.file) return;
   slice.needs_loop = false;
@@ -119,7 +124,9 @@ bool Connection::settle(const Watermarks& watermarks) {
   if (!answers_.settle(watermarks, service_.loop.now_ms(), service_.wait_recorder()))
     client_.is_closing = true;
   repeat_void_requests();
-  return !answers_.sendable().empty();
+  if (answers_.sendable().empty()) return false;
+  if (service_.file()) client_.stamps->note_reply(service_.file()->last_position());
+  return true;
 }
 
 // Writes until the socket takes less than it is offered.
@@ -241,6 +248,7 @@ bool Connection::try_accept_input(const Channel::Transfer& got) {
   if (got.bytes == 0 || client_.is_closing) return false;
   if (!std::exchange(has_sent_request_, true)) log_in_implicitly();
   client_.read_since_input.reset();
+  client_.stamps->note_input();
   return true;
 }
 
@@ -466,6 +474,7 @@ void Connection::schedule() {
 // The server destroys the connection at the end of this turn.
 void Connection::close() {
   state_ = State::closed;
+  client_.stamps->note_close();
   uv_poll_stop(poll_.get());
   resume_ms_.reset();
   input_.clear();

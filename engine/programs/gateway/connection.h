@@ -30,6 +30,9 @@ struct SharedBuffers {
   std::function<void()> shed_memory;
   std::vector<Connection*> pending{};  // the connections to process at the end of this turn
   int64_t turn_began_ns = 0;           // when this turn ran its first request, or 0
+  // The end of the log before the last two polls of the loop. The first is older than any
+  // connection that the last poll has found.
+  std::array<Position, 2> poll_positions{};
 };
 
 class Connection {

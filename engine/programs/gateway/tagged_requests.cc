@@ -26,6 +26,7 @@ Result<void> TaggedRequests::add(uint64_t tag, Words words) {
                     .is_tagged = true,
                     .database = owner_.database,
                     .pinned_incarnation = owner_.pinned_incarnation,
+                    .stamps = owner_.stamps,
                     .list_sought_ids = [] { return std::vector<PaymentId>(); },
                     .is_admitted = true};
   request.client.wake = [this, tag, &request] {

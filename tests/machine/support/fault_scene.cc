@@ -72,6 +72,7 @@ void FaultScene::strike(const std::vector<NamedFault>& further_faults) {
 void FaultScene::begin_resize() {
   if (is_resizing()) return;
   Host& host = site_.await_leader();
+  ++resizes_begun_;
   resize_ = &host.run("resize", [&host, payments = 2000 + random_.below(2000)] {
     if (daemon::resize(host.shared_memory(), host.config().book, {.payments = payments}))
       note("resize done");

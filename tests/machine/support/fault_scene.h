@@ -28,6 +28,8 @@ class FaultScene {
   // Delivers what was held back, repairs all gateways and daemons, and waits for the book.
   void end_faults();
   void await_service();
+  // Returns a number that is odd during a resize, and grows with each.
+  uint64_t count_resize_steps() const { return 2 * resizes_begun_ - is_resizing(); }
 
  private:
   void strike(const std::vector<NamedFault>& further_faults);
@@ -40,6 +42,7 @@ class FaultScene {
   Network network_;
   Gateways gateways_{site_, network_};
   const Command* resize_ = nullptr;
+  uint64_t resizes_begun_ = 0;
 };
 
 }  // namespace casbook::machine

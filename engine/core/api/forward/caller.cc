@@ -4,9 +4,11 @@
 
 #include "api/measured_waits.h"
 #include "api/refusal.h"
+#include "base/error.h"
 #include "base/probe.h"
 #include "base/sleep.h"
 #include "log/incarnations.h"
+#include "log/log_reader.h"
 #include "log/terms.h"
 
 namespace casbook::api {
@@ -51,6 +53,12 @@ Result<void> expect_known_leader(const Core& core) {
   return refusal;
 }
 
+template <class T>
+std::optional<Position> read_new_stamp(const Result<T>& answer) {
+  if (answer || answer.error().reason != base::Reason::stale_stamp) return std::nullopt;
+  return Position{static_cast<uint64_t>(answer.error().amount.value_or(1))};
+}
+
 }  // namespace
 
 // A committed position vouches for the earlier ones of its own term only.
@@ -76,6 +84,26 @@ std::chrono::nanoseconds ForwardedCall::age_of_answer() const {
   return std::chrono::nanoseconds(std::max<int64_t>(base::monotonic_ns() - sent_ns_, 0));
 }
 
+Position ForwardedCall::choose_stamp(const Core& core, Position latest) const {
+  return options_.choose_stamp ? options_.choose_stamp(core, latest) : latest;
+}
+
+std::optional<Position> ForwardedCall::find_new_stamp() {
+  if (transfer_ == Transfer::none) return std::nullopt;
+  if (transfer_ == Transfer::compound) return read_new_stamp(answer<CompoundCall::Answer>());
+  if (transfer_ == Transfer::bare_void) return read_new_stamp(answer<VoidCall::Answer>());
+  const auto answers = answer<PayCall::Answer>();
+  if (!answers) return std::nullopt;
+  std::optional<Position> stamp;
+  bool has_commit = false;
+  for (const Result<Receipt>& one : *answers) {
+    stamp = std::max(stamp, read_new_stamp(one));
+    has_commit |= one || one.error().recorded;
+  }
+  options_.may_have_run |= stamp && has_commit;
+  return stamp;
+}
+
 void read_payment_answers(const ForwardedCall& call, std::span<Result<Receipt>> answers) {
   auto all = call.answer<PayCall::Answer>();
   if (all && all->size() != answers.size())
@@ -99,7 +127,13 @@ CallPtr Caller::submit(const AnyCall& call, const CallOptions& options) {
   if (options.turn && options.turn->arrival != 0)
     submit_encoded(encode_call(*options.turn),
                    {.deadline_ns = options.deadline_ns, .is_hint = true});
-  return submit_encoded(encode_call(call), options);
+  using enum ForwardedCall::Transfer;
+  CallPtr sent = submit_encoded(encode_call(call), options);
+  if (options.stamp != Position{}) return sent;
+  if (std::holds_alternative<PayCall>(call)) sent->transfer_ = separate_payments;
+  if (std::holds_alternative<CompoundCall>(call)) sent->transfer_ = compound;
+  if (std::holds_alternative<VoidCall>(call)) sent->transfer_ = bare_void;
+  return sent;
 }
 
 CallPtr Caller::submit_wait(const lease::WaitOptions& terms, int64_t deadline_ns) {
@@ -140,7 +174,10 @@ void Caller::advance(const Core* core) {
   const int64_t now_ns = base::monotonic_ns();
   const std::optional<Error> dead_end = core ? find_dead_end(*core) : std::nullopt;
   for (const CallPtr& call : calls_) {
-    if (call->state_ == State::answered && core && !dead_end) judge(*core, *call);
+    if (call->state_ == State::answered && core && !dead_end) {
+      judge(*core, *call);
+      if (call->is_done()) put_back_if_stale(*core, *call);
+    }
     if (!call->is_done() && (dead_end || now_ns >= call->options_.deadline_ns))
       give_up(*call, dead_end.value_or(obstacle_));
     if (call->state_ == State::unsent && core &&
@@ -224,6 +261,29 @@ void Caller::judge(const Core& core, ForwardedCall& call) {
   put_back(call);
 }
 
+void Caller::put_back_if_stale(const Core& core, ForwardedCall& call) {
+  const std::optional<Position> stamp = call.find_new_stamp();
+  if (!stamp) return;
+  leader_stamp_ = *stamp;
+  if (call.choose_stamp(core, *stamp) != *stamp) return;
+  call.state_ = State::unsent;
+  call.precedes_book_ = false;
+  is_restamping_ = true;
+}
+
+// Returns whether calls may be sent. The transfers that are under way have stamps of one term, so a
+// new term makes them all stale, and none overtakes another.
+bool Caller::try_update_stamp(const Core& core) {
+  const bool has_transfers_under_way = std::ranges::any_of(calls_, [](const CallPtr& call) {
+    return call->transfer_ != ForwardedCall::Transfer::none && call->state_ != State::unsent;
+  });
+  if (is_restamping_ && has_transfers_under_way) return false;
+  is_restamping_ = false;
+  const Position latest = std::max({log::last_position(core.store), leader_stamp_, Position{1}});
+  if (!has_transfers_under_way || latest.term() == stamp_.term()) stamp_ = latest;
+  return true;
+}
+
 void Caller::give_up(ForwardedCall& call, const Error& reason) {
   const bool is_in_doubt = call.state_ != State::unsent || call.options_.may_have_run;
   if (call.state_ == State::sent) cancel(call);
@@ -259,6 +319,7 @@ void Caller::send_unsent(const Core& core, int64_t now_ns) {
   // The daemon may have closed a connection that was idle, and no call is in doubt because of that.
   if (is_line_open_ && sent_.empty()) exchange();
   if (is_restarting_ && !std::ranges::all_of(calls_, is_unsent)) return;
+  if (!try_update_stamp(core)) return;
   if (const auto opened = open_connection(core); !opened) {
     obstacle_ = opened.error();
     next_attempt_ns_ = now_ns + 2 * kNsPerMs;
@@ -267,6 +328,9 @@ void Caller::send_unsent(const Core& core, int64_t now_ns) {
   is_restarting_ = false;
   obstacle_ = base::error_of(Code::backpressure, "earlier calls are still waiting for the leader");
   for (; next != calls_.end() && cost_ < base::kCallerCostMax; ++next) {
+    if (!is_unsent(*next)) continue;
+    if ((*next)->transfer_ != ForwardedCall::Transfer::none)
+      (*next)->options_.stamp = (*next)->choose_stamp(core, stamp_);
     Position& begun_after = (*next)->options_.begun_after;
     if (begun_after == Position{}) begun_after = log::durable_position(core.store);
     send(**next, now_ns);
@@ -288,6 +352,7 @@ void Caller::send(ForwardedCall& call, int64_t now_ns) {
   if (call.options_.unchanged_since) head.flags |= base::kCallIsConditional;
   const bool is_stamped = call.options_.stamp != Position{};
   if (is_stamped) head.flags |= base::kCallIsStamped;
+  if (call.transfer_ != ForwardedCall::Transfer::none) head.flags |= base::kCallEndsAttempts;
   const Position before = is_stamped ? call.options_.stamp : call.options_.begun_after;
   head.position = call.options_.unchanged_since.value_or(before).value;
   base::append_call_frame(out_, head, call.body_);

@@ -5,9 +5,13 @@
 //
 // Calls run in the order in which they were submitted, also when they are sent again. Only await()
 // blocks. One thread at a time.
+//
+// A transfer that is submitted without a stamp gets one each time it is sent, and is sent again if
+// that was stale. The leader makes its declines final. Once the call is given up, its stamp ages.
 #pragma once
 
 #include <deque>
+#include <functional>
 #include <stop_token>
 
 #include <poll.h>
@@ -42,6 +46,9 @@ struct CallOptions {
   bool is_measured = true;  // await() adds its time to the book's histogram of waits.
   bool is_hint = false;     // Its answer shows no state of the book, so it is done when answered.
   std::optional<UseTurnCall> turn{};  // for which it acts
+  // For a caller that relays the transfer of another. It returns the latest position, which it is
+  // given, if the request is still open, and otherwise an older stamp.
+  std::function<Position(const Core&, Position)> choose_stamp{};
 };
 
 class ForwardedCall {
@@ -69,11 +76,18 @@ class ForwardedCall {
  private:
   friend class Caller;
   enum class State { unsent, sent, answered, done };
+  // The form of the answer, if Caller stamps the call.
+  enum class Transfer { none, separate_payments, compound, bare_void };
+
+  Position choose_stamp(const Core& core, Position latest) const;
+  // Returns the leader's new stamp if it has refused the call's, or a part of the call for that.
+  std::optional<Position> find_new_stamp();
 
   const Bytes body_;
   CallOptions options_;
   const int64_t begun_ns_;
   State state_ = State::unsent;
+  Transfer transfer_ = Transfer::none;
   uint64_t number_ = 0;  // of the last attempt
   int64_t sent_ns_ = 0;  // plus the time that the leader waited for a lease
   int64_t lease_wait_ns_ = 0;
@@ -140,6 +154,8 @@ class Caller {
   void lose_connection();
   void put_back(ForwardedCall& call);
   void judge(const Core& core, ForwardedCall& call);
+  void put_back_if_stale(const Core& core, ForwardedCall& call);
+  bool try_update_stamp(const Core& core);
   void give_up(ForwardedCall& call, const Error& reason);
   Result<void> open_connection(const Core& core);
   void send_unsent(const Core& core, int64_t now_ns);
@@ -156,6 +172,9 @@ class Caller {
   uint32_t cost_ = 0;  // of sent_
   // A call was put back. Nothing is sent until all other calls are done or put back too.
   bool is_restarting_ = false;
+  bool is_restamping_ = false;  // The same holds for a stale call and the other transfers.
+  Position stamp_;              // for the next transfers
+  Position leader_stamp_;       // from its last refusal of a stamp
   int64_t next_attempt_ns_ = 0;
   int64_t retry_pause_ns_ = 0;
   Error obstacle_{Code::not_leader};  // why the unsent calls are not sent

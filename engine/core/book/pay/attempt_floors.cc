@@ -11,12 +11,39 @@ namespace casbook::book {
 
 namespace {
 
-Unit find_home_bucket(const commit::Store& store, const Tables& tables, const PaymentId& id) {
-  PaymentIds::Key key;
-  key.form.take(id.value);
-  place_id(key, tables.id_bucket(), tables.payment_buckets(), store.mapping().geometry().hash_seed);
-  return tables.payments(key.home);
-}
+// The buckets that have the floor of an ID. The first is its home.
+class FloorBuckets {
+ public:
+  static constexpr uint32_t kCount = 4;
+
+  FloorBuckets(const commit::Store& store, const Tables& tables, const PaymentId& id)
+      : store_(store), tables_(tables) {
+    CASBOOK_ASSERT(tables.payment_buckets() >= kCount);
+    key_.form.take(id.value);
+    place_id(key_, tables.id_bucket(), tables.payment_buckets(),
+             store.mapping().geometry().hash_seed);
+  }
+
+  Unit home() const { return tables_.payments(key_.home); }
+  // The buckets are distinct, because all steps together are shorter than the table.
+  Unit at(uint32_t index) const {
+    const uint64_t buckets = tables_.payment_buckets();
+    const uint64_t step =
+        1 + base::reduce(base::hash_bytes(&key_.hash, sizeof key_.hash), buckets / kCount);
+    return tables_.payments((key_.home + index * step) % buckets);
+  }
+  bool is_floor_above(Position position) const {
+    for (uint32_t i = 0; i < kCount; ++i)
+      if (commit::peek_word(store_, i == 0 ? home() : at(i), kOver).version <= position.value)
+        return false;
+    return true;
+  }
+
+ private:
+  const commit::Store& store_;
+  const Tables& tables_;
+  PaymentIds::Key key_;
+};
 
 }  // namespace
 
@@ -32,8 +59,16 @@ bool is_stamp_stale_slow(log::LogWriter& writer, const Tables& tables, const Pay
   if (commit::peek_word(store, tables.book(), kAge).version > position.value &&
       Age(store, tables).peek_forgotten_horizon() > position.value)
     return true;
-  const Unit home = find_home_bucket(store, tables, id);
-  return commit::read_word(store, writer.executor(), home, kOver).version > position.value;
+  // Reading the home first completes a commit that has locked it.
+  const FloorBuckets buckets(store, tables, id);
+  return commit::read_word(store, writer.executor(), buckets.home(), kOver).version >
+             position.value &&
+         buckets.is_floor_above(position);
+}
+
+bool may_have_ended_attempts(const commit::Store& store, const Tables& tables, const PaymentId& id,
+                             Position after) {
+  return FloorBuckets(store, tables, id).is_floor_above(after);
 }
 
 Error stale_stamp_error(const commit::Store& store) {
@@ -44,7 +79,7 @@ Error stale_stamp_error(const commit::Store& store) {
 Result<void> guard_floor(log::LogWriter& writer, const Tables& tables, const PaymentId& id,
                          commit::WriteSet& set) {
   const commit::Store& store = writer.store();
-  const Unit home = find_home_bucket(store, tables, id);
+  const Unit home = FloorBuckets(store, tables, id).home();
   const uint64_t version = commit::read_cell<1>(store, writer.executor(), home).version;
   if (is_stamp_stale(writer, tables, id) && !base::mutated(base::Mutant::lease_stamp_ignored))
     return stale_stamp_error(store);
@@ -59,21 +94,23 @@ PaymentId floor_id_of_lease(std::string_view name) {
 Result<EndedAttempts> end_attempts(log::LogWriter& writer, const Tables& tables,
                                    const PaymentIds& ids, const PaymentId& id, PayerSlot slot) {
   const commit::Store& store = writer.store();
-  const Unit home = find_home_bucket(store, tables, id);
+  const FloorBuckets buckets(store, tables, id);
   SlotCheck slots(store, tables);
   const auto set = std::make_unique<commit::WriteSet>();
-  // Progress: a conflict means that another commit has changed the bucket or the slots.
+  // Progress: a conflict means that another commit has changed a bucket or the slots.
   for (;;) {
     slots.begin();
     if (auto served = slot ? slots.admit_slot(*slot) : Result<void>(); !served)
       return served.error();
-    // Every use of the ID writes its home bucket, so this version vouches for the lookup.
-    const auto bucket = commit::read_cell<kOver + 1>(store, writer.executor(), home);
-    const auto answer = ids.find(id, slots.scope_of(slot));
-    if (is_unreadable(answer)) return spill_unreadable();
     set->clear();
     set->describe(commit::Kind::move_horizon, base::wall_clock_ms());
-    set->set(home, kOver, bucket.version, bucket.value[kOver], bucket.value[kOver]);
+    for (uint32_t i = 0; i < FloorBuckets::kCount; ++i) {
+      const auto bucket = commit::read_cell<kOver + 1>(store, writer.executor(), buckets.at(i));
+      set->set(buckets.at(i), kOver, bucket.version, bucket.value[kOver], bucket.value[kOver]);
+    }
+    // Every use of the ID writes its home bucket, so that version vouches for the lookup.
+    const auto answer = ids.find(id);
+    if (is_unreadable(answer)) return spill_unreadable();
     slots.add_to(*set);
     const commit::CommitResult result = writer.commit(*set);
     if (result.outcome == commit::Outcome::committed)

@@ -4,8 +4,9 @@
 // attempt. The attempt commits only if its stamp is not below the floor of its ID. That floor is
 // the latest of four positions:
 //
-//  1. The version of the word OVER in the ID's home bucket. end_attempts() writes that word again,
-//     with the same value. An ID that overflows the bucket raises this floor too.
+//  1. The lowest version of the word OVER in four buckets, of which the first is the ID's home.
+//     end_attempts() writes those words again, with the same values. Other IDs that are ended or
+//     overflow their buckets write such words too, but rarely all four.
 //  2. The start of the term in which it is checked, because a resize or a restore loses the first.
 //  3. The last change of the payer's slot, because another group may have ended the attempt.
 //  4. The last commit that has left the window, because the ID's answer may be forgotten.
@@ -41,7 +42,10 @@ bool is_stamp_stale_slow(log::LogWriter& writer, const Tables& tables, const Pay
 inline bool is_stamp_stale(log::LogWriter& writer, const Tables& tables, const PaymentId& id) {
   return writer.stamp().is_set() && is_stamp_stale_slow(writer, tables, id);
 }
-// Returns the refusal of such an attempt. Its amount is a new stamp.
+// Returns whether the first of the four floors is above that position.
+bool may_have_ended_attempts(const commit::Store& store, const Tables& tables, const PaymentId& id,
+                             Position after);
+// Returns the refusal of a stale attempt. Its amount is a new stamp.
 Error stale_stamp_error(const commit::Store& store);
 // For a commit that does not use the ID: checks the stamp, and guards the bucket with the floor.
 Result<void> guard_floor(log::LogWriter& writer, const Tables& tables, const PaymentId& id,

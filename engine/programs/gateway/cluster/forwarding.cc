@@ -42,6 +42,18 @@ Result<void> await_unseen_write(Call& call) {
   return {};
 }
 
+std::vector<PaymentId> list_ids(const api::AnyCall& request) {
+  if (const auto* const bare = std::get_if<api::VoidCall>(&request)) return {bare->hold};
+  std::span<const Payment> payments;
+  if (const auto* const pay = std::get_if<api::PayCall>(&request)) payments = pay->payments.items;
+  if (const auto* const compound = std::get_if<api::CompoundCall>(&request))
+    payments = compound->payments.items;
+  std::vector<PaymentId> ids;
+  ids.reserve(payments.size());
+  for (const Payment& payment : payments) ids.push_back(payment.id());
+  return ids;
+}
+
 }  // namespace
 
 bool serves_as_any_host(const Service& service) {
@@ -113,12 +125,18 @@ api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t pa
                               std::optional<Position> unchanged_since) {
   CASBOOK_ASSERT(call.is_forwarded && !call.worker);
   // A refusal or a repeated answer is a read, as it is on the leader.
-  auto sent =
-      call.service.forwarder.caller().submit(request, {.deadline_ns = deadline_ns_of(call),
-                                                       .needs_confirmation = true,
-                                                       .unchanged_since = unchanged_since,
-                                                       .may_precede_book = call.may_precede_book,
-                                                       .stamp = call.stamp});
+  api::CallOptions options{.deadline_ns = deadline_ns_of(call),
+                           .needs_confirmation = true,
+                           .unchanged_since = unchanged_since,
+                           .may_precede_book = call.may_precede_book,
+                           .stamp = call.stamp};
+  if (call.stamp == Position{})
+    options.choose_stamp = [stamps = call.client.stamps, ids = list_ids(request),
+                            sent_after = call.client.stamps->sent_after()](const api::Core& core,
+                                                                           Position latest) {
+      return stamps->choose(core, ids, sent_after, latest);
+    };
+  auto sent = call.service.forwarder.caller().submit(request, options);
   call.client.forwarded.push_back({sent, payments});
   call.client.forwarded_payments += payments;
   return sent;

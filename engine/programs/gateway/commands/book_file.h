@@ -12,6 +12,7 @@
 #include "book/accounts/slot_table.h"
 #include "gateway/commands/answer_queue.h"
 #include "gateway/commands/loop.h"
+#include "log/log_reader.h"
 #include "service/requests/account_cache.h"
 #include "slots/pinned_session.h"
 
@@ -56,6 +57,7 @@ class BookFile {
   int64_t served_ms() const;
   Level best_level() const;
   uint64_t last_lsn() const;
+  Position last_position() const { return log::last_position(core_->store); }
   Watermarks read_watermarks() const;
   // Tells the daemon that a client waits for `lsn`. The loop is woken when that may have reached
   // `level`, or within 10 ms. Call it again before each sleep of the loop.

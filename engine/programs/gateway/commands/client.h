@@ -6,6 +6,7 @@
 #include "api/forward/caller.h"
 #include "api/payment_search.h"
 #include "gateway/commands/job_queue.h"
+#include "gateway/commands/sender_stamps.h"
 #include "gateway/keys/key_form.h"
 #include "gateway/locks/request_wait_queues.h"
 #include "gateway/protocol/config.h"
@@ -67,7 +68,6 @@ struct Client {
   bool is_asking = false;             // the request before this one was ASKING
   bool is_closing = false;            // no further request is read
   bool is_over_quota = false;         // its implicit user had no connection left
-  bool has_forgotten_grants = false;  // set by GrantMemory
   bool has_read_slot_map = false;     // so it follows MOVED
   bool has_left = false;              // it has closed its side of the connection
   bool is_tagged = false;             // it stands for one request of CASBOOK.ASYNC
@@ -80,6 +80,7 @@ struct Client {
   std::function<void()> wake{};  // runs its postponed request in this or the next loop turn
   std::function<Result<void>(uint64_t tag, Words words)> add_tagged{};
   std::function<bool(uint64_t tag)> cancel_tagged{};
+  std::shared_ptr<SenderStamps> stamps{};  // Its forwarded calls may outlast the connection.
   // When an outage began to hold up the requests that it has sent. They share one timeout.
   std::optional<uint64_t> held_up_since_ms{};
 

@@ -6,11 +6,14 @@
 //
 // A batch that an outage interrupts is run again from its start, because a failover may have undone
 // its first part. It remembers its commits, so that it does not report them as replays.
+#include "api/attempts.h"
+#include "api/declines.h"
 #include "api/refusal.h"
 #include "gateway/cluster/forwarding.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/options.h"
 #include "gateway/limits/outage.h"
+#include "gateway/payments/final_attempts.h"
 #include "gateway/payments/lookups.h"
 #include "gateway/payments/visibility.h"
 
@@ -68,6 +71,8 @@ class Batch {
                                Transfer& transfer);
   Result<void> pay_all();
   void pay_together(std::span<const Payment> payments, std::span<Result<Receipt>> results);
+  void pay_in_order(std::span<const Payment> payments, std::span<Result<Receipt>> results,
+                    Position stamp);
   void remember_commits();
   Result<void> forward_all();
 
@@ -75,6 +80,7 @@ class Batch {
   const LedgerInfo* ledger_ = nullptr;
   bool may_debit_any_ = false;
   std::vector<Transfer> transfers_;
+  std::vector<PaymentId> ids_;  // of the payments that are sent together
 };
 
 Error name_payment(size_t index, Error error) {
@@ -94,7 +100,7 @@ Error explain_in_batch(Error refusal, std::string_view debit, std::string_view c
                                                       : "credit account " + base::quoted(credit);
     refusal.detail.insert(0, refusal.detail.empty() ? account : account + ": ");
   }
-  return refusal;
+  return explain_stale_stamp(std::move(refusal));
 }
 
 void write_batch_result(Reply& reply, const User& user, const Result<Receipt>& result,
@@ -155,7 +161,8 @@ Result<void> write_forwarded_batch(Reply& reply, const User& user,
 }
 
 Result<void> Batch::parse_request() {
-  static constexpr Option<Batch> kOptions[] = {kLevelOption<Batch>, kTimeoutOption<Batch>};
+  static constexpr Option<Batch> kOptions[] = {kLevelOption<Batch>, kTimeoutOption<Batch>,
+                                               kStampOption<Batch>};
   const size_t count_max = (call.words.size() - kBatchHeadWords) / kTransferWords;
   auto counted = parse_within("count, with four arguments for each payment", call.words[2], 1,
                               count_max, count_);
@@ -279,10 +286,24 @@ Result<void> Batch::pay_all() {
   return {};
 }
 
-// pay_batch() is faster, but continues after a payment that is held up.
 void Batch::pay_together(std::span<const Payment> payments, std::span<Result<Receipt>> results) {
   CASBOOK_ASSERT(payments.size() <= results.size());
+  if (call.stamp != Position{}) return pay_in_order(payments, results, call.stamp);
+  ids_.clear();
+  for (const Payment& payment : payments) ids_.push_back(payment.id());
+  pay_in_order(payments, results, choose_stamp(call, ids_));
+  for (size_t i = 0; i < payments.size(); ++i)
+    if (const auto stamp =
+            results[i] ? std::nullopt : renew_stamp(call, ids_[i], results[i].error()))
+      pay_in_order(payments.subspan(i, 1), results.subspan(i), *stamp);
+  api::finish_refusals(SessionAccess::impl_of(call.file->session()), payments, results);
+}
+
+// pay_batch() is faster, but continues after a payment that is held up.
+void Batch::pay_in_order(std::span<const Payment> payments, std::span<Result<Receipt>> results,
+                         Position stamp) {
   Session& session = call.file->session();
+  const auto scope = api::stamp_session(session, {stamp});
   if (!call.client.held_up_since_ms) return session.pay_batch(payments, results);
   for (size_t i = 0; i < payments.size(); ++i) {
     const bool must_wait =

@@ -2,6 +2,7 @@
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/commands.h"
 #include "gateway/payments/cross_group_requests.h"
+#include "gateway/payments/final_attempts.h"
 #include "gateway/payments/lookups.h"
 #include "gateway/payments/visibility.h"
 #include "service/requests/request_fields.h"
@@ -68,6 +69,19 @@ Result<void> send_in_slot(Submission& sent) {
   return answer_across(call, order_of(call, request), sent.make_details(request));
 }
 
+// `routed` is the outcome of finding the request's slot.
+Result<void> attempt_request(Submission& sent, const Result<void>& routed) {
+  Call& call = sent.call;
+  NamedRequest& request = sent.members[0];
+  if (auto resolved = sent.view.resolve_names(request); !resolved) return resolved;
+  if (!routed) object_to(request, routed.error());
+  if (auto allowed = check_hold_quota(call, sent.requests()); !allowed) return allowed;
+  const auto done = call.slot ? send_in_slot(sent) : send_single(sent);
+  if (done) return {};
+  return sent.reword(call.slot ? explain_crossing_capture(call, request, done.error())
+                               : done.error());
+}
+
 // Runs "COMMAND id [ledger] options".
 Result<void> run_request(Call& call, PaymentKind kind) {
   const bool has_ledger = kind != PaymentKind::hold_void;
@@ -85,13 +99,7 @@ Result<void> run_request(Call& call, PaymentKind kind) {
     const Result<bool> is_older = was_answered_before_joining(call, request);
     if (!is_older || !*is_older) return is_older ? routed : is_older.error();
   }
-  if (auto resolved = sent.view.resolve_names(request); !resolved) return resolved;
-  if (!routed) object_to(request, routed.error());
-  if (auto allowed = check_hold_quota(call, sent.requests()); !allowed) return allowed;
-  const auto done = call.slot ? send_in_slot(sent) : send_single(sent);
-  if (done) return {};
-  return sent.reword(call.slot ? explain_crossing_capture(call, request, done.error())
-                               : done.error());
+  return run_finally(sent, [&] { return attempt_request(sent, routed); });
 }
 
 template <PaymentKind kKind>
@@ -145,6 +153,19 @@ Result<void> resolve_list(Submission& list, bool is_across) {
   return check_hold_quota(call, list.requests());
 }
 
+Result<void> attempt_list(Submission& list) {
+  Call& call = list.call;
+  const bool is_across = is_across_slots(list);
+  if (auto resolved = resolve_list(list, is_across); !resolved)
+    return redact(resolved.error(), call.user());
+  const auto done = list.send();
+  if (done) return {};
+  // The payer's slot is served here, so a redirect would only lead back.
+  if (is_across && done.error().code == Code::slot_moved && check_route(call))
+    return cross_slot_refusal();
+  return list.reword(done.error());
+}
+
 // Runs "CASBOOK.PAYLINKED ledger {KIND id option...}... option...".
 Result<void> run_pay_linked(Call& call) {
   const auto kind = service::find_member_kind(call.words[2]);
@@ -160,15 +181,7 @@ Result<void> run_pay_linked(Call& call) {
     return base::bad_argument("PAYMENT: expected postings after the ID");
   if (auto routed = route_by_payer(call, find_routing_account(list)); !routed) return routed;
   if (auto entered = call.enter_to_change(Effect::pays); !entered) return entered;
-  const bool is_across = is_across_slots(list);
-  if (auto resolved = resolve_list(list, is_across); !resolved)
-    return redact(resolved.error(), call.user());
-  const auto done = list.send();
-  if (done) return {};
-  // The payer's slot is served here, so a redirect would only lead back.
-  if (is_across && done.error().code == Code::slot_moved && check_route(call))
-    return cross_slot_refusal();
-  return list.reword(done.error());
+  return run_finally(list, [&] { return attempt_list(list); });
 }
 
 // The routing key is the payer, if the postings begin with its debit.

@@ -4,6 +4,7 @@
 #include "gateway/cluster/forwarding.h"
 #include "gateway/commands/options.h"
 #include "gateway/keys/key_access.h"
+#include "gateway/payments/final_attempts.h"
 #include "gateway/payments/visibility.h"
 #include "service/requests/commit_request.h"
 #include "service/requests/request_fields.h"
@@ -42,7 +43,8 @@ Error word_for_user(Error refusal, Requests requests, const Book* book, const Us
       describes_foreign_hold(refusal, *book, request.terms.related, user))
     return refusal.payment ? service::at_member(user.lacks(Right::pay), *refusal.payment)
                            : user.lacks(Right::pay);
-  return name_refused_account(request, explain_refusal(request, redact(std::move(refusal), user)));
+  refusal = explain_stale_stamp(redact(std::move(refusal), user));
+  return name_refused_account(request, explain_refusal(request, std::move(refusal)));
 }
 
 Result<Receipts> receipt_of_void(const Result<HoldInfo>& hold, bool was_open) {

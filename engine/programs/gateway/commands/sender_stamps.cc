@@ -1,0 +1,45 @@
+#include "gateway/commands/sender_stamps.h"
+
+#include <algorithm>
+
+#include <poll.h>
+
+#include "book/pay/attempt_floors.h"
+
+namespace casbook::gateway {
+
+namespace {
+
+// So few commits hardly ever raise the floor of another ID.
+constexpr uint64_t kStampAgeCommitsMax = 256;
+constexpr Position kOldestStamp{1};  // 0 would mean that there is none.
+
+}  // namespace
+
+SenderStamps::SenderStamps(int socket, Position before_connect, Position now)
+    : socket_(socket),
+      seen_open_(std::max(before_connect, kOldestStamp)),
+      replied_(now),
+      sent_after_(now) {}
+
+Position SenderStamps::round_down(Position latest) const {
+  return latest.value - seen_open_.value <= kStampAgeCommitsMax ? seen_open_ : latest;
+}
+
+// The caller has read `latest` before these checks, so a decline that they miss is above it.
+Position SenderStamps::choose(const api::Core& core, std::span<const PaymentId> ids,
+                              Position sent_after, Position latest) {
+  if (socket_ >= 0 && latest != seen_open_) {
+    pollfd source{.fd = socket_, .events = POLLRDHUP, .revents = 0};
+    const int ready = poll(&source, 1, 0);
+    if (ready == 0) seen_open_ = std::max(latest, kOldestStamp);
+    if (ready > 0) note_close();
+  }
+  const auto was_declined = [&](const PaymentId& id) {
+    return book::may_have_ended_attempts(core.store, core.tables, id, sent_after);
+  };
+  if (seen_open_ <= sent_after || std::ranges::none_of(ids, was_declined)) return seen_open_;
+  return std::max(sent_after, kOldestStamp);
+}
+
+}  // namespace casbook::gateway

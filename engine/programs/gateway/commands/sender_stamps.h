@@ -1,0 +1,46 @@
+// Stamps (book/pay/attempt_floors.h) for the transfers of a connection that sends none itself.
+//
+// A stamp is right if it was read while the sender still waited for the reply. The gateway has two
+// kinds of evidence for that:
+//
+//  1. A client that waits for each reply sends a request after the reply before it. If its ID may
+//     have been declined since that reply, the request keeps the stamp from then, and cannot pay.
+//  2. Any other request gets a position after which the connection was still seen open. That stamp
+//     is renewed when it is stale, because a floor also rises with a new term or a move. Only this
+//     rule is left after a resize, a restore or a move, which lose the traces of a decline.
+//
+// Only one thread at a time serves a connection, and uses this object.
+#pragma once
+
+#include <span>
+
+#include "api/core.h"
+
+namespace casbook::gateway {
+
+class SenderStamps {
+ public:
+  // `before_connect` was read before the client connected, and `now` afterwards.
+  SenderStamps(int socket, Position before_connect, Position now);
+
+  // `latest` was read before the reply is written.
+  void note_reply(Position latest) { replied_ = latest; }
+  void note_input() { sent_after_ = replied_; }
+  void note_close() { socket_ = -1; }
+  // Returns the position from before the latest input was sent, by the first rule.
+  Position sent_after() const { return sent_after_; }
+
+  // Returns `latest`, or a stamp that is a little older, to save a system call.
+  Position round_down(Position latest) const;
+  // Returns the stamp for a request with these IDs. That is `latest` if both rules allow it.
+  Position choose(const api::Core& core, std::span<const PaymentId> ids, Position sent_after,
+                  Position latest);
+
+ private:
+  int socket_;  // It is -1 once the client has closed its side.
+  Position seen_open_;
+  Position replied_;
+  Position sent_after_;
+};
+
+}  // namespace casbook::gateway

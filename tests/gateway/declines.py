@@ -1,0 +1,103 @@
+"""A decline is final for plain Redis clients too: no attempt that was sent before it pays afterwards."""
+import signal
+import socket
+import uuid
+
+from cases import BookCase, payment
+from forwarding import ForwardingCase
+from harness.wire import encode, fields
+
+REQUESTS = {
+    "pay": payment("{id}", payee="{id}"),
+    "list": "CASBOOK.PAYLINKED EUR PAYMENT {id} DEBIT bank 1 CREDIT {id} 1",
+    "batch": "CASBOOK.PAYBATCH EUR 1 {id} bank {id} 1",
+    "refund": "CASBOOK.REFUND {id} EUR OF {id}-sale",
+}
+LATE = "wait_cancelled retry=now.*before its ID was declined"
+
+
+def only_result(request, reply):
+    return reply[0] if request.startswith("CASBOOK.PAYBATCH") else reply
+
+
+def decline_and_remove_cause(case, wire, name, request):
+    case.assert_refused(only_result(request, wire(request)), "account_missing|payment_missing")
+    fields(wire(f"CASBOOK.OPEN {name} EUR"))
+    if request.startswith("CASBOOK.REFUND"):
+        fields(wire(payment(f"{name}-sale", payee=name)))
+
+
+def check_delayed_requests(case, connect_slow, prompt):
+    """The gateway cannot tell bytes that the network has held back from bytes that are written late."""
+    for kind, form in REQUESTS.items():
+        name = f"{kind}-{uuid.uuid4().hex[:8]}"
+        request, slow = form.format(id=name), connect_slow()
+        case.assertEqual(slow("PING"), "PONG")
+        decline_and_remove_cause(case, prompt, name, request)
+        case.assert_refused(only_result(request, slow(request)), LATE)
+        case.assert_refused(prompt("CASBOOK.PAYMENT", name), "payment_missing")
+        slow(request)
+        case.assertEqual(fields(prompt("CASBOOK.PAYMENT", name))["outcome"], "executed")
+
+
+class OneHost(BookCase):
+    is_served = has_accounts = True
+
+    def test_a_request_that_the_network_has_delayed_must_be_sent_again(self):
+        check_delayed_requests(self, self.another_gateway().connect, self.redis)
+
+    def test_the_declined_connection_pays_once_the_cause_is_gone(self):
+        request = payment("p", payee="carol")
+        decline_and_remove_cause(self, self.redis, "carol", request)
+        self.assertEqual(fields(self.redis(request))["replayed"], 0)
+
+    def test_a_paused_gateway_does_not_pay_for_a_client_that_has_left(self):
+        paused = self.another_gateway()
+        paused.pause()
+        self.addCleanup(paused.send_signal, signal.SIGCONT)
+        request = payment("p", payee="carol")
+        left = paused.connect().send(request)
+        left.socket.shutdown(socket.SHUT_WR)
+        decline_and_remove_cause(self, self.redis, "carol", request)
+        paused.send_signal(signal.SIGCONT)
+        self.assert_refused(left.read(), LATE)
+        self.assertEqual(self.available("carol"), "0.00")
+
+    def test_a_closed_connection_pays_nothing_after_a_resize(self):
+        paused = self.another_gateway()
+        left, request = paused.connect(), payment("p", payee="carol")
+        self.assertEqual(left("PING"), "PONG")
+        paused.pause()
+        self.addCleanup(paused.send_signal, signal.SIGCONT)
+        left.send(request).socket.shutdown(socket.SHUT_WR)
+        decline_and_remove_cause(self, self.redis, "carol", request)
+        self.host.casbook("resize b --payments 30000")
+        paused.send_signal(signal.SIGCONT)
+        self.assert_refused(left.read(), "retry=")
+        self.assertEqual(self.available("carol"), "0.00")
+
+    def test_a_client_may_close_its_side_after_its_requests(self):
+        wire = self.gateway.connect().send_bytes(b"".join(encode(payment(n)) for n in range(500)))
+        wire.socket.shutdown(socket.SHUT_WR)
+        self.assertEqual([fields(wire.read())["replayed"] for _ in range(500)], [0] * 500)
+
+    def test_a_decline_of_another_id_delays_no_payment(self):
+        idle = self.gateway.connect()
+        self.assertEqual(idle("PING"), "PONG")
+        for n in range(20):
+            self.assert_refused(self.redis(payment(f"lost-{n}", payee="nobody")), "account_missing")
+        idle.send_bytes(b"".join(encode(payment(n)) for n in range(1000)))
+        self.assertEqual([fields(idle.read())["replayed"] for _ in range(1000)], [0] * 1000)
+
+    def test_a_decline_waits_until_the_end_of_attempts_is_durable(self):
+        self.assertEqual(self.available("bank"), "0.00")
+        self.host.daemon.pause()
+        self.addCleanup(self.host.daemon.send_signal, signal.SIGCONT)
+        self.assert_refused(self.redis(payment("p", payee="nobody") + " TIMEOUT 50"), "outcome_unknown")
+
+
+class Forwarded(ForwardingCase):
+    def test_a_decline_on_any_host_ends_the_attempts_on_the_others(self):
+        leader, (one, other) = self.leader().gateway, (host.gateway for host in self.followers())
+        for slow, prompt in (one, other), (one, leader), (leader, other):
+            check_delayed_requests(self, slow.connect, prompt.connect())

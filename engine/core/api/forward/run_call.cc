@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "api/attempts.h"
+#include "api/declines.h"
 #include "base/probe.h"
 #include "book/accounts/settings.h"
 #include "lease/step.h"
@@ -81,6 +82,7 @@ class CallExecution {
       pay_in_order(payments, answers);
     else
       session_.pay_batch(payments, answers);
+    if (ends_attempts()) finish_refusals(impl_, payments, answers);
     return check_answers(std::move(answers));
   }
 
@@ -112,14 +114,20 @@ class CallExecution {
 
   Result<CompoundCall::Answer> operator()(const CompoundCall& call) {
     const auto payments = call.payments.items;
-    if ((!call.is_list && payments.size() != 1) ||
+    if (payments.empty() || (!call.is_list && payments.size() != 1) ||
         (!call.terms.empty() && call.terms.size() != payments.size()))
       return malformed_payment();
     // The caller searches the history on its own host.
-    return impl_.submit_list({payments, call.terms, call.is_list}, {.timeout = {}});
+    return attempt_finally(ends_attempts(), impl_, payments[0], [&] {
+      return impl_.submit_list({payments, call.terms, call.is_list}, {.timeout = {}});
+    });
   }
 
-  auto operator()(const VoidCall& call) { return session_.void_hold(call.hold, {}, call.user); }
+  auto operator()(const VoidCall& call) {
+    return attempt_finally(ends_attempts(), impl_, Payment(call.hold), [&] {
+      return session_.void_hold(call.hold, {Level::memory, {}}, call.user);
+    });
+  }
   Result<book::EndedAttempts> operator()(const EndAttemptsCall& call) {
     if (call.slot >= kSlotCount) return incomplete_call("valid slot");
     return end_attempts(session_, call.id, call.slot);
@@ -260,6 +268,7 @@ class CallExecution {
 
  private:
   bool may_have_run() const { return (context_.head.flags & base::kCallMayHaveRun) != 0; }
+  bool ends_attempts() const { return (context_.head.flags & base::kCallEndsAttempts) != 0; }
 
   void note_grant() const {
     if (context_.has_granted) *context_.has_granted = true;

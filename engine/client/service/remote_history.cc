@@ -197,6 +197,9 @@ Result<void> RemoteService::search_payments(const service::PaymentQuery& query,
     request.words.insert(request.words.end(), {"ACCOUNT", query.account->value.text()});
   const auto read = [this](const ReplyPart& page) {
     std::vector<PaymentInfo> payments;
+    if (page.has("refusals"))
+      for (const ReplyPart& refusal : page["refusals"].items())
+        payments.push_back(directory_.read_payment_details(refusal));
     for (const ReplyPart& payment : page["payments"].items()) {
       payments.push_back(directory_.read_payment_details(payment));
       payment.expect(payments.back().record_held);
@@ -205,7 +208,10 @@ Result<void> RemoteService::search_payments(const service::PaymentQuery& query,
   };
   const auto take = [&](const std::vector<PaymentInfo>& payments, bool is_first, bool) {
     if (is_first) sink.begin();
-    return std::ranges::all_of(payments, std::cref(sink.add));
+    return std::ranges::all_of(payments, [&](const PaymentInfo& payment) {
+      if (!payment.executed && sink.note_refusal) sink.note_refusal(payment);
+      return !payment.executed || sink.add(payment);
+    });
   };
   return read_period(client_, request, query.period, read, take);
 }

@@ -10,7 +10,6 @@
 #include "gateway/commands/client.h"
 #include "gateway/history/subscriptions.h"
 #include "gateway/keys/channels.h"
-#include "gateway/keys/counter_memory.h"
 #include "gateway/limits/quotas.h"
 #include "gateway/locks/grants.h"
 #include "gateway/locks/lock_turns.h"
@@ -70,8 +69,7 @@ struct Service {
   JobQueue backup_jobs{loop};
 
   std::map<uint64_t, Client*> clients{};
-  GrantMemory grants{clients};
-  CounterMemory counted{};
+  GrantMemory grants{};
   RequestWaitQueues lines{};       // of those that wait for an element of a list
   RequestWaitQueues lock_waits{};  // only to count and cancel them, because `turns` has their order
   LockTurns turns{loop};

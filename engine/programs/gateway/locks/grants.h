@@ -42,8 +42,6 @@ class GrantMemory {
     uncertain  // the same may be true
   };
 
-  explicit GrantMemory(const std::map<uint64_t, Client*>&) {}
-
   // Judges whether `client` may be told `current`, the token of the key's present holder. `value`
   // is the one that the client named, which equals the holder's.
   Verdict judge(const Client& client, std::string_view key, std::optional<std::string_view> value,

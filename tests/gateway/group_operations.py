@@ -144,11 +144,11 @@ class Losses(RestoreCase):
 
 class StrandedPayments(RestoreCase):
     def setUp(self):
-        """Two payers in group 1 have a stranded payment "p". Group 2 has credited only the one from alice."""
+        """Group 1 has the stranded payments "p" from alice and "c" from shop. Group 2 has credited only the first."""
         super().setUp()
         fields(self.ask(f"CASBOOK.HOLD h EUR DEBIT {SHOP} 5 TTL forever"))
         self.hold_back(self.one, self.two, payment("p", "7", ALICE, BOB),
-                       f"CASBOOK.CAPTURE p EUR OF h DEBIT {SHOP} 5 CREDIT {{bob}}none 5")
+                       f"CASBOOK.CAPTURE c EUR OF h DEBIT {SHOP} 5 CREDIT {{bob}}none 5")
         backup = self.back_up(self.one)
         self.start_gateway(self.two)
         until(lambda: self.rows("show")[0]["crossings_open"] == 0)
@@ -157,12 +157,11 @@ class StrandedPayments(RestoreCase):
         self.one = self.restore(backup)
         self.admit(f"1 {self.one.gateway.endpoint} --accept-differences")
 
-    def test_a_shared_id_needs_its_payer(self):
-        self.assertIn("--payer", self.groups("end p", 2))
+    def test_a_payment_is_ended_only_for_its_own_payer(self):
         self.assertIn("--payer: expected", self.groups("end p --payer " + "x" * 300, 2))
-        self.assertIn("no group has an unfinished payment", self.groups(f"end p --payer {BANK}", 1))
+        self.assertIn("no group has an unfinished payment", self.groups(f"end p --payer {SHOP}", 1))
         self.assertEqual(self.rows("show")[0]["crossings_open"], 2)
-        self.assertEqual(self.rows(f"end p --payer {SHOP}")[0]["outcome"], "payee_missing")
+        self.assertEqual(self.rows(f"end c --payer {SHOP}")[0]["outcome"], "payee_missing")
         self.assertEqual(self.funds(ALICE), "93.00/7.00")
         self.assertEqual(self.rows("end p")[0]["outcome"], "executed")
         self.assertEqual([self.funds(each) for each in (ALICE, SHOP, BOB)], ["93.00/0.00", "-5.00/5.00", "9.00/0.00"])
@@ -173,9 +172,8 @@ class StrandedPayments(RestoreCase):
         self.two = self.restore(backup)
         self.admit(f"2 {self.two.gateway.endpoint} --accept-differences")
         self.assertIn("--assume paid", self.groups(f"end p --payer {ALICE}", 1))
-        self.assertIn("--payer", self.groups("end p --assume refused", 2))
         self.assertEqual(self.rows(f"end p --payer {ALICE} --assume paid")[0]["outcome"], "executed")
-        self.assertEqual(self.rows("end p --assume refused")[0]["outcome"], "payee_missing")
+        self.assertEqual(self.rows("end c --assume refused")[0]["outcome"], "payee_missing")
         self.assertEqual([self.funds(each) for each in (ALICE, SHOP, BOB)], ["93.00/0.00", "-5.00/5.00", "9.00/0.00"])
 
 

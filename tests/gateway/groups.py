@@ -158,13 +158,13 @@ class Routing(ClusterCase):
 
     def test_a_lock_moves_with_its_slot_and_its_former_token_pays_nothing(self) -> None:
         self.found()
-        self.assertEqual(self.ask("SET {shop}job me NX EX 600"), "OK")
-        former = self.ask("CASBOOK.TOKEN {shop}job me")
+        self.assertEqual(self.ask("SET {shop}job 0123456789abcdef NX EX 600"), "OK")
+        former = self.ask("CASBOOK.TOKEN {shop}job 0123456789abcdef")
         self.assert_refused(self.ask(f"{payment(0)} GUARD {{shop}}job {former}"), "GUARD: expected a key in the slot")
         fields(self.ask(f"{payment(1, payer=SHOP, payee=BOB)} GUARD {{shop}}job {former}"))
         self.groups("apply --drain 1")
         self.assertIsNone(self.ask("SET {shop}job other NX"))
-        token = self.ask("CASBOOK.TOKEN {shop}job me")
+        token = self.ask("CASBOOK.TOKEN {shop}job 0123456789abcdef")
         epoch, position = token.split(":")
         self.assertEqual(int(epoch), self.rows("show")[0]["revision"])
         for stale in (former, position):

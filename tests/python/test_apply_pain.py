@@ -1,6 +1,5 @@
 """A corrected pain.001 pays exactly what is still unpaid, or is refused as a whole."""
 import collections
-import os
 import random
 import re
 
@@ -210,27 +209,13 @@ class HashedIdsAfterAResize(HashedIds):
 
 
 class PaidByRelease02(Corrections):
-    """Release 0.2 paid under the same ids, without a key. CASBOOK_RELEASE_02 may name its command."""
-
-    older = os.environ.get("CASBOOK_RELEASE_02")
-
-    def as_older(self, call, *arguments):
-        path = self.host.env["PATH"]
-        if self.older:
-            self.host.env["PATH"] = f"{os.path.dirname(self.older)}:{path}"
-        result = call(*arguments)
-        self.host.env["PATH"] = path
-        return result
-
-    def start_book(self):
-        self.as_older(super().start_book)  # release 0.2 cannot open a book of a later format
+    """Release 0.2 paid under the same ids, without a key. test_stored_files.py has files that it really paid."""
 
     def apply_first(self, content):
-        if not self.older:  # it stored the text alone, as this release does without an EndToEndId
-            content = re.sub("<EndToEndId>.*?</EndToEndId>", "", content)
-        applied = self.as_older(self.apply, content, *([] if self.older else ["--column", "user_data="]))
+        content = re.sub("<EndToEndId>.*?</EndToEndId>", "", content)  # it stored the text alone
+        applied = self.apply(content, "--column", "user_data=")
         self.resizes = getattr(self, "resizes", 0) + 1
-        self.as_older(self.host.run, f"resize till --accounts {64 + self.resizes}")
+        self.host.run(f"resize till --accounts {64 + self.resizes}")
         return applied
 
     def test_the_same_file_is_recognised_and_completed(self):

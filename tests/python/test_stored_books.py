@@ -3,16 +3,8 @@ import json
 import re
 import time
 
-from scene import ROOT, Host, Scene, main, run, until
-
-
-def restrict(answer, recorded):
-    """Leaves out the fields that later releases have added."""
-    if isinstance(answer, dict) and isinstance(recorded, dict):
-        return {key: restrict(value, recorded[key]) for key, value in answer.items() if key in recorded}
-    if isinstance(answer, list) and isinstance(recorded, list) and len(answer) == len(recorded):
-        return list(map(restrict, answer, recorded))
-    return answer
+from scene import ROOT, Host, Scene, main, until
+from stored_samples import ask_patiently, restrict, unpack
 
 
 class StoredBooks:
@@ -20,22 +12,17 @@ class StoredBooks:
         super().setUp()
         self.host = Host(self)
         self.host.configure_table("journal", archive=True)
-        run("tar", "--extract", "--no-same-owner", "--file", ROOT / f"tests/stored/{self.release}.tar.xz",
-            "-C", self.folder)
+        unpack(self, self.release)
         self.answers = json.loads((self.folder / "served.json").read_text())
 
     def knows_its_ids(self):
         return time.strftime("%F") < self.answers["window_end"]
 
-    def resend(self, line):
-        """The IDs on disk are unavailable until the daemon has told the arena where the journal lies now."""
-        return until(lambda: [each for each in self.host.ask(line, None) if each["outcome"] != "backpressure"])
-
     def expect_as_stored(self):
         if self.knows_its_ids():
             for line, (recorded,) in self.answers["retries"].items():
                 first = {key: recorded[key] for key in ("id", "outcome", "position", "time")} | {"replayed": True}
-                self.assertEqual(restrict(self.resend(line), [first]), [first], line)
+                self.assertEqual(restrict(ask_patiently(self.host, line), first), first, line)
         for line, recorded in self.answers["reads"].items():
             self.assertEqual(restrict(self.host.ask(line), recorded), recorded, line)
         self.host.run("audit till")
@@ -94,6 +81,10 @@ class Release04(StoredBooks, Scene):
         (self.folder / "killed").rename(self.host.journal)
         self.host.start().run("apply till orders.csv", 1, cwd=self.folder)
         self.expect_as_stored()
+
+
+class Release05(Release04, StoredBooks):
+    release = "0.5"
 
 
 class Releases(Scene):

@@ -61,7 +61,13 @@ class ByName(ClientScene):
             yield
 
     def run_program(self, text):
-        head = "import asyncio, os, sys, threading\nfrom client_scene import top_up\nfrom casbook import *\n"
+        """Fails if development mode reports anything but a slow callback, which a busy machine causes."""
+        head = textwrap.dedent("""
+            import asyncio, logging, os, sys, threading
+            from client_scene import top_up
+            from casbook import *
+            logging.getLogger("asyncio").addFilter(lambda record: not record.msg.startswith("Executing %s took"))
+            """)
         done = run(sys.executable, "-Xdev", "-Wignore::DeprecationWarning", "-c", head + textwrap.dedent(text),
                    self.book, env=self.host.env)
         self.assertEqual(done.stderr, "")

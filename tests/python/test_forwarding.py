@@ -110,13 +110,13 @@ class Calls(AnyHostScene):
         book = self.attach(lonely)
         until(lambda: "stale_ms" not in lonely.ask("balance till alice")[0])
         absent = [self.hosts.leader(), other]
-        began = time.monotonic()
         for host in absent:
             host.daemon.pause()
+        began = time.monotonic()
         self.assert_code(("wait_timeout", "not_leader"), book.confirm_read, timeout=0.2)
         stale_ms = until(lambda: lonely.ask("balance till alice")[0].get("stale_ms"))
         self.assertGreater(stale_ms, 1000)
-        self.assertGreater(book.staleness, time.monotonic() - began - 1)
+        until(lambda: time.monotonic() - began - 1 < book.staleness, lambda: book.staleness)
         until(lambda: lonely.ask("cluster status till")[0]["cluster"]["leader"] == 0)
         self.assert_code("not_leader", book.pay, sale("never"), timeout=0.2)
         self.assertRaises(urllib.error.HTTPError, lonely.get, "/readyz")
@@ -270,11 +270,12 @@ class Leases(AnyHostScene):
 
     def test_the_lease_of_a_host_that_is_gone_lasts_for_its_ttl(self):
         host = self.hosts.follower()
+        began = time.monotonic()
         job = self.hold_in_process(host, ttl=8)
         host.daemon.end()
         job.end()
-        self.hosts.leader().run("lease acquire till batch --ttl 1s", 1)
         self.hosts.leader().run("lease acquire till batch --ttl 1s --wait 50s")
+        self.assertGreater(time.monotonic() - began, 7.9)
 
     def test_jobs_on_all_hosts_outlast_changes_of_leader(self):
         jobs = [self.hold(host, f"job-{host.node}", ttl="12s") for host in self.hosts]

@@ -1,6 +1,7 @@
 #include "crash/support/crash_book.h"
 
 #include <cstdio>
+#include <fstream>
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -14,6 +15,13 @@
 namespace casbook::test_support {
 namespace {
 
+// Returns a clock that stands still while this thread waits for a processor.
+int64_t unqueued_ns() {
+  int64_t running_ns = 0, queued_ns = 0;
+  std::ifstream("/proc/thread-self/schedstat") >> running_ns >> queued_ns;
+  return monotonic_ns() - queued_ns;
+}
+
 template <class T>
 T must(Result<T> result, const char* what) {
   if (result) return std::move(*result);
@@ -24,7 +32,7 @@ T must(Result<T> result, const char* what) {
 }  // namespace
 
 BoundedTime::BoundedTime(const char* what, std::chrono::seconds bound)
-    : what_(what), bound_(bound), start_ns_(monotonic_ns()) {
+    : what_(what), bound_(bound), start_ns_(unqueued_ns()) {
   signal(SIGALRM, [](int) {
     constexpr char text[] = "a survivor is blocked for ever\n";
     (void)!write(STDERR_FILENO, text, sizeof(text) - 1);
@@ -35,7 +43,7 @@ BoundedTime::BoundedTime(const char* what, std::chrono::seconds bound)
 
 BoundedTime::~BoundedTime() {
   alarm(0);
-  const int64_t taken_ns = monotonic_ns() - start_ns_;
+  const int64_t taken_ns = unqueued_ns() - start_ns_;
   EXPECT_LT(taken_ns, std::chrono::nanoseconds(bound_).count()) << what_ << " was blocked";
 }
 

@@ -19,7 +19,7 @@ namespace casbook::test_support {
 constexpr std::chrono::seconds kBlockedAfter{3};
 
 // Fails the test when the calls made while it lives take longer than kBlockedAfter in sum; ends the
-// process when they do not return at all.
+// process when they do not return at all. Time spent waiting for a processor does not count.
 class BoundedTime {
  public:
   explicit BoundedTime(const char* what, std::chrono::seconds bound = kBlockedAfter);

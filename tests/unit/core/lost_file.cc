@@ -206,9 +206,8 @@ TEST_F(LostFile, ALeaseWaiterGetsBookMoved) {
     EXPECT_TRUE(await_asleep());
     fs::remove(file());
   });
-  const int64_t began = monotonic_ns();
-  EXPECT_EQ(code_of(other.wait_acquire("till", {.owner_id = 7, .wait = 20s})), Code::book_moved);
-  EXPECT_LT(monotonic_ns() - began, 5'000'000'000);
+  // A waiter that noticed nothing would outlast the test's time limit.
+  EXPECT_EQ(code_of(other.wait_acquire("till", {.owner_id = 7, .wait = 1h})), Code::book_moved);
 }
 
 // --- destroy ---

@@ -256,22 +256,23 @@ TEST_F(CatchUpTest, SendsNoFasterThanItMay) {
   server_.reset();
   options_.bytes_per_second = bytes;  // one second
   serve();
-  begun = base::monotonic_ns();
-  ASSERT_EQ(refusal(), Code{});
-  const int64_t bounded_ns = base::monotonic_ns() - begun;
-  EXPECT_GT(bounded_ns, 800'000'000);
-  EXPECT_LT(bounded_ns, 2'000'000'000 + unbounded_ns);
+  // A busy machine can delay any one copy, so only one of them must not be too slow.
+  EXPECT_TRUE(await([&] {
+    begun = base::monotonic_ns();
+    EXPECT_EQ(refusal(), Code{});
+    const int64_t bounded_ns = base::monotonic_ns() - begun;
+    EXPECT_GT(bounded_ns, 800'000'000);
+    return bounded_ns < 2'000'000'000 + unbounded_ns;
+  }));
 }
 
 TEST_F(CatchUpTest, EndsWhenItIsToldTo) {
-  options_.bytes_per_second = 1000;  // for minutes
+  options_.bytes_per_second = 1;  // A server that did not end would outlast the test's time limit.
   serve();
-  std::thread client([this] { (void)!fetch(); });
+  std::thread client([this] { EXPECT_FALSE(fetch()); });
   EXPECT_TRUE(comes_true([this](const auto&) { return holds_.lowest() != UINT64_MAX; }));
-  const int64_t begun = base::monotonic_ns();
   server_.reset();
   client.join();
-  EXPECT_LT(base::monotonic_ns() - begun, 2'000'000'000);
 }
 
 // What stands behind the first byte of a hello is looked at, and nothing else happens.

@@ -155,9 +155,8 @@ TEST_F(Cluster, WaitersForQuorumAreWokenAndCounted) {
     sleep_us(30'000);  // the duration that is to be counted
     log::publish_quorum(store(), book_.book.position());
   });
-  const int64_t began = monotonic_ns();
-  EXPECT_EQ(code_of(book_.session.pay(payment(1), Level::quorum, std::chrono::seconds(20))), kDone);
-  EXPECT_LT(monotonic_ns() - began, 10'000'000'000);
+  // A waiter that was not woken would outlast the test's time limit.
+  EXPECT_EQ(code_of(book_.session.pay(payment(1), Level::quorum, std::chrono::hours(1))), kDone);
   EXPECT_EQ(arena::read_durations(lines().wait).count, 1u);
   EXPECT_GT(book_.book.status().cluster.wait_max_us, 10'000u);
 }

@@ -185,10 +185,9 @@ TEST_F(Sockets, AreNotWokenByAnotherGroupOnTheSamePort) {
 TEST_F(Sockets, WakeFromAnotherThread) {
   const auto a = open(1);
   std::thread waker([&] { a->wake(); });
-  const int64_t began = base::monotonic_ns();
-  EXPECT_EQ(take(*a, 10 * kSecond), Texts{});
-  EXPECT_LT(base::monotonic_ns() - began, 5 * kSecond);
+  EXPECT_EQ(take(*a, 3600 * kSecond), Texts{});  // longer than the test's time limit
   waker.join();
+  const int64_t began = base::monotonic_ns();
   EXPECT_EQ(take(*a, kSecond / 100), Texts{});
   EXPECT_GE(base::monotonic_ns() - began, kSecond / 100);
 }

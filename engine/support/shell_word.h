@@ -6,7 +6,7 @@
 
 namespace casbook {
 
-// Returns a word that a POSIX shell reads as exactly `text`, in quotes only if it needs them.
+// Returns a word that a shell reads as exactly `text`, in quotes only if it needs them.
 std::string shell_word(std::string_view text);
 
 // Returns such a word for a path, which a program cannot take for an option either.

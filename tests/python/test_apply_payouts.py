@@ -158,7 +158,7 @@ class Batches(FileScene):
         rejects = self.rejects.read_text()
         edited = self.apply(rejects.replace(",carol,", ",bob,").replace(",x,", ",4,"))
         self.assertEqual(edited.counts("executed rejected"), (0, 2))
-        self.assertIn('apply that file again with --batch "march"', edited.errors)
+        self.assertIn('apply that file again with --batch march', edited.errors)
         self.assertEqual(self.apply(rejects, "--open-accounts").counts(), (1, 0))
         self.assertEqual(self.apply(rejects, *PAYOUT).counts(), (0, 1))
         self.assertEqual(self.apply(content.replace(",x,", ",4,"), *PAYOUT).counts(), (1, 2))

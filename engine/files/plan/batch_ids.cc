@@ -12,6 +12,7 @@
 #include "files/formats/headings.h"
 #include "files/formats/regional_formats.h"
 #include "service/history/file_payment_ids.h"
+#include "support/shell_word.h"
 
 namespace casbook::files {
 
@@ -83,7 +84,7 @@ Result<void> BatchIds::assign(PlannedRow& row, service::NamedRequest& order,
       return base::bad_argument(
           "payment_id: this row has no generated ID, or was changed. Correct it in the original "
           "file, and apply that file again with --batch " +
-          base::quoted(batch));
+          shell_word(batch));
     order.payment = book::head_of(order.payment, *kept);
     return {};
   }

@@ -7,6 +7,7 @@
 #include "files/formats/regional_formats.h"
 #include "files/plan/account_names.h"
 #include "files/plan/due_rows.h"
+#include "support/shell_word.h"
 #include "support/time_text.h"
 
 namespace casbook::files {
@@ -144,10 +145,12 @@ std::vector<UnreadColumn> list_unread_columns(const Plan& plan, const FileOption
 
 Result<void> report(Plan& plan, size_t place, const Finding& finding, const char* meaning) {
   if (finding.text.empty()) return {};
-  const std::string heading = base::quoted(plan.form.header.columns[place].name);
-  const std::string text = "the column " + heading + " is not read. It has " + finding.text +
-                           (finding.is_clear ? ". This run paid nothing" : "") + ". If it says " +
-                           meaning + heading + ". Otherwise pass --ignore-column " + heading;
+  const std::string& heading = plan.form.header.columns[place].name;
+  const std::string word = shell_word(heading);
+  const std::string text = "the column " + base::quoted(heading) + " is not read. It has " +
+                           finding.text + (finding.is_clear ? ". This run paid nothing" : "") +
+                           ". If it says " + meaning + word + ". Otherwise pass --ignore-column " +
+                           word;
   if (finding.is_clear) return base::bad_argument(text);
   plan.doubt(text);
   return {};

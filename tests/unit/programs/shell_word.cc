@@ -19,6 +19,11 @@ TEST(ShellWord, QuotesWhatAShellWouldSplitDropOrExpand) {
   EXPECT_EQ(shell_word("ann's"), "'ann'\\''s'");
 }
 
+TEST(ShellWord, SpellsOutOnlyWhatATerminalWouldNotShow) {
+  EXPECT_EQ(shell_word("März"), "'März'");
+  EXPECT_EQ(shell_word("due\n'\\\xe4"), R"($'due\x0a\x27\x5c\xe4')");
+}
+
 TEST(ShellWord, KeepsAPathFromLookingLikeAnOption) {
   EXPECT_EQ(shell_path("-shop"), "./-shop");
   EXPECT_EQ(shell_path("-my books"), "'./-my books'");

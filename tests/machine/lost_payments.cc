@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "journal/directory_storage.h"
+#include "journal/lost_tail.h"
 #include "journal/tail_cut.h"
 #include "machine/support/checks.h"
 #include "machine/support/operator.h"
@@ -65,7 +66,9 @@ LastEntry find_last_entry(const Host& host) {
 void cut_and_go_on(Site& site, Host& host, const LastEntry& last) {
   const Command& cut = host.run("cut-tail", [&host] {
     auto storage = journal::DirectoryStorage::at(host.journal());
-    return journal::cut_tail(storage, must(journal::find_tail_cut(storage, 0), "find_tail_cut"));
+    const auto tail = must(journal::find_tail_cut(storage, 0), "find_tail_cut");
+    must(journal::note_cut(storage, tail.last_good), "note_cut");
+    return journal::cut_tail(storage, tail);
   });
   scheduler().wait([&] { return !cut.is_running(); });
   must(cut.result.value(), "cut_tail");

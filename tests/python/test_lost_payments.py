@@ -195,6 +195,17 @@ class OlderDisk(StartScene):
             host.daemon.stop()
         group[0].run(f"cluster recover {group[0].config} --yes")
         until(group[0].start().leads, group[0].daemon.said)
+        self.expect_sole_voter_to_refuse_an_older_disk(group[0])
+
+    def expect_sole_voter_to_refuse_an_older_disk(self, host):
+        snapshot = take_snapshot(host)
+        until(host.leads, host.daemon.said)
+        host.run(payment("lost-again"))
+        host.daemon.stop()
+        put_back(host, snapshot)
+        said = host.run(f"serve {host.config}", 3).stderr
+        self.paste(host, said, "cluster recover", " --yes")
+        until(host.start().leads, host.daemon.said)
 
 
 main()

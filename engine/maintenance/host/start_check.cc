@@ -75,7 +75,7 @@ Result<bool> compare_with_witness(const Config& config, const Witness& witness) 
   const auto storage = DirectoryStorage::at(config.journal.directory);
   const auto state = journal::read_state(storage);
   if (!state && state.error().code != Code::book_missing) return state.error();
-  if (state && state->cluster == 0 && !config.cluster.is_set())
+  if (state && state->cluster == 0)
     if (auto current = check_single_host(config, storage, *state, *witnessed); !current)
       return current.error();
   if (witnessed->journal_id == 0 || (state && state->journal_id == witnessed->journal_id))

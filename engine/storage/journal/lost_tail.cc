@@ -53,7 +53,7 @@ Error describe_lost_tail(const Storage& storage, uint64_t end_lsn, Position dura
 
 Result<void> note_cut(Storage& storage, Position last) {
   const auto state = read_state(storage);
-  if (!state || state->cluster != 0) return {};
+  if (!state) return {};
   return write_witness(storage, kOwnWitnessName,
                        {.has_served = true,
                         .journal_id = state->journal_id,

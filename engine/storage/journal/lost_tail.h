@@ -23,8 +23,8 @@ std::optional<uint64_t> find_end_before(const Storage& storage, uint64_t journal
 // Returns the error `damaged` for a journal that ends before a position that was durable.
 Error describe_lost_tail(const Storage& storage, uint64_t end_lsn, Position durable);
 
-// Records in the witness that an operator gives up all records after `last`. Does nothing in a
-// cluster. Errors: those of the storage.
+// Records in the witness that an operator gives up all records after `last`. Call it before
+// the cut. Errors: those of the storage.
 Result<void> note_cut(Storage& storage, Position last);
 
 }  // namespace casbook::journal

@@ -114,7 +114,6 @@ Result<TailCut> find_tail_cut(const Storage& storage, uint64_t journal_id) {
 }
 
 Result<void> cut_tail(Storage& storage, const TailCut& cut) {
-  if (auto noted = note_cut(storage, cut.last_good); !noted) return noted;
   // The newest first, so that those that are left follow each other at any time.
   for (auto number = cut.later.rbegin(); number != cut.later.rend(); ++number) {
     const std::string name = segment_name(*number);

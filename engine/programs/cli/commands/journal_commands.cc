@@ -375,6 +375,8 @@ ExitCode cut_tail(const JournalArguments& arguments, const Common& common) {
   if (is_to_cut) {
     auto storage = DirectoryStorage::open(arguments.directory);
     if (!storage) return refuse(common, storage.error());
+    if (auto noted = journal::note_cut(**storage, cut->last_good); !noted)
+      return refuse(common, noted.error());
     if (auto done = journal::cut_tail(**storage, *cut); !done) return refuse(common, done.error());
   }
   print_object(cut_json(*cut, is_to_cut), common.json);

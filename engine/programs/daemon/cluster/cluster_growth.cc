@@ -14,6 +14,7 @@
 #include "log/durable.h"
 #include "maintenance/host/bind_address.h"
 #include "maintenance/host/introduction.h"
+#include "maintenance/host/start_check.h"
 #include "maintenance/rebuild/build_arena.h"
 #include "raft/libraft.h"
 #include "transport/key_file.h"
@@ -65,6 +66,7 @@ Result<void> grow_without_daemon(const Config& config) {
   if (!locked) return locked.error();
   journal::DirectoryStorage& storage = *locked->storage;
   if (locked->state.cluster != 0) return expect_journal_of(config.cluster, storage, locked->state);
+  if (auto admitted = admit_journal(config); !admitted) return admitted;
   auto opened = open_alone(config, storage);
   if (!opened) return opened.error();
   auto grown = expect_able_to_grow(config, storage, *opened->arena);

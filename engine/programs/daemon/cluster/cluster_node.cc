@@ -55,13 +55,14 @@ ClusterNode::ClusterNode(const Config& config, journal::Storage& storage, Ground
       keys_(keys) {}
 
 Result<void> ClusterNode::start() {
+  if (auto current = witness_.compare(*log_); !current) return current;
   auto node = Node::open(options(),
                          {storage_, ground_.state, *log_, *network_, keys_.keys(), *arena_,
                           ground_.applied, ground_.needs_rebuild},
                          base::monotonic_ns());
   if (!node) return node.error();
   node_ = std::move(*node);
-  if (auto begun = witness_.begin(node_->runs(), *log_); !begun) return begun;
+  if (auto begun = witness_.begin(node_->runs()); !begun) return begun;
   if (ground_.is_quarantined) settle(node_->quarantine(base::monotonic_ns()));
   arena_->tie_to_log([this] { return log_->position_at(log_->persisted_index()).lsn(); },
                      &catch_up_->holds());

@@ -1,20 +1,45 @@
 #include "daemon/cluster/node_witness.h"
 
 #include "base/error.h"
+#include "journal/configuration_file.h"
+#include "journal/lost_tail.h"
 #include "maintenance/host/formatting.h"
+#include "maintenance/host/journal_advice.h"
 
 namespace casbook::daemon {
 
-Result<void> NodeWitness::begin(transport::DiskRuns& runs, const raft::Log& log) {
-  if (auto ended = end_format(config_); !ended) return ended;
+namespace {
+
+bool is_sole_voter(const journal::Storage& storage, uint64_t node) {
+  const auto kept = journal::read_configuration(storage);
+  const auto members = kept ? raft::decode_configuration(kept->body) : kept.error();
+  return members && members->voters() == 1 && members->has_voter(node);
+}
+
+}  // namespace
+
+Result<void> NodeWitness::compare(const raft::Log& log) {
   const auto witnessed = Witness(config_).read();
   if (!witnessed) return witnessed.error();
-  const bool is_behind = witnessed->storage_id == state_.storage_id &&
-                         (witnessed->reserved_term > state_.reserved_term ||
-                          witnessed->committed_index > log.last_index());
+  is_behind_ = witnessed->storage_id == state_.storage_id &&
+               (witnessed->reserved_term > state_.reserved_term ||
+                witnessed->committed_index > log.last_index());
+  if (!is_behind_ || !is_sole_voter(storage_, state_.node)) return {};
+  const auto cut = journal::read_witness(storage_, journal::kOwnWitnessName);
+  if (cut && cut->cut_term >= witnessed->reserved_term) return {};
+  return base::error_of(
+      Code::damaged,
+      "the journal is older than it has been, and has no other voter from which to catch up. Put "
+      "the newer disk back, or see 'Loss of a disk' in runbook.md. To continue without the lost "
+      "payments, run `" +
+          spell_host_command("cluster recover", config_) + "`");
+}
+
+Result<void> NodeWitness::begin(transport::DiskRuns& runs) {
+  if (auto ended = end_format(config_); !ended) return ended;
   const transport::KnownRun lost{
       .storage_id = state_.storage_id, .starts = runs.starts(), .synced_index = UINT64_MAX};
-  if (is_behind && !runs.judge(lost))
+  if (is_behind_ && !runs.judge(lost))
     return base::error_of(Code::io_error, "cannot note in " + config_.journal.directory +
                                               " that the journal is older than it has been");
   update(runs, true);

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares all interfaces with the model, and their replies with recorded ones.
 
-  run.py [History] [GatewayReplies] [CommandReplies]
+  run.py [History] [GatewayReplies] [CommandReplies] [Defaults]
 
 CASBOOK_BUILD names the build directory. CASBOOK_DRIVERS names the directory of the compiled drivers, if they were
 built elsewhere. CASBOOK_RECORD=1 records the replies of the requests that have none.
@@ -14,9 +14,10 @@ sys.path += [str(Path(__file__).resolve().parents[2] / folder)
              for folder in ("scripts", "tests/support/python", "tests/matrix", "engine/bindings/python")]
 from scene import main
 
+from defaults import Defaults
 from history import History
 from replies import CommandReplies, GatewayReplies
 
-__all__ = ["CommandReplies", "GatewayReplies", "History"]
+__all__ = ["CommandReplies", "Defaults", "GatewayReplies", "History"]
 
 main()

@@ -2,7 +2,8 @@
 import re
 
 from payment_files import HEADER, FileScene
-from scene import main, run
+from scene import Group, Host, main, run
+from stored_samples import take_stored_address, unpack
 
 
 class Pasting(FileScene):
@@ -33,6 +34,34 @@ class Files(Pasting):
         self.host.run("account open till mint carol --ledger 'US$' --min-available none")
         errors = self.apply(f"{HEADER}\na,bank,bob,1,EUR\nb,mint,carol,1,US$\n", "--expect-total", "2").errors
         self.assertIn("--expect-total 'US$'=AMOUNT", errors)
+
+
+class Directories(Pasting):
+    def setUp(self):
+        super().setUp()
+        self.books = self.folder / "my books"
+        self.books.mkdir()
+
+    def test_the_directory_of_a_book_to_convert(self):
+        unpack(self, "0.2")
+        (self.folder / "unserved.arena").rename(self.books / "casbook.till")
+        self.paste(re.search("run: (.*)", self.paste("casbook status till --dir 'my books'").stderr)[1])
+        self.assertEqual(self.paste("casbook status till --dir 'my books'").stderr, "")
+
+    def test_the_configuration_of_a_cluster_to_recover(self):
+        if self.ran_in_namespaces():
+            return
+        unpack(self, "cluster-0.5")
+        last, *_ = group = Group(Host(self, node) for node in (1, 2, 3))
+        for host in group:
+            take_stored_address(host, host.node)
+        group.configure()
+        (self.folder / "journal-1").rename(last.journal)
+        last.config.rename(self.books / "till.toml")
+        asked = self.paste("casbook cluster recover 'my books/till.toml'", None).stdout
+        recovered = self.paste(re.search("run: (.*)", asked)[1]).stdout
+        self.assertEqual(self.read_words(re.search(r"or (casbook serve .*?)\)", recovered)[1]),
+                         ["casbook", "serve", "my books/till.toml"])
 
 
 main()

@@ -5,6 +5,7 @@
 #include "arena/arena.h"
 #include "base/error.h"
 #include "maintenance/host/config.h"
+#include "support/shell_word.h"
 
 namespace casbook::cli {
 
@@ -44,7 +45,7 @@ Result<std::string> find_config_file(const std::string& word) {
                .detail = "neither " + word + ".toml nor " + kServiceFiles + word +
                          ".toml exists. Pass the path of the configuration file, or create one "
                          "with `casbook init " +
-                         word + "`"};
+                         shell_word(word) + "`"};
 }
 
 Result<std::string> find_book_directory(const std::string& name, const std::string& usual) {

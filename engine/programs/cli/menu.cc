@@ -10,6 +10,7 @@
 #include "maintenance/rebuild/resize.h"
 #include "shared/output.h"
 #include "shared/progress_ticker.h"
+#include "support/shell_word.h"
 
 namespace casbook::cli {
 
@@ -82,7 +83,8 @@ void tell_of_former_format(const CLI::App& command, const Common& common) {
   print_error("book " + book + " is in format " + std::to_string(format->old_format) +
               ", from an earlier release. To convert it to format " +
               std::to_string(format->format) + ", run: casbook upgrade " + book +
-              (common.directory == Common{}.directory ? "" : " --dir " + common.directory));
+              (common.directory == Common{}.directory ? ""
+                                                      : " --dir " + shell_path(common.directory)));
 }
 
 // The other commands end at once, run until they are stopped, or ask a question.

@@ -15,6 +15,7 @@
 #include "files/reports/status_report.h"
 #include "files/runs/order_states.h"
 #include "service/history/file_payment_ids.h"
+#include "support/shell_word.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -108,7 +109,7 @@ Result<files::RecordedFile> read_named_file(const FileArguments& arguments,
   for (const auto& [key, file] : found)
     choices += std::string(choices.empty() ? "" : ", or ") + "--kind " +
                kFileKindNames[static_cast<size_t>(file.kind)] +
-               (file.senders.empty() ? "" : " --sender " + base::quoted(file.senders[0]));
+               (file.senders.empty() ? "" : " --sender " + shell_word(file.senders[0]));
   if (found.size() > 1)
     return base::bad_argument("NAME: several files are called " + base::quoted(name) +
                               ". Choose one with " + choices);

@@ -8,6 +8,7 @@
 #include "daemon/cluster/cluster_growth.h"
 #include "daemon/cluster/majority_loss.h"
 #include "raft/libraft.h"
+#include "support/shell_word.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -65,7 +66,8 @@ struct BootstrapArguments {
 
 std::string advise_daemon_start(const std::string& file) {
   return "start the daemon (systemctl start casbook@" +
-         std::filesystem::path(file).stem().string() + ", or casbook serve " + file + ")";
+         shell_word(std::filesystem::path(file).stem().string()) + ", or casbook serve " +
+         shell_path(file) + ")";
 }
 
 ExitCode grow_book(const BootstrapArguments& arguments, const Common& common) {
@@ -97,7 +99,7 @@ std::string next_step(const daemon::RecoverySurvey& survey, const BootstrapArgum
   return "no reachable node has a more complete log than this one. If another host still has its "
          "disk, start its daemon and repeat this command. Otherwise stop this host's daemon and "
          "run: casbook cluster recover " +
-         arguments.file + " --yes";
+         shell_path(arguments.file) + " --yes";
 }
 
 ExitCode recover_book(const BootstrapArguments& arguments, const Common& common) {

@@ -2,6 +2,7 @@
 
 #include "base/processor.h"
 #include "client/calls/dispatcher.h"
+#include "client/calls/job_leases.h"
 #include "client/calls/validation.h"
 #include "client/local/local_backend.h"
 #include "client/remote/remote_backend.h"
@@ -16,7 +17,9 @@ Result<Client> Client::open(std::string_view book, const ClientOptions& options)
   const bool is_url = book.find_first_of(":@") != book.npos;
   auto backend = is_url ? open_remote_backend(book, options) : open_local_backend(book, options);
   if (!backend) return backend.error();
-  auto dispatcher = Dispatcher::start(std::move(*backend), options);
+  const auto number = (*backend)->find_book_number();
+  if (!number) return number.error();
+  auto dispatcher = Dispatcher::start(std::move(*backend), options, read_job_fences(*number));
   if (!dispatcher) return dispatcher.error();
   return Client(std::move(*dispatcher));
 }

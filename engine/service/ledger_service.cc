@@ -37,7 +37,9 @@ book::PayerSlot LedgerService::find_slot(const PaymentId& id) const {
 
 Result<HoldInfo> LedgerService::void_hold(const PaymentId& id) {
   // The result is the hold, so a gateway's user who may not read it is refused before the change.
-  if (const auto before = hold(id); !before && !local()) return before.error();
+  if (const auto before = hold(id);
+      !before && !local() && before.error().code != Code::hold_missing)
+    return before.error();
   NamedRequest request(PaymentKind::hold_void, id);
   request.account = find_payer(id);
   const auto voided = submit({&request, 1}, false);

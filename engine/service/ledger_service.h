@@ -2,6 +2,9 @@
 // (client/service/local_service.h) or behind a gateway (client/service/remote_service.h). Parsing
 // and output are above this interface.
 //
+// With Access::read, a result has reached the level of the service's LevelOptions, and in a cluster
+// it is linearizable, unless that level is `memory` or is deferred.
+//
 // A handle is valid only with the service that has returned it. Calls block. One thread.
 #pragma once
 
@@ -19,12 +22,6 @@
 namespace casbook::service {
 
 enum class Access { read, write };
-
-struct BalanceQuery {
-  RequestedMoment at;
-  bool is_linearizable = false;
-  std::chrono::milliseconds timeout = std::chrono::seconds(5);
-};
 
 struct BalanceReading {
   Account account;
@@ -50,7 +47,7 @@ struct AccountSink {
 };
 
 struct StatementSink {
-  std::function<void(const AccountBalance& opening, bool is_behind_gap)> begin;
+  std::function<void(const AccountBalance& opening)> begin;
   std::function<bool(const history::Movement&)> add;
 };
 
@@ -98,6 +95,10 @@ inline bool is_change_of_leader(Code code) {
   return code == Code::not_leader || code == Code::undone || code == Code::outcome_unknown;
 }
 
+inline bool has_lost_lease(Code code) {
+  return code == Code::lease_missing || code == Code::lease_superseded;
+}
+
 // A gateway's user may pay into an account that it may not read.
 inline bool is_missing_or_hidden(const Error& error) {
   return error.code == Code::account_missing || error.code == Code::no_permission;
@@ -123,7 +124,7 @@ class LedgerService {
   // Returns whether an account that was not found may exist in another group, or out of sight.
   virtual bool may_exist_unseen(const AccountId& id) = 0;
   virtual Result<AccountReading> read_account(const AccountId& id) = 0;
-  virtual Result<BalanceReading> read_balance(const AccountId& id, const BalanceQuery& query) = 0;
+  virtual Result<BalanceReading> read_balance(const AccountId& id, const RequestedMoment& at) = 0;
   virtual Result<void> list_accounts(const AccountQuery& query, const AccountSink& sink) = 0;
   virtual Result<HoldInfo> hold(const PaymentId& id) = 0;
   virtual Result<std::vector<HoldInfo>> holds(std::optional<Account> account) = 0;
@@ -142,7 +143,7 @@ class LedgerService {
   }
   virtual Result<PaymentReport> report_payment(const api::PaymentSelector& selector) = 0;
   virtual Result<void> search_payments(const PaymentQuery& query, const PaymentSink& sink) = 0;
-  // Works like read_account_history(), and warns of gaps.
+  // Works like read_account_history(), but a gap is past_missing, as for a statement or a search.
   virtual Result<std::vector<HistoryLine>> read_history(Account account, Position from,
                                                         uint32_t count_max) = 0;
   virtual Result<void> read_statement(const AccountId& id, const AskedPeriod& period,
@@ -164,6 +165,11 @@ class LedgerService {
   virtual Result<std::vector<book::FileBlock>> read_file_blocks(book::FileBlockKey first,
                                                                 size_t count_max) = 0;
 
+  // Waits until all that was read so far has reached the level. Only a caller that defers the
+  // level, or that reports ledgers or file blocks, needs this.
+  virtual Result<void> await_reads() = 0;
+  // Returns the number that the book has on all its hosts and gateways.
+  virtual uint64_t book_number() const = 0;
   // Returns the first failure to get an answer, for callers that take any error of find_account()
   // for "no".
   virtual Result<void> check_answered() const = 0;
@@ -171,20 +177,20 @@ class LedgerService {
   virtual Error explain_unwritable(const Error& error) const { return error; }
 
   // The remaining calls need Access::write, and use the service's LevelOptions.
-  // Afterwards the requests have postings with this service's handles.
+  // Afterwards the requests have postings with this service's handles. See is_declined() for
+  // errors.
   virtual Result<std::vector<Receipt>> submit(RequestStep requests, bool is_list) = 0;
   Result<HoldInfo> void_hold(const PaymentId& id);
   // Ends the stamped attempts of the ID, and returns whether the ID is in use.
   virtual Result<bool> end_attempts(const PaymentId& id, const std::optional<AccountId>& payer) = 0;
-  // Works like LevelWait::finish(), for the position of the last answer.
-  virtual Result<std::string> finish_level(Position position) = 0;
+  // Returns the name of the level that the answers have reached.
+  virtual std::string reached_level() const = 0;
   virtual std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
                                                   const AccountOptions& options) = 0;
   // Opens a ledger, or changes, closes or reopens an account. `before` is how the caller has read
   // it, and the call then fails with account_changed rather than overwrite a later change.
   virtual Result<void> change(const client::AnyRequest& request, const AccountReading* before) = 0;
-  // Works like finish_level(), for the two calls above.
-  virtual Result<std::string> finish_changes() = 0;
+  Result<std::string> finish_changes() const { return reached_level(); }
 
   // Nothing that is committed afterwards can outlive the blocks. There may be any number of them.
   virtual Result<void> write_file_blocks(book::FileBlockKey first, std::string_view bytes) = 0;

@@ -1,8 +1,5 @@
-// The level that a command waits for, and the level that it reports.
-//
-// --durable and --quorum require a level: the command fails unless it is reached. Without them the
-// command waits for the book's best level while that level is available, and a lower level is only
-// a warning. --memory does not wait.
+// The level that a command waits for. That is the book's best level unless an option names another.
+// A command that does not reach its level fails.
 #pragma once
 
 #include <string>
@@ -17,43 +14,24 @@ namespace casbook::service {
 struct LevelOptions {
   bool is_durable = false, is_quorum = false, is_memory = false;
   std::chrono::milliseconds timeout = std::chrono::seconds(5);
+  // The caller makes many calls, and waits for them together before it reports anything.
+  bool is_deferred = false;
 
-  bool is_given() const { return is_durable || is_quorum || is_memory; }
-  // Returns the level without which the command fails.
-  Until required() const {
-    return {is_durable ? Level::durable : is_quorum ? Level::quorum : Level::memory, timeout};
-  }
-  // Returns the level at which to send. On a host that forwards, the library itself waits for the
-  // best level, because only then does it send again what a failover has undone.
-  Until to_send_in(const Book& book) const;
-  // The same for ledgers and accounts. In a cluster the library always waits, because a failover
-  // can drop some openings of a list and keep later ones.
+  // Returns the level that an option has named.
+  std::optional<Level> named() const;
+  Level level_in(const Book& book) const { return named().value_or(book.best_level()); }
+  Until until_in(const Book& book) const { return {level_in(book), timeout}; }
+  // The same for ledgers and accounts. A cluster defers nothing, because a failover can drop some
+  // openings of a list and keep later ones.
   ChangeOptions to_change_in(const Book& book) const;
 };
 
 // Returns level_unavailable, with the reason, if the book cannot reach `level` at present.
 Result<void> check_level(const std::string& book, const std::string& directory, Level level);
 
-// Create it before the request is sent: what was durable by then needs no wait, however old it is.
-class LevelWait {
- public:
-  LevelWait(const Book& book, std::string name, std::string directory, const LevelOptions& options)
-      : name_(std::move(name)),
-        directory_(std::move(directory)),
-        options_(options),
-        durable_before_(book.durable_position()) {}
-
-  // Returns the name of the level that `position` has reached. Without a level option it waits for
-  // the best level, and prints a warning if it returns a lower one. `book` may be attached anew.
-  // Precondition: `position` has reached the required level. Errors: undone.
-  Result<std::string> finish(const Book& book, Position position) const;
-
- private:
-  Result<void> wait_while_available(const Book& book, Position position, Level level) const;
-
-  const std::string name_, directory_;
-  const LevelOptions options_;
-  const Position durable_before_;
-};
+// Waits until `position` has reached the level. A position that has done so needs no daemon.
+// `name` and `directory` are those of `book`. Errors: level_unavailable, outcome_unknown.
+Result<void> await_level(const Book& book, const std::string& name, const std::string& directory,
+                         Position position, const LevelOptions& options);
 
 }  // namespace casbook::service

@@ -4,7 +4,7 @@ import signal
 from cases import CASBOOK, Host, payment
 from groups import ALICE, BANK, ClusterCase
 from harness.wire import fields
-from scene import Process, until
+from scene import Process, run, until
 
 
 class Settings(ClusterCase):
@@ -126,6 +126,14 @@ class MovedLocks(ClusterCase):
         self.assertNotEqual(job.wait(), 0)
         self.assertFalse((self.folder / "ran").exists())
         self.assertEqual(self.ask("GET {shop}job"), "client")
+
+    def test_a_job_guards_its_payments_by_url_after_its_slot_has_moved(self) -> None:
+        self.found()
+        self.groups("apply --drain 1")
+        for lease, status in ("untagged", 2), ("{shop}job", 0):
+            run(CASBOOK, "lease", "run", "b", lease, "--dir", self.two.shm, "--", CASBOOK, "pay",
+                f"redis://{self.two.gateway.endpoint}", "--id", "p", "--debit", "shop=1", "--credit", "bob=1", code=status)
+        self.assertEqual(self.two.ask_one("payment show b p")["leases"][0]["lease"], "{shop}job")
 
     def test_the_lease_of_a_local_process_holds_its_slot_back(self) -> None:
         self.found()

@@ -54,7 +54,9 @@ class Expectations:
             balances = [{account: entry.funds[account].available for account in entry.accounts} for entry in entries]
             return {**facts, "moved": [entry.moved if entry.index >= self.model.gap_end else None for entry in entries],
                     "balances": of_record(balances), "available": of_record([list(each.values()) for each in balances])}
-        facts.update(recorded=bool(entries), status=2 if answer.outcome == "bad_argument" else 1, resolution=resolution_of(answer.outcome))
+        resolution = resolution_of(answer.outcome)
+        status = 2 if answer.outcome == "bad_argument" else 1 if resolution == "declined" else 4
+        facts.update(recorded=bool(entries), status=status, resolution=resolution)
         if answer.member is not None and len(requests) > 1:
             facts["member"] = answer.member
         if answer.account:

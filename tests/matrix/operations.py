@@ -141,7 +141,7 @@ def restore_on_all_hosts(trial: Trial, backup: Backup) -> None:
     for host in trial.deployment.hosts:
         host.daemon.end()
     for host in trial.deployment.hosts:
-        host.run(f"destroy {host.book}")
+        host.run(f"destroy {host.book} --yes")
         host.lose_disk()
         host.config.write_text(re.sub(r"(?m)^join = true\n", "", host.config.read_text()))
         host.run(f"restore {backup.directory} --dir {host.journal}")

@@ -5,6 +5,7 @@ be right too. If any is missing, the book must report the gap.
 """
 import itertools
 import json
+import re
 from bisect import bisect
 from typing import Any, NamedTuple
 
@@ -42,7 +43,14 @@ class History(State):
     def _check_statement(self, account: str, entries: list[Entry]) -> None:
         host = self.trial.deployment.leaders()[self.trial.deployment.group_of(account)]
         book = f"redis://{host.gateway.endpoint}" if self.trial.deployment.is_sharded else host.book
-        opening, *lines, _ = host.ask(f"statement {book} {account}")
+        answer = host.ask(f"statement {book} {account}", None)
+        if answer[0].get("outcome") == "past_missing":
+            assert self.trial.model.history_start > 0, answer
+            gap_ends = re.findall(r"until (\S+Z)", answer[0]["detail"])
+            if not gap_ends:  # A sharded deployment does not say when its gap ends.
+                return
+            answer = host.ask(f"statement {book} {account} --from {gap_ends[-1]}")
+        opening, *lines, _ = answer
         if not self.trial.deployment.is_sharded:
             package = self.trial.interfaces["package"]
             self.trial.expect(package, f"the pages of {account}", lambda: package.page_through(host, account),
@@ -56,8 +64,7 @@ class History(State):
                           [(canonical(entry.request.id), entry.funds[account]) for entry in shown])
         if missing := entries[:len(entries) - len(shown)]:
             self.trial.expect(command, f"the opening line of {account}",
-                              lambda: (opening["behind_gap"], minor_units(opening["balance"])),
-                              (True, sum(missing[-1].funds[account])))
+                              lambda: minor_units(opening["balance"]), sum(missing[-1].funds[account]))
 
     def _check_record(self, interface: Any, entry: Entry) -> None:
         is_local = not entry.has_moved and len(set(entry.groups.values())) == 1

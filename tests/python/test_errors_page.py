@@ -54,7 +54,7 @@ class ErrorsPage(Scene):
         expect("level_unavailable", payment(4, "--quorum"))
         expect("book_missing", "balance other alice")
         host.daemon.pause()
-        expect("outcome_unknown", payment(5, "--durable --timeout 100ms"))
+        expect("outcome_unknown", payment(5, "--timeout 100ms"))
 
     def test_each_code_has_a_cause_and_a_remedy(self) -> None:
         self.assertTrue(ROWS)

@@ -1,7 +1,8 @@
-"""Every paying command waits for the book's best level, and prints the level reached."""
+"""Every command waits for the book's best level, for reads too, or exits with status 4."""
 import itertools
 import json
 import signal
+import subprocess
 
 from payment_files import HEADER
 from scene import BUILD, Host, Scene, main, need, open_accounts, run, until
@@ -27,14 +28,11 @@ class Levels(Scene):
                 "hold expire till",
                 f"apply till {self.folder}/{n}.csv"]
 
-    def expect_level(self, host, options, level, warning=None):
+    def expect_level(self, host, options, level):
         for line in self.commands():
             done = host.run(f"{line} {options} --json")
             self.assertEqual({json.loads(each)["level"] for each in done.stdout.splitlines()}, {level}, line)
-            if warning:
-                self.assertIn(f"warning: the level reached is {level}, not durable ({warning}", done.stderr, line)
-            else:
-                self.assertEqual(done.stderr, "", line)
+            self.assertEqual(done.stderr, "", line)
 
     def reboot(self, host):
         host.daemon.end()
@@ -56,15 +54,19 @@ class Levels(Scene):
         host.daemon.send_signal(signal.SIGSTOP)
         lines = self.commands()
         waiting = [host.spawn(f"{line} --timeout 10m --json") for line in (lines[0], lines[-1])]
-        until(lambda: host.ask("balance till alice")[0]["available"] == "8.00")
+        until(lambda: host.ask("balance till alice --memory")[0]["available"] == "8.00")
+        waiting.append(host.spawn("hold expire till --timeout 10m --json"))
+        reading = host.spawn("balance till alice --timeout 10m --json")
         self.expect_level(host, "--memory --timeout 10m", "memory")
-        self.expect_level(host, "--timeout 100ms", "memory", "no confirmation within 100ms")
-        required = host.ask(self.commands()[-1] + " --durable --timeout 100ms", 4)[0]
+        for line in self.commands():
+            host.run(line + " --timeout 100ms", 4)
+        required = host.ask(self.commands()[-1] + " --timeout 100ms", 4)[0]
         self.assertEqual((required["executed"], required["unanswered"], required["level"]), (0, 2, "none"))
-        self.assertEqual([each.poll() for each in waiting], [None, None])
+        self.assertEqual([each.poll() for each in (*waiting, reading)], [None] * 4)
         host.daemon.send_signal(signal.SIGCONT)
         for each in waiting:
             self.assertEqual((each.wait(), json.loads(each.said())["level"]), (0, "durable"))
+        self.assertEqual(reading.wait(), 0)
 
     def test_a_caller_spins_only_if_the_daemon_says_so_and_then_sleeps(self):
         host = self.served_host()
@@ -86,31 +88,82 @@ class Levels(Scene):
         host.daemon.pause()
         done = run(need("strace"), "-o", trace, "-e", "trace=sched_yield,futex", BUILD / "casbook", "pay", "till",
                    "--dir", host.shm, "--id", f"s{next(self.numbers)}", "--debit", "bank=1", "--credit", "alice=1",
-                   "--timeout", "1s", "--json")
+                   "--timeout", "1s", "--json", code=4)
         host.daemon.send_signal(signal.SIGCONT)
-        self.assertEqual(json.loads(done.stdout)["level"], "memory")
+        self.assertEqual(json.loads(done.stdout)["outcome"], "outcome_unknown")
         before_sleep, sleep, _ = trace.read_text().partition("FUTEX_WAIT_BITSET,")
         self.assertTrue(sleep)
         return "sched_yield" in before_sleep
 
-    def test_without_the_daemon_a_lower_level_is_a_warning(self):
+    def test_without_the_daemon_nothing_changes_unless_memory_is_named(self):
+        for end in signal.SIGKILL, signal.SIGTERM:
+            host = self.served_host()
+            paid = self.commands()[0]
+            host.run(paid + " --timeout 60s")
+            host.daemon.end(end)
+            position = host.ask("status till")[0]["position"]
+            for line in paid, *self.commands(), "account freeze till bob", "ledger open till CZK --scale 2":
+                self.assertEqual(host.ask(line, 4)[0]["outcome"], "level_unavailable", line)
+            self.assertEqual(host.ask("status till")[0]["position"], position)
+            self.assertEqual(host.ask("balance till alice")[0]["available"], "5.00")
+            if end == signal.SIGKILL:
+                self.expect_level(host, "--memory", "memory")
+
+    def test_a_read_never_shows_what_a_reboot_can_undo(self):
         host = self.served_host()
-        durable = self.commands()[-1]
-        host.run(durable + " --timeout 60s")
+        users = self.folder / "users"
+        users.write_text("default nopass read pay manage lease settings\n")
+        users.chmod(0o600)
+        url = "redis://" + host.start_gateway("--listen", host.gateway_endpoint, "--users", users).endpoint
+        host.run("config set till app.x=1")
         host.daemon.end()
-        self.expect_level(host, "--timeout 10m", "memory", "the daemon has died")
-        self.assertEqual(host.ask(durable)[0]["level"], "durable")
-        for line in self.commands()[0], *self.commands()[-2:]:
-            self.assertEqual(host.ask(line + " --durable", 1)[0]["outcome"], "level_unavailable")
-        self.assertEqual(host.ask("balance till alice")[0]["available"], "13.00")
+        for line in self.commands():
+            host.run(line + " --memory")
+        for book in "till", url:
+            for line in ("balance {} alice", "account show {} alice", "account list {}", "payment show {} p0",
+                         "hold show {} h0", "hold list {}", "history {} alice", "statement {} alice", "lease list {}",
+                         "payment search {}", "ledger list {}", "config get {} app.x", "file list {}",
+                         f"apply {{}} {self.folder}/0.csv --check"):
+                with self.subTest(line.format(book)):
+                    host.run(line.format(book) + " --timeout 200ms", 4)
+                    host.run(line.format(book) + " --memory --timeout 60s")
+        host.run("log till --csv", 4)
+        host.run("status till")
+        host.run(f"journal verify {host.journal}")
 
     def test_a_book_without_a_journal_has_memory_as_its_best_level(self):
         host = Host(self)
         host.run("create till --accounts 16 --payments 2000 --records 64")
         open_accounts(host)
         self.expect_level(host, "", "memory")
-        self.assertEqual(host.ask(self.commands()[-1] + " --quorum", 1)[0]["outcome"], "level_unavailable")
+        self.assertEqual(host.ask(self.commands()[-1] + " --quorum", 4)[0]["outcome"], "level_unavailable")
         host.run(self.commands()[0] + " --memory --durable", 2)
+        for line in self.commands()[0], "balance till alice":
+            self.assertEqual(host.ask(line + " --durable", 4)[0]["outcome"], "level_unavailable")
+
+    def test_a_script_destroys_payments_that_no_journal_has_only_with_consent(self):
+        bare = Host(self)
+        bare.run("create till --accounts 16 --payments 2000 --records 64")
+        open_accounts(bare)
+        served = self.served_host()
+        served.daemon.end()
+        for host in bare, served:
+            host.run(self.commands()[0] + " --memory")
+            self.assertIn("--yes", host.run("destroy till", 2, stdin=subprocess.DEVNULL).stderr)
+            self.assertEqual(host.ask("balance till alice --memory")[0]["available"], "5.00")
+            host.run("destroy till --yes")
+
+    def test_a_host_without_a_majority_reads_only_with_memory(self):
+        group = self.served_group(cluster_keys="forward = true")
+        for number, host in enumerate(group, 1):
+            group.run(f"pay till --id {number} --debit bank=1 --credit alice=1 --timeout 30s")
+            self.assertEqual(until(lambda: host.ask("balance till alice", None)[0].get("available")), f"{number}.00")
+        leader = group.leader()
+        for host in group:
+            if host is not leader:
+                host.daemon.end()
+        self.assertIn("--memory", leader.run("balance till alice --timeout 200ms", 4).stderr)
+        until(lambda: leader.ask("balance till alice --memory", None)[0].get("available") == "3.00")
 
     def test_a_cluster_has_all_three_levels(self):
         group = self.served_group()

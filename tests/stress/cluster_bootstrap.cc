@@ -84,7 +84,7 @@ class ClusterBootstrap : public ClusterFaults {
   // Payers pay on all hosts; then the books are equal, and the till has so much.
   void expect_group_with(uint64_t amount) {
     run_->end({});
-    EXPECT_EQ(on(3, {"balance", "b", "till", "--json"}).object()["available"],
+    EXPECT_EQ(on(3, {"balance", "b", "till", "--memory", "--json"}).object()["available"],
               std::to_string(amount));
   }
   void begin_and_settle() {

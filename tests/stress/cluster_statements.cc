@@ -22,7 +22,7 @@ class ClusterPaymentHistory : public ClusterFaults {
   std::string archive(uint32_t host) { return run_->hosts().disk(host) + "/journal/archive"; }
   std::string statement(uint32_t host) {
     EXPECT_TRUE(run_->await_caught_up(host));
-    return fields_of(run_on(host, "statement b till"), "payment balance");
+    return fields_of(run_on(host, "statement b till --memory"), "payment balance");
   }
 };
 

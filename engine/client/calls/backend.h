@@ -44,6 +44,8 @@ class Backend {
   // Returns a backend for the same book, which connects at its first request. It takes no lock that
   // a fork could have left locked.
   virtual Result<std::unique_ptr<Backend>> reopen(const ClientOptions& options) const = 0;
+  // Returns the number of service/requests/book_number.h. Call it before start_threads().
+  virtual Result<uint64_t> find_book_number() { return uint64_t{0}; }
   virtual Result<void> start_threads(AttemptListener& listener) = 0;
   // May make the first attempt of a transfer on the caller's thread.
   virtual Ended commit_directly(Submission&) { return std::nullopt; }

@@ -4,6 +4,7 @@
 
 #include "base/clock.h"
 #include "client/calls/capture_debit.h"
+#include "client/calls/job_leases.h"
 #include "client/calls/resolution.h"
 #include "client/calls/validation.h"
 
@@ -24,8 +25,10 @@ void Dispatcher::Alarm::ring(HoldingPtr orphan, bool is_for_loss) {
   rung.notify_one();
 }
 
-Dispatcher::Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& options)
+Dispatcher::Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& options,
+                       JobFences fences)
     : options_(options),
+      job_fences_(std::move(fences)),
       backend_(std::move(backend)),
       event_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
       queue_([alarm = alarm_, mark = mark_](const HoldingPtr& lease) {
@@ -33,9 +36,10 @@ Dispatcher::Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& op
       }) {}
 
 Result<std::unique_ptr<Dispatcher>> Dispatcher::start(std::unique_ptr<Backend> backend,
-                                                      const ClientOptions& options) {
+                                                      const ClientOptions& options,
+                                                      JobFences fences) {
   CASBOOK_ASSERT(backend != nullptr);
-  std::unique_ptr<Dispatcher> made(new Dispatcher(std::move(backend), options));
+  std::unique_ptr<Dispatcher> made(new Dispatcher(std::move(backend), options, std::move(fences)));
   if (!made->event_.is_open()) return arena::os_error(errno, "create", "an eventfd");
   auto started =
       start_loop(made->timer_, "casbook-timer", [&self = *made] { return self.run_timer(); });
@@ -46,7 +50,7 @@ Result<std::unique_ptr<Dispatcher>> Dispatcher::start(std::unique_ptr<Backend> b
 
 Result<std::unique_ptr<Dispatcher>> Dispatcher::reopen() const {
   auto backend = backend_->reopen(options_);
-  return backend ? start(std::move(*backend), options_) : backend.error();
+  return backend ? start(std::move(*backend), options_, job_fences_) : backend.error();
 }
 
 // Progress: a failed exchange means that another thread has counted.
@@ -57,9 +61,15 @@ bool Dispatcher::try_count_uncollected(int64_t change, int64_t limit) {
   return false;
 }
 
+std::optional<AnyRequest> Dispatcher::guard_by_job(const AnyRequest& request) const {
+  if (!job_fences_ || job_fences_->empty()) return std::nullopt;
+  return with_job_fences(request, *job_fences_);
+}
+
 Result<void> Dispatcher::check_call(const Backend::Submission& sent) const {
   if (is_forked()) return Code::forked;
   if (is_closed()) return client_closed();
+  if (!job_fences_ && !transfers_of(sent.request).empty()) return job_fences_.error();
   if (sent.timeout.count() <= 0) return check_timeout(sent.timeout);
   const auto* const release = std::get_if<ReleaseLease>(&sent.request);
   return release ? check_own(release->lease) : Result<void>();
@@ -93,7 +103,9 @@ Ended Dispatcher::prepare(Backend::Submission& sent) {
 
 Resolved<AnyAnswer> Dispatcher::call(const AnyRequest& request, Timeout timeout,
                                      const std::stop_token& stop) {
-  Backend::Submission sent{request, timeout.value_or(options_.timeout), std::nullopt};
+  const auto guarded = guard_by_job(request);
+  Backend::Submission sent{guarded ? *guarded : request, timeout.value_or(options_.timeout),
+                           std::nullopt};
   if (auto allowed = check_call(sent); !allowed) return unresolved(allowed.error());
   if (stop.stop_requested() && !is_one_of<ReleaseLease>(request))
     return unresolved({Code::wait_cancelled});
@@ -112,7 +124,8 @@ Resolved<AnyAnswer> Dispatcher::call(const AnyRequest& request, Timeout timeout,
 }
 
 Ended Dispatcher::submit(const AnyRequest& request, uint64_t tag, Timeout timeout) {
-  Backend::Submission sent{request, timeout.value_or(options_.timeout), tag};
+  const auto guarded = guard_by_job(request);
+  Backend::Submission sent{guarded ? *guarded : request, timeout.value_or(options_.timeout), tag};
   if (auto allowed = check_call(sent); !allowed) return unresolved(allowed.error());
   // At `memory`, a transfer that ends at once needs no room.
   const bool is_immediate = options_.level == Level::memory;

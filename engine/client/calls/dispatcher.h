@@ -14,8 +14,12 @@ namespace casbook::client {
 
 class Dispatcher final : private AttemptListener {
  public:
+  // What read_job_fences() has returned. An error refuses every transfer.
+  using JobFences = Result<std::vector<Fence>>;
+
   static Result<std::unique_ptr<Dispatcher>> start(std::unique_ptr<Backend> backend,
-                                                   const ClientOptions& options);
+                                                   const ClientOptions& options,
+                                                   JobFences fences = std::vector<Fence>());
   ~Dispatcher() override { close(); }
 
   Result<std::unique_ptr<Dispatcher>> reopen() const;
@@ -49,7 +53,7 @@ class Dispatcher final : private AttemptListener {
     std::stop_callback<std::function<void()>> callback;
   };
 
-  Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& options);
+  Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& options, JobFences fences);
 
   void settle(Requests requests) override;
   void complete(std::span<const TaggedReceipt> receipts) override;
@@ -59,6 +63,7 @@ class Dispatcher final : private AttemptListener {
   bool is_closed() const { return is_closed_.load_relaxed(); }
   bool is_collectable() const { return !receipts_.empty() || !completed_.empty(); }
   bool try_count_uncollected(int64_t change, int64_t limit = INT64_MAX);
+  std::optional<AnyRequest> guard_by_job(const AnyRequest& request) const;
   Result<void> check_call(const Backend::Submission& sent) const;
   Ended commit_directly(Backend::Submission& sent);
   static Ended prepare(Backend::Submission& sent);
@@ -70,6 +75,7 @@ class Dispatcher final : private AttemptListener {
 
   const ForkMark mark_;
   const ClientOptions options_;
+  const JobFences job_fences_;
   const std::unique_ptr<Backend> backend_;
   const arena::OsFile event_;
   const std::shared_ptr<Alarm> alarm_ = std::make_shared<Alarm>();

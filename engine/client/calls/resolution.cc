@@ -1,19 +1,11 @@
 #include "client/calls/resolution.h"
 
 #include "base/probe.h"
+#include "service/requests/refusal_codes.h"
 
 namespace casbook::client {
 
 namespace {
-
-bool is_refusal_code(Code code) {
-  using enum Code;
-  // With these two, the ID may have moved money, or the change may have been in force.
-  if (code == payment_conflict || code == account_changed) return false;
-  return base::proof_of(code) != base::Proof::nothing || code == bad_argument ||
-         code == ledger_missing || code == payment_missing || code == account_not_empty ||
-         code == lease_held;
-}
 
 // Returns whether the error is about the state of the book or the host, and not about the request.
 bool needs_operator(Code code) {
@@ -32,7 +24,9 @@ bool has_own_id(const Request& request) {
 Resolved<AnyAnswer> declined(Error error) { return {std::move(error), Resolution::declined}; }
 
 Resolved<AnyAnswer> give_up(const Request& request, const Error& error) {
-  return unresolved(request.command || needs_operator(error.code) ? error : without_retry(error));
+  const bool keeps_reason =
+      request.command ? !service::is_refusal_code(error.code) : needs_operator(error.code);
+  return unresolved(keeps_reason ? error : without_retry(error));
 }
 
 Ended resolve_ending(Request& request) {
@@ -84,7 +78,8 @@ Ended resolve(Request& request) {
   if (request.refusal) return resolve_ending(request);
   if (result) return Resolved<AnyAnswer>{std::exchange(result, Code{}), Resolution::paid};
   const Error& error = result.error();
-  if (verdict == Verdict::failed || !is_refusal_code(error.code)) return give_up(request, error);
+  if (verdict == Verdict::failed || !service::is_refusal_code(error.code))
+    return give_up(request, error);
   if (error.recorded || !find_floor_key(request.asked) ||
       (!has_own_id(request) && code_settles(error.code)))
     return declined(error);

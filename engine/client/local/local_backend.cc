@@ -7,6 +7,7 @@
 #include "client/local/log_watcher.h"
 #include "client/local/transfer_forwarder.h"
 #include "client/local/turn_watcher.h"
+#include "service/requests/book_number.h"
 
 namespace casbook::client {
 namespace {
@@ -134,6 +135,11 @@ class LocalBackend final : public Backend {
 
   Result<std::unique_ptr<Backend>> reopen(const ClientOptions& options) const override {
     return std::unique_ptr<Backend>(new LocalBackend(attached_.identity(), options));
+  }
+
+  Result<uint64_t> find_book_number() override {
+    const auto file = attached_.find_file();
+    return file ? Result(service::number_of_book(*(*file)->core)) : file.error();
   }
 
   Result<void> start_threads(AttemptListener& listener) override {

@@ -80,6 +80,8 @@ class RemoteBackend final : public Backend {
     return std::unique_ptr<Backend>(std::move(next));
   }
 
+  Result<uint64_t> find_book_number() override { return attempts_->router().facts()->book; }
+
   Result<void> start_threads(AttemptListener& listener) override {
     return start_loop(thread_, "casbook-client", [&] { return run_turn(listener); });
   }

@@ -5,14 +5,15 @@
 #include "base/clock.h"
 #include "base/duration.h"
 #include "client/calls/resolution.h"
+#include "service/ledger_service.h"
 
 namespace casbook::client {
 
 GatewayClient::GatewayClient(GatewayUrl url, std::chrono::milliseconds timeout, bool is_paying,
-                             std::optional<uint64_t> book)
+                             std::optional<uint64_t> book, std::optional<Level> read_level)
     : timeout_(std::min<std::chrono::milliseconds>(timeout, std::chrono::days(365))),
       is_paying_(is_paying),
-      attempts_(std::move(url), {.timeout = timeout_, .book = book}) {}
+      attempts_(std::move(url), {.timeout = timeout_, .level = read_level, .book = book}) {}
 
 Result<void> GatewayClient::open() {
   auto opened = router().open();
@@ -119,7 +120,11 @@ Error GatewayClient::fail(Error error, bool is_in_doubt) {
 }
 
 Error GatewayClient::give_up(const Error& problem, bool is_in_doubt) {
-  const bool is_unknown = is_in_doubt || (is_paying_ && router().has_reached_gateway());
+  const bool is_unconfirmed = service::is_change_of_leader(problem.code) ||
+                              problem.code == Code::level_unavailable ||
+                              problem.code == Code::wait_timeout;
+  const bool is_unknown =
+      is_in_doubt || is_unconfirmed || (is_paying_ && router().has_reached_gateway());
   const GatewayPtr& gateway = router().last_refusing();
   const std::string cause = problem.code == Code::io_error || !gateway
                                 ? base::cause_of(problem)

@@ -15,9 +15,10 @@ namespace casbook::client {
 class GatewayClient {
  public:
   // It gives up when no request has got a definite reply for the time `timeout`. If `is_paying`,
-  // that is outcome_unknown as soon as any gateway has been reached. Otherwise it is io_error.
+  // that is outcome_unknown as soon as any gateway has been reached. So it is if a gateway could
+  // not reach `read_level`, whose absence means the best level. Otherwise it is io_error.
   GatewayClient(GatewayUrl url, std::chrono::milliseconds timeout, bool is_paying,
-                std::optional<uint64_t> book = {});
+                std::optional<uint64_t> book = {}, std::optional<Level> read_level = Level::memory);
 
   GatewayRouter& router() { return attempts_.router(); }
   Result<void> open();

@@ -4,9 +4,11 @@
 #include "api/attempts.h"
 #include "api/forward/session_forwarding.h"
 #include "client/local/local_transfer.h"
+#include "client/service/final_attempts.h"
 #include "client/service/local_service.h"
 #include "log/log_reader.h"
 #include "service/message_lock.h"
+#include "service/requests/refusal_codes.h"
 
 namespace casbook::client {
 
@@ -75,14 +77,14 @@ Result<void> LocalService::change(const AnyRequest& request,
 }
 
 // Only a forwarded attempt can outlive the command.
-Result<void> LocalService::send_stamped(service::RequestStep requests, bool is_list,
+Result<void> LocalService::send_stamped(service::RequestStep requests, bool is_list, Until until,
                                         std::span<Receipt> receipts) {
   const std::vector<service::NamedRequest> given(requests.begin(), requests.end());
   const int64_t deadline_ns = api::deadline_after(level_.timeout);
   const auto core = BookAccess::core_of(book_);
   for (Position stamp = core->forwards() ? log::last_position(core->store) : Position{};;) {
     const auto scope = api::stamp_session(session(), {stamp});
-    auto sent = send(requests, is_list, level_.to_send_in(book_), receipts);
+    auto sent = send(requests, is_list, until, receipts);
     if (sent || sent.error().reason != base::Reason::stale_stamp) return sent;
     if (base::monotonic_ns() >= deadline_ns) return Code::outcome_unknown;
     stamp.value = static_cast<uint64_t>(sent.error().amount.value_or(1));
@@ -105,12 +107,13 @@ Result<void> LocalService::send(service::RequestStep requests, bool is_list, Unt
 Result<std::vector<Receipt>> LocalService::submit(service::RequestStep requests, bool is_list) {
   std::vector<Receipt> receipts(requests.size());
   const std::vector<service::NamedRequest> given(requests.begin(), requests.end());
-  const auto done = attempt_finally(*this, given[0].id(), find_payer(given[0].id()), [&] {
+  const auto attempt = [&] {
     std::ranges::copy(given, requests.begin());
     View view(*this);
     const auto resolved = TransferSteps{requests, is_list}.resolve_names(view);
-    return resolved ? send_stamped(requests, is_list, receipts) : resolved;
-  });
+    return resolved ? send_stamped(requests, is_list, level_.until_in(book_), receipts) : resolved;
+  };
+  const auto done = make_final(*this, given, attempt(), attempt);
   if (!done) return done.error();
   return receipts;
 }
@@ -120,8 +123,8 @@ Result<bool> LocalService::end_attempts(const PaymentId& id,
   const book::PayerSlot slot = payer ? book::PayerSlot(slot_of(*payer)) : std::nullopt;
   const auto here = [&]() -> Result<book::EndedAttempts> {
     auto made = api::end_attempts(session(), id, slot);
-    if (!made) return made;
-    const auto reached = book_.wait(made->floor, *level_.to_change_in(book_).level, level_.timeout);
+    if (!made || level_.is_deferred) return made;
+    const auto reached = service::await_level(book_, name_, directory_, made->floor, level_);
     return reached ? made : reached.error();
   };
   const auto ended = SessionAccess::impl_of(session()).here_or_forwarded(level_.timeout, here, [&] {
@@ -130,14 +133,11 @@ Result<bool> LocalService::end_attempts(const PaymentId& id,
   return ended ? Result(ended->is_id_used) : ended.error();
 }
 
-// In a cluster, an answer counts by default when a majority has it, because the next leader may
-// lack it otherwise.
 service::PipelineRules LocalService::begin_pipelines() {
   constexpr size_t kPrefetchedStepsMax = 8;
   const ClusterStatus cluster = book_.activity().cluster;
   const bool is_forwarding = cluster.forwards && !cluster.leads;
-  confirming_level_ =
-      cluster.clustered && !level_.is_given() ? Level::quorum : *level_.required().level;
+  confirming_level_ = level_.level_in(book_);
   // The leader sends without a timeout, so that a change of leader ends the pipeline.
   if (cluster.forwards)
     sending_level_ =
@@ -155,8 +155,26 @@ Result<void> LocalService::confirm(Position position, std::chrono::milliseconds 
 
 Result<Receipt> LocalService::send_step(service::RequestStep step) {
   boost::container::small_vector<Receipt, 1> receipts(step.size());
-  const auto sent = send(step, step.size() > 1, sending_level_, {receipts.data(), receipts.size()});
+  const std::span room(receipts.data(), receipts.size());
+  const bool is_list = step.size() > 1;
+  const auto sent = sending_level_.level == Level::durable
+                        ? send_stamped(step, is_list, sending_level_, room)
+                        : send(step, is_list, sending_level_, room);
   return sent ? Result(receipts[0]) : sent.error();
+}
+
+// A refusal that the book has not recorded counts when the end of its attempts is confirmed.
+Result<Receipt> LocalService::finish_step(service::RequestStep step, Result<Receipt> answer) {
+  if (answer || answer.error().recorded) return answer;
+  answer = make_row_final(*this, step, std::move(answer), [&] {
+    View view(*this);
+    const auto resolved = TransferSteps{step, step.size() > 1}.resolve_names(view);
+    return resolved ? send_step(step) : resolved.error();
+  });
+  if (answer || answer.error().recorded || !service::is_declined(answer.error())) return answer;
+  Error refusal = answer.error();
+  refusal.position = book_.position().value;
+  return refusal;
 }
 
 // Pays the plain payments at the front of `steps` by one call to the leader.
@@ -169,14 +187,20 @@ void LocalService::forward_together(std::span<const service::RequestStep> steps,
   }
   if (payments.size() < 2) return;
   SessionAccess::Impl& impl = SessionAccess::impl_of(session());
-  const api::CallPtr call =
-      impl.caller().submit(api::PayCall{{payments}, true}, {api::deadline_after(level_.timeout)});
+  const api::CallPtr call = impl.caller().submit(
+      api::PayCall{{payments}, true},
+      {.deadline_ns = api::deadline_after(level_.timeout), .stamp = book_.position()});
   impl.await(*call);
   std::vector<Result<Receipt>> read(payments.size(), Receipt{});
   api::read_payment_answers(*call, read);
-  for (size_t i = 0; i < read.size() && (read[i] || read[i].error().code != Code::backpressure);
-       ++i)
-    answers.push_back(read[i] ? read[i] : explain_conflict(steps[i][0], read[i].error()));
+  for (size_t i = 0; i < read.size(); ++i) {
+    // The leader has not run these, nor any later one.
+    if (!read[i] && (read[i].error().code == Code::backpressure ||
+                     read[i].error().reason == base::Reason::stale_stamp))
+      break;
+    answers.push_back(
+        read[i] ? read[i] : finish_step(steps[i], explain_conflict(steps[i][0], read[i].error())));
+  }
 }
 
 // All steps are resolved, so that their cache misses overlap. A leader then sends only the first,
@@ -194,7 +218,8 @@ void LocalService::submit_pipeline(std::span<const service::RequestStep> steps,
     View view(*this);
     const TransferSteps transfer{steps[i], steps[i].size() > 1};
     if (const auto resolved = transfer.resolve_names(view); !resolved) {
-      if (i == 0) return answers.push_back(explain_unwritable(resolved.error()));
+      if (i == 0)
+        return answers.push_back(finish_step(steps[0], explain_unwritable(resolved.error())));
       steps = steps.first(i);
       break;
     }
@@ -203,7 +228,7 @@ void LocalService::submit_pipeline(std::span<const service::RequestStep> steps,
   }
   for (const size_t known = answers.size();; held_up_ += kPause) {
     if (is_forwarding) forward_together(steps, answers);
-    if (answers.size() == known) answers.push_back(send_step(steps[0]));
+    if (answers.size() == known) answers.push_back(finish_step(steps[0], send_step(steps[0])));
     const bool is_held_up = !answers.back() && answers.back().error().code == Code::backpressure;
     if (!is_held_up || held_up_ >= kHeldUpMax) return;
     answers.pop_back();

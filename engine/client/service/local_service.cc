@@ -8,9 +8,10 @@
 #include "api/session_impl.h"
 #include "base/assert.h"
 #include "book/pay/file_blocks.h"
+#include "log/log_reader.h"
 #include "service/asked_to_write.h"
 #include "service/history/account_history.h"
-#include "support/notices.h"
+#include "service/requests/book_number.h"
 
 namespace casbook::client {
 namespace {
@@ -22,6 +23,16 @@ Result<Balance> read_ring_balance(const Book& book, Account account, Position at
   auto balances = book.balances({&account, 1}, at);
   if (!balances) return balances.error();
   return balances->front();
+}
+
+Error explain_unconfirmed_read(const Error& cause) {
+  const std::string detail =
+      "cannot confirm that the result is current and durable: " +
+      (cause.code == Code::outcome_unknown && !cause.detail.empty() ? cause.detail
+                                                                    : base::cause_of(cause)) +
+      ". To read this host's copy as it is, pass --memory";
+  return base::error_of(cause.code < Code::book_missing ? Code::level_unavailable : cause.code,
+                        detail);
 }
 
 }  // namespace
@@ -40,21 +51,58 @@ Result<std::shared_ptr<LocalService>> LocalService::open(const std::string& name
   if (access == service::Access::read) {
     auto book = Book::observe(name, directory);
     if (!book) return book.error();
-    return std::shared_ptr<LocalService>(
+    std::shared_ptr<LocalService> reader(
         new LocalService(std::move(*book), name, directory, level));
+    const auto begun = reader->waits_for_reads() ? reader->begin_reads() : Result<void>();
+    return begun ? Result(reader) : begun.error();
   }
   auto writer = service::open_writer(name, directory, level.timeout);
   if (!writer) return writer.error();
+  if (!level.is_deferred)
+    if (auto given = service::check_level(name, directory, level.level_in(writer->book)); !given)
+      return given.error();
   std::shared_ptr<LocalService> client(
       new LocalService(std::move(writer->book), name, directory, level));
   client->session_.emplace(std::move(writer->session));
   return client;
 }
 
+// Afterwards the book and its history have all that any host had acknowledged.
+Result<void> LocalService::begin_reads() {
+  if (BookAccess::core_of(book_)->store.is_replicated()) {
+    auto attached = Book::attach(name_, directory_);
+    const auto position = attached ? attached->confirm_read(level_.timeout) : attached.error();
+    if (!position) return explain_unconfirmed_read(position.error());
+    book_ = std::move(*attached);
+  }
+  first_file_ = BookAccess::core_of(book_);
+  return await_reads();
+}
+
+Result<void> LocalService::await_reads() {
+  const auto await = [this](Position position) {
+    return service::await_level(book_, name_, directory_, position, level_);
+  };
+  auto reached = await(book_.position());
+  if (reached && first_file_ && first_file_ != BookAccess::core_of(book_))
+    reached = await(log::last_position(first_file_->store));
+  return reached ? reached : explain_unconfirmed_read(reached.error());
+}
+
+template <class Value>
+Result<Value> LocalService::confirmed(Result<Value> read) {
+  const auto reached = waits_for_reads() ? await_reads() : Result<void>();
+  return reached ? std::move(read) : reached.error();
+}
+
+uint64_t LocalService::book_number() const {
+  return service::number_of_book(*BookAccess::core_of(book_));
+}
+
 // A writer has caught up with the leader when it opened the book.
 template <class Value>
 Result<Value> LocalService::doubt_absence(Result<Value> read) const {
-  if (read || session_) return read;
+  if (read || session_ || waits_for_reads()) return read;
   return api::doubt_absence(book_, read.error());
 }
 
@@ -82,7 +130,7 @@ bool LocalService::may_exist_unseen(const AccountId& id) {
 
 Result<service::AccountReading> LocalService::read_account(const AccountId& id) {
   const auto account = doubt_absence(book_.find_account(id));
-  return account ? recall_account(*account) : account.error();
+  return confirmed(account ? recall_account(*account) : account.error());
 }
 
 Result<service::AccountReading> LocalService::recall_account(Account account) {
@@ -93,26 +141,18 @@ Result<service::AccountReading> LocalService::recall_account(Account account) {
 }
 
 Result<service::BalanceReading> LocalService::read_balance(const AccountId& id,
-                                                           const service::BalanceQuery& query) {
-  Position at = query.at.position;
-  if (query.is_linearizable) {
-    auto attached = Book::attach(name_, directory_);
-    if (!attached) return attached.error();
-    book_ = std::move(*attached);
-    const auto confirmed = book_.confirm_read(query.timeout);
-    if (!confirmed) return confirmed.error();
-    at = *confirmed;
-  }
-  const auto account = book_.find_account(id);
-  if (!account) return query.is_linearizable ? account.error() : doubt_absence(account).error();
-  auto balance = read_ring_balance(book_, *account, at);
+                                                           const service::RequestedMoment& at) {
+  const auto account = doubt_absence(book_.find_account(id));
+  if (!account) return account.error();
+  auto balance = confirmed(read_ring_balance(book_, *account, at.position));
   const bool has_left_ring = !balance && balance.error().code == Code::overrun;
-  if (query.at.before_ms || (has_left_ring && !query.at.is_now()))
+  if (at.before_ms || (has_left_ring && !at.is_now()))
     balance = service::only_balance_of(
-        service::read_past_balances(name_, directory_, {&*account, 1}, query.at, true));
+        service::read_past_balances(name_, directory_, {&*account, 1}, at, true));
   if (!balance) return balance.error();
-  const bool is_plain = !query.is_linearizable && query.at.is_now();
-  return service::BalanceReading{*account, *balance, is_plain ? book_.staleness() : std::nullopt};
+  const bool may_be_stale = !waits_for_reads() && at.is_now();
+  return service::BalanceReading{*account, *balance,
+                                 may_be_stale ? book_.staleness() : std::nullopt};
 }
 
 Result<BookSnapshot> LocalService::take_snapshot(const service::AccountQuery& query) {
@@ -131,7 +171,7 @@ Result<BookSnapshot> LocalService::take_snapshot(const service::AccountQuery& qu
 
 Result<void> LocalService::list_accounts(const service::AccountQuery& query,
                                          const service::AccountSink& sink) {
-  const auto taken = take_snapshot(query);
+  const auto taken = confirmed(take_snapshot(query));
   if (!taken) return taken.error();
   sink.begin();
   for (const AccountBalance& line : taken->accounts) {
@@ -144,20 +184,22 @@ Result<void> LocalService::list_accounts(const service::AccountQuery& query,
     if (!sink.add({std::move(*info), {line.available, line.held, taken->position}, has_moved}))
       break;
   }
-  return {};
+  return confirmed(Result<void>());  // The properties were read after the balances.
 }
 
 Result<HoldInfo> LocalService::hold(const PaymentId& id) {
-  return doubt_absence(api::read_hold(book_, id, find_slot(id)));
+  return confirmed(doubt_absence(api::read_hold(book_, id, find_slot(id))));
 }
 
 Result<std::vector<HoldInfo>> LocalService::holds(std::optional<Account> account) {
-  return book_.holds(account);
+  return confirmed<std::vector<HoldInfo>>(book_.holds(account));
 }
 
-Result<std::vector<LeaseInfo>> LocalService::leases() { return book_.leases(); }
+Result<std::vector<LeaseInfo>> LocalService::leases() {
+  return confirmed<std::vector<LeaseInfo>>(book_.leases());
+}
 
-Result<Settings> LocalService::settings() { return book_.settings(); }
+Result<Settings> LocalService::settings() { return confirmed(book_.settings()); }
 
 api::Lookup<PaymentInfo> LocalService::lookup(const PaymentId& id) {
   return api::Lookup(api::look_up(book_, id, find_slot(id)));
@@ -202,13 +244,7 @@ std::unique_ptr<service::KnownIds> LocalService::open_known_ids() {
 }
 
 Result<service::PaymentReport> LocalService::report_payment(const api::PaymentSelector& selector) {
-  auto report = finder_.report(add_payer(selector));
-  if (report || report.error().code != Code::payment_missing || !book_.activity().cluster.clustered)
-    return report;
-  // A user who may only read cannot attach the book.
-  if (auto attached = Book::attach(name_, directory_)) book_ = std::move(*attached);
-  if (auto current = api::confirm_current(book_, level_.timeout); !current) return current.error();
-  return finder_.report(add_payer(selector));
+  return confirmed(doubt_absence(finder_.report(add_payer(selector))));
 }
 
 Result<void> LocalService::search_payments(const service::PaymentQuery& query,
@@ -223,6 +259,7 @@ Result<void> LocalService::search_payments(const service::PaymentQuery& query,
   }
   const auto period = service::find_period(*history, query.period);
   if (!period) return period.error();
+  if (!period->gaps.empty()) return service::refuse_gap(period->gaps);
   sink.begin();
   const service::PaymentSearch search{query.id, account};
   return search.read(*history, period->period, [&](const LogRecord& record) {
@@ -239,23 +276,23 @@ Result<void> LocalService::read_statement(const AccountId& id, const service::As
   if (!history) return history.error();
   const auto account = doubt_absence(history->book().find_account(id));
   if (!account) return account.error();
-  auto records = service::find_period(*history, period);
+  const auto records = service::find_period(*history, period);
   if (!records) return records.error();
-  if (auto here = service::keep_within_ownership(*history, *account, period, records->period);
-      !here)
+  if (!records->gaps.empty()) return service::refuse_gap(records->gaps);
+  if (auto here = service::expect_one_owner(*history, *account, records->period); !here)
     return here;
   const auto opening = service::read_opening(*history, *account, records->period);
   if (!opening) return opening.error();
-  sink.begin(*opening, !period.from_ms && records->period.after != 0);
+  sink.begin(*opening);
   const auto read = history->read_movements(*opening, records->period, sink.add);
   return read ? read : service::explain_past(*history, read.error());
 }
 
 Result<std::vector<HistoryLine>> LocalService::read_history(Account account, Position from,
                                                             uint32_t count_max) {
-  auto history = service::read_account_history(book_, account, from, count_max);
+  auto history = confirmed(service::read_account_history(book_, account, from, count_max));
   if (!history) return history.error();
-  if (!history->gaps.empty()) notify_user("warning: " + service::describe_omissions(*history));
+  if (!history->gaps.empty()) return service::refuse_gap(service::describe_omissions(*history));
   return std::move(history->lines);
 }
 
@@ -270,9 +307,7 @@ Session& LocalService::session() {
   return *session_;
 }
 
-Result<std::string> LocalService::finish_level(Position position) {
-  return wait_.finish(book_, position);
-}
+std::string LocalService::reached_level() const { return level_name(level_.level_in(book_)); }
 
 std::vector<Result<void>> LocalService::open_accounts(std::span<const AccountId> ids,
                                                       const AccountOptions& options) {
@@ -280,12 +315,6 @@ std::vector<Result<void>> LocalService::open_accounts(std::span<const AccountId>
   for (const auto& account : session().open_accounts(ids, options, level_.to_change_in(book_)))
     results.push_back(account ? Result<void>() : account.error());
   return results;
-}
-
-Result<std::string> LocalService::finish_changes() {
-  if (level_.to_change_in(book_).level == Level::durable)
-    return std::string(level_name(Level::durable));
-  return finish_level(book_.position());
 }
 
 Result<std::vector<book::FileBlock>> LocalService::read_file_blocks(book::FileBlockKey first,

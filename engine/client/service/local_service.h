@@ -10,7 +10,7 @@ namespace casbook::client {
 
 class LocalService final : public service::LedgerService {
  public:
-  // Fails as Book::observe() does, or as open_writer() for Access::write.
+  // Fails as Book::observe() does, or as open_writer() for Access::write. Also level_unavailable.
   static Result<std::shared_ptr<LocalService>> open(const std::string& name,
                                                     const std::string& directory,
                                                     service::Access access,
@@ -24,7 +24,7 @@ class LocalService final : public service::LedgerService {
   bool may_exist_unseen(const AccountId& id) override;
   Result<service::AccountReading> read_account(const AccountId& id) override;
   Result<service::BalanceReading> read_balance(const AccountId& id,
-                                               const service::BalanceQuery& query) override;
+                                               const service::RequestedMoment& at) override;
   Result<void> list_accounts(const service::AccountQuery& query,
                              const service::AccountSink& sink) override;
   Result<HoldInfo> hold(const PaymentId& id) override;
@@ -45,6 +45,8 @@ class LocalService final : public service::LedgerService {
                                                 uint32_t count_max) override;
   Result<void> read_statement(const AccountId& id, const service::AskedPeriod& period,
                               const service::StatementSink& sink) override;
+  Result<void> await_reads() override;
+  uint64_t book_number() const override;
   Result<void> check_answered() const override;
   Error explain_unwritable(const Error& error) const override;
   Result<std::vector<Receipt>> submit(service::RequestStep requests, bool is_list) override;
@@ -53,11 +55,10 @@ class LocalService final : public service::LedgerService {
   void submit_pipeline(std::span<const service::RequestStep> steps,
                        std::vector<Result<Receipt>>& answers) override;
   Result<void> confirm(Position position, std::chrono::milliseconds timeout) override;
-  Result<std::string> finish_level(Position position) override;
+  std::string reached_level() const override;
   std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
                                           const AccountOptions& options) override;
   Result<void> change(const AnyRequest& request, const service::AccountReading* before) override;
-  Result<std::string> finish_changes() override;
   Result<std::vector<book::FileBlock>> read_file_blocks(book::FileBlockKey first,
                                                         size_t count_max) override;
   Result<void> write_file_blocks(book::FileBlockKey first, std::string_view bytes) override;
@@ -71,12 +72,17 @@ class LocalService final : public service::LedgerService {
   Session& session();
   template <class Value>
   Result<Value> doubt_absence(Result<Value> read) const;
+  bool waits_for_reads() const { return !session_ && !level_.is_memory && !level_.is_deferred; }
+  Result<void> begin_reads();
+  template <class Value>
+  Result<Value> confirmed(Result<Value> read);
   api::PaymentSelector add_payer(api::PaymentSelector selector) const;
   Result<void> send(service::RequestStep requests, bool is_list, Until until,
                     std::span<Receipt> receipts);
-  Result<void> send_stamped(service::RequestStep requests, bool is_list,
+  Result<void> send_stamped(service::RequestStep requests, bool is_list, Until until,
                             std::span<Receipt> receipts);
   Result<Receipt> send_step(service::RequestStep step);
+  Result<Receipt> finish_step(service::RequestStep step, Result<Receipt> answer);
   void forward_together(std::span<const service::RequestStep> steps,
                         std::vector<Result<Receipt>>& answers);
   Result<BookSnapshot> take_snapshot(const service::AccountQuery& query);
@@ -86,7 +92,7 @@ class LocalService final : public service::LedgerService {
   const std::string directory_;
   const service::LevelOptions level_;
   service::PaymentFinder finder_{book_};
-  const service::LevelWait wait_{book_, name_, directory_, level_};
+  std::shared_ptr<api::Core> first_file_;  // of the reads, which a recovery may replace
   std::optional<Session> session_;
   Result<void> failure_;
   std::deque<LedgerInfo> used_ledgers_;
@@ -98,26 +104,5 @@ class LocalService final : public service::LedgerService {
   Position durable_before_;
   std::chrono::milliseconds held_up_{0};
 };
-
-// Keeps a delayed attempt of a client from overturning a refusal of the command.
-// Returns the result of `attempt`, which is called again if another attempt has used the ID. Where
-// no attempt can be ended, as on a host that takes no writes, the refusal's code settles nothing.
-template <class Attempt>
-auto attempt_finally(service::LedgerService& book, const PaymentId& id,
-                     const std::optional<AccountId>& payer, Attempt attempt)
-    -> decltype(attempt()) {
-  using enum Code;
-  auto result = attempt();
-  if (result || result.error().recorded) return result;
-  const Code code = result.error().code;
-  if (base::proof_of(code) != base::Proof::unpaid_so_far && code != payment_missing &&
-      code != ledger_missing)
-    return result;
-  const Result<bool> is_used = book.end_attempts(id, payer);
-  if (is_used && *is_used) return attempt();
-  if (!is_used && (is_used.error().code == outcome_unknown || is_used.error().code == undone))
-    return is_used.error();
-  return result;
-}
 
 }  // namespace casbook::client

@@ -1,6 +1,5 @@
 // The searches of RemoteService for payments.
 #include "client/service/remote_service.h"
-#include "support/notices.h"
 
 namespace casbook::client {
 
@@ -89,17 +88,15 @@ Result<void> read_period(GatewayClient& client, GatewayRequest request,
   request.is_search = true;
   for (bool is_first = true; is_first || !words.back().empty(); is_first = false) {
     std::string gaps;
-    Position durable_end;
     const auto page = read_reply(client.call(request), [&](ReplyPart reply) {
       reply.expect(is_first || reply["next"].text() != words.back());
       words.back() = reply["next"].text();
       gaps = reply["gaps"].text();
-      durable_end = reply["durable_end"].position();
       return read(reply);
     });
     if (!page) return page.error();
-    service::warn_of_omissions(gaps, durable_end);
-    if (!take(*page, is_first, !gaps.empty())) break;
+    if (!gaps.empty()) return service::refuse_gap(gaps);
+    if (!take(*page, is_first)) break;
   }
   return {};
 }
@@ -206,7 +203,7 @@ Result<void> RemoteService::search_payments(const service::PaymentQuery& query,
     }
     return payments;
   };
-  const auto take = [&](const std::vector<PaymentInfo>& payments, bool is_first, bool) {
+  const auto take = [&](const std::vector<PaymentInfo>& payments, bool is_first) {
     if (is_first) sink.begin();
     return std::ranges::all_of(payments, [&](const PaymentInfo& payment) {
       if (!payment.executed && sink.note_refusal) sink.note_refusal(payment);
@@ -232,8 +229,8 @@ Result<void> RemoteService::read_statement(const AccountId& id, const service::A
       page.movements.push_back(read_movement(movement, *account, directory_));
     return page;
   };
-  const auto take = [&](const Page& page, bool is_first, bool is_behind_gap) {
-    if (is_first) sink.begin(page.opening, is_behind_gap);
+  const auto take = [&](const Page& page, bool is_first) {
+    if (is_first) sink.begin(page.opening);
     return std::ranges::all_of(page.movements, std::cref(sink.add));
   };
   return read_period(client_, {{"CASBOOK.MOVEMENTS", id.value.text()}, slot_of(id)}, period, read,
@@ -251,8 +248,9 @@ Result<std::vector<HistoryLine>> RemoteService::read_history(Account account, Po
                   std::to_string(from.lsn())},
         .slot = slot_of(id),
         .is_search = true};
+    std::string gaps;
     const auto read = read_reply(client_.call(request), [&](ReplyPart page) {
-      if (!page["gaps"].text().empty()) notify_user("warning: " + page["gaps"].text());
+      gaps = page["gaps"].text();
       for (const ReplyPart& part : page["payments"].items())
         if (const auto line = book::line_of(directory_.read_payment_details(part), account.index);
             part.expect(line.has_value()))
@@ -260,6 +258,7 @@ Result<std::vector<HistoryLine>> RemoteService::read_history(Account account, Po
       return page["payments"].items().size();
     });
     if (!read) return read.error();
+    if (!gaps.empty()) return service::refuse_gap(gaps);
     has_more = *read >= count && lines.size() < count_max;
     if (has_more) from = {lines.back().payment.position.value + 1};
   }

@@ -1,5 +1,6 @@
 // The calls of RemoteService that move money.
 #include "client/remote/remote_protocol.h"
+#include "client/service/final_attempts.h"
 #include "client/service/remote_service.h"
 #include "service/requests/request_fields.h"
 #include "service/requests/resolver.h"
@@ -108,7 +109,7 @@ Result<void> RemoteService::add_routes(service::RequestStep requests) {
 }
 
 Receipt RemoteService::read_receipt(const ReplyPart& reply) {
-  if (!level_.is_given()) reached_level_ = reply["level"].text(16);
+  if (!level_.named()) reached_level_ = reply["level"].text(16);
   const Paid paid = read_paid(reply);
   return {.position = paid.position,
           .time_ms = paid.time_ms,
@@ -177,14 +178,10 @@ Result<std::vector<Receipt>> RemoteService::submit(service::RequestStep requests
   for (service::NamedRequest& request : requests)
     if (auto resolved = service::resolve_postings(request, view); !resolved)
       return resolved.error();
-  if (auto routed = add_routes(requests); !routed) return read_refusal(routed.error(), requests);
-  Linked summary;
-  for (const service::NamedRequest& one : requests)
-    summary.transfers.push_back({.kind = one.terms.kind,
-                                 .id = one.id().value.text(),
-                                 .related = one.terms.related.value.text(),
-                                 .payer = one.find_payer() ? one.find_payer()->value.text() : ""});
-  const RequestPtr sent = make_request(std::move(summary));
+  const auto route = [&] { return add_routes(requests); };
+  if (auto routed = make_final(*this, requests, route(), route); !routed)
+    return read_refusal(routed.error(), requests);
+  const RequestPtr sent = make_request(summarise(requests));
   sent->command->members = requests;
   const auto reply = client_.run(sent);
   if (!reply) {
@@ -208,6 +205,7 @@ Result<std::vector<Receipt>> RemoteService::submit(service::RequestStep requests
 
 Result<bool> RemoteService::end_attempts(const PaymentId& id,
                                          const std::optional<AccountId>& payer) {
+  if (!client_.failure()) return client_.failure().error();  // Each row would wait for it again.
   forget_missing_accounts();
   GatewayRequest command = write_ending_command({id, payer});
   command.words.insert(command.words.end(), {"LEVEL", level_word()});
@@ -219,29 +217,39 @@ service::PipelineRules RemoteService::begin_pipelines() {
   return {.steps_max = 1024, .keeps_order = !is_sharded()};
 }
 
+GatewayRequest RemoteService::write_step(service::RequestStep step) const {
+  GatewayRequest command{.words = service::write_command(step), .is_change = true};
+  command.words.insert(command.words.end(), {"LEVEL", level_word()});
+  if (const AccountId* const payer = step.front().find_payer()) command.slot = slot_of(*payer);
+  return command;
+}
+
+Result<Receipt> RemoteService::read_step(const Result<RespValue>& reply,
+                                         service::RequestStep step) {
+  if (!reply) return read_refusal(reply.error(), step);
+  return read_receipts(
+      reply, [&](ReplyPart all) { return read_receipt(step.size() == 1 ? all : all.at(0)); });
+}
+
+// The rows carry no stamp of this process. The gateway would run the rows behind a stale one first,
+// and the book could then record a refusal that the file's order does not lead to.
 void RemoteService::submit_pipeline(std::span<const service::RequestStep> steps,
                                     std::vector<Result<Receipt>>& answers) {
+  const auto finish = [&](service::RequestStep step, Result<Receipt> answer) {
+    answers.push_back(make_row_final(*this, step, std::move(answer), [&] {
+      const auto routed = add_routes(step);
+      return routed ? read_step(client_.call(write_step(step)), step) : routed.error();
+    }));
+  };
   std::vector<GatewayRequest> requests;
   for (const service::RequestStep step : steps) {
     const auto routed = add_routes(step);
-    if (!routed && requests.empty()) answers.emplace_back(routed.error());
+    if (!routed && requests.empty()) return finish(step, routed.error());
     if (!routed) break;
-    GatewayRequest& command = requests.emplace_back(
-        GatewayRequest{.words = service::write_command(step), .is_change = true});
-    command.words.insert(command.words.end(), {"LEVEL", level_word()});
-    if (const AccountId* const payer = step.front().find_payer()) command.slot = slot_of(*payer);
+    requests.push_back(write_step(step));
   }
   const auto replies = client_.call_all(requests);
-  for (size_t i = 0; i < replies.size(); ++i) {
-    const auto read = [this, step = steps[i]](ReplyPart all) {
-      return read_receipt(step.size() == 1 ? all : all.at(0));
-    };
-    answers.push_back(replies[i] ? read_receipts(replies[i], read)
-                                 : read_refusal(replies[i].error(), steps[i]));
-  }
+  for (size_t i = 0; i < replies.size(); ++i) finish(steps[i], read_step(replies[i], steps[i]));
 }
-
-// The gateway replies only when the level is reached.
-Result<std::string> RemoteService::finish_level(Position) { return reached_level_; }
 
 }  // namespace casbook::client

@@ -56,7 +56,9 @@ std::vector<Setting> read_setting_list(const ReplyPart& reply) {
 RemoteService::RemoteService(GatewayUrl url, service::Access access,
                              const service::LevelOptions& level,
                              std::optional<uint64_t> expected_book)
-    : client_(std::move(url), level.timeout, access == service::Access::write, expected_book),
+    : client_(
+          std::move(url), level.timeout, access == service::Access::write, expected_book,
+          access == service::Access::read && !level.is_deferred ? level.named() : Level::memory),
       level_(level) {}
 
 Result<std::shared_ptr<RemoteService>> RemoteService::open(const std::string& url,
@@ -69,7 +71,7 @@ Result<std::shared_ptr<RemoteService>> RemoteService::open(const std::string& ur
       new RemoteService(std::move(*parsed), access, level, expected_book));
   if (auto opened = book->client_.open(); !opened) return opened.error();
   book->facts_ = *book->client_.router().facts();
-  book->reached_level_ = level.is_given() ? book->level_word() : book->best_level();
+  book->reached_level_ = level_name(level.named().value_or(book->facts_.best_level));
   for (const auto& [name, scale] : book->facts_.scales)
     book->ledgers_.push_back(book->directory_.add_ledger(name, scale));
   return book;
@@ -79,6 +81,11 @@ bool RemoteService::has_been_replaced() {
   const auto book = read_reply(client_.call({{"CASBOOK.BOOK"}}),
                                [](ReplyPart reply) { return reply["book"].number(); });
   return book ? *book != client_.router().book() : client_.router().has_met_other_book();
+}
+
+Result<void> RemoteService::await_reads() {
+  const auto reply = client_.call({{"CASBOOK.BOOK", "LEVEL", level_word()}});
+  return reply ? Result<void>() : reply.error();
 }
 
 Result<void> RemoteService::refuse_if_sharded(const char* what) const {
@@ -219,23 +226,12 @@ Payment RemoteService::with_book_handles(const Payment& payment) const {
 }
 
 Result<service::BalanceReading> RemoteService::read_balance(const AccountId& id,
-                                                            const service::BalanceQuery& query) {
+                                                            const service::RequestedMoment& at) {
   const auto account = read_account(id);
   if (!account) return account.error();
-  if (!query.at.is_now()) {
-    const auto then = service::only_balance_of(read_past_balances({&*account, 1}, query.at));
-    return then ? Result(service::BalanceReading{account->info.account, *then}) : then.error();
-  }
-  if (!query.is_linearizable)
-    return service::BalanceReading{account->info.account, account->balance};
-  const auto reply =
-      client_.call({{"CASBOOK.BALANCE", id.value.text(), "LEVEL", "best"}, slot_of(id)});
-  return read_reply(reply, [&info = account->info](ReplyPart balance) {
-    return service::BalanceReading{
-        info.account,
-        {balance["available"].amount(info.scale), balance["held"].amount(info.scale),
-         balance["position"].position()}};
-  });
+  if (at.is_now()) return service::BalanceReading{account->info.account, account->balance};
+  const auto then = service::only_balance_of(read_past_balances({&*account, 1}, at));
+  return then ? Result(service::BalanceReading{account->info.account, *then}) : then.error();
 }
 
 Result<std::vector<service::AccountReading>> RemoteService::read_all_accounts(
@@ -347,10 +343,10 @@ Result<Settings> RemoteService::settings() {
 }
 
 std::string RemoteService::level_word() const {
-  return level_.is_given() ? level_name(*level_.required().level) : "best";
+  return level_.named() ? level_name(*level_.named()) : "best";
 }
 
-// Reads do not wait for the disk, just as on the book's host, so each change names its level.
+// The reads that prepare a change do not wait for the disk, so each change names its level.
 RequestPtr RemoteService::make_request(AnyRequest asked) const {
   auto request = std::make_shared<Request>(std::move(asked), level_.timeout, 0);
   request->command = std::make_unique<CommandExtras>(CommandExtras{.level = level_word()});
@@ -396,7 +392,5 @@ Result<void> RemoteService::change(const AnyRequest& request,
   // The user may not read the account, or the gateway is of release 0.3 and lacks the condition.
   return send(false);
 }
-
-Result<std::string> RemoteService::finish_changes() { return reached_level_; }
 
 }  // namespace casbook::client

@@ -23,7 +23,7 @@ class RemoteService final : public service::LedgerService {
   bool may_exist_unseen(const AccountId& id) override;
   Result<service::AccountReading> read_account(const AccountId& id) override;
   Result<service::BalanceReading> read_balance(const AccountId& id,
-                                               const service::BalanceQuery& query) override;
+                                               const service::RequestedMoment& at) override;
   Result<void> list_accounts(const service::AccountQuery& query,
                              const service::AccountSink& sink) override;
   Result<HoldInfo> hold(const PaymentId& id) override;
@@ -46,17 +46,18 @@ class RemoteService final : public service::LedgerService {
                                                 uint32_t count_max) override;
   Result<void> read_statement(const AccountId& id, const service::AskedPeriod& period,
                               const service::StatementSink& sink) override;
+  Result<void> await_reads() override;
+  uint64_t book_number() const override { return facts_.book; }
   Result<void> check_answered() const override;
   Result<std::vector<Receipt>> submit(service::RequestStep requests, bool is_list) override;
   Result<bool> end_attempts(const PaymentId& id, const std::optional<AccountId>& payer) override;
   service::PipelineRules begin_pipelines() override;
   void submit_pipeline(std::span<const service::RequestStep> steps,
                        std::vector<Result<Receipt>>& answers) override;
-  Result<std::string> finish_level(Position position) override;
+  std::string reached_level() const override { return reached_level_; }
   std::vector<Result<void>> open_accounts(std::span<const AccountId> ids,
                                           const AccountOptions& options) override;
   Result<void> change(const AnyRequest& request, const service::AccountReading* before) override;
-  Result<std::string> finish_changes() override;
   Result<std::vector<book::FileBlock>> read_file_blocks(book::FileBlockKey first,
                                                         size_t count_max) override;
   Result<void> write_file_blocks(book::FileBlockKey first, std::string_view bytes) override;
@@ -154,6 +155,8 @@ class RemoteService final : public service::LedgerService {
   RequestPtr make_request(AnyRequest asked) const;
   Result<Account> find_routing_account(const service::NamedRequest& request);
   Result<void> add_routes(service::RequestStep requests);
+  GatewayRequest write_step(service::RequestStep step) const;
+  Result<Receipt> read_step(const Result<RespValue>& reply, service::RequestStep step);
   Receipt read_receipt(const ReplyPart& reply);
   void read_balances(const ReplyPart& balances, const service::NamedRequest& request,
                      Receipt& into);

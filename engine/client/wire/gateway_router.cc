@@ -36,7 +36,7 @@ void GatewayRouter::send(GatewayCall exchange) {
 }
 
 std::string GatewayRouter::level_of(Lane lane) const {
-  return lane == Lane::leases ? "best" : level_name(options_.level);
+  return lane == Lane::leases || !options_.level ? "best" : level_name(*options_.level);
 }
 
 GatewayRouter::Connection* GatewayRouter::find_ready(const Group& group, std::optional<Lane> lane) {

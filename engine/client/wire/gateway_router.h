@@ -15,9 +15,9 @@
 namespace casbook::client {
 
 struct RouterOptions {
-  std::chrono::milliseconds timeout;  // With several gateways, each gets half of it.
-  Level level = Level::memory;        // The lane of leases has the book's best level.
-  bool follows_book = false;          // through restores and changes of its groups
+  std::chrono::milliseconds timeout;           // With several gateways, each gets half of it.
+  std::optional<Level> level = Level::memory;  // None is the best level, which leases always have.
+  bool follows_book = false;                   // through restores and changes of its groups
   std::optional<uint64_t> book{};
 };
 

@@ -1,4 +1,6 @@
 // The calls of a session that open and change ledgers and accounts.
+#include <strings.h>
+
 #include "api/forward/session_forwarding.h"
 #include "api/level_waiter.h"
 #include "base/probe.h"
@@ -188,11 +190,27 @@ class OpeningList {
   std::vector<Result<Account>> answers_;
 };
 
+// Accounts::open_ledger() does not check this, because a slot that moves brings its ledgers along,
+// and a stored book may have two such names.
+Result<void> expect_distinct_ledger(const book::Accounts& accounts, std::string_view name) {
+  if (accounts.find_ledger(name)) return {};
+  const std::string wanted(name);
+  for (uint32_t i = 0; i < accounts.ledgers_opened(); ++i)
+    if (const auto other = accounts.ledger_at(i);
+        other && other->name != wanted && strcasecmp(other->name.c_str(), wanted.c_str()) == 0)
+      return base::bad_argument(
+          "ledger name " + wanted + ": the book has " + other->name +
+          ", whose name differs only in case. Use that one, or choose another name");
+  return {};
+}
+
 }  // namespace
 
 Result<LedgerInfo> Session::open_ledger(std::string_view name, uint32_t scale,
                                         const ChangeOptions& how) {
-  const auto open = [&](Impl::Place& at) {
+  const auto open = [&](Impl::Place& at) -> Result<LedgerInfo> {
+    if (auto distinct = expect_distinct_ledger(at.core->accounts, name); !distinct)
+      return distinct.error();
     return at.core->accounts.open_ledger(at.writer, name, scale, base::wall_clock_ms());
   };
   return impl_->here_or_forwarded(

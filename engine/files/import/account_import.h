@@ -99,6 +99,7 @@ class ImportRun {
   Result<void> take_account(size_t place, const service::AccountReading& reading);
   Result<void> compare_stage(service::LedgerService& book, size_t stage, bool has_begun);
   Result<void> expect_right_outcome(size_t place) const;
+  Result<void> expect_no_other_import(service::LedgerService& book) const;
   Result<void> expect_no_other_openings(service::LedgerService& book) const;
 
   ImportPlan& plan_;

@@ -1,6 +1,8 @@
 // Compares an import with the book, and opens and changes its accounts.
 #include "files/import/account_import.h"
 
+#include <set>
+
 #include "base/error.h"
 #include "base/quote.h"
 #include "files/forecast/apply_check.h"
@@ -136,6 +138,43 @@ Result<void> ImportRun::expect_no_other_openings(service::LedgerService& book) c
   return {};
 }
 
+// A file whose accounts were renamed would bring the same money in again.
+Result<void> ImportRun::expect_no_other_import(service::LedgerService& book) const {
+  std::set<std::string> ledgers;  // that have had an import, and get further opening balances
+  for (size_t i = 0; i < accounts_.size(); ++i)
+    if (is_counter_account(accounts_[i]) && progress_[i].exists && progress_[i].has_unpaid_step)
+      ledgers.insert(plan_.file.ledgers[accounts_[i].ledger].name);
+  if (plan_.is_partial || ledgers.empty()) return {};
+  std::vector<ImportedAccount> others;
+  const auto takes = [&](const AccountInfo& info) {
+    return ledgers.contains(info.ledger) &&
+           !plan_.file.places.contains(info.id.value.canonical().text());
+  };
+  const auto add = [&](const service::AccountReading& reading) {
+    others.push_back({reading.info.id.value.text()});
+    return true;
+  };
+  if (auto listed = book.list_accounts({{}, takes}, {[] {}, add}); !listed) return listed;
+  for (size_t first = 0; first < others.size(); first += kIdsInQuery) {
+    std::vector<PaymentId> ids;
+    std::vector<size_t> places;
+    for (size_t i = first; i < std::min(others.size(), first + kIdsInQuery); ++i)
+      if (const auto id = PaymentId::parse(make_opening_id(others[i]))) {
+        ids.push_back(*id);
+        places.push_back(i);
+      }
+    const auto uses = find_id_uses(book, ids);
+    if (!uses) return uses.error();
+    for (size_t i = 0; i < ids.size(); ++i)
+      if ((*uses)[i] != IdUse::unused)
+        return refuse_account(
+            others[places[i]],
+            "was imported earlier and is not in this file, so the file may repeat "
+            "that import under other names. To add another part of a ledger, pass --partial");
+  }
+  return {};
+}
+
 // This also refuses a corrected file whose new IDs would repeat what its earlier form has paid.
 Result<void> ImportRun::expect_right_outcome(size_t place) const {
   const ImportedAccount& account = accounts_[place];
@@ -174,7 +213,8 @@ Result<uint64_t> ImportRun::compare(service::LedgerService& book) {
     if (progress.has_unpaid_step && may_have_forgotten && accounts_[i].line != 0)
       return refuse_account(accounts_[i], "exists, and the book may have forgotten its import");
   }
-  return missing;
+  done = expect_no_other_import(book);
+  return done ? Result(missing) : done.error();
 }
 
 // The book opens a list of accounts with the same options in one call.

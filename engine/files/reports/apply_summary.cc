@@ -3,6 +3,7 @@
 #include <cstring>
 
 #include "files/sending/apply_board.h"
+#include "service/requests/refusal_codes.h"
 
 namespace casbook::files {
 
@@ -47,6 +48,7 @@ void ApplySummary::add_unpaid(const Plan& plan, const Step& step, const Error& w
   const bool is_reject = step.is_rejected();
   (is_reject ? rejected : is_unanswered(why.code) ? unanswered : refused) += step.rows.size();
   has_unknown_rows |= !is_reject && !is_verdict_on_row(why.code);
+  has_undeclined_rows |= !is_reject && !service::is_refusal_code(why.code);
   for (const PlannedRow& row : step.rows) {
     const Error error = why_unpaid(row, why);
     ++reasons[code_name(error.code)];

@@ -31,6 +31,7 @@ struct ApplySummary {
   std::map<std::string, uint64_t> reasons;  // of all but executed and replayed, by code
   std::vector<std::string> first_reasons;   // for the screen
   bool has_unknown_rows = false;            // the book did not say whether they are paid
+  bool has_undeclined_rows = false;         // Their IDs may have moved money.
 
   // Counts the rows of a step that moved no money, and lists them. A reject has its own `why`.
   void add_unpaid(const Plan& plan, const Step& step, const Error& why, RejectsFile& rejects);

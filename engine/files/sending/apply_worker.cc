@@ -4,7 +4,7 @@
 #include <thread>
 
 #include "service/asked_to_write.h"
-#include "service/message_lock.h"
+#include "service/requests/refusal_codes.h"
 #include "support/notices.h"
 
 namespace casbook::files {
@@ -15,10 +15,6 @@ using std::chrono::milliseconds;
 using std::chrono::steady_clock;
 
 constexpr size_t kUnconfirmedStepsMax = 4096;
-
-bool has_lost_turn(Code code) {
-  return code == Code::lease_missing || code == Code::lease_superseded;
-}
 
 struct PreparedStep {
   AnsweredStep answered;
@@ -76,8 +72,7 @@ class Worker {
       ++count;
       const auto made = make_requests(next.step, plan_.form.header, plan_.ledgers, next.requests);
       if (!made) return made.error();
-      if (setting_.message_token != Position{})
-        next.requests[0].guards = {{std::string(service::kMessageLease), setting_.message_token}};
+      next.requests[0].guards.assign(setting_.guards.begin(), setting_.guards.end());
     }
     return count;
   }
@@ -115,7 +110,9 @@ class Worker {
       step.is_replayed = answer && answer->replayed;
       step.is_contested = step.is_replayed && !plan_.is_new.empty() && plan_.is_new[step.steps - 1];
       if (answer) continue;
-      step.code = answer.error().code;
+      const bool is_open =
+          service::is_refusal_code(answer.error().code) && !service::is_declined(answer.error());
+      step.code = is_open ? Code::outcome_unknown : answer.error().code;
       step.detail = describe_refusal(answer.error(), steps[i].requests);
     }
     return rules_.needs_confirmation ? Result<void>() : confirm();
@@ -128,7 +125,7 @@ class Worker {
     // matter.
     if (code == Code::no_permission) return !book_.local() && book_.check_answered();
     return is_about_row(answer.error()) && !service::is_change_of_leader(code) &&
-           !has_lost_turn(code);
+           !service::has_lost_lease(code);
   }
 
   // Puts the answers that reach the level on the board. The other rows are as if never sent.
@@ -170,7 +167,7 @@ Result<void> run_apply_worker(const ApplySetting& setting) {
   const auto book = setting.open_book();
   auto done = book ? Worker(setting, **book).run() : book.error();
   if (done) return done;
-  if (has_lost_turn(done.error().code) ||
+  if (service::has_lost_lease(done.error().code) ||
       (setting.is_remote && (!book || done.error().error_number == 0))) {
     // The rows that are left count as unanswered, never as refused.
     notify_user("the worker process has stopped: " + done.error().message());

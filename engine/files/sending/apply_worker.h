@@ -19,8 +19,7 @@ struct ApplySetting {
   const Plan& plan;
   const ApplyBoard& board;
   std::chrono::milliseconds patience;  // for a leader, and for the level
-  // The token of service::kMessageLease guards each payment, unless it is {}.
-  Position message_token{};
+  std::vector<service::NamedGuard> guards{};  // of each payment
   bool is_remote = false;
 };
 

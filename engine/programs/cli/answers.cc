@@ -1,6 +1,7 @@
 #include "cli/answers.h"
 
 #include "base/error.h"
+#include "service/requests/refusal_codes.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -89,6 +90,11 @@ ExitCode refuse(const Common& common, const Error& error, Json subject) {
       error.code != Code::payment_missing && error.code != Code::hold_missing)
     names += (names.empty() ? "payment ID " : ", payment ID ") + subject["id"].get<std::string>();
   return report_refusal(common, error, names, std::move(subject));
+}
+
+ExitCode refuse_payment(const Common& common, const Error& error, Json subject) {
+  const ExitCode code = refuse(common, error, std::move(subject));
+  return code == ExitCode::refused && !service::is_declined(error) ? ExitCode::outcome_unknown : code;
 }
 
 ExitCode refuse_about(const Common& common, const Error& error, const std::string& kind,

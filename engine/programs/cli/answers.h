@@ -23,6 +23,8 @@ ExitCode refuse(const Common& common, const Error& error, Json subject = Json::o
 // "lease settlement", unless the error already does.
 ExitCode refuse_about(const Common& common, const Error& error, const std::string& kind,
                       const std::string& name);
+// As refuse(), for a command that pays. Status 1 then means that the payment is declined.
+ExitCode refuse_payment(const Common& common, const Error& error, Json subject = Json::object());
 ExitCode refuse_usage(const Common& common, std::string detail);
 void add_refusal(Json& object, const Error& error);
 

@@ -17,16 +17,14 @@ std::string check_time(const std::string& text) {
 }  // namespace
 
 void add_level_flags(CLI::App& command, service::LevelOptions& options) {
-  CLI::Option* durable = command.add_flag(
-      "--durable", options.is_durable, "Fail unless the result, even a refusal, is synced to disk");
+  CLI::Option* durable =
+      command.add_flag("--durable", options.is_durable, "Fail if the book has no journal");
   CLI::Option* quorum =
       command
           .add_flag("--quorum", options.is_quorum,
-                    "Fail unless a majority of the cluster has the result in memory")
+                    "Wait only until a majority of the cluster has the result in memory")
           ->excludes(durable);
-  command
-      .add_flag("--memory", options.is_memory,
-                "Do not wait for the disk, so a crash can lose the result")
+  command.add_flag("--memory", options.is_memory, "Do not wait, so a crash can undo the result")
       ->excludes(durable)
       ->excludes(quorum);
 }

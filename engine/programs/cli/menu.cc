@@ -19,11 +19,12 @@ namespace {
 // The manual page makes a section of each paragraph, with the first line as its title.
 constexpr const char* kRootFooter =
     "Exit status:\n"
-    "  0  The command succeeded, or repeated an earlier success.\n"
-    "  1  The book refused the request, or a check found a problem.\n"
+    "  0  The command succeeded, or repeated an earlier success. Its result is durable\n"
+    "     if the book has a journal, unless you pass --memory.\n"
+    "  1  The book declined the request, or a check found a problem.\n"
     "  2  An argument or an input file is invalid.\n"
     "  3  The environment failed, as with a missing book or a full disk.\n"
-    "  4  The outcome is unknown. Retry with the same payment ID.\n"
+    "  4  The outcome is unknown or not durable. Never use another payment ID for it.\n"
     "\n"
     "Books:\n"
     "  BOOK is the name of a book on this host, or the path of its configuration file.\n"
@@ -43,7 +44,7 @@ constexpr const char* kRootFooter =
     "  casbook ledger open demo CZK --scale 2\n"
     "  casbook account open demo bank --ledger CZK --min-available none\n"
     "  casbook account open demo alice --ledger CZK\n"
-    "  casbook pay demo --id 1 --debit bank --credit alice --amount 100.50 --durable\n"
+    "  casbook pay demo --id 1 --debit bank --credit alice --amount 100.50\n"
     "  casbook balance demo alice";
 
 // Lists the top-level commands under their tasks.

@@ -38,11 +38,9 @@ Result<void> check_period(const AskedPeriod& asked) {
   return {};
 }
 
-void warn_of_omissions(const std::string& gaps, Position durable_end) {
-  if (!gaps.empty()) notify_user("warning: the output begins after a gap in the history: " + gaps);
-  if (durable_end != Position{})
-    notify_user("warning: the records after position " + std::to_string(durable_end.value) +
-                " are omitted because they are not durable yet");
+Error refuse_gap(const std::string& gaps) {
+  return base::error_of(Code::past_missing, "the output would be incomplete: " + gaps +
+                                                ". To begin after the gap, pass --from");
 }
 
 Result<PeriodBounds> find_period(history::BookHistory& history, const AskedPeriod& asked) {
@@ -52,7 +50,6 @@ Result<PeriodBounds> find_period(history::BookHistory& history, const AskedPerio
   const bool is_behind_gap = !asked.from_ms && period->after != 0;
   PeriodBounds bounds{*period, is_behind_gap ? describe_gaps(history) : "",
                       find_omitted_tail(history, period->until)};
-  warn_of_omissions(bounds.gaps, bounds.durable_end);
   warn_of_wrong_dates(history);
   return bounds;
 }
@@ -73,19 +70,17 @@ Result<void> PaymentSearch::read(history::BookHistory& history, history::Period 
   return done ? done : explain_past(history, done.error());
 }
 
-Result<void> keep_within_ownership(history::BookHistory& history, Account account,
-                                   const AskedPeriod& asked, history::Period& period) {
+Result<void> expect_one_owner(history::BookHistory& history, Account account,
+                              history::Period period) {
   const auto ownership = history::read_ownership(history.timeline(), account);
   const auto interval = ownership ? history::find_ownership_interval(*ownership, period.until + 1)
                                   : ownership.error();
   if (!interval) return explain_past(history, interval.error());
   if (interval->after <= period.after) return {};
-  if (asked.from_ms) return history::find_ownership_interval(*ownership, interval->after).error();
-  period.after = interval->after;
-  notify_user("warning: the output begins when the account came from group " +
-              std::to_string(interval->source) +
-              ". For the whole statement, give a gateway's URL in place of the book");
-  return {};
+  return base::error_of(
+      Code::slot_moved,
+      "the account came from group " + std::to_string(interval->source) +
+          " within the period. Give a gateway's URL in place of the book, or a later --from");
 }
 
 Result<AccountBalance> read_opening(history::BookHistory& history, Account account,
@@ -107,7 +102,6 @@ Result<BookSnapshot> read_past_balances(const std::string& book, const std::stri
   if (lsn && must_be_served)
     if (auto here = history->check_served(accounts.front(), *lsn); !here)
       return explain_past(*history, here.error());
-  if (lsn && at.before_ms) warn_of_omissions("", find_omitted_tail(*history, *lsn));
   warn_of_wrong_dates(*history);
   auto balances = lsn ? history->read_balances(accounts, *lsn) : lsn.error();
   if (balances) return balances;

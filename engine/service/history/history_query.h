@@ -10,14 +10,14 @@ struct AskedPeriod {
 };
 // Errors: bad_argument if the period ends before it begins.
 Result<void> check_period(const AskedPeriod& asked);
-// Warns of gaps before the output, and of records after `durable_end`. Each may be empty.
-void warn_of_omissions(const std::string& gaps, Position durable_end);
+// Returns past_missing for an output that would begin before these gaps.
+Error refuse_gap(const std::string& gaps);
 struct PeriodBounds {
   history::Period period;
   std::string gaps{};      // before a period that has no start
   Position durable_end{};  // if later records of the period are not durable yet
 };
-// Also warns of what the period omits.
+// A period without a start begins after the last gap.
 Result<PeriodBounds> find_period(history::BookHistory& history, const AskedPeriod& asked);
 
 // Selects executed payments. It takes those that have or relate to `id`, and that post to
@@ -32,10 +32,9 @@ struct PaymentSearch {
                     const history::BookHistory::RecordSink& sink) const;
 };
 
-// Keeps the period of a statement within one ownership interval of the account in this group. A
-// period without a start begins when the account has arrived, with a warning. Errors: slot_moved.
-Result<void> keep_within_ownership(history::BookHistory& history, Account account,
-                                   const AskedPeriod& asked, history::Period& period);
+// Returns slot_moved unless this group has had the account for the whole period.
+Result<void> expect_one_owner(history::BookHistory& history, Account account,
+                              history::Period period);
 
 // Returns the balance with which a statement for the period opens.
 Result<AccountBalance> read_opening(history::BookHistory& history, Account account,

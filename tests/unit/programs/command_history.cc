@@ -126,19 +126,18 @@ TEST_F(CommandHistory, ShowsAndRefundsAPaymentThatHasLeftTheWindow) {
       "invoice-7 night shop 50 20");
   run("payment show b p50 --recent", 1);
   run("payment forget-refunds b --before " + fields_of(run("payment show b r1"), "position"));
-  EXPECT_EQ(fields_of(run("refund b p50 --id r3", 1), "outcome"), "payment_too_old");
+  EXPECT_EQ(fields_of(run("refund b p50 --id r3", 4), "outcome"), "payment_too_old");
 }
 
 TEST_F(CommandHistory, WithoutAnArchiveReportsTheMissingRecords) {
   begin(false);
   const std::string first = pay(1);
   move_on();
-  pay(2);
+  const std::string second = pay(2);
   EXPECT_THAT(run("statement b shop --from " + first, 1).err, HasSubstr("--archive"));
   EXPECT_EQ(fields_of(run("account list b --at " + first, 1), "outcome"), "past_missing");
-  const Ended rest = run("statement b shop");
-  EXPECT_EQ(fields_of(rest, "behind_gap payment balance"), "true 1; p2 3; 3");
-  EXPECT_THAT(rest.err, HasSubstr("missing the records 1 to"));
+  EXPECT_THAT(run("statement b shop", 1).err, HasSubstr("missing the records 1 to"));
+  EXPECT_EQ(fields_of(run("statement b shop --from " + second), "payment balance"), "1; p2 3; 3");
   EXPECT_THAT(fields_of(run("payment show b p1"), "record_missing"), HasSubstr("past_missing"));
 }
 

@@ -293,8 +293,10 @@ class CallExecution {
     bool is_held_up = false;
     for (size_t i = 0; i < payments.size(); ++i) {
       answers[i] = is_held_up ? answers[i - 1] : session_.pay(payments[i]);
-      is_held_up = !answers[i] &&
-                   (answers[i].error().code == Code::backpressure || is_shut(answers[i].error()));
+      if (answers[i]) continue;
+      const Error& error = answers[i].error();
+      is_held_up = error.code == Code::backpressure || error.reason == base::Reason::stale_stamp ||
+                   is_shut(error);
     }
   }
 

@@ -125,7 +125,7 @@ Json first_accounts_json(std::span<const files::PlannedAccount> accounts) {
 }
 
 ExitCode exit_code_after(const files::ApplySummary& summary) {
-  if (summary.unanswered > 0) return ExitCode::outcome_unknown;
+  if (summary.unanswered > 0 || summary.has_undeclined_rows) return ExitCode::outcome_unknown;
   return summary.unpaid() > 0 ? ExitCode::refused : ExitCode::done;
 }
 
@@ -190,7 +190,8 @@ void warn_of_full_window(const service::LedgerService& book, const files::ApplyS
 ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan,
                     files::RejectsFile& rejects, const Common& common) {
   const auto would = run_dry(arguments, target, plan, rejects, {});
-  if (!would) return refuse(common, would.error());
+  if (!would) return refuse_payment(common, would.error());
+  if (auto reached = target.await_reads(); !reached) return refuse(common, reached.error());
   const files::ApplySummary& summary = would->summary;
   Json object = {{"check", common.json ? Json(true) : Json("nothing was paid")},
                  {"rows", plan.rows},
@@ -229,21 +230,13 @@ void report_worker(const WorkerReport& worker, const files::ApplySummary& summar
     print_error("nothing was sent: " + leader);
 }
 
-// The worker has waited for the level that is required. This waits for the book's best one.
-Result<std::string> finish_level(const ApplyTarget& target, const std::optional<service::LevelWait>& wait,
-                                 const files::ApplySummary& summary) {
-  const Position position = summary.position;
-  if (position == Position{}) return std::string("none");
+// Returns the level for which the worker has waited.
+Result<std::string> finish_level(const ApplyTarget& target, const files::ApplySummary& summary) {
+  if (summary.position == Position{}) return std::string("none");
   // With unanswered rows the file has to be applied again anyway, and the gateway may be down.
-  if (!wait && summary.unanswered == 0 && target.remote()->has_been_replaced()) return Code::undone;
-  if (!wait) return target.remote()->finish_level(position);
-  // The daemon syncs sooner for an attached process than for an observer.
-  auto book = Book::attach(target.book(), target.directory());
-  if (!book) book = Book::observe(target.book(), target.directory());
-  if (book) return wait->finish(*book, position);
-  print_error("warning: cannot determine the level that the payments reached: " +
-              book.error().message());
-  return std::string("memory");
+  if (target.remote() && summary.unanswered == 0 && target.remote()->has_been_replaced()) return Code::undone;
+  const auto book = target.observe();
+  return book ? Result((*book)->reached_level()) : book.error();
 }
 
 // Returns whether answers at this result of finish_level() are as safe as the book can make them.
@@ -252,18 +245,6 @@ bool is_best_level(const ApplyTarget& target, const std::string& level) {
   if (target.remote()) return level == target.remote()->best_level();
   const auto book = Book::observe(target.book(), target.directory());
   return book && level == level_name(book->best_level());
-}
-
-// Returns nothing for a gateway, which does the waiting itself.
-Result<std::optional<service::LevelWait>> begin_level(const ApplyArguments& arguments,
-                                             const Common& common) {
-  if (is_url(arguments.book)) return std::optional<service::LevelWait>();
-  const Level required = *arguments.level.required().level;
-  if (auto available = service::check_level(arguments.book, common.directory, required); !available)
-    return available.error();
-  const auto book = Book::observe(arguments.book, common.directory);
-  if (!book) return book.error();
-  return std::make_optional<service::LevelWait>(*book, arguments.book, common.directory, arguments.level);
 }
 
 Result<void> record_orders(const ApplyTarget& target, files::FileRun& run, bool is_strict) {
@@ -309,11 +290,11 @@ bool check_contested_steps(const ApplyTarget& target, files::FileRun& run) {
 }
 
 ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan, files::FileRun& run,
-                   Position message_token, files::RejectsFile& rejects, const Common& common) {
-  const auto wait = begin_level(arguments, common);
-  if (!wait) return refuse(common, wait.error());
+                   const FileTurn& turn, files::RejectsFile& rejects, const Common& common) {
+  const auto guards = list_run_guards(target, turn, arguments.is_unguarded);
+  if (!guards) return refuse_payment(common, guards.error());
   files::ApplyBoard board;
-  if (auto made = board.open(plan.steps.is_small()); !made) return refuse(common, made.error());
+  if (auto made = board.open(plan.steps.is_small()); !made) return refuse_payment(common, made.error());
   std::optional<files::StatusReport> status_report;
   if (!arguments.status_report.empty())
     if (auto made = status_report.emplace(arguments.status_report).open(arguments.file); !made)
@@ -323,18 +304,18 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
     const auto book = target.observe(service::Access::write);
     opened = book ? files::open_missing_accounts(**book, plan, arguments.limits) : book.error();
   }
-  if (!opened) return refuse(common, opened.error());
-  if (auto recorded = record_orders(target, run, arguments.is_strict()); !recorded) return refuse(common, recorded.error());
-  const WorkerReport worker = run_worker_process({[&] { return target.open_again(arguments.level); }, plan, board,
-                             arguments.level.timeout, message_token, target.remote() != nullptr});
+  if (!opened) return refuse_payment(common, opened.error());
+  if (auto recorded = record_orders(target, run, arguments.is_strict()); !recorded) return refuse_payment(common, recorded.error());
+  const WorkerReport worker = run_worker_process({[&] { return target.open_again(); }, plan, board,
+                             arguments.level.timeout, *guards, target.remote() != nullptr});
   const std::string leader =
       worker.has_lost_leader ? explain_leader(arguments.book, common.directory) : "";
   const auto summary = files::sum_up(plan, board, leader, rejects, run.note_answers());
   if (!summary)
-    return refuse(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
+    return refuse_payment(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
   const double seconds = worker.duration.count();
   const auto sent = static_cast<double>(summary->executed + summary->replayed + summary->refused);
-  const auto level = finish_level(target, *wait, *summary);
+  const auto level = finish_level(target, *summary);
   Json object = {{"rows", plan.rows},           {"executed", summary->executed}, {"replayed", summary->replayed},
                  {"refused", summary->refused}, {"rejected", summary->rejected}, {"unanswered", summary->unanswered},
                  {"cut", plan.cut_line != 0},   {"reasons", summary->reasons}};
@@ -353,15 +334,15 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   report_worker(worker, *summary, leader);
   const bool is_doubted = run.has_contested_steps() && !check_contested_steps(target, run);
   if (!level)
-    print_error("a recovery or failover undid some of these payments: apply the same file again");
-  if (worker.failure != Code{} || !is_listed || !reported) return ExitCode::environment;
+    print_error("a recovery or failover may have undone some of these payments: apply the same file again");
   const ExitCode code = level ? exit_code_after(*summary) : ExitCode::outcome_unknown;
+  if (code != ExitCode::outcome_unknown && (worker.failure != Code{} || !is_listed || !reported)) return ExitCode::environment;
   return code == ExitCode::done && is_doubted && arguments.is_strict() ? ExitCode::refused : code;
 }
 
-// Without its turn a run cannot give the rows their IDs, so it writes no rejects file.
+// Before its turn a run cannot give the rows their IDs, so it writes no rejects file.
 ExitCode report_stopped_book(const files::Plan& plan, const Error& error, const Common& common) {
-  refuse(common, error,
+  refuse_payment(common, error,
          {{"rows", plan.rows}, {"executed", 0}, {"replayed", 0}, {"refused", 0}, {"rejected", 0}, {"unanswered", plan.rows}});
   print_error("all rows are unanswered: apply the same file again");
   return ExitCode::outcome_unknown;
@@ -385,31 +366,35 @@ ExitCode apply(const ApplyArguments& given, const Common& common) {
     return refuse_usage(common, sound.error().detail);
   if (!arguments.template_path.empty())
     if (auto loaded = load_template(arguments.template_path, arguments.plan.file); !loaded)
-      return refuse(common, loaded.error());
+      return refuse_payment(common, loaded.error());
   files::RejectsFile rejects(find_rejects_path(arguments));
   if (!rejects.path().empty())
     if (auto opened = rejects.open(arguments.file); !opened) return refuse(common, opened.error());
   const service::Access access = arguments.plan.only_checks ? service::Access::read : service::Access::write;
   const auto target = ApplyTarget::open(arguments.book, common, access, arguments.level);
-  if (!target) return refuse(common, target.error());
+  if (!target) return refuse_payment(common, target.error());
   if (auto possible = expect_dry_run_possible(arguments, *target); !possible)
-    return refuse(common, possible.error());
+    return refuse_payment(common, possible.error());
+  if (arguments.plan.only_checks)
+    if (auto current = target->await_reads(); !current) return refuse(common, current.error());
   enable_progress_bar();
   auto plan = make_checked_plan(arguments, *target);
-  if (!plan) return refuse(common, plan.error());
+  if (!plan) return refuse_payment(common, plan.error());
+  if (!arguments.plan.only_checks)
+    if (auto ready = target->check_level(); !ready) return report_stopped_book(*plan, ready.error(), common);
   files::FileRun run(*plan, name_table(arguments.file));
   const auto turn = match_earlier_files(arguments, *target, *plan, run);
   if (!turn && turn.error().code == Code::book_closed)
     return report_stopped_book(*plan, turn.error(), common);
-  if (!turn) return refuse(common, turn.error());
+  if (!turn) return refuse_payment(common, turn.error());
   if (auto settled = settle_plan(arguments, *target, *plan, run); !settled) {
-    const ExitCode code = refuse(common, settled.error());
+    const ExitCode code = refuse_payment(common, settled.error());
     return settled.error().code == Code::payment_conflict ? ExitCode::usage : code;
   }
   if (auto sound = report_warnings(*plan, arguments.is_strict()); !sound)
-    return refuse(common, sound.error());
+    return refuse_payment(common, sound.error());
   if (arguments.plan.only_checks) return check_plan(arguments, *target, *plan, rejects, common);
-  return send_plan(arguments, *target, *plan, run, turn->token, rejects, common);
+  return send_plan(arguments, *target, *plan, run, *turn, rejects, common);
 }
 
 }  // namespace

@@ -5,6 +5,7 @@
 #include <unistd.h>
 #include "base/error.h"
 #include "cli/gateway_urls.h"
+#include "cli/job_guards.h"
 #include "shared/output.h"
 
 namespace casbook::cli {
@@ -20,8 +21,9 @@ constexpr const char* kApplyForms =
 
 constexpr const char* kApplyRules =
     "\n"
-    "The exit status is 0 if every row is paid, 1 if some are not, and 2 if the whole file was\n"
-    "refused. With status 3 or 4, some rows may be paid: apply the same file again.\n"
+    "The exit status is 0 if every row is paid, 1 if some are declined, and 2 if the whole file "
+    "was\n"
+    "refused. With status 3 or 4, any row may be paid: apply the same file again.\n"
     "\n"
     "Examples:\n"
     "  casbook apply demo payments.csv --check\n"
@@ -191,6 +193,7 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
                "Longest time to wait for a level, or for a cluster's leader")
       ->default_str("5s");
   add_level_flags(command, arguments.level);
+  add_unguarded_flag(command, arguments.is_unguarded);
   add_overruling_options(command, arguments);
   group_options(command, "Options for files in other forms",
                 {"--column", "--ignore-column", "--header", "--decimal", "--dates", "--encoding",

@@ -15,6 +15,7 @@ struct ApplyArguments {
   service::LimitsText limits;  // of the accounts that it opens
   files::ExpectedFile expected;
   service::LevelOptions level;  // its timeout also limits each wait for a leader
+  bool is_unguarded = false;
   bool checks_first = false;
   bool retries_refused = false;
   bool is_new_message = false;

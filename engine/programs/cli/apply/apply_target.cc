@@ -13,9 +13,10 @@ namespace casbook::cli {
 Result<ApplyTarget> ApplyTarget::open(const std::string& book, const Common& common,
                                       service::Access access, const service::LevelOptions& level) {
   ApplyTarget target(book, common);
-  target.timeout_ = level.timeout;
+  target.level_ = level;
+  target.level_.is_deferred = true;
   if (!is_url(book)) return target;
-  auto remote = client::RemoteService::open(book, access, level);
+  auto remote = client::RemoteService::open(book, access, target.level_);
   if (!remote) return remote.error();
   (*remote)->require_all_groups();
   target.remote_ = std::move(*remote);
@@ -24,17 +25,30 @@ Result<ApplyTarget> ApplyTarget::open(const std::string& book, const Common& com
 
 Result<std::shared_ptr<service::LedgerService>> ApplyTarget::observe(service::Access access) const {
   if (remote_) return {remote_};
-  return open_book(book_, common_, access, {.timeout = timeout_});
+  return open_book(book_, common_, access, level_);
 }
 
-Result<std::shared_ptr<service::LedgerService>> ApplyTarget::open_again(
-    const service::LevelOptions& level) const {
-  if (!remote_) return open_book(book_, common_, service::Access::write, level);
-  const auto own = client::RemoteService::open(book_, service::Access::write, level,
+Result<std::shared_ptr<service::LedgerService>> ApplyTarget::open_again() const {
+  if (!remote_) return open_book(book_, common_, service::Access::write, level_);
+  const auto own = client::RemoteService::open(book_, service::Access::write, level_,
                                                remote_->client().router().book());
   if (!own) return own.error();
   (*own)->require_all_groups();
   return {*own};
+}
+
+Result<void> ApplyTarget::check_level() const {
+  if (remote_) return {};
+  const auto book = Book::observe(book_, directory());
+  return book ? service::check_level(book_, directory(), level_.level_in(*book)) : book.error();
+}
+
+Result<void> ApplyTarget::await_reads() const {
+  if (remote_) return remote_->await_reads();
+  service::LevelOptions at_once = level_;
+  at_once.is_deferred = false;
+  const auto book = open_book(book_, common_, service::Access::read, at_once);
+  return book ? Result<void>() : book.error();
 }
 
 Result<void> ApplyTarget::expect_whole_view(const std::string& what) const {
@@ -65,14 +79,9 @@ Result<void> ApplyTarget::await_best_level() const {
     if (reply && remote_->has_been_replaced()) return Code::undone;
     return reply ? Result<void>() : reply.error();
   }
-  // The daemon syncs sooner for an attached process than for an observer.
-  auto book = Book::attach(book_, directory());
-  if (!book) book = Book::observe(book_, directory());
+  const auto book = Book::observe(book_, directory());
   if (!book) return book.error();
-  const Position position = book->position();
-  if (position <= book->durable_position()) return {};
-  const auto available = service::check_level(book_, directory(), book->best_level());
-  return available ? book->wait(position, book->best_level(), timeout_) : available;
+  return service::await_level(*book, book_, directory(), book->position(), {.timeout = timeout()});
 }
 
 Result<void> ApplyTarget::await_entries(uint64_t tag, uint64_t count) const {

@@ -14,7 +14,7 @@ class ApplyTarget {
 
   const std::string& book() const { return book_; }
   const std::string& directory() const { return common_.directory; }
-  std::chrono::milliseconds timeout() const { return timeout_; }
+  std::chrono::milliseconds timeout() const { return level_.timeout; }
   // Returns null for a book on this host.
   client::RemoteService* remote() const { return remote_.get(); }
   // A book on this host is opened anew for each stage of the run, because it may have been replaced
@@ -22,8 +22,11 @@ class ApplyTarget {
   Result<std::shared_ptr<service::LedgerService>> observe(
       service::Access access = service::Access::read) const;
   // Opens the same book for a worker, which needs its own connection.
-  Result<std::shared_ptr<service::LedgerService>> open_again(
-      const service::LevelOptions& level) const;
+  Result<std::shared_ptr<service::LedgerService>> open_again() const;
+  // Returns level_unavailable if a book on this host cannot reach the run's level at present.
+  Result<void> check_level() const;
+  // Returns when the book has all that was acknowledged, and all that it has is at the run's level.
+  Result<void> await_reads() const;
   // Returns bad_argument unless this user sees all IDs and accounts of one book.
   Result<void> expect_whole_view(const std::string& what) const;
   // Waits until no crash can undo what the book has now.
@@ -37,7 +40,7 @@ class ApplyTarget {
 
   std::string book_;
   Common common_;
-  std::chrono::milliseconds timeout_{};
+  service::LevelOptions level_;  // deferred
   std::shared_ptr<client::RemoteService> remote_;
 };
 

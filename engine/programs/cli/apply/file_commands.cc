@@ -43,6 +43,7 @@ size_t index_of_state(const files::OrderState& state) {
 struct FileArguments {
   std::string book, name, sender, kind, rejects, status_report;
   uint64_t version = 0;
+  service::LevelOptions level;
   bool as_csv = false;
 };
 
@@ -51,11 +52,12 @@ Error refuse_sharded_files() {
 }
 
 ExitCode list_files(const FileArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   const auto entries =
       book ? files::FileRecords(**book).read_entries(files::FileRecords::kCatalog) : book.error();
   if (book && files::is_sharded(**book)) return refuse(common, refuse_sharded_files());
   if (!entries) return refuse(common, entries.error());
+  if (auto reached = (*book)->await_reads(); !reached) return refuse(common, reached.error());
   Table table({{"applied"},
                {"name"},
                {"kind"},
@@ -139,10 +141,11 @@ Json describe_order(const files::FileHeader& header, const files::PlannedRow& ro
 
 ExitCode show_file(const FileArguments& arguments, const Common& common) {
   enable_progress_bar();
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   uint64_t entry_count = 0;
   const auto file = book ? read_named_file(arguments, **book, entry_count) : book.error();
   if (!file) return refuse(common, file.error());
+  if (auto reached = (*book)->await_reads(); !reached) return refuse(common, reached.error());
   Table table({{"line", Align::right},
                {"state"},
                {"payment_id"},
@@ -218,9 +221,11 @@ Result<files::RecordedFile> write_reports(const FileArguments& arguments, const 
   if (done && !arguments.rejects.empty()) done = rejects.open();
   const auto target =
       done ? ApplyTarget::open(arguments.book, common,
-                               wants_status ? service::Access::write : service::Access::read, {})
+                               wants_status ? service::Access::write : service::Access::read,
+                               arguments.level)
            : done.error();
-  const auto book = target ? target->observe() : target.error();
+  done = target ? target->await_reads() : target.error();
+  const auto book = done ? target->observe() : done.error();
   uint64_t entry_count = 0;
   auto file = book ? read_named_file(arguments, **book, entry_count) : book.error();
   if (file && wants_status && file->entry.kind != files::FileKind::message)
@@ -228,7 +233,7 @@ Result<files::RecordedFile> write_reports(const FileArguments& arguments, const 
   if (file && wants_status && files::mark_rejections(*file))
     file = finalise_rejections(arguments, *target, entry_count);
   if (!file) return file;
-  if (wants_status) done = target->await_entries(file->entry.tag, entry_count);
+  done = wants_status ? target->await_entries(file->entry.tag, entry_count) : target->await_reads();
   if (done && wants_status) done = report.write(*file, true);
   if (done && !arguments.rejects.empty()) done = write_unpaid_orders(*file, rejects);
   return done ? std::move(file) : done.error();
@@ -252,7 +257,8 @@ void add_file_commands(Menu& menu) {
   auto arguments = std::make_shared<FileArguments>();
   CLI::App& group =
       menu.group("file", "List the applied payment files, show their orders, or write reports");
-  add_csv(add_with_book(menu, group, kListFilesText, arguments, list_files), arguments->as_csv);
+  CLI::App& list = add_with_book(menu, group, kListFilesText, arguments, list_files);
+  add_csv(list, arguments->as_csv);
   CLI::App& show = add_with_book(menu, group, kShowFileText, arguments, show_file);
   CLI::App& report = add_with_book(menu, group, kReportFileText, arguments, report_file);
   for (CLI::App* const command : {&show, &report}) {
@@ -270,6 +276,8 @@ void add_file_commands(Menu& menu) {
       ->type_name("PATH");
   report.add_option("--rejects", arguments->rejects, "Write the unpaid orders to this file")
       ->type_name("PATH");
+  for (CLI::App* const command : {&list, &show, &report})
+    add_level_options(*command, arguments->level);
 }
 
 }  // namespace casbook::cli

@@ -6,6 +6,7 @@
 #include "api/book_impl.h"
 #include "base/random_word.h"
 #include "cli/apply/apply_leader.h"
+#include "cli/job_guards.h"
 #include "cli/stop_signals.h"
 #include "client/wire/reply_reader.h"
 #include "service/message_lock.h"
@@ -160,6 +161,14 @@ Result<FileTurn> take_file_turn(const ApplyTarget& target, PaymentIds ids) {
   if (!token) return token.error();
   target.remote()->forget_missing_accounts();  // Another run may have opened some meanwhile.
   return FileTurn{*token, [turn] { return turn->renew(); }};
+}
+
+Result<std::vector<service::NamedGuard>> list_run_guards(const ApplyTarget& target,
+                                                         const FileTurn& turn, bool is_unguarded) {
+  std::vector<service::NamedGuard> guards;
+  if (turn.token != Position{}) guards.push_back({std::string(service::kMessageLease), turn.token});
+  const auto book = target.observe();
+  return book ? add_job_guards(std::move(guards), **book, is_unguarded) : book.error();
 }
 
 }  // namespace casbook::cli

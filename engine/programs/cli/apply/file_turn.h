@@ -20,4 +20,8 @@ enum class PaymentIds { generated, own };
 // Waits for the turn, and then until this host has all that the earlier runs have paid.
 Result<FileTurn> take_file_turn(const ApplyTarget& target, PaymentIds ids);
 
+// Returns the guards of the run's payments: its turn, if it has one, and the leases of its job.
+Result<std::vector<service::NamedGuard>> list_run_guards(const ApplyTarget& target,
+                                                         const FileTurn& turn, bool is_unguarded);
+
 }  // namespace casbook::cli

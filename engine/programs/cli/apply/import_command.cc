@@ -8,6 +8,7 @@
 #include "cli/apply/file_turn.h"
 #include "cli/apply/progress_bar.h"
 #include "cli/apply/worker_process.h"
+#include "cli/job_guards.h"
 #include "files/import/account_import.h"
 #include "files/matching/paid_before.h"
 #include "files/reports/apply_summary.h"
@@ -36,6 +37,7 @@ struct ImportArguments {
   std::string template_path;
   files::PlanOptions options;
   service::LevelOptions level;
+  bool is_unguarded = false;
   bool is_partial = false;
   bool only_checks = false;
 };
@@ -127,14 +129,15 @@ Result<uint64_t> compare_import(const ApplyTarget& target, files::ImportRun& run
 
 // Returns how many rows this run has paid.
 Result<uint64_t> pay_stage(const ImportArguments& arguments, const ApplyTarget& target,
-                           const FileTurn& turn, const files::ImportPlan& plan, size_t stage) {
+                           const std::vector<service::NamedGuard>& guards,
+                           const files::ImportPlan& plan, size_t stage) {
   const files::Plan& steps = plan.stages[stage];
   if (steps.rows == 0) return uint64_t{0};
   files::ApplyBoard board;
   if (auto made = board.open(steps.steps.is_small()); !made) return made.error();
   const WorkerReport worker =
-      run_worker_process({[&] { return target.open_again(arguments.level); }, steps, board,
-                          arguments.level.timeout, turn.token, target.remote() != nullptr});
+      run_worker_process({[&] { return target.open_again(); }, steps, board,
+                          arguments.level.timeout, guards, target.remote() != nullptr});
   if (worker.failure != Code{}) return worker.failure;
   if (worker.progress.executed + worker.progress.replayed == steps.rows)
     return worker.progress.executed;
@@ -151,8 +154,8 @@ Result<uint64_t> pay_stage(const ImportArguments& arguments, const ApplyTarget& 
 }
 
 Result<void> carry_out(const ImportArguments& arguments, const ApplyTarget& target,
-                       const FileTurn& turn, const files::ImportPlan& plan, files::ImportRun& run,
-                       Json& said) {
+                       const FileTurn& turn, const std::vector<service::NamedGuard>& guards,
+                       const files::ImportPlan& plan, files::ImportRun& run, Json& said) {
   const auto with_book = [&](auto step, const auto&... more) {
     const auto book = target.observe(service::Access::write);
     return book ? (run.*step)(**book, more...) : book.error();
@@ -160,7 +163,7 @@ Result<void> carry_out(const ImportArguments& arguments, const ApplyTarget& targ
   if (auto opened = with_book(&files::ImportRun::open_accounts); !opened) return opened;
   uint64_t executed = 0;
   for (size_t stage = 0; stage < plan.stages.size(); ++stage) {
-    const auto paid = pay_stage(arguments, target, turn, plan, stage);
+    const auto paid = pay_stage(arguments, target, guards, plan, stage);
     if (!paid) return paid.error();
     executed += *paid;
   }
@@ -182,10 +185,15 @@ ExitCode import_accounts(const ImportArguments& arguments, const Common& common)
   enable_progress_bar();
   auto plan = target ? plan_import(arguments, *target) : target.error();
   if (!plan) return refuse(common, plan.error());
+  if (auto ready = arguments.only_checks ? target->await_reads() : target->check_level(); !ready)
+    return refuse(common, ready.error());
   // What compare_import() finds must stay true, so no other import may pay until this one has
   // ended.
   const auto turn = arguments.only_checks ? FileTurn{} : take_file_turn(*target, PaymentIds::own);
   if (!turn) return refuse(common, turn.error());
+  const auto guards =
+      list_run_guards(*target, *turn, arguments.is_unguarded || arguments.only_checks);
+  if (!guards) return refuse(common, guards.error());
   files::ImportRun run(*plan);
   const auto missing = compare_import(*target, run);
   if (!missing) return refuse(common, missing.error());
@@ -199,7 +207,7 @@ ExitCode import_accounts(const ImportArguments& arguments, const Common& common)
       said["remainders"][ledger.name] = format_sum(plan->remainders[i], ledger.scale);
   if (arguments.only_checks) {
     said["check"] = common.json ? Json(true) : Json("nothing was changed");
-  } else if (auto done = carry_out(arguments, *target, *turn, *plan, run, said); !done) {
+  } else if (auto done = carry_out(arguments, *target, *turn, *guards, *plan, run, said); !done) {
     const ExitCode code = refuse(common, done.error());
     print_error("the import is incomplete. Remove the cause, and repeat the same command");
     // Those statuses would say that nothing has changed.
@@ -227,8 +235,9 @@ void add_account_import(Menu& menu, CLI::App& account_group) {
       ->type_name("PATH")
       ->needs("--payments");
   command.add_flag("--partial", arguments->is_partial,
-                   "Accept balances that do not add up to zero");
+                   "Import one part of a ledger, whose balances need not add up to zero");
   command.add_flag("--check", arguments->only_checks, "Check both files, and change nothing");
+  add_unguarded_flag(command, arguments->is_unguarded);
   add_table_options(command, arguments->options);
   add_duration(command, "--timeout", arguments->level.timeout,
                "Longest time to wait for the disk, or for a cluster's leader")

@@ -36,6 +36,7 @@ struct AccountListArguments {
   std::optional<uint64_t> code;
   service::RequestedMoment at;
   service::AskedPeriod period;
+  service::LevelOptions level;
   bool as_sums = false, as_csv = false;
 
   bool takes(const AccountInfo& info) const {
@@ -85,7 +86,7 @@ void warn_if_not_ended(int64_t end_ms, const std::string& fact) {
 }
 
 ExitCode list_accounts(const AccountListArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
   if (!arguments.ledger.empty())
     if (const auto ledger = (*book)->find_ledger(arguments.ledger); !ledger)
@@ -149,6 +150,7 @@ void add_account_list(Menu& menu, CLI::App& account_group) {
   command.add_flag("--sum", arguments->as_sums,
                    "Print the number of accounts and their totals for each ledger");
   add_csv(command, arguments->as_csv);
+  add_level_options(command, arguments->level);
 }
 
 }  // namespace casbook::cli

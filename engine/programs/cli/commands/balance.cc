@@ -13,25 +13,25 @@ constexpr CommandText kBalanceText{
     "The printed position is the last commit that changed the account, or the\n"
     "position that --at selects.\n"
     "\n"
-    "With --linearizable, a majority of the cluster first confirms the leader. The\n"
-    "balance then includes every payment that any host has acknowledged, and a\n"
-    "failover cannot undo it. A follower needs the key cluster.forward for this,\n"
-    "which casbook init sets. Without --linearizable, a host that has lost contact\n"
-    "prints stale_ms, the age of its book.\n"
+    "The balance is durable, and includes every payment that any host has\n"
+    "acknowledged. With --memory, the command reads this host's copy as it is, and a\n"
+    "host that has lost contact with its cluster prints stale_ms, the age of its book.\n"
     "\n"
     "Examples:\n"
     "  casbook balance demo alice\n"
     "  casbook balance demo alice --at 2026-12-31 --json\n"
     "  casbook balance demo alice --at 281474976710700"};
 
-struct BalanceArguments : service::BalanceQuery {
+struct BalanceArguments {
   std::string book, account;
+  service::RequestedMoment at;
+  service::LevelOptions level;
 };
 
 ExitCode show_balance(const BalanceArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read, {.timeout = arguments.timeout});
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
-  const auto read = (*book)->read_balance(account_id(arguments.account), arguments);
+  const auto read = (*book)->read_balance(account_id(arguments.account), arguments.at);
   if (!read) return refuse(common, read.error());
   Json object = balance_json((*book)->names().of(read->account), read->balance);
   if (read->staleness) object["stale_ms"] = read->staleness->count();
@@ -66,14 +66,9 @@ void add_balance_command(Menu& menu) {
   });
   add_book(command, arguments->book);
   add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
-  CLI::Option* at = add_moment(command, arguments->at);
-  CLI::Option* linearizable = command
-                                  .add_flag("--linearizable", arguments->is_linearizable,
-                                            "Confirm the balance with a majority of the cluster")
-                                  ->excludes(at);
-  add_duration(command, "--timeout", arguments->timeout, "How long to wait for the majority")
-      ->default_str("5s")
-      ->needs(linearizable);
+  add_moment(command, arguments->at);
+  add_level_options(command, arguments->level);
+  command.add_flag("--linearizable")->excludes("--memory")->group("");
 }
 
 }  // namespace casbook::cli

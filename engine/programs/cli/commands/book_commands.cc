@@ -1,4 +1,5 @@
 // create, destroy.
+#include <filesystem>
 #include <iostream>
 
 #include <unistd.h>
@@ -47,7 +48,8 @@ constexpr CommandText kDestroyText{
     "attached fail with book_moved.\n"
     "\n"
     "The command refuses a book whose daemon is running, so stop the daemon first. On\n"
-    "a terminal, it asks for confirmation unless you pass --yes.\n"
+    "a terminal, it asks for confirmation unless you pass --yes. A script needs --yes\n"
+    "if the book has payments that no journal has.\n"
     "\n"
     "Example:\n"
     "  casbook destroy demo"};
@@ -113,12 +115,26 @@ bool confirm_destroy(const std::string& name, const Common& common) {
   return answer == "y" || answer == "Y" || answer == "yes";
 }
 
+// Returns false also for a book that is missing or served, because destroying it fails anyway.
+bool may_lose_payments(const std::string& name, const Common& common) {
+  const auto book = Book::observe(name, common.directory);
+  if (!book) return book.error().code == Code::format_older || book.error().code == Code::format_newer;
+  const BookStatus status = book->status();
+  const JournalStatus& journal = status.journal;
+  if (journal.state == "serving" || journal.state == "no_space") return false;
+  std::error_code unknown;
+  const bool has_journal = journal.journaled && (std::filesystem::exists(journal.directory, unknown) || unknown);
+  return has_journal ? status.position > journal.durable : status.payment_entries != 0;
+}
+
 ExitCode destroy(const DestroyArguments& arguments, const Common& common) {
   const std::string& book = arguments.book;
   if (!arguments.is_sure && is_interactive() && !confirm_destroy(book, common)) {
     print_error("nothing was destroyed");
     return ExitCode::refused;
   }
+  if (!arguments.is_sure && !is_interactive() && may_lose_payments(book, common))
+    return refuse_usage(common, "the book may have payments that no journal has, so nothing was destroyed. To lose them, pass --yes");
   const auto destroyed = Book::destroy(book, common.directory);
   if (destroyed || destroyed.error().code == Code::book_missing)
     daemon::remove_stale_gateway_statuses(common.directory, book);

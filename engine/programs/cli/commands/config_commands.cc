@@ -60,6 +60,7 @@ struct ConfigArguments {
   std::vector<std::string> words;
   std::optional<uint64_t> if_position;
   std::chrono::milliseconds timeout = std::chrono::seconds(10);
+  service::LevelOptions level;  // of a read
   bool reads_past = false;
 };
 
@@ -89,7 +90,7 @@ ExitCode print_settings(const std::vector<Setting>& settings, const Common& comm
 }
 
 Result<Settings> observe_settings(const ConfigArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   return book ? (*book)->settings() : book.error();
 }
 
@@ -114,8 +115,9 @@ ExitCode get_setting(const ConfigArguments& arguments, const Common& common) {
   return ExitCode::done;
 }
 
-Result<void> add_past_settings(const ConfigArguments& arguments, const Common& common,
-                               std::vector<Setting>& history) {
+// Returns the gaps that precede them, in words.
+Result<std::string> add_past_settings(const ConfigArguments& arguments, const Common& common,
+                                      std::vector<Setting>& history) {
   auto book_history = history::BookHistory::open(arguments.book, common.directory);
   if (!book_history) return book_history.error();
   const auto period = service::find_period(*book_history, {});
@@ -129,19 +131,22 @@ Result<void> add_past_settings(const ConfigArguments& arguments, const Common& c
     return true;
   });
   std::ranges::stable_sort(history, {}, &Setting::position);
-  return read;
+  return read ? Result(period->gaps) : read.error();
 }
 
 ExitCode show_setting_history(const ConfigArguments& arguments, const Common& common) {
   auto settings = observe_settings(arguments, common);
   if (!settings) return refuse(common, settings.error());
   std::vector<Setting>& history = settings->history;
-  if (arguments.reads_past)
-    if (auto added = add_past_settings(arguments, common, history); !added)
-      return refuse(common, added.error());
+  const auto gaps =
+      arguments.reads_past ? add_past_settings(arguments, common, history) : std::string();
+  if (!gaps) return refuse(common, gaps.error());
   if (!arguments.key.empty())
     std::erase_if(history, [&](const Setting& each) { return each.key != arguments.key; });
-  return print_settings(history, common);
+  const ExitCode code = print_settings(history, common);
+  if (gaps->empty()) return code;
+  print_error("the list is incomplete: " + *gaps);
+  return ExitCode::refused;
 }
 
 ExitCode commit_settings(const ConfigArguments& arguments, const Common& common,
@@ -192,7 +197,7 @@ void add_config_commands(Menu& menu) {
   auto arguments = std::make_shared<ConfigArguments>();
   CLI::App& group =
       menu.group("config", "Manage settings: rates, lease defaults and gateway users");
-  add_with_book(menu, group, kConfigShowText, arguments, show_settings);
+  CLI::App& show = add_with_book(menu, group, kConfigShowText, arguments, show_settings);
   CLI::App& get = add_with_book(menu, group, kConfigGetText, arguments, get_setting);
   get.add_option("KEY", arguments->key, "Key of the setting")->required()->type_name("");
   CLI::App& set = add_with_book(menu, group, kConfigSetText, arguments, set_settings);
@@ -212,6 +217,8 @@ void add_config_commands(Menu& menu) {
       add_with_book(menu, group, kConfigHistoryText, arguments, show_setting_history);
   history.add_option("KEY", arguments->key, "List only the changes to this key")->type_name("");
   history.add_flag("--all", arguments->reads_past, "Also read the journal and its archive");
+  for (CLI::App* const command : {&show, &get, &history})
+    add_level_options(*command, arguments->level);
 }
 
 }  // namespace casbook::cli

@@ -80,22 +80,20 @@ struct HoldArguments : PayArguments {
 ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
   if (!arguments.id.empty()) return run_payment(kVoidForm, arguments, common);
   const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
-  if (!opened) return refuse(common, opened.error());
+  if (!opened) return refuse_payment(common, opened.error());
   service::LedgerService& book = **opened;
   name_payer(book, arguments.related, arguments.payer);
   const auto hold = book.void_hold(payment_id(arguments.related));
   if (!hold) return refuse_at_level(common, book, hold.error());
-  const auto level = book.finish_level(hold->ended);
-  if (!level) return refuse(common, level.error());
   service::Names names = book.names();
   Json object = hold_json(*hold, names, common.json);
-  object["level"] = *level;
+  object["level"] = book.reached_level();
   print_object(object, common.json);
   return ExitCode::done;
 }
 
 ExitCode show_hold(const HoldArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
   name_payer(**book, arguments.related, arguments.payer);
   const auto hold = (*book)->hold(payment_id(arguments.related));
@@ -125,7 +123,7 @@ void print_held_sums(std::span<const HoldInfo> holds, service::Names& names, boo
 }
 
 ExitCode list_holds(const HoldArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
   std::optional<Account> account;
   if (!arguments.account.empty()) {
@@ -158,20 +156,15 @@ ExitCode expire_holds(const HoldArguments& arguments, const Common& common) {
   auto writer = service::open_writer(arguments.book, common.directory, arguments.level.timeout);
   if (!writer) return refuse(common, writer.error());
   const Book& book = writer->book;
-  const Until required = arguments.level.required();
-  if (auto available = service::check_level(arguments.book, common.directory, *required.level);
-      !available)
+  const Level level = arguments.level.level_in(book);
+  if (auto available = service::check_level(arguments.book, common.directory, level); !available)
     return refuse(common, available.error());
-  const service::LevelWait wait(book, arguments.book, common.directory, arguments.level);
   const auto count = writer->session.expire_holds();
-  if (!count) return refuse(common, count.error());
-  const Position position = book.position();
-  if (required.level != Level::memory)
-    if (auto reached = book.wait(position, *required.level, required.timeout); !reached)
-      return refuse(common, reached.error());
-  const auto level = wait.finish(book, position);
-  if (!level) return refuse(common, level.error());
-  print_object({{"expired", *count}, {"level", *level}}, common.json);
+  const auto reached = count ? service::await_level(book, arguments.book, common.directory,
+                                                    book.position(), arguments.level)
+                             : count.error();
+  if (!reached) return refuse(common, reached.error());
+  print_object({{"expired", *count}, {"level", level_name(level)}}, common.json);
   return ExitCode::done;
 }
 
@@ -185,15 +178,18 @@ void add_hold_commands(Menu& menu) {
   add_payment_command(menu, group, kChangeHoldText, kChangeForm);
   CLI::App& voiding = add_with_book(menu, group, kVoidText, arguments, void_hold);
   kVoidForm.add_options(voiding, *arguments);
+  add_unguarded_flag(voiding, arguments->is_unguarded);
   add_level_options(voiding, arguments->level);
   CLI::App& show = add_with_book(menu, group, kShowHoldText, arguments, show_hold);
   add_payment_id(show, "HOLD", arguments->related, "ID of the hold")->required();
   add_payer_option(show, arguments->payer);
+  add_level_options(show, arguments->level);
   CLI::App& list = add_with_book(menu, group, kListHoldsText, arguments, list_holds);
   add_id(list, "--account", arguments->account, "List only the holds on this account");
   list.add_flag("--sum", arguments->as_sums,
                 "Print the number of holds and their total for each ledger");
   add_csv(list, arguments->as_csv);
+  add_level_options(list, arguments->level);
   add_level_options(add_with_book(menu, group, kExpireText, arguments, expire_holds),
                     arguments->level);
 }

@@ -129,12 +129,17 @@ ExitCode renew(const LeaseArguments& arguments, const Common& common) {
   return ExitCode::done;
 }
 
+Result<void> await_lease_change(const Book& book, const LeaseArguments& arguments, const Common& common) {
+  return service::await_level(book, arguments.book, common.directory, book.position(), arguments.level);
+}
+
 ExitCode release(const LeaseArguments& arguments, const Common& common) {
   auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
   auto released =
       writer->session.release(service::lease_by_name(writer->book, arguments.name, arguments.token).lease);
   if (!released) return refuse_about(common, released.error(), "lease", arguments.name);
+  if (auto kept = await_lease_change(writer->book, arguments, common); !kept) return refuse(common, kept.error());
   const Json object = {
       {"name", arguments.name}, {"count", released->count}, {"was_expired", released->was_expired}};
   print_object(object, common.json);
@@ -162,6 +167,7 @@ ExitCode set_permits(const LeaseArguments& arguments, const Common& common) {
   if (!writer) return refuse(common, writer.error());
   const auto set = writer->session.set_permits(arguments.name, arguments.options.permits);
   if (!set) return refuse_about(common, set.error(), "lease", arguments.name);
+  if (auto kept = await_lease_change(writer->book, arguments, common); !kept) return refuse(common, kept.error());
   print_object({{"name", arguments.name}, {"permits", arguments.options.permits}}, common.json);
   return ExitCode::done;
 }
@@ -287,14 +293,16 @@ void add_lease_commands(Menu& menu) {
   renewal.add_ttl("Time to live (default: setting lease.ttl)");
   renewal.app.add_flag("--shorten", renewal.arguments->may_shorten,
                        "Apply the TTL even if the lease then expires sooner");
-  LeaseCommand(menu, group, kReleaseText, release)
-      .add_token("Fencing token that lease acquire printed")
-      ->required();
+  const LeaseCommand releasing(menu, group, kReleaseText, release);
+  releasing.add_token("Fencing token that lease acquire printed")->required();
+  add_level_options(releasing.app, releasing.arguments->level);
   const LeaseCommand revocation(menu, group, kRevokeText, revoke_lease);
   add_duration(revocation.app, "--grace", revocation.arguments->grace,
                "Time for holders to release (default: setting lease.grace, or 10s)");
   revocation.add_token("Revoke only the holder with this token");
-  LeaseCommand(menu, group, kPermitsText, set_permits).add_permits()->required();
+  const LeaseCommand permits(menu, group, kPermitsText, set_permits);
+  permits.add_permits()->required();
+  add_level_options(permits.app, permits.arguments->level);
   add_lease_listing_commands(menu, group);
 }
 

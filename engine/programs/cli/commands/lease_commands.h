@@ -2,7 +2,7 @@
 #pragma once
 
 #include "cli/answers.h"
-#include "cli/arguments.h"
+#include "cli/book_options.h"
 
 namespace casbook::cli {
 
@@ -13,6 +13,7 @@ struct LeaseArguments {
   bool has_token = false, may_shorten = false, until_asked = false;
   std::chrono::milliseconds grace{10'000};
   AcquireOptions options{.detached = true};
+  service::LevelOptions level;  // A grant always waits for the best level.
 
   std::optional<Position> chosen_token() const {
     return has_token ? std::optional(token) : std::nullopt;

@@ -33,6 +33,7 @@ constexpr CommandText kWatchLeaseText{
 
 struct ListLeasesArguments {
   std::string book;
+  service::LevelOptions level;
   bool shows_stored = false;
 };
 
@@ -123,7 +124,7 @@ Result<std::vector<ListedHolder>> read_lease_rows(service::LedgerService& book, 
 }
 
 ExitCode list_leases(const ListLeasesArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   const auto rows = book ? read_lease_rows(**book, arguments.shows_stored) : book.error();
   if (!rows) return refuse(common, rows.error());
   const auto knows_waiters = knows_lease_waiters(**book);
@@ -198,6 +199,7 @@ void add_lease_listing_commands(Menu& menu, CLI::App& group) {
   add_book(list, arguments->book);
   list.add_flag("--all", arguments->shows_stored,
                 "Print the leases as they are stored, with those that a gateway adds");
+  add_level_options(list, arguments->level);
   const LeaseCommand watch(menu, group, kWatchLeaseText, watch_lease);
   watch.add_token("Token of the holder to watch (default: the current holder)");
   watch.app.add_flag("--until-asked", watch.arguments->until_asked,

@@ -16,11 +16,14 @@
 
 #include <casbook/lease_handle.h>
 
+#include "api/book_impl.h"
 #include "arena/os_file.h"
 #include "base/assert.h"
 #include "cli/commands/lease_commands.h"
 #include "cli/descendants.h"
 #include "cli/lease_guard.h"
+#include "client/calls/job_leases.h"
+#include "service/requests/book_number.h"
 
 namespace casbook::cli {
 namespace {
@@ -158,6 +161,8 @@ constexpr CommandText kLeaseRunText{
     "Acquires the lease, runs the command, renews the lease while the command runs,\n"
     "and then releases it. Signals are forwarded to the command. Its environment\n"
     "contains CASBOOK_DIR, CASBOOK_BOOK, CASBOOK_LEASE and CASBOOK_LEASE_TOKEN.\n"
+    "The lease guards every payment that the job makes with casbook or with a client,\n"
+    "so the book refuses them once the lease is lost.\n"
     "\n"
     "The command and all its descendants receive SIGTERM if the lease is being\n"
     "revoked, or if no renewal has succeeded for half the TTL. They receive SIGKILL\n"
@@ -248,8 +253,11 @@ ExitCode run_under_lease(const LeaseArguments& arguments, const Common& common) 
   setenv("CASBOOK_DIR", std::filesystem::absolute(common.directory, no_working_directory).c_str(),
          1);
   setenv("CASBOOK_BOOK", arguments.book.c_str(), 1);
-  setenv("CASBOOK_LEASE", arguments.name.c_str(), 1);
-  setenv("CASBOOK_LEASE_TOKEN", std::to_string(lease->lease().token.value).c_str(), 1);
+  const auto core = BookAccess::core_of(writer->book);
+  const book::SlotTable slots(core->store);
+  const uint32_t epoch = slots.own_group() != 0 ? slots.state(slot_of(arguments.name)).epoch : 0;
+  client::export_job_lease(service::number_of_book(*core),
+                           {arguments.name, lease->lease().token, epoch});
   KillTime kill_time(*lease);
   LeaseJob job;
   if (auto started = job.start(command, kill_time.next()); !started)

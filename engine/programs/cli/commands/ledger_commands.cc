@@ -1,6 +1,4 @@
 // ledger open, list.
-#include <strings.h>
-
 #include "base/error.h"
 #include "base/limits.h"
 #include "cli/answers.h"
@@ -49,13 +47,6 @@ Result<void> expect_room_for(const std::string& largest, uint32_t scale) {
   return base::bad_argument(std::move(why));
 }
 
-void warn_of_similar_ledgers(service::LedgerService& book, const std::string& name) {
-  for (const LedgerInfo& other : book.ledgers())
-    if (other.name != name && strcasecmp(other.name.c_str(), name.c_str()) == 0)
-      print_error("warning: the book also has the ledger " + other.name +
-                  ", which is a different one from " + name);
-}
-
 ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
   const auto scale = static_cast<uint32_t>(std::min<uint64_t>(arguments.scale, UINT32_MAX));
   if (auto fits = expect_room_for(arguments.largest, scale); !fits)
@@ -64,20 +55,19 @@ ExitCode open_ledger(const LedgerArguments& arguments, const Common& common) {
   if (!book) return refuse(common, book.error());
   auto ledger = (*book)->change(client::OpenLedger{arguments.ledger, scale}, nullptr);
   if (!ledger) return refuse_about(common, ledger.error(), "ledger", arguments.ledger);
-  const auto level = (*book)->finish_changes();
-  if (!level) return refuse(common, level.error());
-  warn_of_similar_ledgers(**book, arguments.ledger);
   Json object = ledger_json({.name = arguments.ledger, .scale = scale});
-  object["level"] = *level;
+  object["level"] = (*book)->reached_level();
   print_object(object, common.json);
   return ExitCode::done;
 }
 
 ExitCode list_ledgers(const LedgerArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
+  const std::vector<LedgerInfo> ledgers = (*book)->ledgers();
+  if (auto reached = (*book)->await_reads(); !reached) return refuse(common, reached.error());
   Table table({{"ledger"}, {"scale", Align::right}, {"largest", Align::right}}, common.json);
-  for (const LedgerInfo& ledger : (*book)->ledgers()) table.add(ledger_json(ledger));
+  for (const LedgerInfo& ledger : ledgers) table.add(ledger_json(ledger));
   table.finish();
   return ExitCode::done;
 }
@@ -97,7 +87,8 @@ void add_ledger_commands(Menu& menu) {
   add_amount(open, "--largest", arguments->largest,
              "Fail if a balance of this size would not fit at this scale");
   add_level_options(open, arguments->level);
-  add_with_book(menu, group, kLedgerListText, arguments, list_ledgers);
+  add_level_options(add_with_book(menu, group, kLedgerListText, arguments, list_ledgers),
+                    arguments->level);
 }
 
 }  // namespace casbook::cli

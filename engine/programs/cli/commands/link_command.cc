@@ -103,30 +103,31 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
   const auto guards = read_guards(arguments);
   if (!guards) return refuse(common, guards.error());
   const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
-  if (!opened) return refuse(common, opened.error());
+  if (!opened) return refuse_payment(common, opened.error());
   service::LedgerService& book = **opened;
   std::deque<PayArguments> parsed;
   std::vector<Draft> drafts;
   for (const LinkMember& member : arguments.members) {
     const auto draft = make_link_draft(member, parsed.emplace_back(), book, drafts);
     if (!draft)
-      return refuse(common, draft.error(),
-                    parsed.back().id.empty() ? Json::object() : Json{{"id", parsed.back().id}});
+      return refuse_payment(
+          common, draft.error(),
+          parsed.back().id.empty() ? Json::object() : Json{{"id", parsed.back().id}});
     drafts.push_back(*draft);
   }
   std::vector<service::NamedGuard>& first_guards = drafts.front().request.guards;
   first_guards.insert(first_guards.end(), guards->begin(), guards->end());
+  if (auto guarded = guard_by_job(drafts.front(), arguments.is_unguarded); !guarded)
+    return refuse(common, guarded.error());
   std::vector<service::NamedRequest> requests;
   requests.reserve(drafts.size());
   for (const Draft& draft : drafts) requests.push_back(draft.request);
   const auto receipts = book.submit(requests, true);
   if (!receipts) return refuse_link(common, drafts, receipts.error());
-  const auto level = book.finish_level(receipts->front().position);
-  if (!level) return refuse(common, level.error());
   for (size_t i = 0; i < drafts.size(); ++i) {
     drafts[i].request = requests[i];
     if (i > 0 && !common.json) print("\n");
-    print_object(describe_receipt(drafts[i], (*receipts)[i], *level), common.json);
+    print_object(describe_receipt(drafts[i], (*receipts)[i], book.reached_level()), common.json);
   }
   return ExitCode::done;
 }
@@ -152,6 +153,7 @@ void add_link_command(Menu& menu, CLI::App& payment_group) {
   add_link_member(command, *arguments, false, "One payment, refund or step of a hold, as a command")
       ->type_name("COMMAND");
   add_guard_options(command, *arguments);
+  add_unguarded_flag(command, arguments->is_unguarded);
   add_level_options(command, arguments->level);
 }
 

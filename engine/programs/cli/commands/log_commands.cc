@@ -1,6 +1,7 @@
 // log, history: what happened, in order.
 #include <algorithm>
 
+#include "base/error.h"
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/open_book.h"
@@ -21,12 +22,13 @@ constexpr CommandText kLogText{
     "log", "Print the recent records of a book in commit order",
     "Reads the record ring, which holds the most recent commits in memory. The output\n"
     "starts at the oldest record in the ring, or at --from. This command never delays\n"
-    "payments. If records are overwritten before it reads them, it skips them and\n"
-    "prints a warning.\n"
+    "payments. If records are overwritten before it reads them, it skips them, says\n"
+    "so, and exits with status 1.\n"
     "\n"
     "If the book has a journal, only durable records are printed. --undurable adds\n"
     "the records that a recovery could still undo. With --csv, the command prints the\n"
-    "executed payments and holds in the format that casbook apply reads.\n"
+    "executed payments and holds in the format that casbook apply reads. It fails if\n"
+    "the ring lacks any record since --from, or since the book began.\n"
     "\n"
     "Examples:\n"
     "  casbook log demo\n"
@@ -34,8 +36,9 @@ constexpr CommandText kLogText{
 
 constexpr CommandText kHistoryText{
     "history", "List the payments of an account, oldest first",
-    "Lists payments of any age, including those that are not durable yet, and warns\n"
-    "if this host lacks some of their records. For a period, use casbook statement.\n"
+    "Lists payments of any age, and fails if this host lacks some of their records.\n"
+    "Without --limit, it stops after 1000 payments and exits with status 1 if there\n"
+    "may be more. For a period, use casbook statement.\n"
     "With --csv, the output has the format that casbook apply reads.\n"
     "\n"
     "Examples:\n"
@@ -71,9 +74,15 @@ class LogPrinter {
   }
 
   ExitCode run() {
+    const ExitCode code = print_records();
+    return code == ExitCode::done && has_skipped_ ? ExitCode::refused : code;
+  }
+
+ private:
+  ExitCode print_records() {
     for (uint32_t count = 1;; ++count) {
       auto record = reader_.next();
-      if (!record && record.error().code == Code::overrun) {
+      if (!record && record.error().code == Code::overrun && !csv_) {
         warn_of_skipped(reader_.skip_to_oldest());
         continue;
       }
@@ -89,7 +98,6 @@ class LogPrinter {
     }
   }
 
- private:
   // Goes on in the file that a single host's daemon has resized the book into. Returns the first
   // record that is new, or none while that file has none.
   Result<std::optional<LogRecord>> read_next_file() {
@@ -100,8 +108,10 @@ class LogPrinter {
     // Bounded by the ring.
     while (record && *record && (*record)->position.lsn() <= last_lsn_) record = next->next();
     if (!record || !*record) return std::optional<LogRecord>();
-    if (const uint64_t missed = (*record)->position.lsn() - last_lsn_ - 1; missed != 0)
+    if (const uint64_t missed = (*record)->position.lsn() - last_lsn_ - 1; missed != 0) {
+      if (csv_) return Code::overrun;
       warn_of_skipped(missed);
+    }
     reader_ = std::move(*next);
     return record;
   }
@@ -114,7 +124,8 @@ class LogPrinter {
                                                    : record_text(record, names_));
     return is_open && (follow_ || record.position < end_);
   }
-  static void warn_of_skipped(uint64_t skipped) {
+  void warn_of_skipped(uint64_t skipped) {
+    has_skipped_ = true;
     print_error(std::to_string(skipped) +
                 " records were skipped, because they left the record ring before they were read");
   }
@@ -128,31 +139,36 @@ class LogPrinter {
   Position end_;
   uint64_t last_lsn_ = 0;  // that was read
   bool follow_, reads_undurable_;
+  bool has_skipped_ = false;
   const Common& common_;
 };
 
-// An export is taken for whole unless it says otherwise.
-void warn_of_older_records(const Book& book, Position from) {
+// Returns when an export would have all that was acknowledged so far.
+Result<void> expect_whole_export(const Book& book, const LogArguments& arguments, const Common& common) {
   const BookActivity now = book.activity();
-  if (now.records_held + std::max<uint64_t>(from.lsn(), 1) <= now.position.lsn())
-    print_error(
-        "warning: this export is incomplete, because older records have left the ring. To export "
-        "them from the journal, use casbook payment search --csv");
+  if (now.records_held + std::max<uint64_t>(arguments.from.lsn(), 1) <= now.position.lsn())
+    return base::error_of(Code::overrun,
+                          "the export would be incomplete. Export from the journal with casbook "
+                          "payment search --csv, or pass a later --from");
+  const auto reader = open_book(arguments.book, common, service::Access::read, {.is_memory = arguments.undurable});
+  return reader ? Result<void>() : reader.error();
 }
 
 ExitCode print_log(const LogArguments& arguments, const Common& common) {
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
+  if (arguments.as_csv)
+    if (auto whole = expect_whole_export(*book, arguments, common); !whole) return refuse(common, whole.error());
   auto reader = open_reader(*book, arguments.from, arguments.undurable);
   if (!reader) return refuse(common, reader.error());
-  if (arguments.as_csv) warn_of_older_records(*book, arguments.from);
   return LogPrinter(*book, std::move(*reader), arguments, common).run();
 }
 
 struct HistoryArguments {
   std::string book, account;
   Position from;
-  uint64_t limit = 1000;
+  std::optional<uint64_t> limit;
+  service::LevelOptions level;
   bool as_csv = false;
 };
 
@@ -172,11 +188,12 @@ Json history_json(const HistoryLine& line, Account account, service::Names& name
 }
 
 ExitCode print_history(const HistoryArguments& arguments, const Common& common) {
-  auto book = open_book(arguments.book, common, service::Access::read);
+  auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
   auto account = (*book)->find_account(account_id(arguments.account));
   if (!account) return refuse(common, account.error());
-  const auto limit = static_cast<uint32_t>(std::min<uint64_t>(arguments.limit, UINT32_MAX));
+  constexpr uint64_t kDefaultLimit = 1000;
+  const auto limit = static_cast<uint32_t>(std::min<uint64_t>(arguments.limit.value_or(kDefaultLimit), UINT32_MAX));
   const auto history = (*book)->read_history(*account, arguments.from, limit);
   if (!history) return refuse(common, history.error());
   const std::vector<HistoryLine>& lines = *history;
@@ -197,10 +214,10 @@ ExitCode print_history(const HistoryArguments& arguments, const Common& common) 
   for (const HistoryLine& line : lines)
     if (!(csv ? csv->add(line.payment) : table.add(history_json(line, *account, names)))) break;
   table.finish();
-  if (!lines.empty() && lines.size() >= arguments.limit)
-    print_error("there may be more payments. Continue with --from " +
-                std::to_string(lines.back().payment.position.value + 1));
-  return ExitCode::done;
+  if (lines.empty() || lines.size() < limit) return ExitCode::done;
+  print_error("there may be more payments. Continue with --from " +
+              std::to_string(lines.back().payment.position.value + 1));
+  return arguments.limit ? ExitCode::done : ExitCode::refused;
 }
 
 void add_log(Menu& menu) {
@@ -212,7 +229,7 @@ void add_log(Menu& menu) {
   add_position(command, "--from", arguments->from, "Position of the first record to print");
   add_csv(command, arguments->as_csv);
   command.add_flag("--follow", arguments->follow, "Keep printing new records until SIGINT");
-  command.add_flag("--undurable", arguments->undurable,
+  command.add_flag("--undurable,--memory", arguments->undurable,
                    "Also print records that are not durable yet");
 }
 
@@ -227,6 +244,7 @@ void add_history(Menu& menu) {
   add_csv(command, arguments->as_csv);
   add_whole_number(command, "--limit", arguments->limit, "Maximum number of payments to list")
       ->default_str("1000");
+  add_level_options(command, arguments->level);
 }
 
 }  // namespace

@@ -4,7 +4,7 @@
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
 #include "cli/payment_json.h"
-#include "client/service/local_service.h"
+#include "client/service/final_attempts.h"
 #include "support/time_text.h"
 
 namespace casbook::cli {
@@ -90,11 +90,10 @@ ExitCode refuse_at_level(const Common& common, service::LedgerService& book, con
                          Json subject) {
   const bool is_judged = exit_code_of(error.code) == ExitCode::refused && error.position != 0 &&
                          error.code != Code::undone;
-  if (!is_judged) return refuse(common, error, std::move(subject));
-  const auto level = book.finish_level({error.position});
-  if (!level) return refuse(common, level.error(), std::move(subject));
-  subject["level"] = *level;
-  return refuse(common, error, std::move(subject));
+  if (is_judged) subject["level"] = book.reached_level();
+  const ExitCode code = refuse_payment(common, error, std::move(subject));
+  const bool may_be_paid = code == ExitCode::environment && error.code != Code::no_permission;
+  return may_be_paid ? ExitCode::outcome_unknown : code;
 }
 
 void add_guard_options(CLI::App& command, PayArguments& arguments) {
@@ -216,15 +215,16 @@ Result<void> Draft::take_amount(const Result<std::string>& in_ledger) {
 ExitCode refuse_draft(const Common& common, const Draft& draft, const Error& error) {
   service::LedgerService& book = draft.book;
   if (draft.is_amount_guessed && error.code == Code::payment_conflict)
-    return refuse(common,
-                  base::error_of(Code::past_missing,
-                                 "this ID was used before, and the record with its amount is "
-                                 "unavailable. Retry with the --amount of the first attempt"),
-                  subject_of(draft, error));
+    return refuse_payment(
+        common,
+        base::error_of(Code::past_missing,
+                       "this ID was used before, and the record with its amount is "
+                       "unavailable. Retry with the --amount of the first attempt"),
+        subject_of(draft, error));
   Json subject = subject_of(draft, error);
   if (error.is_recorded() && error.replayed) {
     const auto retry = book.lookup(book::make_retry_id(draft.request.id()));
-    if (retry.is_unknown()) return refuse(common, retry.error(), subject);
+    if (retry.is_unknown()) return refuse_at_level(common, book, retry.error(), subject);
     if (retry.is_found() && retry->executed) subject["paid_as"] = retry->id.value.text();
   }
   return refuse_at_level(
@@ -253,8 +253,17 @@ Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,
   });
   for (const std::string& own : {arguments.id, arguments.related})
     name_payer(book, own, arguments.payer);
-  return client::attempt_finally(book, id, find_named_payer(arguments),
-                                 [&] { return complete_draft(form, draft); });
+  const auto complete = [&] { return complete_draft(form, draft); };
+  service::NamedRequest outline = draft.request;
+  outline.account = find_named_payer(arguments);
+  return client::make_final(book, {&outline, 1}, complete(), complete);
+}
+
+Result<void> guard_by_job(Draft& draft, bool is_unguarded) {
+  auto guards = add_job_guards(draft.request.guards, draft.book, is_unguarded);
+  if (!guards) return guards.error();
+  draft.request.guards = std::move(*guards);
+  return {};
 }
 
 Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::string& level) {
@@ -299,19 +308,19 @@ Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::str
 
 ExitCode run_payment(const RequestForm& form, const PayArguments& arguments, const Common& common) {
   const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
-  if (!opened) return refuse(common, opened.error());
+  if (!opened) return refuse_payment(common, opened.error());
   service::LedgerService& book = **opened;
   auto draft = make_draft(form, arguments, book);
   if (!draft)
-    return refuse(
+    return refuse_payment(
         common, draft.error(),
         draft.error().code == Code::bad_argument ? Json{{"id", arguments.id}} : Json::object());
+  if (auto guarded = guard_by_job(*draft, arguments.is_unguarded); !guarded)
+    return refuse(common, guarded.error());
   const auto receipt = book.submit({&draft->request, 1}, false);
   if (draft->request.account) book.name_payer(draft->request.id(), *draft->request.account);
   if (!receipt) return refuse_draft(common, *draft, receipt.error());
-  const auto level = book.finish_level(receipt->front().position);
-  if (!level) return refuse(common, level.error(), subject_of(*draft, level.error()));
-  print_object(describe_receipt(*draft, receipt->front(), *level), common.json);
+  print_object(describe_receipt(*draft, receipt->front(), book.reached_level()), common.json);
   return ExitCode::done;
 }
 
@@ -323,6 +332,7 @@ void add_payment_command(Menu& menu, CLI::App& parent, const CommandText& text,
   });
   add_book(command, arguments->book);
   form.add_options(command, *arguments);
+  add_unguarded_flag(command, arguments->is_unguarded);
   add_level_options(command, arguments->level);
 }
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include "cli/answers.h"
+#include "cli/job_guards.h"
 #include "cli/open_book.h"
 #include "service/requests/request_fields.h"
 
@@ -15,6 +16,7 @@ struct PayArguments {
   std::vector<uint64_t> tokens;
   std::map<const service::RequestField*, std::string> fields;  // those that are given
   service::LevelOptions level;
+  bool is_unguarded = false;
 };
 
 // Adds --lease and --token.
@@ -65,7 +67,7 @@ struct RequestForm {
 extern const RequestForm kPayForm, kRefundForm;
 extern const RequestForm kPlaceForm, kCaptureForm, kChangeForm, kVoidForm;
 
-// Reports a refusal when what it depends on has reached its level, and names that level.
+// Reports the error of a request that was sent, with the level of a refusal.
 ExitCode refuse_at_level(const Common& common, service::LedgerService& book, const Error& error,
                          Json subject = Json::object());
 // Explains the refusal of a draft, and reports it like refuse_at_level().
@@ -76,6 +78,8 @@ Result<Draft> make_draft(const RequestForm& form, const PayArguments& arguments,
                          service::LedgerService& book, std::span<const Draft> earlier = {});
 Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::string& level);
 
+// Adds the guards of the job that this process is part of.
+Result<void> guard_by_job(Draft& draft, bool is_unguarded);
 // Makes the request, sends it, and prints the answer.
 ExitCode run_payment(const RequestForm& form, const PayArguments& arguments, const Common& common);
 // Adds a command that calls run_payment().

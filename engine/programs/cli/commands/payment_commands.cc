@@ -60,6 +60,7 @@ struct SearchArguments {
   service::AskedPeriod period;
   Position before;
   Position at;
+  service::LevelOptions level;
   bool as_csv = false, is_recent = false;
 };
 
@@ -86,7 +87,7 @@ void add_hold_state(service::LedgerService& book, const PaymentInfo& payment, bo
 }
 
 ExitCode show_payment(const SearchArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
   name_payer(**book, arguments.id, arguments.account);
 const auto report = api::find_order({payment_id(arguments.id), arguments.at == Position{} ? std::nullopt : std::optional(arguments.at), arguments.is_recent},
@@ -126,7 +127,7 @@ std::u32string fold_case(std::string_view text) {
 }
 
 ExitCode search_payments(const SearchArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
   service::PaymentQuery query{arguments.period};
   if (!arguments.id.empty()) query.id = payment_id(arguments.id);
@@ -163,8 +164,10 @@ ExitCode search_payments(const SearchArguments& arguments, const Common& common)
 ExitCode forget_refunds(const SearchArguments& arguments, const Common& common) {
   auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
-  if (auto done = writer->session.forget_refunds(arguments.before); !done)
-    return refuse(common, done.error());
+  const Book& book = writer->book;
+  auto done = writer->session.forget_refunds(arguments.before);
+  if (done) done = service::await_level(book, arguments.book, common.directory, book.position(), arguments.level);
+  if (!done) return refuse(common, done.error());
   print_object({{"no_refunds_before", std::to_string(arguments.before.value)}}, common.json);
   return ExitCode::done;
 }
@@ -200,6 +203,7 @@ add_payer_option(show, arguments->account);
   add_position(forget, "--before", arguments->before,
                "First position whose payments can still be refunded")
       ->required();
+  for (CLI::App* const command : {&show, &search, &forget}) add_level_options(*command, arguments->level);
 }
 
 }  // namespace casbook::cli

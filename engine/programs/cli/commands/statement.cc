@@ -25,6 +25,7 @@ constexpr CommandText kStatementText{
 struct StatementArguments {
   std::string book, account;
   service::AskedPeriod period;
+  service::LevelOptions level;
   bool as_csv = false;
 };
 
@@ -52,11 +53,7 @@ class StatementPrinter {
         table_(statement_columns(as_csv), as_json, as_csv),
         now_(opening) {}
 
-  void open(std::optional<int64_t> time_ms, bool is_behind_gap) {
-    Json line = describe("opening", time_ms);
-    line["behind_gap"] = is_behind_gap;
-    table_.add(line);
-  }
+  void open(std::optional<int64_t> time_ms) { table_.add(describe("opening", time_ms)); }
 
   bool add(const history::Movement& movement) {
     const LogRecord& record = movement.record;
@@ -141,21 +138,27 @@ class StatementPrinter {
 };
 
 ExitCode print_statement(const StatementArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   if (!book) return refuse(common, book.error());
   std::optional<StatementPrinter> printer;
-  const auto begin = [&](const AccountBalance& opening, bool is_behind_gap) {
+  const auto begin = [&](const AccountBalance& opening) {
     printer.emplace((*book)->names(), opening, common.json, arguments.as_csv);
-    printer->open(arguments.period.from_ms, is_behind_gap);
+    printer->open(arguments.period.from_ms);
   };
   const auto add = [&](const history::Movement& movement) { return printer->add(movement); };
-  const auto read =
-      (*book)->read_statement(account_id(arguments.account), arguments.period, {begin, add});
+  const AccountId id = account_id(arguments.account);
+  auto read = (*book)->read_statement(id, arguments.period, {begin, add});
+  // A gap from before the account was opened takes nothing from its statement.
+  if (!read && read.error().code == Code::past_missing && !printer && !arguments.period.from_ms &&
+      !(*book)->is_sharded())
+    if (const auto account = (*book)->read_account(id))
+      if ((*book)->read_statement(id, {account->info.opened_ms, arguments.period.to_ms},
+                                  {begin, add}))
+        read = {};
   if (!read) return refuse(common, read.error());
   // A payment to another group may have begun or ended since the last line.
   if ((*book)->is_sharded()) {
-    const auto end =
-        (*book)->read_balance(account_id(arguments.account), {{{}, arguments.period.to_ms}});
+    const auto end = (*book)->read_balance(id, {{}, arguments.period.to_ms});
     if (end) printer->settle(end->balance);
     if (!end && end.error().code != Code::account_missing) return refuse(common, end.error());
   }
@@ -171,6 +174,7 @@ void add_statement_command(Menu& menu) {
   add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
   add_period(command, arguments->period, PeriodText::printed);
   add_csv(command, arguments->as_csv);
+  add_level_options(command, arguments->level);
 }
 
 }  // namespace casbook::cli

@@ -1,0 +1,15 @@
+// The guards that the payments of a job under `casbook lease run` get by themselves.
+#pragma once
+
+#include "cli/menu.h"
+#include "service/ledger_service.h"
+
+namespace casbook::cli {
+
+void add_unguarded_flag(CLI::App& command, bool& is_unguarded);
+// Returns the guards with those of the job, unless `is_unguarded`. Errors: bad_argument.
+Result<std::vector<service::NamedGuard>> add_job_guards(std::vector<service::NamedGuard> guards,
+                                                        const service::LedgerService& book,
+                                                        bool is_unguarded);
+
+}  // namespace casbook::cli

@@ -1,6 +1,7 @@
 """A host: an address, folders and a configuration for one book, with a daemon and a gateway."""
 import json
 import os
+import re
 import shlex
 import subprocess
 from pathlib import Path
@@ -12,6 +13,10 @@ from .process import Process, run
 from .workspace import Owner, make_folder
 
 H = TypeVar("H", bound="Host")
+
+_READ_BY_NAME = re.compile(r"(?!.*(://|--(memory|durable|quorum|linearizable)))"
+                           r"(balance|statement|history|config (get|history)|payment search|"
+                           r"(account|config|file|hold|lease|ledger|payment) (show|list)) ")
 
 
 class Gateway(Process):
@@ -132,6 +137,8 @@ class Host:
         """Runs the command `casbook LINE` on this host."""
         if line.startswith("serve ") and str(self.config) in line:
             self.format_once()
+        if self.node and _READ_BY_NAME.match(line) and "forward = true" not in self.config.read_text():
+            line += " --memory"  # Such a follower can show only its own copy.
         return run(self._command, *shlex.split(line), code=code, env=self.env, **options)
 
     def ask(self, line: str, code: int | None = 0) -> list[Any]:

@@ -139,7 +139,7 @@ class ByName(Scene):
         self.assertNotIn("as_of", self.ask("restore shop.journal --dir copy"), "its checkpoint is younger than its state")
         dump = f"casbook journal dump {restored['old_journal']} --from {restored['position']}"
         self.assertRegex(self.type(f"{dump} --names").stdout, r"payment +1 +bank -> alice .*\n.* change_account +alice +now ledger=EUR .* frozen=debits ")
-        self.type(f"casbook serve shop --background; {dump} --csv | casbook apply shop - --durable")
+        self.type(f"casbook serve shop --background; casbook journal carry-over shop {restored['old_journal']}")
         self.assertEqual(self.ask("balance shop alice")["available"], "1.00")
 
 

@@ -185,8 +185,8 @@ class WhatSurvives(RecoveryScene):
         host.run(payment("early"))
         host.run("resize till --accounts 3000")
         host.run(payment("late"))
-        rows = host.run(f"journal dump {host.journal} --from 1 --csv").stdout.splitlines()
-        self.assertEqual([row.split(",")[0] for row in rows], ["payment_id", "early", "late"])
+        records = host.ask(f"journal dump {host.journal} --from 1 --names")
+        self.assertEqual([each["id"] for each in records if each["kind"] == "payment"], ["early", "late"])
         self.assertEqual(sum(each.get("kind") == "payment" for each in host.ask(f"journal dump {host.journal}")), 2)
 
 

@@ -5,9 +5,9 @@
 #include "api/core.h"
 #include "base/assert.h"
 #include "base/error.h"
-#include "base/hash.h"
 #include "log/incarnations.h"
 #include "log/log_reader.h"
+#include "service/requests/book_number.h"
 
 namespace casbook::client {
 
@@ -23,10 +23,8 @@ LogOutline LogOutline::read(const api::Core& core) {
   for (const base::AtomicU64& slot : store.control().term_starts)
     if (const Position start{slot.load_relaxed()}; start.value != 0)
       file.term_starts.push_back(start);
-  for (const Incarnation& incarnation : log::Ancestry(store).list()) {
-    const uint64_t words[] = {core.mapping->geometry().hash_seed, incarnation.id};
-    file.lineage.push_back(base::hash_bytes(words, sizeof words));
-  }
+  for (const Incarnation& incarnation : log::Ancestry(store).list())
+    file.lineage.push_back(service::number_of_incarnation(core, incarnation.id));
   if (!file.is_replicated && gate == (file.last.term() << 1 | 1))
     file.opener = core.mapping->header().incarnation;
   // Until a leader has committed in its own term, a later one can commit entries that it lacks.

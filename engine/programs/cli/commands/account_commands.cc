@@ -167,7 +167,7 @@ ExitCode print_account(service::LedgerService& book, const AccountArguments& arg
 }
 
 ExitCode show_account(const AccountArguments& arguments, const Common& common) {
-  const auto book = open_book(arguments.book, common, service::Access::read);
+  const auto book = open_book(arguments.book, common, service::Access::read, arguments.level);
   return book ? print_account(**book, arguments, common) : refuse(common, book.error());
 }
 
@@ -276,11 +276,11 @@ void add_open(Menu& menu, CLI::App& group) {
 }
 
 template <class Run>
-void add_on_account(Menu& menu, CLI::App& group, const CommandText& text, Run run, service::Access access) {
+void add_on_account(Menu& menu, CLI::App& group, const CommandText& text, Run run) {
   auto arguments = std::make_shared<AccountArguments>();
   CLI::App& command = add_with_book(menu, group, text, arguments, run);
   add_id(command, "ACCOUNT", arguments->account, "ID of the account")->required();
-  if (access == service::Access::write) add_level_options(command, arguments->level);
+  add_level_options(command, arguments->level);
 }
 
 void add_changes(Menu& menu, CLI::App& group) {
@@ -309,11 +309,11 @@ void add_account_commands(Menu& menu) {
   CLI::App& group = menu.group("account", "Open, import, list, change, freeze and close accounts");
   add_open(menu, group);
   add_account_import(menu, group);
-  add_on_account(menu, group, kShowText, show_account, service::Access::read);
+  add_on_account(menu, group, kShowText, show_account);
   add_account_list(menu, group);
   add_changes(menu, group);
-  add_on_account(menu, group, kCloseText, close_account, service::Access::write);
-  add_on_account(menu, group, kReopenText, reopen_account, service::Access::write);
+  add_on_account(menu, group, kCloseText, close_account);
+  add_on_account(menu, group, kReopenText, reopen_account);
 }
 
 }  // namespace casbook::cli

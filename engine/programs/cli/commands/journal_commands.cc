@@ -52,10 +52,9 @@ constexpr CommandText kVerifyText{
 constexpr CommandText kDumpText{
     "dump", "Print the entries and records of a journal",
     "Records that have left the segments come from the archive, and have no entries.\n"
-    "With --names or --csv, the command prints the records as casbook log does, with\n"
-    "the properties that each changed account has in the end. It then needs enough\n"
-    "memory for the book. To send the records to a book again, use casbook journal\n"
-    "carry-over, because the CSV has only the executed payments.\n"
+    "With --names, the command prints the records as casbook log does, with the\n"
+    "properties that each changed account has in the end. It then needs enough memory\n"
+    "for the book. To send the records to a book again, use casbook journal carry-over.\n"
     "\n"
     "Examples:\n"
     "  casbook journal dump /var/lib/casbook/demo --names\n"
@@ -287,24 +286,13 @@ class NamedRecords {
   std::optional<PaymentExport> csv_;
 };
 
-bool is_omitted_from_csv(RecordKind kind) {
-  return kind == RecordKind::refusal || kind == RecordKind::linked_refusal ||
-         kind == RecordKind::file_record;
-}
-
 ExitCode dump_with_names(const Storage& storage, const JournalArguments& arguments, const Common& common) {
-  NamedRecords records(common.json, arguments.as_csv);
-  bool has_omitted = false;
+  NamedRecords records(common.json, false);
   const auto gaps = daemon::read_named_records(storage, common.directory, arguments.from,
       [&](const LogRecord& record, const daemon::FindAccount& find_account) {
-        has_omitted |= arguments.as_csv && is_omitted_from_csv(record.kind);
         records.show(record, find_account);
       });
   if (!gaps) return refuse(common, gaps.error());
-  if (has_omitted)
-    print_error(
-        "warning: the list omits refusals and the record of payment files, so a book that applies "
-        "it can pay a rejected order later. Use `casbook journal carry-over` for that");
   if (gaps->empty()) return ExitCode::done;
   const std::string lack = "the list lacks the records " + past::describe_ranges(*gaps) +
                            ", which are neither in the segments nor in the archive";
@@ -338,7 +326,7 @@ ExitCode dump(JournalArguments arguments, const Common& common) {
   arguments.from = Position{arguments.from}.lsn();
   auto storage = DirectoryStorage::observe(arguments.directory);
   if (!storage) return refuse(common, storage.error());
-  if (arguments.has_names || arguments.as_csv) return dump_with_names(**storage, arguments, common);
+  if (arguments.has_names) return dump_with_names(**storage, arguments, common);
   const auto from_lsn = dump_archived(**storage, arguments.from, common.json);
   if (!from_lsn) return refuse(common, from_lsn.error());
   const auto walked = walk(**storage, *from_lsn, [&](const journal::Entry& entry) {
@@ -434,7 +422,6 @@ void add_journal_commands(Menu& menu) {
   CLI::App& dumping = add(menu, group, kDumpText, arguments, dump);
   add_whole_number(dumping, "--from", arguments->from, "First log sequence number (LSN) or position to print");
   dumping.add_flag("--names", arguments->has_names, "Name the accounts and payments instead of the changed cells");
-  add_csv(dumping, arguments->as_csv);
   CLI::App& cutting = add(menu, group, kCutText, arguments, cut_tail);
   cutting.add_flag("--yes", arguments->is_sure,
                    "Truncate the journal, and accept the loss of later entries");

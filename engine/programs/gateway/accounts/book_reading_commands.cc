@@ -3,6 +3,7 @@
 #include "client/wire/durable_marks.h"
 #include "gateway/cluster/routing.h"
 #include "gateway/commands/query.h"
+#include "service/requests/book_number.h"
 
 namespace casbook::gateway {
 
@@ -31,12 +32,7 @@ Result<void> run_ledgers(Call& call) {
   return {};
 }
 
-// Returns a number that all gateways of one book share, until a restore. In a sharded deployment,
-// all groups share it.
-uint64_t identify_book(Call& call) {
-  const auto slots = slots_of(call.service);
-  return slots ? slots->head().cluster : client::LogOutline::read(call.file->core()).lineage.back();
-}
+uint64_t identify_book(Call& call) { return service::number_of_book(call.file->core()); }
 
 Result<void> run_identity(Call& call) {
   const bool pins = call.words.size() > 1;

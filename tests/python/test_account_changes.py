@@ -62,18 +62,17 @@ class OneHost(Scene):
         accounts = self.book.accounts()
         self.assertEqual(change_everything(self.book), {"level_unavailable"})
         for line in COMMANDS:
-            self.assertEqual(self.host.ask(line + " --durable", 1)[0]["outcome"], "level_unavailable", line)
+            self.assertEqual(self.host.ask(line, 4)[0]["outcome"], "level_unavailable", line)
         self.assertEqual(self.book.accounts(), accounts)
 
-    def test_the_command_reports_its_level_and_warns_of_a_lower_one(self):
+    def test_the_command_reports_its_level(self):
         for line in COMMANDS:
             self.assertEqual({each["level"] for each in self.host.ask(line + " --timeout 50s")}, {"durable"}, line)
         self.host.daemon.end(signal.SIGKILL)
         self.host.run("account freeze till bob --memory")
         for line in COMMANDS:
-            done = self.host.run(line + " --json")
+            done = self.host.run(line + " --memory --json")
             self.assertEqual(json.loads(done.stdout.splitlines()[0])["level"], "memory", line)
-            self.assertEqual(done.stderr.count("warning: the level reached is memory"), 1, line)
 
     def test_a_list_of_openings_is_committed_before_its_one_wait(self):
         self.host.daemon.pause()

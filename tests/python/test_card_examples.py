@@ -57,7 +57,7 @@ class CardExamples(Scene):
         self.orders = 0
 
     def await_current(self, host):
-        until(lambda: host.run(f"balance {BOOK} fees --linearizable", None).returncode == 0, host.daemon.said)
+        until(lambda: host.run(f"balance {BOOK} fees", None).returncode == 0, host.daemon.said)
 
     def try_kill_during_run(self, command, victim):
         """Adds two orders for each customer, whose earlier ones are replayed. Returns whether the kill was in time."""

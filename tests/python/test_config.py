@@ -21,7 +21,7 @@ class Config(Scene):
         history = host.ask("config history till")
         self.assertEqual(values(host, "config history till app.gone"), ["app.gone=", "app.gone=None"])
         host.daemon.end()
-        self.assertIn("level_unavailable", host.run("config set till app.x=1", 1).stderr)
+        self.assertIn("level_unavailable", host.run("config set till app.x=1", 4).stderr)
         (host.shm / "casbook.till").unlink()
         self.assertEqual(host.start().ask("config history till"), history)
         host.daemon.end(signal.SIGTERM)

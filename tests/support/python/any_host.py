@@ -28,7 +28,7 @@ class AnyHostScene(Scene):
             self.await_current(host)
 
     def await_current(self, host):
-        until(lambda: host.run("balance till bob --linearizable", None).returncode == 0, host.daemon.said)
+        until(lambda: host.run("balance till bob", None).returncode == 0, host.daemon.said)
 
     def attach(self, host):
         book = Book.attach("till", host.shm)

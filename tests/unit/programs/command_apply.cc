@@ -69,7 +69,7 @@ TEST_F(CommandApply, WrongRowsAreRejectsAndTheOthersArePaid) {
                             "st\"ay,alice,bob,1,CZK\n"    // 10: a stray quote
                             ",alice,bob,1,CZK\n"          // 11: no id
                             "last,alice,bob,1,CZK");      // 12: no line end
-  EXPECT_EQ(ended.exit_code, 1);
+  EXPECT_EQ(ended.exit_code, 4) << "the ID of line 9 has moved money";
   EXPECT_EQ(ended.object().at("executed"), 2);
   EXPECT_EQ(ended.object().at("refused"), 3);
   EXPECT_EQ(ended.object().at("rejected"), 6);

@@ -27,6 +27,18 @@ class ApplyInACluster : public ApplyBook {
     announce_leading(store_.emplace(*mapping_), 1);
     log::publish_quorum(*store_, book_->position());
     log::publish_durable(*store_, book_->position());
+    // A daemon lives, as far as sessions see. It acknowledges all that precedes the next payment.
+    journal_.emplace(must(book_->follow(log::kJournalFollower, FullPolicy::drop_follower)));
+    store_->control().journal.lo.initialise(7);
+    daemon_ =
+        std::jthread([this, before = book_->activity().payments](const std::stop_token& stop) {
+          for (; !stop.stop_requested(); sleep_us(500)) {
+            const Position last = log::last_position(*store_);
+            if (book_->lookup(payment_id("row-0")) || book_->activity().payments != before) return;
+            log::publish_quorum(*store_, last);
+            log::publish_durable(*store_, last);
+          }
+        });
   }
   static std::string rows(int count) {
     std::string text = kApplyHeader;
@@ -36,7 +48,7 @@ class ApplyInACluster : public ApplyBook {
   // Starts a file, and takes the lead away while it waits for a majority for its first rows.
   void start_into_an_election() {
     const uint64_t before = book_->activity().payments;
-    running_.emplace(bench_.program(), words(rows(kRows), {"--wait", "25s"}));
+    running_.emplace(bench_.program(), words(rows(kRows), {"--wait", "25s", "--quorum"}));
     // The command reads the whole file first, which is slow under qemu.
     ASSERT_TRUE(await([&] { return book_->activity().payments > before; }, 60));
     replicate::announce_leader(*store_, {0, 0, ""});
@@ -50,6 +62,8 @@ class ApplyInACluster : public ApplyBook {
   std::unique_ptr<arena::Mapping> mapping_;
   std::optional<commit::Store> store_;
   std::optional<Book> book_;
+  std::optional<LogFollower> journal_;
+  std::jthread daemon_;
   std::optional<Started> running_;
   std::optional<WillingMajority> majority_;
 };
@@ -68,7 +82,8 @@ TEST_F(ApplyInACluster, ReportsTheNewLeaderWhenAnotherHostWins) {
   const Ended ended = running_->wait();
   EXPECT_EQ(ended.exit_code, 4);
   EXPECT_EQ(ended.object().at("refused"), 0);
-  EXPECT_EQ(ended.object().at("executed").dump() + ".00", available("bob"));
+  EXPECT_EQ(ended.object().at("executed").dump() + ".00",
+            run({"balance", "b", "bob", "--memory", "--json"}).object().at("available"));
   EXPECT_THAT(ended.err, HasSubstr("node 2 at 10.0.0.2:7400 is the leader: apply the same file"));
 }
 
@@ -82,7 +97,7 @@ TEST_F(ApplyInACluster, ReportsNoRowAsExecutedWithoutAQuorum) {
 TEST_F(ApplyInACluster, RefusesEveryRowOnAFollower) {
   announce_following(*store_, 2);
   const Ended ended = apply(rows(3), {"--wait", "1h"});
-  EXPECT_EQ(ended.exit_code, 1);
+  EXPECT_EQ(ended.exit_code, 4);
   EXPECT_EQ(ended.object().at("reasons").at("not_leader"), 3);
   EXPECT_THAT(rejects(), HasSubstr("node 2 at 10.0.0.2:7400 is the leader"));
   replicate::announce_leader(*store_, {0, 0, ""});

@@ -105,7 +105,7 @@ TEST_F(CommandLog, SaysHowManyRecordsAFollowerMissed) {
       [&] { return follower.out_so_far().find("\"id\":\"last\"") != std::string::npos; }));
   follower.signal(SIGINT);
   const Ended ended = follower.wait();
-  EXPECT_EQ(ended.exit_code, 0);
+  EXPECT_EQ(ended.exit_code, 1);
   EXPECT_NE(ended.err.find("records were skipped"), ended.err.npos) << ended.err;
 }
 

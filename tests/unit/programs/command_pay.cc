@@ -15,7 +15,7 @@ class CommandPay : public CommandBook {
   CommandPay() : CommandBook(test_support::command_path()) {}
 
   void expect_refused(const Ended& ended, const std::string& outcome) const {
-    EXPECT_EQ(ended.exit_code, 1) << ended.err;
+    EXPECT_EQ(ended.exit_code, outcome == "payment_conflict" ? 4 : 1) << ended.err;
     EXPECT_EQ(ended.object().at("outcome"), outcome);
   }
 };

@@ -16,6 +16,10 @@ def payouts(*rows, heading="Payee,Amount,Reference"):
 class Currencies(FileScene):
     def test_a_ledger_is_found_in_any_letter_case_unless_two_are_alike(self):
         self.assertEqual(self.apply(f"{HEADER}\na,bank,alice,1,eur\n", "--expect-total", "Eur=1").counts(), (1, 0))
+        # Only a stored book can have both names.
+        self.host.run("ledger open till eux --scale 2")
+        arena = self.host.shm / "casbook.till"
+        arena.write_bytes(arena.read_bytes().replace(b"eux" + bytes(5), b"eur" + bytes(5)))
         self.host.run("ledger open till eur --scale 2")
         applied = self.apply(f"{HEADER}\nb,bank,alice,1,Eur\nc,bank,alice,1,eur\nd,bank,alice,1,EUR\n")
         self.assertEqual(applied.counts("executed reasons"), (1, {"ledger_missing": 1, "ledger_mismatch": 1}))

@@ -207,13 +207,6 @@ class Mistakes(Scene):
             with self.subTest(line):
                 self.assertIn(meant, host.run(line, 2).stderr)
 
-    def test_a_second_spelling_of_a_ledger_and_a_missing_limit_are_pointed_out(self):
-        host = self.served_host()
-        self.assertEqual(host.run("ledger open till EUR --scale 2").stderr, "")
-        self.assertIn("also has the ledger EUR", host.run("ledger open till eur --scale 2").stderr)
-        self.assertIn("without limit", host.run("account open till carol --ledger EUR").stdout)
-        self.assertNotIn("without limit", host.run("account open till dan --ledger EUR --min-available 0").stdout)
-
 
 class Progress(Scene):
     def test_a_long_command_shows_progress_on_a_terminal_only(self):

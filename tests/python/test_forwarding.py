@@ -108,30 +108,31 @@ class Calls(AnyHostScene):
     def test_a_host_without_contact_refuses_calls_and_says_how_stale_it_is(self):
         lonely, other = self.followers()
         book = self.attach(lonely)
-        until(lambda: "stale_ms" not in lonely.ask("balance till alice")[0])
+        until(lambda: "stale_ms" not in lonely.ask("balance till alice --memory")[0])
         absent = [self.hosts.leader(), other]
         for host in absent:
             host.daemon.pause()
         began = time.monotonic()
         self.assert_code(("wait_timeout", "not_leader"), book.confirm_read, timeout=0.2)
-        stale_ms = until(lambda: lonely.ask("balance till alice")[0].get("stale_ms"))
+        stale_ms = until(lambda: lonely.ask("balance till alice --memory")[0].get("stale_ms"))
         self.assertGreater(stale_ms, 1000)
         until(lambda: time.monotonic() - began - 1 < book.staleness, lambda: book.staleness)
         until(lambda: lonely.ask("cluster status till")[0]["cluster"]["leader"] == 0)
         self.assert_code("not_leader", book.pay, sale("never"), timeout=0.2)
         self.assertRaises(urllib.error.HTTPError, lonely.get, "/readyz")
         self.assert_code("not_leader", book.find_payment, "never", timeout=3)
-        self.assertEqual(lonely.ask("payment show till never", 1)[0]["outcome"], "not_leader")
+        self.assertEqual(lonely.ask("payment show till never --memory", 1)[0]["outcome"], "not_leader")
         for line in ("balance till nobody", "account show till nobody", "statement till nobody", "history till nobody",
                      "payment search till --account nobody", "hold show till never",
                      "account list till --ledger XXX"):
-            self.assertEqual(lonely.ask(line, 1)[0]["outcome"], "not_leader", line)
+            self.assertEqual(lonely.ask(line + " --memory", 1)[0]["outcome"], "not_leader", line)
+            lonely.run(line + " --timeout 100ms", 4)
         for host in absent:
             host.daemon.send_signal(signal.SIGCONT)
         until(lambda: book.staleness == 0)
-        until(lambda: lonely.ask("balance till nobody", 1)[0]["outcome"] == "account_missing")
+        until(lambda: lonely.ask("balance till nobody", None)[0]["outcome"] == "account_missing")
         self.assert_code("payment_missing", book.find_payment, "never", timeout=TIMEOUT)
-        until(lambda: lonely.ask("payment show till never", 1)[0]["outcome"] == "payment_missing")
+        until(lambda: lonely.ask("payment show till never", None)[0]["outcome"] == "payment_missing")
         self.expect_balance_everywhere("alice", "0.00")
 
     def test_a_host_that_reboots_without_contact_does_not_pass_its_copy_off_as_recent(self):
@@ -151,11 +152,11 @@ class Calls(AnyHostScene):
             return 1000 * (time.monotonic() - ended)
 
         down_ms = reboot(with_checkpoint)
-        self.assertTrue(down_ms <= with_checkpoint.ask("balance till alice")[0]["stale_ms"] < down_ms + 600_000)
+        self.assertTrue(down_ms <= with_checkpoint.ask("balance till alice --memory")[0]["stale_ms"] < down_ms + 600_000)
         with_checkpoint.daemon.end(signal.SIGKILL)
         down_ms = reboot(other)  # It may have no checkpoint, and then rebuilds an empty book.
         self.assertGreaterEqual(other.ask("cluster status till")[0]["cluster"]["stale_ms"], down_ms)
-        self.assertEqual(other.ask("balance till nobody", 1)[0]["outcome"], "not_leader")
+        self.assertEqual(other.ask("balance till nobody --memory", 1)[0]["outcome"], "not_leader")
 
     def test_a_caller_that_floods_gets_backpressure_and_holds_up_nobody(self):
         follower = self.hosts.follower()

@@ -145,7 +145,7 @@ TEST_F(CommandCluster, StatusOfABookWithoutOneSaysSo) {
 
 TEST_F(CommandCluster, QuorumWithoutOneIsRefusedAndNothingMoves) {
   const Ended refused = pay("p", "bank", "bob", "1.00", {"--quorum"});
-  EXPECT_EQ(refused.exit_code, 1);
+  EXPECT_EQ(refused.exit_code, 4);
   EXPECT_EQ(refused.object().at("outcome"), "level_unavailable");
   EXPECT_EQ(refused.object().at("final"), false);
   EXPECT_EQ(refused.object().at("detail"),
@@ -166,8 +166,7 @@ TEST_F(CommandCluster, ALinearizableBalanceWithoutOneIsAnsweredAtOnce) {
   EXPECT_EQ(ended.object().at("available"), "100.00");
   EXPECT_GE(std::stoull(ended.object().at("position").get<std::string>()),
             std::stoull(plain.at("position").get<std::string>()));
-  EXPECT_EQ(run({"balance", "b", "alice", "--linearizable", "--at", "1"}).exit_code, 2);
-  EXPECT_EQ(run({"balance", "b", "alice", "--timeout", "1s"}).exit_code, 2);
+  EXPECT_EQ(run({"balance", "b", "alice", "--linearizable", "--memory"}).exit_code, 2);
 }
 
 TEST_F(CommandCluster, StatusSaysHowOftenAnotherDiskWasRefused) {
@@ -191,6 +190,11 @@ TEST_F(CommandCluster, WhoWantsToWriteOnAFollowerIsSentToTheLeaderWhateverIsMiss
   const commit::Store store(**mapping);
   commit::Executor(store).seal(1);
   test_support::announce_following(store, 2);
+  // A daemon lives, as far as sessions see.
+  auto book = Book::attach("b", bench_.directory());
+  const auto journal = book->follow(log::kJournalFollower, FullPolicy::drop_follower);
+  ASSERT_TRUE(journal);
+  store.control().journal.lo.initialise(7);
   const Words attempts[] = {{"account", "open", "b", "new", "--ledger", "none"},
                             {"account", "open", "b", "new", "--ledger", "CZK"},
                             {"account", "close", "b", "none"},
@@ -208,7 +212,8 @@ TEST_F(CommandCluster, WhoWantsToWriteOnAFollowerIsSentToTheLeaderWhateverIsMiss
     EXPECT_EQ(ended.object().at("detail"), "node 2 at 10.0.0.2:7400 leads");
     EXPECT_EQ(ended.object().at("final"), false);
   }
-  EXPECT_EQ(run({"balance", "b", "none", "--json"}).object().at("outcome"), "account_missing")
+  EXPECT_EQ(run({"balance", "b", "alice"}).exit_code, 4);
+  EXPECT_EQ(run({"balance", "b", "none", "--memory", "--json"}).object().at("outcome"), "account_missing")
       << "a read is of this book";
 }
 

@@ -88,9 +88,9 @@ TEST_F(CommandServe, ADurablePaymentOutlivesTheArena) {
   EXPECT_THAT(ended.err, HasSubstr("event=serving"));
   EXPECT_EQ(journal_status().at("state"), "stopped");
   const Ended closed = pay("q");
-  EXPECT_EQ(closed.exit_code, 1);
+  EXPECT_EQ(closed.exit_code, 4);
   EXPECT_EQ(closed.object().at("outcome"), "level_unavailable");
-  EXPECT_EQ(pay("q", {}).object().at("outcome"), "book_closed");
+  EXPECT_EQ(pay("q", {"--memory"}).object().at("outcome"), "book_closed");
 
   ASSERT_TRUE(fs::remove(arena_file()));
   daemon = serve();
@@ -128,14 +128,14 @@ TEST_F(CommandServe, AKilledDaemonIsDeadUntilTheNextResumes) {
   daemon.signal(SIGSTOP);
   Started waiting(bench_.program(),
                   bench_.words(pay_words("q", {"--durable", "--timeout", "60s"})));
-  EXPECT_TRUE(await([&] { return run({"payment", "show", "b", "q"}).exit_code == 0; }));
+  EXPECT_TRUE(await([&] { return run({"payment", "show", "b", "q", "--memory"}).exit_code == 0; }));
   daemon.kill();
   EXPECT_EQ(journal_status().at("state"), "dead");
   const Ended refused = pay("r");
-  EXPECT_EQ(refused.exit_code, 1) << refused.err;
+  EXPECT_EQ(refused.exit_code, 4) << refused.err;
   EXPECT_EQ(refused.object().at("outcome"), "level_unavailable");
   EXPECT_THAT(refused.err, HasSubstr("casbook serve"));
-  EXPECT_EQ(run({"payment", "show", "b", "r"}).exit_code, 1) << "nothing was done";
+  EXPECT_EQ(run({"payment", "show", "b", "r", "--memory"}).exit_code, 1) << "nothing was done";
   EXPECT_EQ(run({"checkpoint", "b"}).exit_code, 3);
   EXPECT_EQ(run({"unfollow", "b", "journal", "--force"}).exit_code, 2);
   daemon = serve();
@@ -158,7 +158,7 @@ TEST_F(CommandServe, WithoutADaemonDurableIsRefusedAndSaysWhy) {
   expect_done({"create", "b", "--accounts", "8", "--records", "64"});
   open_accounts();
   const Ended refused = pay("p");
-  EXPECT_EQ(refused.exit_code, 1);
+  EXPECT_EQ(refused.exit_code, 4);
   EXPECT_EQ(refused.object().at("outcome"), "level_unavailable");
   EXPECT_THAT(refused.err, HasSubstr("casbook serve"));
   EXPECT_EQ(run({"payment", "show", "b", "p"}).exit_code, 1);

@@ -45,8 +45,10 @@ std::optional<client::Money> read_optional_money(const casbook_money* money, con
 std::optional<client::Bounds> read_bounds(const casbook_bounds* bounds) {
   if (!bounds) return std::nullopt;
   client::Bounds read{.max = read_optional_money(bounds->max, "bounds.max")};
-  if (bounds->min) read.min = read_money(*bounds->min, "bounds.min");
-  if (read.min == client::Money("none")) read.min.reset();
+  if (!bounds->min) return read;
+  const bool is_none = bounds->min->decimal && std::string_view(bounds->min->decimal) == "none";
+  read.min = read_money(*bounds->min, "bounds.min");
+  if (is_none) read.min.reset();
   return read;
 }
 

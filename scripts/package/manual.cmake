@@ -1,4 +1,4 @@
-# Run by the installation, after made_files.cmake: installs the README and the pages of the manual. Their links are
+# Run by the installation, after made_files.cmake: installs the README, the changelog and the manual. Their links are
 # written for the source tree, so each is pointed to the installed file, or else replaced by the file's path as text.
 #   source  the root of the source tree
 #   manual  where the manual is installed, below the prefix
@@ -12,7 +12,7 @@ function(find_installed_path path result)
     set(${result} /${manual}${CMAKE_MATCH_2} PARENT_SCOPE)
   elseif(path MATCHES "^engine/(examples(/.*)?)$")
     set(${result} /${manual}/${CMAKE_MATCH_1} PARENT_SCOPE)
-  elseif(path STREQUAL "README.md")
+  elseif(path MATCHES "^(README|CHANGELOG)\\.md$")
     set(${result} /${manual}/${path} PARENT_SCOPE)
   endif()
 endfunction()
@@ -55,7 +55,7 @@ function(translate_page page result)
 endfunction()
 
 file(GLOB_RECURSE pages RELATIVE ${source} ${source}/engine/docs/*.md)
-foreach(page README.md ${pages})
+foreach(page README.md CHANGELOG.md ${pages})
   translate_page(${page} text)
   find_installed_path(${page} path)
   cmake_path(GET path RELATIVE_PART path)

@@ -62,8 +62,8 @@ class AfterMove(PartedCase):
                 self.assertEqual([*map(particulars, again)], [*map(particulars, first)])
         self.assertEqual([self.funds(account) for account in (ALICE, SHOP, BOB, BANK)], before)
         for other in (lines[0].replace(ALICE, SHOP), lines[0].replace("25", "26")):
-            self.assertIn("payment_conflict", self.two.casbook(other, 1))
-        self.assertIn("slot_moved", self.two.casbook(lines[0].replace("--id p", "--id new"), 1))
+            self.assertIn("payment_conflict", self.two.casbook(other, 4))
+        self.assertIn("slot_moved", self.two.casbook(lines[0].replace("--id p", "--id new"), 4))
 
     def test_an_assumed_scale_gives_no_conflict(self) -> None:
         self.one.casbook("ledger open b JPY --scale 0")
@@ -72,7 +72,7 @@ class AfterMove(PartedCase):
         line = f"pay b --id fx --debit {BANK}=1 --debit {{bank}}yen=5 --credit {ALICE}=1 --credit {{alice}}yen=5"
         self.one.casbook(line)
         self.part()
-        self.assertRegex(self.two.casbook(line, 1), "slot_moved.*Send the retry to a gateway")
+        self.assertRegex(self.two.casbook(line, 4), "slot_moved.*Send the retry to a gateway")
 
     def test_a_file_is_replayed(self) -> None:
         file = self.folder / "wages.csv"

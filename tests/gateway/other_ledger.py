@@ -51,7 +51,7 @@ class OneBook(ApplyCase):
             self.assertEqual(answer["detail"], "differs in: ledger of the first posting")
             path = self.write(f"{HEADER}\nold,bank,alice,1,USD\nn{new},bank,alice,1,EUR\nn{new},bank,alice,1,USD\n")
             for options in "--check", "":
-                self.assertEqual(ask(f"apply B {path} {options}", book, 1)["reasons"], {"payment_conflict": 2})
+                self.assertEqual(ask(f"apply B {path} {options}", book, 4)["reasons"], {"payment_conflict": 2})
 
 
 class TwoGroups(SaleCase):

@@ -85,7 +85,7 @@ class Files(ApplyCase):
     def test_a_narrow_user_pays_its_own_rows(self) -> None:
         till = url_of(self.gateway, user="till")
         path = self.write(HEADER + "\na,shop,alice,1,EUR\nb,bank,shop,1,EUR\nc,shop,nobody,1,EUR\n")
-        summary = ask(f"apply B {path}", till, 1)
+        summary = ask(f"apply B {path}", till, 4)
         self.assertEqual((summary["executed"], summary["reasons"]), (1, {"no_permission": 1, "account_missing": 1}))
         self.assertIn("--check needs", casbook(f"apply B {path} --check", till, 2).stderr)
         path = self.write(HEADER + ",credit_bank\nd,shop,12345678,1,EUR,20-00-00\n")
@@ -276,7 +276,7 @@ class OldPayments(Case):
         self.assertRegex(casbook(f"apply B {path}", url, 2).stderr, 'payment "old" was paid at .* 1 of the 2 rows')
         self.assertIn("--paid-before pay", casbook(f"apply B {path}", url_of(gateway, user="blind"), 3).stderr)
         self.assertEqual(ask("payment show B old", url)["outcome"], "executed")
-        until(lambda: ask(f"apply B {path} --paid-before skip", url, 1)["reasons"] == {"payment_too_old": 1})
+        until(lambda: ask(f"apply B {path} --paid-before skip", url, 4)["reasons"] == {"payment_too_old": 1})
         self.assertEqual(ask("balance B alice", url)["available"], "6.00")
 
 

@@ -85,7 +85,7 @@ class Imports(ImportScene):
                          [("opening/gone", None), ("t1", "2025-11-05T00:00:00.000Z")])
         self.assertIn("2025-11-06T10:00", self.host.run("payment search till --id t2").stdout)
         retry = "pay till --id t3 --debit bank=5 --credit empty=5"
-        self.assertEqual(self.host.ask(retry, 1)[0]["outcome"], "payment_conflict")
+        self.assertEqual(self.host.ask(retry, 4)[0]["outcome"], "payment_conflict")
         self.assertTrue(self.host.ask(retry + " --time 2025-11-07")[0]["replayed"])
         self.assertEqual(read_table(self.listed()), read_table(ACCOUNTS))
         self.host.run("refund till t2 --id back")

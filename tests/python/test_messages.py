@@ -75,7 +75,7 @@ class Commands(FileScene):
         self.expect("refund till 1 --id r1 --amount 500", 1, "200.00 EUR is left")
         later, = self.host.ask(payment(2, level=""))
         self.host.run(f"payment forget-refunds till --before {later['position']}")
-        self.assertNotIn("window", self.expect("refund till 1 --id r2", 1, "payment_too_old", "forget-refunds"))
+        self.assertNotIn("window", self.expect("refund till 1 --id r2", 4, "payment_too_old", "forget-refunds"))
 
     def test_an_exceeded_hold_has_its_amount_in_decimals(self):
         self.host.run("hold place till --id h --debit bank --amount 80 --ttl 1h")

@@ -68,7 +68,7 @@ class RepeatedIds(Scene):
         host = self.serve()
         first, second = self.pay_twice(host)
         run_when_there_is_room(host, "refund till sale --id r2")
-        self.assertEqual(host.ask(f"refund till sale --id r2 --position {first}", 1)[0]["outcome"], "payment_conflict")
+        self.assertEqual(host.ask(f"refund till sale --id r2 --position {first}", 4)[0]["outcome"], "payment_conflict")
         run_when_there_is_room(host, f"refund till sale --position {first} --amount 7 --id r1")
         self.assertEqual(host.ask("balance till alice")[0]["available"], "3.00")
         for position, amounts in (first, ("10.00", "7.00")), (second, ("4.00", "4.00")):
@@ -177,7 +177,7 @@ class RepeatedIds(Scene):
         self.assertIn("shows 1 of the 1 rows as paid", host.run(f"apply till {path}", 2).stderr)
         path.write_text(message("M", batch([Transfer("alice", 1, "E2"), salary])))
         self.assertIn("shows 1 of the 2 rows as paid", host.run(f"apply till {path}", 2).stderr)
-        self.assertEqual(host.ask(f"apply till {path} --paid-before skip", 1)[0]["reasons"], {"payment_too_old": 1})
+        self.assertEqual(host.ask(f"apply till {path} --paid-before skip", 4)[0]["reasons"], {"payment_too_old": 1})
         self.assertEqual(host.ask("balance till alice")[0]["available"], "101.00")
 
     def test_a_forgotten_payment_does_not_count_for_a_later_order_with_its_id(self):
@@ -201,7 +201,7 @@ class RepeatedIds(Scene):
         min((host.journal / "archive").glob("records-*")).unlink()
         url = "redis://%s:%d" % host.start_gateway("--listen", "127.0.0.1:0").address
         for line in check, check.replace("till", url, 1):
-            self.assertRegex(host.run(line, 1).stderr, "past_missing.*has a gap")
+            self.assertRegex(host.run(line, 4).stderr, "past_missing.*has a gap")
         self.assertIn("past_missing", host.run("payment show till sale", 1).stderr)
         host.daemon.stop()
         host.journal.rename(host.journal.with_name("moved"))
@@ -225,7 +225,7 @@ class RepeatedIds(Scene):
             file.unlink()
         host.start()
         for book in "till", "redis://%s:%d" % host.start_gateway("--listen", "127.0.0.1:0").address:
-            self.assertRegex(host.run(f"apply {book} {path}", 1).stderr, "past_missing.*has a gap")
+            self.assertRegex(host.run(f"apply {book} {path}", 4).stderr, "past_missing.*has a gap")
         host.daemon.stop()
         host.journal.rename(host.journal.with_name("moved"))
         # Which of the two is found first depends on whether the record of the file has moved to disk.

@@ -205,7 +205,7 @@ class UnreadableIds(Scene):
         host.reboot().await_trouble("ids_unreadable")
         path = self.folder / "rows.csv"
         path.write_text(f"{HEADER},execution_date\ns2,bank,alice,0.01,EUR,2999-01-01\n")
-        self.assertIn("backpressure", host.run(f"apply till {path}", 1).stderr)
+        self.assertIn("backpressure", host.run(f"apply till {path}", 4).stderr)
         self.assertEqual(list(self.folder.glob("*.rejects.csv")), [])
 
 

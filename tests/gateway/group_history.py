@@ -80,7 +80,7 @@ class Statements(HistoryCase):
         self.start_gateway(self.two)
 
     def test_a_host_reports_that_its_statement_is_partial(self):
-        self.assertIn("came from group 2", self.one.run(f"statement b {ALICE}").stderr)
+        self.assertIn("came from group 2", self.one.casbook(f"statement b {ALICE}", 1))
         self.assertIn("slot_moved", self.one.casbook(f"statement b {ALICE} --from 2020-01-01", 1))
         self.assertIn("slot_moved", self.two.casbook(f"statement b {ALICE}", 1))
         *_, line, closing = self.two.ask(f"statement b {ALICE} --from {format_moment(self.times[1])} --to {format_moment(self.times[3])}")

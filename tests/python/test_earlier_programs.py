@@ -10,48 +10,30 @@ from shipped import BARE_ENV, find_jar, install_wheel
 
 from casbook import Client, Declined, Transfer
 
-RELEASES = "01", "02", "03", "04"
 PYTHON_PROGRAM = """import casbook
 with casbook.Client("shop") as shop:
     shop.pay(casbook.Transfer("order-2", "EUR").debit("alice", 250).credit("bank", 250))
 print(casbook.__version__)"""
-# The bytes after the request's last field are not zero, as on a stack that has been used.
-LEASE_PROGRAM = """#include <casbook/client.h>
-#include <cstring>
-using namespace casbook::client;
-int main() {
-  auto shop = Client::open("shop");
-  alignas(AnyRequest) char room[sizeof(AnyRequest)];
-  std::memset(room, 0xff, sizeof room);
-  const AnyRequest& request = *new (room) AnyRequest(AcquireLease{.name = "job", .permits = 2});
-  const auto first = shop->call(request);
-  auto second = shop->submit(request, 1);
-  if (!second) second = shop->collect(std::chrono::seconds(30)).at(0).outcome;
-  return first && *second && shop->call(request).error().code == casbook::Code::lease_held ? 0 : 1;
-}"""
 
 
 class Programs(Scene):
     def setUp(self):
         super().setUp()
-        if not all(os.environ.get(f"CASBOOK_RELEASE_{release}") for release in RELEASES):
+        if not os.environ.get("CASBOOK_RELEASE_04"):
             self.skipTest("scripts/test-upgrade builds the earlier releases")
         self.host = Host(self, book="shop").start()
         self.host.run("ledger open shop EUR --scale 2")
-        self.host.run("account open shop bank alice --ledger EUR")
+        self.host.run("account open shop bank alice --ledger EUR --min-available none")
         self.env = os.environ | {"LD_LIBRARY_PATH": str(Path(LIBRARY).parent)}
 
     def tree_of(self, release):
         return Path(os.environ[f"CASBOOK_RELEASE_{release}"]).parent
 
-    def compile_readme(self, release, headers=ROOT / "include", library=LIBRARY):
+    def compile_readme(self, release):
         source = re.search(r"^```cpp.*?\n(.*?)^```", (self.tree_of(release) / "source/README.md").read_text(), re.S | re.M)
-        return self.compile_program(source[1], headers, library)
-
-    def compile_program(self, source, headers, library):
         program = self.make_folder("/var/tmp") / "pay"
-        run("g++", "-std=c++20", "-O2", f"-I{headers}", "-x", "c++", "-", "-x", "none", library, "-o", program,
-            input=source)
+        run("g++", "-std=c++20", "-O2", f"-I{ROOT}/include", "-x", "c++", "-", "-x", "none", LIBRARY, "-o", program,
+            input=source[1])
         return program
 
     def run_on_host(self, *words, code=0):
@@ -62,30 +44,14 @@ class Programs(Scene):
     def expect_one_payment(self):
         self.assertEqual(self.host.ask("balance shop alice")[0]["available"], "-2.50")
 
-    def test_the_program_of_each_readme_compiles_and_runs(self):
-        for release in RELEASES:
-            with self.subTest(release):
-                self.run_on_host(self.compile_readme(release), "/dev/shm", f"book-{release}")
+    def test_the_program_of_the_readme_of_release_04_compiles_and_runs(self):
+        self.run_on_host(self.compile_readme("04"))
         self.expect_one_payment()
-
-    def test_a_binary_of_release_04_reads_values_and_errors(self):
-        tree = self.tree_of("04")
-        program = self.compile_readme("04", tree / "source/include", tree / "engine/libcasbook.so")
-        self.assertIn(f"=> {Path(LIBRARY).parent}/libcasbook", run("ldd", program, env=self.env).stdout)
-        self.assertEqual([self.run_on_host(program) for _ in range(2)], ["paid\n", "already paid\n"])
-        self.expect_one_payment()
-        self.host = Host(self, book="shop").start()
-        self.host.run("ledger open shop EUR --scale 2")
-        self.assertRegex(self.run_on_host(program, code=1), "^declined: account_missing: .*alice")
-
-    def test_a_binary_of_release_04_acquires_leases(self):
-        tree = self.tree_of("04")
-        self.run_on_host(self.compile_program(LEASE_PROGRAM, tree / "source/include", tree / "engine/libcasbook.so"))
 
     def install(self):
         prefix = self.make_folder("/var/tmp")
         run("cmake", "--install", BUILD, "--prefix", prefix)
-        self.env = BARE_ENV | {"LD_LIBRARY_PATH": next(prefix.rglob("libcasbook.so.3")).parent}
+        self.env = BARE_ENV | {"LD_LIBRARY_PATH": next(prefix.rglob("libcasbook.so.4")).parent}
         return prefix
 
     def test_the_jar_of_release_04_works_on_an_installation_of_this_release(self):
@@ -93,7 +59,7 @@ class Programs(Scene):
         jar = shutil.copy(self.tree_of("04") / "java/share/java/casbook.jar", self.make_folder("/var/tmp"))
         java = need("java"), f"-Djava.library.path={self.install()}/lib/casbook", "-cp", jar
         self.assertEqual(self.run_on_host(*java, examples / "TopUp.java"), "2.50\n")
-        self.host.run("account open shop card-0 shop fees --ledger EUR")
+        self.host.run("account open shop card-0 shop fees --ledger EUR --min-available none")
         url = "redis://" + self.host.start_gateway("--listen", self.host.gateway_endpoint).endpoint
         for orders, book in (1, "shop"), (2, url):
             self.run_on_host(*java, examples / "CardService.java", book, 1, orders)

@@ -54,7 +54,7 @@ class Upgrade(Scene):
         self.install(host, self.find_release(variable))
         if variable == "CASBOOK_RELEASE_01":  # it does not know this key
             host.config.write_text(host.config.read_text().replace("journal.in_memory = true\n", ""))
-        open_accounts(host.start())
+        open_accounts(host.start(), no_minimum="")
         host.run(payment("before-checkpoint"))
         host.run("checkpoint till")
         host.run(payment("after-checkpoint"))
@@ -83,7 +83,7 @@ class Upgrade(Scene):
         for host in group:
             host.configure(cluster_keys)
             host.start()
-        open_accounts(group)
+        open_accounts(group, no_minimum="")
         return group
 
     def test_a_cluster_of_release_04_is_upgraded_host_by_host(self):

@@ -91,9 +91,9 @@ def issue_certificate(host: Host, days_past: float, days_left: float) -> list[ob
     return ["--tls-certificate", host.folder / "tls.pem", "--tls-key", host.folder / "tls.key"]
 
 
-def open_accounts(place: Host | Group) -> None:
+def open_accounts(place: Host | Group, no_minimum: str = "--min-available none") -> None:
     place.run("ledger open till EUR --scale 2")
-    place.run("account open till bank --ledger EUR --min-available none")
+    place.run(f"account open till bank --ledger EUR {no_minimum}")
     for account in "alice", "bob":
         place.run(f"account open till {account} --ledger EUR --min-available 0")
 

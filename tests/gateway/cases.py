@@ -67,8 +67,9 @@ class Host(scene.Host):
 
     def open_accounts(self) -> None:
         self.casbook("ledger open b EUR --scale 2")
-        for account in ("bank", "alice --min-available 0", "shop"):
-            self.casbook(f"account open b {account} --ledger EUR --min-available none")
+        self.casbook("account open b bank --ledger EUR --min-available none")
+        self.casbook("account open b alice --ledger EUR")
+        self.casbook("account open b shop --ledger EUR --min-available none")
 
     def start_gateway(self, *options: Any, listen: str = "127.0.0.1:0") -> Gateway:
         return super().start_gateway("--listen", listen, "--timeout", "50s", *options)

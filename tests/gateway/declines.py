@@ -22,7 +22,7 @@ def only_result(request, reply):
 
 def decline_and_remove_cause(case, wire, name, request):
     case.assert_refused(only_result(request, wire(request)), "account_missing|payment_missing")
-    fields(wire(f"CASBOOK.OPEN {name} EUR"))
+    case.host.casbook(f"account open b {name} --ledger EUR")
     if request.startswith("CASBOOK.REFUND"):
         fields(wire(payment(f"{name}-sale", payee=name)))
 
@@ -98,6 +98,7 @@ class OneHost(BookCase):
 
 class Forwarded(ForwardingCase):
     def test_a_decline_on_any_host_ends_the_attempts_on_the_others(self):
-        leader, (one, other) = self.leader().gateway, (host.gateway for host in self.followers())
+        self.host = self.leader()
+        leader, (one, other) = self.host.gateway, (host.gateway for host in self.followers())
         for slow, prompt in (one, other), (one, leader), (leader, other):
             check_delayed_requests(self, slow.connect, prompt.connect())

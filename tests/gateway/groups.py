@@ -75,10 +75,10 @@ class ClusterCase(Case):
         for group, host in enumerate(self.hosts, 1):
             self.groups(f"add {group} {self.start_gateway(host, *more).endpoint}")
         self.groups("apply")
-        for host, accounts in ((self.one, (f"{ALICE} --min-available 0", SHOP)), (self.two, (BOB, BANK))):
+        for host, accounts in ((self.one, (ALICE, SHOP)), (self.two, (BOB, BANK))):
             host.casbook("ledger open b EUR --scale 2")
             for account in accounts:
-                host.casbook(f"account open b {account} --ledger EUR --min-available none")
+                host.casbook(f"account open b {account} --ledger EUR --min-available {0 if account == ALICE else 'none'}")
 
     def ask(self, request: str) -> Any:
         """Follows a redirect, and waits for a group that was down a moment ago."""

@@ -57,7 +57,7 @@ class RecoveryRoom(Scene):
         host.run(f"backup till {self.backup}")
         host.daemon.stop()
         before = set(cold.glob("*/records-*"))
-        host.run(f"restore {self.backup} --replace {host.config}")
+        host.run(f"restore {self.backup} --replace {host.config} --drop-after 0")
         self.assertEqual(list(host.journal.glob("archive/records-*")), [])
         self.assertEqual(count_bytes(set(cold.glob("*/records-*")) - before), count_bytes(self.backup.glob("archive/*")))
         self.assertEqual(len(host.start().ask("payment search till")), 100)

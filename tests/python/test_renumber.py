@@ -148,7 +148,7 @@ class Renumber(Scene):
         for host in group[:2]:
             host.clear_shm()
             shutil.rmtree(host.journal)
-            host.run(f"restore {self.folder}/renumbered --dir {host.journal}")
+            host.run(f"restore {self.folder}/renumbered --dir {host.journal} --after-term 0")
         # The third host still has its old journal, and must not bring its term back.
         for host in group:
             host.start()
@@ -156,7 +156,7 @@ class Renumber(Scene):
         group[2].daemon.end()
         group[2].clear_shm()
         shutil.rmtree(group[2].journal)
-        group[2].run(f"restore {self.folder}/renumbered --dir {group[2].journal}")
+        group[2].run(f"restore {self.folder}/renumbered --dir {group[2].journal} --after-term 0")
         group[2].start()
         until(lambda: group[2].ask("balance till alice", None)[0].get("available") == "2.00", group[2].daemon.said)
         group.leader().daemon.end()

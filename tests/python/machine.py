@@ -13,7 +13,7 @@ printf 'casbook:x:64740:64740::/var/lib/casbook:\nann:x:64741:64741::/home/ann:\
 printf 'casbook:x:64740:\nann:x:64741:\n' >>/etc/group
 mount -t tmpfs tmpfs /run
 mkdir -p /run/bin /run/shared /run/systemd/system
-cp "$2"/casbook "$2"/casbook-gateway "$1/systemctl" /run/bin
+cp "$2"/casbook "$2"/casbook-{gateway,tls} "$1/systemctl" /run/bin
 chmod 755 /run/bin/*
 mount --bind "$3" /run/shared
 mkdir "$1"/{lib,home,srv}

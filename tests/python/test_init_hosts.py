@@ -95,7 +95,7 @@ class InitHosts(Scene):
             self.assertEqual((cluster["node"], cluster.get("join", False), cluster["key_file"]),
                              (node, True, "/home/ann/shop.key"))
             self.assertEqual(config, tomllib.loads(original))
-        self.assertIn("add --grow shop.toml", self.type(f"casbook init shop {NODES}").stderr)
+        self.assertIn("add --grow shop.toml", self.type(f"casbook init shop {NODES}", code=3).stderr)
 
     def test_growing_gives_each_host_its_own_addresses(self):
         self.serve_single_host()

@@ -48,7 +48,7 @@ class OperatingPage(Administrator):
         self.follow("One host")
         password = first.type("cat /etc/casbook/shop.password").stdout.strip()
         self.follow("Backup and restore")
-        self.assertEqual(first.type("ls /dev/shm /srv").stdout.count("drill"), 0)
+        self.assertNotIn("drill", first.type("ls /dev/shm /srv").stdout)
 
         self.type_on_leader(pay("kept"))
         moment = datetime.now(timezone.utc).isoformat(timespec="milliseconds")

@@ -74,6 +74,10 @@ Result<std::shared_ptr<RemoteService>> RemoteService::open(const std::string& ur
   book->reached_level_ = level_name(level.named().value_or(book->facts_.best_level));
   for (const auto& [name, scale] : book->facts_.scales)
     book->ledgers_.push_back(book->directory_.add_ledger(name, scale));
+  // A search has a long timeout of its own, and would spend it waiting for the level.
+  if (access == service::Access::read && !level.is_deferred && !level.is_memory &&
+      !book->is_sharded())
+    if (auto reached = book->await_reads(); !reached) return reached.error();
   return book;
 }
 

@@ -190,7 +190,7 @@ class ImportPlanner {
       return refuse_line(file_.accounts[place->second].line,
                          "ledger: expected " + file_.ledgers[ledger].name + " for this account");
     if (!is_new) return {};
-    file_.accounts.push_back({.id = id, .ledger = ledger});
+    file_.accounts.push_back({.id = id, .ledger = ledger, .limits = kNoLimits});
     plan_.interim_limits.push_back(kNoLimits);
     plan_.has_opening.push_back(false);
     return {};

@@ -1,5 +1,4 @@
 """Two groups of release 0.3, which scripts/test-upgrade builds, are upgraded one after the other."""
-import json
 import os
 from pathlib import Path
 
@@ -66,23 +65,3 @@ class Upgrade(RestoreCase):
 
     def test_the_payees_group_goes_first(self):
         self.sell_between_upgrades(self.two, self.one)
-
-    def test_a_reconciliation_books_only_what_the_earlier_release_has_recorded_completely(self):
-        self.upgrade(self.one)
-        backup = self.back_up(self.one)
-        requests = [f"CASBOOK.PAY fee EUR {SALE}", f"CASBOOK.REFUND back EUR OF funds ACCOUNT {ALICE}",
-                    payment("plain", "1", ALICE, BOB) + " CODE 7 REFERENCE rent USERDATA 1 2",
-                    f"CASBOOK.PAY turned EUR CREDIT {BOB} 2 DEBIT {ALICE} 2"]
-        for request in requests:
-            self.pay(request)
-        self.upgrade(self.two)
-        self.stop(self.one)
-        self.one = self.restore(backup)
-        line = f"reconcile 1 {self.one.gateway.endpoint}"
-        report = json.loads(self.groups(line + " --json", None))
-        self.assertEqual([[each["payment"] for each in report[key]] for key in ("repairs", "unbooked")],
-                         [["plain", "turned"], ["fee", "back"]])
-        self.assert_mute(self.one)
-        self.assertRegex(self.groups(line + " --accept-differences"), "none +back .* it is a refund")
-        self.assertEqual(self.funds(ALICE), "997.00/0.00")
-        self.assertEqual([self.pay(request)["replayed"] for request in requests], [0, 0, 1, 1])

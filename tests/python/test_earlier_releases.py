@@ -4,7 +4,6 @@ The cluster of release 0.1 is upgraded in tests/stress/cluster_resize.cc.
 """
 import asyncio
 import os
-import signal
 from pathlib import Path
 
 from scene import BUILD, Group, Host, Scene, flip_bit_at, main, open_accounts, payment, until
@@ -13,12 +12,7 @@ from torn_writes import kill_with_equal_logs, tear_next_entry
 from casbook import AsyncClient, Declined, Transfer
 
 LONG_ID = "order:5f0c2e7a-81d4-4c3b-a6e9-0123456789ab"
-
-
-class SingleHost(Host):
-    def run(self, line, code=0):
-        """Release 0.1 does not read CASBOOK_DIR."""
-        return super().run(f"{line} --dir {self.shm}", code)
+OVERDRAFT = "--min-available=-100000"  # The releases differ in their default, and earlier ones lack "none".
 
 
 class Upgrade(Scene):
@@ -49,31 +43,6 @@ class Upgrade(Scene):
             leader.run(f"cluster transfer till {host.node}", None)
         return leader is host
 
-    def upgrade_single_host(self, variable, ended_by, loses_memory):
-        host = SingleHost(self)
-        self.install(host, self.find_release(variable))
-        if variable == "CASBOOK_RELEASE_01":  # it does not know this key
-            host.config.write_text(host.config.read_text().replace("journal.in_memory = true\n", ""))
-        open_accounts(host.start(), no_minimum="")
-        host.run(payment("before-checkpoint"))
-        host.run("checkpoint till")
-        host.run(payment("after-checkpoint"))
-        host.daemon.end(ended_by)
-        if loses_memory:
-            (host.shm / "casbook.till").unlink()
-        if "in_memory" not in host.config.read_text():
-            host.configure("journal.in_memory = true")
-        self.install(host, BUILD / "casbook")
-        host.start().run(payment("upgraded"))
-        self.expect_paid_once(host, ["before-checkpoint", "after-checkpoint", "upgraded"])
-
-    def test_a_single_host_of_each_release(self):
-        for variable in "CASBOOK_RELEASE_04", "CASBOOK_RELEASE_03", "CASBOOK_RELEASE_02", "CASBOOK_RELEASE_01":
-            self.find_release(variable)
-            for ended_by, loses_memory in (signal.SIGTERM, False), (signal.SIGKILL, False), (signal.SIGKILL, True):
-                with self.subTest(variable, ended_by=ended_by, loses_memory=loses_memory):
-                    self.upgrade_single_host(variable, ended_by, loses_memory)
-
     def serve_cluster_of(self, variable, cluster_keys="", host_keys=""):
         group = Group(Host(self, node) for node in (1, 2, 3))
         for host in group:
@@ -85,6 +54,9 @@ class Upgrade(Scene):
             host.start()
         open_accounts(group, no_minimum="")
         return group
+
+    def test_a_cluster_of_release_05_is_upgraded_host_by_host(self):
+        self.upgrade_forwarding_cluster("CASBOOK_RELEASE_05", has_long_account_ids=True)
 
     def test_a_cluster_of_release_04_is_upgraded_host_by_host(self):
         self.upgrade_forwarding_cluster("CASBOOK_RELEASE_04", has_long_account_ids=True)
@@ -136,7 +108,7 @@ class Upgrade(Scene):
                 for caller in group:
                     step = f"{upgraded.node}-{leader.node}-{caller.node}"
                     ids.append(f"{LONG_ID}-{step}")
-                    for line in (f"account open till payer-{step} --ledger EUR",
+                    for line in (f"account open till payer-{step} --ledger EUR {OVERDRAFT}",
                                  payment(ids[-1]).replace("bank", f"payer-{step}"),
                                  f"account freeze till payer-{step}"):
                         until(lambda: caller.run(line, None).returncode == 0, lambda: caller.run(line, None).stderr)

@@ -3,7 +3,6 @@ import os
 import re
 import shutil
 import signal
-import unittest
 
 from payment_files import HEADER, FileScene, Transfer, batch, message
 from scene import BUILD, PATIENCE, Etcd, Process, main, need, until
@@ -453,39 +452,6 @@ class Doubts(Served):
         self.assertEqual(self.received(), {})
         self.host.run("lease revoke till casbook.apply.pain.001 --grace 0s")
         self.assertEqual(waiting.wait(PATIENCE), 0)
-
-
-@unittest.skipUnless(os.environ.get("CASBOOK_RELEASE_03"), "CASBOOK_RELEASE_03 names no command")
-class PaidByRelease03(Served):
-    def start_book(self):
-        self.host = SmallHost(self)
-        self.path = self.host.env["PATH"]
-        self.host.program = os.environ["CASBOOK_RELEASE_03"]
-        self.host.env["PATH"] = f"{os.path.dirname(self.host.program)}:{self.path}"
-        self.host.start()
-
-    def test_its_files_are_recognised_after_the_upgrade(self):
-        self.limit_firm(0)
-        options = "--debit", "firm", "--ledger", "EUR", "--batch", "a-name-of-16-byt", RETRY
-        self.apply("Payee,Amount\nbob,8\n", *options)
-        self.limit_firm(-100)
-        self.apply("Payee,Amount\nbob,8\n", *options)
-        self.apply(pain(BOB, name="chosen"), *CHOSEN)
-        self.apply(pain(ALICE, LATE, name=LONG, part="BATCH-20250131-090000"))
-        rejects = self.rejects.read_text()
-        self.host.daemon.stop()
-        self.host.program, self.host.env["PATH"] = BUILD / "casbook", self.path
-        self.host.run("upgrade till")
-        self.host.start()
-        self.apply(pain(Transfer("bob", 16, "E9")))
-        self.expect_refused("Payee,Amount\nbob,9\n", "changed or missing", *options)
-        self.assertEqual(self.apply("Payee,Amount\nbob,8\n", *options).counts(), (0, 1))
-        self.expect_refused(pain(BOB, name="chosen"), "--new-message")
-        self.assertEqual(self.apply(pain(BOB, name="chosen"), *CHOSEN).counts(), (0, 1))
-        self.expect_refused(pain(ALICE, name=LONG, part="BATCH-20250201-090000", day="2020-02-01"), "changed or missing")
-        self.assertEqual(self.apply(rejects, "--open-accounts").counts(), (1, 0))
-        self.assertEqual(self.apply(pain(LATE, ALICE, name=LONG)).counts(), (0, 2))
-        self.assertEqual((self.states(LONG), self.received()), (["paid", "paid"], {"alice": 1, "bob": 26, "late": 4}))
 
 
 if __name__ == "__main__":

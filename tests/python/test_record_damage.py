@@ -1,11 +1,10 @@
 """No request damages the record of files, and a record with stray blocks still works."""
 import csv
-import os
-import unittest
 
 from payment_files import HEADER, FileScene, Transfer, batch, message
-from scene import BUILD, main, mark_time
+from scene import Scene, main, mark_time
 from small_table import SmallHost
+from stored_samples import unpack
 
 from harness.wire import Wire
 
@@ -120,26 +119,17 @@ class StoppedBook(Recorded):
         self.assertEqual(self.apply_path(self.rejects).counts(), (1, 1))
 
 
-@unittest.skipUnless(os.environ.get("CASBOOK_RELEASE_04"), "CASBOOK_RELEASE_04 names no command")
 class DamagedUnderRelease04(Recorded):
-    def start_book(self):
-        self.host = SmallHost(self)
-        self.path = self.host.env["PATH"]
-        self.host.program = os.environ["CASBOOK_RELEASE_04"]
-        self.host.env["PATH"] = f"{os.path.dirname(self.host.program)}:{self.path}"
+    """It had paid the first transfer of the message M, when a gateway wrote stray blocks into every series."""
+
+    def setUp(self):
+        Scene.setUp(self)
+        unpack(self, "stray-blocks-0.4")
+        self.host, self.file = SmallHost(self), self.folder / "orders"
+        (self.folder / "journal").rename(self.host.journal)
         self.host.start()
 
     def test_its_files_work_after_the_upgrade(self):
-        write, tag = self.connect(), self.find_tag()
-        self.apply(pain(ALICE))
-        for series in 1, 2, tag:
-            for index, block in (2, JUNK), (3, LINK_TO_NOTHING), (6, JUNK), (9, ZEROS), (14, b"\xff" * 88):
-                self.assertEqual(write(series, index, block), 0)
-        self.assertNotEqual(self.apply(pain(ALICE, BOB)).code, 0)
-        self.host.gateway.end()
-        self.host.daemon.stop()
-        self.host.program, self.host.env["PATH"] = BUILD / "casbook", self.path
-        self.host.start()
         self.expect_files_to_work()
 
 

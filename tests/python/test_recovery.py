@@ -1,12 +1,10 @@
 """A restore brings back what survives, and a backup holds one history."""
-import os
 import shutil
-from pathlib import Path
 
 from mishaps import cut_power, note_time, roll_back, ruin_checkpoints, take_snapshot
 from payment_files import Transfer as Order
 from payment_files import HEADER, batch, message
-from scene import BUILD, Scene, flip_bit_at, main, need, open_accounts, payment, run, until
+from scene import Scene, flip_bit_at, main, need, open_accounts, payment, run, until
 from small_table import TABLE, SmallHost, patiently, sale
 
 from casbook import Book, Level
@@ -352,22 +350,6 @@ class OneHistory(RecoveryScene):
         self.assertIn("rolled back", self.host.run(f"backup till {self.backup}", 2).stderr)
         self.host.daemon.stop()
         self.assertIn("rolled back", self.restore(f"--journal {self.host.journal}").stderr)
-
-    def test_a_joined_backup_of_release_0_4_is_detected(self):
-        if "CASBOOK_RELEASE_04" not in os.environ:
-            self.skipTest("scripts/test-upgrade builds release 0.4")
-        self.host = host = SmallHost(self)
-        present = host.program, host.env
-        host.program = Path(os.environ["CASBOOK_RELEASE_04"])
-        host.env = {**host.env, "PATH": f"{host.program.parent}:{host.env['PATH']}"}
-        self.fork()
-        shutil.copytree(self.backup, self.folder / "sound")
-        for line in f"backup till {self.backup}", f"backup --verify {self.backup}":
-            host.run(line)
-        host.program, host.env = present
-        self.assertEqual(host.run(f"backup --verify {self.folder}/sound").stderr, "")
-        for line in "backup --verify {}", "backup till {}", f"restore {{}} --dir {self.folder}/new --after-term 0":
-            self.assertIn("joins two histories", host.run(line.format(self.backup), 3).stderr)
 
 
 main()

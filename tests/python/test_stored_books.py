@@ -24,6 +24,7 @@ class StoredBooks:
                 first = {key: recorded[key] for key in ("id", "outcome", "position", "time")} | {"replayed": True}
                 self.assertEqual(restrict(ask_patiently(self.host, line), first), first, line)
         for line, recorded in self.answers["reads"].items():
+            recorded[0].pop("behind_gap", None)  # A statement across a gap fails instead.
             self.assertEqual(restrict(self.host.ask(line), recorded), recorded, line)
         self.host.run("audit till")
         self.host.run("fsck till")
@@ -85,6 +86,20 @@ class Release04(StoredBooks, Scene):
 
 class Release05(Release04, StoredBooks):
     release = "0.5"
+
+
+class JoinedBackup(Scene):
+    """Release 0.4 continued a backup after the book's disk had been rolled back."""
+
+    def test_it_is_detected(self):
+        unpack(self, "joined-backup-0.4")
+        host = Host(self)
+        self.assertEqual(host.run(f"backup --verify {self.folder}/sound").stderr, "")
+        for line in "backup --verify {}", f"restore {{}} --dir {self.folder}/new --after-term 0":
+            self.assertIn("joins two histories", host.run(line.format(self.folder / "joined"), 3).stderr)
+        (self.folder / "journal").rename(host.journal)
+        host.configure_table("journal", archive=True)
+        self.assertIn("joins two histories", host.start().run(f"backup till {self.folder}/joined", 3).stderr)
 
 
 class Releases(Scene):

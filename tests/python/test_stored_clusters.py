@@ -43,8 +43,20 @@ class StoredCluster:
         self.group.run(payment("an-id-of-more-than-forty-bytes-needs-a-later-format"))
 
 
+class Release01(StoredCluster, Scene):
+    release = "0.1"
+
+
 class Release02(StoredCluster, Scene):
     release = "0.2"
+
+
+class Release03(StoredCluster, Scene):
+    release = "0.3"
+
+
+class Release04(StoredCluster, Scene):
+    release = "0.4"
 
 
 class Release05(StoredCluster, Scene):

@@ -61,5 +61,24 @@ class HashedIdsPaidByRelease02(PaidByRelease02):
         self.expect_refused(message(self.name, batch([self.ALICE], "a-renamed-batch")), "--new-message")
 
 
+class PaidByRelease03(StoredFiles):
+    sample = "files-0.3"
+
+    def test_its_files_are_recognised(self):
+        options = "--debit", "firm", "--ledger", "EUR", "--batch", "a-name-of-16-byt", "--retry-refused"
+        payroll = "PAYROLL-2025-01-31-000001"
+        alice, late = Transfer("alice", 1, "E1"), Transfer("late", 4, "E3")
+        self.apply(message("M", batch([Transfer("bob", 16, "E9")])))
+        self.expect_refused("Payee,Amount\nbob,9\n", CHANGED, *options)
+        self.assertEqual(self.apply(self.read("batch.csv"), *options).counts(), (0, 1))
+        self.expect_refused(self.read("chosen.xml"), "--new-message")
+        self.assertEqual(self.apply(self.read("chosen.xml"), "--column", "payment_id=end_to_end_id").counts(), (0, 1))
+        self.expect_refused(message(payroll, batch([alice], "BATCH-20250201-090000", "2020-02-01")), CHANGED)
+        self.assertEqual(self.apply(self.read("payroll.xml.rejects.csv"), "--open-accounts").counts(), (1, 0))
+        self.assertEqual(self.apply(message(payroll, batch([late, alice]))).counts(), (0, 2))
+        self.assertEqual([order["state"] for order in self.host.ask(f"file show till {payroll}")], ["paid", "paid"])
+        self.assertEqual(self.received(), {"alice": 1, "bob": 26, "late": 4})
+
+
 if __name__ == "__main__":
     main()

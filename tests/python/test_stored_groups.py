@@ -87,7 +87,7 @@ class WithBackup(StoredGroups):
             return
         self.install()
         shutil.rmtree(self.one.journal)
-        self.one.run(f"restore {self.folder}/backup-1 --dir {self.one.journal}")
+        self.one.run(f"restore {self.folder}/backup-1 --dir {self.one.journal} --after-term 0")
         self.start()
         lost = {sent["request"].split()[1]: sent["request"] for sent in self.answers["requests"]
                 if sent["stage"] == "after the backup"}
@@ -111,6 +111,15 @@ class Release02(StoredGroups, Scene):
         self.assertEqual(self.ask("CASBOOK.PAYMENT gift ACCOUNT alice")["outcome"], "executed")
         self.ask("CASBOOK.REFUND back EUR OF near ACCOUNT shop")
         self.assertEqual(self.funds()[1], "0.00/0.00")
+
+
+class Release03(WithBackup, Scene):
+    release = "0.3"
+    repairs = ["plain", "turned"]
+
+
+class Release04(WithBackup, Scene):
+    release = "0.4"
 
 
 class Release05(WithBackup, Scene):

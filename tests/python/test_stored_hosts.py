@@ -42,7 +42,7 @@ class FiniteWindows(SampleScene):
         return evicted[:8]
 
     def test_evicted_ids_are_in_the_archive(self):
-        for release in "0.2", "0.5":
+        for release in "0.2", "0.3", "0.4", "0.5":
             with self.subTest(release):
                 self.serve(f"evicted-{release}")
                 self.expect_found(self.list_evicted(are_lost=False) + self.select("evicted"))
@@ -81,14 +81,14 @@ class MissingHistory(SampleScene):
 
 class Arenas(SampleScene):
     def test_the_daemon_takes_over_from_one_that_was_stopped(self):
-        for release in "0.2", "0.5":
+        for release in "0.2", "0.3", "0.4", "0.5":
             with self.subTest(release):
                 self.serve(f"stopped-{release}", archive=False, has_memory=True)
                 expect_replays(self.host, self.select("before the checkpoint", "journaled"))
                 self.expect_to_go_on()
 
     def test_unjournaled_payments_reach_the_journal(self):
-        for release in "0.2", "0.5":
+        for release in "0.2", "0.3", "0.4", "0.5":
             with self.subTest(release):
                 self.serve(f"unjournaled-{release}", has_memory=True)
                 expect_replays(self.host, self.select("journaled", "unjournaled"))

@@ -1,4 +1,5 @@
 """A command or an option that a message offers can be pasted into a shell, whatever the names in it."""
+import datetime
 import re
 
 from payment_files import HEADER, FileScene
@@ -17,11 +18,12 @@ class Pasting(FileScene):
 
 class Files(Pasting):
     def test_the_heading_of_an_unread_column(self):
-        for number, heading in enumerate(("Fällig", "Due $HOME's `day`", "Due\tday")):
-            errors = self.apply(f'{HEADER},"{heading}"\nrow-{number},bank,bob,1,EUR,2999-01-01\n').errors
+        soon = datetime.date.today() + datetime.timedelta(30)
+        for number, heading in enumerate(("Fällig", "Fällig $HOME's `x`", "Fällig\tam")):
+            errors = self.apply(f'{HEADER},"{heading}"\nrow-{number},bank,bob,1,EUR,{soon}\n', "--strict").errors
             self.assertEqual(self.read_words(re.search("pass (--column .*)\\. Otherwise", errors)[1]),
                              ["--column", f"execution_date={heading}"])
-            self.paste(f"casbook apply till orders {re.search('--ignore-column .*', errors)[0]}")
+            self.paste(f"casbook apply till orders --strict {re.search('--ignore-column .*', errors)[0]}")
         self.assertEqual(self.received(), {"bob": 3})
 
     def test_the_name_of_a_batch(self):

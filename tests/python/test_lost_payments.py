@@ -203,9 +203,9 @@ class OlderDisk(StartScene):
         host.run(payment("lost-again"))
         host.daemon.stop()
         put_back(host, snapshot)
-        said = host.run(f"serve {host.config}", 3).stderr
-        self.paste(host, said, "cluster recover", " --yes")
-        until(host.start().leads, host.daemon.said)
+        self.assertIn("no other voter", host.run(f"serve {host.config}", 3).stderr)
+        host.run(f"restore {host.journal} --replace {host.config}")
+        host.start().daemon.await_words("event=started")
 
 
 main()

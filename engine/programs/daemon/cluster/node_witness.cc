@@ -4,7 +4,6 @@
 #include "journal/configuration_file.h"
 #include "journal/lost_tail.h"
 #include "maintenance/host/formatting.h"
-#include "maintenance/host/journal_advice.h"
 
 namespace casbook::daemon {
 
@@ -30,9 +29,9 @@ Result<void> NodeWitness::compare(const raft::Log& log) {
   return base::error_of(
       Code::damaged,
       "the journal is older than it has been, and has no other voter from which to catch up. Put "
-      "the newer disk back, or see 'Loss of a disk' in runbook.md. To continue without the lost "
-      "payments, run `" +
-          spell_host_command("cluster recover", config_) + "`");
+      "the newer disk back, or follow 'Restore' in runbook.md. If you accept the loss, the backup "
+      "can be " +
+          config_.journal.directory);
 }
 
 Result<void> NodeWitness::begin(transport::DiskRuns& runs) {

@@ -8,6 +8,7 @@
 #include "base/quote.h"
 #include "book/accounts/slot_check.h"
 #include "book/posting_sums.h"
+#include "client/calls/validation.h"
 
 namespace casbook::client {
 

@@ -12,10 +12,10 @@ from small_table import SmallHost
 
 LONG = "x" * 64
 ACCOUNTS = f"""account,ledger,available,held,min_available,max_available,code,state
-bank,EUR,-2600.50,0.00,,,0,open
+bank,EUR,-2600.50,0.00,none,,0,open
 Zoë,EUR,1480.25,20.00,0.00,1490.00,7,frozen:debits
 "late, overdrawn",EUR,-50.00,0.00,-20.00,,0,open
-{LONG},EUR,1150.25,0.00,,1000.00,0,frozen
+{LONG},EUR,1150.25,0.00,none,1000.00,0,frozen
 empty,EUR,0.00,0.00,0.00,,0,open
 gone,EUR,0.00,0.00,0.00,,0,closed
 """
@@ -173,7 +173,7 @@ class Imports(ImportScene):
 
     def test_an_account_that_exists_must_fit(self):
         for line in ("ledger open till USD --scale 2", "account open till dollars --ledger USD --min-available none",
-                     "account open till iced --ledger EUR", "account open till used --ledger EUR",
+                     "account open till iced --ledger EUR --min-available none", "account open till used --ledger EUR",
                      "pay till --id t --debit iced=5 --credit used=5", "account freeze till iced"):
             self.host.run(line)
         for row, reason in (("dollars,1", "exists in the ledger USD"), ("iced,1", "closed or frozen"),
@@ -186,7 +186,7 @@ class Imports(ImportScene):
         self.host.run("pay till --id t1 --debit a=5 --credit used=5")
         self.payments.write_text(f"{HEADER}\nt1,new,b,1,EUR\n")
         for rows, reason, options in (("a,6,,", "another answer", ""), ("a,0,,", "another balance", ""),
-                                      ("b,0,0,", "min_available none", ""), ("b,0,,1", "the code 0", ""),
+                                      ("b,0,none,", "min_available 0.00", ""), ("b,0,,1", "the code 0", ""),
                                       ("used,5,,", "would have 10.00", ""),
                                       ("b,0,,", "--payments: line 2", f"--payments {self.payments}")):
             self.expect_nothing_changes(f"account,balance,min_available,code\nnew,1,,\n{rows}\n", reason,
@@ -205,7 +205,7 @@ class Imports(ImportScene):
         for headings in "amount,x", "opening balance,closing balance":
             self.expect_nothing_changes(f"account,{headings}\na,0,1\n", "--column balance=", "--ledger EUR")
         self.take("account,name\na,Ann\n", "--ledger EUR --column balance=")
-        self.assertIn("overdrawn without limit", self.done.stderr)
+        self.assertEqual(read_table(self.listed())["a"]["min_available"], "0.00")
 
     def test_a_finite_window_must_have_room_for_the_ids(self):
         self.host = Host(self)

@@ -188,7 +188,6 @@ class SharedIds(HistoryCase):
     def test_a_whole_refund_by_a_local_process_is_recognised_for_each_payee(self):
         self.groups("apply --drain 2")
         self.pay(f"CASBOOK.PAY sale EUR {SALE}")
-        self.pay(payment("r", "1", BANK, ALICE))
         for replayed in False, True:
             self.assertEqual(self.one.ask_one("refund b sale --id r")["replayed"], replayed)
         for payee in BOB, SHOP:

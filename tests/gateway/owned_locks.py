@@ -39,6 +39,7 @@ class Line(BookCase):
             stale, token = token, waiter.read()
             self.assertGreater(int(token), int(stale))
             self.assert_refused(self.redis(f"{payment(holder)} GUARD k {stale}"), "lease_superseded")
+            waiter("PING")  # This reply shows that the next request was sent after that decline.
             self.assertEqual(fields(waiter(f"{payment(holder)} GUARD k {token}"))["replayed"], 0)
 
     def test_the_owner_reenters_ahead_of_waiters_and_keeps_its_token(self):
@@ -148,7 +149,7 @@ class Entries(BookCase):
         self.assertEqual(self.redis("CASBOOK.CANCEL k me ENTRY old"), 0)
         self.redis("CASBOOK.UNLOCK k other")
         token = waiter.read()
-        self.assertEqual([self.redis("CASBOOK.UNLOCK k me ENTRY old"), self.redis("CASBOOK.TOKEN k me")], [1, token])
+        self.assertEqual([self.redis("CASBOOK.UNLOCK k me ENTRY old"), waiter("CASBOOK.TOKEN k me")], [1, token])
 
     def test_a_reader_enters_again_past_a_writer_that_waits(self):
         self.redis("CASBOOK.LOCK k me ENTRY a TTL forever SHARED")

@@ -9,8 +9,9 @@ from scene import until
 READS = ["CASBOOK.BALANCE alice", "CASBOOK.HISTORY alice", "CASBOOK.PAYMENT paid", "CASBOOK.PAYMENT unknown",
          "CASBOOK.BALANCE nobody", "GET k", "GET free", "EXISTS k", "PTTL k", "CASBOOK.TOKEN k", "WATCH k", "DEL free",
          "SET k w NX", "CASBOOK.ACQUIRE k w TTL 9", "EVAL return(redis.call('get','k')) 0", "EVAL error(redis.call('get','k')) 0",
-         "MULTI;GET k;EXEC", "CASBOOK.LEVEL memory;GET k", "CASBOOK.BALANCE alice LEVEL memory", "READONLY;SET k w NX",
-         "CASBOOK.VOID unknown", payment("to-nobody", payee="nobody"), "CASBOOK.REFUND r EUR OF unknown"]
+         "MULTI;GET k;EXEC", "CASBOOK.LEVEL memory;GET k", "CASBOOK.BALANCE alice LEVEL memory", "READONLY;SET k w NX"]
+# These write a record, for which every later read of the host waits.
+DECLINES = ["CASBOOK.VOID unknown", payment("to-nobody", payee="nobody"), "CASBOOK.REFUND r EUR OF unknown"]
 
 
 def last_answer(wire: Wire, requests: str) -> object:
@@ -33,17 +34,19 @@ class Confirmed(GroupCase):
 
     def test_a_leader_that_cannot_reach_a_majority_answers_no_read(self) -> None:
         leader = self.leader()
-        wires = {request: leader.gateway.connect() for request in READS}
+        wires = {request: leader.gateway.connect() for request in READS + DECLINES}
         cheap = leader.gateway.connect()
         followers = [host for host in self.hosts if host is not leader]
         for host in followers:
             host.daemon.pause()
-        for request, wire in wires.items():
-            send(wire, request)
+        for request in READS:
+            send(wires[request], request)
         self.assertEqual(fields(cheap(f"CASBOOK.BALANCE alice AFTER {self.position}"))["available"], "1.00")
         cheap("READONLY")
         self.assertEqual(fields(cheap("CASBOOK.BALANCE alice"))["available"], "1.00")
         self.assertRegex(cheap("GET k"), "^(v$|CLUSTERDOWN)")
+        for request in DECLINES:
+            send(wires[request], request)
         for request, wire in wires.items():
             with self.subTest(request):
                 self.assert_refused(last_answer(wire, request), "^(CLUSTERDOWN|MOVED|closed|EXECABORT|CASBOOK outcome_unknown)")

@@ -215,7 +215,7 @@ class Cluster(ForwardingCase):
             self.assertEqual(fields(answers[1][0])["replayed"], 1)
 
 
-TlsCase, FencesCase, QuotasCase = access.Tls, counters.RepeatedNumbers, holding_quotas.OneHost
+TlsCase, FencesCase, QuotasCase = access.Tls, counters.Fences, holding_quotas.OneHost
 BatchCase, OverloadCase = outages.InterruptedBatch, overload.Overload
 RatesCase, AcrossCase = quotas.Quotas, groups.Across
 SalesCase, AfterMoveCase = group_sales.Sales, group_retries.AfterMove

@@ -1,5 +1,6 @@
 """One table of cases runs through every interface without any option, and must get the same answers from each."""
 import fnmatch
+import itertools
 import signal
 from concurrent.futures import ThreadPoolExecutor
 
@@ -76,16 +77,17 @@ class Defaults(Scene):
         self.host.run("ledger open till EUR --scale 2")
         self.start_gateway()
         callers = list_callers(self.host)
-        is_down = False
-        for step, *outcome in CASES:
-            if not outcome:
-                self.strike(step)
-                is_down = step != "reboot"
+        mishap = ""
+        for is_mishap, rows in itertools.groupby(CASES, lambda row: len(row) == 1):
+            if is_mishap:
+                ((mishap,),) = rows
+                self.strike(mishap)
                 continue
-            expected, fact = outcome
             # During an outage each call lasts for its default timeout, so all are made at once.
-            with ThreadPoolExecutor(len(callers) if is_down else 1) as pool, self.subTest(f"{step}: {fact}"):
-                answers = pool.map(self.take_step, callers, [step] * len(callers))
-                wrong = {caller.name: answer for caller, answer in zip(callers, answers)
-                         if not any(fnmatch.fnmatch(answer, pattern) for pattern in expected.split("|"))}
-                self.assertEqual(wrong, {}, f"expected {expected}")
+            with ThreadPoolExecutor(3 * len(callers) if mishap in ("pause", "kill") else 1) as pool:
+                asked = [(row, pool.map(self.take_step, callers, [row[0]] * len(callers))) for row in rows]
+            for (step, expected, fact), answers in asked:
+                with self.subTest(f"{step}: {fact}"):
+                    wrong = {caller.name: answer for caller, answer in zip(callers, answers)
+                             if not any(fnmatch.fnmatch(answer, pattern) for pattern in expected.split("|"))}
+                    self.assertEqual(wrong, {}, f"expected {expected}")

@@ -9,6 +9,7 @@ answer. The CALL is `open ACCOUNT [none]` or `pay ID PAYER PAYEE CENTS`.
 """
 import contextlib
 import json
+import os
 import tempfile
 from pathlib import Path
 
@@ -17,7 +18,7 @@ from scene import BUILD, Host, run
 
 import casbook
 
-DRIVERS = BUILD / "tests/interfaces"
+DRIVERS = Path(os.environ.get("CASBOOK_DRIVERS", BUILD / "tests/interfaces"))
 JAVA_CLASSES = BUILD / "tests/java/classes"
 JAVA = ["java", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-XX:-UsePerfData",
         "-cp", f"{JAVA_CLASSES}:{BUILD}/java/share/java/casbook.jar", "PlainCaller"]
@@ -88,7 +89,7 @@ class Gateway(Caller):
     def pay(self, id: str, payer: str, payee: str, cents: int) -> str:
         reply = self.ask(f"CASBOOK.PAY {id} EUR DEBIT {payer} {euros(cents)} CREDIT {payee} {euros(cents)}")
         if isinstance(reply, Refusal):
-            return f"{'declined' if 'recorded=1' in reply else 'unresolved'} {reply.split()[1]}"
+            return f"{'declined' if ' position=' in reply else 'unresolved'} {reply.split()[1]}"
         return "replayed" if fields(reply)["replayed"] else "paid"
 
 

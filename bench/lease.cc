@@ -42,10 +42,10 @@ void acquire_and_release(benchmark::State& state, const Sizes& sizes) {
 
 void re_enter_and_release(benchmark::State& state, const Sizes& sizes) {
   OwnBook& own = shared_book(sizes.few, sizes);
-  const Lease held = must(own.session().try_acquire("lease", {.ttl = kTtl})).lease;
+  const Lease held = must(own.session().try_acquire("lease", {.ttl = kTtl, .owner_id = 1})).lease;
   bool ok = true;
   const double ns = time_loop(state, [&] {
-    const auto grant = own.session().try_acquire("lease", {.ttl = kTtl});
+    const auto grant = own.session().try_acquire("lease", {.ttl = kTtl, .owner_id = 1});
     ok &= grant && grant->count == 2 && own.session().release(grant->lease);
   });
   if (!ok) state.SkipWithError("a lease was not entered again");

@@ -82,6 +82,7 @@ class Currencies(FileScene):
         self.expect_refused(message("M", batch([ALICE]), dollars),
                             'the debtor account "bank" pays in both "EUR" and "USD"', "--open-accounts")
         separate = message("M", batch([ALICE]), dollars.replace("bank", "bank-usd"))
+        self.host.run("account open till bank-usd --ledger USD --min-available none")
         self.assertEqual(self.apply(separate, "--open-accounts").counts(), (2, 0))
 
 

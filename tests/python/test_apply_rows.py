@@ -143,7 +143,9 @@ class Accounts(FileScene):
     def test_the_payers_bank_counts_too(self):
         agent = "<DbtrAgt><FinInstnId><BICFI>ABCDGB2LXXX</BICFI></FinInstnId></DbtrAgt><DbtrAcct>"
         content = message("M", batch([Transfer("alice", 1)], payer="777")).replace("<DbtrAcct>", agent)
-        self.assertEqual(self.apply(content, "--open-accounts").summary["first_opened"], ["ABCDGB2L/777"])
+        self.open("ABCDGB2L/777")
+        self.assertEqual(self.apply(content, "--open-accounts").counts(), (1, 0))
+        self.assertEqual(self.host.ask("balance till ABCDGB2L/777")[0]["available"], "-1.00")
 
     def test_an_account_under_its_bare_number_keeps_working(self):
         self.open("12345678")

@@ -232,10 +232,10 @@ Scenario lease_life() {
             Book book = stage.book.attach();
             Session session = must_open(book);
             stage.begin();
-            const auto grant = session.try_acquire("till", {.ttl = stage.ttl});
+            const auto grant = session.try_acquire("till", {.ttl = stage.ttl, .owner_id = 1});
             if (!grant) return require(!stage.is_patient(), "not granted");
             const auto go_on = [&](bool ok) { require(ok || !stage.is_patient(), "lost"); };
-            go_on(static_cast<bool>(session.try_acquire("till", {.ttl = stage.ttl})));  // two
+            go_on(static_cast<bool>(session.try_acquire("till", {.ttl = stage.ttl, .owner_id = 1})));  // two
             go_on(static_cast<bool>(session.renew(grant->lease, 2 * stage.ttl)));
             go_on(static_cast<bool>(session.release(grant->lease)));
             go_on(static_cast<bool>(session.release(grant->lease)));

@@ -149,7 +149,7 @@ LedgerAnswer call_ledger(const Book& book, Session& session, const LedgerRequest
     case LedgerCall::try_acquire:
       return as_ledger_answer(
           session.try_acquire(request.name, {.ttl = request.ttl,
-                                             .owner_id = request.is_bound ? 0 : request.owner,
+                                             .owner_id = request.owner,
                                              .detached = !request.is_bound,
                                              .operation_id = options.operation_id}));
     case LedgerCall::renew:

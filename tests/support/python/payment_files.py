@@ -91,7 +91,7 @@ class FileScene(Scene):
 
     def received(self) -> dict[str, int]:
         """Returns the whole euros of each account that has more than none."""
-        accounts = csv.DictReader(io.StringIO(self.host.run("account list till --csv").stdout))
+        accounts = csv.DictReader(io.StringIO(self.host.run("account list till --csv --memory").stdout))
         return {each["account"]: int(float(each["available"])) for each in accounts if float(each["available"]) > 0}
 
     def expect_refused(self, content: str | bytes, reason: str, *words: str) -> None:

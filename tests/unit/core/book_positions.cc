@@ -163,10 +163,10 @@ TEST_F(Positions, RefusedLeasesSayWhatTheySaw) {
 
 TEST_F(Positions, GrantsAndReleasesShowTheCommitThatTheyAnswerWith) {
   Session& session = book_.session;
-  const Grant grant = must(session.try_acquire("lease", {.operation_id = 5}));
+  const Grant grant = must(session.try_acquire("lease", {.owner_id = 1, .operation_id = 5}));
   EXPECT_EQ(grant.position, grant.lease.token);
-  EXPECT_EQ(must(session.try_acquire("lease", {.operation_id = 5})).position, grant.position);
-  const Grant entered = must(session.try_acquire("lease"));
+  EXPECT_EQ(must(session.try_acquire("lease", {.owner_id = 1, .operation_id = 5})).position, grant.position);
+  const Grant entered = must(session.try_acquire("lease", {.owner_id = 1}));
   EXPECT_EQ(entered.position, book_.book.position());
   EXPECT_GT(entered.position, entered.lease.token) << "a re-entry is a commit of its own";
   const Grant renewed = must(session.renew(grant.lease, milliseconds(60'000)));

@@ -217,7 +217,7 @@ class RepeatedCall : public LeaseBook {
   }
   static api::AcquireCall acquisition(const std::string& name, const arena::HolderName& holder,
                                       uint64_t operation_id) {
-    return {{name}, false, {.ttl = kLong, .operation_id = operation_id}, holder};
+    return {{name}, false, {.ttl = kLong, .owner_id = 1, .operation_id = operation_id}, holder};
   }
   // Returns a step that has read the lease as it is now.
   api::LeaseStepCall step(uint64_t operation_id, api::StepWrite::Kind kind) {

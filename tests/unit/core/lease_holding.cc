@@ -16,12 +16,15 @@ namespace {
 using namespace test_support;
 using namespace std::chrono_literals;
 
+constexpr uint64_t kOwner = 100;
+
 class Leases : public testing::Test {
  protected:
   // The clocks stand still unless a test steps them.
   void SetUp() override { base::injected_clock.virtual_ns = base::wall_clock_ms() * 1'000'000; }
 
   Result<Grant> acquire(AcquireOptions options = {}, std::string_view name = "lease") {
+    if (options.owner_id == 0 && !options.detached) options.owner_id = kOwner;
     return book_.session.try_acquire(name, options);
   }
   // Of another process, as far as the book can tell.

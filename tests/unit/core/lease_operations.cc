@@ -35,16 +35,16 @@ TEST_F(LeaseOperations, ARepeatedAcquireIsTheSameGrant) {
 }
 
 TEST_F(LeaseOperations, ARepeatedReEntryCountsOnce) {
-  must(session_.try_acquire("lease", {.operation_id = 5}));
-  EXPECT_EQ(must(session_.try_acquire("lease", {.operation_id = 6})).count, 2u);
-  const Grant again = must(session_.try_acquire("lease", {.operation_id = 6}));
+  must(session_.try_acquire("lease", {.owner_id = 1, .operation_id = 5}));
+  EXPECT_EQ(must(session_.try_acquire("lease", {.owner_id = 1, .operation_id = 6})).count, 2u);
+  const Grant again = must(session_.try_acquire("lease", {.owner_id = 1, .operation_id = 6}));
   EXPECT_TRUE(again.replayed);
   EXPECT_EQ(again.count, 2u);
 }
 
 TEST_F(LeaseOperations, WithoutAnIdEachIsAnOperationOfItsOwn) {
-  const Grant first = must(session_.try_acquire("lease"));
-  EXPECT_EQ(must(session_.try_acquire("lease")).count, 2u);
+  const Grant first = must(session_.try_acquire("lease", {.owner_id = 1}));
+  EXPECT_EQ(must(session_.try_acquire("lease", {.owner_id = 1})).count, 2u);
   EXPECT_EQ(must(session_.release(first.lease)).count, 1u);
   EXPECT_EQ(must(session_.release(first.lease)).count, 0u);
 }
@@ -71,8 +71,8 @@ TEST_F(LeaseOperations, ARepeatAfterTheEndIsANewGrant) {
 
 // F18: a resent release does not release what was acquired in between.
 TEST_F(LeaseOperations, ARepeatedReleaseAnswersTheFirstAndChangesNothing) {
-  const Grant first = must(session_.try_acquire("lease"));
-  must(session_.try_acquire("lease"));
+  const Grant first = must(session_.try_acquire("lease", {.owner_id = 1}));
+  must(session_.try_acquire("lease", {.owner_id = 1}));
   EXPECT_EQ(must(session_.release(first.lease, 8)).count, 1u);
   const Released again = must(session_.release(first.lease, 8));
   EXPECT_TRUE(again.replayed);

@@ -87,7 +87,7 @@ TEST_F(Limits, Leases) {
 }
 
 TEST_F(Limits, ReEntriesOfALease) {
-  const AcquireOptions options{.ttl = hours(1)};
+  const AcquireOptions options{.ttl = hours(1), .owner_id = 1};
   fill([&](int) { return small_.session.try_acquire("lease", options); }, Code::book_full,
        "release it first");
   const LeaseInfo info = must(small_.book.lease("lease"));

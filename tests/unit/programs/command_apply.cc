@@ -27,8 +27,11 @@ class CommandApply : public ApplyBook {
   explicit CommandApply(const std::string& program = test_support::command_path())
       : ApplyBook(program) {}
 
-  // 800 rows of 0.01 from 40 payers to bob, 20 of each.
-  static std::string many_rows() {
+  // Opens 40 payers, and returns 800 rows of 0.01 from them to bob, 20 of each.
+  std::string many_rows() const {
+    Words opening{"account", "open", "b", "--ledger", "CZK", "--min-available", "none"};
+    for (int i = 0; i < 40; ++i) opening.push_back("payer" + std::to_string(i));
+    expect_done(opening);
     std::string text = kHeader;
     for (int i = 0; i < 800; ++i)
       text += "row" + std::to_string(i) + ",payer" + std::to_string(i % 40) + ",bob,0.01,CZK\n";
@@ -164,7 +167,8 @@ TEST_F(CommandApply, APayersRowsKeepTheirOrder) {
 }
 
 TEST_F(CommandApply, OpenedAccountsGetTheLimitAndOthersKeepTheirs) {
-  const std::string text = std::string(kHeader) + "p,new,alice,50.01,CZK\nq,new2,alice,50,CZK\n";
+  const std::string text = std::string(kHeader) + "a,bank,new,1,CZK\nb,bank,new2,1,CZK\n" +
+                           "p,new,alice,51.01,CZK\nq,new2,alice,51,CZK\n";
   const Ended ended = apply(text, {"--open-accounts", "--min-available", "-50"});
   EXPECT_EQ(ended.exit_code, 1);
   EXPECT_EQ(ended.object().at("refused"), 1);

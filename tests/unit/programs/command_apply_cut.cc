@@ -158,6 +158,7 @@ TEST_F(CommandApplyTruncation, UnexpectedRowCountsOrTotalsPayNothing) {
   EXPECT_EQ(run({"account", "list", "b", "--json"}).objects().size(), 3u);
   EXPECT_EQ(apply(kApplyHeader, {"--expect-total", "0", "--expect-rows", "0"}).exit_code, 0);
   EXPECT_EQ(apply(one, {"--expect-total", "3.25", "--expect-rows", "2"}).exit_code, 0);
+  expect_done({"account", "open", "b", "from", "--ledger", "JPY", "--min-available", "none"});
   const Words both{"--expect-total", "JPY=500", "--expect-total", "CZK=3.25", "--open-accounts"};
   EXPECT_EQ(apply(two, both).object().at("executed"), 1);
   // A row that cannot be sent is in the file all the same.

@@ -117,13 +117,13 @@ TEST_F(CommandBooks, OpeningAgainIsDoneAndOpeningOtherwiseIsRefused) {
   expect_done({"ledger", "open", "b", "CZK", "--scale", "2"});
   EXPECT_EQ(run({"ledger", "open", "b", "CZK", "--scale", "3"}).exit_code, 1);
   open_account("alice", {"--min-available", "0.00"});
-  const Ended other = run({"account", "open", "b", "alice", "--ledger", "CZK", "--json"});
+  const Ended other = run({"account", "open", "b", "alice", "--ledger", "CZK", "--min-available", "none", "--json"});
   EXPECT_EQ(other.exit_code, 1);
   EXPECT_EQ(other.object().at("outcome"), "account_exists");
   EXPECT_EQ(run({"account", "open", "b", "carol", "--ledger", "EUR"}).exit_code, 1);
 }
 
-TEST_F(CommandBooks, LimitsAreSignedDecimalsAndNoneUnlessGiven) {
+TEST_F(CommandBooks, LimitsAreSignedDecimalsOrNone) {
   open_account("carol", {"--min-available", "-500.00", "--max-available", "10000", "--code", "7"});
   const json carol = run({"account", "show", "b", "carol", "--json"}).object();
   EXPECT_EQ(carol.at("min_available"), "-500.00");

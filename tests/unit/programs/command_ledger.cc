@@ -128,7 +128,7 @@ TEST_F(CommandLedger, AnExportGivesAnotherBookTheSamePayments) {
   for (const char* line :
        {"hold capture b h --id k --credit bob", "hold void b i", "refund b k --id r --amount 2",
         "create c --accounts 9 --payments 999 --sessions 4 --records 64",
-        "ledger open c CZK --scale 2"})
+        "ledger open c CZK --scale 2", "account open c bank --ledger CZK --min-available none"})
     type(line);
   const std::string csv = type("log b --csv").out;
   EXPECT_THAT(csv, HasSubstr("'@p,,'=1+1,2.00,CZK,7,2026-01-02"));

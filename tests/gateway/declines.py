@@ -51,16 +51,17 @@ class OneHost(BookCase):
         decline_and_remove_cause(self, self.redis, "carol", request)
         self.assertEqual(fields(self.redis(request))["replayed"], 0)
 
-    def test_a_paused_gateway_does_not_pay_for_a_client_that_has_left(self):
+    def test_a_paused_gateway_does_not_pay_a_request_of_a_new_connection(self):
         paused = self.another_gateway()
         paused.pause()
         self.addCleanup(paused.send_signal, signal.SIGCONT)
         request = payment("p", payee="carol")
-        left = paused.connect().send(request)
+        left, waiting = (paused.connect().send(request) for _ in range(2))
         left.socket.shutdown(socket.SHUT_WR)
         decline_and_remove_cause(self, self.redis, "carol", request)
         paused.send_signal(signal.SIGCONT)
-        self.assert_refused(left.read(), LATE)
+        for wire in left, waiting:
+            self.assert_refused(wire.read(), LATE)
         self.assertEqual(self.available("carol"), "0.00")
 
     def test_a_closed_connection_pays_nothing_after_a_resize(self):

@@ -38,9 +38,7 @@ Connection::Connection(Service& service, SharedBuffers& buffers, Channel channel
       poll_(service.loop, this, uv_poll_init, channel_.fd()),
       client_(std::move(client)) {
   service_.clients.emplace(id(), &client_);
-  client_.stamps = std::make_shared<SenderStamps>(
-      channel_.fd(), buffers_.poll_positions.front(),
-      service_.file() ? service_.file()->last_position() : Position{});
+  client_.stamps = std::make_shared<SenderStamps>(channel_.fd(), buffers_.poll_positions.front());
   client_.deliver = [this](std::string_view message) { deliver(message); };
   client_.wake = [this] { wake(); };
   client_.add_tagged = [this](uint64_t tag, Words words) { return tagged_.add(tag, words); };

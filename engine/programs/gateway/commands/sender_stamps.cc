@@ -16,11 +16,11 @@ constexpr Position kOldestStamp{1};  // 0 would mean that there is none.
 
 }  // namespace
 
-SenderStamps::SenderStamps(int socket, Position before_connect, Position now)
+SenderStamps::SenderStamps(int socket, Position before_connect)
     : socket_(socket),
       seen_open_(std::max(before_connect, kOldestStamp)),
-      replied_(now),
-      sent_after_(now) {}
+      replied_(before_connect),
+      sent_after_(before_connect) {}
 
 Position SenderStamps::round_down(Position latest) const {
   return latest.value - seen_open_.value <= kStampAgeCommitsMax ? seen_open_ : latest;

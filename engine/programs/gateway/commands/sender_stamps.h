@@ -20,8 +20,8 @@ namespace casbook::gateway {
 
 class SenderStamps {
  public:
-  // `before_connect` was read before the client connected, and `now` afterwards.
-  SenderStamps(int socket, Position before_connect, Position now);
+  // `before_connect` was read before the client connected.
+  SenderStamps(int socket, Position before_connect);
 
   // `latest` was read before the reply is written.
   void note_reply(Position latest) { replied_ = latest; }

@@ -351,7 +351,7 @@ class Doubts(BookCase):
     def test_a_gateway_that_is_dead_or_hangs_is_skipped(self) -> None:
         dead, hung = (self.another_gateway(listen=f"{self.host.address}:0") for _ in range(2))
         dead.end()
-        self.assertIn("refused", casbook(self.PAY, url_of(dead), 3).stderr)
+        self.assertIn("refused", casbook(self.PAY, url_of(dead), 4).stderr)
         hung.pause()
         self.addCleanup(hung.send_signal, signal.SIGCONT)
         casbook(self.PAY.replace("500ms", "4s"), url_of(dead, hung, self.gateway), 0)

@@ -245,8 +245,8 @@ class Archive(Scene):
         self.assertEqual(self.host.ask(drop)[0]["records"], 0)
         self.assertEqual(self.host.ask(f"journal verify {self.host.journal}")[0]["gaps"], [])
         self.assertIn("drop-history", self.host.run("statement till alice --from 2020-01-01", 1).stderr)
-        self.assertIn(f"to {last_lsn}, which may include", self.host.run("history till alice").stderr)
-        self.assertEqual(self.list_history(), self.name_sales(2 * TABLE))
+        self.assertIn(f"to {last_lsn}, which may include", self.host.run("history till alice", 1).stderr)
+        self.assertEqual(self.list_history(f"--from {last_lsn + 1}"), self.name_sales(2 * TABLE))
         wire = self.connect()
         cursor = re.search(r"overrun.*(SINCE \d+)", str(wire("CASBOOK.HISTORY alice")))[1]
         self.assertEqual(fields(wire(f"CASBOOK.HISTORY alice {cursor}")[0])["id"], name_id(2 * TABLE))

@@ -50,6 +50,10 @@ class ByName(ClientScene):
         self.host.run(f"apply {self.book} {self.write_row('paid,bank,alice,1,EUR')} --timeout 200ms", 4)
         with self.assertRaises(Unresolved):
             self.client.pay(top_up("paid"), timeout=0.2)
+        self.host.gateway.end()
+        self.host.clear_shm()
+        self.host.run(f"pay {self.book} --id paid --debit bank --credit alice --amount 1 --timeout 200ms", 4)
+        self.host.run(f"apply {self.book} {self.write_row('paid,bank,alice,1,EUR')} --timeout 200ms", 4)
 
     def test_no_ledger_differs_from_another_only_in_case(self):
         self.assertIn("the book has EUR", self.host.run(f"ledger open {self.book} eur --scale 2", 2).stderr)

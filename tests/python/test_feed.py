@@ -244,7 +244,7 @@ class ToLines(Scene):
         host = self.served_host()
         host.run(payment("durable"))
         host.daemon.end()
-        host.run(payment("undone", ""))
+        host.run(payment("undone", "--memory"))
         lines = host.ask("feed till --to - --once")
         self.assertEqual((paid(lines), lines[-1]["type"]), (["durable"], "commit"))
         os.unlink(host.shm / "casbook.till")

@@ -94,7 +94,13 @@ ExitCode refuse(const Common& common, const Error& error, Json subject) {
 
 ExitCode refuse_payment(const Common& common, const Error& error, Json subject) {
   const ExitCode code = refuse(common, error, std::move(subject));
-  return code == ExitCode::refused && !service::is_declined(error) ? ExitCode::outcome_unknown : code;
+  const bool is_open = code == ExitCode::refused ? !service::is_declined(error) : code_is_transient(error.code);
+  return is_open ? ExitCode::outcome_unknown : code;
+}
+
+ExitCode refuse_unreached(const Common& common, const Error& error, Json subject) {
+  const ExitCode code = refuse_payment(common, error, std::move(subject));
+  return error.code == Code::io_error ? ExitCode::outcome_unknown : code;
 }
 
 ExitCode refuse_about(const Common& common, const Error& error, const std::string& kind,

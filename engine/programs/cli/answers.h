@@ -25,6 +25,8 @@ ExitCode refuse_about(const Common& common, const Error& error, const std::strin
                       const std::string& name);
 // As refuse(), for a command that pays. Status 1 then means that the payment is declined.
 ExitCode refuse_payment(const Common& common, const Error& error, Json subject = Json::object());
+// The same if the book could not be opened. An earlier attempt may have reached it.
+ExitCode refuse_unreached(const Common& common, const Error& error, Json subject = Json::object());
 ExitCode refuse_usage(const Common& common, std::string detail);
 void add_refusal(Json& object, const Error& error);
 

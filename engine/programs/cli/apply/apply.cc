@@ -372,7 +372,7 @@ ExitCode apply(const ApplyArguments& given, const Common& common) {
     if (auto opened = rejects.open(arguments.file); !opened) return refuse(common, opened.error());
   const service::Access access = arguments.plan.only_checks ? service::Access::read : service::Access::write;
   const auto target = ApplyTarget::open(arguments.book, common, access, arguments.level);
-  if (!target) return refuse_payment(common, target.error());
+  if (!target) return refuse_unreached(common, target.error());
   if (auto possible = expect_dry_run_possible(arguments, *target); !possible)
     return refuse_payment(common, possible.error());
   if (arguments.plan.only_checks)

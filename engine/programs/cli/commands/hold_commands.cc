@@ -80,7 +80,7 @@ struct HoldArguments : PayArguments {
 ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
   if (!arguments.id.empty()) return run_payment(kVoidForm, arguments, common);
   const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
-  if (!opened) return refuse_payment(common, opened.error());
+  if (!opened) return refuse_unreached(common, opened.error());
   service::LedgerService& book = **opened;
   name_payer(book, arguments.related, arguments.payer);
   const auto hold = book.void_hold(payment_id(arguments.related));

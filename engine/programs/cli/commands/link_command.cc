@@ -103,7 +103,7 @@ ExitCode pay_linked(const LinkArguments& arguments, const Common& common) {
   const auto guards = read_guards(arguments);
   if (!guards) return refuse(common, guards.error());
   const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
-  if (!opened) return refuse_payment(common, opened.error());
+  if (!opened) return refuse_unreached(common, opened.error());
   service::LedgerService& book = **opened;
   std::deque<PayArguments> parsed;
   std::vector<Draft> drafts;

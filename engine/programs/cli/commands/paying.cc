@@ -309,8 +309,8 @@ Json describe_receipt(const Draft& draft, const Receipt& receipt, const std::str
 ExitCode run_payment(const RequestForm& form, const PayArguments& arguments, const Common& common) {
   const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!opened && opened.error().code == Code::level_unavailable)
-    return refuse_payment(common, opened.error(), {{"id", arguments.id}});
-  if (!opened) return refuse_payment(common, opened.error());
+    return refuse_unreached(common, opened.error(), {{"id", arguments.id}});
+  if (!opened) return refuse_unreached(common, opened.error());
   service::LedgerService& book = **opened;
   auto draft = make_draft(form, arguments, book);
   if (!draft)

@@ -162,7 +162,7 @@ class Upgrade(Scene):
             for host in group:
                 until(lambda: self.hand_over(group, host), host.daemon.said)
                 if host is upgraded and host.node < 3:
-                    self.assertEqual(host.ask(payment(LONG_ID), 3)[0]["outcome"], "format_older")
+                    self.assertEqual(host.ask(payment(LONG_ID), 4)[0]["outcome"], "format_older")
                 ids.append(f"an-id-of-two-entries-after-{upgraded.node}-on-{host.node}")
                 group.run(payment(ids[-1]))
                 for reader in group:

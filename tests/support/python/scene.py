@@ -123,7 +123,7 @@ def find_amount(host: Host, shown_by: str) -> int:
     at = -1
     while (at := image.find((7654321987).to_bytes(8, "little"), at + 1)) >= 0:
         flip_bit_at(copy, at)
-        if "76543219.87" not in host.run(f"{shown_by} --dir {copy.parent}").stdout:
+        if "76543219.87" not in host.run(f"{shown_by} --memory --dir {copy.parent}").stdout:
             return at
         flip_bit_at(copy, at)
     raise AssertionError("the amount was not found in the book's file")

@@ -41,7 +41,13 @@ void DurableMarks::note(const LogOutline& file, Position position) {
   if (position.term() != mark.position.term()) mark.opener = 0;
   if (position.term() == file.last.term() && mark.opener == 0) mark.opener = file.opener;
   mark.position = position;
-  revision_ = base::monotonic_ns() / (1000 * base::kNsPerMs);
+  noted_ns_ = base::monotonic_ns();
+}
+
+bool DurableMarks::has_outdated(const DurableMarks& copy) const {
+  constexpr int64_t kCopyPeriodNs = 100 * base::kNsPerMs;
+  return excluded_.size() != copy.excluded_.size() ||
+         (noted_ns_ != copy.noted_ns_ && base::monotonic_ns() >= copy.noted_ns_ + kCopyPeriodNs);
 }
 
 bool DurableMarks::contains(const LogOutline& file, const Mark& mark) {

@@ -49,8 +49,9 @@ class DurableMarks {
   // Remembers the loss, since the book can grow until its positions no longer show it.
   void condemn(const LogOutline& file) { excluded_.insert(file.lineage.back()); }
 
-  // Returns a number that changes with the marks, but at most once a second.
-  int64_t revision() const { return revision_; }
+  // Returns whether an earlier copy should be replaced, which a rising mark causes ten times a
+  // second.
+  bool has_outdated(const DurableMarks& copy) const;
 
  private:
   struct Mark {
@@ -61,7 +62,7 @@ class DurableMarks {
 
   std::map<uint64_t, Mark> marks_;  // by incarnation
   std::set<uint64_t> excluded_;     // incarnations that have lost a mark, or have a successor
-  int64_t revision_ = 0;
+  int64_t noted_ns_ = 0;
 };
 
 // Returns the error for a file that has not kept the marks.

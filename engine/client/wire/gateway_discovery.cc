@@ -71,7 +71,7 @@ KnownBook GatewayRouter::describe_book() const {
 bool GatewayRouter::is_described_by(const KnownBook& known) const {
   return known.identity.book() == book() && known.facts.has_value() == facts_.has_value() &&
          known.group_load_count == group_load_count_ &&
-         known.identity.marks().revision() == identity_.marks().revision();
+         !identity_.marks().has_outdated(known.identity.marks());
 }
 
 void GatewayRouter::dial(const GroupPtr& group, Lane lane) {

@@ -174,7 +174,7 @@ class Renumber(Scene):
             host = Host(self)
             if not option:
                 host.run(f"journal renumber {journal} {source}")
-            host.run(f"restore {source} --dir {host.journal} --book till {option}")
+            host.run(f"restore {source} --dir {host.journal} --book till --after-term 0 {option}")
             tables.append([{**account, "position": None} for account in host.start().ask("account list till")])
             host.run("audit till")
         self.assertEqual(tables[0], tables[1])

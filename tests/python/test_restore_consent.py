@@ -3,7 +3,7 @@ import re
 import shutil
 
 from mishaps import cut_power, note_time
-from scene import Host, Scene, main, open_accounts, payment, run
+from scene import Host, Scene, main, open_accounts, payment, run, until
 from terms import skip_to_term
 
 
@@ -41,6 +41,30 @@ class OwnRecords(RestoreScene):
         shutil.rmtree(self.host.journal)
         self.restore()
         self.assertTrue(self.host.start().ask(payment("later"))[0]["replayed"])
+
+    def test_the_witness_tells_of_records_that_are_left_nowhere(self):
+        self.host.daemon.stop()
+        older = shutil.copytree(self.host.journal, self.folder / "older")
+        self.host.start().run(payment("later"))
+        self.host.daemon.stop()
+        self.host.clear_shm()
+        shutil.rmtree(self.host.journal)
+        self.assertIn("--accept-gaps", self.restore(code=3).stderr)
+        shutil.rmtree(self.host.journal, ignore_errors=True)
+        older.rename(self.host.journal)
+        self.assertIn("was durable up to", self.restore(code=3).stderr)
+        self.restore("--accept-gaps")
+
+    def test_a_journal_that_has_lost_its_end_is_no_whole_source(self):
+        segment = max(self.host.journal.glob("segment-*"))
+        earlier = segment.read_bytes()
+        position = int(self.host.ask(payment("later"))[0]["position"])
+        until(lambda: position.to_bytes(8, "little") in (self.host.journal / "witness").read_bytes())
+        cut_power(self.host)
+        segment.write_bytes(earlier)
+        journal = self.host.journal
+        for line in f"restore {journal} --dir {self.folder}/new", f"backup till {self.folder}/next --journal {journal}":
+            self.assertIn("was durable up to", self.host.run(line, 3).stderr)
 
     def test_a_position_or_a_time_says_what_to_drop(self):
         first = self.host.ask(payment(1))[0]["position"]
@@ -126,6 +150,23 @@ class Terms(RestoreScene):
         self.assertIn("--after-term 0", self.restore(code=2, host=(host := Host(self)), source=copy).stderr)
         self.assertFalse(host.journal.exists())
         self.assertGreaterEqual(self.serve_elsewhere(copy, f"--after-term {first}"), first + 64)
+
+    def test_so_does_a_copy_of_a_journal(self):
+        self.host.daemon.stop()
+        copy = shutil.copytree(self.host.journal, self.folder / "copy")
+        self.assertIn("may be a copy", self.restore(code=2, host=Host(self), source=copy).stderr)
+
+    def test_the_witness_outlasts_the_notes_and_the_journal(self):
+        self.host.run(f"backup till {(other := self.make_folder('/dev/shm') / 'other')}")
+        terms = []
+        for source in self.backup, other:
+            cut_power(self.host)
+            shutil.rmtree(self.host.journal)
+            for note in self.host.folder.glob(".casbook-restores-*"):
+                note.unlink()
+            self.restore("--drop-after 0", source=source)
+            terms.append(int(self.host.start().ask("status till")[0]["term"]))
+        self.assertGreater(terms[1], terms[0])
 
     def test_a_read_only_backup_needs_it_too(self):
         if self.ran_in_namespaces():

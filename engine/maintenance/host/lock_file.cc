@@ -6,6 +6,7 @@
 #include <fcntl.h>
 
 #include "arena/life_lock.h"
+#include "journal/directory_identity.h"
 #include "journal/directory_storage.h"
 #include "journal/ownership.h"
 
@@ -31,10 +32,11 @@ Result<LockFile> LockFile::hold(const std::string& directory) {
   }
   if (const auto owner = journal::find_inherited_owner(path))
     if (auto given = journal::give_file(file, path, *owner); !given) return given.error();
-  // For people: what a reader sees while it is written is of no consequence.
-  const std::string pid = std::to_string(getpid());
+  // A reader that comes while it is written finds no process, and takes the journal for a copy.
+  journal::LockContent content{.directory = journal::identify_directory(directory)};
+  std::to_string(getpid()).copy(content.pid, sizeof content.pid - 1);
   if (ftruncate(file.fd(), 0) != 0 ||
-      pwrite(file.fd(), pid.data(), pid.size(), 0) != static_cast<ssize_t>(pid.size()))
+      pwrite(file.fd(), &content, sizeof content, 0) != static_cast<ssize_t>(sizeof content))
     return journal::disk_error(errno, "write", path);
   return LockFile(std::move(file));
 }

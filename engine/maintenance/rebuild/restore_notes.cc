@@ -4,12 +4,24 @@
 
 #include "base/assert.h"
 #include "base/error.h"
+#include "journal/directory_identity.h"
 #include "journal/ownership.h"
 #include "journal/readers.h"
 
 namespace casbook::daemon {
 
 using journal::RestoreNote;
+
+namespace {
+
+bool was_locked_here(const journal::DirectoryStorage& storage) {
+  journal::LockContent content;
+  const auto file = storage.open("lock", journal::Storage::Access::read);
+  return file && (*file)->read(0, std::as_writable_bytes(std::span(&content, 1))) &&
+         content.directory == journal::identify_directory(storage.describe());
+}
+
+}  // namespace
 
 Result<void> mark_original_backup(const std::string& directory) {
   const auto storage = journal::DirectoryStorage::at(directory);
@@ -54,8 +66,9 @@ Result<void> expect_known_restores(const backup::RestoreSource& from,
   std::string doubt;
   if (!journal::may_write_in(shared.directory()))
     doubt = shared.directory() + " is read-only";
-  else if (shared.directory() == from.directory() &&
-           shared.find_origin() != RestoreNote::Origin::original)
+  else if (!was_locked_here(*from.storage) &&
+           (shared.directory() != from.directory() ||
+            shared.find_origin() != RestoreNote::Origin::original))
     doubt = from.directory() + " may be a copy";
   if (doubt.empty()) return {};
   return base::bad_argument(

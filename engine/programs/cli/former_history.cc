@@ -9,9 +9,12 @@
 #include "base/clock.h"
 #include "base/error.h"
 #include "history/archive.h"
+#include "journal/lost_tail.h"
 #include "journal/ownership.h"
 #include "journal/readers.h"
+#include "journal/state_file.h"
 #include "maintenance/host/mounts.h"
+#include "maintenance/host/witness.h"
 #include "renumber/renumber.h"
 
 namespace casbook::cli {
@@ -93,11 +96,36 @@ Result<void> FormerHistory::save_memory(const backup::RestoreSource* journal) {
   return done ? history::archive_ring(place, BookAccess::core_of(*book)->store, lsn + 1) : done;
 }
 
+Result<void> FormerHistory::read_witness(const backup::RestoreSource& from) {
+  const auto witnessed = daemon::Witness(config_).read();
+  if (!witnessed) return witnessed.error();
+  witnessed_ = *witnessed;
+  // An earlier restore has replaced the witnessed journal, and no daemon has run since.
+  const auto own = journal::DirectoryStorage::at(config_.journal.directory);
+  if (const auto state = journal::read_state(own);
+      state && state->journal_id != witnessed_.journal_id && !own.has(journal::kOwnWitnessName))
+    witnessed_ = {};
+  // A renumbering has freed the witnessed terms.
+  if (!from.manifest && from.last.term() == renumber::kRenumberedTerm &&
+      from.last.lsn() >= witnessed_.durable.lsn())
+    witnessed_ = {};
+  return {};
+}
+
+Result<void> FormerHistory::expect_witnessed(const backup::RestoreSource& from) const {
+  const uint64_t lsn = witnessed_.durable.lsn();
+  const auto reaches = [lsn](const Part& part) { return part.remains->last.lsn() >= lsn; };
+  if (from.last.lsn() >= lsn || std::ranges::any_of(parts_, reaches)) return {};
+  return base::error_of(Code::damaged, "this host's book was durable up to LSN " +
+                                           std::to_string(lsn) + ", which no copy here reaches");
+}
+
 Result<void> FormerHistory::open(backup::RestoreSource& from, bool is_continued) {
   auto journal = open_if_present(config_.journal.directory);
   if (!journal)
     return base::reword(journal.error(), journal.error().detail + ". To give up the records in " +
                                              config_.journal.directory + ", move it away");
+  if (auto read = read_witness(from); !read) return read;
   if (auto saved = save_memory(journal->get()); !saved) return saved;
   if (*journal) parts_.push_back({std::move(*journal)});
   if (!saved_memory_.empty()) {
@@ -124,7 +152,7 @@ Result<void> FormerHistory::open(backup::RestoreSource& from, bool is_continued)
 }
 
 uint64_t FormerHistory::promised_term() const {
-  uint64_t term = 0;
+  uint64_t term = witnessed_.reserved_term;
   for (const Part& part : parts_)
     term = std::max(term, part.remains->storage->has("state") ? part.remains->promised_term
                                                               : part.remains->last.term() + 1);

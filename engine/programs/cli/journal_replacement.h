@@ -5,6 +5,7 @@
 #include <string>
 
 #include "backup/restore_source.h"
+#include "journal/witness_file.h"
 #include "maintenance/host/config.h"
 #include "shared/output.h"
 
@@ -27,6 +28,8 @@ class FormerHistory {
   // adds to the source those of the two that have its history. Precondition: no daemon serves the
   // book.
   Result<void> open(backup::RestoreSource& from, bool is_continued);
+  // Returns the error `damaged` if the host's witness knows of records that are left nowhere.
+  Result<void> expect_witnessed(const backup::RestoreSource& from) const;
   // Returns whether the source is this history after `casbook journal renumber`.
   bool is_renumbered() const { return is_renumbered_; }
   // Returns the last term that this history may have used.
@@ -52,9 +55,11 @@ class FormerHistory {
   };
 
   Result<void> save_memory(const backup::RestoreSource* journal);
+  Result<void> read_witness(const backup::RestoreSource& from);
 
   const daemon::Config& config_;
   std::vector<Part> parts_;
+  journal::Witnessed witnessed_;
   std::string saved_memory_;
   bool is_memory_needed_ = true;
   bool is_renumbered_ = false;

@@ -12,6 +12,7 @@
 #include "journal/entry_mending.h"
 #include "journal/entry_reader.h"
 #include "journal/lost_segments.h"
+#include "journal/lost_tail.h"
 #include "journal/state_file.h"
 
 namespace casbook::backup {
@@ -229,7 +230,11 @@ Result<std::unique_ptr<RestoreSource>> inspect_source(
   auto done = expect_no_unfinished_restore(*source->storage);
   if (done) done = read_source_manifest(*source);
   if (done) done = list_source_checkpoints(*source, kind);
+  // A running daemon raises it, so it is read before the end.
+  const Position durable = journal::read_own_witness(*source->storage).durable;
   if (done && !source->manifest) done = inspect_without_manifest(*source, kind);
+  if (source->end && source->last.lsn() < durable.lsn())
+    source->end = journal::describe_lost_tail(*source->storage, source->last.lsn(), durable);
   if (done && !source->manifest && kind != SourceKind::one_file) add_beginnings(*source);
   source->own_last = source->last;
   source->history = std::make_unique<HistoryReader>(

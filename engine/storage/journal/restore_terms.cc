@@ -3,12 +3,10 @@
 #include <algorithm>
 #include <filesystem>
 
-#include <fcntl.h>
-#include <sys/stat.h>
-
 #include "base/assert.h"
 #include "base/hash.h"
 #include "journal/block_file.h"
+#include "journal/directory_identity.h"
 #include "journal/directory_storage.h"
 #include "journal/ownership.h"
 
@@ -44,16 +42,6 @@ Result<void> write_note(const std::string& directory, const std::string& name,
                         const RestoreNoteBlock& note) {
   auto storage = DirectoryStorage::at(directory);
   return write_block_of(storage, describe_note(name), note);
-}
-
-// A rename keeps the inode and the time of birth, and a copy has others. It never returns 0.
-uint32_t identify_directory(const std::string& path) {
-  struct statx status {};
-  (void)statx(AT_FDCWD, path.c_str(), 0, STATX_INO | STATX_BTIME, &status);
-  if ((status.stx_mask & STATX_BTIME) == 0) status.stx_btime = {};
-  const uint64_t words[] = {status.stx_ino, static_cast<uint64_t>(status.stx_btime.tv_sec),
-                            status.stx_btime.tv_nsec};
-  return static_cast<uint32_t>(base::hash_bytes(words, sizeof words)) | 1;
 }
 
 }  // namespace

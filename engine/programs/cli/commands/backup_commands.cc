@@ -9,6 +9,7 @@
 #include "cli/answers.h"
 #include "cli/arguments.h"
 #include "cli/checkpoint_json.h"
+#include "journal/lost_tail.h"
 #include "maintenance/host/backup_place.h"
 #include "maintenance/rebuild/one_history.h"
 #include "maintenance/rebuild/opening.h"
@@ -111,7 +112,10 @@ Result<backup::BackupReport> back_up_journal(backup::BackupWriter& writer,
       base::bad_argument("--journal: expected the journal of " + arguments.book + ", but " +
                          arguments.journal + " belongs to another book");
   const auto update = [&](const daemon::ArenaSource& source, const commit::Store& book,
-                          const journal::Replayed& loaded) {
+                          const journal::Replayed& loaded) -> Result<void> {
+    if (const Position durable = journal::read_own_witness(*locked->storage).durable;
+        loaded.last.lsn() < durable.lsn())
+      return journal::describe_lost_tail(*locked->storage, loaded.last.lsn(), durable);
     backup::Original original{arguments.journal, book, loaded.last};
     // The other hosts of a cluster may have gone on without this one.
     if (locked->state.cluster != 0) {

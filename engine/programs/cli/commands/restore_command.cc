@@ -223,6 +223,8 @@ Result<void> take_former_history(FormerHistory& former, backup::RestoreSource& f
                                 ", where the backup ends. To go back further, use --until");
     options.until = last_kept;
   }
+  // The restore refuses to pass a damaged end without --accept-gaps.
+  if (from.end && !arguments.drop_after) from.end = former.expect_witnessed(from);
   options.used_term = former.promised_term();
   if (former.is_renumbered() && !arguments.after_term) arguments.after_term = 0;
   return {};

@@ -69,7 +69,7 @@ class Format(StartScene):
             said = self.expect_refusal(host, "has served the book", "casbook restore")
             self.assertIn("has served the book", host.run(f"format {host.config}", 3).stderr)
             if accounts:
-                host.run(f"restore {self.folder}/backup --replace {host.config}")
+                host.run(f"restore {self.folder}/backup --replace {host.config} --accept-gaps")
             else:
                 self.paste(host, said, "format")
             self.assertEqual(len(host.start().ask("account list till")), accounts)
@@ -162,7 +162,7 @@ class OlderDisk(StartScene):
         put_back(host, snapshot)
         self.expect_refusal(host, "older than it has been", "was durable up to lsn")
         host.run(f"serve --check {host.config}", 3)
-        host.run(f"restore {host.journal} --replace {host.config}")
+        host.run(f"restore {host.journal} --replace {host.config} --accept-gaps")
         self.assertTrue(self.is_replayed(host.start(), "kept"))
         self.assertGreater(int(host.ask(payment("lost"))[0]["position"]), position)
         put_back(host, snapshot)

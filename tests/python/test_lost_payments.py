@@ -172,6 +172,9 @@ class OlderDisk(StartScene):
         snapshot = take_snapshot(host := self.served_host())
         put_back(host, snapshot)
         self.expect_refusal(host, "older than it has been", "reserved term")
+        renamed = host.config.rename(host.folder / "renamed.toml")
+        for target in [renamed], ["--book", "till", "--dir", host.journal, "--in-memory"]:
+            self.expect_refusal(host, "older than it has been", target=target)
 
     def test_members_that_are_all_older_elect_no_leader_until_one_is_recovered(self):
         group = self.served_group()

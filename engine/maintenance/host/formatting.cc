@@ -71,8 +71,7 @@ Error describe_lost_journal(Code code, const Config& config) {
 
 // The daemon's user owns the journal, and must be able to write the witness too.
 Result<void> reset_witness(const Witness& witness, const std::string& directory) {
-  if (auto written = witness.write({.formatted = resolve_path(directory)}); !written)
-    return written;
+  if (auto written = witness.write({.path = resolve_path(directory)}); !written) return written;
   const auto owner = journal::find_owner(directory);
   if (geteuid() != 0 || witness.path().empty() || !owner || owner->user == 0) return {};
   return journal::give_file(
@@ -101,7 +100,7 @@ Result<void> format_journal(const Config& config, const FormatOptions& options) 
   if (!storage) return storage.error();
   if (options.owner)
     if (auto given = journal::make_directory_for(directory, options.owner); !given) return given;
-  if (auto removed = remove_formatted(witnessed->formatted); !removed) return removed;
+  if (auto removed = remove_formatted(witnessed->path); !removed) return removed;
   if (auto reset = reset_witness(witness, directory); !reset) return reset;  // F1
   if (!is_formatted(directory))
     if (const auto file = (*storage)->create(kFormattedName); !file) return file.error();
@@ -116,7 +115,7 @@ Result<void> expect_journal_or_format(const Config& config) {
   const auto witnessed = Witness(config).read();
   if (!witnessed) return witnessed.error();
   if (witnessed->has_served) return describe_lost_journal(Code::book_missing, config);
-  if (is_formatted(config.journal.directory) || is_formatted(witnessed->formatted)) return {};
+  if (is_formatted(config.journal.directory) || is_formatted(witnessed->path)) return {};
   if (auto fit = expect_fit_place(config.journal); !fit) return fit;
   return base::error_of(
       Code::book_missing,
@@ -130,7 +129,7 @@ Result<void> expect_journal_or_format(const Config& config) {
 Result<void> end_format(const Config& config) {
   const auto witnessed = Witness(config).read();
   if (!witnessed) return witnessed.error();
-  if (auto removed = remove_formatted(witnessed->formatted); !removed) return removed;
+  if (auto removed = remove_formatted(witnessed->path); !removed) return removed;
   return remove_formatted(config.journal.directory);  // F2
 }
 

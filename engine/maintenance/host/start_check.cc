@@ -46,10 +46,9 @@ Result<void> expect_whole_tail(const DirectoryStorage& storage, const Witnessed&
   return advise_cut(storage, journal::describe_lost_tail(storage, *end_lsn, own.durable));
 }
 
-Result<void> check_single_host(const Config& config, const DirectoryStorage& storage,
-                               const JournalState& state, const Witnessed& witnessed) {
-  const Witnessed own = journal::read_own_witness(storage);
-  if (auto whole = expect_whole_tail(storage, own); !whole) return whole;
+Result<void> expect_not_older(const Config& config, const DirectoryStorage& storage,
+                              const JournalState& state, const Witnessed& own,
+                              const Witnessed& witnessed) {
   if (witnessed.journal_id != state.journal_id) return {};
   if (state.reserved_term < witnessed.reserved_term)
     return describe_older_journal(
@@ -60,6 +59,17 @@ Result<void> check_single_host(const Config& config, const DirectoryStorage& sto
   if (!end_lsn) return {};
   return describe_older_journal(
       config, journal::describe_lost_tail(storage, *end_lsn, witnessed.durable).detail);
+}
+
+Result<void> check_single_host(const Config& config, const DirectoryStorage& storage,
+                               const JournalState& state, const Witnessed& witnessed) {
+  const Witnessed own = journal::read_own_witness(storage);
+  if (auto whole = expect_whole_tail(storage, own); !whole) return whole;
+  if (auto current = expect_not_older(config, storage, state, own, witnessed); !current)
+    return current;
+  // The last daemon may have had another configuration file, or none, and so another witness.
+  const auto former = Witness(own.path).read();
+  return former ? expect_not_older(config, storage, state, own, *former) : Result<void>();
 }
 
 // Returns whether the journal replaces the one that the witness knows.

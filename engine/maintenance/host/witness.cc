@@ -57,6 +57,7 @@ void WitnessWriter::write(const journal::Witnessed& witnessed) {
   Result<void> done = witness_.write(witnessed);
   if (own_journal_) {
     journal::Witnessed own = witnessed;
+    own.path = witness_.path();
     // The note of a cut stays as long as the host's witness may have the position before that cut.
     if (!done) own.cut_term = journal::read_own_witness(*own_journal_).cut_term;
     const auto copied = journal::write_witness(*own_journal_, journal::kOwnWitnessName, own);

@@ -16,6 +16,7 @@ namespace casbook::daemon {
 class Witness {
  public:
   explicit Witness(const Config& config);
+  explicit Witness(std::string path) : path_(std::move(path)) {}
 
   // Returns an empty text if this process can keep a witness in neither place.
   const std::string& path() const { return path_; }

@@ -59,7 +59,8 @@ Result<void> note_cut(Storage& storage, Position last) {
                         .journal_id = state->journal_id,
                         .reserved_term = state->reserved_term,
                         .durable = last,
-                        .cut_term = state->reserved_term});
+                        .cut_term = state->reserved_term,
+                        .path = read_own_witness(storage).path});
 }
 
 }  // namespace casbook::journal

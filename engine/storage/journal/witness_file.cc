@@ -17,13 +17,13 @@ struct WitnessSector {
   uint64_t magic;
   uint32_t format, has_served;
   uint64_t journal_id, reserved_term, durable, storage_id, committed_index, cut_term;
-  std::array<char, 440> formatted;
+  std::array<char, 440> path;
   uint64_t checksum;  // of the bytes above
 
   bool operator==(const WitnessSector&) const = default;
 };
 static_assert(offsetof(WitnessSector, journal_id) == 16 && offsetof(WitnessSector, cut_term) == 56);
-static_assert(offsetof(WitnessSector, formatted) == 64 && sizeof(WitnessSector) == kSectorBytes);
+static_assert(offsetof(WitnessSector, path) == 64 && sizeof(WitnessSector) == kSectorBytes);
 
 }  // namespace
 
@@ -39,15 +39,14 @@ Result<Witnessed> read_witness(const Storage& storage, const std::string& name) 
   if (!read || sector.magic != kWitnessMagic || sector.format != kWitnessFormat ||
       sector.checksum != checksum_of(sector))
     return Witnessed{.has_served = true};
-  return Witnessed{
-      .has_served = sector.has_served != 0,
-      .journal_id = sector.journal_id,
-      .reserved_term = sector.reserved_term,
-      .durable = {sector.durable},
-      .storage_id = sector.storage_id,
-      .committed_index = sector.committed_index,
-      .cut_term = sector.cut_term,
-      .formatted = std::string(sector.formatted.begin(), std::ranges::find(sector.formatted, 0))};
+  return Witnessed{.has_served = sector.has_served != 0,
+                   .journal_id = sector.journal_id,
+                   .reserved_term = sector.reserved_term,
+                   .durable = {sector.durable},
+                   .storage_id = sector.storage_id,
+                   .committed_index = sector.committed_index,
+                   .cut_term = sector.cut_term,
+                   .path = std::string(sector.path.begin(), std::ranges::find(sector.path, 0))};
 }
 
 Result<void> write_witness(Storage& storage, const std::string& name, const Witnessed& witnessed) {
@@ -60,10 +59,10 @@ Result<void> write_witness(Storage& storage, const std::string& name, const Witn
                        .storage_id = witnessed.storage_id,
                        .committed_index = witnessed.committed_index,
                        .cut_term = witnessed.cut_term,
-                       .formatted = {},
+                       .path = {},
                        .checksum = 0};
-  if (witnessed.formatted.size() <= sector.formatted.size())
-    std::ranges::copy(witnessed.formatted, sector.formatted.begin());
+  if (witnessed.path.size() <= sector.path.size())
+    std::ranges::copy(witnessed.path, sector.path.begin());
   sector.checksum = checksum_of(sector);
   alignas(kBlockBytes) std::array<std::byte, kBlockBytes> block{};
   std::memcpy(block.data(), &sector, sizeof sector);

@@ -18,7 +18,9 @@ struct Witnessed {
   uint64_t storage_id = 0;       // of a node
   uint64_t committed_index = 0;  // of a node, and synced on its disk
   uint64_t cut_term = 0;         // the reserved term when an operator cut the journal
-  std::string formatted{};       // the directory in which a book may begin; omitted if too long
+  // In the host's witness, the directory in which a book may begin. In a journal's copy, the host's
+  // witness. A path that is too long is omitted.
+  std::string path{};
 
   bool operator==(const Witnessed&) const = default;
 };

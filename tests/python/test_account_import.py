@@ -173,8 +173,8 @@ class Imports(ImportScene):
 
     def test_an_account_that_exists_must_fit(self):
         for line in ("ledger open till USD --scale 2", "account open till dollars --ledger USD --min-available none",
-                     "account open till iced --ledger EUR --min-available none", "account open till used --ledger EUR",
-                     "pay till --id t --debit iced=5 --credit used=5", "account freeze till iced"):
+                     "account open till iced used --ledger EUR", "account open till bank --ledger EUR --min-available none",
+                     "pay till --id t --debit bank=5 --credit used=5", "account freeze till iced"):
             self.host.run(line)
         for row, reason in (("dollars,1", "exists in the ledger USD"), ("iced,1", "closed or frozen"),
                             ("used,0", "not from this import")):

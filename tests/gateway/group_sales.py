@@ -115,9 +115,9 @@ class Sales(SaleCase):
 
     def test_several_payers_and_ledgers_are_held_and_booked_together(self):
         self.one.casbook("ledger open b USD --scale 2")
-        self.one.casbook("account open b {shop}usd --ledger USD")
+        self.one.casbook("account open b {shop}usd --ledger USD --min-available none")
         until(lambda: "USD" in self.two.casbook("ledger list b"))
-        self.two.casbook("account open b {bob}usd --ledger USD")
+        self.two.casbook("account open b {bob}usd --ledger USD --min-available none")
         self.pay(f"CASBOOK.PAY fx EUR DEBIT {ALICE} 10 CREDIT {SHOP} 10 LEDGER USD DEBIT {{shop}}usd 11 CREDIT {{bob}}usd 11")
         self.assertEqual([self.funds(each) for each in (ALICE, SHOP, "{shop}usd", "{bob}usd")],
                          ["90.00/0.00", "10.00/0.00", "-11.00/0.00", "11.00/0.00"])

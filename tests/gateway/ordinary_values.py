@@ -123,7 +123,7 @@ class InGroups(SaleCase):
     def test_a_fee_of_zero_plays_no_part_in_a_refund(self):
         for host in self.hosts:
             host.casbook("ledger open b JPY --scale 0")
-        self.one.casbook("account open b yen{alice} --ledger JPY")
+        self.one.casbook("account open b yen{alice} --ledger JPY --min-available none")
         self.pay(f"CASBOOK.PAY near EUR DEBIT {ALICE} 10 CREDIT {BOB} 0 CREDIT {SHOP} 10 LEDGER JPY CREDIT yen{{alice}} 0")
         self.pay(f"CASBOOK.PAY far EUR DEBIT {ALICE} 10 CREDIT {SHOP} 0 CREDIT {BOB} 10")
         for sale, fees in ("near", BOB), ("far", SHOP):

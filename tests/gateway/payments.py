@@ -50,7 +50,7 @@ class Payments(BookCase):
             self.assert_refused(self.redis(request), cause)
 
     def test_each_amount_has_the_decimals_of_its_ledger(self) -> None:
-        for line in ("ledger open b JPY --scale 0", "account open b x --ledger JPY", "account open b y --ledger JPY"):
+        for line in ("ledger open b JPY --scale 0", "account open b x --ledger JPY --min-available none", "account open b y --ledger JPY"):
             self.host.casbook(line)
         self.redis(payment("fx") + " LEDGER JPY DEBIT x 160 CREDIT y 160 CODE 7 REFERENCE rent")
         shown = fields(self.redis("CASBOOK.PAYMENT fx"))

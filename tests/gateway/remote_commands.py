@@ -27,10 +27,10 @@ CHANGES = """\
 ledger open B EUR --scale 2
 ledger open B ETH --scale 9
 ledger open B EUR --scale 3
-account open B bank fees --ledger EUR
+account open B bank fees --ledger EUR --min-available none
 account open B alice shop --ledger EUR --min-available 0 --code 7
-account open B alice --ledger EUR
-account open B mine wallet --ledger ETH --max-available 50
+account open B alice --ledger EUR --min-available none
+account open B mine wallet --ledger ETH --min-available none --max-available 50
 account open B lost --ledger eur
 pay B --id 1 --debit bank --credit alice --amount 100.50 --code 4 --time 2026-03-01 --reference 'Invoice 17'
 pay B --id 1 --debit bank --credit alice --amount 100.50 --code 4 --time 2026-03-01 --reference 'Invoice 17'

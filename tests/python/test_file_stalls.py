@@ -176,6 +176,7 @@ class Imports(StallScene):
         self.host.run(f"backup till {self.folder}/backup")
         self.assertEqual(resume()[0], 0)
         journal = self.lose_work()
+        self.host.run("account open till payer --ledger EUR --min-available none")
         self.apply(f"{HEADER}\nother,payer,payee,1,EUR\n", "--open-accounts")
         self.host.run(f"journal carry-over till {journal}")
         self.assertEqual(self.received(), {"alice": 10, "payee": 1})

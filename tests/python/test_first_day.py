@@ -111,7 +111,7 @@ class ByName(Scene):
         default = "REDISCLI_AUTH=$(<shop.password) casbook {} redis://127.0.0.1 {}"
         self.type(admin.format("ledger open", "EUR --scale 2"))
         for command, options, allowed, refused in [
-                ("account open", "bank alice --ledger EUR", admin, default),
+                ("account open", "bank alice --ledger EUR --min-available none", admin, default),
                 ("pay", "--id 1 --debit bank --credit alice --amount 1", default, admin)]:
             self.assertIn("no_permission", self.type(refused.format(command, options), code=3).stderr)
             self.type(allowed.format(command, options))

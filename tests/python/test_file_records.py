@@ -69,7 +69,7 @@ class Orders(Served):
         earlier = (self.folder / "status").read_text()
         self.assertIn("another file", self.host.run(f"file report till M --rejects {self.file}", 2).stderr)
         self.host.daemon.end()
-        self.apply(pain(ALICE, BOB))
+        self.apply(pain(ALICE, BOB), "--memory")
         self.assertNotEqual(self.host.run(f"file report till M --status-report {self.folder}/status", None).returncode, 0)
         self.assertEqual((self.folder / "status").read_text(), earlier)
 
@@ -110,7 +110,7 @@ class Orders(Served):
                 transfers = ALICE._replace(amount=amount), LATE._replace(amount=amount)
                 self.assertEqual(self.apply(pain(*transfers, payer=payer)).counts(), counts)
         self.assertEqual(self.apply(self.rejects.read_text(), "--open-accounts").counts(), (1, 0))
-        self.assertIn('--sender "firm"', self.host.run("file show till M", 2).stderr)
+        self.assertIn("--sender firm", self.host.run("file show till M", 2).stderr)
         self.assertEqual([self.states("M", f"--sender {payer}")[1] for payer in ("bank", "firm")], ["rejected", "paid"])
 
     def test_another_debtor_account_does_not_pay_the_same_transfers_again(self):

@@ -40,6 +40,7 @@ Result<void> run_identity(Call& call) {
     return bad_word("option", "only PIN", call.words.back());
   call.wait_policy.level = Level::memory;
   if (auto entered = call.enter_to_read(Position{}); !entered) return entered;
+  call.client.stamps->rely_on_close();  // Only casbook's own clients send this command.
   if (pins) call.client.pinned_incarnation = call.service.make_pin(*call.file);
   const uint64_t window_ms = call.file->core().mapping->geometry().window_ms;
   const auto file = client::LogOutline::read(call.file->core());

@@ -27,8 +27,12 @@ class SenderStamps {
   void note_reply(Position latest) { replied_ = latest; }
   void note_input() { sent_after_ = replied_; }
   void note_close() { socket_ = -1; }
+  // Leaves only the second rule, for a client that closes its connection when it gives up. The
+  // first one also suspects other IDs of a bucket, and would let later rows of `apply` overtake
+  // them.
+  void rely_on_close() { relies_on_close_ = true; }
   // Returns the position from before the latest input was sent, by the first rule.
-  Position sent_after() const { return sent_after_; }
+  Position sent_after() const { return relies_on_close_ ? Position{UINT64_MAX} : sent_after_; }
 
   // Returns `latest`, or a stamp that is a little older, to save a system call.
   Position round_down(Position latest) const;
@@ -41,6 +45,7 @@ class SenderStamps {
   Position seen_open_;
   Position replied_;
   Position sent_after_;
+  bool relies_on_close_ = false;
 };
 
 }  // namespace casbook::gateway

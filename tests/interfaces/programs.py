@@ -44,7 +44,10 @@ class Gateway(Client):
         self._wire = host.connect()
 
     def ask(self, command: str, *words: object) -> Any:
-        reply = self._wire(f"CASBOOK.{command}", *(str(word).encode().decode("latin-1") for word in words))
+        request = f"CASBOOK.{command}", *(str(word).encode().decode("latin-1") for word in words)
+        reply = self._wire(*request)
+        if isinstance(reply, Refusal) and "before its ID was declined" in reply:  # for another client
+            reply = self._wire(*request)
         self.last = " ".join(map(str, (command, *words))), reply
         if isinstance(reply, Refusal):
             numbers = {name: int(value) for name, value in re.findall(r"(\w+)=(\d+)", reply.split(" - ")[0])}

@@ -114,7 +114,7 @@ OneCaller in_book(uint64_t accounts, Body body, uint64_t together = 1,
 OneCaller commit_of_two_cells() {
   struct Work {
     bench::OwnArena arena{16};
-    bench::Transfers<log::LogWriter> transfers{arena, arena.open_session(Level::memory)};
+    bench::Transfers<log::LogWriter> transfers{arena, arena.open_session()};
     bench::Random random{7};
   };
   return {16, [](uint64_t) -> Operation {

@@ -214,12 +214,12 @@ TEST_F(Life, OfASessionIsThatOfItsProcessNotOfItsThread) {
   observed();
   ASSERT_TRUE(await([&] { return board_->step.load_acquire() == 1; }));
   EXPECT_EQ(judge_->take_over_the_dead(), 0u);
-  EXPECT_EQ(*judge_->open_session(Level::memory), 2u);
+  EXPECT_EQ(*judge_->open_session(), 2u);
   child.kill_and_wait();
   ASSERT_TRUE(dies());
   judge_->take_over_the_dead();
-  EXPECT_EQ(*judge_->open_session(Level::memory), 0u);
-  EXPECT_EQ(*judge_->open_session(Level::memory), 1u);
+  EXPECT_EQ(*judge_->open_session(), 0u);
+  EXPECT_EQ(*judge_->open_session(), 1u);
 }
 
 // Children forked by another thread in the middle of attaching: none may carry the descriptor away.

@@ -118,7 +118,7 @@ TEST_F(Takeover, HappensByItselfBeforeSessionsAreFull) {
 
 TEST_F(Takeover, LeavesTheSessionsOfTheLivingAlone) {
   const auto living = must_open(*mapping_, counting_run());
-  EXPECT_EQ(*living->open_session(Level::memory), 0u);
+  EXPECT_EQ(*living->open_session(), 0u);
   leave_dead(2, 3);
   EXPECT_EQ(living->take_over_the_dead(), 2u);
   EXPECT_EQ(sessions_in(SlotState::live), 1u);
@@ -205,7 +205,7 @@ TEST_P(AttachKilled, LosesNoSlot) {
   }
   std::vector<std::unique_ptr<Attachment>> all;
   for (uint32_t i = 0; i < kAttachments; ++i) all.push_back(must_open(*mapping_, counting_run()));
-  for (uint32_t s = 0; s < kSessions; ++s) EXPECT_TRUE(all[0]->open_session(Level::memory)) << s;
+  for (uint32_t s = 0; s < kSessions; ++s) EXPECT_TRUE(all[0]->open_session()) << s;
 }
 
 INSTANTIATE_TEST_SUITE_P(EachPoint, AttachKilled,

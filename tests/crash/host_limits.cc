@@ -324,8 +324,7 @@ TEST_F(NodeWithoutDescriptors, KeepsTheRightsThatTheJournalRecorded) {
   if (geteuid() != 0) GTEST_SKIP() << "only root gives a book to any group";
   journal::BookShape shape = host_.served()->shape();
   shape.group = 4711;
-  must(journal::Appender::open(disk_, 1, shape, kNoLimits,
-                               {.segment_bytes = journal::kSegmentBytesMin}));
+  must(journal::Appender::open(disk_, 1, shape, {}, {.segment_bytes = journal::kSegmentBytesMin}));
   set_limit(0, RLIMIT_NOFILE, 0);
   expect_waited_out();
   EXPECT_EQ(host_.served()->shape().group, shape.group);

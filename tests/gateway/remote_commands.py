@@ -178,7 +178,7 @@ class SameResults(Case):
     def test_a_position_of_another_history_is_undone(self) -> None:
         host = Host(self).start()
         casbook("ledger open B EUR --scale 2", host, 0)
-        casbook("account open B alice bob --ledger EUR", host, 0)
+        casbook("account open B alice bob --ledger EUR --min-available none", host, 0)
         url = url_of(start_with_users(host.reboot()))
         position = int(ask("pay B --id late --debit alice --credit bob --amount 1", host)["position"])
         in_first_term = 1 << 48 | position % (1 << 48)

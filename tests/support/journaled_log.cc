@@ -113,7 +113,7 @@ Result<void> JournaledLog::resume() {
 }
 
 Result<void> JournaledLog::open_appender(const JournalEnd& end) {
-  auto appender = Appender::open(storage_, kJournalId, kNoLimits, end, kOptions);
+  auto appender = Appender::open(storage_, kJournalId, {}, end, kOptions);
   if (!appender) return appender.error();
   appender_ = std::move(*appender);
   durable_ = appender_->durable();

@@ -193,7 +193,7 @@ Scenario create() {
             EXPECT_TRUE(created || created.error().code == Code::book_exists);
             Result<Book> attached = Book::attach("other", stage.book.directory());
             ASSERT_TRUE(attached) << attached.error().message();
-            EXPECT_TRUE(attached->open_session(Level::memory));
+            EXPECT_TRUE(attached->open_session());
             EXPECT_EQ(stage.book.files(), (std::set<std::string>{"casbook.book", "casbook.other"}));
           }};
 }

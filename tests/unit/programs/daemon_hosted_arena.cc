@@ -169,7 +169,7 @@ TEST_F(HostedResize, KeepsTheFoundingDigestAndTheSubscribers) {
 
 TEST_F(HostedResize, IsNotJudgedByADigestOfTheLayoutBefore) {
   FaultyStorage other_disk{2};
-  const auto log = must(raft::Log::open(other_disk, kTestJournalId, host_->served()->shape(), kNoLimits,
+  const auto log = must(raft::Log::open(other_disk, kTestJournalId, host_->served()->shape(), {},
                                         {.appender = {.segment_bytes = 1 << 16}}));
   const auto digest = host_->make_digest({.position = last(), .blocks = 32}, *log);
   must(host_->apply(entry()));

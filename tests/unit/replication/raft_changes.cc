@@ -54,7 +54,7 @@ EntryPtr change(uint64_t index, uint64_t term, const Configuration& configuratio
 class Follower {
  public:
   explicit Follower(uint64_t id, const Configuration& first) {
-    auto opened = Rules::open({.node = id, .term = 1, .entries = {change(1, 1, first)}}, kNoLimits, now);
+    auto opened = Rules::open({.node = id, .term = 1, .entries = {change(1, 1, first)}}, {}, now);
     if (!opened) throw std::runtime_error(opened.error().message());
     consensus = *std::move(opened);
   }

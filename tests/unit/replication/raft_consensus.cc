@@ -161,7 +161,7 @@ TEST(ConsensusMayLead, TermsEndWhereThoseOfPositionsDo) {
             Code::bad_argument);
 
   recovered.term = kTermMax + 1;
-  EXPECT_EQ(Rules::open(recovered, kNoLimits, 0).error().code, Code::damaged);
+  EXPECT_EQ(Rules::open(recovered, {}, 0).error().code, Code::damaged);
 }
 
 // --- replication ---------------------------------------------------------------------------------
@@ -391,7 +391,7 @@ TEST(ConsensusReceive, RefusesASecondLeaderOfItsTerm) {
 
 TEST(ConsensusOpen, RefusesALogThatContradictsItself) {
   const auto code = [](const Recovered& recovered) {
-    const auto opened = Rules::open(recovered, kNoLimits, 0);
+    const auto opened = Rules::open(recovered, {}, 0);
     return opened ? Code{} : opened.error().code;
   };
   const EntryPtr first = ConsensusCluster::first_entry(3);

@@ -25,7 +25,7 @@ class LogOnDisk {
 
   Result<void> open(uint64_t memory_bytes = 1 << 20) {
     const raft::Configuration configuration{{{1, "10.0.0.1:1"}, {2, "10.0.0.2:1"}}};
-    auto log = Log::open(storage_, kJournal, kNoLimits, configuration,
+    auto log = Log::open(storage_, kJournal, {}, configuration,
                          {.appender = {.segment_bytes = 64 * journal::kBlockBytes, .buffers = 3},
                           .memory_bytes = memory_bytes});
     if (!log) return log.error();

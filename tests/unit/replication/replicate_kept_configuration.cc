@@ -132,7 +132,7 @@ class Pair {
           .journal_id = kJournal, .reserved_term = 1, .cluster = kCluster, .node = it.id};
       if (auto written = journal::write_state(it.storage, *state); !written) return written;
     }
-    auto log = Log::open(it.storage, kJournal, kNoLimits, two,
+    auto log = Log::open(it.storage, kJournal, {}, two,
                          {.appender = {.segment_bytes = 64 * journal::kBlockBytes, .buffers = 3}});
     if (!log) return log.error();
     it.log = std::move(*log);

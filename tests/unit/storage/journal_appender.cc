@@ -86,7 +86,7 @@ class JournalAppender : public testing::Test {
   }
   // With an appender of its own, which is closed then.
   void write_twelve() {
-    auto opened = Appender::open(disk_, kJournalId, kNoLimits, {}, kOptions);
+    auto opened = Appender::open(disk_, kJournalId, {}, {}, kOptions);
     ASSERT_TRUE(opened) << opened.error().message();
     write_twelve(**opened);
   }
@@ -95,7 +95,7 @@ class JournalAppender : public testing::Test {
     if (HasFatalFailure()) return;
     const auto end = journal::end_at(disk_, kJournalId, 6);
     ASSERT_TRUE(end) << end.error().message();
-    ASSERT_TRUE(Appender::open(disk_, kJournalId, kNoLimits, *end, kOptions));
+    ASSERT_TRUE(Appender::open(disk_, kJournalId, {}, *end, kOptions));
   }
   // Or where they begin.
   uint64_t last_entry_read(std::vector<journal::Segment> segments) {
@@ -147,7 +147,7 @@ TEST_F(JournalAppender, AReaderBeginsBehindAnyEntry) {
 }
 
 TEST_F(JournalAppender, WritesNoZerosWhileEntriesAreLarge) {
-  auto opened = Appender::open(disk_, kJournalId, kNoLimits, {}, {.segment_bytes = 256 << 10});
+  auto opened = Appender::open(disk_, kJournalId, {}, {}, {.segment_bytes = 256 << 10});
   ASSERT_TRUE(opened) << opened.error().message();
   Appender& appender = **opened;
   log::LogWriter writer(arena_.store(), 0);
@@ -173,7 +173,7 @@ TEST_F(JournalAppender, WritesNoZerosWhileEntriesAreLarge) {
 
 TEST_F(JournalAppender, ASpareThatIsBeingNamedIsNotPreparedAnew) {
   InterruptedStorage storage(disk_);
-  auto opened = Appender::open(storage, kJournalId, kNoLimits, {}, kOptions);
+  auto opened = Appender::open(storage, kJournalId, {}, {}, kOptions);
   ASSERT_TRUE(opened) << opened.error().message();
   Appender& appender = **opened;
   uint32_t namings = 0;
@@ -198,7 +198,7 @@ TEST_F(JournalAppender, LeavesNoGapAfterASegmentWhoseNameWasNeverSynced) {
     end.segment = last;
     InterruptedStorage storage(disk);
     if (dies) storage.before_naming = [&] { disk.fail({only(Operation::sync_directory), 1, EIO}); };
-    EXPECT_EQ(static_cast<bool>(Appender::open(storage, kJournalId, kNoLimits, end, kOptions)), !dies);
+    EXPECT_EQ(static_cast<bool>(Appender::open(storage, kJournalId, {}, end, kOptions)), !dies);
   };
   for (uint64_t seed = 1; seed <= 64; ++seed) {
     FaultyStorage disk(seed);

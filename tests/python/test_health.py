@@ -127,7 +127,7 @@ class Window(HealthScene):
         host.daemon.end()
         rows = "".join(f"p{n},bank,bob,1,EUR\n" for n in range(950))
         (self.folder / "rows.csv").write_text("payment_id,debit_account,credit_account,amount,ledger\n" + rows)
-        host.run(f"apply till {self.folder}/rows.csv")
+        host.run(f"apply till {self.folder}/rows.csv --memory")
         self.assertNotIn("window", host.run("health till", 1).stdout)
         host.start()
         until(host.list_runs, host.daemon.said)

@@ -156,7 +156,8 @@ class Page(Scene):
 
         expect(payment("first"), "succeeded")
         expect(payment("first"), "repeated an earlier success")
-        expect(payment("first", to="bob"), "refused")
+        expect(payment("first", to="bob"), "may have moved money")
+        expect(payment("nobody", to="carol"), "declined")
         expect("pay till --id second", "invalid")
         expect("balance absent alice", "does not exist")
         host.daemon.pause()

@@ -134,7 +134,8 @@ api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t pa
     options.choose_stamp = [stamps = call.client.stamps, ids = list_ids(request),
                             sent_after = call.client.stamps->sent_after()](const api::Core& core,
                                                                            Position latest) {
-      return stamps->choose(core, ids, sent_after, latest);
+      // The rows of `apply` go without one, because later rows would overtake a stale one.
+      return stamps->relies_on_close() ? Position{} : stamps->choose(core, ids, sent_after, latest);
     };
   auto sent = call.service.forwarder.caller().submit(request, options);
   call.client.forwarded.push_back({sent, payments});

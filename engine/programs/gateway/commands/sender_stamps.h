@@ -31,6 +31,7 @@ class SenderStamps {
   // first one also suspects other IDs of a bucket, and would let later rows of `apply` overtake
   // them.
   void rely_on_close() { relies_on_close_ = true; }
+  bool relies_on_close() const { return relies_on_close_; }
   // Returns the position from before the latest input was sent, by the first rule.
   Position sent_after() const { return relies_on_close_ ? Position{UINT64_MAX} : sent_after_; }
 

@@ -1,11 +1,13 @@
 """A decline is final for plain Redis clients too: no attempt that was sent before it pays afterwards."""
+import itertools
 import signal
 import socket
 import uuid
 
-from cases import BookCase, payment
+from cases import CASBOOK, BookCase, payment
 from forwarding import ForwardingCase
-from harness.wire import encode, fields
+from harness.wire import Refusal, encode, fields
+from scene import Process
 
 REQUESTS = {
     "pay": payment("{id}", payee="{id}"),
@@ -38,6 +40,23 @@ def check_delayed_requests(case, connect_slow, prompt):
         case.assert_refused(prompt("CASBOOK.PAYMENT", name), "payment_missing")
         slow(request)
         case.assertEqual(fields(prompt("CASBOOK.PAYMENT", name))["outcome"], "executed")
+
+
+def check_order_through_resize(case, host, wire):
+    """A resize makes every stamp stale. Each payment of alice needs the one before it."""
+    resize = Process(case, CASBOOK, *"resize b --leases 9000 --dir".split(), host.shm)
+    for turn in itertools.count():
+        has_ended = resize.poll() is not None
+        requests = []
+        for name in (f"{turn}-{n}" for n in range(100)):
+            requests += [payment(f"in-{name}"), f"CASBOOK.PAYBATCH EUR 2 a-{name} alice shop 1 b-{name} shop alice 1",
+                         payment(f"out-{name}", payer="alice", payee="shop")]
+        wire.send_bytes(b"".join(map(encode, requests)))
+        replies = [wire.read() for _ in requests]
+        results = [each for reply in replies for each in (reply if isinstance(reply, list) else [reply])]
+        case.assertEqual([result for result in results if isinstance(result, Refusal)], [])
+        if has_ended:
+            return case.assertEqual(resize.returncode, 0)
 
 
 class OneHost(BookCase):
@@ -77,6 +96,9 @@ class OneHost(BookCase):
         self.assert_refused(left.read(), "retry=")
         self.assertEqual(self.available("carol"), "0.00")
 
+    def test_a_pipeline_keeps_its_order_through_a_resize(self):
+        check_order_through_resize(self, self.host, self.redis)
+
     def test_a_client_may_close_its_side_after_its_requests(self):
         wire = self.gateway.connect().send_bytes(b"".join(encode(payment(n)) for n in range(500)))
         wire.socket.shutdown(socket.SHUT_WR)
@@ -103,3 +125,6 @@ class Forwarded(ForwardingCase):
         leader, (one, other) = self.host.gateway, (host.gateway for host in self.followers())
         for slow, prompt in (one, other), (one, leader), (leader, other):
             check_delayed_requests(self, slow.connect, prompt.connect())
+
+    def test_a_pipeline_keeps_its_order_through_a_resize(self):
+        check_order_through_resize(self, self.leader(), self.followers()[0].gateway.connect())

@@ -55,7 +55,7 @@ class Commands(FileScene):
         self.expect("stop", 2, "BOOK is required", "casbook stop --help")
         self.expect("balance other alice", 3, "book_missing", "start its daemon", "casbook list")
         self.expect("account open till dave --ledger eur", 1, "ledger_missing", 'the book has "EUR"')
-        self.expect("account open till carol --ledger EUR", 1, "account_exists", "casbook account set")
+        self.expect("account open till carol --ledger EUR --min-available none", 1, "account_exists", "casbook account set")
         self.expect("pay till --id 1 --debit bank --credit alice", 2, "--amount is required")
         self.expect("pay till --id 1 --debit carol --credit alice --amount 1", 1, "is recorded", "new payment ID")
 
@@ -67,7 +67,7 @@ class Commands(FileScene):
 
     def test_a_conflict_names_the_posting_in_words_and_advises_no_new_id(self):
         self.host.run(payment(1, level=""))
-        errors = self.expect(payment(1, level="", to="bob"), 1, "account of the second posting")
+        errors = self.expect(payment(1, level="", to="bob"), 4, "account of the second posting")
         self.assertNotIn("new payment ID", errors)
 
     def test_refunds_are_explained_in_the_terms_of_the_command(self):
@@ -120,7 +120,7 @@ class Daemons(Scene):
         self.assertIn("only the leader knows", status)
         self.assertRegex(status, r"\ndropped .*datagrams, not payments")
         self.assertNotIn("only the leader knows", group.leader().run("cluster status till").stdout)
-        until(lambda: "Run the command on that host" in follower.run(payment(1), 1).stderr)
+        until(lambda: "Run the command on that host" in follower.run(payment(1), 4).stderr)
 
     def test_slots_that_wait_for_payments_from_before_the_join_say_so(self):
         etcd, used, empty = Etcd(self), self.served_host(), Host(self).start()

@@ -280,7 +280,7 @@ class Leases(Till):
         self.host.run("config set till lease.ttl=1h")
 
     def waiters(self) -> int:
-        return int(self.host.ask("lease list till")[0]["waiters"])
+        return int(self.host.ask("lease list till --memory")[0]["waiters"])
 
     def test_a_block_excludes_others_and_its_token_ends_with_it(self) -> None:
         with self.book.lease("nightly") as first:
@@ -303,7 +303,7 @@ class Leases(Till):
             self.host.daemon.end()
             with self.refused("outcome_unknown"), self.book.lease("undurable"):
                 pass
-            self.assertEqual([each["name"] for each in self.host.ask("lease list till")], ["nightly"])
+            self.assertEqual([each["name"] for each in self.host.ask("lease list till --memory")], ["nightly"])
             (self.host.shm / "casbook.till").unlink()
             until(lambda: not lease.held)
 

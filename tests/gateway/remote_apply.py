@@ -276,7 +276,7 @@ class OldPayments(Case):
         self.assertRegex(casbook(f"apply B {path}", url, 2).stderr, 'payment "old" was paid at .* 1 of the 2 rows')
         self.assertIn("--paid-before pay", casbook(f"apply B {path}", url_of(gateway, user="blind"), 3).stderr)
         self.assertEqual(ask("payment show B old", url)["outcome"], "executed")
-        until(lambda: ask(f"apply B {path} --paid-before skip", url, 4)["reasons"] == {"payment_too_old": 1})
+        until(lambda: ask(f"apply B {path} --paid-before skip", url, 1)["reasons"] == {"payment_too_old": 1})
         self.assertEqual(ask("balance B alice", url)["available"], "6.00")
 
 

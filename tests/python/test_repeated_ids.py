@@ -177,7 +177,7 @@ class RepeatedIds(Scene):
         self.assertIn("shows 1 of the 1 rows as paid", host.run(f"apply till {path}", 2).stderr)
         path.write_text(message("M", batch([Transfer("alice", 1, "E2"), salary])))
         self.assertIn("shows 1 of the 2 rows as paid", host.run(f"apply till {path}", 2).stderr)
-        self.assertEqual(host.ask(f"apply till {path} --paid-before skip", 4)[0]["reasons"], {"payment_too_old": 1})
+        self.assertEqual(host.ask(f"apply till {path} --paid-before skip", 1)[0]["reasons"], {"payment_too_old": 1})
         self.assertEqual(host.ask("balance till alice")[0]["available"], "101.00")
 
     def test_a_forgotten_payment_does_not_count_for_a_later_order_with_its_id(self):
@@ -229,7 +229,7 @@ class RepeatedIds(Scene):
         host.daemon.stop()
         host.journal.rename(host.journal.with_name("moved"))
         # Which of the two is found first depends on whether the record of the file has moved to disk.
-        self.assertRegex(host.run(f"apply till {path}", None).stderr, "could not be searched|on disk cannot be read")
+        self.assertRegex(host.run(f"apply till {path} --memory", None).stderr, "could not be searched|on disk cannot be read")
         self.assertEqual(host.ask("balance till alice")[0]["available"], "1.00")
 
     def test_a_shorter_window_counts_although_no_daemon_has_served_it(self):

@@ -116,7 +116,7 @@ class StoppedBook(Recorded):
             applied = self.apply(other, *options)
             self.assertEqual((applied.code, applied.counts("refused unanswered")), (4, (0, 1)), applied)
         self.host.start()
-        self.assertEqual(self.apply_path(self.rejects).counts(), (1, 1))
+        self.assertEqual(self.apply(content + "b,bank,alice,2,EUR\n").counts(), (1, 1))
 
 
 class DamagedUnderRelease04(Recorded):

@@ -184,7 +184,7 @@ class WhatSurvives(RecoveryScene):
         host.run("resize till --accounts 3000")
         host.run(payment("late"))
         records = host.ask(f"journal dump {host.journal} --from 1 --names")
-        self.assertEqual([each["id"] for each in records if each["kind"] == "payment"], ["early", "late"])
+        self.assertEqual([each["payment"]["id"] for each in records if each["kind"] == "payment"], ["early", "late"])
         self.assertEqual(sum(each.get("kind") == "payment" for each in host.ask(f"journal dump {host.journal}")), 2)
 
 

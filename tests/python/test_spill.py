@@ -364,7 +364,7 @@ class Spill(Scene):
         self.pay_more(host, 10 * TABLE)
 
         def retry_without_runs(old_id):
-            line = f"mount -t tmpfs none {host.journal} && casbook {payment(old_id, '', to='bob')} --json"
+            line = f"mount -t tmpfs none {host.journal} && casbook {payment(old_id, '--memory', to='bob')} --json"
             answer = json.loads(run(need("unshare"), "--mount", "sh", "-c", line, env=host.env, code=None).stdout)
             return "replayed" if answer.get("replayed") else answer["outcome"]
 

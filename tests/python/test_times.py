@@ -27,13 +27,16 @@ class TimeScene(Scene):
         copy.daemon.end()
         return balance
 
-    def expect_state(self, moment, balance):
-        self.assertEqual({
+    def expect_state(self, moment, balance, gap_end=None):
+        closing = f"statement till alice --to {moment}" + f" --from {gap_end}" * bool(gap_end)
+        states = {
             "--at": self.host.ask(f"balance till alice --at {moment}")[0]["available"],
             "--until": self.restore_balance(moment),
             "opening": self.host.ask(f"statement till alice --from {moment}")[0]["balance"],
-            "closing": self.host.ask(f"statement till alice --to {moment}")[-1]["balance"],
-        }, dict.fromkeys(["--at", "--until", "opening", "closing"], balance))
+        }
+        if moment != gap_end:
+            states["closing"] = self.host.ask(closing)[-1]["balance"]
+        self.assertEqual(states, dict.fromkeys(states, balance))
 
 
 class WrongClocks(TimeScene):
@@ -85,9 +88,9 @@ class AfterADrop(TimeScene):
         self.assertNotIn("warning", self.host.run(f"journal drop-history till --before {cut} --yes").stderr)
         self.host.reboot().run(f"backup till {self.folder}/backup")
         for moment, balance in (cut, "2.00"), (kept, "3.00"):
-            self.expect_state(moment, balance)
+            self.expect_state(moment, balance, gap_end=cut)
             self.assertEqual(self.restore_balance(moment, self.folder / "backup"), balance)
-        self.assertEqual(self.host.ask("statement till alice")[0]["balance"], "2.00")
+        self.assertEqual(self.host.ask("statement till alice", 1)[0]["outcome"], "past_missing")
         with Client("till", directory=self.host.shm) as client:
             self.assertEqual([line.id for page in client.statement("alice") for line in page.items], list("c012"))
         self.assertIn("payment_missing", self.host.run("payment show till unused", 1).stderr)

@@ -124,7 +124,9 @@ class StatusReports(ServedScene):
 
     def test_a_transfer_is_settled_only_when_it_is_on_disk(self):
         self.host.daemon.end(signal.SIGKILL)
-        self.assertEqual([self.report(), self.report("--memory")], [["PDNG"]] * 2)
+        path = self.folder / "status.xml"
+        self.assertEqual((self.apply(invoices(1), "--status-report", str(path)).code, path.exists()), (4, False))
+        self.assertEqual(self.report("--memory"), ["PDNG"])
         self.host.start()
         _, url = self.start_gateway()
         self.assertEqual([self.report("--memory", book=url), self.report(book=url)], [["PDNG"], ["ACSC"]])

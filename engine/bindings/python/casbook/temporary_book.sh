@@ -68,7 +68,7 @@ listen = ["none"]
 socket = "$folder/gateway"
 users = "$folder/users"
 END
-casbook format "$folder/book.toml" 2>&1 >/dev/null
+{ casbook format "$folder/book.toml" >/dev/null; } 2>&1
 start serve serving
 start gateway gateway_ready
 echo "serving $name unix://$folder/gateway"

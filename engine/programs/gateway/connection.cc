@@ -88,7 +88,7 @@ void Connection::run_parallel_slice(RequestBuffers& buffers, Worker& worker) {
   if (slice.received) {
     slice.received = channel_.read(buffers.received);
     input_.append(buffers.received.data(), slice.received->bytes);
-    if (slice.received->bytes != 0) client_.stamps->note_input();
+    if (slice.received->bytes != 0) client_.stamps->note_input(!answers_.is_empty());
   }
   if (!slice.may_run_requests || !worker.file) return;
   slice.needs_loop = false;
@@ -246,7 +246,7 @@ bool Connection::try_accept_input(const Channel::Transfer& got) {
   if (got.bytes == 0 || client_.is_closing) return false;
   if (!std::exchange(has_sent_request_, true)) log_in_implicitly();
   client_.read_since_input.reset();
-  client_.stamps->note_input();
+  client_.stamps->note_input(!answers_.is_empty());
   return true;
 }
 
@@ -352,6 +352,7 @@ bool Connection::try_run_request(Words words, std::string_view bytes, Reply& rep
     repeats_began_ms_.pop_back();
   }
   const auto condition = dispatch(service_, client_, words, reply, worker);
+  if (condition) client_.stamps->note_request_done();
   if (condition)
     answers_.push(reply.bytes(), *condition, bytes);
   else if (worker)

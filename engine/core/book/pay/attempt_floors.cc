@@ -1,10 +1,14 @@
 #include "book/pay/attempt_floors.h"
 
+#include <algorithm>
+#include <array>
+
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/hash.h"
 #include "book/accounts/accounts.h"
 #include "book/ids/id_home.h"
+#include "book/pay/attempt_traces.h"
 #include "log/log_reader.h"
 
 namespace casbook::book {
@@ -69,6 +73,18 @@ bool is_stamp_stale_slow(log::LogWriter& writer, const Tables& tables, const Pay
 bool may_have_ended_attempts(const commit::Store& store, const Tables& tables, const PaymentId& id,
                              Position after) {
   return FloorBuckets(store, tables, id).is_floor_above(after);
+}
+
+// Two words with one version were written by one commit.
+bool shows_ended_attempts(const commit::Store& store, const Tables& tables, const PaymentId& id,
+                          Position after) {
+  const FloorBuckets buckets(store, tables, id);
+  if (!buckets.is_floor_above(after)) return false;
+  std::array<uint64_t, FloorBuckets::kCount> versions{};
+  for (uint32_t i = 0; i < versions.size(); ++i)
+    versions[i] = commit::peek_word(store, buckets.at(i), kOver).version;
+  std::ranges::sort(versions);
+  return std::ranges::adjacent_find(versions) != versions.end();
 }
 
 Error stale_stamp_error(const commit::Store& store) {

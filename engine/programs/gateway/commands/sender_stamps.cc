@@ -4,7 +4,7 @@
 
 #include <poll.h>
 
-#include "book/pay/attempt_floors.h"
+#include "book/pay/attempt_traces.h"
 
 namespace casbook::gateway {
 
@@ -20,7 +20,7 @@ SenderStamps::SenderStamps(int socket, Position before_connect)
     : socket_(socket),
       seen_open_(std::max(before_connect, kOldestStamp)),
       replied_(before_connect),
-      sent_after_(before_connect) {}
+      sent_after_{before_connect} {}
 
 Position SenderStamps::round_down(Position latest) const {
   return latest.value - seen_open_.value <= kStampAgeCommitsMax ? seen_open_ : latest;
@@ -28,18 +28,21 @@ Position SenderStamps::round_down(Position latest) const {
 
 // The caller has read `latest` before these checks, so a decline that they miss is above it.
 Position SenderStamps::choose(const api::Core& core, std::span<const PaymentId> ids,
-                              Position sent_after, Position latest) {
+                              SentAfter sent_after, Position latest) {
   if (socket_ >= 0 && latest != seen_open_) {
     pollfd source{.fd = socket_, .events = POLLRDHUP, .revents = 0};
     const int ready = poll(&source, 1, 0);
     if (ready == 0) seen_open_ = std::max(latest, kOldestStamp);
     if (ready > 0) note_close();
   }
+  const Position after = sent_after.position;
+  const auto has_ended =
+      sent_after.is_pipelined ? book::shows_ended_attempts : book::may_have_ended_attempts;
   const auto was_declined = [&](const PaymentId& id) {
-    return book::may_have_ended_attempts(core.store, core.tables, id, sent_after);
+    return has_ended(core.store, core.tables, id, after);
   };
-  if (seen_open_ <= sent_after || std::ranges::none_of(ids, was_declined)) return seen_open_;
-  return std::max(sent_after, kOldestStamp);
+  if (seen_open_ <= after || std::ranges::none_of(ids, was_declined)) return seen_open_;
+  return std::max(after, kOldestStamp);
 }
 
 }  // namespace casbook::gateway

@@ -72,8 +72,8 @@ class RandomOperator(RunbookScene):
         self.numbers = itertools.count()
         self.host = host = SmallHost(self)
         mount_disk(self, host.folder, "96m")
-        self.client = Client("till", directory=host.start().shm)
-        self.addCleanup(self.client.close)
+        host.start()
+        self.open_client()
         self.client.open_ledger("EUR", 2)
         for account in "bank", "steady", *ACCOUNTS:
             self.client.open_account(account, "EUR", min_available=None if account == "bank" else 0)
@@ -81,10 +81,17 @@ class RandomOperator(RunbookScene):
         self.holds, self.refundable = [], []
         self.back_up(is_new=True)
         self.steady_requests = []
+        self.start_steady_payer()
+
+    def open_client(self):
+        self.client = Client("till", directory=self.host.shm)
+        self.addCleanup(self.client.close)
+
+    def start_steady_payer(self):
         self.must_stop = threading.Event()
-        payer = threading.Thread(target=self.pay_steadily, daemon=True)
-        payer.start()
-        self.addCleanup(payer.join, 5)
+        self.payer = threading.Thread(target=self.pay_steadily, daemon=True)
+        self.payer.start()
+        self.addCleanup(self.payer.join, 5)
         self.addCleanup(self.must_stop.set)
 
     def pay_steadily(self):
@@ -258,9 +265,14 @@ class RandomOperator(RunbookScene):
         snapshot = take_snapshot(self.host)
         self.work()
         lost = [request for request in self.requests if request.answer][-20:]
+        self.must_stop.set()
+        self.payer.join()
         self.host.daemon.stop()
         self.back_up()
         roll_back(self.host, snapshot)
+        self.assertRaisesRegex(Unresolved, "lost commits", self.client.read_account, "bank")
+        self.open_client()  # The programs are restarted too early.
+        self.start_steady_payer()
         self.send_requests(self.chance.randint(0, 10), ["pay"])
         for request in self.chance.sample(lost, 10):  # Late retries can get other answers here.
             Request(request.transfers).send(self.client)

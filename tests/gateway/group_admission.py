@@ -1,5 +1,6 @@
 """A restored book of a sharded deployment is mute until `casbook groups admit` puts it into service."""
 import json
+import shutil
 import signal
 from typing import Any
 
@@ -21,9 +22,9 @@ class RestoreCase(ClusterCase):
         host.casbook(f"backup b {(path := host.folder / 'backup')}")
         return path
 
-    def restore(self, backup: Any) -> Host:
+    def restore(self, backup: Any, *options: str) -> Host:
         copy = Host(self)
-        run(CASBOOK, "restore", backup, "--dir", copy.journal)
+        run(CASBOOK, "restore", backup, "--dir", copy.journal, *options)
         copy.start()
         self.start_gateway(copy)
         return copy
@@ -180,12 +181,13 @@ class AdmissionConflicts(RestoreCase):
     def test_a_second_restore_of_one_backup_may_not_reuse_the_first_ones_attempts(self) -> None:
         self.one.gateway.stop()
         backup = self.back_up(self.one)
+        copy = shutil.copytree(backup, self.folder / "copy")
         self.one = self.restore(backup)
         self.admit(f"1 {self.one.gateway.endpoint}")
         for n in range(20):
             fields(self.ask(payment(n, "1", ALICE, BOB)))
         self.stop(self.one)
-        self.one = self.restore(backup)
+        self.one = self.restore(copy, "--after-term", "0")  # The operator does not know of the first restore.
         line = f"1 {self.one.gateway.endpoint} --accept-differences"
         self.assertIn("Restart the book's daemon", self.admit(line, 1)["obstacles"][0])
         self.one.daemon.stop()

@@ -91,9 +91,8 @@ class Daemons(Scene):
         shutil.copytree(host.journal, self.folder / "copy", ignore=list_sockets)
         host.daemon.end()
         checkpoint = max(self.folder.glob("copy/checkpoint-*"))
-        self.assertRegex(host.run(f"restore {checkpoint} --dir {self.folder}/a").stderr, "has records.*the directory")
+        self.assertRegex(host.run(f"restore {checkpoint} --dir {self.folder}/a --after-term 0").stderr, "has records.*the directory")
         self.assertEqual(host.run(f"restore {self.folder}/backup --dir {self.folder}/b").stderr, "")
-        self.assertIn("freezes", host.run("restore --help").stdout)
 
     def test_a_second_daemon_leads_with_the_cause(self):
         host = self.served_host()

@@ -70,6 +70,7 @@ class ClusterCase(Case):
         host.daemon.end(signal.SIGKILL)
         shutil.rmtree(host.journal)
         host.clear_shm()
+        host.format("--forget-lost-book")
 
     def found(self, *more: Any) -> None:
         for group, host in enumerate(self.hosts, 1):

@@ -184,7 +184,7 @@ class WholeLosses(RestoreCase):
         fields(self.ask(payment("sale", "10", BANK)))
         fields(self.ask(f"CASBOOK.HOLD auth EUR DEBIT {ALICE} 6 TTL forever"))
         other = "{alice}other"
-        self.one.casbook(f"account open b {other} --ledger EUR")
+        self.one.casbook(f"account open b {other} --ledger EUR --min-available none")
         backup = self.back_up(self.one)
         lost = [f"CASBOOK.REFUND back EUR OF sale ACCOUNT {ALICE}",
                 f"CASBOOK.CAPTURE take EUR OF auth DEBIT {ALICE} 6 CREDIT {BOB} 6",

@@ -44,6 +44,8 @@ def list_commands_with_option(row):
 def make_request(synopsis):
     """Returns the shortest request that the synopsis allows."""
     required = re.sub(r"\[.*\] (?=[a-z])|\[.*", "", synopsis)
+    if required.startswith("CASBOOK.TOKEN"):  # Without a value, only the holder's connection may ask.
+        required += "v" * 16
     return " ".join(EXAMPLES.get(word, word) for word in required.split()).split()
 
 

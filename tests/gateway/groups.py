@@ -226,8 +226,8 @@ class Across(ClusterCase):
         wire = self.two.gateway.connect()
         self.two.daemon.pause()
         self.assert_refused(wire(payment("p") + " LEVEL memory TIMEOUT 500"), "outcome_unknown")
-        self.assertEqual(self.one.ask_one(f"balance b {ALICE}")["available"], "0.00")
-        self.assertEqual(self.two.ask_one(f"balance b {BANK}")["held"], "1.00")
+        self.assertEqual(self.one.ask_one(f"balance b {ALICE} --memory")["available"], "0.00")
+        self.assertEqual(self.two.ask_one(f"balance b {BANK} --memory")["held"], "1.00")
         self.two.daemon.send_signal(signal.SIGCONT)
         fields(wire(payment("p")))
 
@@ -240,8 +240,8 @@ class Across(ClusterCase):
             number = next(numbers)
             self.one.daemon.pause()
             self.assert_refused(wire(payment(number) + " LEVEL memory"), "outcome_unknown.*group 1 is available again")
-            was_credited = self.one.ask_one(f"balance b {ALICE}")["available"] == f"{number}.00"
-            self.assertEqual(self.two.ask_one(f"balance b {BANK}")["held"], "1.00")
+            was_credited = self.one.ask_one(f"balance b {ALICE} --memory")["available"] == f"{number}.00"
+            self.assertEqual(self.two.ask_one(f"balance b {BANK} --memory")["held"], "1.00")
             self.one.daemon.send_signal(signal.SIGCONT)
             until(lambda: self.funds(BANK) == f"-{number}.00/0.00")
             fields(wire(payment(number)))

@@ -47,7 +47,7 @@ class OneBook(ApplyCase):
     def test_the_command_and_payment_files(self):
         self.redis(payment("old"))
         for new, book in enumerate((self.host, self.url)):
-            answer = ask("pay B --id old --debit bank --credit alice --amount 1 --ledger USD", book, 1)
+            answer = ask("pay B --id old --debit bank --credit alice --amount 1 --ledger USD", book, 4)
             self.assertEqual(answer["detail"], "differs in: ledger of the first posting")
             path = self.write(f"{HEADER}\nold,bank,alice,1,USD\nn{new},bank,alice,1,EUR\nn{new},bank,alice,1,USD\n")
             for options in "--check", "":

@@ -108,7 +108,7 @@ class OwnRecords(RestoreScene):
         position = group.leader().ask(f"backup till '{self.backup}'")[0]["position"]
         group.run(payment("later"))
         for host in group:
-            host.run("payment show till later")
+            until(lambda: host.run("payment show till later --memory", None).returncode == 0)
         for host in group:
             host.daemon.stop()
         for host in group:

@@ -140,7 +140,7 @@ class OneHost(BookCase):
     def test_bad_input_is_named(self) -> None:
         many = " ".join(member(f"m{n}", "1", "bank", "shop") for n in range(33))
         for request, words in {
-                "OPENACCOUNT x EUR": "MIN is required", "OPENACCOUNT x EUR MIN 0.001": "MIN: ",
+                "OPENACCOUNT x EUR MAX -1": "less than", "OPENACCOUNT x EUR MIN 0.001": "MIN: ",
                 "OPENACCOUNT x EUR MIN 2 MAX 1": "less than", "OPENACCOUNT x GBP MIN 0": "ledger_missing",
                 "CHANGEACCOUNT alice MAX 5": "both or neither", "CHANGEACCOUNT alice": "something to change",
                 "CHANGEACCOUNT alice FROZEN yes": "FROZEN: ", "OPENLEDGER GBP 19": "scale: ",

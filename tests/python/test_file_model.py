@@ -151,8 +151,9 @@ class Model(Scene):
             self.last = host.run(line, None)
             code = self.last.returncode
         self.said = self.last
-        if code == 4 and "payment_conflict" in self.last.stdout:  # Such a row is answered, but not declined.
-            self.assertRegex(self.last.stdout, r"unanswered +0\n")
+        output = getattr(self.last, "stdout", self.last)
+        if code == 4 and "payment_conflict" in output:  # Such a row is answered, but not declined.
+            self.assertRegex(output, r"unanswered +0\n")
             code = 1
         if code == 1:
             file.rejects.append(Path(f"{path}.rejects.csv").read_text())

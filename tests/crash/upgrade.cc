@@ -29,7 +29,7 @@ class Upgrade : public testing::Test {
               .book = book,
               .shm = bench_->directory(),
               .journal = bench_->directory() + "/journal-" + book,
-              .limits = kNoLimits};
+              .limits = {}};
     ASSERT_EQ(std::system(("cd " + place_.shm + " && " + command).c_str()), 0);
   }
   void unpack(const std::string& book) {

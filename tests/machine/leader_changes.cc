@@ -31,7 +31,7 @@ struct Till {
     return Payment({ExternalId::of_number(++last_id)}).debit(payer, 1).credit(payee, 1);
   }
   void pay() {
-    must(session.pay(make_payment(), kDurable.level, kDurable.timeout), "pay");
+    must(session.pay(make_payment(), *kDurable.level, kDurable.timeout), "pay");
     ++paid;
   }
   void sell_by_card() {

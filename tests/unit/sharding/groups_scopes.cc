@@ -53,7 +53,7 @@ TEST_P(SharedId, NamesAHoldOfEachSlot) {
   EXPECT_EQ(code_of(books[1].session.void_hold(payment_id(id))), Code::bad_argument);
   must(books[1].session.capture(payment_id(id),
                                 debit("c", "ben", 15).credit(books.handle_of("{ben}2"), 15)));
-  EXPECT_EQ(books.settle("c", {{"ann", -4}, {"shop", 4}}, part_of(id)), kDone);
+  EXPECT_EQ(books.settle("c2", {{"ann", -4}, {"shop", 4}}, part_of(id)), kDone);
   EXPECT_EQ(must(api::read_hold(books[1].book, payment_id(id), slot_of("ben"))).captured, 15);
   EXPECT_EQ(books.funds_of("ann") + " " + books.funds_of("ben") + books.find_problems(),
             "-10/6 -15/0");

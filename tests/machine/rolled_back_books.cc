@@ -128,8 +128,9 @@ void expect_refused_books(uint64_t hosts, uint64_t seeds) {
     site.await_followers();
     Scene(site).run();
   };
+  const uint64_t first = test_support::first_seed();
   for (uint64_t i = 0; i < test_support::scaled_count(seeds); ++i)
-    EXPECT_EQ(simulate(test_support::first_seed() + i, run).violation, "");
+    EXPECT_EQ(simulate(first + i, run).violation, "");
 }
 
 TEST(RolledBackBook, IsRefusedOnOneHost) { expect_refused_books(1, 8); }

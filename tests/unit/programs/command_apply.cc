@@ -200,7 +200,7 @@ TEST_F(CommandApply, WithoutRoomForASessionItSaysSoAndLosesNothing) {
     for (const char* id : {"alice", "bob"})
       ASSERT_TRUE(session->open_account({*ExternalId::parse(id)}, {.ledger = "CZK", .limits = kNoLimits}));
     const Ended ended = run({"apply", "one", file(), "--json"});
-    EXPECT_EQ(ended.exit_code, 3);
+    EXPECT_EQ(ended.exit_code, 4);
     EXPECT_NE(ended.err.find("sessions_full"), ended.err.npos) << ended.err;
     EXPECT_EQ(ended.object().at("unanswered"), 1);
     EXPECT_NE(rejects().find("2,p,outcome_unknown"), std::string::npos);

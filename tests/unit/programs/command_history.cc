@@ -218,7 +218,7 @@ TEST_F(CommandHistory, AnUpgradeKeepsTheHistoryAndTheFirstAnswers) {
   const std::string again =
       "pay stopped --id yen --debit tokyo --credit kyoto --amount 300 --ledger JPY";
   EXPECT_EQ(fields_of(run(again), "replayed"), "true");
-  EXPECT_THAT(run(again + " --time 2026-01-02", 1).err,
+  EXPECT_THAT(run(again + " --time 2026-01-02", 4).err,
               HasSubstr("time: first none, now 2026-01-02"));
 }
 
@@ -226,9 +226,9 @@ TEST_F(CommandHistory, AReaderContinuesWhenItsSegmentsAreArchivedAndRemoved) {
   begin();
   pay(1);
   daemon_->kill();
-  run("pay b --id lost --debit bank=9 --credit shop=9");
-  EXPECT_THAT(run("statement b shop").err, HasSubstr("not durable"));
-  EXPECT_EQ(statement(), "0; p1 1; 1");
+  run("pay b --id lost --debit bank=9 --credit shop=9 --memory");
+  EXPECT_THAT(run("statement b shop", 4).err, HasSubstr("--memory"));
+  EXPECT_EQ(fields_of(run("statement b shop --memory"), "payment balance"), "0; p1 1; 1");
   fs::remove(place_.arena_file());
   serve();
   history::BookHistory reader = must(history::BookHistory::open("b", place_.shm));

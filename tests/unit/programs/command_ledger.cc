@@ -212,7 +212,7 @@ TEST_F(CommandLedger, PostingsHaveToBalanceAndARetryNeedsItsTime) {
   const std::string line =
       "pay b --id 1 --debit alice --credit [a,b] --amount 1 --ledger CZK --time ";
   type(line + "2026-01-02");
-  EXPECT_THAT(type(line + "2026-01-03", 1).err,
+  EXPECT_THAT(type(line + "2026-01-03", 4).err,
               HasSubstr("time: first 2026-01-02T00:00:00.000Z, now 2026-01-03T00:00:00.000Z"));
 }
 

@@ -44,7 +44,7 @@ TEST_F(Troubles, HaveTheSameTextEverywhereAndAreLoggedOnce) {
       words.push_back("--json");
       EXPECT_EQ(run(words).object().at("troubles").at(0).at("text"), silent_.text) << when;
     }
-    run({"destroy", "b"});
+    run({"destroy", "b", "--yes"});
   }
   EXPECT_EQ(run({"status", "b"}).exit_code, 3);
 }
@@ -82,7 +82,7 @@ TEST_F(Troubles, BelongToTheFirstDaemonAndVanishWhenItDies) {
   first.signal(SIGKILL);
   first.wait();
   EXPECT_THAT(read(), IsEmpty());
-  expect_done({"destroy", "b"});
+  expect_done({"destroy", "b", "--yes"});
   EXPECT_TRUE(std::filesystem::is_empty(bench_.directory()));
 }
 

@@ -113,7 +113,8 @@ TEST_F(CommandServe, ALeaseIsAnsweredOnlyWhenItsGrantIsDurable) {
   EXPECT_EQ(run({"lease", "renew", "b", "kept", "--token", token, "--ttl", "2h"}).exit_code, 4);
   EXPECT_EQ(one.wait().exit_code, 4);
   EXPECT_EQ(several.wait().exit_code, 4);
-  EXPECT_EQ(run({"lease", "list", "b", "--json"}).object().at("name"), "kept") << "and no other";
+  EXPECT_EQ(run({"lease", "list", "b", "--memory", "--json"}).object().at("name"), "kept")
+      << "and no other";
 
   ASSERT_TRUE(fs::remove(arena_file()));
   daemon = serve();

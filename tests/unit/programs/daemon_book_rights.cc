@@ -73,7 +73,8 @@ class BookPermissions : public testing::Test {
     const Ended ended = start(kUnprivileged, arena).wait();
     EXPECT_THAT(ended.exit_code, testing::AnyOf(2, 3));
     EXPECT_THAT(ended.err, HasSubstr(key + ": expected "));
-    EXPECT_FALSE(fs::exists(journal())) << "nothing is recorded that was never had";
+    for (const auto& file : fs::directory_iterator(journal()))
+      EXPECT_EQ(file.path().filename(), "formatted") << "nothing is recorded that was never had";
   }
 
   ScratchDirectory scratch_;

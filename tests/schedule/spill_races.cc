@@ -28,8 +28,8 @@ class HandOver : SpilledBook {
   }
 
   void run() {
-    Session retrier = must(book.open_session());
-    Session evictor = must(book.open_session());
+    Session retrier = must(book.open_session(Level::memory));
+    Session evictor = must(book.open_session(Level::memory));
     Schedule schedule;
     schedule.spawn(0, [&] { retry(retrier); });
     schedule.spawn(1, [&] { evict(evictor, schedule); });

@@ -30,7 +30,7 @@ class LeaseHandle::Impl {
   Impl(const Impl&) = delete;
   Impl& operator=(const Impl&) = delete;
 
-  Result<void> acquire(AcquireOptions options);
+  Result<void> acquire(const AcquireOptions& options);
   Result<void> adopt(LeaseHandleAccess::Adoption adoption);
   void watch();
   // Reads the lease's status, renews it if that is allowed and due, and reports any change.
@@ -128,7 +128,7 @@ Result<Grant> LeaseHandle::Impl::acquire_safely(const AcquireOptions& options) {
   return grant;
 }
 
-Result<void> LeaseHandle::Impl::acquire(AcquireOptions options) {
+Result<void> LeaseHandle::Impl::acquire(const AcquireOptions& options) {
   ttl_ = options.ttl;
   const auto grant = acquire_safely(options);
   if (!grant) return grant.error();

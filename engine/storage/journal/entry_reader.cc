@@ -213,20 +213,36 @@ Result<bool> EntryReader::pass_unneeded_damage() {
   return false;
 }
 
-// Returns whether every sector of the invalid entry at the end has been written. A segment begins
-// as zeros and a disk writes whole sectors, so a loss of power cannot have torn such an entry.
-Result<bool> EntryReader::is_completely_written() {
+// Returns whether the invalid entry at the end differs from a valid one in a single bit. A torn
+// write leaves zeros or garbage instead. The search is quadratic, so it covers only one block.
+Result<bool> EntryReader::has_flipped_bit() {
+  constexpr size_t kPieceBytes = kSectorBytes / 2;
   buffer_bytes_ = 0;  // A daemon may have been writing the entry during the first read.
-  const auto bytes = entry_window(end_.offset);
-  if (!bytes) return bytes.error();
+  const auto read = window(end_.offset, kBlockBytes);
+  if (!read) return read.error();
+  if (read->size() < kBlockBytes) return false;
+  std::vector<std::byte> copy(read->begin(), read->end());
+  const std::span<std::byte> block = copy;
   EntryHeader header;
-  std::memcpy(&header, bytes->data(), sizeof header);
-  if (!find_fault(header, *bytes)) return false;
+  std::memcpy(&header, block.data(), sizeof header);
+  const bool has_header = is_entry(header, seed_);
+  if (has_header && header.bytes > kBlockBytes) return false;
   const auto is_zero = [](std::byte byte) { return byte == std::byte{}; };
-  for (uint64_t at = 0; at < bytes->size(); at += kSectorBytes)
-    if (std::ranges::all_of(bytes->subspan(at, std::min(kSectorBytes, bytes->size() - at)), is_zero))
-      return false;
-  return true;
+  if (has_header && !std::ranges::all_of(block.subspan(header.bytes), is_zero)) return false;
+  const size_t end = has_header ? header.bytes : sizeof header;
+  for (size_t bit = has_header ? 8 * sizeof header : 0; bit < 8 * end; ++bit) {
+    const std::byte mask = std::byte{1} << bit % 8;
+    block[bit / 8] ^= mask;
+    std::memcpy(&header, block.data(), sizeof header);
+    const bool fits = has_header ? is_body(header, block.first(end).subspan(sizeof header))
+                                 : is_entry(header, seed_);
+    block[bit / 8] ^= mask;
+    // A piece that was never written may have had only this bit set.
+    if (fits)
+      return !std::ranges::all_of(block.subspan(bit / 8 / kPieceBytes * kPieceBytes, kPieceBytes),
+                                  is_zero);
+  }
+  return false;
 }
 
 // `why`: nothing readable stands at the end of what was read, which is no cut. In the last segment
@@ -243,10 +259,10 @@ Result<void> EntryReader::end_of_segment(const char* why) {
   if (has_unreadable_tail_) return damage(end_.offset, what);
   if (why[0] == 0) return {};
   if (const auto state = read_state(storage_); state && state->cluster == 0) {
-    const auto is_written = is_completely_written();
-    if (!is_written) return is_written.error();
-    if (*is_written)
-      return damage(end_.offset, what + ". The entry was written completely, so it is not torn");
+    const auto is_flipped = has_flipped_bit();
+    if (!is_flipped) return is_flipped.error();
+    if (*is_flipped)
+      return damage(end_.offset, what + ". One bit of the entry has flipped, so it is not torn");
   }
   was_torn_ = true;
   return {};

@@ -2,8 +2,8 @@
 // LSNs; and telling a torn tail from damage.
 //
 //  torn tail       what was never synced: in the last segment only, and no later entry says that it
-//                  had been. A single host cuts it off, provided that one of its sectors is still
-//                  empty. A member of a cluster asks the others first.
+//                  had been. A single host cuts it off, unless just one bit of it is wrong (see
+//                  also lost_tail.h). A member of a cluster asks the others first.
 //  damaged middle  anything else. Named by segment and offset.
 #pragma once
 
@@ -76,7 +76,7 @@ class EntryReader {
   Result<std::span<const std::byte>> window(uint64_t offset, uint64_t bytes);
   Result<std::span<const std::byte>> entry_window(uint64_t offset);
   Result<bool> is_synced_later(uint64_t offset);
-  Result<bool> is_completely_written();
+  Result<bool> has_flipped_bit();
   const char* find_fault(const EntryHeader& header, std::span<const std::byte> bytes) const;
   Error damage(uint64_t offset, const std::string& what) const;
 

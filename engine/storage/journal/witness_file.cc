@@ -19,8 +19,6 @@ struct WitnessSector {
   uint64_t journal_id, reserved_term, durable, storage_id, committed_index, cut_term;
   std::array<char, 440> path;
   uint64_t checksum;  // of the bytes above
-
-  bool operator==(const WitnessSector&) const = default;
 };
 static_assert(offsetof(WitnessSector, journal_id) == 16 && offsetof(WitnessSector, cut_term) == 56);
 static_assert(offsetof(WitnessSector, path) == 64 && sizeof(WitnessSector) == kSectorBytes);
@@ -35,10 +33,11 @@ Result<Witnessed> read_witness(const Storage& storage, const std::string& name) 
   const auto bytes = std::as_writable_bytes(std::span(&sector, 1));
   const auto read = (*file)->read(0, bytes.first(std::min((*file)->bytes(), kSectorBytes)));
   if (!read && !arena::is_bad_block(read.error())) return read.error();
-  if (read && sector == WitnessSector{}) return Witnessed{};
-  if (!read || sector.magic != kWitnessMagic || sector.format != kWitnessFormat ||
-      sector.checksum != checksum_of(sector))
+  const std::string_view text(reinterpret_cast<const char*>(&sector), sizeof sector);
+  if (!read || text.starts_with("casbook has served") ||
+      (sector.magic == kWitnessMagic && sector.format > kWitnessFormat))
     return Witnessed{.has_served = true};
+  if (sector.magic != kWitnessMagic || sector.checksum != checksum_of(sector)) return Witnessed{};
   return Witnessed{.has_served = sector.has_served != 0,
                    .journal_id = sector.journal_id,
                    .reserved_term = sector.reserved_term,

@@ -1,7 +1,7 @@
 // A small file that says how far a journal has been. FORMAT.md has its layout.
 //
 // It is overwritten in place, because a service may have the right to write the file but not its
-// directory. All fields are in one sector, so a loss of power leaves the former or the next ones.
+// directory. All fields are in one sector, which few disks tear at a loss of power.
 // A witness records only what was synced before. One that lags can miss a loss, but it never
 // reports a false one.
 #pragma once
@@ -25,7 +25,7 @@ struct Witnessed {
   bool operator==(const Witnessed&) const = default;
 };
 
-// A missing or empty file has witnessed nothing. One with unknown content says only `has_served`.
+// A missing, empty or torn file has witnessed nothing. Another format says only `has_served`.
 // Errors: those of the storage.
 Result<Witnessed> read_witness(const Storage& storage, const std::string& name);
 // Creates the file if it is missing, and syncs it. Errors: those of the storage.

@@ -3,6 +3,7 @@
 
 #include <set>
 
+#include "book/pay/compound.h"
 #include "maintenance/carry/carried_accounts.h"
 #include "maintenance/carry/carried_files.h"
 

@@ -24,7 +24,7 @@ std::string race(uint64_t seed, base::Mutant mutant) {
   const int64_t count = seed % 2 == 0 ? 1 : 7;
   SpilledBook small;
   Session sessions[] = {must(small.book.open_session(Level::memory)),
-                        must(small.book.open_session())};
+                        must(small.book.open_session(Level::memory))};
   base::tuning.spins_before_helping = 0;
   base::probes.mutant = mutant;
   const uint64_t series = book::kFirstHashedSeries + seed;

@@ -54,8 +54,8 @@ class ArenaOnDisk(Scene):
         host = self.serve()
         host.pay_all(7)
         host.cut_power(1001, 7007)
-        for line in "balance till alice", payment("early", "--memory"):
-            self.assertRegex(host.run(line, 3).stderr, "before the last reboot")
+        for line, code in ("balance till alice", 3), (payment("early", "--memory"), 4):
+            self.assertRegex(host.run(line, code).stderr, "before the last reboot")
         self.assertEqual(host.start().balance(), "70.07")
         self.assertEqual(host.pay_all(7), 0)
 

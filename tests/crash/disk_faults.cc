@@ -149,6 +149,7 @@ TEST_F(DiskFaults, AFullDiskIsWaitedForAndNothingIsLost) {
 
 TEST_F(DiskFaults, StartingOnAFullDiskIsRefusedUntilThereIsRoom) {
   ServedBook served(2, disk_.path() + "/journal");
+  served.place().write_config();  // It formats the journal, which needs room too.
   {
     const Filler filler(disk_.path() + "/filler");
     const Ended refused = DaemonProcess(served.place()).wait();

@@ -228,7 +228,7 @@ TEST_F(HostLimits, TooFewOrTooSmallFilesAreRefusedAtTheStart) {
               HasSubstr("needs 64 open files, but the limit is 48. Raise ulimit -n"));
   EXPECT_THAT(start([] { set_limit(0, RLIMIT_FSIZE, 1 << 20); }).wait().err,
               HasSubstr("4194304 bytes, but the file size limit is 1048576. Raise ulimit -f"));
-  EXPECT_FALSE(fs::exists(place().journal));
+  EXPECT_FALSE(fs::exists(place().journal + "/state"));
 }
 
 TEST_F(HostLimits, DaemonWaitsOutDescriptorExhaustion) {
@@ -356,7 +356,7 @@ TEST_F(HostLimits, TooLittleAddressSpaceIsRefusedWithTheRequiredSize) {
   const Ended refused = daemon_->wait();
   EXPECT_EQ(refused.exit_code, 3);
   ASSERT_THAT(refused.err, HasSubstr("address space, but the limit is 180 MiB. Raise ulimit -v"));
-  EXPECT_FALSE(fs::exists(place().journal));
+  EXPECT_FALSE(fs::exists(place().journal + "/state"));
   const rlim_t needed = std::stoul(refused.err.substr(refused.err.find("needs ") + 6));
   for (const char* how : {"created", "recovered"}) {
     served_.lose_arena();

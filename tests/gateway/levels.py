@@ -102,7 +102,7 @@ class Moving(BookCase):
 
     def test_names_are_resolved_again_after_the_book_is_recreated(self) -> None:
         self.redis(payment("p"))
-        self.host.casbook("destroy b")
+        self.host.casbook("destroy b --yes")
         self.gateway.expect("book_left")
         self.assert_refused(self.redis(payment("p") + " TIMEOUT 20"), "retry=now.*the book does not exist")
         self.host.start()

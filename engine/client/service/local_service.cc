@@ -58,7 +58,8 @@ Result<std::shared_ptr<LocalService>> LocalService::open(const std::string& name
   }
   auto writer = service::open_writer(name, directory, level.timeout);
   if (!writer) return writer.error();
-  if (!level.is_deferred)
+  // A forwarded call waits for this host's daemon to restart.
+  if (!level.is_deferred && !BookAccess::core_of(writer->book)->forwards())
     if (auto given = service::check_level(name, directory, level.level_in(writer->book)); !given)
       return given.error();
   std::shared_ptr<LocalService> client(

@@ -145,7 +145,7 @@ Result<void> FormerHistory::open(backup::RestoreSource& from, bool is_continued)
     if (is_added || !is_continued ||
         find_shared_lsn(*remains, from) != std::min(from.last.lsn(), remains->last.lsn()))
       continue;
-    const auto added = backup::add_journal(from, path);
+    auto added = backup::add_journal(from, path);
     if (!added && added.error().code != Code::bad_argument) return added;
     is_added = static_cast<bool>(added);
   }

@@ -32,7 +32,8 @@ final class PlainCaller {
 
   private static String pay(Client client, String[] args) {
     BigDecimal euros = new BigDecimal(args[7]).movePointLeft(2);
-    Transfer transfer = Transfer.payment(args[4], "EUR").debit(args[5], euros).credit(args[6], euros);
+    Transfer transfer =
+        Transfer.payment(args[4], "EUR").debit(args[5], euros).credit(args[6], euros);
     return describe(client.call(transfer), receipt -> receipt.replayed() ? "replayed" : "paid");
   }
 

@@ -6,7 +6,9 @@ import asyncio
 import os
 from pathlib import Path
 
+from payment_files import write_chain_of_rows
 from scene import BUILD, Group, Host, Scene, flip_bit_at, main, open_accounts, payment, until
+from small_table import SmallHost
 from torn_writes import kill_with_equal_logs, tear_next_entry
 
 from casbook import AsyncClient, Declined, Transfer
@@ -43,8 +45,8 @@ class Upgrade(Scene):
             leader.run(f"cluster transfer till {host.node}", None)
         return leader is host
 
-    def serve_cluster_of(self, variable, cluster_keys="", host_keys=""):
-        group = Group(Host(self, node) for node in (1, 2, 3))
+    def serve_cluster_of(self, variable, cluster_keys="", host_keys="", host_class=Host):
+        group = Group(host_class(self, node) for node in (1, 2, 3))
         for host in group:
             self.install(host, self.find_release(variable))
             host.configure(host_keys)
@@ -63,6 +65,19 @@ class Upgrade(Scene):
 
     def test_a_cluster_of_release_03_is_upgraded_host_by_host(self):
         self.upgrade_forwarding_cluster("CASBOOK_RELEASE_03", has_long_account_ids=False)
+
+    def test_rows_keep_their_order_through_a_leader_of_release_05(self):
+        older, own, _ = group = self.serve_cluster_of("CASBOOK_RELEASE_05", "forward = true", host_class=SmallHost)
+        until(lambda: self.hand_over(group, older))
+        own.daemon.stop()
+        self.install(own, BUILD / "casbook")
+        until(lambda: own.run("balance till bob", None).returncode == 0, own.start().daemon.said)
+        gateway = own.start_gateway("--listen", "127.0.0.1:0")
+        for name, book in ("name", "till"), ("url", f"redis://{gateway.endpoint}"):
+            path = write_chain_of_rows(self.folder, name)
+            summary = own.ask(f"apply {book} {path} --timeout 60s", None)[0]
+            self.assertEqual((summary["executed"] + summary["replayed"], summary["reasons"]), (6000, {}), book)
+        self.assertIs(group.leader(), older)
 
     def test_a_client_on_a_follower_pays_through_a_leader_of_either_release(self) -> None:
         group = self.serve_cluster_of("CASBOOK_RELEASE_04", "forward = true")

@@ -231,7 +231,7 @@ Result<Receipt> RemoteService::read_step(const Result<RespValue>& reply,
       reply, [&](ReplyPart all) { return read_receipt(step.size() == 1 ? all : all.at(0)); });
 }
 
-// The rows carry no stamp of this process. The gateway would run the rows behind a stale one first,
+// The gateway stamps the rows. It would run the rows behind a stale stamp of this process first,
 // and the book could then record a refusal that the file's order does not lead to.
 void RemoteService::submit_pipeline(std::span<const service::RequestStep> steps,
                                     std::vector<Result<Receipt>>& answers) {

@@ -35,6 +35,10 @@ constexpr uint8_t kCallMayHaveRun = 2;     // an earlier attempt got no answer
 constexpr uint8_t kCallIsConditional = 4;  // even a first attempt yields to later changes
 constexpr uint8_t kCallIsStamped = 8;      // its position is its stamp, which release 0.4 ignores
 constexpr uint8_t kCallEndsAttempts = 16;  // the leader makes its declines final (api/declines.h)
+// If the book holds such a transfer up, those that follow it are refused as stale.
+constexpr uint8_t kCallKeepsOrder = 32;
+constexpr uint8_t kCallFollows = 64;        // Its caller has an earlier one of those under way.
+constexpr uint8_t kAnswerKnowsOrder = 128;  // Release 0.5 runs the transfers that follow.
 
 // In a cancellation, these stand for all callers of a link and for all calls of a caller.
 constexpr uint32_t kAllCallers = 0;

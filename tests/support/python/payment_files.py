@@ -103,3 +103,11 @@ class FileScene(Scene):
             self.assertIn(reason, applied.errors)
         later = {record["kind"] for record in self.host.ask("log till") if int(record["position"]) > int(before)}
         self.assertLessEqual(later, {"lease_acquire", "lease_renew", "lease_release", "move_horizon"})
+
+
+def write_chain_of_rows(folder, name):
+    """Each second row needs the one before it. They fill a small table, where each ID that overflows raises a floor."""
+    path = folder / f"{name}.csv"
+    path.write_text(f"{HEADER},reference\n" + "".join(
+        f"{name}-in{n},bank,alice,1,EUR,{name}{n}\n{name}-out{n},alice,bob,1,EUR,{name}{n}\n" for n in range(3000)))
+    return path

@@ -79,7 +79,7 @@ void CallRunner::run_one(Result<Session>& session, const CallHead& head,
   answer.reserve(base::kCallCostUnitBytes + body.size() / 2);
   auto call = session ? decode_call(body) : Result<AnyCall>(session.error());
   const CallEnd end =
-      call ? run_in_turn(answers.link, {*session, head}, *call, answer) : CallEnd::answered;
+      call ? run_in_order(answers.link, {*session, head}, *call, answer) : CallEnd::answered;
   base::fault_point(base::FaultPoint::forward_after_run);
   Result<void> refusal = call ? Result<void>() : call.error();
   if (end == CallEnd::must_wait) {
@@ -95,6 +95,21 @@ void CallRunner::run_one(Result<Session>& session, const CallHead& head,
   answer_head.elapsed_ms = 0;
   if (end == CallEnd::committed) answer_head.flags = 0;
   append_answer(answer_head, answer, answers);
+}
+
+CallEnd CallRunner::run_in_order(uint64_t link, CallContext context, const AnyCall& call,
+                                 Bytes& answer) {
+  const CallHead& head = context.head;
+  if ((head.flags & base::kCallKeepsOrder) == 0) return run_in_turn(link, context, call, answer);
+  std::unique_lock lock(mutex_);
+  const bool was_held_up = held_up_callers_.erase({link, head.caller}) != 0;
+  lock.unlock();
+  context.follows_held_up_call = was_held_up && (head.flags & base::kCallFollows) != 0;
+  const CallEnd end = run_call(context, call, answer);
+  if (end != CallEnd::held_up) return end;
+  lock.lock();
+  held_up_callers_.emplace(link, head.caller);
+  return end;
 }
 
 // Returns the turn for which the call acts, and notes what the call says about other turns.
@@ -193,10 +208,12 @@ void CallRunner::cancel(uint64_t link, const CallHead& head) {
       waiter.stop.request_stop();
   if (turns_) turns_->cancel(link, head);
   if (head.number != base::kAllCalls) return;
-  std::erase_if(next_turns_, [&](const auto& turn) {
-    return turn.first.first == link &&
-           (head.caller == base::kAllCallers || head.caller == turn.first.second);
-  });
+  const auto has_left = [&](std::pair<uint64_t, uint32_t> caller) {
+    return caller.first == link &&
+           (head.caller == base::kAllCallers || head.caller == caller.second);
+  };
+  std::erase_if(next_turns_, [&](const auto& turn) { return has_left(turn.first); });
+  std::erase_if(held_up_callers_, has_left);
 }
 
 // Whatever the call has seen or done stands at or before the end of the log as read here.
@@ -209,6 +226,7 @@ void CallRunner::append_answer(CallHead head, std::span<const std::byte> body,
     body = substitute;
   }
   head.kind = base::CallKind::answer;
+  head.flags |= base::kAnswerKnowsOrder;
   head.position = log::last_position(core_->store).value;
   base::append_call_frame(answers.frames, head, body);
 }

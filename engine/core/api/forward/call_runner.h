@@ -9,6 +9,7 @@
 #include <functional>
 #include <list>
 #include <mutex>
+#include <set>
 #include <thread>
 
 #include "api/core.h"
@@ -56,6 +57,7 @@ class CallRunner {
   void join_ended_waiters();
   void run_one(Result<Session>& session, const base::CallHead& head,
                std::span<const std::byte> body, base::CallBatch& answers);
+  CallEnd run_in_order(uint64_t link, CallContext context, const AnyCall& call, Bytes& answer);
   CallEnd run_in_turn(uint64_t link, CallContext context, const AnyCall& call, Bytes& answer);
   std::optional<UseTurnCall> take_turn(uint64_t link, const base::CallHead& head,
                                        const AnyCall& call);
@@ -79,6 +81,7 @@ class CallRunner {
   std::list<Waiter> waiters_;
   std::unique_ptr<TurnServer> turns_;  // It begins with the first wait.
   std::map<std::pair<uint64_t, uint32_t>, UseTurnCall> next_turns_;  // by link and caller
+  std::set<std::pair<uint64_t, uint32_t>> held_up_callers_;          // likewise
 };
 
 }  // namespace casbook::api

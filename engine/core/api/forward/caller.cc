@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "api/forward/run_call.h"
 #include "api/measured_waits.h"
 #include "api/refusal.h"
 #include "base/error.h"
@@ -59,6 +60,11 @@ std::optional<Position> read_new_stamp(const Result<T>& answer) {
   return Position{static_cast<uint64_t>(answer.error().amount.value_or(1))};
 }
 
+template <class T>
+std::optional<Error> read_hold_up(const Result<T>& answer) {
+  return !answer && is_held_up(answer.error()) ? std::optional(answer.error()) : std::nullopt;
+}
+
 }  // namespace
 
 // A committed position vouches for the earlier ones of its own term only.
@@ -93,7 +99,7 @@ std::optional<Position> ForwardedCall::find_new_stamp() {
   if (transfer_ == Transfer::compound) return read_new_stamp(answer<CompoundCall::Answer>());
   if (transfer_ == Transfer::bare_void) return read_new_stamp(answer<VoidCall::Answer>());
   const auto answers = answer<PayCall::Answer>();
-  if (!answers) return std::nullopt;
+  if (!answers) return read_new_stamp(answers);
   std::optional<Position> stamp;
   bool has_commit = false;
   for (const Result<Receipt>& one : *answers) {
@@ -102,6 +108,15 @@ std::optional<Position> ForwardedCall::find_new_stamp() {
   }
   options_.may_have_run |= stamp && has_commit;
   return stamp;
+}
+
+std::optional<Error> ForwardedCall::find_hold_up() const {
+  if (transfer_ == Transfer::compound)
+    return read_hold_up(decode_answer<CompoundCall::Answer>(answer_));
+  if (transfer_ == Transfer::bare_void)
+    return read_hold_up(decode_answer<VoidCall::Answer>(answer_));
+  const auto answers = decode_answer<PayCall::Answer>(answer_);
+  return answers && !answers->empty() ? read_hold_up(answers->front()) : read_hold_up(answers);
 }
 
 void read_payment_answers(const ForwardedCall& call, std::span<Result<Receipt>> answers) {
@@ -176,10 +191,13 @@ void Caller::advance(const Core* core) {
   for (const CallPtr& call : calls_) {
     if (call->state_ == State::answered && core && !dead_end) {
       judge(*core, *call);
-      if (call->is_done()) put_back_if_stale(*core, *call);
+      if (call->is_done()) put_back_if_held_up(*core, *call);
     }
-    if (!call->is_done() && (dead_end || now_ns >= call->options_.deadline_ns))
-      give_up(*call, dead_end.value_or(obstacle_));
+    if (!call->is_done() && (dead_end || now_ns >= call->options_.deadline_ns)) {
+      const auto& cause = call->has_met_backpressure() ? call->hold_up_ : std::nullopt;
+      give_up(*call, dead_end.value_or(cause.value_or(obstacle_)));
+      if (call->options_.order) give_up_order(*call->options_.order);
+    }
     if (call->state_ == State::unsent && core &&
         has_lost_durable(*core, call->options_.begun_after))
       give_up(*call, base::error_of(Code::undone, "the cluster was restored during the call"));
@@ -204,6 +222,7 @@ void Caller::take_answer(const CallHead& head, std::span<const std::byte> body) 
   sent_.erase(found);
   cost_ -= base::cost_of_call(call->body_.size());
   retry_pause_ns_ = 0;
+  does_leader_keep_order_ |= (head.flags & base::kAnswerKnowsOrder) != 0;
   if (call->is_done()) return;
   if (head.kind != CallKind::answer) {
     call->state_ = State::unsent;
@@ -215,11 +234,13 @@ void Caller::take_answer(const CallHead& head, std::span<const std::byte> body) 
   call->lease_wait_ns_ = int64_t{head.elapsed_ms} * kNsPerMs;
   call->sent_ns_ += call->lease_wait_ns_;
   call->answer_.assign(body.begin(), body.end());
+  if (call->options_.order) call->hold_up_ = call->find_hold_up();
 }
 
 void Caller::lose_connection() {
   connection_->close();
   is_line_open_ = false;
+  does_leader_keep_order_ = false;
   out_.clear();
   in_.clear();
   cost_ = 0;
@@ -261,14 +282,28 @@ void Caller::judge(const Core& core, ForwardedCall& call) {
   put_back(call);
 }
 
-void Caller::put_back_if_stale(const Core& core, ForwardedCall& call) {
-  const std::optional<Position> stamp = call.find_new_stamp();
-  if (!stamp) return;
-  leader_stamp_ = *stamp;
-  if (call.choose_stamp(core, *stamp) != *stamp) return;
+void Caller::put_back_if_held_up(const Core& core, ForwardedCall& call) {
+  if (!call.has_met_backpressure()) {
+    const std::optional<Position> stamp = call.find_new_stamp();
+    if (!stamp) return;
+    leader_stamp_ = *stamp;
+    if (call.choose_stamp(core, *stamp) != *stamp) return;
+  }
   call.state_ = State::unsent;
   call.precedes_book_ = false;
   is_restamping_ = true;
+  if (call.options_.order) next_attempt_ns_ = base::monotonic_ns() + kNsPerMs;
+}
+
+// Their outcome counts as unknown, because a gateway would repeat a call that fails with
+// backpressure.
+void Caller::give_up_order(uint64_t order) {
+  for (const CallPtr& call : calls_) {
+    const bool could_run_later = call->lacks_answer() || call->hold_up_;
+    if (call->options_.order != order || call->is_done() || !could_run_later) continue;
+    call->options_.may_have_run = true;
+    give_up(*call, base::error_of(Code::wait_cancelled, "an earlier transfer has timed out"));
+  }
 }
 
 // Returns whether calls may be sent. The transfers that are under way have stamps of one term, so a
@@ -327,18 +362,29 @@ void Caller::send_unsent(const Core& core, int64_t now_ns) {
   }
   is_restarting_ = false;
   obstacle_ = base::error_of(Code::backpressure, "earlier calls are still waiting for the leader");
+  bool is_order_begun = false;
+  bool could_overtake = false;
+  for (const CallPtr& call : calls_) {
+    if (!call->options_.order || is_unsent(call)) continue;
+    is_order_begun = true;
+    could_overtake |= call->lacks_answer() || call->hold_up_;
+  }
   for (; next != calls_.end() && cost_ < base::kCallerCostMax; ++next) {
     if (!is_unsent(*next)) continue;
+    const bool keeps_order = (*next)->options_.order.has_value();
+    if (keeps_order && could_overtake && !does_leader_keep_order_) return;
     if ((*next)->transfer_ != ForwardedCall::Transfer::none)
       (*next)->options_.stamp = (*next)->choose_stamp(core, stamp_);
     Position& begun_after = (*next)->options_.begun_after;
     if (begun_after == Position{}) begun_after = log::durable_position(core.store);
-    send(**next, now_ns);
+    send(**next, now_ns, is_order_begun);
+    is_order_begun |= keeps_order;
+    could_overtake |= keeps_order;
     sent_.push_back(*next);
   }
 }
 
-void Caller::send(ForwardedCall& call, int64_t now_ns) {
+void Caller::send(ForwardedCall& call, int64_t now_ns, bool is_order_begun) {
   CASBOOK_ASSERT(call.state_ == State::unsent);
   call.state_ = State::sent;
   call.number_ = ++last_number_;
@@ -353,6 +399,11 @@ void Caller::send(ForwardedCall& call, int64_t now_ns) {
   const bool is_stamped = call.options_.stamp != Position{};
   if (is_stamped) head.flags |= base::kCallIsStamped;
   if (call.transfer_ != ForwardedCall::Transfer::none) head.flags |= base::kCallEndsAttempts;
+  if (call.options_.order) {
+    CASBOOK_ASSERT(call.transfer_ != ForwardedCall::Transfer::none);
+    head.flags |= base::kCallKeepsOrder;
+    if (is_order_begun) head.flags |= base::kCallFollows;
+  }
   const Position before = is_stamped ? call.options_.stamp : call.options_.begun_after;
   head.position = call.options_.unchanged_since.value_or(before).value;
   base::append_call_frame(out_, head, call.body_);

@@ -49,6 +49,9 @@ struct CallOptions {
   // For a caller that relays the transfer of another. It returns the latest position, which it is
   // given, if the request is still open, and otherwise an older stamp.
   std::function<Position(const Core&, Position)> choose_stamp{};
+  // For a single transfer without a stamp. No later one with the same number overtakes it if its
+  // stamp is stale, or if the book reports backpressure. It is then sent again until its deadline.
+  std::optional<uint64_t> order{};
 };
 
 class ForwardedCall {
@@ -82,6 +85,9 @@ class ForwardedCall {
   Position choose_stamp(const Core& core, Position latest) const;
   // Returns the leader's new stamp if it has refused the call's, or a part of the call for that.
   std::optional<Position> find_new_stamp();
+  // Returns the refusal in the answer to a single transfer, if that has only held it up.
+  std::optional<Error> find_hold_up() const;
+  bool has_met_backpressure() const { return hold_up_ && hold_up_->code == Code::backpressure; }
 
   const Bytes body_;
   CallOptions options_;
@@ -94,6 +100,7 @@ class ForwardedCall {
   Position position_;
   bool precedes_book_ = false;
   Bytes answer_;
+  std::optional<Error> hold_up_;  // from the last answer to a call that keeps its order
   std::optional<Error> failure_;
 };
 using CallPtr = std::shared_ptr<ForwardedCall>;
@@ -134,6 +141,8 @@ class Caller {
   // Returns whether only the descriptor, or a deadline, can bring news.
   bool has_only_sent_hints() const;
   int descriptor() const { return connection_->descriptor(); }
+  // Returns whether the leader is known to run no transfer behind one that has a stale stamp.
+  bool does_leader_keep_order() const { return does_leader_keep_order_; }
   uint64_t lines_opened() const { return lines_opened_; }
   std::optional<Position> awaited_position() const;
   int64_t pause_ns() const;
@@ -154,16 +163,18 @@ class Caller {
   void lose_connection();
   void put_back(ForwardedCall& call);
   void judge(const Core& core, ForwardedCall& call);
-  void put_back_if_stale(const Core& core, ForwardedCall& call);
+  void put_back_if_held_up(const Core& core, ForwardedCall& call);
+  void give_up_order(uint64_t order);
   bool try_update_stamp(const Core& core);
   void give_up(ForwardedCall& call, const Error& reason);
   Result<void> open_connection(const Core& core);
   void send_unsent(const Core& core, int64_t now_ns);
-  void send(ForwardedCall& call, int64_t now_ns);
+  void send(ForwardedCall& call, int64_t now_ns, bool is_order_begun);
   void sleep(const Core& core) const;
 
   const std::unique_ptr<DaemonConnection> connection_;
   bool is_line_open_ = false;
+  bool does_leader_keep_order_ = false;
   uint64_t lines_opened_ = 0;
   Bytes out_, in_;
   std::deque<CallPtr> calls_;  // that are not done

@@ -36,6 +36,8 @@ Error malformed_payment() {
   return base::error_of(Code::damaged, "a forwarded payment is malformed");
 }
 
+bool keeps_order(const base::CallHead& head) { return (head.flags & base::kCallKeepsOrder) != 0; }
+
 bool has_ordered_terms(const RequestsCall& call) {
   const auto& terms = call.terms;
   return terms.empty() || (terms.back().index < call.payments.items.size() &&
@@ -62,6 +64,14 @@ bool is_own_commit(const Result<T>& result) {
     return false;
   else
     return result ? is_own_commit(*result) : is_own_commit(result.error());
+}
+
+template <class T>
+bool is_transfer_held_up(const Result<T>& result) {
+  if (!result) return is_held_up(result.error());
+  if constexpr (std::is_same_v<T, PayCall::Answer>)
+    return result->size() == 1 && is_transfer_held_up(result->front());
+  return false;
 }
 
 // One function for each kind of call.
@@ -290,13 +300,10 @@ class CallExecution {
   }
 
   void pay_in_order(std::span<const Payment> payments, PayCall::Answer& answers) {
-    bool is_held_up = false;
+    bool must_stop = false;
     for (size_t i = 0; i < payments.size(); ++i) {
-      answers[i] = is_held_up ? answers[i - 1] : session_.pay(payments[i]);
-      if (answers[i]) continue;
-      const Error& error = answers[i].error();
-      is_held_up = error.code == Code::backpressure || error.reason == base::Reason::stale_stamp ||
-                   is_shut(error);
+      answers[i] = must_stop ? answers[i - 1] : session_.pay(payments[i]);
+      must_stop = !answers[i] && (is_held_up(answers[i].error()) || is_shut(answers[i].error()));
     }
   }
 
@@ -350,6 +357,7 @@ class CallExecution {
 }  // namespace
 
 Error in_view_of_attempts(const Error& refusal, const base::CallHead& head) {
+  if (keeps_order(head) && is_held_up(refusal)) return refusal;  // Its caller sends it again.
   const Code code = refusal.code;
   const bool has_not_looked = code == Code::backpressure || code == Code::slot_moved ||
                               code == Code::slot_moving || code == Code::not_admitted ||
@@ -368,6 +376,11 @@ Error in_view_of_attempts(const Error& refusal, const base::CallHead& head) {
 CallEnd run_call(const CallContext& context, const AnyCall& call, Bytes& answer) {
   const bool is_stamped = (context.head.flags & base::kCallIsStamped) != 0;
   const auto stamp = stamp_session(context.session, {{is_stamped ? context.head.position : 0}});
+  if (context.follows_held_up_call) {
+    const commit::Store& store = SessionAccess::impl_of(context.session).place->core->store;
+    CallWriter{answer}(Result<void>(book::stale_stamp_error(store)));
+    return CallEnd::held_up;
+  }
   return std::visit(
       [&](const auto& one) {
         using Answer = typename std::remove_cvref_t<decltype(one)>::Answer;
@@ -376,6 +389,7 @@ CallEnd run_call(const CallContext& context, const AnyCall& call, Bytes& answer)
         if (!result && is_shut(result.error())) return CallEnd::lost_lead;
         if (!result) result = in_view_of_attempts(result.error(), context.head);
         CallWriter{answer}(result);
+        if (keeps_order(context.head) && is_transfer_held_up(result)) return CallEnd::held_up;
         return is_own_commit(result) ? CallEnd::committed : CallEnd::answered;
       },
       call);

@@ -130,13 +130,18 @@ api::CallPtr forward_payments(Call& call, const api::AnyCall& request, size_t pa
                            .unchanged_since = unchanged_since,
                            .may_precede_book = call.may_precede_book,
                            .stamp = call.stamp};
-  if (call.stamp == Position{})
-    options.choose_stamp = [stamps = call.client.stamps, ids = list_ids(request),
-                            sent_after = call.client.stamps->sent_after()](const api::Core& core,
-                                                                           Position latest) {
-      // The rows of `apply` go without one, because later rows would overtake a stale one.
-      return stamps->relies_on_close() ? Position{} : stamps->choose(core, ids, sent_after, latest);
+  if (call.stamp == Position{}) {
+    const auto& stamps = call.client.stamps;
+    std::vector<PaymentId> ids = list_ids(request);
+    const bool is_one_transfer =
+        ids.size() == 1 || std::holds_alternative<api::CompoundCall>(request);
+    const bool is_row_of_apply = stamps->relies_on_close() && is_one_transfer;
+    if (is_row_of_apply) options.order = call.client.id;
+    options.choose_stamp = [stamps, ids = std::move(ids), sent_after = stamps->sent_after()](
+                               const api::Core& core, Position latest) {
+      return stamps->choose(core, ids, sent_after, latest);
     };
+  }
   auto sent = call.service.forwarder.caller().submit(request, options);
   call.client.forwarded.push_back({sent, payments});
   call.client.forwarded_payments += payments;

@@ -42,6 +42,17 @@ def check_delayed_requests(case, connect_slow, prompt):
         case.assertEqual(fields(prompt("CASBOOK.PAYMENT", name))["outcome"], "executed")
 
 
+def check_missing_ledger(case, slow, prompt):
+    request = "CASBOOK.PAY p USD DEBIT mint 1 CREDIT saver 1"
+    case.assertEqual(slow("PING"), "PONG")
+    case.assert_refused(prompt(request), "ledger_missing")
+    for command in ("ledger open b USD --scale 2", "account open b mint --ledger USD --min-available none",
+                    "account open b saver --ledger USD"):
+        case.host.casbook(command)
+    case.assert_refused(slow(request), LATE)
+    case.assertEqual(fields(slow(request))["replayed"], 0)
+
+
 def check_order_through_resize(case, host, wire):
     """A resize makes every stamp stale. Each payment of alice needs the one before it."""
     resize = Process(case, CASBOOK, *"resize b --leases 9000 --dir".split(), host.shm)
@@ -64,6 +75,9 @@ class OneHost(BookCase):
 
     def test_a_request_that_the_network_has_delayed_must_be_sent_again(self):
         check_delayed_requests(self, self.another_gateway().connect, self.redis)
+
+    def test_a_missing_ledger_ends_the_attempts_too(self):
+        check_missing_ledger(self, self.gateway.connect(), self.redis)
 
     def test_the_declined_connection_pays_once_the_cause_is_gone(self):
         request = payment("p", payee="carol")
@@ -125,6 +139,20 @@ class Forwarded(ForwardingCase):
         leader, (one, other) = self.host.gateway, (host.gateway for host in self.followers())
         for slow, prompt in (one, other), (one, leader), (leader, other):
             check_delayed_requests(self, slow.connect, prompt.connect())
+        check_missing_ledger(self, one.connect(), other.connect())
+
+    def test_the_row_of_a_run_that_has_ended_does_not_pay_after_a_decline(self):
+        self.host, paused = self.leader(), self.followers()[0].gateway
+        run, request = paused.connect(), payment("row", payee="carol")
+        run("CASBOOK.IDENTITY")  # `apply` begins with this.
+        paused.pause()
+        self.addCleanup(paused.send_signal, signal.SIGCONT)
+        run.send(request).socket.shutdown(socket.SHUT_WR)
+        leader = self.host.gateway.connect()
+        decline_and_remove_cause(self, leader, "carol", request)
+        paused.send_signal(signal.SIGCONT)
+        self.assert_refused(run.read(), LATE)
+        self.assert_refused(leader("CASBOOK.PAYMENT row"), "payment_missing")
 
     def test_a_pipeline_keeps_its_order_through_a_resize(self):
         check_order_through_resize(self, self.leader(), self.followers()[0].gateway.connect())

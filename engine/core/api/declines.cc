@@ -7,7 +7,7 @@ namespace casbook::api {
 
 bool is_unrecorded_decline(const Error& error) {
   if (error.recorded || error.code == Code::payment_conflict) return false;
-  return base::proof_of(error.code) != base::Proof::nothing ||
+  return base::proof_of(error.code) != base::Proof::nothing || error.code == Code::ledger_missing ||
          error.code == Code::payment_missing || error.code == Code::account_not_empty;
 }
 

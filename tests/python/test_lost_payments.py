@@ -1,4 +1,5 @@
 """No daemon begins a book by itself, or serves a journal that has lost acknowledged payments."""
+import os
 import re
 import shutil
 import signal
@@ -97,6 +98,21 @@ class Format(StartScene):
         said = host.run("init till --nodes 10.0.0.1,10.0.0.2,10.0.0.3", 3, cwd=folder).stderr
         self.assertIn("--grow", said)
         self.assertFalse((folder / "till-hosts").exists())
+
+    def test_a_daemon_without_a_place_for_its_witness_does_not_start(self):
+        host = self.served_host()
+        cut_power(host)
+        host.witness.unlink()
+        host.folder.chmod(0o555)
+        self.addCleanup(host.folder.chmod, 0o755)
+        unprivileged = ["setpriv", "--bounding-set=-dac_override"] if os.geteuid() == 0 else []
+        said = run(*unprivileged, host.program, "serve", host.config, code=3, env=host.env).stderr
+        self.assertIn(f"cannot create {host.witness}", said)
+        host.folder.chmod(0o755)
+        host.witness.touch()
+        host.folder.chmod(0o555)
+        host.launch(*unprivileged).await_words("event=serving")
+        self.assertGreater(read_witnessed_position(host.witness), 0)
 
     def test_a_stored_marker_and_its_key_still_protect_the_book(self):
         host = Host(self)

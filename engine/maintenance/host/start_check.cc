@@ -29,6 +29,13 @@ Error describe_older_journal(const Config& config, const std::string& evidence) 
           directory + " if you accept the loss. See 'A disk that was rolled back' in runbook.md");
 }
 
+Error describe_missing_witness(const Config& config) {
+  return base::error_of(Code::no_permission,
+                        "the daemon cannot create " + list_witness_places(config).front() +
+                            ", in which it notes how far the journal has been. Create that file, "
+                            "and give it to the daemon's user");
+}
+
 // The start finishes an installation. Until then, the files do not say where the journal ends.
 std::optional<uint64_t> find_early_end(const DirectoryStorage& storage,
                                        const Witnessed& witnessed) {
@@ -75,6 +82,7 @@ Result<void> check_single_host(const Config& config, const DirectoryStorage& sto
 // Returns whether the journal replaces the one that the witness knows.
 Result<bool> compare_with_witness(const Config& config, const Witness& witness) {
   const std::string& path = witness.path();
+  if (path.empty()) return describe_missing_witness(config);
   if (access(path.c_str(), F_OK) == 0 && access(path.c_str(), R_OK | W_OK) != 0)
     return base::error_of(Code::no_permission,
                           "the daemon must be able to write " + path +

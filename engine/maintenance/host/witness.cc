@@ -19,20 +19,25 @@ constexpr const char* kWitnessEnding = ".served";
 constexpr int64_t kWitnessPeriodNs = 1'000'000'000;
 
 std::string locate_witness(const Config& config) {
-  std::vector<std::filesystem::path> places;
-  if (std::filesystem::path file = config.file;
-      !file.empty() && (config.journal.in_memory || memory_under(file).empty()))
-    places.push_back(file.extension() == ".toml" ? file.replace_extension(kWitnessEnding)
-                                                 : file.concat(kWitnessEnding));
-  places.emplace_back(resolve_path(config.journal.directory) + kWitnessEnding);
-  for (const auto& place : places)
+  const std::vector<std::string> places = list_witness_places(config);
+  for (const std::string& place : places)
     if (access(place.c_str(), F_OK) == 0) return place;
-  for (const auto& place : places)
-    if (access(place.parent_path().c_str(), W_OK | X_OK) == 0) return place;
+  for (const std::string& place : places)
+    if (access(std::filesystem::path(place).parent_path().c_str(), W_OK | X_OK) == 0) return place;
   return {};
 }
 
 }  // namespace
+
+std::vector<std::string> list_witness_places(const Config& config) {
+  std::vector<std::string> places;
+  if (std::filesystem::path file = config.file;
+      !file.empty() && (config.journal.in_memory || memory_under(file).empty()))
+    places.push_back(file.extension() == ".toml" ? file.replace_extension(kWitnessEnding)
+                                                 : file.concat(kWitnessEnding));
+  places.push_back(resolve_path(config.journal.directory) + kWitnessEnding);
+  return places;
+}
 
 Witness::Witness(const Config& config) : path_(locate_witness(config)) {}
 
@@ -65,10 +70,6 @@ void WitnessWriter::write(const journal::Witnessed& witnessed) {
   }
   due_ns_ = base::monotonic_ns() + kWitnessPeriodNs;
   if (done) written_ = witnessed;
-  if (done && witness_.path().empty())
-    done = base::error_of(Code::no_permission,
-                          "the daemon can create a file neither beside its configuration nor "
-                          "beside the journal's directory");
   if (!std::exchange(has_warned_, !done) && !done)
     log_event(Severity::warn, "witness_not_written",
               {{"error", done.error().message()},

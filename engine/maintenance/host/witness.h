@@ -13,6 +13,9 @@
 
 namespace casbook::daemon {
 
+// Returns the paths that the witness can have, the preferred one first.
+std::vector<std::string> list_witness_places(const Config& config);
+
 class Witness {
  public:
   explicit Witness(const Config& config);

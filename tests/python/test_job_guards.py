@@ -58,6 +58,22 @@ class ByName(ClientScene):
             run(*payer, "--unguarded", env=late)
         self.assertEqual((self.available(), self.available("new2")), (1400, 100))
 
+    def test_a_void_in_a_job_needs_its_own_id(self):
+        self.host.run("hold place till --id h --debit alice --amount 1 --ttl 1h")
+        rows = self.folder / "void.csv"
+        rows.write_text(f"{HEADER},payment_kind\nfirst,bank,alice,1,EUR,payment\nh,alice,,1,EUR,hold_void\n")
+        late, void = self.ended_job("night"), ["casbook", "hold", "void", self.book, "h"]
+        for command in void, ["casbook", "apply", self.book, rows], ["casbook", "apply", self.book, rows, "--check"]:
+            self.assertIn("its own payment ID", run(*command, env=late, code=2).stderr)
+        client = CLIENT.replace('Transfer(sys.argv[3], "EUR").debit("bank", 100).credit("alice", 100)',
+                                'Transfer.void_hold("h")')
+        self.assertIn("bad_argument", run(sys.executable, "-c", client, self.book, self.host.shm, env=late, code=1).stderr)
+        self.assertIn("lease_missing", run(*void, "--id", "late", env=late, code=1).stderr)
+        self.assertEqual(self.available(), 400)
+        run(*self.under("night"), *void, "--id", "v", env=self.host.env)
+        self.assertEqual(self.available(), 500)
+        run(*void, "--unguarded", env=late)
+
     def test_an_inner_lease_does_not_replace_the_outer_one(self):
         late = self.ended_job("outer")
         for payer in self.payers(1)[0], self.client_payer("client"):

@@ -70,6 +70,8 @@ Result<void> Dispatcher::check_call(const Backend::Submission& sent) const {
   if (is_forked()) return Code::forked;
   if (is_closed()) return client_closed();
   if (!job_fences_ && !transfers_of(sent.request).empty()) return job_fences_.error();
+  if (job_fences_ && !job_fences_->empty() && is_bare_void(sent.request))
+    return refuse_bare_void("Give it one, or remove CASBOOK_LEASE_TOKEN from the environment");
   if (sent.timeout.count() <= 0) return check_timeout(sent.timeout);
   const auto* const release = std::get_if<ReleaseLease>(&sent.request);
   return release ? check_own(release->lease) : Result<void>();

@@ -71,12 +71,21 @@ Result<std::vector<Fence>> read_job_fences(uint64_t book) {
       "job under a lease of this book too, or remove CASBOOK_LEASE_TOKEN from its environment");
 }
 
+bool is_bare_void(const AnyRequest& request) {
+  const auto transfers = transfers_of(request);
+  return !transfers.empty() && transfers[0].kind == PaymentKind::hold_void &&
+         transfers[0].related.empty();
+}
+
+Error refuse_bare_void(std::string_view way_out) {
+  return base::bad_argument(
+      "this job's lease can guard a void only if the void has its own payment ID. " +
+      std::string(way_out));
+}
+
 std::optional<AnyRequest> with_job_fences(const AnyRequest& request,
                                           std::span<const Fence> fences) {
-  const auto transfers = transfers_of(request);
-  if (transfers.empty() ||
-      (transfers[0].kind == PaymentKind::hold_void && transfers[0].related.empty()))
-    return std::nullopt;
+  if (transfers_of(request).empty() || is_bare_void(request)) return std::nullopt;
   AnyRequest guarded = request;
   // A list commits as a whole.
   auto* const list = std::get_if<Linked>(&guarded);

@@ -29,6 +29,10 @@ void add_job_fences(std::span<const Fence> fences, Guards& guards) {
   }
 }
 
+// A void without an ID of its own cannot have a guard, so a job may not send one.
+bool is_bare_void(const AnyRequest& request);
+Error refuse_bare_void(std::string_view way_out);
+
 // Returns the request with those guards. Returns nothing for a request that takes no guard.
 std::optional<AnyRequest> with_job_fences(const AnyRequest& request, std::span<const Fence> fences);
 

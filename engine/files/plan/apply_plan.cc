@@ -155,6 +155,7 @@ class Planner {
     const uint64_t number = parse_integer<uint64_t>(trim_blanks(row.own_id(header_))).value_or(UINT64_MAX);
     least_id_ = std::min(least_id_, number);
     greatest_id_ = std::max(greatest_id_, number);
+    if (!order.has_own_id()) plan_.bare_void_line = row.line;
     if (!options_.ids_as_written) changed_ids_.add(row.line, order);
     if (!options_.opens_accounts && !options_.only_checks) return;
     for (const service::NamedPosting& posting : order.postings)

@@ -49,6 +49,7 @@ struct Plan {
   bool is_numbered_from_one = false;
   bool has_chosen_statuses = false;  // by --pay-status
   bool lacks_history = false;
+  uint64_t bare_void_line = 0;  // of a void that has no ID of its own
   std::vector<bool> is_new;  // for each step: it was unpaid when compare_paid_rows() looked
   uint64_t rows_paid_before = 0;  // see matching/paid_before.h
   std::string first_paid_before;

@@ -22,4 +22,12 @@ Result<std::vector<service::NamedGuard>> add_job_guards(std::vector<service::Nam
   return base::bad_argument("a payment can have at most 4 guards" + way_out);
 }
 
+Result<void> expect_void_outside_job(const service::LedgerService& book, bool is_unguarded,
+                                     const std::string& remedy) {
+  const auto guards = add_job_guards({}, book, is_unguarded);
+  if (!guards) return guards.error();
+  if (guards->empty()) return {};
+  return client::refuse_bare_void(remedy + ", or pass --unguarded");
+}
+
 }  // namespace casbook::cli

@@ -11,5 +11,8 @@ void add_unguarded_flag(CLI::App& command, bool& is_unguarded);
 Result<std::vector<service::NamedGuard>> add_job_guards(std::vector<service::NamedGuard> guards,
                                                         const service::LedgerService& book,
                                                         bool is_unguarded);
+// Refuses a void without an ID of its own if the job has guards. `remedy` says how it gets an ID.
+Result<void> expect_void_outside_job(const service::LedgerService& book, bool is_unguarded,
+                                     const std::string& remedy);
 
 }  // namespace casbook::cli

@@ -13,6 +13,7 @@
 #include "cli/arguments.h"
 #include "cli/book_options.h"
 #include "cli/gateway_urls.h"
+#include "cli/job_guards.h"
 #include "files/matching/objection.h"
 #include "files/matching/other_payers.h"
 #include "files/matching/paid_before.h"
@@ -289,6 +290,14 @@ bool check_contested_steps(const ApplyTarget& target, files::FileRun& run) {
   return lines ? lines->empty() : !run.is_recorded();
 }
 
+Result<void> expect_guardable(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan) {
+  if (plan.bare_void_line == 0) return {};
+  const auto book = target.observe();
+  if (!book) return book.error();
+  return expect_void_outside_job(**book, arguments.is_unguarded,
+                                 "Name the hold of line " + std::to_string(plan.bare_void_line) + " in related_id");
+}
+
 ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan, files::FileRun& run,
                    const FileTurn& turn, files::RejectsFile& rejects, const Common& common) {
   const auto guards = list_run_guards(target, turn, arguments.is_unguarded);
@@ -380,6 +389,7 @@ ExitCode apply(const ApplyArguments& given, const Common& common) {
   enable_progress_bar();
   auto plan = make_checked_plan(arguments, *target);
   if (!plan) return refuse_payment(common, plan.error());
+  if (auto allowed = expect_guardable(arguments, *target, *plan); !allowed) return refuse(common, allowed.error());
   if (!arguments.plan.only_checks)
     if (auto ready = target->check_level(); !ready) return report_stopped_book(*plan, ready.error(), common);
   files::FileRun run(*plan, name_table(arguments.file));

@@ -82,6 +82,8 @@ ExitCode void_hold(const HoldArguments& arguments, const Common& common) {
   const auto opened = open_book(arguments.book, common, service::Access::write, arguments.level);
   if (!opened) return refuse_unreached(common, opened.error());
   service::LedgerService& book = **opened;
+  if (auto allowed = expect_void_outside_job(book, arguments.is_unguarded, "Add --id"); !allowed)
+    return refuse(common, allowed.error());
   name_payer(book, arguments.related, arguments.payer);
   const auto hold = book.void_hold(payment_id(arguments.related));
   if (!hold) return refuse_at_level(common, book, hold.error());

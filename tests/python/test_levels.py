@@ -128,8 +128,20 @@ class Levels(Scene):
                     host.run(line.format(book) + " --timeout 200ms", 4)
                     host.run(line.format(book) + " --memory --timeout 60s")
         host.run("log till --csv", 4)
+        host.run("log till", 4)
         host.run("status till")
         host.run(f"journal verify {host.journal}")
+
+    def test_no_lease_counts_as_ended_while_a_reboot_would_bring_it_back(self):
+        host = self.served_host()
+        token = host.ask("lease acquire till night --ttl 1h")[0]["token"]
+        host.daemon.end()
+        lines = [f"lease {verb} till night --token {token}" for verb in ("release", "revoke --grace 0s", "renew --ttl 1h")]
+        for line in lines[0], *lines, f"lease watch till night --token {token}", "lease watch till night":
+            host.run(line, 4)
+        host.reboot().run(lines[0])
+        for line in lines:
+            host.run(line, 1)
 
     def test_a_book_without_a_journal_has_memory_as_its_best_level(self):
         host = Host(self)

@@ -95,7 +95,7 @@ ExitCode acquire_all(service::Writer& writer, const LeaseArguments& arguments, c
   std::vector<std::string_view> names{arguments.name};
   names.insert(names.end(), arguments.more_names.begin(), arguments.more_names.end());
   auto grants = writer.session.wait_acquire_all(names, arguments.options);
-  if (!grants) return refuse(common, grants.error());
+  if (!grants) return refuse(common, confirm_refusal(writer.book, grants.error(), arguments, common));
   if (auto kept = keep_or_release(writer, *grants); !kept) return refuse(common, kept.error());
   Table table({{"name"}, {"token", Align::right}, {"remaining", Align::right}}, common.json);
   for (size_t i = 0; i < names.size(); ++i)
@@ -109,7 +109,7 @@ ExitCode acquire(const LeaseArguments& arguments, const Common& common) {
   if (!writer) return refuse(common, writer.error());
   if (!arguments.more_names.empty()) return acquire_all(*writer, arguments, common);
   auto grant = writer->session.wait_acquire(arguments.name, arguments.options);
-  if (!grant) return refuse_about(common, grant.error(), "lease", arguments.name);
+  if (!grant) return refuse_lease(writer->book, grant.error(), arguments, common);
   if (auto kept = keep_or_release(*writer, {&*grant, 1}); !kept)
     return refuse(common, kept.error());
   print_object(grant_json(arguments.name, *grant, common.json), common.json);
@@ -122,15 +122,11 @@ ExitCode renew(const LeaseArguments& arguments, const Common& common) {
   const Lease lease = service::lease_by_name(writer->book, arguments.name, arguments.token).lease;
   auto grant = arguments.may_shorten ? writer->session.set_ttl(lease, arguments.options.ttl)
                                      : writer->session.renew(lease, arguments.options.ttl);
-  if (!grant) return refuse_about(common, grant.error(), "lease", arguments.name);
+  if (!grant) return refuse_lease(writer->book, grant.error(), arguments, common);
   if (auto kept = await_kept(writer->book, {&*grant, 1}); !kept)
     return refuse(common, kept.error());
   print_object(grant_json(arguments.name, *grant, common.json), common.json);
   return ExitCode::done;
-}
-
-Result<void> await_lease_change(const Book& book, const LeaseArguments& arguments, const Common& common) {
-  return service::await_level(book, arguments.book, common.directory, book.position(), arguments.level);
 }
 
 ExitCode release(const LeaseArguments& arguments, const Common& common) {
@@ -138,7 +134,7 @@ ExitCode release(const LeaseArguments& arguments, const Common& common) {
   if (!writer) return refuse(common, writer.error());
   auto released =
       writer->session.release(service::lease_by_name(writer->book, arguments.name, arguments.token).lease);
-  if (!released) return refuse_about(common, released.error(), "lease", arguments.name);
+  if (!released) return refuse_lease(writer->book, released.error(), arguments, common);
   if (auto kept = await_lease_change(writer->book, arguments, common); !kept) return refuse(common, kept.error());
   const Json object = {
       {"name", arguments.name}, {"count", released->count}, {"was_expired", released->was_expired}};
@@ -151,7 +147,7 @@ ExitCode revoke_lease(const LeaseArguments& arguments, const Common& common) {
   if (!writer) return refuse(common, writer.error());
   const auto revoked = writer->session.revoke(
       arguments.name, {.grace = arguments.grace, .token = arguments.chosen_token()});
-  if (!revoked) return refuse_about(common, revoked.error(), "lease", arguments.name);
+  if (!revoked) return refuse_lease(writer->book, revoked.error(), arguments, common);
   // A recovery or a failover must not bring the tokens back.
   constexpr std::chrono::seconds kDurableWait{10};
   const auto kept = writer->book.wait(revoked->position, Level::durable, kDurableWait);
@@ -166,7 +162,7 @@ ExitCode set_permits(const LeaseArguments& arguments, const Common& common) {
   auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
   const auto set = writer->session.set_permits(arguments.name, arguments.options.permits);
-  if (!set) return refuse_about(common, set.error(), "lease", arguments.name);
+  if (!set) return refuse_lease(writer->book, set.error(), arguments, common);
   if (auto kept = await_lease_change(writer->book, arguments, common); !kept) return refuse(common, kept.error());
   print_object({{"name", arguments.name}, {"permits", arguments.options.permits}}, common.json);
   return ExitCode::done;
@@ -213,6 +209,20 @@ void add_acquire(Menu& menu, CLI::App& group) {
 }
 
 }  // namespace
+
+Result<void> await_lease_change(const Book& book, const LeaseArguments& arguments, const Common& common) {
+  return service::await_level(book, arguments.book, common.directory, book.position(), arguments.level);
+}
+
+Error confirm_refusal(const Book& book, const Error& refusal, const LeaseArguments& arguments, const Common& common) {
+  if (exit_code_of(refusal.code) != ExitCode::refused) return refusal;
+  const auto kept = await_lease_change(book, arguments, common);
+  return kept ? refusal : kept.error();
+}
+
+ExitCode refuse_lease(const Book& book, const Error& refusal, const LeaseArguments& arguments, const Common& common) {
+  return refuse_about(common, confirm_refusal(book, refusal, arguments, common), "lease", arguments.name);
+}
 
 std::string remaining_text(std::chrono::nanoseconds remaining, bool is_for_scripts) {
   if (remaining == kNoEndRemaining) return "forever";

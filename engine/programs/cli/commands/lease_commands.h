@@ -35,6 +35,16 @@ struct LeaseCommand {
   CLI::App& app;
 };
 
+// Waits until all that the book shows has reached the command's level.
+Result<void> await_lease_change(const Book& book, const LeaseArguments& arguments,
+                                const Common& common);
+// Returns the refusal once no crash can undo the state that has caused it, or else why one can.
+Error confirm_refusal(const Book& book, const Error& refusal, const LeaseArguments& arguments,
+                      const Common& common);
+// Reports that error for the lease of the arguments.
+ExitCode refuse_lease(const Book& book, const Error& refusal, const LeaseArguments& arguments,
+                      const Common& common);
+
 // Returns text such as "2 minutes 5 seconds", "125000ms" for scripts, or "forever".
 std::string remaining_text(std::chrono::nanoseconds remaining, bool is_for_scripts);
 // Returns null for a lease that never expires.

@@ -173,14 +173,18 @@ ExitCode watch_lease(const LeaseArguments& arguments, const Common& common) {
   Position token = arguments.token;
   if (!arguments.has_token) {
     const auto holder = book->lease(arguments.name);
-    if (!holder) return refuse_about(common, holder.error(), "lease", arguments.name);
+    if (!holder) return refuse_lease(*book, holder.error(), arguments, common);
     token = holder->lease.token;
   }
   for (std::optional<LeaseState> told;; std::this_thread::sleep_for(kPause)) {
     const auto status = book->lease_status(arguments.name, token);
-    if (!status) return refuse_about(common, status.error(), "lease", arguments.name);
+    if (!status) return refuse_lease(*book, status.error(), arguments, common);
     if (told == status->state) continue;
     told = status->state;
+    if (auto kept =
+            has_ended(*told) ? await_lease_change(*book, arguments, common) : Result<void>();
+        !kept)
+      return refuse(common, kept.error());
     const bool is_read = print_lease_status(arguments.name, *status, common.json);
     if (told == LeaseState::released) return ExitCode::done;
     if (has_ended(*told) || (arguments.until_asked && told == LeaseState::revoking))

@@ -25,7 +25,7 @@ constexpr CommandText kLogText{
     "payments. If records are overwritten before it reads them, it skips them, says\n"
     "so, and exits with status 1.\n"
     "\n"
-    "If the book has a journal, only durable records are printed. --undurable adds\n"
+    "If the book has a journal, it waits until the records are durable. --memory adds\n"
     "the records that a recovery could still undo. With --csv, the command prints the\n"
     "executed payments and holds in the format that casbook apply reads. It fails if\n"
     "the ring lacks any record since --from, or since the book began.\n"
@@ -143,10 +143,11 @@ class LogPrinter {
   const Common& common_;
 };
 
-// Returns when an export would have all that was acknowledged so far.
-Result<void> expect_whole_export(const Book& book, const LogArguments& arguments, const Common& common) {
+// Returns when the output would have all that was acknowledged so far.
+Result<void> expect_whole_log(const Book& book, const LogArguments& arguments, const Common& common) {
+  if (arguments.follow && !arguments.as_csv) return {};
   const BookActivity now = book.activity();
-  if (now.records_held + std::max<uint64_t>(arguments.from.lsn(), 1) <= now.position.lsn())
+  if (arguments.as_csv && now.records_held + std::max<uint64_t>(arguments.from.lsn(), 1) <= now.position.lsn())
     return base::error_of(Code::overrun,
                           "the export would be incomplete. Export from the journal with casbook "
                           "payment search --csv, or pass a later --from");
@@ -157,8 +158,7 @@ Result<void> expect_whole_export(const Book& book, const LogArguments& arguments
 ExitCode print_log(const LogArguments& arguments, const Common& common) {
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
-  if (arguments.as_csv)
-    if (auto whole = expect_whole_export(*book, arguments, common); !whole) return refuse(common, whole.error());
+  if (auto whole = expect_whole_log(*book, arguments, common); !whole) return refuse(common, whole.error());
   auto reader = open_reader(*book, arguments.from, arguments.undurable);
   if (!reader) return refuse(common, reader.error());
   return LogPrinter(*book, std::move(*reader), arguments, common).run();

@@ -48,6 +48,15 @@ class OneId(SaleCase):
         self.assert_refused(self.ask(join_debits(head, SHOP, BOB, credit=ALICE)), "payment_conflict")
         self.assertEqual(self.all_funds(), "52.00/0.00 46.00/0.00 2.00/0.00")
 
+    def test_a_paid_refund_is_not_declined_for_its_other_payee(self):
+        for name, first, second in ("a", BOB, SHOP), ("b", SHOP, BOB):
+            self.pay(f"CASBOOK.PAY {name} EUR DEBIT {ALICE} 50 CREDIT {BOB} 47 CREDIT {SHOP} 3")
+            head = f"CASBOOK.REFUND r{name} EUR OF {name} ACCOUNT"
+            self.assertEqual(self.pay(f"{head} {first}")["replayed"], 0)
+            self.assert_refused(self.ask(f"{head} {second}"), "payment_conflict")
+            self.assertEqual(self.pay(f"{head} {first}")["replayed"], 1)
+        self.assertEqual(self.all_funds(), "100.00/0.00 0.00/0.00 0.00/0.00")
+
     def test_the_audit_names_an_id_that_two_groups_have_paid_once_they_meet(self):
         self.pay(payment("twice", "1", ALICE, SHOP))
         self.pay(payment("twice", "1", BANK, BOB))

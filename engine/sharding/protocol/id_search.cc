@@ -18,11 +18,17 @@ std::vector<uint32_t> list_remote_debit_slots(const api::Core& core, const Order
   const book::SlotTable table(core.store);
   const uint32_t own = book::slot_in_content(order.content());
   std::vector<uint32_t> slots;
-  for (uint32_t i = 0; i < order.payment.posting_count(); ++i) {
-    const uint32_t slot = slot_of(order.accounts[i]);
-    if (order.payment.postings()[i].side == Side::debit && slot != own && !table.is_own(slot))
-      slots.push_back(slot);
-  }
+  const auto add_debit = [&](const AccountId& account) {
+    const uint32_t slot = slot_of(account);
+    if (slot != own && !table.is_own(slot)) slots.push_back(slot);
+  };
+  for (uint32_t i = 0; i < order.payment.posting_count(); ++i)
+    if (order.payment.postings()[i].side == Side::debit) add_debit(order.accounts[i]);
+  const bool is_whole_refund =
+      order.original && order.payment.posting_count() == 0 && order.relation.term == 0;
+  if (is_whole_refund)
+    for (const RecordedPayment::Line& line : order.original->whole().lines)
+      if (line.side == Side::credit) add_debit({line.account});
   return slots;
 }
 

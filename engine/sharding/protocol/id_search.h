@@ -8,7 +8,8 @@ namespace casbook::sharding {
 
 Result<IdUse> read_id_use(const api::Core& core, const ReadIdUse& request);
 
-// Returns the slots of the order's debits that other groups own.
+// Returns the slots of the order's debits that other groups own. A refund of all that is left
+// debits every payee of its original.
 std::vector<uint32_t> list_remote_debit_slots(const api::Core& core, const Order& order);
 
 // Fails with payment_conflict if a payer of one of those slots has used the ID, and otherwise as

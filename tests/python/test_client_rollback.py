@@ -4,9 +4,9 @@ import shutil
 from client_scene import ClientScene, top_up
 from forking import run_in_child
 from mishaps import cut_power
-from scene import main, payment
+from scene import Scene, main, payment, until
 
-from casbook import Unresolved
+from casbook import Client, Unresolved
 
 
 class ByName(ClientScene):
@@ -83,6 +83,34 @@ class ByName(ClientScene):
 
 class ByUrl(ByName):
     by_url = True
+
+
+class InACluster(Scene):
+    def test_a_leader_that_has_passed_the_position_again_in_the_same_term_is_refused(self):
+        def start_leader():
+            """It is the only voter, so it chooses the same term after the same snapshot."""
+            until(host.start().leads, host.daemon.said)
+            host.run("balance till bob")
+
+        group = self.served_group()
+        host = group.leader()
+        for each in group:
+            each.daemon.stop()
+        host.run(f"cluster recover {host.config} --yes")
+        start_leader()
+        host.daemon.stop()
+        snapshot = shutil.copytree(host.folder, self.folder / "snapshot", ignore=shutil.ignore_patterns("*.log"))
+        host.clear_shm()
+        start_leader()
+        with Client("till", directory=host.shm) as client:
+            paid = client.pay(top_up("order"))
+            cut_power(host)
+            shutil.rmtree(host.journal)
+            shutil.copytree(snapshot, host.folder, dirs_exist_ok=True)
+            start_leader()
+            position = [int(host.ask(payment(n, to="bob"))[0]["position"]) for n in range(5)][-1]
+            self.assertEqual((position >> 48, position > paid.position), (paid.position >> 48, True))
+            self.assertRaisesRegex(Unresolved, "lost commits that were durable", client.pay, top_up("order"))
 
 
 if __name__ == "__main__":

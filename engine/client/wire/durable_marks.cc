@@ -25,7 +25,7 @@ LogOutline LogOutline::read(const api::Core& core) {
       file.term_starts.push_back(start);
   for (const Incarnation& incarnation : log::Ancestry(store).list())
     file.lineage.push_back(service::number_of_incarnation(core, incarnation.id));
-  if (!file.is_replicated && gate == (file.last.term() << 1 | 1))
+  if (gate == (file.last.term() << 1 | 1) && api::check_leading(core))
     file.opener = core.mapping->header().incarnation;
   // Until a leader has committed in its own term, a later one can commit entries that it lacks.
   file.leads = is_serving && (!file.is_replicated || file.durable.term() == gate >> 1);
@@ -54,7 +54,7 @@ bool DurableMarks::contains(const LogOutline& file, const Mark& mark) {
   const Position position = mark.position;
   if (position.value == 0) return true;
   if (position.term() > file.last.term() || position.lsn() > file.last.lsn()) return false;
-  // A single host opens each term in one file, unless its disk has forgotten that term.
+  // Each term is opened in one file, unless the disks have forgotten that term.
   if (position.term() == file.last.term() && mark.opener != 0 && file.opener != 0 &&
       mark.opener != file.opener)
     return false;

@@ -26,7 +26,7 @@ struct LogOutline {
   Position last;
   Position durable;
   std::vector<Position> term_starts;  // of the last kTermStarts terms
-  // Identifies the file of a single host if it has opened the term of `last`, and is otherwise 0.
+  // Identifies the file if it has opened the term of `last`, and is otherwise 0.
   uint64_t opener = 0;
   bool is_replicated = false;
   bool leads = false;  // It takes payments, and no earlier term has more than it does.

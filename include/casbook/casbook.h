@@ -6,9 +6,9 @@
 //
 // The guarantee: a payment answered with a receipt moved its money once and whole; no crash, kill
 // or pause of an attached process undoes that or blocks the others, and within the window its id
-// gets the first answer. A payment acknowledged at level `memory`, the default, is lost if the host
-// fails, and in a cluster can be lost if the leader's daemon ends. One acknowledged at `durable`
-// is not. That level needs a daemon (casbook serve).
+// gets the first answer. A payment acknowledged at level `memory` is lost if the host fails, and in
+// a cluster can be lost if the leader's daemon ends. One acknowledged at `durable` is not. That
+// level needs a daemon (casbook serve), and is the default of a book that has one.
 #pragma once
 
 #include <casbook/account.h>

@@ -80,12 +80,12 @@ void cut_and_go_on(Site& site, Host& host, const LastEntry& last) {
 }
 
 // Copies a directory through the simulated disk, and syncs the copy. The depth is that of the tree.
-void copy_tree(const std::string& from, const std::string& to) {
+void copy_tree(const std::filesystem::path& from, const std::filesystem::path& to) {
   const auto source = journal::DirectoryStorage::at(from);
   const auto target = must(journal::DirectoryStorage::open(to), "open");
   for (const std::string& name : must(source.list(), "list")) {
-    if (std::filesystem::is_directory(from + "/" + name)) {
-      copy_tree(from + "/" + name, to + "/" + name);
+    if (std::filesystem::is_directory(from / name)) {
+      copy_tree(from / name, to / name);
       continue;
     }
     const auto file = must(source.open(name, journal::Storage::Access::read), name);
@@ -97,12 +97,12 @@ void copy_tree(const std::string& from, const std::string& to) {
     }
     must(copy->sync(), name);
   }
-  must(target->sync_directory(), to);
+  must(target->sync_directory(), to.string());
 }
 
 // The daemon cannot run meanwhile, because the test's own calls take no time.
 std::string take_snapshot(Host& host) {
-  const std::string path = host.make_path("snapshot");
+  std::string path = host.make_path("snapshot");
   copy_tree(host.journal(), path);
   return path;
 }

@@ -208,6 +208,28 @@ class AnyHost(ForwardingCase):
         self.assertEqual((redis.read(), fields(redis.read())["available"]), ("OK", "0.00"))
         self.assertEqual(fields(redis("CASBOOK.BALANCE alice"))["available"], "4.00")
 
+    def test_rows_that_are_held_up_keep_their_order_and_leave_room_for_reads(self):
+        leader, gateway = self.leader(), self.followers()[0].gateway
+        run(BUILD / "tests/python/stuck_subscriber", leader.shm, "b")
+        fill_ring(leader.gateway.connect())
+        redis, ids = gateway.connect(), itertools.count()
+        while "backpressure" not in redis(payment(next(ids), payee="shop") + " TIMEOUT 500"):
+            pass
+        *runs, hasty = (gateway.connect() for _ in range(7))
+        for wire in *runs, hasty:
+            wire("CASBOOK.IDENTITY")  # `apply` begins with this.
+        hasty.send(payment("early") + " TIMEOUT 300").send(payment("late", payer="alice", payee="shop") + " TIMEOUT 60000")
+        self.assert_refused(hasty.read(), "backpressure|outcome_unknown")
+        self.assert_refused(hasty.read(), "outcome_unknown")
+        for run_number, wire in enumerate(runs):
+            for n in range(500):
+                wire.send(payment(f"in-{run_number}-{n}") + " TIMEOUT 60000")
+                wire.send(payment(f"out-{run_number}-{n}", payer="alice", payee="shop") + " TIMEOUT 60000")
+        self.assertTrue(all(wire.is_silent() for wire in runs))
+        self.assertEqual(fields(redis("CASBOOK.BALANCE alice"))["available"], "0.00")
+        leader.casbook("unfollow b auditor")
+        self.assertEqual({fields(wire.read())["replayed"] for wire in runs for _ in range(1000)}, {0})
+
 
 class GrowingHost(ForwardingHost):
     arena_limits = {**Host.arena_limits, "window": "forever", "memory_max": "1GiB", "accounts": 16, "holds": 1000,

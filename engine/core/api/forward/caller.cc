@@ -226,8 +226,10 @@ void Caller::take_answer(const CallHead& head, std::span<const std::byte> body) 
   if (call->is_done()) return;
   if (head.kind != CallKind::answer) {
     call->state_ = State::unsent;
-    return give_up(*call, base::error_of(Code::backpressure,
-                                         "too many calls of this host are waiting for the leader"));
+    give_up(*call, base::error_of(Code::backpressure,
+                                  "too many calls of this host are waiting for the leader"));
+    if (call->options_.order) give_up_order(*call->options_.order);
+    return;
   }
   call->state_ = call->options_.is_hint ? State::done : State::answered;
   call->position_ = {head.position};
@@ -287,7 +289,10 @@ void Caller::put_back_if_held_up(const Core& core, ForwardedCall& call) {
     const std::optional<Position> stamp = call.find_new_stamp();
     if (!stamp) return;
     leader_stamp_ = *stamp;
-    if (call.choose_stamp(core, *stamp) != *stamp) return;
+    if (call.choose_stamp(core, *stamp) != *stamp) {
+      if (call.options_.order) give_up_order(*call.options_.order);
+      return;
+    }
   }
   call.state_ = State::unsent;
   call.precedes_book_ = false;
@@ -302,7 +307,7 @@ void Caller::give_up_order(uint64_t order) {
     const bool could_run_later = call->lacks_answer() || call->hold_up_;
     if (call->options_.order != order || call->is_done() || !could_run_later) continue;
     call->options_.may_have_run = true;
-    give_up(*call, base::error_of(Code::wait_cancelled, "an earlier transfer has timed out"));
+    give_up(*call, base::error_of(Code::wait_cancelled, "an earlier transfer was not carried out"));
   }
 }
 
@@ -364,7 +369,10 @@ void Caller::send_unsent(const Core& core, int64_t now_ns) {
   obstacle_ = base::error_of(Code::backpressure, "earlier calls are still waiting for the leader");
   bool is_order_begun = false;
   bool could_overtake = false;
+  // Under backpressure they would only be refused, and take the room of the other calls.
+  bool are_sent_singly = !does_leader_keep_order_;
   for (const CallPtr& call : calls_) {
+    are_sent_singly |= call->has_met_backpressure();
     if (!call->options_.order || is_unsent(call)) continue;
     is_order_begun = true;
     could_overtake |= call->lacks_answer() || call->hold_up_;
@@ -372,7 +380,7 @@ void Caller::send_unsent(const Core& core, int64_t now_ns) {
   for (; next != calls_.end() && cost_ < base::kCallerCostMax; ++next) {
     if (!is_unsent(*next)) continue;
     const bool keeps_order = (*next)->options_.order.has_value();
-    if (keeps_order && could_overtake && !does_leader_keep_order_) return;
+    if (keeps_order && could_overtake && are_sent_singly) continue;
     if ((*next)->transfer_ != ForwardedCall::Transfer::none)
       (*next)->options_.stamp = (*next)->choose_stamp(core, stamp_);
     Position& begun_after = (*next)->options_.begun_after;

@@ -143,6 +143,14 @@ class Levels(Scene):
         for line in lines:
             host.run(line, 1)
 
+    def test_a_stale_follower_does_not_call_a_lease_free(self):
+        group = self.served_group(cluster_keys="forward = true")
+        stale = group.follower()
+        stale.daemon.stop()
+        group.run("lease acquire till night --ttl 1h")
+        stale.run("lease watch till night --timeout 200ms", 4)
+        stale.run("lease watch till night --memory", 1)
+
     def test_a_book_without_a_journal_has_memory_as_its_best_level(self):
         host = Host(self)
         host.run("create till --accounts 16 --payments 2000 --records 64")

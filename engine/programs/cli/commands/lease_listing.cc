@@ -170,6 +170,9 @@ ExitCode watch_lease(const LeaseArguments& arguments, const Common& common) {
   constexpr std::chrono::milliseconds kPause{10};  // an observer cannot be woken
   auto book = Book::observe(arguments.book, common.directory);
   if (!book) return refuse(common, book.error());
+  if (auto current = open_book(arguments.book, common, service::Access::read, arguments.level);
+      !current)
+    return refuse(common, current.error());
   Position token = arguments.token;
   if (!arguments.has_token) {
     const auto holder = book->lease(arguments.name);
@@ -208,6 +211,7 @@ void add_lease_listing_commands(Menu& menu, CLI::App& group) {
   watch.add_token("Token of the holder to watch (default: the current holder)");
   watch.app.add_flag("--until-asked", watch.arguments->until_asked,
                      "Exit as soon as the state is revoking");
+  add_level_options(watch.app, watch.arguments->level);
 }
 
 }  // namespace casbook::cli

@@ -148,9 +148,9 @@ Call acquire_and_release(OwnBook& own) {
 }
 
 Call re_enter_and_release(OwnBook& own) {
-  must(own.session().try_acquire("lease", {.ttl = kTtl}));
+  must(own.session().try_acquire("lease", {.ttl = kTtl, .owner_id = 1}));
   return [&own] {
-    const auto grant = own.session().try_acquire("lease", {.ttl = kTtl});
+    const auto grant = own.session().try_acquire("lease", {.ttl = kTtl, .owner_id = 1});
     return grant && grant->count == 2 && own.session().release(grant->lease);
   };
 }

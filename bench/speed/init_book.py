@@ -16,6 +16,7 @@ BOOK = "speed"
 ELECTION_TIMEOUT_MS = 1000
 OPENED_TOGETHER = 10_000  # They have to fit on a command line.
 EMPTY_ACCOUNT = 2  # as in load/request.h
+OVERDRAFT = "--min-available=-1000000000000"  # A baseline of release 0.5 does not know "none".
 BACKGROUND_FAILURE = r"event=(?:checkpoint_failed|archive_failed|index_failed|ids_not_spilled|ids_not_merged)"
 JAVA_CALLER = Path(__file__).parent / "load/CardCaller.java"
 STORED_FILES = {"lasting": ["archive/**/*", "ids/*"], "archive": ["archive/records-*"], "index": ["archive/index/*"],
@@ -89,7 +90,7 @@ class InitBook(Ledger):
         for first in range(0, len(numbers), OPENED_TOGETHER):
             names = " ".join(f"{self._account_prefix}{each}" for each in numbers[first:first + OPENED_TOGETHER]
                              if each != EMPTY_ACCOUNT)
-            self._run_on_leader(f"account open {BOOK} {names} --ledger EUR --min-available none")
+            self._run_on_leader(f"account open {BOOK} {names} --ledger EUR {OVERDRAFT}")
 
     def _run_on_leader(self, line: str) -> None:
         """Repeats the command until it succeeds, because a growing table can interrupt it."""

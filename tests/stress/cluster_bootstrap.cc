@@ -74,12 +74,13 @@ class ClusterBootstrap : public ClusterFaults {
     ASSERT_TRUE(await_event(1, "event=serving"));
     configure(1);
   }
-  void open_till() {
-    expect_done(1, {"ledger", "open", "b", "TIL", "--scale", "0"});
+  void open_till(const char* option = "--timeout=30s") {
+    expect_done(1, {"ledger", "open", "b", "TIL", "--scale", "0", option});
     for (const char* id : {"safe", "till"})
-      expect_done(1, {"account", "open", "b", id, "--ledger", "TIL", "--min-available", "none"});
+      expect_done(
+          1, {"account", "open", "b", id, "--ledger", "TIL", "--min-available", "none", option});
     expect_done(1, {"pay", "b", "--id", "first", "--debit", "safe", "--credit", "till", "--amount",
-                    "1", "--ledger", "TIL"});
+                    "1", "--ledger", "TIL", option});
   }
   // Payers pay on all hosts; then the books are equal, and the till has so much.
   void expect_group_with(uint64_t amount) {
@@ -166,7 +167,7 @@ TEST_F(ClusterBootstrap, GrowsAnAdoptedBookWithoutItsDaemon) {
 TEST_F(ClusterBootstrap, GrowsFromAJournalWithoutACheckpointAndKeepsWhatOnlyMemoryHad) {
   serve_alone();
   daemons().kill(1);
-  open_till();
+  open_till("--memory");
   expect_done(1, kGrow);
   run_->lose_memory(1);
   join(2), join(3);

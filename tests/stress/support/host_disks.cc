@@ -23,7 +23,8 @@ std::string script_of(uint32_t mebibytes) {
          "truncate -s " +
          size(mebibytes) +
          "outer/inner.img; mkfs.ext4 -q -m 0 -O ^has_journal outer/inner.img\n"
-         "mount -o loop outer/inner.img journal";
+         "mv journal/formatted outer; mount -o loop outer/inner.img journal\n"
+         "mv outer/formatted journal";
 }
 
 }  // namespace

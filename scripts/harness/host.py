@@ -36,6 +36,7 @@ class Host:
     daemon: Process
     gateway: Gateway
     gateway_class = Gateway
+    confirms_reads = True  # The commands of earlier releases do not.
 
     def __init__(self, owner: Owner, program: Path, book: str, node: int = 0) -> None:
         """`node` is the host's id in its cluster, or 0 if it has no cluster."""
@@ -137,7 +138,8 @@ class Host:
         """Runs the command `casbook LINE` on this host."""
         if line.startswith("serve ") and str(self.config) in line:
             self.format_once()
-        if self.node and _READ_BY_NAME.match(line) and "forward = true" not in self.config.read_text():
+        is_confirmed_read = self.confirms_reads and self.node and _READ_BY_NAME.match(line)
+        if is_confirmed_read and "forward = true" not in self.config.read_text():
             line += " --memory"  # Such a follower can show only its own copy.
         return run(self._command, *shlex.split(line), code=code, env=self.env, **options)
 

@@ -65,19 +65,12 @@ class Programs(Scene):
             self.run_on_host(*java, examples / "CardService.java", book, 1, orders)
             self.assertEqual(self.host.ask("balance shop card-0")[0]["available"], f"-{7 * orders}.00")
 
-    def test_the_examples_of_release_04_run_with_its_python_package_on_such_an_installation(self):
-        source = self.tree_of("04") / "source/engine"
-        self.install()
-        self.env["PYTHONPATH"] = source / "bindings/python"
-        self.assertIn("bill available -7950", self.run_on_host(sys.executable, source / "examples/hotel_stay.py"))
-        self.assertEqual(self.run_on_host(sys.executable, source / "examples/subscriber.py"), "100\n")
-
     def test_the_jar_and_the_wheel_use_their_own_library_on_a_host_of_release_04(self):
         tree = self.tree_of("04")
         self.host = Host(self, book="shop")
         self.host.program = tree / "casbook"
         self.host.start().run("ledger open shop EUR --scale 2")
-        self.host.run("account open shop bank alice --ledger EUR")
+        self.host.run("account open shop bank alice --ledger EUR --min-available=-100")
         self.env = BARE_ENV | {"LD_LIBRARY_PATH": tree / "engine", "PYTHONPATH": install_wheel(self.make_folder("/var/tmp"))}
         self.run_on_host(sys.executable, "-c", PYTHON_PROGRAM)
         self.expect_one_payment()

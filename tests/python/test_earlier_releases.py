@@ -25,6 +25,7 @@ class Upgrade(Scene):
 
     def install(self, host, program):
         host.program = program
+        host.confirms_reads = program == BUILD / "casbook"
         host.env["PATH"] = f"{program.parent}:{os.environ['PATH']}"
 
     def expect_paid_once(self, place, ids):

@@ -64,13 +64,13 @@ struct Client {
   std::string name{};
   Protocol protocol = Protocol::resp2;
   WaitPolicy wait_policy{};
-  bool accepts_stale_reads = false;   // READONLY
-  bool is_asking = false;             // the request before this one was ASKING
-  bool is_closing = false;            // no further request is read
-  bool is_over_quota = false;         // its implicit user had no connection left
-  bool has_read_slot_map = false;     // so it follows MOVED
-  bool has_left = false;              // it has closed its side of the connection
-  bool is_tagged = false;             // it stands for one request of CASBOOK.ASYNC
+  bool accepts_stale_reads = false;  // READONLY
+  bool is_asking = false;            // the request before this one was ASKING
+  bool is_closing = false;           // no further request is read
+  bool is_over_quota = false;        // its implicit user had no connection left
+  bool has_read_slot_map = false;    // so it follows MOVED
+  bool has_left = false;             // it has closed its side of the connection
+  bool is_tagged = false;            // it stands for one request of CASBOOK.ASYNC
   Transaction transaction{};
   uint32_t database = 0;
   uint64_t pinned_incarnation = 0;                // by CASBOOK.IDENTITY PIN

@@ -152,7 +152,7 @@ class Model(Scene):
             code = self.last.returncode
         self.said = self.last
         output = getattr(self.last, "stdout", self.last)
-        if code == 4 and "payment_conflict" in output:  # Such a row is answered, but not declined.
+        if code == 4 and "payment_conflict" in output:  # Such a row fails, but is not declined.
             self.assertRegex(output, r"unanswered +0\n")
             code = 1
         if code == 1:

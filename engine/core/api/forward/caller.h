@@ -141,7 +141,7 @@ class Caller {
   // Returns whether only the descriptor, or a deadline, can bring news.
   bool has_only_sent_hints() const;
   int descriptor() const { return connection_->descriptor(); }
-  // Returns whether the leader is known to run no transfer behind one that has a stale stamp.
+  // Returns whether the leader is known to stop at a transfer that has a stale stamp.
   bool does_leader_keep_order() const { return does_leader_keep_order_; }
   uint64_t lines_opened() const { return lines_opened_; }
   std::optional<Position> awaited_position() const;

@@ -28,7 +28,7 @@ arena::EventLine& applied_event_of(const api::Core& core) {
 
 Result<void> TransferForwarder::start_thread() {
   if (thread_.joinable()) return {};
-  if (!wake_event_.is_open()) wake_event_ = arena::OsFile(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+  if (!wake_event_.is_open()) wake_event_ = arena::make_event();
   if (!wake_event_.is_open()) return arena::os_error(errno, "create", "an eventfd");
   return start_loop(thread_, "casbook-forward", [this] { return run_turn(); });
 }

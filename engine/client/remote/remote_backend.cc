@@ -167,7 +167,7 @@ class RemoteBackend final : public Backend {
   const GatewayUrl url_;
   const std::shared_ptr<WorkingTimes> working_times_;
   KnownBook known_book_;  // for reopen(); a ForkPause guards its changes
-  const arena::OsFile wake_{eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)};
+  const arena::OsFile wake_{arena::make_event()};
   std::optional<RemoteAttempts> attempts_;  // Only the thread uses it.
   bool is_in_turn_ = false;
   std::thread thread_;

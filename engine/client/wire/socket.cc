@@ -28,6 +28,7 @@ Result<std::vector<SocketAddress>> resolve_address(const GatewayAddress& address
   }
   const addrinfo hints{.ai_flags = AI_NUMERICSERV | (may_block ? 0 : AI_NUMERICHOST),
                        .ai_socktype = SOCK_STREAM};
+  arena::reserve_standard_streams();  // for the resolver's sockets
   addrinfo* found = nullptr;
   const int failure =
       getaddrinfo(address.host.c_str(), std::to_string(address.port).c_str(), &hints, &found);
@@ -39,6 +40,7 @@ Result<std::vector<SocketAddress>> resolve_address(const GatewayAddress& address
 
 Result<arena::OsFile> start_connecting(const SocketAddress& address) {
   const auto* const target = reinterpret_cast<const sockaddr*>(address.data());
+  arena::reserve_standard_streams();
   arena::OsFile file(socket(target->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0));
   if (!file.is_open()) return socket_failure(errno);
   const int is_on = 1;

@@ -15,6 +15,7 @@ Result<void> TlsTunnel::start(arena::OsFile& socket, std::string host,
   CASBOOK_ASSERT(socket.is_open() && !runner_);
   TunnelRunner::Ends ends;
   int pair[2];
+  arena::reserve_standard_streams();
   if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, pair) != 0)
     return socket_failure(errno);
   ends.server = std::exchange(socket, arena::OsFile(pair[0]));

@@ -70,7 +70,7 @@ std::string advise_on_access(const std::string& path, Access access) {
 Result<OsFile> open_book(const std::string& path, Access access) {
   if (Result<void> looked = look_at(path); !looked) return looked.error();
   const int mode = access == Access::read_only ? O_RDONLY : O_RDWR;
-  OsFile file(open(path.c_str(), mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
+  OsFile file(open_descriptor(path.c_str(), mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
   if (file.is_open()) return file;
   if (errno == ENOENT) return missing_file(path);
   const int error_number = errno;

@@ -90,7 +90,7 @@ std::string random_suffix() {
 }
 
 void remove_if_abandoned(const std::string& path) {
-  OsFile file(open(path.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
+  OsFile file(open_descriptor(path.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK));
   if (!file.is_open() || !try_lock_byte(file, kCreatorLockOffset)) return;
   // Under the lock: a creator may have given the file its final name and let go meanwhile.
   struct stat by_name, opened;
@@ -117,7 +117,7 @@ Result<TemporaryFile> make_temporary(const std::string& directory, const std::st
   for (uint32_t attempt = 0; attempt < kTemporaryAttemptsMax; ++attempt) {
     const std::string path =
         (fs::path(directory) / (temporary_prefix(name) + random_suffix())).string();
-    OsFile file(open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
+    OsFile file(open_descriptor(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC | O_NOFOLLOW, 0600));
     if (!file.is_open() && errno == EEXIST) continue;
     if (!file.is_open()) return open_failure(errno, directory);
     TemporaryFile temporary(std::move(file), path);
@@ -280,13 +280,13 @@ Result<void> try_rights(const CreateRequest& request) {
           set_rights(temporary->file(), *path, request, request.mode.value_or(kModeDefault));
       !given)
     return given;
-  const OsFile again(open(temporary->path().c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
+  const OsFile again(open_descriptor(temporary->path().c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
   return again.is_open() ? Result<void>() : os_error(errno, "cannot open", *path);
 }
 
 Result<void> change_rights(const Mapping& mapping, const CreateRequest& request) {
   const std::string& path = mapping.path();
-  const OsFile file(open(path.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
+  const OsFile file(open_descriptor(path.c_str(), O_RDWR | O_CLOEXEC | O_NOFOLLOW));
   struct stat now;
   if (!file.is_open() || fstat(file.fd(), &now) != 0) return os_error(errno, "cannot open", path);
   return set_rights(file, path, request, request.mode.value_or(now.st_mode & 07777));

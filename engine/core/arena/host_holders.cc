@@ -18,7 +18,8 @@ constexpr uint64_t kHolderByteMask = (uint64_t{1} << 48) - 1;
 
 Result<OsFile> open_holders_file(const std::string& book_path, struct stat& status) {
   const std::string path = holders_file_path(book_path);
-  OsFile file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
+  OsFile file(
+      open_descriptor(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
   if (!file.is_open() && errno != ENOENT) return os_error(errno, "cannot open", path);
   if (!file.is_open() || fstat(file.fd(), &status) != 0 || !S_ISREG(status.st_mode) ||
       !may_write_book(status.st_uid, status.st_gid, book_path))
@@ -49,7 +50,7 @@ Result<void> provide_holders_file(const std::string& book_path) {
   if (const auto there = open_holders_file(book_path, status); !there) {
     if (there.error().code != Code::book_missing) return there.error();
     unlink(path.c_str());
-    const OsFile file(::open(path.c_str(), O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+    const OsFile file(open_descriptor(path.c_str(), O_RDONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     if (!file.is_open()) return os_error(errno, "cannot create", path);
   }
   share_like_book(path, book_path);

@@ -22,7 +22,7 @@ struct flock byte_range(short type, uint64_t offset) {
 // The file at the mapping's path, if it still is the one that is mapped.
 Result<OsFile> open_again(const Mapping& mapping, int mode, struct stat& status) {
   OsFile file(
-      ::open(mapping.path().c_str(), mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
+      open_descriptor(mapping.path().c_str(), mode | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
   if (!file.is_open() && errno != ENOENT) return os_error(errno, "cannot open", mapping.path());
   if (!file.is_open() || fstat(file.fd(), &status) != 0 ||
       identity_of(status) != mapping.identity())

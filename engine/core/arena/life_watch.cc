@@ -32,8 +32,8 @@ bool LifeWatch::is_own(int fd) const {
 }
 
 void LifeWatch::reopen(uint64_t fd_1) const {
-  const int fd = ::open(mapping_.path().c_str(),
-                        O_RDONLY | kWatchMark | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY);
+  const int fd = open_descriptor(mapping_.path().c_str(), O_RDONLY | kWatchMark | O_CLOEXEC |
+                                                              O_NOFOLLOW | O_NONBLOCK | O_NOCTTY);
   if (fd < 0) return;
   // [watch] Release: it is open before another thread uses its number.
   if (!is_own(fd) || !fd_1_.cas_acq_rel(fd_1, static_cast<uint64_t>(fd) + 1)) ::close(fd);

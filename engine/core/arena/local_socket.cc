@@ -23,6 +23,7 @@ struct LocalEndpoint {
 
 Result<LocalEndpoint> make_endpoint(const std::string& path) {
   if (auto fits = check_socket_path(path); !fits) return fits.error();
+  reserve_standard_streams();
   LocalEndpoint endpoint{OsFile(socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0))};
   if (!endpoint.socket.is_open()) return os_error(errno, "open", "a socket for " + path);
   endpoint.address.sun_family = AF_UNIX;

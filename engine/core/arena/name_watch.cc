@@ -20,7 +20,7 @@ void NameWatch::begin(const std::string& path, const FileIdentity& file) {
   name_ = path.substr(slash + 1);
   file_ = file;
   struct stat status;
-  directory_ = ::open(directory_path_.c_str(), kDirectoryFlags);
+  directory_ = open_descriptor(directory_path_.c_str(), kDirectoryFlags);
   // If the directory could not be opened, each check tries again.
   if (directory_ >= 0 ? fstat(directory_, &status) == 0
                       : stat(directory_path_.c_str(), &status) == 0)
@@ -46,7 +46,7 @@ NameWatch::Found NameWatch::find(int directory) const {
 bool NameWatch::is_there() const {
   if (directory_ >= 0 && find(directory_) == Found::it) return true;
   if (is_own_directory(directory_)) return find(directory_) != Found::another;
-  const OsFile anew(::open(directory_path_.c_str(), kDirectoryFlags));
+  const OsFile anew(open_descriptor(directory_path_.c_str(), kDirectoryFlags));
   return !is_own_directory(anew.fd()) || find(anew.fd()) != Found::another;
 }
 

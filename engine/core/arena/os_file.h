@@ -12,10 +12,24 @@
 
 namespace casbook::arena {
 
+// A process may run with closed standard streams. A new descriptor would then get one of their
+// numbers, and the program's log would go into a book or a connection. Moving it afterwards is too
+// late if another thread is printing, so this fills the gaps before a descriptor is made.
+//
+// Reading or writing the stand-ins fails as before, and exec() closes them.
+void reserve_standard_streams();
+// Opens /dev/null for each closed stream instead. Each of casbook's programs begins with this.
+void open_missing_streams();
+// Returns `fd`, or closes it and returns a copy if it has the number of a standard stream.
+int move_above_standard_streams(int fd);
+// Works like open(2), but never returns the number of a standard stream.
+int open_descriptor(const char* path, int flags, mode_t mode = 0);
+
+// Its descriptor is above those of the standard streams.
 class OsFile {
  public:
   OsFile() = default;
-  explicit OsFile(int fd) : fd_(fd) {}
+  explicit OsFile(int fd) : fd_(move_above_standard_streams(fd)) {}
   ~OsFile() { close(); }
   OsFile(OsFile&& other) noexcept : fd_(std::exchange(other.fd_, -1)) {}
   OsFile& operator=(OsFile&& other) noexcept {
@@ -32,6 +46,9 @@ class OsFile {
  private:
   int fd_ = -1;
 };
+
+// Returns an eventfd that does not block, or sets errno.
+OsFile make_event();
 
 // Which file a name stands for. While one is mapped or open its inode number is not reused.
 struct FileIdentity {

@@ -21,7 +21,8 @@ std::string trouble_path(const std::string& directory, const std::string& book) 
 }
 
 OsFile open_read_only(const std::string& path) {
-  return OsFile(open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
+  return OsFile(
+      open_descriptor(path.c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
 }
 
 bool stat_book(const std::string& directory, const std::string& book, struct stat& status) {
@@ -47,7 +48,7 @@ bool TroubleFile::has_name() const {
 void TroubleFile::write(std::string_view text) {
   if (!has_name()) {
     remove_stale_trouble_file(directory_, book_);
-    file_ = OsFile(open(path_.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+    file_ = OsFile(open_descriptor(path_.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
     if (!file_.is_open() || !try_lock_byte(file_, 0)) return file_.close();
   }
   TroubleImage image{};

@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <unistd.h>
 
+#include "arena/os_file.h"
 #include "base/processor.h"
 #include "cli/command_index.h"
 #include "cli/menu.h"
@@ -20,6 +21,7 @@
 }
 
 int main(int argc, char** argv) {
+  casbook::arena::open_missing_streams();
   casbook::notify_user = casbook::cli::print_error;
   using namespace casbook::cli;
   // A write then fails with EPIPE, and a payment that is made is still answered by the exit code.

@@ -13,6 +13,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "arena/os_file.h"
 #include "demo/card.h"
 #include "demo/economy.h"
 #include "demo/number_text.h"
@@ -187,6 +188,7 @@ ExitCode run_demo(const DemoOptions& options) {
 
 int main(int argc, char** argv) try {
   using namespace casbook::cli;
+  casbook::arena::open_missing_streams();
   signal(SIGPIPE, SIG_IGN);  // a reader that went away is no reason to leave a book behind
   const auto options = DemoOptions::of_words({argv + 1, argv + argc});
   if (!options) {

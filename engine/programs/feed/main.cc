@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "api/core.h"
+#include "arena/os_file.h"
 #include "base/error.h"
 #include "feed/feed.h"
 #include "feed/metrics.h"
@@ -235,6 +236,7 @@ Result<void> run_feed(std::span<const char* const> words) {
 
 int main(int argc, char** argv) {
   using namespace casbook;
+  arena::open_missing_streams();
   try {
     const auto done = feed::run_feed({argv + 1, argv + argc});
     if (done) return 0;

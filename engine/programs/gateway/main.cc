@@ -14,6 +14,7 @@
 #include <sodium.h>
 
 #include "arena/core_dumps.h"
+#include "arena/os_file.h"
 #include "daemon/metrics/gateway_status.h"
 #include "gateway/access.h"
 #include "gateway/peers/peer_link.h"
@@ -86,6 +87,7 @@ Result<void> run_program(const std::vector<std::string>& words) {
 // NOLINTNEXTLINE(bugprone-exception-escape): as a kill, which loses nothing
 int main(int count, char** words) {
   constexpr int kUsage = 2, kEnvironment = 3;  // as the command's exit codes
+  casbook::arena::open_missing_streams();
   signal(SIGPIPE, SIG_IGN);
   // With libuv's four threads, busy queues of jobs could keep a login waiting.
   setenv("UV_THREADPOOL_SIZE", "9", 0);  // NOLINT(concurrency-mt-unsafe): there is no thread yet

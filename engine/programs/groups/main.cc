@@ -3,6 +3,7 @@
 //   casbook-groups COMMAND json|text [KEY VALUE]...
 #include <csignal>
 
+#include "arena/os_file.h"
 #include "base/duration.h"
 #include "groups/command_context.h"
 #include "shared/output.h"
@@ -100,6 +101,7 @@ Result<cli::ExitCode> run_program(const std::vector<std::string>& words) {
 // NOLINTNEXTLINE(bugprone-exception-escape): as a kill, which leaves nothing half done
 int main(int count, char** words) {
   using namespace casbook;
+  arena::open_missing_streams();
   signal(SIGPIPE, SIG_IGN);
   const auto ended = groups::run_program({words, words + count});
   if (ended) return static_cast<int>(cli::finish_output() ? *ended : cli::ExitCode::environment);

@@ -99,7 +99,7 @@ Result<std::shared_ptr<FilterFile>> FilterFile::open(const std::string& book_pat
   std::shared_ptr<FilterFile> filter(new FilterFile);
   const std::string& path = filter->path_ = arena::id_filter_path(book_path);
   const int flags = (is_writer ? O_RDWR : O_RDONLY) | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK;
-  const arena::OsFile file(::open(path.c_str(), flags));
+  const arena::OsFile file(arena::open_descriptor(path.c_str(), flags));
   if (!file.is_open() && errno == ENOENT) return base::error_of(Code::book_missing, path);
   struct stat status;
   if (!file.is_open() || fstat(file.fd(), &status) != 0)
@@ -123,7 +123,8 @@ Result<std::shared_ptr<FilterFile>> FilterFile::create(const std::string& book_p
   filter->path_ = arena::id_filter_path(book_path);
   const std::string& path = filter->temporary_path_ = arena::new_id_filter_path(book_path);
   unlink(path.c_str());
-  const arena::OsFile file(::open(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
+  const arena::OsFile file(
+      arena::open_descriptor(path.c_str(), O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600));
   struct statvfs system;
   if (!file.is_open() || fstatvfs(file.fd(), &system) != 0)
     return arena::os_error(errno, "create", path);

@@ -51,7 +51,8 @@ Result<void> ask_for_pages(const arena::OsFile& socket, const RunPageRequest& re
 
 Result<RunReader> RunReader::open(const std::string& directory, SpillRange range) {
   std::string path = directory + "/" + range.name();
-  arena::OsFile file(::open(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));
+  arena::OsFile file(
+      arena::open_descriptor(path.c_str(), O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY));
   if (!file.is_open() && errno == ENOENT) return base::error_of(Code::book_missing, path);
   if (!file.is_open()) return arena::os_error(errno, "open", path);
   RunReader reader(std::move(file), std::move(path));

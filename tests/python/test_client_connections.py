@@ -3,7 +3,9 @@ import asyncio
 import math
 import os
 import select
+import shutil
 import socket
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from unittest import mock
@@ -12,7 +14,7 @@ from client_scene import ClientScene, top_up
 from scene import PATIENCE, Scene, main, need, run, until
 from tcp_relay import TcpRelay
 
-from casbook import AsyncClient, BadArgument, Client, Error, LeaseState
+from casbook import AsyncClient, BadArgument, Client, Error, LeaseState, Unresolved
 
 
 class GatewayScene(ClientScene):
@@ -148,6 +150,29 @@ class Certificates(GatewayScene):
             for number, client in enumerate(clients):
                 client.pay(top_up(number))
         self.assertEqual([self.client.find_payment(number).user for number in range(3)], ["till", "payouts", "till"])
+
+    def test_an_open_client_outlasts_the_renewal_of_a_certificate(self):
+        for kind in "pem", "key":
+            shutil.copy(self.folder / f"till.{kind}", self.folder / f"own.{kind}")
+        url = f"{self.url}&cert={self.folder}/own.pem&key={self.folder}/own.key"
+        client = self.open(url)
+        authority = (self.folder / "ca.pem").read_bytes()
+        # The first fault is in the client's files, and the second makes the handshake fail.
+        faults = ("payouts.pem", "own.pem", "payouts.key", "own.key"), ("till.pem", "ca.pem", "kept.pem", "ca.pem")
+        (self.folder / "kept.pem").write_bytes(authority)
+        for number, (wrong, target, right, repaired) in enumerate(faults):
+            self.host.gateway.end()
+            self.serve_tls()
+            shutil.copy(self.folder / wrong, self.folder / target)
+            with self.assertRaises(Error) as opening:
+                Client(url)
+            self.assertIn(opening.exception.code, ("bad_argument", "no_permission"))
+            with self.assertRaisesRegex(Unresolved, "TLS") as timed_out:
+                client.pay(top_up(number), timeout=1)
+            self.assertTrue(timed_out.exception.must_retry)
+            threading.Timer(0.3, shutil.copy, [self.folder / right, self.folder / repaired]).start()
+            client.pay(top_up(number))
+        self.assertEqual(self.client.find_payment(1).user, "payouts")
 
     def test_a_certificate_without_its_key_is_refused(self):
         self.assertRaisesRegex(BadArgument, "cert and key", Client, f"{self.url}&cert={self.folder}/till.pem")

@@ -125,7 +125,13 @@ pollfd GatewayConnection::awaited_events() const {
 Error GatewayConnection::explain_end(Error cause) const {
   if (is_connected_ && !has_replied_ && !url_.has_tls && !gateway_->name.is_socket())
     cause.detail += ". If the gateway uses TLS, write rediss://";
-  return tunnel_.read_failure().value_or(cause);
+  const auto tls_failure = tunnel_.read_failure();
+  return tls_failure ? judge_tls_failure(*tls_failure) : cause;
+}
+
+// A certificate is renewed one file at a time, and a proxy can answer with an alert for a moment.
+Error GatewayConnection::judge_tls_failure(const Error& failure) const {
+  return options_.has_reached_book ? base::error_of(Code::io_error, failure.detail) : failure;
 }
 
 Result<void> GatewayConnection::take_own_reply(const std::string& command, RespValue& reply) {
@@ -212,7 +218,8 @@ Result<void> GatewayConnection::receive(Replies& replies) {
     if (auto connected = check_connected(socket_); !connected) return connected;
     is_connected_ = true;
     if (!url_.has_tls) return {};
-    return tunnel_.start(socket_, gateway_->name.host, url_.tls_environment);
+    const auto started = tunnel_.start(socket_, gateway_->name.host, url_.tls_environment);
+    return started ? started : judge_tls_failure(started.error());
   }
   char bytes[32 << 10];
   const ssize_t count = recv(socket_.fd(), bytes, sizeof bytes, 0);

@@ -21,6 +21,7 @@ struct LoginOptions {
   bool reads_ledgers = false;         // The login then waits until the ledgers are durable.
   DurableMarks* marks = nullptr;      // If set, it gets the positions of durable receipts.
   bool are_payments_durable = false;
+  bool has_reached_book = false;  // The settings of TLS have worked, so a failure may pass.
 };
 
 struct Login {
@@ -68,6 +69,7 @@ class GatewayConnection {
   Result<void> take_reply(RespValue& reply, Replies& replies);
   void note_durable(const GatewayRequest& request, const RespValue& reply) const;
   Error explain_end(Error cause) const;
+  Error judge_tls_failure(const Error& failure) const;
 
   const GatewayPtr gateway_;
   const GatewayUrl& url_;

@@ -105,10 +105,11 @@ void GatewayRouter::dial(const GroupPtr& group, Lane lane) {
   if (!socket) (*best)->book.reset();
   if (!socket) return (*best)->note_failure(socket.error());
   const bool follows = options_.follows_book;
-  Connection& connection = connections_.emplace_back(
-      std::move(*socket), *best, url_,
-      LoginOptions{timeout, level_of(lane), follows, follows && !facts_,
-                   follows ? &identity_.marks() : nullptr, options_.level == Level::durable});
+  Connection& connection =
+      connections_.emplace_back(std::move(*socket), *best, url_,
+                                LoginOptions{timeout, level_of(lane), follows, follows && !facts_,
+                                             follows ? &identity_.marks() : nullptr,
+                                             options_.level == Level::durable, book().has_value()});
   connection.group = group;
   connection.lane = lane;
   queue.next_dial_ns = now_ns + delay_ns;

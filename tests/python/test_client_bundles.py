@@ -12,10 +12,12 @@ import zipfile
 from pathlib import Path
 
 from manual import read_blocks
-from scene import LIBRARY, Scene, main, need, run
+from scene import LIBRARY, ROOT, Scene, main, need, run
 from shipped import BARE_ENV, CLIENTS, INSTALLED_JNI, REPOSITORY, Deployment, compile_java, find_jar, find_wheel, install_wheel
 
 import casbook
+
+ARCHIVES = [f"/usr/lib/{platform.machine()}-linux-gnu/lib{name}.a" for name in ("ssl", "crypto")]
 
 # Each program pays once into each book of its arguments, and then says which libraries it has loaded.
 JAVA_APP = """
@@ -200,6 +202,13 @@ class Wheel(Application, Deployment):
             env=BARE_ENV | {"PYTHONPATH": self.site})
 
 
+def read_revision(folder, ssl, crypto):
+    script = folder / "revision.cmake"
+    script.write_text(f"include({ROOT}/engine/bindings/bundle/openssl_revision.cmake)\n"
+                      f"read_openssl_revision(revision {ssl} {crypto})\nmessage(${{revision}})\n")
+    return run("cmake", "-P", script).stderr.strip()
+
+
 class Contents(Scene):
     def check_bundle(self, archive, folder):
         """Returns the version of glibc that the library needs."""
@@ -219,7 +228,20 @@ class Contents(Scene):
     def test_the_wheel_has_its_notices_and_a_true_tag(self):
         wheel = find_wheel(self.folder)
         glibc = self.check_bundle(wheel, "casbook/bundle")
-        self.assertEqual(wheel.name, f"casbook-{casbook.__version__}-cp310-abi3-manylinux_2_{glibc}_{platform.machine()}.whl")
+        version = f"{casbook.__version__}+{read_revision(self.folder, *ARCHIVES)}"
+        self.assertEqual(wheel.name, f"casbook-{version}-cp310-abi3-manylinux_2_{glibc}_{platform.machine()}.whl")
+
+    def test_a_rebuilt_openssl_raises_the_version(self):
+        self.assertEqual(find_jar().name, f"casbook-{casbook.__version__}-{read_revision(self.folder, *ARCHIVES)}.jar")
+        ssl, crypto = self.folder / "libssl.a", self.folder / "libcrypto.a"
+        revisions = []
+        for code, built in ("a", "Tue Sep 30 09:00:00 2025"), ("b", "Tue Sep 30 09:00:00 2025"), ("b", "Fri Apr  3 12:29:32 2026"):
+            ssl.write_text(code)
+            crypto.write_text(f"\0OpenSSL 3.0.17 1 Jul 2025\0built on: {built} UTC\0")
+            revisions.append(read_revision(self.folder, ssl, crypto))
+        self.assertEqual([revision.split(".x")[0] for revision in revisions],
+                         ["openssl.3.0.17.20250930090000"] * 2 + ["openssl.3.0.17.20260403122932"])
+        self.assertEqual(len(set(revisions)), 3)
 
     def test_the_jar_has_its_notices(self):
         self.check_bundle(find_jar(), "META-INF/casbook")
@@ -236,7 +258,9 @@ class Contents(Scene):
         find_jar()
         snippet, = (block.text for block in read_blocks("engine/docs/client.md") if block.language == "xml")
         group, name, version = (re.search(f"<{tag}>(.*?)<", snippet)[1] for tag in ("groupId", "artifactId", "version"))
-        self.assertTrue((REPOSITORY / group / name / version / f"{name}-{version}.pom").exists())
+        offered = re.search("<release>(.*?)<", (REPOSITORY / group / name / "maven-metadata.xml").read_text())[1]
+        self.assertEqual(offered.split("-openssl.")[0], version.split("-openssl.")[0])
+        self.assertTrue((REPOSITORY / group / name / offered / f"{name}-{offered}.pom").exists())
 
 
 main()

@@ -3,6 +3,7 @@
 #
 #   libcasbook_bundle.so  the library, which exports only what its language calls
 #   platform.txt          what it runs on, as "ARCHITECTURE GLIBC_VERSION"
+#   revision.txt          which build of OpenSSL it contains, as it ends the version of the jar and the wheel
 #   notices/              the licences
 
 include(${PROJECT_SOURCE_DIR}/scripts/package/notices.cmake)
@@ -59,6 +60,12 @@ if(NOT links)
   leave_out_bundles("OpenSSL or libstdc++ cannot be linked statically (${CMAKE_CURRENT_BINARY_DIR}/link_check.log)")
 endif()
 
+# Package managers replace a jar or a wheel only by a higher version, and a distribution's patch does not change
+# OpenSSL's number. So the version also has the time of OpenSSL's build, and a hash for builds that state the same.
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${archives})
+include(${CMAKE_CURRENT_LIST_DIR}/openssl_revision.cmake)
+read_openssl_revision(revision ${CASBOOK_STATIC_ssl}/libssl.a ${CASBOOK_STATIC_crypto}/libcrypto.a)
+
 add_library(casbook_bundle_tls OBJECT EXCLUDE_FROM_ALL)
 casbook_add_sources(casbook_bundle_tls ${engine} bindings/bundle/tls_thread.cc
   programs/tls/tls_client.cc programs/tls/tls_files.cc programs/tls/tunnel.cc)
@@ -70,13 +77,16 @@ set_target_properties(casbook_bundle_tls PROPERTIES
   POSITION_INDEPENDENT_CODE ON
   CXX_VISIBILITY_PRESET hidden
   VISIBILITY_INLINES_HIDDEN ON
-  CASBOOK_COMPILED_IN "${compiled_in}")
+  CASBOOK_COMPILED_IN "${compiled_in}"
+  CASBOOK_OPENSSL_REVISION ${revision})
 
 # Adds a bundle with the objects of `binding`. `exports` are patterns of a linker's version script.
 function(casbook_add_bundle target binding exports)
   set(folder ${CMAKE_CURRENT_BINARY_DIR}/bundle)
   set(script ${CMAKE_CURRENT_BINARY_DIR}/exports.map)
-  file(CONFIGURE OUTPUT ${script} CONTENT "{ global: ${exports}; local: *; };\n")
+  # The revision makes it link again, because an updated archive keeps the date of its package, which may be old.
+  get_target_property(revision casbook_bundle_tls CASBOOK_OPENSSL_REVISION)
+  file(CONFIGURE OUTPUT ${script} CONTENT "/* ${revision} */ { global: ${exports}; local: *; };\n")
   add_library(${target} MODULE EXCLUDE_FROM_ALL $<TARGET_OBJECTS:casbook_objects>)
   target_link_libraries(${target} PRIVATE ${binding} casbook_bundle_tls)
   target_link_options(${target} PRIVATE LINKER:--version-script=${script})
@@ -88,6 +98,6 @@ function(casbook_add_bundle target binding exports)
   list(JOIN compiled_in : compiled_in)
   add_custom_command(TARGET ${target} POST_BUILD
     COMMAND ${CMAKE_COMMAND} -Dfolder=${folder} -Dreadelf=${CMAKE_READELF} -Darchitecture=${CMAKE_SYSTEM_PROCESSOR}
-            -Dcompiled_in=${compiled_in} -Down_licenses=${CASBOOK_LICENSES}
+            -Dcompiled_in=${compiled_in} -Down_licenses=${CASBOOK_LICENSES} -Drevision=${revision}
             -P ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/describe.cmake VERBATIM)
 endfunction()

@@ -1,5 +1,5 @@
-# Writes platform.txt and the notices beside a bundle's library. The platform comes from the library itself, so the
-# tag of a wheel cannot promise more than it keeps.
+# Writes platform.txt, revision.txt and the notices beside a bundle's library. The platform comes from the library
+# itself, so the tag of a wheel cannot promise more than it keeps.
 cmake_policy(VERSION 3.25)
 set(root ${CMAKE_CURRENT_LIST_DIR}/../../..)
 include(${root}/scripts/package/notices.cmake)
@@ -26,6 +26,7 @@ list(FILTER versions INCLUDE REGEX "^[0-9]")
 list(SORT versions COMPARE NATURAL)
 list(GET versions -1 glibc)
 file(WRITE ${folder}/platform.txt "${architecture} ${glibc}\n")
+file(WRITE ${folder}/revision.txt "${revision}\n")
 
 string(REPLACE : ";" compiled_in ${compiled_in})
 write_notices(${folder}/notices "${own_licenses}" ${compiled_in})

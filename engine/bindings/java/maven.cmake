@@ -2,13 +2,23 @@
 
 set(repository ${tree}/share/maven-repo)
 set(published)
+set(version ${PROJECT_VERSION})
+if(TARGET casbook_bundle_tls)
+  get_target_property(revision casbook_bundle_tls CASBOOK_OPENSSL_REVISION)
+  string(APPEND version -${revision})
+endif()
+file(GLOB other_versions LIST_DIRECTORIES true ${repository}/casbook/*/[0-9]*)
+list(FILTER other_versions EXCLUDE REGEX "/${version}$")
+if(other_versions)
+  file(REMOVE_RECURSE ${other_versions})
+endif()
 
 # Writes the POM of `name`, and sets `artifact` to the path of its files without their endings.
 macro(add_artifact artifact_name description_text dependencies_xml)
   set(name ${artifact_name})
   set(description "${description_text}")
   set(dependencies "${dependencies_xml}")
-  set(artifact ${repository}/casbook/${name}/${PROJECT_VERSION}/${name}-${PROJECT_VERSION})
+  set(artifact ${repository}/casbook/${name}/${version}/${name}-${version})
   configure_file(templates/pom.xml.in ${artifact}.pom @ONLY)
   set(metadata ${repository}/casbook/${name}/maven-metadata.xml)
   configure_file(templates/maven-metadata.xml.in ${metadata} @ONLY)
@@ -49,7 +59,7 @@ if(CASBOOK_JUNIT_API)
     <dependency>
       <groupId>casbook</groupId>
       <artifactId>casbook</artifactId>
-      <version>${PROJECT_VERSION}</version>
+      <version>${version}</version>
     </dependency>
   </dependencies>")
   set_target_properties(casbook_java PROPERTIES CASBOOK_JUNIT_JAR ${artifact}.jar)

@@ -11,6 +11,11 @@ foreach(name casbook pyproject.toml README.md)
 endforeach()
 file(COPY ${bundle}/ DESTINATION ${source}/casbook/bundle)
 
+file(STRINGS ${bundle}/revision.txt revision)
+file(READ ${source}/casbook/__init__.py package)
+string(REGEX REPLACE "(__version__ = \"[^\"]+)" "\\1+${revision}" package "${package}")
+file(WRITE ${source}/casbook/__init__.py "${package}")
+
 file(STRINGS ${bundle}/platform.txt platform)
 string(REGEX REPLACE "(.+) (.+)\\.(.+)" "manylinux_\\2_\\3_\\1" tag "${platform}")
 file(WRITE ${source}/setup.py "import setuptools

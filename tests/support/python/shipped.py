@@ -19,10 +19,11 @@ BARE_ENV = {"PATH": "/usr/bin:/bin"}
 
 def find_jar(name="casbook"):
     need("java")
-    jar = REPOSITORY / f"casbook/{name}/{casbook.__version__}/{name}-{casbook.__version__}.jar"
-    if not jar.exists() or not (CLIENTS or (BUILD / "engine/bindings/java/bundle").exists()):
+    poms = list(REPOSITORY.glob(f"casbook/{name}/{casbook.__version__}*/*.pom"))
+    if not poms or not (CLIENTS or (BUILD / "engine/bindings/java/bundle").exists()):
         raise unittest.SkipTest(f"this build has no {name} jar with native code")
-    return jar
+    pom, = poms
+    return pom.with_suffix(".jar")
 
 
 def find_wheel(folder):

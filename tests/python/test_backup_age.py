@@ -123,6 +123,19 @@ class BackupAge(Scene):
         self.assertEqual(service.stop(), 0, service.said())
         self.expect_restored(self.backup, "1.00")
 
+    def test_the_unit_delays_no_start_of_the_daemon_but_awaits_its_stop(self):
+        unit = UNIT.read_text().replace("%i", "till")
+        self.assertNotRegex(unit, re.compile("^(Before|RestartPreventExitStatus)=", re.M))
+        jobs, systemctl = self.folder / "jobs", self.make_folder("/var/tmp") / "systemctl"
+        systemctl.write_text(f'#!/bin/sh\necho "asked $*" >&2\ncat {jobs}\n')
+        systemctl.chmod(0o755)
+        jobs.write_text("JOB UNIT TYPE STATE\n71 casbook@till.service stop waiting\n")
+        stop = Process(self, "sh", "-c", re.search(r"^ExecStop=[-+]*(.*)", unit, re.M)[1],
+                       env={"PATH": f"{systemctl.parent}:/usr/bin:/bin"})
+        stop.expect("asked list-jobs casbook@till.service", 2)
+        jobs.write_text("JOB UNIT TYPE STATE\n71 casbook@till.service start running\n")
+        self.assertEqual(stop.wait(), 0)
+
     def test_systemd_accepts_the_unit(self):
         need("systemd-analyze")
         run(ROOT / "tests/install/unit", UNIT, BUILD / "casbook")

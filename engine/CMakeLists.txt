@@ -12,7 +12,8 @@ casbook_list_files(core_sources ${core} cc *)
 file(GLOB binding_sources CONFIGURE_DEPENDS bindings/c/*.cc)
 # The client, and what it needs of other parts. casbook_add_layer() leaves these sources out.
 casbook_list_files(casbook_client_sources ${engine} cc client/calls client/local client/remote client/wire service/requests)
-list(APPEND casbook_client_sources client/client.cc support/redis_url.cc support/time_text.cc)
+list(APPEND casbook_client_sources client/client.cc client/lease_lock.cc support/redis_url.cc support/stored_key.cc
+  support/time_text.cc)
 file(GLOB_RECURSE public_headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/include/casbook/*.h)
 
 # --- the library: compiled once, archived twice ---------------------------------------------------
@@ -52,6 +53,8 @@ set_target_properties(casbook_shared PROPERTIES
   VERSION ${PROJECT_VERSION}
   SOVERSION 4)  # of the ABI, not of the version: tests/install/abi says when it has to grow
 target_compile_features(casbook_shared INTERFACE cxx_std_20)
+# A thread that has used a LeaseLock runs code of the library when it ends, also after dlclose().
+target_link_options(casbook_shared PRIVATE LINKER:-z,nodelete)
 target_sources(casbook_shared PUBLIC FILE_SET HEADERS BASE_DIRS ${PROJECT_SOURCE_DIR}/include
                                      FILES ${public_headers})
 if(NOT CASBOOK_SANITIZE)

@@ -34,8 +34,9 @@ set(casbook_apart_sources journal/format.cc journal/segment_records.cc journal/s
 # Sources whose paths begin with the same one of these prefixes share a unit, and the first match counts. The
 # other sources of a target share one more. Add a prefix when a unit takes much more than a minute.
 set(casbook_unit_prefixes api/ book/pay/ book/ lease/
-    client/wire/ client/remote/ client/ service/requests/ support/redis_url support/time_text protocol/messages
-    support/ledger/ unit/client/ unit/core/book unit/core/ unit/programs/command unit/programs/ unit/replication/)
+    client/wire/ client/remote/ client/ service/requests/ support/redis_url support/stored_key support/time_text
+    protocol/messages support/ledger/ unit/client/ unit/core/book unit/core/ unit/programs/command unit/programs/
+    unit/replication/)
 
 # Adds to `target` the sources, which are named relative to `root`, one of its include directories.
 # With CASBOOK_UNITY, they share a few translation units. That saves most of the time, because each unit

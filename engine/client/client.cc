@@ -74,7 +74,20 @@ HeldLease::HeldLease(std::shared_ptr<Holding> holding) : holding_(std::move(hold
   CASBOOK_ASSERT(holding_ != nullptr);
 }
 
-const Fence& HeldLease::fence() const { return holding_->fence(); }
+const Fence& HeldLease::fence() const {
+  if (holding_->members().empty()) return holding_->fence();
+  throw_bad_access(
+      base::bad_argument("a lock on several names has a fence for each: use fences()"));
+}
+
+std::vector<Fence> HeldLease::fences() const {
+  std::vector<Fence> all;
+  for (const HeldLease& member : holding_->members()) all.push_back(member.fence());
+  if (all.empty()) all.push_back(holding_->fence());
+  return all;
+}
+
+void HeldLease::release_soon() const { holding_->release_soon(); }
 
 LeaseState HeldLease::state() const { return holding_->status().state; }
 

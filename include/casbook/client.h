@@ -84,8 +84,8 @@ class CASBOOK_EXPORT Client {
   }
 
   // Starts a request, and never waits for a daemon, a gateway or another request. It returns the
-  // outcome if the request has ended at once, as when it is paid at `memory` or finds
-  // the queue full (backpressure). Otherwise collect() returns the outcome, exactly once.
+  // outcome if the request has ended at once, as when it is paid at `memory`, re-enters a lease or
+  // finds the queue full (backpressure). Otherwise collect() returns the outcome, exactly once.
   [[nodiscard, gnu::abi_tag("v2")]] std::optional<Resolved<AnyAnswer>> submit(
       const AnyRequest& request, uint64_t tag, Timeout timeout = {});
   // Works like submit(), for a request that ends with Done when HeldLease::wait_for_loss() would

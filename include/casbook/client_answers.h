@@ -119,13 +119,21 @@ class Holding;
 
 // A lease that its client renews. Release it with ReleaseLease. Otherwise the client releases it
 // shortly after it has ended or the last copy is destroyed, or when it is closed. Thread-safe.
+//
+// The answer to AcquireLock can stand for several leases. All of them end as soon as one does.
 class CASBOOK_EXPORT HeldLease {
  public:
   explicit HeldLease(std::shared_ptr<Holding> holding);
   HeldLease(const HeldLease&) = default;  // A move would leave an empty handle behind.
   HeldLease& operator=(const HeldLease&) = default;
 
+  // It throws BadResultAccess with bad_argument if there are several, since one would guard too
+  // little.
   const Fence& fence() const;
+  // Returns a fence for each name, in sorted order.
+  std::vector<Fence> fences() const;
+  // Has the client release the lease in the background. It also works after the client's end.
+  void release_soon() const;
   // These two mean the same as in LeaseHandle.
   LeaseState state() const;
   std::chrono::nanoseconds remaining() const;

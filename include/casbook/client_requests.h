@@ -81,7 +81,10 @@ struct Transfer {
   }
   // Lets the transfer commit only while the lease has this holder's token. This replaces an earlier
   // guard by the same lease, so that a retry can guard the transfer again.
-  Transfer& guard(const HeldLease& lease) { return guard(lease.fence()); }
+  Transfer& guard(const HeldLease& lease) {
+    for (Fence& fence : lease.fences()) guard(std::move(fence));
+    return *this;
+  }
   Transfer& guard(Fence fence) {
     std::erase_if(guards, [&](const Fence& earlier) { return earlier.lease == fence.lease; });
     guards.push_back(std::move(fence));
@@ -193,7 +196,7 @@ struct FollowPayments {
 // Errors: lease_held if it is not free within `wait`.
 struct AcquireLease {
   using Answer = HeldLease;
-  std::string name;
+  std::string name;  // up to 256 bytes
   std::chrono::milliseconds ttl{5000};
   std::chrono::milliseconds wait{};
   uint32_t permits = 1;  // how many may hold it together
@@ -217,9 +220,27 @@ struct ReadSettings {
   using Answer = SettingsView;
 };
 
+// Takes up to 16 leases as one. The lock of each language sends it, and adds only who holds what.
+// It takes the names in sorted order, so two such requests cannot deadlock. If it does not end as
+// paid, the client releases what it has got.
+//
+// A full queue does not refuse it, and its wait continues while a retry can help. Its default
+// timeout is 100 ms, or what `wait` lacks of a second.
+// Errors: lease_held; lease_expired if it would re-enter a lease that has ended.
+struct AcquireLock {
+  using Answer = HeldLease;
+  std::vector<std::string> names;
+  std::chrono::milliseconds ttl{5000};
+  std::chrono::milliseconds wait{};
+  std::string value{};
+  // What the caller holds from earlier such requests. It re-enters these without a commit, and each
+  // stays held until all its answers are released.
+  std::vector<Fence> held{};
+};
+
 using AnyRequest =
     std::variant<Transfer, Linked, OpenLedger, OpenAccount, ChangeAccount, CloseAccount,
                  ReopenAccount, ReadAccount, ReadHold, FindPayment, ListHolds, ReadStatement,
-                 FollowPayments, AcquireLease, ReleaseLease, ReadSettings>;
+                 FollowPayments, AcquireLease, ReleaseLease, ReadSettings, AcquireLock>;
 
 }  // namespace casbook::client

@@ -13,8 +13,10 @@ import casbook.Client;
 import casbook.ClientOptions;
 import casbook.Code;
 import casbook.Fence;
+import casbook.Lease;
 import casbook.LeaseLock;
 import casbook.LeaseLostException;
+import casbook.LeaseState;
 import casbook.Outcome;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -152,9 +154,8 @@ class LockTest extends BookCase {
     Fence lost = lock.fence();
     revoke();
     lock.lease().awaitLoss();
-    until(() -> !lock.isHeldByCurrentThread());
+    until(() -> lock.lease().state().compareTo(LeaseState.EXPIRED) >= 0);
     assertThrows(LeaseLostException.class, lock::lock);
-    assertThrows(LeaseLostException.class, lock::tryLock);
     assertInstanceOf(Outcome.Declined.class, client.call(topUp(1, 1).guard(lock.fence())));
     assertTrue(new Worker<>(this::takeTurn).get() > lost.token());
     assertThrows(LeaseLostException.class, lock::unlock);
@@ -164,6 +165,62 @@ class LockTest extends BookCase {
     lock.lock();
     revoke(); // By URL, the client has probably not noticed this one yet.
     assertThrows(LeaseLostException.class, lock::unlock);
+  }
+
+  @Test
+  void threadThatKnowsOfItsLossNeedNotUnlock() throws Exception {
+    lock.lock();
+    lock.lock();
+    long lost = lock.fence().token();
+    revoke();
+    until(() -> !lock.isHeldByCurrentThread());
+    assertTrue(lock.tryLock(1, DAYS) && lock.isHeldByCurrentThread());
+    assertTrue(lock.fence().token() > lost);
+    lock.unlock();
+    assertTrue(new Worker<>(this::takeTurn).get() > lost);
+  }
+
+  @Test
+  void lockOfAThreadThatHasEndedIsReleased() throws Exception {
+    Lease left = new Worker<>(() -> {
+      lock.lock();
+      lock.lock();
+      return lock.lease();
+    }).get();
+    assertTrue(takeTurn() > left.fence().token());
+    assertEquals(LeaseState.RELEASED, left.state());
+  }
+
+  @Test
+  void severalNamesAreOneLockInAnyOrder() throws Exception {
+    String longName = own + ":" + "n".repeat(200);
+    LeaseLock both = client.lock(longName, own).withTtl(LONG_WAIT);
+    lock.lock();
+    both.lock();
+    List<Fence> fences = both.lease().fences();
+    assertEquals(lock.fence(), fences.get(0));
+    assertEquals(longName, fences.get(1).lease());
+    assertThrows(IllegalStateException.class, both::fence);
+    lock.unlock();
+    paid(topUp(1, 1).guard(both.lease()));
+    command("lease", "revoke", "till", longName, "--grace", "0s");
+    assertInstanceOf(Outcome.Declined.class, client.call(topUp(2, 1).guard(both.lease())));
+    assertTrue(new Worker<>(this::takeTurn).get() > fences.get(0).token());
+    assertThrows(LeaseLostException.class, both::unlock);
+
+    List<Worker<Boolean>> workers = new ArrayList<>();
+    for (LeaseLock pair : List.of(both, client.lock(List.of(own, longName)), both)) {
+      workers.add(new Worker<>(() -> {
+        for (int i = 0; i < 10; i++) {
+          pair.lock();
+          pair.unlock();
+        }
+        return pair.isHeldByCurrentThread();
+      }));
+    }
+    for (Worker<Boolean> worker : workers) {
+      assertFalse(worker.get());
+    }
   }
 
   @Test
@@ -188,13 +245,11 @@ class LockTest extends BookCase {
   }
 
   @Test
-  void waitOutlastsAFullQueue() throws Exception {
+  void fullQueueDoesNotRefuseALock() throws Exception {
     try (Client narrow = open(new ClientOptions().queue(1))) {
       Future<?> filler = narrow.callAsync(followAlice());
-      Worker<Long> waiter = new Worker<>(() -> takeTurn(narrow.lock(own)));
-      until(() -> waiter.thread.getState() == Thread.State.TIMED_WAITING || waiter.isDone());
-      filler.cancel(true);
-      assertTrue(waiter.get() > 0);
+      assertTrue(takeTurn(narrow.lock(own)) > 0);
+      assertTrue(filler.cancel(true));
     }
   }
 

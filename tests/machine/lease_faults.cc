@@ -46,7 +46,7 @@ TEST(LeaseFaults, KeepExclusionAndOrderAndFreeEveryLeaseOnOneHost) {
       {"request arrived after its close", "power cut", "resize done", "lease shared", "holder paid",
        "former holder declined", "re-entered", "loss awaited", "closed while waiting",
        "closed while holding", "not granted: wait_cancelled", "not granted: outcome_unknown",
-       "waiter paused", "waiter killed", "leader of a line killed"});
+       "waiter paused", "waiter killed", "leader of a line killed", "two names locked"});
 }
 
 TEST(LeaseFaults, KeepExclusionAndOrderAndFreeEveryLeaseInACluster) {
@@ -54,7 +54,7 @@ TEST(LeaseFaults, KeepExclusionAndOrderAndFreeEveryLeaseInACluster) {
       simulate_leases, 3, 8,
       {"request arrived after its close", "call arrived after its close", "daemon paused",
        "daemon killed", "resize done", "loss awaited", "closed while waiting", "waiter paused",
-       "waiter killed", "leader of a line killed"});
+       "waiter killed", "leader of a line killed", "two names locked"});
 }
 
 TEST(LeaseFaults, AreTheSameForTheSameSeed) { expect_repeatable_runs(simulate_leases); }

@@ -1,5 +1,6 @@
 """A forked child gets a working client for the same book, and none of its parent's leases or requests."""
 import asyncio
+import ctypes
 import os
 import shutil
 import signal
@@ -9,9 +10,9 @@ from unittest import mock
 
 from client_scene import ClientScene, top_up
 from forking import run_in_child
-from scene import Host, main, open_accounts, until
+from scene import Host, main, need, open_accounts, run, until
 
-from casbook import AsyncClient, Book, Declined, Unresolved
+from casbook import AsyncClient, Book, Client, Declined, Unresolved
 
 
 class ByName(ClientScene):
@@ -104,6 +105,28 @@ class ByName(ClientScene):
 
 class ByUrl(ByName):
     by_url = True
+
+    def test_a_worker_with_the_process_id_of_its_ancestor_gets_its_own_client(self):
+        if run(need("unshare"), "--user", "--pid", "--fork", "true", code=None).returncode != 0:
+            self.skipTest("no user namespaces")
+        new_user, new_pid = 0x10000000, 0x20000000
+
+        def run_as_process_one(work, flags=new_pid):
+            run_in_child(lambda: (self.assertEqual(ctypes.CDLL(None).unshare(flags), 0), run_in_child(work)))
+
+        def open_and_fork():
+            def work():
+                self.assertEqual((os.getpid(), lock.held), (opener, False))
+                self.assertRaises(RuntimeError, lock.release)
+                client.pay(top_up(1), timeout=5)
+                asyncio.run(async_client.pay(top_up(2), timeout=5))
+
+            opener, client, async_client = os.getpid(), Client(self.book), AsyncClient(self.book)
+            with (lock := client.lock("job")):
+                run_as_process_one(work)
+
+        run_as_process_one(open_and_fork, new_user | new_pid)
+        self.assertEqual(self.available(), 200)
 
     def test_a_child_follows_a_restore_but_not_a_copy_that_has_run_beside_the_book(self):
         self.host.run(f"backup till {self.folder}/backup")

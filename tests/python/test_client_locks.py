@@ -1,11 +1,13 @@
 """Tests the locks of casbook.Client and AsyncClient, the owner and value of a lease, and the wait for its loss."""
 import asyncio
+import os
 import signal
 import threading
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 from client_scene import ClientScene, top_up
-from scene import PATIENCE, main, until
+from scene import BUILD, PATIENCE, main, payment, until
 
 from casbook import AsyncClient, BadArgument, Declined, LeaseLost, LeaseState, Unresolved
 
@@ -82,7 +84,7 @@ class ByName(ClientScene):
         watcher = self.pool.submit(lock.lease.wait_for_loss)
         self.revoke()
         self.assertTrue(lock.lease.wait_for_loss() and watcher.result(PATIENCE))
-        until(lambda: not lock.held)
+        until(lambda: lock.lease.state >= LeaseState.EXPIRED)
         for call in lock.acquire, lock.release, lock.release:
             self.assertRaises(LeaseLost, call)
         self.assertRaises(RuntimeError, lock.release)
@@ -103,6 +105,71 @@ class ByName(ClientScene):
             self.await_waiters(1)
             self.client.close()
         self.assertRaises(Unresolved, waiter.result, PATIENCE)
+
+    def test_a_holder_that_knows_of_its_loss_need_not_release(self):
+        lock = self.lock
+        self.assertTrue(lock.acquire() and lock.acquire())
+        lost = lock.fence.token
+        self.revoke()
+        until(lambda: not lock.held)
+        self.assertGreater(take_turn(lock), lost)
+        self.assertRaises(RuntimeError, lock.release)
+        # What runs within a block relies on the lease of that block, and must not get another.
+        with self.assertRaises(LeaseLost), lock:
+            self.revoke()
+            until(lambda: not lock.held)
+            for _ in range(2):
+                self.assertRaises(LeaseLost, lock.acquire)
+        self.assertTrue(self.is_free("job"))
+
+    def test_several_names_are_one_lock(self):
+        both = self.client.lock("zone", "job", ttl=TTL)
+        with self.other.lock("zone", ttl=TTL):
+            self.assertFalse(both.acquire(timeout=0.05))
+            until(lambda: self.is_free("job"))
+        with self.assertRaises(LeaseLost), both as lease:
+            self.assertEqual([fence.lease for fence in lease.fences], ["job", "zone"])
+            self.assertEqual(take_turn(self.lock), lease.fences[0].token)
+            self.assertRaises(ValueError, lambda: both.fence)
+            self.client.pay(top_up(1).guard(lease))
+            self.host.run("lease revoke till zone --grace 0s")
+            self.assertRaises(Declined, self.client.pay, top_up(2).guard(lease))
+            until(lambda: self.is_free("job"))
+        self.assertRaises(BadArgument, self.client.lock(*range(17)).acquire)
+
+        def take_turns(client, *names):
+            for _ in range(20):
+                with client.lock(*names):
+                    inside.append(names)
+                    time.sleep(0.001)
+                    self.assertEqual((inside.pop(), inside), (names, []))
+
+        inside = []
+        orders = (self.client, 1, 2, 3), (self.other, 3, 2, 1), (self.client, 2, 1), (self.other, 2, 3)
+        for turns in [self.pool.submit(take_turns, *order) for order in orders]:
+            turns.result(PATIENCE)
+
+    def test_a_long_name_is_the_same_lock_through_every_interface(self):
+        for number, size in enumerate((65, 70, 127, 128, 256)):
+            name = f"payouts:{'é' * 20}".ljust(size - 20 - 11, "x") + ":2027-01-05"
+            with self.client.lock(name, ttl=TTL, value="v" * 64 * (size == 256)) as lease:
+                self.assertEqual((lease.fence.lease, len(name.encode())), (name, size))
+                self.assertFalse(self.is_free(name))
+                self.assertTrue(self.is_free(name[:-1] + "6"))
+                self.host.run(f"lease acquire till {name} --ttl 1s", 1)
+                row, = self.host.ask("lease list till")
+                self.assertRegex(row["key"], "^payou.*01-05$")
+                self.assertEqual(row["pid"], os.getpid())
+                for payer, client in enumerate((self.client, self.other)):
+                    client.pay(top_up(f"{number}/{payer}").guard(lease))
+                self.host.run(f"{payment(number)} --lease {name} --token {lease.fence.token}")
+                waiter = self.pool.submit(take_turn, self.other.lock(name))
+                until(lambda: self.host.ask("lease list till")[0]["waiters"] == 1)
+            self.assertGreater(waiter.result(PATIENCE), lease.fence.token)
+            self.assertRaises(Declined, self.client.pay, top_up("late").guard(lease))
+        self.host.run(f"lease run till {name} -- {BUILD}/casbook {payment('job').replace('till', self.book)}")
+        self.assertRaises(BadArgument, self.client.lock(name + "x").acquire)
+        self.assertIn("1 to 256 bytes", self.host.run(f"lease acquire till {name}x --ttl 1s", 2).stderr)
 
     def test_only_a_wait_without_a_time_outlasts_an_outage(self):
         with self.stalled_daemon():

@@ -1,4 +1,4 @@
-"""The client in Debian's Tomcat and gunicorn, and the temporary books of JUnit and pytest."""
+"""The client in Debian's Tomcat, gunicorn and FastAPI, and the temporary books of JUnit and pytest."""
 import os
 import shutil
 import signal
@@ -44,6 +44,67 @@ public class App extends HttpServlet {
 SERVER_XML = """<Server port="-1"><Service name="Catalina"><Connector address="{address}" port="{port}"/>
 <Engine name="Catalina" defaultHost="localhost" backgroundProcessorDelay="1"><Host name="localhost" appBase="webapps"/>
 </Engine></Service></Server>"""
+FASTAPI_APP = """
+import asyncio, os, time
+from casbook import AsyncClient, Client, Transfer
+from fastapi import Depends, FastAPI
+from fastapi.responses import PlainTextResponse, StreamingResponse
+
+app = FastAPI(default_response_class=PlainTextResponse)
+client, async_client = Client(os.environ["BOOK"]), AsyncClient(os.environ["BOOK"])
+lock = client.lock("payouts", ttl=3600)
+inside = set()
+
+def pay(id, lease):
+    inside.add(id)
+    time.sleep(0.03)
+    client.pay(Transfer(id, "EUR").debit("bank", 100).credit("alice", 100).guard(lease))
+    count = len(inside)
+    inside.remove(id)
+    return f"{count} {lease.fence.token}"
+
+def in_block():
+    with lock as lease:
+        yield lease
+
+def by_hand():
+    lock.acquire()
+    try:
+        yield lock.lease
+    finally:
+        if lock.held:
+            lock.release()
+
+async def in_async_block():
+    async with async_client.lock("payouts", ttl=3600) as lease:
+        yield lease
+
+for path, dependency in ("/block", in_block), ("/by-hand", by_hand), ("/async", in_async_block):
+    @app.get(path)
+    async def pay_in_task(id: str, lease=Depends(dependency)):
+        return await asyncio.to_thread(pay, id, lease)
+
+@app.get("/block-and-thread")
+def pay_in_thread(id: str, lease=Depends(in_block)):
+    return pay(id, lease)
+
+@app.get("/stream")
+def stream(id: str):
+    def write():
+        with lock:
+            yield " "
+            with lock as lease:
+                yield pay(id, lease)
+    return StreamingResponse(write())
+
+@app.get("/in-loop")
+async def in_loop():
+    try:
+        with lock:
+            return "locked"
+    except RuntimeError as error:
+        return str(error)
+"""
 WSGI_APP = """
 import os, time
 from casbook import Client, Transfer
@@ -203,6 +264,25 @@ class Gunicorn(Server):
             server.end()
             until(lambda: not run("pgrep", "--session", server.pid, "--runstates", "R,S,D", code=None).stdout)
         self.assertEqual(self.available(), "120.00")
+
+
+class FastApi(Server):
+    def test_requests_exclude_each_other_however_they_take_the_lock(self):
+        if run(sys.executable, "-c", "import fastapi, uvicorn", code=None).returncode != 0:
+            self.skipTest("FastAPI or uvicorn is missing")
+        (self.app / "shop.py").write_text(FASTAPI_APP)
+        env = BARE_ENV | {"PYTHONPATH": install_wheel(self.app), "BOOK": self.url}
+        server = Process(self, sys.executable, "-m", "uvicorn", "--host", self.address, "--port", METRICS_PORT, "shop:app",
+                         cwd=self.app, env=env)
+        self.assertIn("block the event loop", until(lambda: self.try_get("/in-loop"), server.said))
+        ways = "block", "block-and-thread", "by-hand", "async", "stream"
+        with ThreadPoolExecutor(6) as pool:
+            answers = list(pool.map(lambda n: self.get(f"/{ways[n // 8]}?id={n}").split(), range(8 * len(ways))))
+        self.assertEqual({inside for inside, _ in answers}, {"1"}, server.said())
+        self.assertEqual(len({token for _, token in answers}), len(answers))
+        self.assertEqual(self.available(), "40.00")
+        until(lambda: self.host.ask("lease list till") == [])
+        self.assertNotIn("Traceback", server.said())
 
 
 class TemporaryBooks(Scene):

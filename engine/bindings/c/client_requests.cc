@@ -188,8 +188,8 @@ client::AnyRequest use_request(casbook_client_request& of) {
   }
 }
 
-static_assert(std::variant_size_v<client::AnyRequest> == CASBOOK_READ_SETTINGS,
-              "every request of the client has a type in C");
+static_assert(std::variant_size_v<client::AnyRequest> == CASBOOK_READ_SETTINGS + 1,
+              "every request of the client has a type in C, except AcquireLock");
 
 // Ignoring a field would be dangerous. For example, `lease` does not guard a transfer.
 void refuse_unused(const casbook_client_request& of) {

@@ -1,12 +1,11 @@
 // Leases for C. A handle exists before the lease is acquired, so another thread can end the wait.
 #include <mutex>
 
-#include <unistd.h>
-
+#include "base/fork_mark.h"
 #include "c/boundary.h"
 
 struct casbook_lease {  // NOLINT(readability-identifier-naming): the name of C
-  const pid_t pid = getpid();
+  const casbook::base::ForkMark mark;
   std::stop_source released;
   std::mutex mutex;  // guards the fields below, and is unlocked while waiting for the lease
   std::optional<casbook::LeaseHandle> handle;
@@ -20,7 +19,7 @@ namespace {
 
 std::unique_lock<std::mutex> lock_lease(casbook_lease* lease) {
   // In a forked child, the mutex may stay locked forever.
-  if (given(lease, "lease")->pid != getpid()) throw_bad_access({.code = Code::forked});
+  if (given(lease, "lease")->mark.is_forked()) throw_bad_access({.code = Code::forked});
   return std::unique_lock(lease->mutex);
 }
 

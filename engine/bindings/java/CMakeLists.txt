@@ -15,7 +15,7 @@ endif()
 set(tree ${PROJECT_BINARY_DIR}/java)
 file(RELATIVE_PATH libraries ${CMAKE_INSTALL_PREFIX}/lib/casbook ${CMAKE_INSTALL_FULL_LIBDIR})
 # Raise this when the jar begins to need something new of native.cc, which must keep serving the earlier numbers.
-set(java_interface 2)
+set(java_interface 3)
 
 add_library(casbook_jni_objects OBJECT native.cc)
 target_include_directories(casbook_jni_objects PRIVATE ${bindings} ${PROJECT_SOURCE_DIR}/include)

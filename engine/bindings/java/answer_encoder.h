@@ -48,6 +48,7 @@ class AnswerEncoder {
 
   void put(std::chrono::milliseconds time) { put(time.count()); }
   void put(client::Done) {}
+  void put(const client::Fence& of) { write(of.lease, of.token.value, of.epoch); }
   void put(const client::PaymentPage& of) { write(of.payments, of.next); }
   void put(const client::HoldList& of) { write(of.holds, of.next); }
   void put(const client::Completed& of) { write(of.tag, of.outcome); }
@@ -90,10 +91,11 @@ class AnswerEncoder {
     write(of.counterparty, of.effects);
   }
 
-  // Lease.java owns the copy.
+  // Lease.java owns the copy. An empty name announces a list of fences.
   void put(const client::HeldLease& of) {
     put(std::bit_cast<uint64_t>(std::make_unique<client::HeldLease>(of).release()));
-    write(of.fence().lease, of.fence().token.value, of.fence().epoch);
+    const std::vector<client::Fence> fences = of.fences();
+    fences.size() == 1 ? put(fences[0]) : write(std::string(), fences);
   }
 
   void put(const client::Resolved<client::AnyAnswer>& of) {

@@ -118,6 +118,11 @@ class RequestDecoder {
     if (!rest_.empty()) read(of.owner, of.value);  // The jar of release 0.4 sends neither.
   }
 
+  void get(client::AcquireLock& of) {
+    read(of.names, of.wait, of.value, of.held);
+    read_if_set(of.ttl);
+  }
+
   void get(client::ClientOptions& of) {
     read_if_set(of.level, of.timeout, of.queue, of.sessions, of.directory);
   }

@@ -14,6 +14,10 @@ namespace {
 
 // For this long, an invalid transfer waits to learn whether its ID has been paid.
 constexpr int64_t kDefectLookupNs = 5000 * base::kNsPerMs;
+// A grant must become durable, so even a lock that does not wait gets this long.
+constexpr std::chrono::milliseconds kLockTimeMin{1000};
+// The answer to a wait that has run out may take this long.
+constexpr std::chrono::milliseconds kLockAnswerTime{100};
 
 }  // namespace
 
@@ -30,7 +34,7 @@ Dispatcher::Dispatcher(std::unique_ptr<Backend> backend, const ClientOptions& op
     : options_(options),
       job_fences_(std::move(fences)),
       backend_(std::move(backend)),
-      event_(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)),
+      event_(arena::make_event()),
       queue_([alarm = alarm_, mark = mark_](const HoldingPtr& lease) {
         if (!mark.is_forked()) alarm->ring(lease);
       }) {}
@@ -64,6 +68,13 @@ bool Dispatcher::try_count_uncollected(int64_t change, int64_t limit) {
 std::optional<AnyRequest> Dispatcher::guard_by_job(const AnyRequest& request) const {
   if (!job_fences_ || job_fences_->empty()) return std::nullopt;
   return with_job_fences(request, *job_fences_);
+}
+
+std::chrono::milliseconds Dispatcher::choose_timeout(const AnyRequest& request,
+                                                     Timeout timeout) const {
+  const auto* const lock = std::get_if<AcquireLock>(&request);
+  if (timeout || !lock) return timeout.value_or(options_.timeout);
+  return std::max(kLockAnswerTime, kLockTimeMin - std::max(lock->wait, {}));
 }
 
 Result<void> Dispatcher::check_call(const Backend::Submission& sent) const {
@@ -106,7 +117,7 @@ Ended Dispatcher::prepare(Backend::Submission& sent) {
 Resolved<AnyAnswer> Dispatcher::call(const AnyRequest& request, Timeout timeout,
                                      const std::stop_token& stop) {
   const auto guarded = guard_by_job(request);
-  Backend::Submission sent{guarded ? *guarded : request, timeout.value_or(options_.timeout),
+  Backend::Submission sent{guarded ? *guarded : request, choose_timeout(request, timeout),
                            std::nullopt};
   if (auto allowed = check_call(sent); !allowed) return unresolved(allowed.error());
   if (stop.stop_requested() && !is_one_of<ReleaseLease>(request))
@@ -114,6 +125,7 @@ Resolved<AnyAnswer> Dispatcher::call(const AnyRequest& request, Timeout timeout,
   if (Ended ended = commit_directly(sent)) return std::move(*ended);
   if (Ended ended = prepare(sent)) return std::move(*ended);
   Request::Waiter& waiter = *(sent.begun->waiter = std::make_unique<Request::Waiter>());
+  sent.begun->blocked_thread = std::this_thread::get_id();
   adopt(sent.begun);
   const std::stop_callback on_stop(stop, [&] {
     Lock lock(mutex_);
@@ -127,14 +139,15 @@ Resolved<AnyAnswer> Dispatcher::call(const AnyRequest& request, Timeout timeout,
 
 Ended Dispatcher::submit(const AnyRequest& request, uint64_t tag, Timeout timeout) {
   const auto guarded = guard_by_job(request);
-  Backend::Submission sent{guarded ? *guarded : request, timeout.value_or(options_.timeout), tag};
+  Backend::Submission sent{guarded ? *guarded : request, choose_timeout(request, timeout), tag};
   if (auto allowed = check_call(sent); !allowed) return unresolved(allowed.error());
   // At `memory`, a transfer that ends at once needs no room.
   const bool is_immediate = options_.level == Level::memory;
   if (is_immediate)
     if (Ended ended = commit_directly(sent)) return ended;
-  // A lease whose release were refused would be renewed for ever.
-  if (!try_count_uncollected(1, is_one_of<ReleaseLease>(request) ? INT64_MAX : options_.queue))
+  // A lease whose release were refused would be renewed for ever. A lock would only ask again.
+  const bool needs_room = !is_one_of<ReleaseLease, AcquireLock>(request);
+  if (!try_count_uncollected(1, needs_room ? options_.queue : INT64_MAX))
     return unresolved(base::error_of(Code::backpressure, "the client's queue is full"));
   const auto uncount = [](Dispatcher* self) { self->try_count_uncollected(-1); };
   std::unique_ptr<Dispatcher, decltype(uncount)> room(this);
@@ -145,7 +158,10 @@ Ended Dispatcher::submit(const AnyRequest& request, uint64_t tag, Timeout timeou
     Lock lock(mutex_);
     if (is_closed()) return unresolved(client_closed());
     queue_.admit(sent.begun, sent.begun->began_ns);
+    Ended at_once = std::exchange(sent.begun->outcome, std::nullopt);  // as after a re-entry
+    if (at_once) sent.begun->tag.reset();
     publish(lock);
+    if (at_once) return at_once;
   }
   (void)room.release();  // NOLINT(bugprone-unused-return-value): collect() frees the room
   return std::nullopt;

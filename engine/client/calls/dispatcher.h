@@ -1,8 +1,8 @@
 // Runs a RequestQueue on a Backend, and hands the outcomes to the callers. Its one thread keeps the
 // queue's time. Thread-safe. Client documents the public functions.
 //
-// One mutex guards the queue. A thread that holds it may read and stop leases, but makes no other
-// call of the backend.
+// One mutex guards the queue. A thread that holds it may read, watch and stop leases, but makes no
+// other call of the backend.
 #pragma once
 
 #include <deque>
@@ -64,6 +64,7 @@ class Dispatcher final : private AttemptListener {
   bool is_collectable() const { return !receipts_.empty() || !completed_.empty(); }
   bool try_count_uncollected(int64_t change, int64_t limit = INT64_MAX);
   std::optional<AnyRequest> guard_by_job(const AnyRequest& request) const;
+  std::chrono::milliseconds choose_timeout(const AnyRequest& request, Timeout timeout) const;
   Result<void> check_call(const Backend::Submission& sent) const;
   Ended commit_directly(Backend::Submission& sent);
   static Ended prepare(Backend::Submission& sent);
@@ -73,7 +74,7 @@ class Dispatcher final : private AttemptListener {
   void publish(Lock& lock);
   bool run_timer();
 
-  const ForkMark mark_;
+  const base::ForkMark mark_;
   const ClientOptions options_;
   const JobFences job_fences_;
   const std::unique_ptr<Backend> backend_;

@@ -2,8 +2,19 @@
 
 #include "base/atomic.h"
 #include "base/error.h"
+#include "base/quote.h"
 
 namespace casbook::client {
+
+namespace {
+
+// The owner is the grant itself. A program's owner never has a NUL byte.
+AcquireLease claim_of_lock(const Fence& fence) {
+  return {.name = fence.lease,
+          .owner = std::to_string(fence.epoch) + '\0' + std::to_string(fence.token.value)};
+}
+
+}  // namespace
 
 // One entry of an owner. It shows the state of the grant, unless it was released before that.
 class HeldLeases::Entry final : public Holding {
@@ -11,8 +22,7 @@ class HeldLeases::Entry final : public Holding {
   explicit Entry(std::shared_ptr<Ownership> ownership)
       : Holding(ownership->grant->fence(), ownership->grant->holder(), ownership->grant->backend()),
         ownership_(std::move(ownership)),
-        on_loss_(ownership_->grant->signal().lost(),
-                 [signal = signal()] { signal.report(LeaseState::revoking); }) {}
+        relay_(ownership_->grant->signal(), signal()) {}
 
   Ownership& ownership() const { return *ownership_; }
   bool has_left() const { return has_left_.load_relaxed(); }  // Nothing else depends on it.
@@ -29,27 +39,34 @@ class HeldLeases::Entry final : public Holding {
   }
 
   const std::shared_ptr<Ownership> ownership_;
-  const OnEnd on_loss_;
+  const LossRelay relay_;
   base::PrivateAtomic<bool> has_left_{};
 };
 
-HeldLease HeldLeases::make_handle(const HoldingPtr& lease, const Holding& grant) {
-  kept_.try_emplace(lease, grant.signal().ended(), [this, lease] { orphan_(lease); });
-  const auto drop = [lease, orphan = orphan_](Holding*) {
-    if (!lease->signal().ended().stop_requested()) orphan(lease);
-  };
-  return HeldLease({lease.get(), drop});
+HeldLease HeldLeases::make_handle(const HoldingPtr& lease) {
+  kept_.try_emplace(lease, lease->signal().ended(), [this, lease] { orphan_(lease); });
+  return HeldLease({lease.get(), [lease](Holding*) { lease->release_soon(); }});
 }
 
 HeldLease HeldLeases::enter(const std::shared_ptr<Ownership>& ownership) {
   ++ownership->entry_count;
-  return make_handle(std::make_shared<Entry>(ownership), *ownership->grant);
+  return make_handle(std::make_shared<Entry>(ownership));
 }
 
 HeldLease HeldLeases::keep(const AcquireLease& request, const HoldingPtr& grant) {
-  if (request.owner.empty()) return make_handle(grant, *grant);
+  if (request.owner.empty()) return make_handle(grant);
   return enter(owners_[{request.name, request.owner}] =
                    std::make_shared<Ownership>(Ownership{grant, request.owner, request.permits}));
+}
+
+HeldLease HeldLeases::keep_for_lock(const HoldingPtr& grant) {
+  return keep(claim_of_lock(grant->fence()), grant);
+}
+
+Result<HeldLease> HeldLeases::reenter_lock(const Fence& fence) {
+  if (auto entry = try_reenter(claim_of_lock(fence))) return std::move(*entry);
+  return base::error_of(Code::lease_expired,
+                        "the lease " + base::quoted(fence.lease) + " ended while it was locked");
 }
 
 std::optional<Result<HeldLease>> HeldLeases::try_reenter(const AcquireLease& request) {

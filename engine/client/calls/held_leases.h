@@ -12,13 +12,18 @@ namespace casbook::client {
 
 class HeldLeases {
  public:
-  // Is called on any thread with a lease that has ended by itself, or has lost its last handle.
+  // Is called on any thread with a lease that has ended by itself, or that the program has given
+  // up.
   using Orphan = std::function<void(const HoldingPtr&)>;
 
   explicit HeldLeases(Orphan orphan) : orphan_(std::move(orphan)) {}
 
   // Returns the program's handle of a new grant.
   HeldLease keep(const AcquireLease& request, const HoldingPtr& grant);
+  // Works like keep(), for a grant that is re-entered by its fence and not by an owner.
+  HeldLease keep_for_lock(const HoldingPtr& grant);
+  // Errors: lease_expired.
+  Result<HeldLease> reenter_lock(const Fence& fence);
   // Returns nothing unless the request's owner holds the lease. Errors: lease_deadlock.
   std::optional<Result<HeldLease>> try_reenter(const AcquireLease& request);
   // Forgets the lease, and stops it. Returns the grant that the book has to release, or null if its
@@ -38,13 +43,12 @@ class HeldLeases {
     uint32_t permits = 1;
     size_t entry_count = 0;
   };
-  using OnEnd = std::stop_callback<std::function<void()>>;
 
-  HeldLease make_handle(const HoldingPtr& lease, const Holding& grant);
+  HeldLease make_handle(const HoldingPtr& lease);
   HeldLease enter(const std::shared_ptr<Ownership>& ownership);
 
   const Orphan orphan_;
-  std::unordered_map<HoldingPtr, OnEnd> kept_;
+  std::unordered_map<HoldingPtr, LossSignal::Callback> kept_;
   std::map<std::pair<std::string, std::string>, std::shared_ptr<Ownership>> owners_;  // by name
 };
 

@@ -7,6 +7,7 @@
 
 #include "base/assert.h"
 #include "base/condition.h"
+#include "support/stored_key.h"
 
 namespace casbook::client {
 
@@ -18,9 +19,9 @@ std::string describe_holder(const AcquireLease& request) {
   }();
   std::string process = " pid " + std::to_string(getpid());
   if (!request.value.empty()) process.append(" ").append(request.value);
-  const size_t used = request.name.size() + process.size();
-  CASBOOK_ASSERT(used < kLeaseTextBytesMax);
-  return std::string(std::string_view(host.data()).substr(0, kLeaseTextBytesMax - used)) + process;
+  const size_t room = count_lock_value_room(request.name);
+  CASBOOK_ASSERT(process.size() < room);
+  return std::string(std::string_view(host.data()).substr(0, room - process.size())) + process;
 }
 
 LeaseStatus Holding::status() {

@@ -1,11 +1,13 @@
 // A lease of a client, as its backend keeps it.
 #pragma once
 
+#include <functional>
+#include <span>
 #include <stop_token>
 
 #include <casbook/client_requests.h>
 
-#include "client/calls/fork_mark.h"
+#include "base/fork_mark.h"
 
 namespace casbook::client {
 
@@ -24,6 +26,8 @@ struct HolderId {
 // Tells of the loss of a lease. Copies share their state. Thread-safe.
 class LossSignal {
  public:
+  using Callback = std::stop_callback<std::function<void()>>;
+
   void report(LeaseState state) const {
     if (state == LeaseState::revoking || has_ended(state)) std::stop_source(lost_).request_stop();
     if (has_ended(state)) std::stop_source(ended_).request_stop();
@@ -35,6 +39,18 @@ class LossSignal {
  private:
   std::stop_source lost_;
   std::stop_source ended_;
+};
+
+// Passes on to one signal what another reports, for as long as it exists.
+class LossRelay {
+ public:
+  LossRelay(const LossSignal& from, const LossSignal& to)
+      : on_loss_(from.lost(), [to] { to.report(LeaseState::revoking); }),
+        on_end_(from.ended(), [to] { to.report(LeaseState::expired); }) {}
+
+ private:
+  const LossSignal::Callback on_loss_;
+  const LossSignal::Callback on_end_;
 };
 
 // A granted lease, which the backend renews until stop(). Thread-safe.
@@ -59,6 +75,12 @@ class Holding {
 
   LeaseStatus status();
   bool wait_for_loss(std::chrono::milliseconds wait, const std::stop_token& stop);
+  // HeldLeases releases a lease whose signal has ended.
+  void release_soon() const {
+    if (!mark_.is_forked()) signal_.report(LeaseState::released);
+  }
+  // Returns none unless it stands for several leases.
+  virtual std::span<const HeldLease> members() const { return {}; }
   // Makes the signal prompt from now on, even if the program does not read the status.
   virtual void watch() {}
   // Learns from a declined payment that the lease has another token.
@@ -75,7 +97,7 @@ class Holding {
   const HolderId holder_;
   const uint64_t backend_;
   const LossSignal signal_;
-  const ForkMark mark_;
+  const base::ForkMark mark_;
 };
 using HoldingPtr = std::shared_ptr<Holding>;
 

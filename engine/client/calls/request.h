@@ -119,10 +119,10 @@ struct Request {
     std::mutex mutex;
     base::Condition woken;
     bool is_woken = false;
-    const std::thread::id thread = std::this_thread::get_id();
   };
   std::optional<uint64_t> tag;
   std::unique_ptr<Waiter> waiter;
+  std::thread::id blocked_thread;  // which waits for this request, or for its lock
   std::optional<Resolved<AnyAnswer>> outcome;
 
  private:
@@ -140,7 +140,11 @@ struct Request {
   // What waits for this request: an acquisition for the release of its attempt in doubt, or a
   // capture for the lookup of its hold.
   RequestPtr resumed_;
-  std::weak_ptr<Request> hold_lookup_;
+  std::weak_ptr<Request> step_;  // the lookup of a capture, or the acquisition of a lock
+  // The lock for which this request acquires or releases one lease.
+  RequestPtr lock_;
+  std::vector<HeldLease> members_;  // which an AcquireLock has got so far
+  size_t open_release_count_ = 0;
 };
 
 }  // namespace casbook::client

@@ -16,6 +16,7 @@ constexpr int64_t kSweepPauseNsMin = 2 * base::kNsPerMs;  // A sweep visits all 
 
 std::chrono::milliseconds wait_of(const AnyRequest& request) {
   if (const auto* const claim = std::get_if<AcquireLease>(&request)) return claim->wait;
+  if (const auto* const lock = std::get_if<AcquireLock>(&request)) return lock->wait;
   if (const auto* const following = std::get_if<FollowPayments>(&request)) return following->wait;
   return {};
 }
@@ -47,8 +48,11 @@ void RequestQueue::admit(const RequestPtr& request, int64_t now_ns) {
   next_sweep_ns_ = std::min(next_sweep_ns_, request->deadline_ns);
   if (const auto* const claim = std::get_if<AcquireLease>(&request->asked))
     return admit_acquisition(request, *claim, now_ns);
+  if (is_one_of<AcquireLock>(request->asked)) return continue_lock(request, now_ns);
   if (const auto* const release = std::get_if<ReleaseLease>(&request->asked)) {
-    request->released = leases_.release(Holding::of(release->lease));
+    const HoldingPtr& lease = Holding::of(release->lease);
+    if (!lease->members().empty()) return start_lock_release(request, lease->members(), now_ns);
+    request->released = leases_.release(lease);
     if (!request->released) return end(request, {AnyAnswer(Done{}), Resolution::paid});
   }
   start(request);
@@ -89,7 +93,7 @@ void RequestQueue::start(const RequestPtr& request) {
 void RequestQueue::start_hold_lookup(const RequestPtr& capture, AnyRequest read) {
   const auto lookup = std::make_shared<Request>(std::move(read), kLeaseTtlMax, capture->began_ns);
   lookup->resumed_ = capture;
-  capture->hold_lookup_ = lookup;
+  capture->step_ = lookup;
   admit(lookup, capture->began_ns);
 }
 
@@ -129,7 +133,7 @@ bool RequestQueue::try_settle_acquisition(const RequestPtr& request, int64_t now
   if (auto* const lease = last.result ? std::get_if<HeldLease>(&*last.result) : nullptr) {
     const HoldingPtr grant = Holding::of(*lease);
     if (request->open_ && !has_ended(grant->status().state)) {
-      *lease = leases_.keep(claim, grant);
+      *lease = request->lock_ ? leases_.keep_for_lock(grant) : leases_.keep(claim, grant);
       return false;
     }
     grant->stop();
@@ -173,6 +177,7 @@ void RequestQueue::act_on_outcome(const RequestPtr& request, int64_t now_ns) {
       outcome.error().code == Code::lease_superseded && transfers.size() == 1 &&
       transfers[0].guards.size() == 1)
     leases_.note_superseded(transfers[0].guards[0]);
+  if (request->lock_) finish_lock_step(request, now_ns);
 }
 
 // Returns whether the request keeps waiting for its lease or for payments.
@@ -211,8 +216,8 @@ void RequestQueue::end(const RequestPtr& request, Resolved<AnyAnswer>&& outcome)
   if (request->paused_) paused_.erase(*std::exchange(request->paused_, std::nullopt));
   leave_lines(request);
   open_.erase(*std::exchange(request->open_, std::nullopt));
-  if (const RequestPtr lookup = request->hold_lookup_.lock(); lookup && lookup->open_)
-    end(lookup, unresolved({Code::wait_cancelled}));
+  if (const RequestPtr step = request->step_.lock(); step && step->open_)
+    end(step, unresolved({Code::wait_cancelled}));
 }
 
 void RequestQueue::leave_lines(const RequestPtr& request) {
@@ -247,6 +252,7 @@ void RequestQueue::wake_line(const std::string& lease) {
 void RequestQueue::cancel(const RequestPtr& request, Error error, int64_t now_ns) {
   if (!request->open_) return;
   end(request, unresolved(std::move(error)));
+  release_members(*request, now_ns);
   // A caller that does not wait for its release still wants it.
   if (request->released && has_caller(*request)) start_release(request->released, now_ns);
 }
@@ -278,8 +284,8 @@ void RequestQueue::close(int64_t now_ns) {
 
 Error RequestQueue::explain_timeout(const Request& request) {
   if (request.defect) return *request.defect;
-  if (const RequestPtr lookup = request.hold_lookup_.lock(); lookup && lookup->open_)
-    return explain_timeout(*lookup);
+  if (const RequestPtr step = request.step_.lock(); step && step->open_)
+    return explain_timeout(*step);
   const bool may_have_run = request.is_running_ || request.in_doubt_since_ns;
   const Error* const obstacle = request.obstacle_.get();
   if (obstacle &&
@@ -305,7 +311,7 @@ void RequestQueue::advance(int64_t now_ns) {
   while (!paused_.empty() && paused_.begin()->first <= now_ns) {
     const RequestPtr request = std::move(paused_.extract(paused_.begin()).mapped());
     request->paused_.reset();
-    start(request);
+    is_one_of<AcquireLock>(request->asked) ? continue_lock(request, now_ns) : start(request);
   }
 }
 

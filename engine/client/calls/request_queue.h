@@ -10,6 +10,7 @@
 //  3. A backend keeps the waiters for a lease in the book's line. If it cannot, as with a gateway
 //     of release 0.4, they line up here, and only the first polls.
 //  4. No backend gets a capture without its debit, except to end its attempts.
+//  5. No backend gets a lock, but only the acquisition or release of each of its leases.
 #pragma once
 
 #include "client/calls/backend.h"
@@ -61,6 +62,12 @@ class RequestQueue {
   bool try_wait_on(const RequestPtr& request, int64_t now_ns);
   void end(const RequestPtr& request, Resolved<AnyAnswer>&& outcome);
   static Error explain_timeout(const Request& request);
+  // lock_requests.cc
+  void continue_lock(const RequestPtr& lock, int64_t now_ns);
+  void start_lock_release(const RequestPtr& release, std::span<const HeldLease> members,
+                          int64_t now_ns);
+  void finish_lock_step(const RequestPtr& step, int64_t now_ns);
+  void release_members(Request& lock, int64_t now_ns);
 
   std::multimap<uint64_t, RequestPtr> open_;  // by tag
   std::multimap<int64_t, RequestPtr> paused_;

@@ -1,10 +1,12 @@
 #include "client/calls/validation.h"
 
+#include <casbook/lease_step.h>
+
 #include "api/subscription_pages.h"
 #include "base/limits.h"
 #include "book/pay/compound.h"
 #include "client/calls/capture_debit.h"
-#include "lease/arguments.h"
+#include "support/stored_key.h"
 
 namespace casbook::client {
 
@@ -51,7 +53,7 @@ class Checks {
     return value.empty() ? *this : id("payer", value, AccountId{});
   }
   Checks& lease(std::string_view name) {
-    return utf8("lease name", name).also(lease::check_name(name));
+    return utf8("lease name", name).also(check_lock_name(name));
   }
   Checks& wait(milliseconds time) { return that(time.count() >= 0, "wait: expected 0 or more"); }
   Checks& count(uint32_t value) { return within("count", value, 1, kStatementLinesMax); }
@@ -109,6 +111,12 @@ class Checks {
     lease(of.name).wait(of.wait).within("ttl in ms", of.ttl.count(), 1, kLeaseTtlMax.count());
     within("permits", of.permits, 1, kSharedLease);
     text("owner", of.owner, 0, kLeaseOwnerBytesMax).text("value", of.value, 0, kLeaseValueBytesMax);
+  }
+
+  void operator()(const AcquireLock& of) {
+    within("number of names", std::ssize(of.names), 1, kLeaseStepNamesMax);
+    for (const std::string& name : of.names)
+      (*this)(AcquireLease{.name = name, .ttl = of.ttl, .wait = of.wait, .value = of.value});
   }
 
  private:

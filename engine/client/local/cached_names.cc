@@ -6,6 +6,7 @@
 #include "client/calls/validation.h"
 #include "log/log_reader.h"
 #include "service/requests/resolver.h"
+#include "support/stored_key.h"
 
 namespace casbook::client {
 
@@ -51,8 +52,10 @@ Result<Account> CachedNames::find_account(const Transfer::Leg& leg) {
 [[gnu::noinline]] bool CachedNames::try_guard(const Fence& fence) {
   const lease::Table table(core_.store);
   lease::Slot slot;
-  if (!table.find(table.key_of(fence.lease), nullptr, slot) || !slot.has_holder() ||
-      slot.lease().token != fence.token)
+  const bool is_long = fence.lease.size() > kLeaseNameBytesMax;
+  const std::string digest = is_long ? lease_name_of_lock(fence.lease) : "";
+  if (!table.find(table.key_of(is_long ? digest : fence.lease), nullptr, slot) ||
+      !slot.has_holder() || slot.lease().token != fence.token)
     return false;
   request_.payment.guard(slot.lease());
   return true;

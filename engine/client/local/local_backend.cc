@@ -118,7 +118,7 @@ Step first_step_of(const Request& request) {
 }
 
 bool is_awaited_here(const Request& request) {
-  return request.waiter && request.waiter->thread == std::this_thread::get_id();
+  return request.blocked_thread == std::this_thread::get_id();
 }
 
 class LocalBackend final : public Backend {
@@ -301,7 +301,8 @@ void LocalBackend::note_ended(Requests requests) {
       turns_.remove(request);
   const FilePtr file = level_ == Level::memory ? nullptr : attached_.known_file();
   for (const RequestPtr& request : requests)
-    if (file && !is_read(request->asked) && request->wait_until_ns == request->began_ns)
+    if (file && !is_read(request->asked) && !is_one_of<AcquireLock>(request->asked) &&
+        request->wait_until_ns == request->began_ns)
       api::record_wait(*file->core, level_, request->began_ns);
 }
 

@@ -17,6 +17,7 @@
 #include "client/local/local_reads.h"
 #include "client/local/transfer_forwarder.h"
 #include "log/log_reader.h"
+#include "support/stored_key.h"
 
 namespace casbook::client {
 namespace {
@@ -172,15 +173,16 @@ void LocalRound::finish(Request& request, Result<AnyAnswer> result) {
 
 api::CallOptions LocalRound::forwarding_of(const Request& request) const {
   const auto* const claim = std::get_if<AcquireLease>(&request.asked);
-  return {
-      .deadline_ns = api::deadline_after(std::min(kRoundTimeout, window_ / 4)),
-      .needs_confirmation = setting_.is_current,
-      .begun_after = log::durable_position(file_.core->store),
-      .unchanged_since = request.unchanged_since,
-      .may_precede_book = true,
-      .stamp = request.released ? Position{} : request.stamp,
-      .is_measured = false,
-      .turn = claim ? std::optional(api::UseTurnCall{claim->name, request.arrival}) : std::nullopt};
+  return {.deadline_ns = api::deadline_after(std::min(kRoundTimeout, window_ / 4)),
+          .needs_confirmation = setting_.is_current,
+          .begun_after = log::durable_position(file_.core->store),
+          .unchanged_since = request.unchanged_since,
+          .may_precede_book = true,
+          .stamp = request.released ? Position{} : request.stamp,
+          .is_measured = false,
+          .turn = claim ? std::optional(
+                              api::UseTurnCall{lease_name_of_lock(claim->name), request.arrival})
+                        : std::nullopt};
 }
 
 template <class Commit>
@@ -293,9 +295,9 @@ Result<AnyAnswer> LocalRound::adopt(const AcquireLease& asked, Request& request,
   request.add_doubt(begun_ns_);
   setting_.attached.keep_renewer(setting_.file);
   const LossSignal signal;
-  auto handle =
-      LeaseHandleAccess::adopt(file_.named, {asked.name, asked.ttl, *grant, begun_ns_,
-                                             [signal](LeaseState state) { signal.report(state); }});
+  auto handle = LeaseHandleAccess::adopt(
+      file_.named, {lease_name_of_lock(asked.name), asked.ttl, *grant, begun_ns_,
+                    [signal](LeaseState state) { signal.report(state); }});
   if (!handle) return handle.error();
   return AnyAnswer(HeldLease(std::make_shared<LocalHolding>(asked.name, std::move(*handle),
                                                             setting_.backend.number(), signal)));
@@ -311,17 +313,19 @@ void LocalRound::start(const AcquireLease& asked, Request& request) {
   const auto holder =
       core.forwards() ? BookAccess::impl_of(file_.named).host_holder() : std::nullopt;
   const bool stores_value = core.store.has_later_room() || !asked.value.empty();
-  const api::AcquireCall call{.names = {asked.name},
+  const std::string value =
+      stores_value ? describe_lock(asked.name, request.holder.description) : "";
+  const api::AcquireCall call{.names = {lease_name_of_lock(asked.name)},
                               .options = {.ttl = asked.ttl,
                                           .owner_id = request.holder.id,
                                           .operation_id = request.holder.id,
                                           .permits = asked.permits,
-                                          .value = stores_value ? request.holder.description : ""},
+                                          .value = value},
                               .holder = holder.value_or(api::name_attachment(core))};
   const auto here = [&](Session& session) {
     SessionAccess::impl_of(session).holder = holder;
-    const api::TurnScope turn(session, asked.name, request.arrival);
-    const auto grant = session.try_acquire(asked.name, call.options);
+    const api::TurnScope turn(session, call.names[0], request.arrival);
+    const auto grant = session.try_acquire(call.names[0], call.options);
     return grant ? Result(std::vector{*grant}) : grant.error();
   };
   change(request, call, here, [this, &asked, &request](const Result<std::vector<Grant>>& grants) {
@@ -332,7 +336,7 @@ void LocalRound::start(const AcquireLease& asked, Request& request) {
 void LocalRound::start(const ReleaseLease&, Request& request) {
   Holding& lease = *request.released;
   if (lease.is_in_doubt()) {
-    const api::AbandonCall call{lease.fence().lease, lease.holder().id};
+    const api::AbandonCall call{lease_name_of_lock(lease.fence().lease), lease.holder().id};
     const auto here = [&](Session& session) {
       return api::abandon_acquisition(session, call.name, call.owner_id);
     };

@@ -70,6 +70,9 @@ class LocalRound {
   void start(const FollowPayments& asked, Request& request);
   void start(const AcquireLease& asked, Request& request);
   void start(const ReleaseLease& asked, Request& request);
+  void start(const AcquireLock&, Request&) {
+    CASBOOK_ASSERT(!"the queue acquires a lock's leases");
+  }
   Result<AnyAnswer> adopt(const AcquireLease& asked, Request& request, const Result<Grant>& grant);
   void start_transfer(Request& request);
   void start_change(Request& request);

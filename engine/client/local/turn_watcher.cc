@@ -3,10 +3,13 @@
 #include <poll.h>
 #include <sys/eventfd.h>
 
+#include "support/stored_key.h"
+
 namespace casbook::client {
 
 bool TurnWatcher::try_add(const RequestPtr& request) {
   const auto& claim = std::get<AcquireLease>(request->asked);
+  const std::string lease = lease_name_of_lock(claim.name);
   const FilePtr file = attached_.known_file();
   if (!file) return false;
   uint32_t session = 0;
@@ -16,12 +19,11 @@ bool TurnWatcher::try_add(const RequestPtr& request) {
     return false;
   const std::lock_guard lock(mutex_);
   if (must_stop_ || request->is_abandoned()) return false;
-  if (!wake_.is_open()) wake_ = arena::OsFile(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+  if (!wake_.is_open()) wake_ = arena::make_event();
   if (!wake_.is_open()) return false;
   if (!thread_.joinable() && !start_loop(thread_, "casbook-turns", [this] { return run_turn(); }))
     return false;
-  const uint64_t id =
-      turns_.join(file->core, session, {claim.name, request->arrival, claim.permits});
+  const uint64_t id = turns_.join(file->core, session, {lease, request->arrival, claim.permits});
   waiting_.emplace(id, request);
   ids_.emplace(request.get(), id);
   deadlines_.emplace(request->wait_until_ns, id);
@@ -43,7 +45,7 @@ void TurnWatcher::remove(const RequestPtr& request) {
 
 void TurnWatcher::end_turn(const Request& request) {
   const std::lock_guard lock(mutex_);
-  turns_.end_turn(std::get<AcquireLease>(request.asked).name, request.arrival);
+  turns_.end_turn(lease_name_of_lock(std::get<AcquireLease>(request.asked).name), request.arrival);
   turns_.queues() ? take_turns() : wake();
 }
 

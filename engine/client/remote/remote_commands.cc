@@ -112,6 +112,9 @@ class CommandWriter {
     return {};
   }
 
+  // The queue acquires the leases of a lock one by one.
+  Result<void> operator()(const AcquireLock&) { return Code::bad_argument; }
+
   Result<void> operator()(const ReleaseLease&) {
     const Holding& lease = *request_.released;
     into_ = write_lock_command("CASBOOK.UNLOCK", lease.fence().lease, lease.holder());

@@ -2,14 +2,13 @@
 
 #include <mutex>
 
-#include <unistd.h>
-
 #include <casbook/book.h>
 
 #include "api/forward/lease_forwarding.h"
 #include "api/live_resize.h"
 #include "api/renewer.h"
 #include "base/error.h"
+#include "base/fork_mark.h"
 #include "base/random_word.h"
 #include "lease/listing.h"
 #include "log/log_reader.h"
@@ -50,7 +49,7 @@ class LeaseHandle::Impl {
     is_watched_ = true;
     return stop_.get_token();
   }
-  bool is_forked() const { return getpid() != pid_; }
+  bool is_forked() const { return mark_.is_forked(); }
 
  private:
   static constexpr int64_t kPauseNsMax = 20'000'000;
@@ -79,7 +78,7 @@ class LeaseHandle::Impl {
   Result<LeaseStatus> read_status();
   LeaseState judge(int64_t now_ns);
 
-  const pid_t pid_ = getpid();
+  const base::ForkMark mark_;
   Book book_;
   Session* session_;
   const std::string name_;

@@ -3,11 +3,10 @@
 #include <bit>
 #include <map>
 
-#include <unistd.h>
-
 #include "api/session_impl.h"
 #include "arena/life_lock.h"
 #include "base/condition.h"
+#include "base/fork_mark.h"
 #include "base/quiet_thread.h"
 
 namespace casbook::api {
@@ -45,19 +44,19 @@ class Renewer {
 Result<std::shared_ptr<Renewer>> Renewer::share() {
   struct Current {
     std::mutex mutex;
-    pid_t pid = 0;
+    base::ForkMark mark;
     std::weak_ptr<Renewer> renewer;
   };
   const arena::ForkPause no_fork;  // A child must not inherit the mutex while it is locked.
   static auto* const current = new Current;  // A lease may outlive the static objects.
   const std::lock_guard lock(current->mutex);
-  auto renewer = current->pid == getpid() ? current->renewer.lock() : nullptr;
+  auto renewer = current->mark.is_forked() ? nullptr : current->renewer.lock();
   if (renewer) return renewer;
   renewer = std::make_shared<Renewer>();
   const auto work = [self = renewer.get()] { self->run(); };
   if (auto started = base::start_quiet_thread(renewer->thread_, "casbook-renew", work); !started)
     return started.error();
-  current->pid = getpid();
+  current->mark = {};
   current->renewer = renewer;
   return renewer;
 }

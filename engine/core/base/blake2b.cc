@@ -1,8 +1,7 @@
 #include "base/blake2b.h"
 
+#include <algorithm>
 #include <bit>
-
-#include "base/assert.h"
 
 namespace casbook::base {
 namespace {
@@ -37,30 +36,44 @@ using BlakeWords = std::array<uint64_t, 16>;
   b = std::rotr(b ^ c, 63);
 }
 
-}  // namespace
+using BlakeChain = std::array<uint64_t, 8>;
 
-std::array<uint64_t, 4> blake2b_256(std::string_view message) {
+// `end` counts the bytes of the message up to the end of this block.
+void compress_blake_block(BlakeChain& chain, std::string_view bytes, size_t end, bool is_last) {
   static_assert(std::endian::native == std::endian::little);
-  CASBOOK_ASSERT(message.size() <= kBlake2bBlockBytes);
   BlakeWords block{};
-  message.copy(reinterpret_cast<char*>(block.data()), sizeof block);
-  // A digest of 32 bytes, no key, and a fanout and depth of 1.
-  constexpr uint64_t kParameters = 0x01010020;
+  bytes.copy(reinterpret_cast<char*>(block.data()), sizeof block);
   BlakeWords state;
-  for (size_t i = 0; i < state.size(); ++i) state[i] = kBlakeInitial[i % 8];
-  state[0] ^= kParameters;
-  state[12] ^= message.size();
-  state[14] = ~state[14];  // this is the last block
+  for (size_t i = 0; i < chain.size(); ++i) state[i] = chain[i], state[i + 8] = kBlakeInitial[i];
+  state[12] ^= end;
+  if (is_last) state[14] = ~state[14];
 #pragma GCC unroll 12
   for (uint32_t round = 0; round < kBlakeRounds; ++round) {
 #pragma GCC unroll 8
     for (uint32_t step = 0; step < 8; ++step)
       mix_blake_step(state, block, kBlakeOrders[round % 10], step);
   }
-  std::array<uint64_t, 4> digest;
-  for (size_t i = 0; i < digest.size(); ++i) digest[i] = kBlakeInitial[i] ^ state[i] ^ state[i + 8];
-  digest[0] ^= kParameters;
+  for (size_t i = 0; i < chain.size(); ++i) chain[i] ^= state[i] ^ state[i + 8];
+}
+
+template <size_t WordCount>
+std::array<uint64_t, WordCount> hash_blake(std::string_view message) {
+  constexpr uint64_t kFanoutAndDepthOfOne = 0x01010000;
+  BlakeChain chain = std::to_array(kBlakeInitial);
+  chain[0] ^= kFanoutAndDepthOfOne | 8 * WordCount;
+  size_t at = 0;
+  for (; message.size() - at > kBlake2bBlockBytes; at += kBlake2bBlockBytes)
+    compress_blake_block(chain, message.substr(at), at + kBlake2bBlockBytes, false);
+  compress_blake_block(chain, message.substr(at), message.size(), true);
+  std::array<uint64_t, WordCount> digest;
+  std::copy_n(chain.begin(), WordCount, digest.begin());
   return digest;
 }
+
+}  // namespace
+
+std::array<uint64_t, 4> blake2b_256(std::string_view message) { return hash_blake<4>(message); }
+
+std::array<uint64_t, 2> blake2b_128(std::string_view message) { return hash_blake<2>(message); }
 
 }  // namespace casbook::base

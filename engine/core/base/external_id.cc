@@ -37,7 +37,6 @@ constexpr char kHexDigits[] = "0123456789abcdef";
 static_assert(kNumberEnd < ~Wide{0} && kNumberEnd / kHalfEnd == kHalfEnd, "38 digits fit 128 bits");
 static_assert(kNumberDigitsMax == 2 * kHalfDigits);
 static_assert(sizeof(Words) == kIdBytesMax && kAccountIdBytesMax <= kPaymentIdBytesMax);
-static_assert(kPaymentIdBytesMax <= base::kBlake2bBlockBytes);
 static_assert(std::endian::native == std::endian::little, "words hold a text's bytes in order");
 static_assert(sizeof(ExternalId) == kPaymentIdBytesMax + 48 &&
               std::is_trivially_copyable_v<ExternalId>);

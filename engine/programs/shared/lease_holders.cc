@@ -5,7 +5,7 @@
 
 #include <unistd.h>
 
-#include "shared/stored_key.h"
+#include "support/stored_key.h"
 #include "support/words.h"
 
 namespace casbook {
@@ -58,13 +58,13 @@ void decode_holder(ListedHolder& holder, const CompanionValues& companions) {
     const auto found = companions.find(name);
     return found == companions.end() || lease.shared ? std::string() : found->second;
   };
-  const gateway::KeyHead head = gateway::read_key_head(lease.name, lease.value);
-  gateway::DecodedKey decoded = gateway::decode_key(lease.name, lease.value, true, read_value);
+  const KeyHead head = read_key_head(lease.name, lease.value);
+  DecodedKey decoded = decode_key(lease.name, lease.value, true, read_value);
   holder.key = std::move(decoded.key);
   holder.database = head.database;
   holder.value = std::move(decoded.value);
-  if (gateway::has_count(head.type)) {
-    const std::string entries = read_value(gateway::name_count(lease.name));
+  if (has_count(head.type)) {
+    const std::string entries = read_value(name_count(lease.name));
     holder.count = parse_integer<int64_t>(entries.substr(0, entries.find(' '))).value_or(1);
   }
   identify_process(holder, head.value_bytes);
@@ -87,12 +87,12 @@ std::vector<ListedHolder> describe_holders(std::vector<LeaseInfo> leases,
                                            const std::string& own_host) {
   CompanionValues companions;
   for (const LeaseInfo& lease : leases)
-    if (gateway::is_part_or_count(lease.name)) companions.emplace(lease.name, lease.value);
+    if (is_part_or_count(lease.name)) companions.emplace(lease.name, lease.value);
   std::vector<ListedHolder> holders;
   for (LeaseInfo& lease : leases) {
-    if (gateway::is_part_or_count(lease.name)) continue;
+    if (is_part_or_count(lease.name)) continue;
     ListedHolder& holder = holders.emplace_back(describe_stored_lease(std::move(lease), own_host));
-    if (gateway::is_encoded(holder.value))
+    if (is_encoded(holder.value))
       decode_holder(holder, companions);
     else
       identify_process(holder, holder.value.size());

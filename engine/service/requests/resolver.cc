@@ -7,6 +7,7 @@
 #include "book/pay/compound.h"
 #include "book/pay/money_rules.h"
 #include "book/pay/refunds.h"
+#include "support/stored_key.h"
 
 namespace casbook::service {
 
@@ -168,7 +169,7 @@ Result<void> expect_no_other_holder(const Book& book, const PaymentId& hold, boo
 
 FoundGuard lease_by_name(const Book& book, std::string_view name, Position token) {
   Lease stale{.token = token};
-  for (const LeaseInfo& holder : book.lease_holders(name)) {
+  for (const LeaseInfo& holder : book.lease_holders(lease_name_of_lock(name))) {
     if (holder.lease.token == token) return {holder.lease, true};
     stale.place = holder.lease.place;
   }

@@ -99,13 +99,15 @@ std::chrono::milliseconds LeaseCallers::draw_timeout() {
 Claim LeaseCallers::draw_claim() {
   constexpr int64_t kNameLifeNs = 700 * kMillisecond;
   const uint64_t index = random_.below(3);
-  Claim claim{.lease = "job-" + std::to_string(scheduler().now_ns() / kNameLifeNs) + "-" +
-                       std::to_string(index),
+  const std::string prefix = "job-" + std::to_string(scheduler().now_ns() / kNameLifeNs) + "-";
+  Claim claim{.lease = prefix + std::to_string(index),
               .permits = index == 0 ? 2u : 1u,
               .timeout = draw_timeout()};
   if (random_.one_in(4)) claim.ttl = std::chrono::milliseconds(50) + draw_ms(10);
   if (!random_.one_in(4)) claim.wait = draw_ms(11);
   if (random_.one_in(3)) claim.owner = "owner-" + std::to_string(random_.next());
+  if (index != 0 && claim.owner.empty() && random_.one_in(3))
+    claim.second_lease = prefix + std::to_string(3 - index);
   return claim;
 }
 
@@ -245,7 +247,8 @@ void LeaseCallers::await_revocation(const Claim& claim, const client::HeldLease&
   std::stop_source stop;
   std::thread watcher([&] { is_lost = lease.wait_for_loss(kNoEnd, stop.get_token()); });
   const auto grace = random_.one_in(2) ? draw_ms(8) : std::chrono::milliseconds();
-  if (const auto revoked = revoke(lease.fence(), grace); revoked && !revoked->asked.empty()) {
+  if (const auto revoked = revoke(lease.fences().back(), grace);
+      revoked && !revoked->asked.empty()) {
     const int64_t revoked_ns = scheduler().now_ns();
     scheduler().wait([&] { return is_lost || healthy_since_ns_ != kNever; });
     const int64_t until_ns = std::max(revoked_ns, healthy_since_ns_) + kSoonNs;

@@ -70,10 +70,13 @@ class SessionLocker final : public Locker {
 
 class ClientHolder final : public Holder {
  public:
-  ClientHolder(client::Client& client, const client::HeldLease& lease)
-      : client_(client), lease_(lease) {}
+  ClientHolder(client::Client& client, const client::HeldLease& lease, const std::string& name)
+      : client_(client), lease_(lease) {
+    for (const client::Fence& fence : lease.fences())
+      if (fence.lease == name) token_ = fence.token;
+  }
 
-  Position token() const override { return lease_.fence().token; }
+  Position token() const override { return token_; }
   bool believes() const override { return !has_ended(lease_.state()); }
   bool release(milliseconds timeout) override {
     return client_.call(client::ReleaseLease{lease_}, timeout) &&
@@ -84,6 +87,7 @@ class ClientHolder final : public Holder {
  private:
   client::Client& client_;
   const client::HeldLease lease_;
+  Position token_;
 };
 
 class ClientLocker final : public Locker {
@@ -103,9 +107,13 @@ class ClientLocker final : public Locker {
   Result<HolderPtr> acquire(const Claim& claim) override {
     const client::AcquireLease request{claim.lease,   claim.ttl,   claim.wait,
                                        claim.permits, claim.owner, claim.label};
-    const auto lease = client_.call(request, claim.timeout, claim.stop);
+    const client::AcquireLock lock{
+        {claim.lease, claim.second_lease}, claim.ttl, claim.wait, claim.label};
+    const auto lease = claim.second_lease.empty() ? client_.call(request, claim.timeout, claim.stop)
+                                                  : client_.call(lock, claim.timeout, claim.stop);
     if (!lease) return lease.error();
-    return HolderPtr(std::make_shared<ClientHolder>(client_, *lease));
+    if (!claim.second_lease.empty()) note("two names locked");
+    return HolderPtr(std::make_shared<ClientHolder>(client_, *lease, claim.lease));
   }
   client::Client* find_client() override { return &client_; }
 

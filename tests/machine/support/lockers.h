@@ -16,7 +16,9 @@ struct Claim {
   std::chrono::milliseconds wait{};
   std::chrono::milliseconds timeout = std::chrono::seconds(30);  // in addition to `wait`
   std::stop_token stop{};
-  std::string owner{};  // Only a client uses it.
+  // Only a client uses these two. With a second name, it takes both as one lock.
+  std::string owner{};
+  std::string second_lease{};
 };
 
 // A grant, as its caller sees it.

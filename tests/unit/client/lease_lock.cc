@@ -113,8 +113,121 @@ TEST_F(LeaseLockThreads, ReportsALostLeaseAndDoesNotReenterIt) {
   EXPECT_GT(take_turn(), lost.fence().token);
 }
 
+TEST_F(LeaseLockThreads, IsTakenAnewOnceItsLossHasBeenReported) {
+  lock_.lock();
+  const HeldLease lost = lock_.lease();
+  must(must(book_.open_session(Level::memory)).revoke("job"));
+  EXPECT_TRUE(await([&] { return has_ended(lost.state()); }));
+  EXPECT_EQ(code_thrown_by([&] { lock_.lock(); }), Code::lease_expired);
+  EXPECT_GT(take_turn(), lost.fence().token);
+  EXPECT_EQ(code_of(lock_.unlock_and_check()), Code::lease_missing);
+}
+
+TEST_F(LeaseLockThreads, IsReleasedWhenItsThreadOrItsObjectEnds) {
+  // A copy of the lease must not keep it, and the next thread may get the same ID.
+  for (int round = 0; round < 3; ++round) {
+    std::optional<HeldLease> copy;
+    std::thread([&] {
+      lock_.lock();
+      lock_.lock();
+      copy = lock_.lease();
+    }).join();
+    EXPECT_GT(in_thread([&] { return take_turn(); }).get(), copy->fence().token);
+  }
+  auto other = std::make_unique<LeaseLock>(client_, "job", LockOptions{.ttl = 1h});
+  other->lock();
+  const HeldLease copy = other->lease();
+  in_thread([&] { other.reset(); }).get();
+  EXPECT_GT(take_turn(), copy.fence().token);
+}
+
+TEST_F(LeaseLockThreads, TakesSeveralNamesOrNone) {
+  LeaseLock all(client_, {"zone", "job", "area", "zone"}, {.ttl = 1h});
+  std::unique_lock one(lock_);
+  EXPECT_FALSE(in_thread([&] { return all.try_lock_for(20ms); }).get());
+  EXPECT_TRUE(await([&] { return book_.leases().size() == 1; }));
+
+  std::unique_lock held(all);
+  const std::vector<Fence> fences = all.lease().fences();
+  ASSERT_EQ(fences.size(), 3U);
+  EXPECT_EQ(std::tuple(fences[0].lease, fences[1].token, fences[2].lease),
+            std::tuple("area", lock_.fence().token, "zone"));
+  EXPECT_EQ(Transfer::payment("1", "EUR").guard(all.lease()).guards.size(), 3U);
+  EXPECT_EQ(code_thrown_by([&] { all.fence(); }), Code::bad_argument);
+  one.unlock();
+  EXPECT_FALSE(is_free());
+  EXPECT_TRUE(held.release()->unlock_and_check());
+  EXPECT_TRUE(book_.leases().empty());
+}
+
+TEST_F(LeaseLockThreads, LosesAllItsNamesWithOne) {
+  LeaseLock both(client_, {"area", "job"}, {.ttl = 1h});
+  both.lock();
+  must(must(book_.open_session(Level::memory)).revoke("area"));
+  EXPECT_TRUE(both.lease().wait_for_loss());
+  EXPECT_TRUE(await([&] { return has_ended(both.lease().state()) && is_free(); }));
+  EXPECT_EQ(both.lease().state(), LeaseState::revoked);
+  EXPECT_EQ(code_of(both.unlock_and_check()), Code::lease_expired);
+}
+
+TEST_F(LeaseLockThreads, BeginsAgainIfANameIsLostDuringItsWait) {
+  std::unique_lock later(lock_);
+  auto waiter = in_thread([&] {
+    LeaseLock both(client_, {"area", "job"}, {.ttl = 1h});
+    const std::unique_lock held(both);
+    return std::pair(both.lease().state(), both.lease().fences()[0].token);
+  });
+  await_waiter();
+  const Position lost = must(book_.lease("area")).lease.token;
+  must(must(book_.open_session(Level::memory)).revoke("area"));
+  later.unlock();
+  const auto [state, token] = waiter.get();
+  EXPECT_EQ(state, LeaseState::held);
+  EXPECT_GT(token, lost);
+}
+
+// Each round of std::scoped_lock that fails takes one lease. The test counts rounds, and not time.
+TEST_F(LeaseLockThreads, LetsScopedLockAndOppositeOrdersMakeProgress) {
+  struct Counted {
+    void lock() { ++rounds, inner.lock(); }
+    bool try_lock() { return inner.try_lock(); }
+    void unlock() { inner.unlock(); }
+
+    LeaseLock inner;
+    std::atomic<int>& rounds;
+  };
+  constexpr int kThreads = 8, kTurns = 25;
+  std::atomic<int> rounds = 0;
+  std::array<Counted, 2> locks{{{{client_, "a"}, rounds}, {{client_, "b"}, rounds}}};
+  LeaseLock forward(client_, {"a", "b"}), backward(client_, {"b", "a"});
+  std::atomic<int> inside = 0;
+  const auto work = [&] {
+    EXPECT_EQ(++inside, 1);
+    std::this_thread::sleep_for(100us);
+    --inside;
+  };
+  const auto run_threads = [&](auto take_turn) {
+    std::vector<std::jthread> threads;
+    for (int thread = 0; thread < kThreads; ++thread)
+      threads.emplace_back([=] {
+        for (int turn = 0; turn < kTurns; ++turn) take_turn(thread % 2);
+      });
+  };
+  run_threads([&](int first) {
+    const std::scoped_lock held(locks[first], locks[1 - first]);
+    work();
+  });
+  EXPECT_LE(rounds, 3 * kThreads * kTurns);
+  run_threads([&](int first) {
+    const std::unique_lock held(first == 0 ? forward : backward);
+    work();
+  });
+}
+
 TEST_F(LeaseLockThreads, ThrowsIfARetryCannotHelp) {
-  EXPECT_EQ(code_thrown_by([&] { LeaseLock(client_, "").lock(); }), Code::bad_argument);
+  using Names = std::vector<std::string>;
+  for (const Names& names : {Names{}, Names{""}, Names{std::string(257, 'n')}, Names(17, "n")})
+    EXPECT_EQ(code_thrown_by([&] { LeaseLock(client_, names).lock(); }), Code::bad_argument);
   lock_.lock();
   auto waiter = in_thread([&] { return code_thrown_by([&] { lock_.lock(); }); });
   await_waiter();

@@ -49,6 +49,16 @@ class ClientQueue : public testing::Test {
   uint64_t tags_ = 0;
 };
 
+TEST_F(ClientQueue, AsksAgainForALockWhileTheBookIsFullAndItsWaitLasts) {
+  const RequestPtr lock = start(AcquireLock{.names = {"b", "a"}, .wait = 250ms});
+  for (int attempt = 0; attempt < 3; ++attempt) {
+    EXPECT_FALSE(lock->outcome);
+    EXPECT_EQ(std::get<AcquireLease>(answer(Code::book_full)->asked).name, "a");
+  }
+  EXPECT_TRUE(lock->outcome.value().must_retry());
+  EXPECT_TRUE(queue_.is_idle());
+}
+
 Transfer capture_without_debit() { return Transfer::capture("2", "EUR", "1").credit("b", "0.25"); }
 
 TEST_F(ClientQueue, TakesTheDebitOfALateCaptureFromTheRecordOfItsHold) {

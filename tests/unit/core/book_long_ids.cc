@@ -6,6 +6,7 @@
 #include "base/blake2b.h"
 #include "daemon/serving/resize_request.h"
 #include "support/ledger_day.h"
+#include "support/stored_key.h"
 #include "unit/support/aging.h"
 
 namespace casbook::book_long_ids_test {
@@ -23,12 +24,29 @@ std::string of_size(size_t bytes, char last) { return std::string(bytes - 1, 'x'
 TEST(Blake2b, EqualsThatOfLibsodiumForEveryLength) {
   ASSERT_GE(sodium_init(), 0);
   std::string message;
-  for (size_t size = 0; size <= base::kBlake2bBlockBytes; ++size) {
+  for (size_t size = 0; size <= 3 * base::kBlake2bBlockBytes + 1; ++size) {
     std::array<uint64_t, 4> expected;
     crypto_generichash(reinterpret_cast<unsigned char*>(expected.data()), sizeof expected,
                        reinterpret_cast<const unsigned char*>(message.data()), size, nullptr, 0);
     EXPECT_EQ(base::blake2b_256(message), expected) << size;
     message += static_cast<char>(37 * size + 200);
+  }
+}
+
+// The name is part of the stored format.
+TEST(Blake2b, NamesTheLeaseOfALongKeyAsLibsodiumDoes) {
+  ASSERT_GE(sodium_init(), 0);
+  for (size_t size = kLeaseNameBytesMax + 1; size <= kKeyBytesMax; ++size) {
+    const std::string key = "{7}" + std::string(size - 3, static_cast<char>('a' + size % 26));
+    const std::string message = '\0' + key;
+    std::array<unsigned char, 16> digest;
+    crypto_generichash(digest.data(), digest.size(),
+                       reinterpret_cast<const unsigned char*>(message.data()), message.size(),
+                       nullptr, 0);
+    char text[32];
+    sodium_bin2base64(text, sizeof text, digest.data(), digest.size(),
+                      sodium_base64_VARIANT_URLSAFE_NO_PADDING);
+    EXPECT_EQ(lease_name_of_lock(key), std::string("casbook~{7}") + text) << size;
   }
 }
 

@@ -1,10 +1,12 @@
 package casbook;
 
 import java.time.Duration;
-import java.util.Map;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.List;
 import java.util.Objects;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ConcurrentHashMap;
 
 /**
  * A thread-safe client that is durable by default and retries by itself. One is enough for a whole
@@ -21,7 +23,6 @@ import java.util.concurrent.ConcurrentHashMap;
  */
 public final class Client implements AutoCloseable {
   private final Connection connection;
-  private final Map<LeaseLock.Holder, LeaseLock.Entries> lockHolders = new ConcurrentHashMap<>();
 
   private Client(Connection connection) {
     this.connection = connection;
@@ -78,7 +79,22 @@ public final class Client implements AutoCloseable {
 
   /** Returns the lock of the lease with this name. It does not lock it. */
   public LeaseLock lock(String name) {
-    return new LeaseLock(connection, lockHolders, name, null, "");
+    return lock(List.of(Objects.requireNonNull(name, "name")));
+  }
+
+  /** Works like {@link #lock(Collection)}. */
+  public LeaseLock lock(String name, String... moreNames) {
+    List<String> names = new ArrayList<>(List.of(moreNames));
+    names.add(name);
+    return lock(names);
+  }
+
+  /**
+   * Returns one lock on up to 16 names. It takes them in sorted order, so locks with names in
+   * common cannot deadlock.
+   */
+  public LeaseLock lock(Collection<String> names) {
+    return new LeaseLock(connection, Set.copyOf(names), null, "");
   }
 
   /**

@@ -46,6 +46,8 @@ final class Connection {
   private final CompletableFuture<Void> unused = new CompletableFuture<>();
   private final CountDownLatch destroyed = new CountDownLatch(1);
   private final Deliveries deliveries;
+  private final LockHolders lockHolders =
+      new LockHolders(lease -> submit(Request.releaseLease(lease), null, false));
 
   // Holds the Pending or the Outcome of a tag, whichever comes first, until the delivery. A
   // request that ends at once therefore needs no entry.
@@ -111,10 +113,14 @@ final class Connection {
     }
   }
 
-  Lease keepLease(long leaseAddress, Fence fence) {
-    Lease lease = new Lease(this, library, leaseAddress, fence);
+  Lease keepLease(long leaseAddress, List<Fence> fences) {
+    Lease lease = new Lease(this, library, leaseAddress, fences);
     leases.add(lease);
     return lease;
+  }
+
+  LockHolders lockHolders() {
+    return lockHolders;
   }
 
   void cancel(long tag) {
@@ -247,7 +253,9 @@ final class Connection {
   private void collectUntilClosed() {
     try {
       while (!isClosing.get()) {
-        collect(deliveries.hasBacklog() ? Deliveries.TICK_MS : IDLE_WAIT_MS);
+        long idleMs = lockHolders.isEmpty() ? IDLE_WAIT_MS : LockHolders.CHECK_MS;
+        collect(deliveries.hasBacklog() ? Deliveries.TICK_MS : idleMs);
+        lockHolders.releaseEnded();
       }
       // A closed client no longer waits in collect.
       while (!unused.isDone()) {

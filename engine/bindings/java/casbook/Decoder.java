@@ -82,6 +82,15 @@ final class Decoder {
     };
   }
 
+  private List<Fence> fences() {
+    String name = text();
+    return name.isEmpty() ? list(in -> in.fence(in.text())) : List.of(fence(name));
+  }
+
+  private Fence fence(String name) {
+    return new Fence(name, number(), number());
+  }
+
   private Map<String, String> settings() {
     Map<String, String> values = new TreeMap<>();
     for (int left = integer(); left > 0; left--) {
@@ -96,7 +105,7 @@ final class Decoder {
       case DONE -> null;
       case PAID -> Receipt.read(this);
       case VECTOR_PAID -> list(Receipt::read);
-      case HELD_LEASE -> connection.keepLease(number(), new Fence(text(), number(), number()));
+      case HELD_LEASE -> connection.keepLease(number(), fences());
       default -> view(type);
     };
   }

@@ -4,11 +4,14 @@ import java.lang.ref.Cleaner;
 import java.lang.ref.Reference;
 import java.time.Duration;
 import java.time.temporal.ChronoUnit;
+import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
  * A lease that its client renews until it is closed. It is thread-safe. Pass it to {@link
  * Transfer#guard(Lease)}, so that a payment commits only while the lease is yours.
+ *
+ * <p>The lease of a lock on several names ends as soon as one of them is lost.
  *
  * <p>The client keeps a lease even if you have no reference to it, so always close it.
  */
@@ -18,19 +21,32 @@ public final class Lease implements AutoCloseable {
   private final Connection connection;
   private final NativeClient library;
   private final long address; // valid while this object is reachable
-  private final Fence fence;
+  private final List<Fence> fences;
 
-  Lease(Connection connection, NativeClient library, long address, Fence fence) {
+  Lease(Connection connection, NativeClient library, long address, List<Fence> fences) {
     this.connection = connection;
     this.library = library;
     this.address = address;
-    this.fence = fence;
+    this.fences = fences;
     CLEANER.register(this, () -> library.destroyLease(address));
   }
 
-  /** Returns the name and fencing token, which another process can use as a guard. */
+  /**
+   * Returns the name and fencing token, which another process can use as a guard.
+   *
+   * @throws IllegalStateException if it has several names, since one fence would guard too little
+   */
   public Fence fence() {
-    return fence;
+    if (fences.size() != 1) {
+      throw new IllegalStateException(
+          "a lock on several names has a fence for each: pass its lease to guard, or use fences");
+    }
+    return fences.get(0);
+  }
+
+  /** Returns a fence for each name, in sorted order. */
+  public List<Fence> fences() {
+    return fences;
   }
 
   /** Returns the current state, without waiting. */

@@ -10,7 +10,11 @@ public final class LeaseLostException extends IllegalMonitorStateException {
   private static final long serialVersionUID = 1;
 
   LeaseLostException(Lease lease) {
-    super("the lease " + lease.fence().lease() + " ended while it was locked: "
-        + lease.state().name().toLowerCase(Locale.ROOT));
+    this("the lease " + String.join(", ", lease.fences().stream().map(Fence::lease).toList())
+        + " ended while it was locked: " + lease.state().name().toLowerCase(Locale.ROOT));
+  }
+
+  LeaseLostException(String message) {
+    super(message);
   }
 }

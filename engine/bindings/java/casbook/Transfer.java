@@ -132,7 +132,8 @@ public final class Transfer extends Request<Receipt> {
 
   /** Lets the transfer commit only while the lease has this holder's token. */
   public Transfer guard(Lease lease) {
-    return guard(Objects.requireNonNull(lease, "lease").fence());
+    Objects.requireNonNull(lease, "lease").fences().forEach(this::guard);
+    return this;
   }
 
   /** Lets the transfer commit only while the lease has this token, in place of an earlier one. */

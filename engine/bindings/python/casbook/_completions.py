@@ -2,7 +2,6 @@
 from __future__ import annotations
 
 import itertools
-import os
 from asyncio import AbstractEventLoop, Future, get_running_loop, sleep
 from typing import Any, Sequence
 
@@ -19,14 +18,14 @@ class Completions:
     def __init__(self, native: Extension, handle: ClientHandle) -> None:
         self._native = native
         self._handle = handle
-        self._process = os.getpid()
+        self._fork_count = native.count_forks()
         self._tags = itertools.count()
         self._waiters: dict[int, Future[None]] = {}
         self._tags_by_loop: dict[AbstractEventLoop, set[int]] = {}
 
     async def call(self, request: Sequence[object] | LeaseHandle, timeout: object) -> Any:
         loop = get_running_loop()
-        if self._process != os.getpid():
+        if self._fork_count != self._native.count_forks():
             self._forget_parent()
         tag = next(self._tags)
         # The waiter comes first, because the loop of another thread may collect the outcome at once.
@@ -51,9 +50,9 @@ class Completions:
         """The tags continue, so a task that was copied from the parent cannot take the outcome of another."""
         waiters: dict[int, Future[None]] = {}
         tags_by_loop: dict[AbstractEventLoop, set[int]] = {}
-        process = os.getpid()
-        if self._process != process:  # No other thread runs between this check and the assignment.
-            self._process, self._waiters, self._tags_by_loop = process, waiters, tags_by_loop
+        fork_count = self._native.count_forks()
+        if self._fork_count != fork_count:  # No other thread runs between this check and the assignment.
+            self._fork_count, self._waiters, self._tags_by_loop = fork_count, waiters, tags_by_loop
 
     def _watch(self, loop: AbstractEventLoop, tag: int) -> None:
         if loop not in self._tags_by_loop:
@@ -66,7 +65,8 @@ class Completions:
         if tags is None:
             return
         tags.discard(tag)
-        if not tags and os.getpid() == self._process:  # A forked child shares its parent's epoll instance.
+        # A forked child shares its parent's epoll instance.
+        if not tags and self._fork_count == self._native.count_forks():
             del self._tags_by_loop[loop]
             loop.remove_reader(self._native.descriptor(self._handle))
             self._wake_ended(loop)  # This drops the outcomes of abandoned requests, which may be leases.

@@ -14,7 +14,7 @@ from .errors import Error
 ClientHandle = NewType("ClientHandle", object)  # Its last reference closes the client.
 LeaseHandle = NewType("LeaseHandle", object)  # Its last reference releases the lease.
 
-_REVISION = 2  # kRevision in native/module.cc
+_REVISION = 3  # kRevision in native/module.cc
 _NAME = "casbook._native"
 
 
@@ -51,6 +51,12 @@ class Extension(Protocol):
 
     def read_lease(self, lease: LeaseHandle, /) -> tuple[str, float]:
         """Returns the name of the state, and the remaining seconds."""
+
+    def release_soon(self, lease: LeaseHandle, /) -> None:
+        """Has the client release the lease in the background. It never blocks, so a finalizer can call it."""
+
+    def count_forks(self) -> int:
+        """Returns a number that is higher in a forked child than in its parent."""
 
     def wait_for_loss(self, lease: LeaseHandle, wait_ms: int, /) -> bool:
         """Waits without the GIL, and runs no signal handlers."""

@@ -12,7 +12,6 @@ from ._extension import open_client
 from ._signatures import listing, request, scope
 from .answers import AccountView, Frozen, HoldView, Page, Paid, PaymentView
 from .held_lease import HeldLease
-from .lease_lock import Holders
 from .transfer import Transfer
 from .values import Level
 
@@ -42,7 +41,7 @@ class Operations:
         options = level.name, timeout, queue, sessions, directory, reopens_after_fork
         self._native, self._handle = open_client(book, options)
         self._call = self._make_call()
-        self._lock_holders: Holders = {}
+        self._identity = object()  # The entries of its locks name it by this, and so do not keep it open.
 
     def __reduce__(self) -> str:
         raise TypeError("a client cannot be copied or pickled: open one in each process")

@@ -33,9 +33,9 @@ class Client(Operations, BlockingCalls):
     def _make_call(self) -> Call:
         return partial(self._native.call, self._handle)
 
-    def lock(self, name: Id, *, ttl: Duration | None = None, value: str = "") -> LeaseLock:
-        """Returns a re-entrant lock for threads, without acquiring it. The arguments are those of lease()."""
-        return LeaseLock(self._native, self._call, self._lock_holders, name, ttl, value)
+    def lock(self, name: Id, *more_names: Id, ttl: Duration | None = None, value: str = "") -> LeaseLock:
+        """Returns a lock on up to 16 names, without acquiring it. The other arguments are those of lease()."""
+        return LeaseLock(self._native, self._call, self._identity, (name, *more_names), ttl, value)
 
     def close(self) -> None:
         """Ends all open and later requests as Unresolved, and releases the leases. Idempotent."""
@@ -63,9 +63,9 @@ class AsyncClient(Operations, AsyncCalls):
     def _make_call(self) -> Call:
         return Completions(self._native, self._handle).call
 
-    def lock(self, name: Id, *, ttl: Duration | None = None, value: str = "") -> AsyncLeaseLock:
-        """Returns a re-entrant lock for tasks, without acquiring it. The arguments are those of lease()."""
-        return AsyncLeaseLock(self._native, self._call, self._lock_holders, name, ttl, value)
+    def lock(self, name: Id, *more_names: Id, ttl: Duration | None = None, value: str = "") -> AsyncLeaseLock:
+        """Returns a lock on up to 16 names, without acquiring it. The other arguments are those of lease()."""
+        return AsyncLeaseLock(self._native, self._call, self._identity, (name, *more_names), ttl, value)
 
     async def close(self) -> None:
         """Ends all open and later requests as Unresolved, and releases the leases. Idempotent."""

@@ -26,14 +26,22 @@ _SIGNAL_CHECK_MS = 50  # The main thread runs signal handlers only between nativ
 class HeldLease:
     """A lease from Client.lease() or Client.lock(). A native thread renews it, even while Python is busy.
 
-    Pass it to Transfer.guard(). `fence` has its name and its fencing token.
+    Pass it to Transfer.guard(). `fences` has the fencing token of each name, in sorted order. The lease of a lock on
+    several names ends as soon as one of them is lost.
     """
 
-    def __init__(self, native: Extension, handle: LeaseHandle, fence: Fence, send_async: Send | None = None) -> None:
+    def __init__(self, native: Extension, handle: LeaseHandle, *fences: Fence, send_async: Send | None = None) -> None:
         self._native = native
         self._handle = handle
         self._send_async = send_async
-        self.fence = fence
+        self.fences = fences
+
+    @property
+    def fence(self) -> Fence:
+        """The name and the fencing token. Raises ValueError if there are several, since one would guard too little."""
+        if len(self.fences) != 1:
+            raise ValueError("a lock on several names has a fence for each: pass its lease to guard(), or use fences")
+        return self.fences[0]
 
     @property
     def state(self) -> LeaseState:
@@ -77,7 +85,8 @@ class HeldLease:
 
     def _raise_if_lost(self, is_lost: bool) -> None:
         if is_lost:
-            raise LeaseLost(f"lease {self.fence.lease!r} ended while it was held: {self.state.name.lower()}")
+            names = ", ".join(repr(fence.lease) for fence in self.fences)
+            raise LeaseLost(f"lease {names} ended while it was held: {self.state.name.lower()}")
 
 
 @contextmanager
@@ -98,8 +107,7 @@ def holding(native: Extension, send: Send, claim: Sequence[object], timeout: obj
 @asynccontextmanager
 async def holding_async(native: Extension, send: Send, claim: Sequence[object],
                         timeout: object) -> AsyncIterator[HeldLease]:
-    handle, fence = await send(claim, timeout)
-    lease = HeldLease(native, handle, fence, send)
+    lease = HeldLease(native, *await send(claim, timeout), send_async=send)
     try:
         yield lease
         lease._raise_if_lost(lease._has_ended())

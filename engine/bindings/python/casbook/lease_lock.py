@@ -1,217 +1,224 @@
-"""The locks of Client and AsyncClient."""
+"""The locks of Client and AsyncClient. The native client takes the leases, and _lock_entries.py knows their holders."""
 from __future__ import annotations
 
 import asyncio
 import math
-import os
-import threading
-import time
+import sys
 from contextlib import suppress
-from dataclasses import dataclass
+from types import FrameType
 from typing import Any, Coroutine, Sequence
 
 from ._arguments import Duration, Id
-from ._bridge import to_id, to_milliseconds
+from ._bridge import to_id
 from ._extension import Extension
+from ._lock_entries import BlockExit, Caller, Entry, find_unclaimed_entry
 from .answers import Fence
 from .errors import Error, LeaseLost
 from .held_lease import HeldLease, Send
 
-_ATTEMPT_S_MIN = 1  # A grant must become durable, so even an attempt without a wait gets this long.
-_ANSWER_S = 0.1  # The answer to a wait that has run out may take this long.
-_RETRY_PAUSE_S = 0.05
 _RELEASE_S = 1
-
-
-@dataclass
-class Entries:
-    """Counts how often a thread or a task has acquired a lock."""
-
-    lease: HeldLease
-    count: int = 1
-
-
-Holders = dict[tuple[object, str], Entries]  # by the process with its thread or task, and the name of the lease
-
-
-class _Wait:
-    """The times of one acquisition. The client retries through outages by itself, but not if its queue is full."""
-
-    def __init__(self, blocking: bool, timeout: Duration | None) -> None:
-        if timeout is None or timeout == -1:
-            seconds = math.inf if blocking else 0
-        elif blocking:
-            seconds = to_milliseconds(timeout, "timeout") / 1000
-        else:
-            raise ValueError("a call that does not block cannot have a timeout")
-        self._end = time.monotonic() + seconds
-        self.timeout = max(_ANSWER_S, _ATTEMPT_S_MIN - seconds)
-
-    @property
-    def left(self) -> float:
-        return max(self._end - time.monotonic(), 0)
-
-    def continues_after(self, error: Error) -> bool:
-        """Returns whether to ask again. Raises the error if it is neither a busy lock nor an outage."""
-        if not error.must_retry and error.code != "lease_held":
-            raise error
-        return error.must_retry and self.left > 0
+_LOST_ENTRIES_MAX = 64  # A thread that never releases its lost locks keeps no more of them.
 
 
 class _Lock:
-    def __init__(self, native: Extension, send: Send, holders: Holders, name: Id, ttl: Duration | None,
+    def __init__(self, native: Extension, send: Send, client: object, names: Sequence[Id], ttl: Duration | None,
                  value: str) -> None:
         self._native = native
         self._send = send
-        self._holders = holders
-        self._name = to_id(name, "name")
+        self._client = client
+        self._identity = object()
+        self._names = frozenset(to_id(name, "name") for name in names)
         self._ttl = ttl
         self._value = value
 
     @property
     def lease(self) -> HeldLease:
-        """The caller's lease. Raises RuntimeError if the caller has not acquired the lock."""
-        return self._find_own_entries().lease
+        """The caller's lease, for Transfer.guard(). Raises RuntimeError if the caller has not acquired the lock."""
+        return self._expect(self._find_own_entry()).lease
 
     @property
     def fence(self) -> Fence:
-        """The caller's fencing token, for Transfer.guard(). A re-entry keeps it."""
+        """The fencing token of the caller's lease. A re-entry keeps it."""
         return self.lease.fence
 
     @property
     def held(self) -> bool:
         """True if the caller has acquired the lock, and its lease has not ended."""
-        entries = self._holders.get(self._find_key())
-        return entries is not None and not entries.lease._has_ended()
+        entry = self._find_own_entry()
+        if entry is not None and entry.lease._has_ended():
+            self._note_loss(Caller().list_entries(self._client))
+        return entry is not None and not entry.is_loss_known
 
-    def _find_key(self) -> tuple[object, str]:
-        raise NotImplementedError
+    def _find_own_entry(self) -> Entry | None:
+        return next((one for one in reversed(Caller().list_entries(self._client)) if one.names == self._names), None)
 
-    def _find_own_entries(self) -> Entries:
-        entries = self._holders.get(self._find_key())
-        if entries is None:
-            raise RuntimeError(f"the caller has not acquired the lock {self._name!r}")
-        return entries
+    def _expect(self, entry: Entry | None) -> Entry:
+        if entry is None:
+            raise RuntimeError(f"the caller has not acquired the lock {', '.join(map(repr, sorted(self._names)))}")
+        return entry
 
-    def _try_reenter(self, key: tuple[object, str]) -> bool:
-        entries = self._holders.get(key)
-        if entries is None:
-            return False
-        entries.lease._raise_if_lost(entries.lease._has_ended())
-        entries.count += 1
-        return True
+    def _note_loss(self, entries: list[Entry]) -> None:
+        for entry in entries:
+            entry.is_loss_known |= bool(entry.names & self._names) and entry.lease._has_ended()
 
-    def _make_claim(self, wait: _Wait) -> Sequence[object]:
-        return "AcquireLease", self._name, self._ttl, wait.left, 1, None, self._value
+    def _begin(self, frame: FrameType, wait: Duration, is_block: bool) -> tuple[Entry, Sequence[object], list[Entry]]:
+        """Returns the new entry, its request, and the entries that it re-enters."""
+        caller = Caller()
+        entries = caller.list_entries(self._client)
+        outer = []
+        for entry in entries:
+            overlaps = bool(entry.names & self._names)
+            if entry.is_loss_known and not entry.is_block and (overlaps or len(entries) > _LOST_ENTRIES_MAX):
+                entry.close()
+            elif overlaps and caller.may_reenter(entry):
+                outer.append(entry)
+        entry = Entry(self._native, self._client, self._identity, self._names, caller, frame, is_block)
+        if is_block:
+            BlockExit.attach(entry, frame)
+        else:
+            entry.close_with_worker(caller)
+        held = [fence for one in outer for fence in one.lease.fences]
+        return entry, ("AcquireLock", tuple(self._names), self._ttl, wait, self._value, held), outer
 
-    def _leave(self) -> Entries:
-        entries = self._find_own_entries()
-        entries.count -= 1
-        if entries.count == 0:
-            del self._holders[self._find_key()]
-        return entries
+    def _fail(self, entry: Entry, outer: list[Entry], error: BaseException) -> bool:
+        """Returns False if the lock is busy or the book is unreachable. Otherwise it raises."""
+        entry.close()
+        if not isinstance(error, Error):
+            raise error
+        if error.code == LeaseLost.code:
+            self._note_loss(outer)
+            raise LeaseLost(str(error)) from None
+        if entry.is_block or not (error.must_retry or error.code == "lease_held"):
+            raise error
+        return False
+
+    def _leave(self, block: list[Entry] | None) -> tuple[Entry, bool]:
+        """Returns the entry that a block or release() ends, and whether its lease had ended."""
+        entry = block.pop() if block else None
+        if entry is None or not entry.is_current():
+            entry = self._expect(self._find_own_entry() or find_unclaimed_entry(self._identity, block is not None))
+        entry.has_left = True
+        return entry, entry.lease._has_ended()
+
+
+def _choose_wait(blocking: bool, timeout: Duration | None) -> Duration:
+    if timeout is None or timeout == -1:
+        return math.inf if blocking else 0
+    if not blocking:
+        raise ValueError("a call that does not block cannot have a timeout")
+    return timeout
 
 
 class LeaseLock(_Lock):
-    """A fair lock from Client.lock(), which is re-entrant for its thread like threading.RLock.
+    """A fair, re-entrant lock from Client.lock().
 
-        with shop.lock("payouts") as lease:
-            shop.pay(payout.guard(lease))
+        with shop.lock("account:alice", "account:bob") as lease:
+            shop.pay(payment.guard(lease))
 
-    All locks of one client that have the same name are the same lock. A thread that ends without releasing it
-    keeps it until the client is closed.
+    It takes several names in sorted order, so locks with names in common cannot deadlock. A `with` block releases
+    its own acquisition, in whichever thread it ends. What acquire() has taken is released when its thread ends.
+
+    A holder re-enters a name through any lock of the same client. That needs the same generator, or else the same
+    thread, context and job of a pool. So a function that runs through asyncio.to_thread() waits like any other.
     """
 
     def acquire(self, blocking: bool = True, timeout: Duration | None = None) -> bool:
         """Waits for the lock, also through outages, and returns False if the time is over first.
 
-        If the book does not respond, that takes 0.1 s longer, and at least a second. It raises LeaseLost if the
-        thread re-enters a lock whose lease has ended, and Declined or Unresolved if a retry cannot help.
+        If the book does not respond, that takes 0.1 s longer, and at least a second. It raises RuntimeError in an
+        event loop, and Declined or Unresolved if a retry cannot help.
+
+        It raises LeaseLost if it would re-enter a lease that has ended. Once that or `held` has reported the loss of
+        what acquire() had taken, the next call takes the lock anew.
         """
-        wait = _Wait(blocking, timeout)
-        key = self._find_key()
-        if self._try_reenter(key):
-            return True
-        while True:
-            try:
-                handle, fence = self._send(self._make_claim(wait), wait.timeout)
-                self._holders[key] = Entries(HeldLease(self._native, handle, fence))
-                return True
-            except Error as error:
-                if not wait.continues_after(error):
-                    return False
-            time.sleep(_RETRY_PAUSE_S)
+        return self._acquire(sys._getframe(1), _choose_wait(blocking, timeout), False) is not None
 
     def release(self) -> None:
         """Undoes one acquisition, and then raises LeaseLost if the lease had ended.
 
         The last one waits up to a second for the book, and the client then keeps trying. It raises RuntimeError if
-        the thread has not acquired the lock.
+        the caller has not acquired the lock.
         """
-        entries = self._leave()
-        had_ended = entries.lease._has_ended()
-        if entries.count == 0:
-            with suppress(Error):
-                self._send(("ReleaseLease", entries.lease._handle), _RELEASE_S)
-        entries.lease._raise_if_lost(had_ended or entries.lease._was_taken())
+        self._release(*self._leave(None))
 
     def __enter__(self) -> HeldLease:
-        self.acquire()
-        return self.lease
+        lease = self._acquire(sys._getframe(1), math.inf, True)
+        assert lease is not None
+        return lease
 
-    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+    def _end_block(self, kind: type[BaseException] | None, *_: object, block: list[Entry]) -> None:
         with suppress(LeaseLost) if kind else suppress():  # The block's own exception goes first.
-            self.release()
+            self._release(*self._leave(block))
 
-    def _find_key(self) -> tuple[object, str]:
-        return (os.getpid(), threading.current_thread()), self._name
+    __exit__ = BlockExit(_end_block)
+
+    def _acquire(self, frame: FrameType, wait: Duration, is_block: bool) -> HeldLease | None:
+        if asyncio._get_running_loop() is not None:
+            raise RuntimeError("a lock of Client would block the event loop, and so the task that holds it: "
+                               "use AsyncClient, or run the whole block through asyncio.to_thread()")
+        entry, request, outer = self._begin(frame, wait, is_block)
+        try:
+            entry.answer = self._send(request, None)
+            entry.open(HeldLease(self._native, *entry.answer))
+            return entry.lease
+        except BaseException as error:
+            self._fail(entry, outer, error)
+            return None
+
+    def _release(self, entry: Entry, had_ended: bool) -> None:
+        try:
+            with suppress(Error):
+                self._send(("ReleaseLease", entry.lease._handle), _RELEASE_S)
+        finally:
+            entry.close()
+        entry.lease._raise_if_lost(had_ended or entry.lease._was_taken())
 
 
 class AsyncLeaseLock(_Lock):
     """The lock of AsyncClient.lock(). It works like LeaseLock, for `await` and `async with`.
 
-    It belongs to the task that calls acquire(), even if asyncio.wait_for() runs the call in another. A task that
-    the holder starts does not hold the lock, so pass it the lease.
+    It belongs to the task that calls acquire(), even if asyncio.wait_for() runs the call in another, and is released
+    when that task ends. A task that the holder starts does not hold the lock, so pass it the lease.
     """
 
     def acquire(self, blocking: bool = True, timeout: Duration | None = None) -> Coroutine[Any, Any, bool]:
         """Works like LeaseLock.acquire(). A cancelled call leaves the line, and leaves no lease behind."""
-        return self._acquire(self._find_key(), blocking, timeout)
+        return self._acquire(*self._begin(sys._getframe(1), _choose_wait(blocking, timeout), False))
 
     def release(self) -> asyncio.Future[None]:
         """Works like LeaseLock.release(). Await it to learn of a loss. A cancelled call still releases the lease."""
-        entries = self._leave()
-        return asyncio.shield(self._release(entries.lease, entries.count == 0))
+        return asyncio.shield(self._start_release(None, reports_loss=True))
 
-    async def __aenter__(self) -> HeldLease:
-        await self.acquire()
-        return self.lease
+    def __aenter__(self) -> Coroutine[Any, Any, HeldLease]:
+        return self._enter_block(*self._begin(sys._getframe(1), math.inf, True))
 
-    async def __aexit__(self, kind: type[BaseException] | None, *_: object) -> None:
-        entries = self._leave()
-        with suppress(LeaseLost) if kind else suppress():  # The block's own exception goes first.
-            await self._release(entries.lease, entries.count == 0)
+    def _end_block(self, kind: type[BaseException] | None, *_: object, block: list[Entry]) -> Coroutine[Any, Any, None]:
+        return self._start_release(block, reports_loss=kind is None)  # The block's own exception goes first.
 
-    async def _acquire(self, key: tuple[object, str], blocking: bool, timeout: Duration | None) -> bool:
-        wait = _Wait(blocking, timeout)
-        if self._try_reenter(key):
+    __aexit__ = BlockExit(_end_block)
+
+    async def _acquire(self, entry: Entry, request: Sequence[object], outer: list[Entry]) -> bool:
+        try:
+            entry.answer = await self._send(request, None)
+            entry.open(HeldLease(self._native, *entry.answer, send_async=self._send))
             return True
-        while True:
-            try:
-                handle, fence = await self._send(self._make_claim(wait), wait.timeout)
-                self._holders[key] = Entries(HeldLease(self._native, handle, fence, self._send))
-                return True
-            except Error as error:
-                if not wait.continues_after(error):
-                    return False
-            await asyncio.sleep(_RETRY_PAUSE_S)
+        except BaseException as error:
+            return self._fail(entry, outer, error)
 
-    async def _release(self, lease: HeldLease, is_last: bool) -> None:
-        had_ended = lease._has_ended()
-        if is_last:
+    async def _enter_block(self, entry: Entry, request: Sequence[object], outer: list[Entry]) -> HeldLease:
+        await self._acquire(entry, request, outer)
+        return entry.lease
+
+    def _start_release(self, block: list[Entry] | None, reports_loss: bool) -> Coroutine[Any, Any, None]:
+        entry, had_ended = self._leave(block)
+        release = self._release(entry, had_ended, reports_loss)
+        entry.close_with(release)  # It may never be awaited.
+        return release
+
+    async def _release(self, entry: Entry, had_ended: bool, reports_loss: bool) -> None:
+        try:
             with suppress(Error):
-                await self._send(("ReleaseLease", lease._handle), _RELEASE_S)
-        lease._raise_if_lost(had_ended or lease._was_taken())
-
-    def _find_key(self) -> tuple[object, str]:
-        return (os.getpid(), asyncio.current_task()), self._name
+                await self._send(("ReleaseLease", entry.lease._handle), _RELEASE_S)
+        finally:
+            entry.close()
+        entry.lease._raise_if_lost(reports_loss and (had_ended or entry.lease._was_taken()))

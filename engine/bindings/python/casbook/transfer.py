@@ -123,7 +123,9 @@ class Transfer:
 
     def guard(self, lease: HeldLease | Fence) -> Transfer:
         """Lets the transfer commit only while the lease has this holder's fencing token, in place of an earlier one."""
-        return self._set(guard=lease.fence if isinstance(lease, HeldLease) else lease)
+        for fence in lease.fences if isinstance(lease, HeldLease) else [lease]:
+            self._set(guard=fence)
+        return self
 
     def describe(self, reference: str | None = None, *, code: int | None = None,
                  user_data: int | UUID | None = None) -> Transfer:

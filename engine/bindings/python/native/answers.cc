@@ -113,13 +113,17 @@ class AnswerConverter {
     return values;
   }
 
-  // Returns a handle and a Fence.
+  // Returns a list of a handle and each Fence.
   Object convert(const client::HeldLease& of) const {
     auto copy = std::make_unique<client::HeldLease>(of);
     const Object handle(PyCapsule_New(copy.get(), kLeaseCapsule, free_lease));
-    const client::Fence& fence = copy.release()->fence();
-    return Object(
-        PyTuple_Pack(2, handle.get(), make("Fence", fence.lease, fence.token, fence.epoch).get()));
+    std::ignore = copy.release();
+    Object parts(Py_BuildValue("[O]", handle.get()));
+    for (const client::Fence& fence : of.fences())
+      if (PyList_Append(parts.get(), make("Fence", fence.lease, fence.token, fence.epoch).get()) !=
+          0)
+        throw Raised{};
+    return parts;
   }
 
   const Package& package_;

@@ -2,7 +2,6 @@
 // never run Python code.
 #include <poll.h>
 #include <pthread.h>
-#include <unistd.h>
 
 #include <map>
 #include <set>
@@ -17,14 +16,15 @@ namespace {
 constexpr int kInterface = 1;
 // Raise this and _REVISION in _extension.py when the package begins to need something new. An
 // extension serves the packages of its own and of all earlier revisions.
-constexpr int kRevision = 2;
+constexpr int kRevision = 3;
 // A signal does not interrupt poll() if it arrives just before the call, or on another thread.
 constexpr int kSignalCheckMs = 50;
 
-// This saves a system call for each payment. Only a child writes it, while it has one thread.
-pid_t current_process = getpid();
-[[maybe_unused]] const int kRegistered =
-    pthread_atfork(nullptr, nullptr, [] { current_process = getpid(); });
+// A process ID would not do, because a worker can get the ID of an ancestor that has ended. A
+// server that forks in C runs none of Python's hooks. Only a child writes this, while it has one
+// thread.
+uint64_t fork_count = 0;
+[[maybe_unused]] const int kRegistered = pthread_atfork(nullptr, nullptr, [] { ++fork_count; });
 
 using Arguments = PyObject* const*;
 
@@ -55,26 +55,27 @@ struct OpenClient {
   uint64_t main_thread = 0;
   bool reopens_after_fork = false;
   bool is_closed = false;
-  pid_t process = current_process;
+  uint64_t own_fork_count = fork_count;
   uint64_t last_tag = 0;  // of blocking calls, which a client never mixes with submit()
   // An outcome stays here until its own caller takes it, so another caller's exception cannot lose
   // it.
   std::map<uint64_t, Outcome> ended{};
   std::set<uint64_t> awaited{};  // the submitted requests that are not collected or abandoned
 
-  // Gives a forked child its own client. A server that forks in C runs none of Python's hooks, so
-  // this compares the process ID.
+  bool is_forked() const { return own_fork_count != fork_count; }
+
+  // Gives a forked child its own client.
   void follow_fork() {
-    if (!reopens_after_fork || process == current_process) return;
+    if (!reopens_after_fork || !is_forked()) return;
     main_thread = read_number(package.bridge.attribute("find_main_thread")().get());
-    if (process == current_process) return;  // Another thread has had the GIL meanwhile.
+    if (!is_forked()) return;  // Another thread has had the GIL meanwhile.
     Result<client::Client> reopened = client.reopen();
     if (!reopened) deliver_outcome(package, {reopened.error(), client::Resolution::unresolved});
     if (is_closed) reopened->close();
     client = std::move(*reopened);
     ended.clear();
     awaited.clear();
-    process = current_process;
+    own_fork_count = fork_count;
   }
 
   std::optional<Outcome> submit(const client::AnyRequest& request, uint64_t tag,
@@ -111,7 +112,7 @@ struct OpenClient {
 
   // Runs signal handlers while it waits. They may call the client too, close it, or fork.
   Outcome await(uint64_t tag) {
-    for (const pid_t caller = process; !ended.contains(tag);) {
+    for (const uint64_t at_call = fork_count; !ended.contains(tag);) {
       pollfd event{.fd = client.descriptor(), .events = POLLIN};
       run_without_gil([&] { poll(&event, 1, kSignalCheckMs); });
       if (PyErr_CheckSignals() != 0) {
@@ -119,7 +120,7 @@ struct OpenClient {
         collect();
         throw Raised{};
       }
-      if (current_process != caller) return {Code::forked, client::Resolution::unresolved};
+      if (fork_count != at_call) return {Code::forked, client::Resolution::unresolved};
       collect();
     }
     return take(tag);
@@ -162,7 +163,7 @@ Object open_client(Arguments arguments) {
 Object close_client(Arguments arguments) {
   OpenClient& self = client_of(arguments[0]);
   self.is_closed = true;
-  if (self.process == current_process) run_without_gil([&] { self.client.close(); });
+  if (!self.is_forked()) run_without_gil([&] { self.client.close(); });
   return Object::none();
 }
 
@@ -224,6 +225,13 @@ Object read_lease(Arguments arguments) {
   return Object(Py_BuildValue("sd", lease_state_name(lease.state()), remaining.count()));
 }
 
+Object release_soon(Arguments arguments) {
+  lease_of(arguments[0]).release_soon();
+  return Object::none();
+}
+
+Object count_forks(Arguments) { return Object(PyLong_FromUnsignedLongLong(fork_count)); }
+
 Object wait_for_loss(Arguments arguments) {
   const client::HeldLease& lease = lease_of(arguments[0]);
   const std::chrono::milliseconds wait(read_number(arguments[1]));
@@ -262,6 +270,8 @@ PyObject* create_module() {
                                     define<abandon, 2>("abandon"),
                                     define<get_descriptor, 1>("descriptor"),
                                     define<read_lease, 1>("read_lease"),
+                                    define<release_soon, 1>("release_soon"),
+                                    define<count_forks, 0>("count_forks"),
                                     define<wait_for_loss, 2>("wait_for_loss"),
                                     {}};
   static PyModuleDef definition = {PyModuleDef_HEAD_INIT, "casbook._native", nullptr, 0, functions};

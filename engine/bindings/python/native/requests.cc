@@ -135,9 +135,9 @@ void read_posting(Side side, Fields& from, client::Transfer& into) {
   if (from.is_given()) into.postings.back().ledger = from.text("ledger");
 }
 
-void read_guard(Fields from, client::Transfer& into) {
-  into.guard(client::Fence{from.text("lease"), Position{from.natural<uint64_t>("token")},
-                           from.natural<uint32_t>("epoch")});
+client::Fence read_fence(Fields from) {
+  return {from.text("lease"), Position{from.natural<uint64_t>("token")},
+          from.natural<uint32_t>("epoch")};
 }
 
 void read_term(Fields from, client::Transfer& into) {
@@ -157,7 +157,7 @@ void read_term(Fields from, client::Transfer& into) {
   } else if (name == "amount") {
     into.amount = from.money("amount");
   } else if (name == "guard") {
-    read_guard(from.nested("to_fence", "guard"), into);
+    into.guard(read_fence(from.nested("to_fence", "guard")));
   } else if (name == "reference") {
     into.reference = from.text("reference");
   } else if (name == "code") {
@@ -249,10 +249,22 @@ client::AcquireLease read_claim(Fields& from) {
   return claim;
 }
 
+client::AcquireLock read_lock(Fields& from) {
+  client::AcquireLock lock;
+  for (Fields names = from.nested(); names.count_left() != 0;)
+    lock.names.push_back(names.id("name"));
+  if (from.is_given()) lock.ttl = from.duration("ttl");
+  lock.wait = from.duration("wait");
+  lock.value = from.text("value");
+  for (Fields held = from.nested(); held.count_left() != 0;)
+    lock.held.push_back(read_fence(held.nested("to_fence", "held")));
+  return lock;
+}
+
 }  // namespace
 
 client::AnyRequest read_request(const Object& bridge, PyObject* request) {
-  static_assert(std::variant_size_v<client::AnyRequest> == 16, "offer the new request in Python");
+  static_assert(std::variant_size_v<client::AnyRequest> == 17, "offer the new request in Python");
   Fields from(bridge, request);
   const std::string_view name = from.word("request");
   if (name == "Transfer") return read_transfer(from);
@@ -273,6 +285,7 @@ client::AnyRequest read_request(const Object& bridge, PyObject* request) {
   if (name == "FollowPayments") return read_paging(from, read_following(from));
   if (name == "ReadSettings") return client::ReadSettings{};
   if (name == "AcquireLease") return read_claim(from);
+  if (name == "AcquireLock") return read_lock(from);
   if (name == "ReleaseLease")
     return client::ReleaseLease{open_capsule<client::HeldLease>(from.next(), kLeaseCapsule)};
   throw std::invalid_argument("unknown request");

@@ -7,6 +7,7 @@
 #include "service/requests/resolver.h"
 #include "support/time_text.h"
 #include "support/words.h"
+#include "support/stored_key.h"
 
 namespace casbook::cli {
 
@@ -94,7 +95,10 @@ Result<void> keep_or_release(service::Writer& writer, std::span<Grant> grants) {
 ExitCode acquire_all(service::Writer& writer, const LeaseArguments& arguments, const Common& common) {
   std::vector<std::string_view> names{arguments.name};
   names.insert(names.end(), arguments.more_names.begin(), arguments.more_names.end());
-  auto grants = writer.session.wait_acquire_all(names, arguments.options);
+  std::vector<std::string> leases(names.size());
+  std::ranges::transform(names, leases.begin(), lease_name_of_lock);
+  auto grants = writer.session.wait_acquire_all(
+      std::vector<std::string_view>(leases.begin(), leases.end()), arguments.options);
   if (!grants) return refuse(common, confirm_refusal(writer.book, grants.error(), arguments, common));
   if (auto kept = keep_or_release(writer, *grants); !kept) return refuse(common, kept.error());
   Table table({{"name"}, {"token", Align::right}, {"remaining", Align::right}}, common.json);
@@ -108,7 +112,9 @@ ExitCode acquire(const LeaseArguments& arguments, const Common& common) {
   auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
   if (!arguments.more_names.empty()) return acquire_all(*writer, arguments, common);
-  auto grant = writer->session.wait_acquire(arguments.name, arguments.options);
+  const auto options = describe_options(arguments.name, arguments.options);
+  if (!options) return refuse(common, options.error());
+  auto grant = writer->session.wait_acquire(arguments.lease, *options);
   if (!grant) return refuse_lease(writer->book, grant.error(), arguments, common);
   if (auto kept = keep_or_release(*writer, {&*grant, 1}); !kept)
     return refuse(common, kept.error());
@@ -146,7 +152,7 @@ ExitCode revoke_lease(const LeaseArguments& arguments, const Common& common) {
   auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
   const auto revoked = writer->session.revoke(
-      arguments.name, {.grace = arguments.grace, .token = arguments.chosen_token()});
+      arguments.lease, {.grace = arguments.grace, .token = arguments.chosen_token()});
   if (!revoked) return refuse_lease(writer->book, revoked.error(), arguments, common);
   // A recovery or a failover must not bring the tokens back.
   constexpr std::chrono::seconds kDurableWait{10};
@@ -161,7 +167,7 @@ ExitCode revoke_lease(const LeaseArguments& arguments, const Common& common) {
 ExitCode set_permits(const LeaseArguments& arguments, const Common& common) {
   auto writer = service::open_writer(arguments.book, common.directory);
   if (!writer) return refuse(common, writer.error());
-  const auto set = writer->session.set_permits(arguments.name, arguments.options.permits);
+  const auto set = writer->session.set_permits(arguments.lease, arguments.options.permits);
   if (!set) return refuse_lease(writer->book, set.error(), arguments, common);
   if (auto kept = await_lease_change(writer->book, arguments, common); !kept) return refuse(common, kept.error());
   print_object({{"name", arguments.name}, {"permits", arguments.options.permits}}, common.json);
@@ -210,6 +216,15 @@ void add_acquire(Menu& menu, CLI::App& group) {
 
 }  // namespace
 
+Result<AcquireOptions> describe_options(std::string_view name, AcquireOptions options) {
+  if (auto valid = check_lock_name(name); !valid) return valid.error();
+  if (const size_t room = count_lock_value_room(name); options.value.size() > room)
+    return base::bad_argument("value of " + std::to_string(options.value.size()) +
+                              " bytes: expected at most " + std::to_string(room) + " with this name");
+  options.value = describe_lock(name, options.value);
+  return options;
+}
+
 Result<void> await_lease_change(const Book& book, const LeaseArguments& arguments, const Common& common) {
   return service::await_level(book, arguments.book, common.directory, book.position(), arguments.level);
 }
@@ -237,11 +252,12 @@ Json remaining_seconds(std::chrono::nanoseconds remaining) {
 
 LeaseCommand::LeaseCommand(Menu& menu, CLI::App& group, const CommandText& text, Run run)
     : app(menu.command(group, text, [given = arguments, run, &group](const Common& common) {
+        given->lease = lease_name_of_lock(given->name);
         const auto taken = take_lease_defaults(*given, *group.get_subcommands().front(), common);
         return taken ? run(*given, common) : refuse(common, taken.error());
       })) {
   add_book(app, arguments->book);
-  app.add_option("NAME", arguments->name, "Name of the lease, 1 to 64 bytes")
+  app.add_option("NAME", arguments->name, "Name of the lease, 1 to 256 bytes")
       ->required()
       ->type_name("");
 }
@@ -285,7 +301,7 @@ void LeaseCommand::add_request() const {
   add_duration(app, "--wait", options.wait,
                "How long to wait (default: setting lease.wait, or do not wait)");
   app.add_option("--value", options.value,
-                 "Description of the holder (up to 144 bytes, including NAME)");
+                 "Description of the holder (80 bytes always fit)");
   CLI::Option* const permits = add_permits();
   app.add_flag_callback(
          "--shared", [&options] { options.permits = kSharedLease; },

@@ -8,6 +8,7 @@ namespace casbook::cli {
 
 struct LeaseArguments {
   std::string book, name;
+  std::string lease;  // the name under which the book has it
   std::vector<std::string> more_names;
   Position token;
   bool has_token = false, may_shorten = false, until_asked = false;
@@ -35,6 +36,8 @@ struct LeaseCommand {
   CLI::App& app;
 };
 
+// Returns the options with a value that also lets listings show a long name.
+Result<AcquireOptions> describe_options(std::string_view name, AcquireOptions options);
 // Waits until all that the book shows has reached the command's level.
 Result<void> await_lease_change(const Book& book, const LeaseArguments& arguments,
                                 const Common& common);

@@ -15,8 +15,8 @@ constexpr CommandText kListLeasesText{
     "list", "List the leases, their holders and their waiters",
     "Prints one line for each holder. A negative remaining time means that the lease\n"
     "has expired, and that no other owner has acquired it yet. Only the leader of a\n"
-    "cluster knows the waiters. The other lease commands take the column name, even\n"
-    "if the lease stores a Redis key with another name.\n"
+    "cluster knows the waiters. A name of more than 64 bytes is in the column key,\n"
+    "as are some Redis keys. The other lease commands also take the column name.\n"
     "\n"
     "Examples:\n"
     "  casbook lease list demo\n"
@@ -175,12 +175,12 @@ ExitCode watch_lease(const LeaseArguments& arguments, const Common& common) {
     return refuse(common, current.error());
   Position token = arguments.token;
   if (!arguments.has_token) {
-    const auto holder = book->lease(arguments.name);
+    const auto holder = book->lease(arguments.lease);
     if (!holder) return refuse_lease(*book, holder.error(), arguments, common);
     token = holder->lease.token;
   }
   for (std::optional<LeaseState> told;; std::this_thread::sleep_for(kPause)) {
-    const auto status = book->lease_status(arguments.name, token);
+    const auto status = book->lease_status(arguments.lease, token);
     if (!status) return refuse_lease(*book, status.error(), arguments, common);
     if (told == status->state) continue;
     told = status->state;

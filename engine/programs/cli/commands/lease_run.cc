@@ -24,6 +24,7 @@
 #include "cli/lease_guard.h"
 #include "client/calls/job_leases.h"
 #include "service/requests/book_number.h"
+#include "support/stored_key.h"
 
 namespace casbook::cli {
 namespace {
@@ -184,16 +185,19 @@ std::string describe_runner(const LeaseArguments& arguments, const std::string& 
   gethostname(host, sizeof host - 1);
   // Omit the command's arguments, which may contain secrets.
   const std::string text = host + (" pid " + std::to_string(getpid())) + " " + program;
-  return text.substr(0, kLeaseTextBytesMax - arguments.name.size());
+  return text.substr(0, count_lock_value_room(arguments.name));
 }
 
 Result<LeaseHandle> acquire_for_job(Session& session, const LeaseArguments& arguments,
                                     const std::string& program) {
   AcquireOptions options = arguments.options;
   if (options.value.empty()) options.value = describe_runner(arguments, program);
-  auto lease = LeaseHandle::acquire(session, arguments.name, options);
+  const auto described = describe_options(arguments.name, options);
+  if (!described) return described.error();
+  auto lease = LeaseHandle::acquire(session, arguments.lease, *described);
   if (lease || lease.error().code != Code::format_older) return lease;
-  return LeaseHandle::acquire(session, arguments.name, arguments.options);  // format 7 has no value
+  return LeaseHandle::acquire(session, arguments.lease,
+                              arguments.options);  // format 7 has no value
 }
 
 // The job is killed before the lease ends, by a margin of a tenth of the TTL or grace time.

@@ -7,7 +7,7 @@
 
 #include <casbook/result.h>
 
-#include "shared/stored_key.h"
+#include "support/stored_key.h"
 
 namespace casbook::gateway {
 

@@ -1,11 +1,12 @@
-// Tells an object that a fork has copied it, without a system call.
+// Tells an object that a fork has copied it. A process ID cannot, because a later descendant may
+// get the ID of a process that has ended.
 #pragma once
 
 #include <cstdint>
 
 #include <pthread.h>
 
-namespace casbook::client {
+namespace casbook::base {
 
 class ForkMark {
  public:
@@ -18,7 +19,7 @@ class ForkMark {
 
  private:
   static inline uint64_t depth = 0;  // Only a child writes it, while it has one thread.
-  const uint64_t own_depth_ = depth;
+  uint64_t own_depth_ = depth;
 };
 
-}  // namespace casbook::client
+}  // namespace casbook::base

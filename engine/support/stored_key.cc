@@ -1,19 +1,20 @@
-#include "shared/stored_key.h"
+#include "support/stored_key.h"
 
 #include <algorithm>
 #include <array>
 #include <cstring>
 #include <vector>
 
-#include <sodium.h>
-
 #include <casbook/lease.h>
 #include <casbook/slots.h>
 
 #include "base/assert.h"
+#include "base/blake2b.h"
+#include "base/error.h"
 #include "base/limits.h"
+#include "base/quote.h"
 
-namespace casbook::gateway {
+namespace casbook {
 
 namespace {
 
@@ -23,6 +24,7 @@ constexpr std::string_view kDigestPrefix = "casbook~";
 constexpr std::string_view kEncodedMark = "\0cb"sv;
 constexpr size_t kKeyHeadBytes = 9;
 constexpr size_t kKeyDigestBytes = 16;
+constexpr std::string_view kOmissionMark = "...";
 constexpr size_t kPartNameBytesMax = 40;
 constexpr size_t kPartBytes = kLeaseTextBytesMax - kPartNameBytesMax;
 
@@ -41,17 +43,21 @@ uint32_t find_tag_of_slot(uint32_t slot) {
   return tags[slot];
 }
 
+// Writes base64url without padding (RFC 4648).
+std::string write_key_digest(std::array<uint64_t, 2> digest) {
+  constexpr char kDigits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
+  std::array<uint8_t, kKeyDigestBytes + 1> bytes{};
+  std::memcpy(bytes.data(), digest.data(), kKeyDigestBytes);
+  std::string text;
+  for (size_t bit = 0; bit < 8 * kKeyDigestBytes; bit += 6)
+    text += kDigits[(bytes[bit / 8] << 8 | bytes[bit / 8 + 1]) >> (10 - bit % 8) & 63];
+  return text;
+}
+
 std::string make_digest_name(KeyName name) {
   const std::string message = static_cast<char>(name.database) + std::string(name.key);
-  std::array<unsigned char, kKeyDigestBytes> digest{};
-  crypto_generichash(digest.data(), digest.size(),
-                     reinterpret_cast<const unsigned char*>(message.data()), message.size(),
-                     nullptr, 0);
-  constexpr int kVariant = sodium_base64_VARIANT_URLSAFE_NO_PADDING;
-  std::array<char, 2 * kKeyDigestBytes> text{};
-  sodium_bin2base64(text.data(), text.size(), digest.data(), digest.size(), kVariant);
   return std::string(kDigestPrefix) + "{" + std::to_string(find_tag_of_slot(slot_of(name.key))) +
-         "}" + text.data();
+         "}" + write_key_digest(base::blake2b_128(message));
 }
 
 std::string name_companion(std::string_view lease, char suffix) {
@@ -82,12 +88,41 @@ void append_size(std::string& bytes, size_t size) {
   bytes += {static_cast<char>(size & 0xff), static_cast<char>(size >> 8)};
 }
 
+std::string write_encoded(uint32_t database, KeyType type, std::string_view value,
+                          std::string_view key) {
+  std::string bytes(kEncodedMark);
+  bytes += {static_cast<char>(type), static_cast<char>(database)};
+  append_size(bytes, value.size());
+  append_size(bytes, key.size());
+  return bytes.append(value).append(key);
+}
+
 size_t read_size(std::string_view bytes) {
   return static_cast<uint8_t>(bytes[0]) | size_t{static_cast<uint8_t>(bytes[1])} << 8;
 }
 
 std::string_view slice(std::string_view bytes, size_t first, size_t count) {
   return bytes.substr(std::min(first, bytes.size()), count);
+}
+
+// Keeps both ends, where a name has its prefix and its date, and splits no character of UTF-8.
+std::string omit_middle(std::string_view text, size_t bytes_max) {
+  if (text.size() <= bytes_max) return std::string(text);
+  const auto is_within_character = [&](size_t at) { return (text[at] & 0xc0) == 0x80; };
+  const size_t kept = bytes_max - kOmissionMark.size();
+  size_t head_end = kept - kept / 2;
+  size_t tail_begin = text.size() - kept / 2;
+  while (head_end != 0 && is_within_character(head_end)) --head_end;
+  while (tail_begin != text.size() && is_within_character(tail_begin)) ++tail_begin;
+  return std::string(text.substr(0, head_end)).append(kOmissionMark).append(text, tail_begin);
+}
+
+bool is_lock_name(std::string_view name) {
+  return !name.empty() && name.size() <= kKeyBytesMax && !has_control_byte(name);
+}
+
+bool is_long_name(std::string_view name) {
+  return name.size() > kLeaseNameBytesMax && is_lock_name(name);
 }
 
 }  // namespace
@@ -112,6 +147,30 @@ bool is_part_or_count(std::string_view lease) {
   return lease.starts_with(kDigestPrefix) && lease[lease.size() - 2] == '.';
 }
 
+Result<void> check_lock_name(std::string_view name) {
+  if (is_lock_name(name)) return {};
+  return base::bad_argument("lease name " + base::quoted(name) +
+                            ": expected 1 to 256 bytes without control characters");
+}
+
+std::string lease_name_of_lock(std::string_view name) {
+  return is_long_name(name) ? make_digest_name({.key = name}) : std::string(name);
+}
+
+size_t count_lock_value_room(std::string_view name) {
+  if (!is_long_name(name))
+    return kLeaseTextBytesMax - std::min<size_t>(name.size(), kLeaseNameBytesMax);
+  constexpr size_t kShownNameBytesMin = 15;
+  return kLeaseTextBytesMax - kPartNameBytesMax - kKeyHeadBytes - kShownNameBytesMin;
+}
+
+std::string describe_lock(std::string_view name, std::string_view value) {
+  CASBOOK_ASSERT(value.size() <= count_lock_value_room(name));
+  if (!is_long_name(name)) return std::string(value);
+  const size_t used = lease_name_of_lock(name).size() + kKeyHeadBytes + value.size();
+  return write_encoded(0, KeyType::string, value, omit_middle(name, kLeaseTextBytesMax - used));
+}
+
 bool is_encoded(std::string_view stored) {
   return stored.size() >= kKeyHeadBytes && stored.starts_with(kEncodedMark);
 }
@@ -123,12 +182,7 @@ bool fits_plainly(std::string_view key, KeyType type, std::string_view value) {
 
 std::string encode_key(KeyName name, KeyType type, std::string_view value) {
   CASBOOK_ASSERT(name.key.size() <= kDerivedKeyBytesMax && value.size() <= kValueBytesMax);
-  const std::string_view key = is_own_lease_name(name) ? std::string_view() : name.key;
-  std::string bytes(kEncodedMark);
-  bytes += {static_cast<char>(type), static_cast<char>(name.database)};
-  append_size(bytes, value.size());
-  append_size(bytes, key.size());
-  return bytes.append(value).append(key);
+  return write_encoded(name.database, type, value, is_own_lease_name(name) ? "" : name.key);
 }
 
 std::string_view cut_part(std::string_view encoded, std::string_view lease, size_t part) {
@@ -168,4 +222,4 @@ DecodedKey decode_key(std::string_view lease, std::string stored, bool needs_key
   return decoded;
 }
 
-}  // namespace casbook::gateway
+}  // namespace casbook

@@ -1,5 +1,5 @@
-// How the gateway stores a Redis key in leases, whose name has at most 64 bytes and no control
-// characters, and whose name and value have at most 144 bytes together.
+// How a Redis key, or the long name of a lock, is stored in leases. A lease's name has at most 64
+// bytes and no control characters, and its name and value have at most 144 bytes together.
 //
 // A key of database 0 that is a valid name is that lease, so processes on the host can share it.
 // Any other key gets a name made from its digest. A short string is the lease's value as it is.
@@ -17,7 +17,9 @@
 #include <string>
 #include <string_view>
 
-namespace casbook::gateway {
+#include <casbook/result.h>
+
+namespace casbook {
 
 constexpr size_t kKeyBytesMax = 256;
 // A library must be able to release every lock that it can take, so its longer keys fit too.
@@ -43,6 +45,17 @@ std::string lease_name_of(KeyName name);
 std::string name_part(std::string_view lease, size_t part);
 std::string name_count(std::string_view lease);
 bool is_part_or_count(std::string_view lease);
+
+// A client and the command accept a name of up to kKeyBytesMax bytes. A long one stands for the
+// same lease as the key of database 0, so its holders exclude each other through every interface.
+Result<void> check_lock_name(std::string_view name);
+// An invalid name stays as it is, so the book refuses it.
+std::string lease_name_of_lock(std::string_view name);
+// Returns how many bytes describe_lock() can keep of a value.
+size_t count_lock_value_room(std::string_view name);
+// Returns what a holder on the host stores as its value. Such a holder has no parts, so a long name
+// loses its middle if it does not fit beside the value. Only listings show it.
+std::string describe_lock(std::string_view name, std::string_view value);
 
 bool is_encoded(std::string_view stored);
 // Returns whether the value can be stored as it is, in a lease that has the key's name.
@@ -70,4 +83,4 @@ struct DecodedKey {
 DecodedKey decode_key(std::string_view lease, std::string stored, bool needs_key,
                       const std::function<std::string(const std::string&)>& read_part);
 
-}  // namespace casbook::gateway
+}  // namespace casbook

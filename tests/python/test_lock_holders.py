@@ -1,0 +1,207 @@
+"""A lock belongs to the work that took it, also in generators, pools and tasks, and under signals."""
+import asyncio
+import contextlib
+import contextvars
+import gc
+import random
+import signal
+import threading
+import weakref
+from concurrent.futures import ThreadPoolExecutor
+
+from client_scene import ClientScene
+from scene import PATIENCE, main, until
+
+from casbook import AsyncClient, Client, LeaseLost, LeaseState
+
+TTL = 3600  # No test can pass because a lease that was left behind has expired.
+
+
+class Interrupt(Exception):
+    pass
+
+
+class Wrapper:
+    """Calls the lock's methods itself, as a class that adds metrics would."""
+
+    def __init__(self, lock):
+        self.lock = lock
+
+    def __enter__(self):
+        return self.lock.__enter__()
+
+    def __exit__(self, *exception):
+        return self.lock.__exit__(*exception)
+
+
+class Holders(ClientScene):
+    def setUp(self):
+        super().setUp()
+        self.lock = self.client.lock("job", ttl=TTL)
+        self.one, self.two = (self.enterContext(ThreadPoolExecutor(1)) for _ in range(2))
+        self.addCleanup(self.client.close)  # A pool must not wait for a thread that a failure has left waiting.
+
+    def await_free(self):
+        until(lambda: self.is_free("job"))
+
+    def hold_in_generator(self, lock=None):
+        with lock or self.lock as lease:
+            yield lease
+
+    def run_async(self, test):
+        async def run_test():
+            async with AsyncClient(self.book, directory=self.host.shm) as client:
+                await asyncio.wait_for(test(client.lock("job", ttl=TTL)), PATIENCE)
+
+        asyncio.run(run_test())
+
+    def test_the_next_work_of_a_thread_does_not_reenter(self):
+        def try_again():
+            return self.lock.held or self.lock.acquire(blocking=False)
+
+        in_copied_context = lambda *call: contextvars.copy_context().run(*call)
+        in_pool = lambda *call: self.one.submit(*call).result(PATIENCE)
+        with self.lock:
+            pass  # What this has left in the context is inherited by each copy.
+        for run in in_copied_context, in_pool:
+            for lock in self.lock, Wrapper(self.lock):
+                request = self.hold_in_generator(lock)
+                run(next, request)
+                self.assertFalse(run(try_again))
+                self.two.submit(next, request, None).result(PATIENCE)
+                self.assertTrue(self.is_free("job"))
+        self.assertTrue(in_pool(self.lock.acquire))
+        self.assertFalse(in_pool(self.lock.acquire, False))
+        in_pool(self.lock.release)
+        self.assertTrue(self.is_free("job"))
+
+    def test_the_same_work_reenters(self):
+        with contextlib.contextmanager(self.hold_in_generator)() as outer, contextlib.ExitStack() as stack:
+            self.assertEqual(stack.enter_context(self.lock).fence, outer.fence)
+            with Wrapper(self.lock) as inner:
+                self.assertEqual(inner.fence, outer.fence)
+            stack.close()
+            self.assertTrue(outer.held and self.lock.held)
+        with self.lock as first:
+            self.lock.release()
+            self.assertTrue(self.is_free("job") and self.lock.acquire())
+            self.assertGreater(self.lock.fence.token, first.fence.token)
+        self.assertTrue(self.is_free("job"))
+
+    def test_a_generator_keeps_its_lock_on_any_thread_and_beyond_the_first(self):
+        def steps():
+            with self.lock as outer:
+                yield
+                with self.client.lock("job") as inner:
+                    yield inner.fence == outer.fence == self.lock.fence
+
+        generator = steps()
+        first = threading.Thread(target=next, args=[generator])
+        first.start()
+        first.join()
+        self.assertTrue(self.two.submit(next, generator).result(PATIENCE))
+        self.assertFalse(self.is_free("job"))
+        del generator
+        self.await_free()
+
+    def test_a_block_that_has_lost_its_lease_leaves_that_of_the_next_holder(self):
+        for lock in self.lock, Wrapper(self.lock):
+            loser, holder = self.hold_in_generator(lock), self.hold_in_generator(lock)
+            self.one.submit(next, loser).result()
+            self.host.run("lease revoke till job --grace 0s")
+            lease = self.two.submit(next, holder).result(PATIENCE)
+            self.assertRaises(LeaseLost, self.two.submit(next, loser).result)
+            self.assertTrue(lease.held and not self.is_free("job"))
+            self.assertIsNone(next(holder, None))
+
+    def test_what_an_ended_thread_or_task_has_acquired_is_released(self):
+        leases = []
+        thread = threading.Thread(target=lambda: self.lock.acquire() and self.lock.acquire() and leases.append(self.lock.lease))
+        thread.start()
+        thread.join()
+        self.await_free()
+        self.assertIs(leases[0].state, LeaseState.RELEASED)
+
+        async def test(lock):
+            async def forget():
+                await lock.acquire()
+                return lock.lease
+
+            async def leave_behind():
+                return asyncio.create_task(lock.acquire())
+
+            task = asyncio.create_task(forget())
+            async with lock as lease:
+                late = await asyncio.create_task(leave_behind())
+            await task, await late
+            async with lock as last:
+                self.assertGreater(last.fence.token, max(lease.fence.token, task.result().fence.token))
+
+        self.run_async(test)
+
+    def test_an_asynchronous_generator_that_is_abandoned_releases_its_lock(self):
+        async def test(lock):
+            async def in_block():
+                async with lock:
+                    yield
+
+            async def by_hand():
+                await lock.acquire()
+                try:
+                    yield
+                finally:
+                    await lock.release()
+
+            failures = []
+            asyncio.get_running_loop().set_exception_handler(lambda _, failure: failures.append(failure))
+            for rows in in_block, by_hand:
+                async for _ in rows():
+                    break
+                await asyncio.to_thread(self.await_free)
+            gc.collect()
+            self.assertEqual(failures, [])
+
+        self.run_async(test)
+
+    def test_the_blocking_lock_runs_beside_an_event_loop_but_not_in_it(self):
+        async def test(_):
+            self.assertRaisesRegex(RuntimeError, "event loop", self.lock.acquire, False)
+            self.assertRaisesRegex(RuntimeError, "event loop", next, self.hold_in_generator())
+            asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(1))
+            self.assertTrue(await asyncio.to_thread(self.lock.acquire))
+            self.assertFalse(await asyncio.to_thread(self.lock.acquire, False))
+            await asyncio.to_thread(self.lock.release)
+            self.assertTrue(self.is_free("job"))
+
+        self.run_async(test)
+
+    def test_an_exception_of_a_signal_handler_leaves_no_lock(self):
+        def interrupt(*_):
+            raise Interrupt
+
+        self.addCleanup(signal.signal, signal.SIGALRM, signal.signal(signal.SIGALRM, interrupt))
+        lock = self.open("till").lock("job", ttl=TTL)
+        rival = self.client.lock("job")
+        for _ in range(500):
+            try:
+                signal.setitimer(signal.ITIMER_REAL, random.uniform(1e-5, 2e-3))
+                while True:
+                    with lock:
+                        for _ in range(3):
+                            with lock:
+                                pass
+            except Interrupt:  # Its traceback still has the frames of the lock.
+                self.assertTrue(rival.acquire(timeout=PATIENCE))
+                rival.release()
+                self.assertFalse(lock.held)
+
+    def test_a_lock_that_was_held_does_not_keep_its_client(self):
+        client = Client(self.book, directory=self.host.shm)
+        self.assertTrue(client.lock("job", ttl=TTL).acquire())
+        gone = weakref.ref(client)
+        del client
+        self.assertIsNone(gone())
+        self.await_free()
+
+
+main()

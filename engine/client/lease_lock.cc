@@ -18,6 +18,8 @@ using std::chrono::milliseconds;
 
 constexpr milliseconds kOrderedTryWait{100};
 constexpr milliseconds kLockReleaseTime{1000};
+// A thread that never unlocks its lost locks keeps no more of them.
+constexpr size_t kLostEntriesMax = 64;
 
 // One call that has locked.
 struct LockEntry {
@@ -112,9 +114,9 @@ bool LeaseLock::try_lock_for(std::chrono::duration<double> wait, const std::stop
                       options_.value};
   LockEntries& entries = find_own_entries();
   const auto overlaps = [&](const LockEntry& one) {
-    return one.client == &client_ && one.has_any(names_);
+    return !one.is_loss_known && one.client == &client_ && one.has_any(names_);
   };
-  entries.remove_if([&](const LockEntry& one) { return one.is_loss_known && overlaps(one); });
+  if (entries.size() > kLostEntriesMax) entries.remove_if(std::mem_fn(&LockEntry::is_loss_known));
   for (const LockEntry& one : entries)
     if (overlaps(one))
       request.held.insert(request.held.end(), one.fences.begin(), one.fences.end());
@@ -143,11 +145,13 @@ Result<void> LeaseLock::unlock_and_check() {
   return {};
 }
 
+// The first entry of the latest grant lasts until the last unlock().
 HeldLease LeaseLock::lease() const {
-  const LockEntries& entries = find_own_entries();
-  const auto own = std::ranges::find(entries, destroyed_.get_token(), &LockEntry::lock);
-  if (own == entries.end()) throw_bad_access({Code::lease_missing});
-  return own->lease;
+  const LockEntry* current = nullptr;
+  for (const LockEntry& one : find_own_entries())
+    if (one.lock == destroyed_.get_token() && (!current || current->is_loss_known)) current = &one;
+  if (!current) throw_bad_access({Code::lease_missing});
+  return current->lease;
 }
 
 }  // namespace casbook::client

@@ -153,6 +153,8 @@ Result<void> check_lock_name(std::string_view name) {
                             ": expected 1 to 256 bytes without control characters");
 }
 
+bool is_reserved_name(std::string_view name) { return name.starts_with(kDigestPrefix); }
+
 std::string lease_name_of_lock(std::string_view name) {
   return is_long_name(name) ? make_digest_name({.key = name}) : std::string(name);
 }

@@ -49,6 +49,8 @@ bool is_part_or_count(std::string_view lease);
 // A client and the command accept a name of up to kKeyBytesMax bytes. A long one stands for the
 // same lease as the key of database 0, so its holders exclude each other through every interface.
 Result<void> check_lock_name(std::string_view name);
+// Returns whether it looks like the name of a digest, which the gateway would store under another.
+bool is_reserved_name(std::string_view name);
 // An invalid name stays as it is, so the book refuses it.
 std::string lease_name_of_lock(std::string_view name);
 // Returns how many bytes describe_lock() can keep of a value.

@@ -23,29 +23,30 @@ class Locks(ForwardingCase):
         return sum(row["waiters"] for row in self.leader().ask("lease list b"))
 
     def test_more_waiters_than_a_line_can_forward_delay_no_other_lease(self):
-        follower, holder = self.followers()[0], self.open_client(self.leader())
+        follower, leader = self.followers()[0], self.leader()
 
         async def wait_in_crowd(book):
-            crowded, quiet = holder.lock("crowded", ttl=HOUR), holder.lock("quiet", ttl=HOUR)
             served = []
-            async with AsyncClient(book, directory=follower.shm) as client:
+            async with AsyncClient("b", directory=leader.shm) as holder, AsyncClient(book, directory=follower.shm) as client:
+                crowded, quiet = holder.lock("crowded", ttl=HOUR), holder.lock("quiet", ttl=HOUR)
+
                 async def take_turn(name):
                     async with client.lock(name, ttl=HOUR):
                         served.append(name)
 
-                crowded.acquire()
-                quiet.acquire()
+                await crowded.acquire()
+                await quiet.acquire()
                 crowd = [asyncio.create_task(take_turn("crowded")) for _ in range(4200)]
                 await asyncio.to_thread(until, lambda: self.count_waiters() >= 2000)
                 single = asyncio.create_task(take_turn("quiet"))
                 await asyncio.sleep(1)
-                quiet.release()
+                await quiet.release()
                 await asyncio.wait_for(single, PATIENCE)
                 self.assertEqual(served, ["quiet"])
                 for task in crowd[:-5]:
                     task.cancel()
                 await asyncio.to_thread(until, lambda: self.count_waiters() == 5)
-                crowded.release()
+                await crowded.release()
                 await asyncio.wait_for(asyncio.gather(*crowd[-5:]), PATIENCE)
 
         for book in "b", f"redis://{follower.gateway.endpoint}":

@@ -181,6 +181,19 @@ class LockTest extends BookCase {
   }
 
   @Test
+  void innerCodeCannotHideTheLossOfAnOuterLock() throws Exception {
+    LeaseLock outer = client.lock(own, own + "other").withTtl(LONG_WAIT);
+    outer.lock();
+    long lost = outer.lease().fences().get(0).token();
+    revoke();
+    until(() -> outer.lease().state().compareTo(LeaseState.EXPIRED) >= 0);
+    assertFalse(lock.isHeldByCurrentThread());
+    assertThrows(LeaseLostException.class, lock::lock);
+    assertTrue(takeTurn() > lost);
+    assertThrows(LeaseLostException.class, outer::unlock);
+  }
+
+  @Test
   void lockOfAThreadThatHasEndedIsReleased() throws Exception {
     Lease left = new Worker<>(() -> {
       lock.lock();

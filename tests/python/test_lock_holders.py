@@ -34,6 +34,12 @@ class Wrapper:
         return self.lock.__exit__(*exception)
 
 
+def run_in_thread(work, *arguments):
+    thread = threading.Thread(target=work, args=arguments)
+    thread.start()
+    thread.join()
+
+
 class Holders(ClientScene):
     def setUp(self):
         super().setUp()
@@ -71,7 +77,7 @@ class Holders(ClientScene):
                 self.two.submit(next, request, None).result(PATIENCE)
                 self.assertTrue(self.is_free("job"))
         self.assertTrue(in_pool(self.lock.acquire))
-        self.assertFalse(in_pool(self.lock.acquire, False))
+        self.assertFalse(in_pool(try_again))
         in_pool(self.lock.release)
         self.assertTrue(self.is_free("job"))
 
@@ -89,20 +95,53 @@ class Holders(ClientScene):
         self.assertTrue(self.is_free("job"))
 
     def test_a_generator_keeps_its_lock_on_any_thread_and_beyond_the_first(self):
-        def steps():
-            with self.lock as outer:
+        def in_block(lock):
+            with lock as outer:
                 yield
                 with self.client.lock("job") as inner:
                     yield inner.fence == outer.fence == self.lock.fence
 
-        generator = steps()
-        first = threading.Thread(target=next, args=[generator])
-        first.start()
-        first.join()
-        self.assertTrue(self.two.submit(next, generator).result(PATIENCE))
-        self.assertFalse(self.is_free("job"))
-        del generator
+        def by_hand():
+            self.lock.acquire()
+            yield
+            yield self.lock.held
+
+        helper = contextlib.contextmanager(self.hold_in_generator)
+        for make in lambda: in_block(self.lock), lambda: in_block(helper()), lambda: in_block(Wrapper(self.lock)), by_hand:
+            generator = make()
+            run_in_thread(next, generator)
+            self.assertTrue(self.two.submit(next, generator).result(PATIENCE))
+            self.assertFalse(self.is_free("job"))
+            del generator
+            self.await_free()
+        run_in_thread(list, by_hand())
         self.await_free()
+
+    def test_an_entry_outlasts_its_thread_only_while_code_can_end_it(self):
+        run_in_thread(self.lock.__enter__)
+        self.assertFalse(self.is_free("job"))
+        self.lock.__exit__(None, None, None)
+        run_in_thread(self.client.lock("job", ttl=TTL).__enter__)
+        self.await_free()
+        with contextlib.ExitStack() as stack:
+            lease = stack.enter_context(self.lock)
+            stack.pop_all()
+        self.assertTrue(not self.is_free("job") and lease.held)
+        self.lock.release()
+
+    def test_jobs_that_share_an_object_all_learn_of_a_loss_that_may_be_theirs(self):
+        def lose_and_skip_the_release():
+            self.lock.acquire()
+            self.host.run("lease revoke till job --grace 0s")
+            until(lambda: not self.lock.held)
+
+        self.two.submit(lose_and_skip_the_release).result()
+        self.assertTrue(self.one.submit(self.lock.acquire).result())
+        self.host.run("lease revoke till job --grace 0s")
+        self.assertTrue(self.one.submit(self.lock.acquire).result(PATIENCE))
+        for is_last in False, True:
+            self.assertRaises(LeaseLost, self.two.submit(self.lock.release).result)
+            self.assertEqual(self.is_free("job"), is_last)
 
     def test_a_block_that_has_lost_its_lease_leaves_that_of_the_next_holder(self):
         for lock in self.lock, Wrapper(self.lock):
@@ -116,9 +155,7 @@ class Holders(ClientScene):
 
     def test_what_an_ended_thread_or_task_has_acquired_is_released(self):
         leases = []
-        thread = threading.Thread(target=lambda: self.lock.acquire() and self.lock.acquire() and leases.append(self.lock.lease))
-        thread.start()
-        thread.join()
+        run_in_thread(lambda: self.lock.acquire() and self.lock.acquire() and leases.append(self.lock.lease))
         self.await_free()
         self.assertIs(leases[0].state, LeaseState.RELEASED)
 

@@ -109,6 +109,7 @@ class Checks {
 
   void operator()(const AcquireLease& of) {
     lease(of.name).wait(of.wait).within("ttl in ms", of.ttl.count(), 1, kLeaseTtlMax.count());
+    that(!is_reserved_name(of.name), "lease name: expected another beginning than casbook~");
     within("permits", of.permits, 1, kSharedLease);
     text("owner", of.owner, 0, kLeaseOwnerBytesMax).text("value", of.value, 0, kLeaseValueBytesMax);
   }

@@ -120,6 +120,8 @@ TEST_F(LeaseLockThreads, IsTakenAnewOnceItsLossHasBeenReported) {
   EXPECT_TRUE(await([&] { return has_ended(lost.state()); }));
   EXPECT_EQ(code_thrown_by([&] { lock_.lock(); }), Code::lease_expired);
   EXPECT_GT(take_turn(), lost.fence().token);
+  EXPECT_EQ(lock_.fence().token, lost.fence().token);
+  EXPECT_EQ(code_of(lock_.unlock_and_check()), Code::lease_expired);
   EXPECT_EQ(code_of(lock_.unlock_and_check()), Code::lease_missing);
 }
 
@@ -226,7 +228,8 @@ TEST_F(LeaseLockThreads, LetsScopedLockAndOppositeOrdersMakeProgress) {
 
 TEST_F(LeaseLockThreads, ThrowsIfARetryCannotHelp) {
   using Names = std::vector<std::string>;
-  for (const Names& names : {Names{}, Names{""}, Names{std::string(257, 'n')}, Names(17, "n")})
+  for (const Names& names :
+       {Names{}, Names{""}, Names{"casbook~1"}, Names{std::string(257, 'n')}, Names(17, "n")})
     EXPECT_EQ(code_thrown_by([&] { LeaseLock(client_, names).lock(); }), Code::bad_argument);
   lock_.lock();
   auto waiter = in_thread([&] { return code_thrown_by([&] { lock_.lock(); }); });

@@ -113,12 +113,7 @@ public final class LeaseLock implements Lock {
 
   /** Returns whether this thread has locked, and its lease has not ended. It does not wait. */
   public boolean isHeldByCurrentThread() {
-    LockHolders holders = connection.lockHolders();
-    if (holders.findFirst(names).filter(lease -> !lease.hasEnded()).isPresent()) {
-      return true;
-    }
-    holders.noteLoss(names);
-    return false;
+    return connection.lockHolders().reportHeld(names);
   }
 
   /**
@@ -137,7 +132,7 @@ public final class LeaseLock implements Lock {
    * @throws IllegalMonitorStateException if the thread has not locked
    */
   public Lease lease() {
-    return expectLocked(connection.lockHolders().findFirst(names));
+    return expectLocked(connection.lockHolders().findCurrent(names));
   }
 
   /** Throws UnsupportedOperationException. */
@@ -171,7 +166,7 @@ public final class LeaseLock implements Lock {
       if (outcome instanceof Outcome.Paid<Lease> paid) {
         holders.add(names, paid.value());
       } else if (isDeclined(outcome, Code.LEASE_EXPIRED)) {
-        holders.noteLoss(names);
+        holders.noteRefusedReentry(names);
         throw new LeaseLostException(((Outcome.Declined<Lease>) outcome).failure().message());
       }
       return outcome;

@@ -29,6 +29,7 @@ final class LockHolders {
     private final Set<String> names;
     private final Lease lease;
     private boolean isLossKnown;
+    private boolean mayBeForgotten; // Its thread has asked whether to unlock it, and will not.
 
     private Entry(Set<String> names, Lease lease) {
       this.names = names;
@@ -53,12 +54,12 @@ final class LockHolders {
         entriesOfThreads.computeIfAbsent(Thread.currentThread(), thread -> new ArrayList<>());
     boolean hasMany = own.size() > LOST_ENTRIES_MAX;
     for (Entry entry : List.copyOf(own)) {
-      if (entry.isLossKnown && (hasMany || entry.overlaps(names))) {
+      if (hasMany && entry.isLossKnown || entry.mayBeForgotten && entry.overlaps(names)) {
         own.remove(entry);
         release.accept(entry.lease); // The connection keeps each lease until then.
       }
     }
-    return own.stream().filter(entry -> entry.overlaps(names))
+    return own.stream().filter(entry -> !entry.isLossKnown && entry.overlaps(names))
         .flatMap(entry -> entry.lease.fences().stream()).distinct().toList();
   }
 
@@ -72,16 +73,29 @@ final class LockHolders {
     }
   }
 
-  /** Notes that the thread is being told of its losses, so that it need not unlock. */
-  void noteLoss(Set<String> names) {
+  /** Lets the next acquisition pass over the lost entries. Each unlock still reports them. */
+  void noteRefusedReentry(Set<String> names) {
     for (Entry entry : listOwn()) {
       entry.isLossKnown |= entry.overlaps(names) && entry.lease.hasEnded();
     }
   }
 
-  Optional<Lease> findFirst(Set<String> names) {
-    return listOwn().stream().filter(entry -> entry.names.equals(names)).findFirst()
-        .map(entry -> entry.lease);
+  /** Returns whether the lock is held. If not, the thread need not unlock it. */
+  boolean reportHeld(Set<String> names) {
+    if (findCurrent(names).filter(lease -> !lease.hasEnded()).isPresent()) {
+      return true;
+    }
+    for (Entry entry : listOwn()) {
+      entry.mayBeForgotten |= entry.names.equals(names) && entry.lease.hasEnded();
+      entry.isLossKnown |= entry.mayBeForgotten;
+    }
+    return false;
+  }
+
+  /** Returns the first entry of the latest grant, which lasts until the last unlock. */
+  Optional<Lease> findCurrent(Set<String> names) {
+    return listOwn().stream().filter(entry -> entry.names.equals(names)).map(entry -> entry.lease)
+        .reduce((first, later) -> first.fences().equals(later.fences()) ? first : later);
   }
 
   Optional<Lease> removeLast(Set<String> names) {

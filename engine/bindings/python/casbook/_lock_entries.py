@@ -21,6 +21,7 @@ from .held_lease import HeldLease
 
 T = TypeVar("T")
 _GENERATOR_FLAGS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
+_ENTERING_METHODS = "__enter__", "__aenter__", "enter_context", "enter_async_context"
 
 _granted: dict[Entry, None] = {}  # the open entries that have a lease, oldest first
 # A copy of a context has its entries too, so each entry also names its thread or task.
@@ -28,8 +29,8 @@ _of_context: ContextVar[tuple[Entry, ...]] = ContextVar("casbook lock entries", 
 _of_thread = threading.local()
 
 
-class _ThreadLife:
-    """Is freed when its thread ends."""
+class _Keeper:
+    """Is freed with the thread or the frame that has it."""
 
 
 def find_running_task() -> asyncio.Task[Any] | None:
@@ -45,29 +46,42 @@ class Caller:
     def __init__(self) -> None:
         self.task = find_running_task()
         self.worker = self.task or threading.current_thread()
-        self.generators: list[FrameType] = []
+        self.generators: set[int] = set()  # the IDs of their frames
         # A ThreadPoolExecutor runs all jobs of a thread in one context, so only the stack tells them apart.
         self.job: Future[Any] | None = None
         # A task that starts eagerly runs on its parent's stack.
         task_start = getattr(self.task.get_coro(), "cr_frame", None) if self.task else None
         frame = sys._getframe(1).f_back
         while frame is not None and frame is not task_start:
-            if frame.f_code.co_flags & _GENERATOR_FLAGS:
-                self.generators.append(frame)
+            if _is_generator(frame):
+                self.generators.add(id(frame))
             elif frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == "concurrent.futures.thread":
                 self.job = getattr(frame.f_locals.get("self"), "future", None)
             frame = frame.f_back
 
     def list_entries(self, client: object) -> list[Entry]:
-        """Returns its entries, oldest first. Those from acquire() include what the thread's earlier jobs have left."""
-        entries = [entry for entry in _of_context.get() if entry.worker is self.worker and entry in _granted
-                   and (self.may_reenter(entry) or not (entry.is_block or entry.generator))]
+        """Returns its entries, oldest first."""
+        entries = [entry for entry in _of_context.get()
+                   if entry.worker is self.worker and entry.is_of_job(self.job) and entry in _granted]
         if self.generators:
-            entries = [entry for entry in _granted.copy() if entry in entries or entry.generator in self.generators]
+            entries = [entry for entry in _granted.copy() if entry in entries or entry.generators & self.generators]
         return [entry for entry in entries if entry.client is client and entry.is_current()]
 
-    def may_reenter(self, entry: Entry) -> bool:
-        return entry.generator in self.generators or entry.is_of_job(self.job)
+
+def _list_generators(frame: FrameType | None) -> list[FrameType]:
+    """Returns the generator that takes a lock in this frame, and those that are entering it as a context manager."""
+    generators = []
+    while frame is not None:
+        if _is_generator(frame):
+            generators.append(frame)
+        is_entering = frame.f_code.co_name in _ENTERING_METHODS
+        is_entered = _is_generator(frame) and frame.f_back and frame.f_back.f_code.co_name in _ENTERING_METHODS
+        frame = frame.f_back if is_entering or is_entered else None
+    return generators
+
+
+def _is_generator(frame: FrameType) -> bool:
+    return bool(frame.f_code.co_flags & _GENERATOR_FLAGS) and frame.f_code.co_name != "<genexpr>"
 
 
 class Entry:
@@ -78,20 +92,27 @@ class Entry:
     def __init__(self, native: Extension, client: object, lock: object, names: frozenset[str], caller: Caller,
                  frame: FrameType, is_block: bool) -> None:
         self.client = client
-        self.lock = lock
         self.names = names
         self.worker: object = caller.worker
-        self.generator = frame if frame.f_code.co_flags & _GENERATOR_FLAGS else None
         self.is_block = is_block
         self.answer: Sequence[Any] = ()  # the lease's handle and its fences
         self.has_left = False
         self.is_loss_known = False
+        self.may_be_forgotten = False  # Its holder has seen that `held` is False, and so will not release it.
+        self.may_be_mistaken = False  # It may be ended by the holder of another entry, which was lost.
+        self._frames = _list_generators(frame)
+        self.generators = {id(one) for one in self._frames}  # It is closed before any of these IDs is used again.
+        self._lock = weakref.ref(lock)
+        self._has_own_exit = False
         self._is_closed = False
         self._native = native
         self._fork_count = native.count_forks()
         self._job = weakref.ref(caller.job) if caller.job else None
         self._keeper: weakref.ref[Any] | None = None
         self._task: asyncio.Task[Any] | None = None
+        for earlier in _of_context.get():
+            if earlier.is_loss_known and earlier._is_left_by_job():
+                earlier.close()
         _of_context.set((*(entry for entry in _of_context.get() if not entry._is_closed), self))
 
     def is_current(self) -> bool:
@@ -105,12 +126,12 @@ class Entry:
         """Closes it when `keeper` is freed."""
         self._keeper = weakref.ref(keeper, self.close)
 
-    def close_with_worker(self, caller: Caller) -> None:
+    def watch_worker(self, caller: Caller) -> None:
         self._task = caller.task
         if self._task:
-            self._task.add_done_callback(self.close)
+            self._task.add_done_callback(self._note_end_of_worker)
         else:
-            self.close_with(vars(_of_thread).setdefault("life", _ThreadLife()))
+            self._keeper = weakref.ref(vars(_of_thread).setdefault("life", _Keeper()), self._note_end_of_worker)
 
     def open(self, lease: HeldLease) -> None:
         self.lease = lease
@@ -125,12 +146,30 @@ class Entry:
             self._native.release_soon(self.answer[0])
         _granted.pop(self, None)
         if self._task:
-            self._task.remove_done_callback(self.close)
-        self.worker = self.generator = self._task = self._keeper = None
+            self._task.remove_done_callback(self._note_end_of_worker)
+        self._frames = []
+        self.worker = self._task = self._keeper = None
+
+    def _note_end_of_worker(self, _: object) -> None:
+        """A pool ends its idle threads, so the work may go on elsewhere: in its generator, or until __exit__()."""
+        frames, self._frames = self._frames, []
+        if frames:
+            # A frame has no weak references, but frees its variables when its generator has ended.
+            frames[-1].f_locals[f"<casbook lock {id(self)}>"] = keeper = _Keeper()
+            self._frames = frames[:-1]
+            self.close_with(keeper)
+        elif self.is_block and (lock := self._lock()) is not None:
+            self.close_with(lock)
+        else:
+            self.close()
 
     def _is_left_by_job(self) -> bool:
-        job = self._job() if self._job else None
-        return self._job is not None and (job is None or job.done())
+        if self._job is None or self.is_block or self.generators:
+            return False
+        return (job := self._job()) is None or job.done()
+
+    def _is_unclaimed(self) -> bool:
+        return not self._has_own_exit if self.is_block else self._is_left_by_job() and not self.is_loss_known
 
 
 def find_unclaimed_entry(lock: object, is_block: bool) -> Entry | None:
@@ -139,19 +178,21 @@ def find_unclaimed_entry(lock: object, is_block: bool) -> Entry | None:
     That is one from an explicit call of __enter__(), or from a pool's job that has ended, as after
     asyncio.to_thread(lock.acquire). Of several, only the newest can still have its lease, so it ends last.
     """
-    for entry in _granted.copy():
-        if entry.lock is lock and entry.is_block == is_block and entry.is_current():
-            if entry._keeper is None if is_block else entry._is_left_by_job():
-                return entry
-    return None
+    entries = [entry for entry in _granted.copy()
+               if entry._lock() is lock and entry.is_block == is_block and entry.is_current() and entry._is_unclaimed()]
+    if any(entry.lease._has_ended() for entry in entries):
+        for entry in entries:
+            entry.may_be_mistaken = True
+    return entries[0] if entries else None
 
 
 class BlockExit(Generic[T]):
     """An __exit__ that knows the entry of its own block, in whichever thread or task it is called.
 
-    `with` and ExitStack look it up just before they call __enter__, and keep it until the block has ended. So each
-    lookup makes a new function, to which __enter__ gives its entry. The entry closes when that function is freed,
-    even if a signal handler has raised before its first line.
+    `with` and ExitStack look it up just before they call __enter__. So each lookup makes a new function, to which
+    __enter__ gives its entry. A `with` statement frees that function when its block has ended, even if a signal handler
+    has raised before the function's first line, and that closes the entry. ExitStack looks it up in the class, and may
+    drop it on purpose.
     """
 
     def __init__(self, end_block: Callable[..., T]) -> None:
@@ -164,12 +205,16 @@ class BlockExit(Generic[T]):
         return end
 
     @staticmethod
-    def attach(entry: Entry, frame: FrameType) -> None:
-        """Gives the entry to the function that the code in this frame has just looked up, if there is one."""
+    def attach(entry: Entry, frame: FrameType) -> bool:
+        """Gives the entry to the function that this frame has just looked up. Returns whether it closes with that."""
         find_end, place = vars(_of_thread).pop("exit", (None, None))
-        if place == _identify_frame(frame) and (end := find_end()) is not None:
-            end.keywords["block"].append(entry)
+        if place != _identify_frame(frame) or (end := find_end()) is None:
+            return False
+        end.keywords["block"].append(entry)
+        entry._has_own_exit = True
+        if end.args:
             entry.close_with(end)
+        return bool(end.args)
 
 
 def _identify_frame(frame: FrameType) -> tuple[int, int]:

@@ -26,7 +26,6 @@ class _Lock:
         self._native = native
         self._send = send
         self._client = client
-        self._identity = object()
         self._names = frozenset(to_id(name, "name") for name in names)
         self._ttl = ttl
         self._value = value
@@ -45,21 +44,23 @@ class _Lock:
     def held(self) -> bool:
         """True if the caller has acquired the lock, and its lease has not ended."""
         entry = self._find_own_entry()
-        if entry is not None and entry.lease._has_ended():
-            self._note_loss(Caller().list_entries(self._client))
-        return entry is not None and not entry.is_loss_known
+        if entry is not None and not entry.lease._has_ended():
+            return True
+        for entry in self._list_own_entries():
+            entry.is_loss_known = entry.may_be_forgotten = entry.lease._has_ended()
+        return False
+
+    def _list_own_entries(self) -> list[Entry]:
+        return [entry for entry in Caller().list_entries(self._client) if entry.names == self._names]
 
     def _find_own_entry(self) -> Entry | None:
-        return next((one for one in reversed(Caller().list_entries(self._client)) if one.names == self._names), None)
+        return next(reversed(self._list_own_entries()), None)
 
     def _expect(self, entry: Entry | None) -> Entry:
         if entry is None:
-            raise RuntimeError(f"the caller has not acquired the lock {', '.join(map(repr, sorted(self._names)))}")
+            raise RuntimeError(f"the caller has not acquired the lock {', '.join(map(repr, sorted(self._names)))}. "
+                               "To hold a lock across threads or tasks, use a `with` block, and pass its lease")
         return entry
-
-    def _note_loss(self, entries: list[Entry]) -> None:
-        for entry in entries:
-            entry.is_loss_known |= bool(entry.names & self._names) and entry.lease._has_ended()
 
     def _begin(self, frame: FrameType, wait: Duration, is_block: bool) -> tuple[Entry, Sequence[object], list[Entry]]:
         """Returns the new entry, its request, and the entries that it re-enters."""
@@ -68,15 +69,14 @@ class _Lock:
         outer = []
         for entry in entries:
             overlaps = bool(entry.names & self._names)
-            if entry.is_loss_known and not entry.is_block and (overlaps or len(entries) > _LOST_ENTRIES_MAX):
+            is_given_up = entry.is_loss_known and not entry.is_block
+            if is_given_up and (overlaps and entry.may_be_forgotten or len(entries) > _LOST_ENTRIES_MAX):
                 entry.close()
-            elif overlaps and caller.may_reenter(entry):
+            elif overlaps and not is_given_up:
                 outer.append(entry)
-        entry = Entry(self._native, self._client, self._identity, self._names, caller, frame, is_block)
-        if is_block:
-            BlockExit.attach(entry, frame)
-        else:
-            entry.close_with_worker(caller)
+        entry = Entry(self._native, self._client, self, self._names, caller, frame, is_block)
+        if not (is_block and BlockExit.attach(entry, frame)):
+            entry.watch_worker(caller)
         held = [fence for one in outer for fence in one.lease.fences]
         return entry, ("AcquireLock", tuple(self._names), self._ttl, wait, self._value, held), outer
 
@@ -86,7 +86,8 @@ class _Lock:
         if not isinstance(error, Error):
             raise error
         if error.code == LeaseLost.code:
-            self._note_loss(outer)
+            for one in outer:
+                one.is_loss_known = one.lease._has_ended()
             raise LeaseLost(str(error)) from None
         if entry.is_block or not (error.must_retry or error.code == "lease_held"):
             raise error
@@ -96,9 +97,9 @@ class _Lock:
         """Returns the entry that a block or release() ends, and whether its lease had ended."""
         entry = block.pop() if block else None
         if entry is None or not entry.is_current():
-            entry = self._expect(self._find_own_entry() or find_unclaimed_entry(self._identity, block is not None))
+            entry = self._expect(self._find_own_entry() or find_unclaimed_entry(self, block is not None))
         entry.has_left = True
-        return entry, entry.lease._has_ended()
+        return entry, entry.may_be_mistaken or entry.lease._has_ended()
 
 
 def _choose_wait(blocking: bool, timeout: Duration | None) -> Duration:
@@ -116,7 +117,8 @@ class LeaseLock(_Lock):
             shop.pay(payment.guard(lease))
 
     It takes several names in sorted order, so locks with names in common cannot deadlock. A `with` block releases
-    its own acquisition, in whichever thread it ends. What acquire() has taken is released when its thread ends.
+    its own acquisition, in whichever thread it ends. What acquire() has taken is released when its thread ends, and
+    not before the generator that has called it.
 
     A holder re-enters a name through any lock of the same client. That needs the same generator, or else the same
     thread, context and job of a pool. So a function that runs through asyncio.to_thread() waits like any other.

@@ -30,11 +30,11 @@ uint64_t LeaseTurns::join(const std::shared_ptr<Core>& core, uint32_t session,
   }
   const uint64_t id = ++last_id_;
   if (route == Route::forwarded && deferred_.empty() && count_forwarded() < kForwardedWaitsMax) {
-    waits_.emplace(id, OpenWait{terms.arrival, caller_.submit_wait(terms, INT64_MAX)});
+    waits_.emplace(id, OpenWait{terms.name, terms.arrival, caller_.submit_wait(terms, INT64_MAX)});
     return id;
   }
   const lease::Arrival arrival = queues_->join(id, terms);
-  waits_.emplace(id, OpenWait{arrival, nullptr});
+  waits_.emplace(id, OpenWait{terms.name, arrival, nullptr});
   if (route == Route::forwarded) deferred_.emplace(std::pair(arrival, id), terms);
   return id;
 }
@@ -43,9 +43,13 @@ lease::Arrival LeaseTurns::leave(uint64_t id) {
   const auto wait = waits_.extract(id);
   if (!wait) return 0;
   if (queues_) queues_->leave(id);
-  deferred_.erase({wait.mapped().arrival, id});
-  if (const CallPtr& call = wait.mapped().call; call && !call->is_done()) caller_.cancel(*call);
-  return wait.mapped().arrival;
+  const auto& [name, arrival, call] = wait.mapped();
+  deferred_.erase({arrival, id});
+  if (call && !call->is_done())
+    caller_.cancel(*call);
+  else if (const auto turn = call ? call->answer<lease::Arrival>() : Code::wait_cancelled)
+    caller_.submit_end_of_turn(name, *turn);
+  return arrival;
 }
 
 void LeaseTurns::end_turn(std::string_view name, lease::Arrival arrival) {
@@ -73,7 +77,7 @@ void LeaseTurns::reset() {
 void LeaseTurns::take_answers() {
   constexpr int64_t kPollingNs = 5000 * base::kNsPerMs;
   std::erase_if(waits_, [&](const auto& one) {
-    const auto& [arrival, call] = one.second;
+    const auto& [name, arrival, call] = one.second;
     if (!call || !call->is_done()) return false;
     turns_end_ns_ = base::monotonic_ns() + 2 * lease::kTurnNs;
     const auto turn = call->template answer<lease::Arrival>();
@@ -100,6 +104,8 @@ std::vector<lease::EndedWait> LeaseTurns::advance() {
         waits_.empty() && queues_->is_empty() && base::monotonic_ns() >= turns_end_ns_;
     if (is_idle || core_->has_moved() || find_route(*core_) != route_) reset();
   }
+  // A host that has come to lead would get turns from its daemon, but end them in its own queues.
+  if (core_ && route_ == Route::forwarded && check_leading(*core_)) reset();
   if (!core_) return std::exchange(ended_, {});
   for (const lease::EndedWait& turn : queues_->advance()) {
     route_ == Route::forwarded ? void(leave(turn.id)) : void(waits_.erase(turn.id));

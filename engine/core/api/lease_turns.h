@@ -48,6 +48,7 @@ class LeaseTurns {
  private:
   enum class Route { here, forwarded, polled };
   struct OpenWait {
+    std::string name;
     lease::Arrival arrival;
     CallPtr call;
   };

@@ -1,5 +1,7 @@
 #include "machine/support/lease_line.h"
 
+#include <iostream>
+
 #include <casbook/book.h>
 
 #include "machine/support/simulation.h"
@@ -120,14 +122,23 @@ class LeaseLine {
   HolderPtr acquire(Waiter& waiter) {
     waiter.claim = {.lease = lease_, .wait = std::chrono::minutes(2)};
     model_.add_claim(waiter.claim, *waiter.locker);
+    trace(waiter, "asks");
     HolderPtr holder = must(waiter.locker->acquire(waiter.claim), model_.describe(waiter.claim));
     model_.add_holder(waiter.claim, holder);
+    trace(waiter, "is granted");
     return holder;
+  }
+
+  void trace(const Waiter& waiter, const char* event) const {
+    if (is_traced())
+      std::cerr << scheduler().now_ns() / kMillisecond << " ms, " << model_.describe(waiter.claim)
+                << ' ' << event << '\n';
   }
 
   void release(const Waiter& waiter, Holder& holder) {
     model_.remove_holder(waiter.claim);
     released_ns_ = scheduler().now_ns();
+    trace(waiter, "releases");
     require(holder.release(waiter.claim.timeout),
             model_.describe(waiter.claim) + " is not released");
   }

@@ -80,7 +80,7 @@ target_include_directories(bench_replicated PRIVATE ${PROJECT_SOURCE_DIR}/tests)
 add_bench_test(bench_replicated --tiny)
 
 # These link the shared library, as the other languages of client/measure.py do.
-foreach(driver IN ITEMS payer leases)
+foreach(driver IN ITEMS payer leases locks_of_two)
   add_executable(bench_${driver} client/${driver}.cc)
   target_link_libraries(bench_${driver} PRIVATE casbook_shared Threads::Threads)
 endforeach()
@@ -185,7 +185,8 @@ if(Python3_FOUND)
   add_script_test(bench.client client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1)
   add_script_test(bench.client_leases client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1 --leases
     --baseline ${PROJECT_BINARY_DIR})
-  set_tests_properties(bench.client bench.client_leases bench.events bench.speed
+  add_script_test(bench.client_locks client/measure.py ${PROJECT_BINARY_DIR} --tiny --rounds 1 --locks)
+  set_tests_properties(bench.client bench.client_leases bench.client_locks bench.events bench.speed
     PROPERTIES TIMEOUT 300 RUN_SERIAL ON)
   set_tests_properties(bench.gateway bench.groups PROPERTIES SKIP_RETURN_CODE 77 TIMEOUT 300)
   add_script_test(bench.in_turn in_turn.py self-test)

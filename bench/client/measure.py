@@ -2,13 +2,15 @@
 """Measures the client in each language. The sides take turns, and each turn has a new book.
 
   bench/client/measure.py build/release [--rounds 3] [--seconds 10] [--dir DIR] [--tiny]
-                          [--leases [--baseline BUILD_OF_0.4]]
+                          [--leases [--baseline BUILD_OF_0.4] | --locks]
 
 The durable rates use a book as `casbook init` configures it. Release 0.3 takes part if
 `scripts/test-upgrade --build-only` has built it.
 
 With --leases, it instead measures the CPU of the C++ client's leases. bench/locks/README.md describes that. A baseline
 has its own library and daemon, and the same driver, compiled with its own headers.
+
+With --locks, it compares the ways in which C++ threads can lock two accounts.
 """
 import argparse
 import os
@@ -113,6 +115,15 @@ def compare_leases(options: argparse.Namespace) -> None:
         compare(f"CPU of one caller {title}, in ns", sides, [max(seconds // 4, 1)], options)
 
 
+def compare_locks(options: argparse.Namespace) -> None:
+    for title, by_url in ("by name", False), ("by URL", True):
+        sides = [Side(way, [options.build / "bench/bench_locks_of_two"], way, options.build, by_url=by_url)
+                 for way in ("sorted", "together", "scoped")]
+        for threads in [2] if options.tiny else [1, 8, 64]:
+            compare(f"Turns a second of {threads} threads {title}", sides, [1 if options.tiny else options.seconds, threads],
+                    options)
+
+
 def compare_languages(options: argparse.Namespace) -> None:
     build = options.build
     native: list[object] = [build / "bench/bench_payer"]
@@ -144,11 +155,14 @@ def main() -> None:
     parser.add_argument("--tiny", action="store_true")
     parser.add_argument("--baseline", type=lambda text: Path(text).resolve())
     parser.add_argument("--leases", action="store_true")
+    parser.add_argument("--locks", action="store_true")
     options = parser.parse_args()
     if options.leases:
         compare_leases(options)
     elif options.baseline:
         parser.error("--baseline needs --leases; scripts/bench --baseline compares payments")
+    elif options.locks:
+        compare_locks(options)
     else:
         compare_languages(options)
 

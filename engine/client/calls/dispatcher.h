@@ -20,6 +20,7 @@ class Dispatcher final : private AttemptListener {
   static Result<std::unique_ptr<Dispatcher>> start(std::unique_ptr<Backend> backend,
                                                    const ClientOptions& options,
                                                    JobFences fences = std::vector<Fence>());
+  // NOLINTNEXTLINE(bugprone-exception-escape): only a defect or a failed allocation throws
   ~Dispatcher() override { close(); }
 
   Result<std::unique_ptr<Dispatcher>> reopen() const;

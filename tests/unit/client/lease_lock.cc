@@ -209,9 +209,9 @@ TEST_F(LeaseLockThreads, LetsScopedLockAndOppositeOrdersMakeProgress) {
     --inside;
   };
   const auto run_threads = [&](auto take_turn) {
-    std::vector<std::jthread> threads;
+    std::array<std::future<void>, kThreads> threads;
     for (int thread = 0; thread < kThreads; ++thread)
-      threads.emplace_back([=] {
+      threads.at(thread) = in_thread([=] {
         for (int turn = 0; turn < kTurns; ++turn) take_turn(thread % 2);
       });
   };

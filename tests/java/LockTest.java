@@ -178,6 +178,8 @@ class LockTest extends BookCase {
     assertTrue(lock.fence().token() > lost);
     lock.unlock();
     assertTrue(new Worker<>(this::takeTurn).get() > lost);
+    assertThrows(LeaseLostException.class, lock::unlock); // for the outer call
+    assertThrowsExactly(IllegalMonitorStateException.class, lock::unlock);
   }
 
   @Test

@@ -113,6 +113,7 @@ class ByName(ClientScene):
         self.revoke()
         until(lambda: not lock.held)
         self.assertGreater(take_turn(lock), lost)
+        self.assertRaises(LeaseLost, lock.release)  # for the outer acquisition
         self.assertRaises(RuntimeError, lock.release)
         # What runs within a block relies on the lease of that block, and must not get another.
         with self.assertRaises(LeaseLost), lock:

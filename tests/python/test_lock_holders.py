@@ -106,8 +106,18 @@ class Holders(ClientScene):
             yield
             yield self.lock.held
 
+        def take():
+            self.lock.acquire()
+            yield from ()
+
+        def through_helpers():
+            (lambda: list(take()))()
+            yield
+            yield self.lock.held
+
         helper = contextlib.contextmanager(self.hold_in_generator)
-        for make in lambda: in_block(self.lock), lambda: in_block(helper()), lambda: in_block(Wrapper(self.lock)), by_hand:
+        blocks = [lambda: in_block(self.lock), lambda: in_block(helper()), lambda: in_block(Wrapper(self.lock))]
+        for make in *blocks, by_hand, through_helpers:
             generator = make()
             run_in_thread(next, generator)
             self.assertTrue(self.two.submit(next, generator).result(PATIENCE))
@@ -142,6 +152,23 @@ class Holders(ClientScene):
         for is_last in False, True:
             self.assertRaises(LeaseLost, self.two.submit(self.lock.release).result)
             self.assertEqual(self.is_free("job"), is_last)
+
+    def test_revoking_repairs_a_release_that_a_job_has_missed(self):
+        self.one.submit(self.lock.acquire).result()
+        for may_be_mistaken in True, False:
+            self.host.run("lease revoke till job --grace 0s")
+            self.assertTrue(self.one.submit(self.lock.acquire).result(PATIENCE))
+            failure = self.one.submit(self.lock.release).exception()
+            self.assertEqual((failure is None, self.is_free("job")), (not may_be_mistaken,) * 2)
+
+    def test_an_exit_stack_keeps_what_a_generator_has_given_it(self):
+        with contextlib.ExitStack() as stack:
+            def enter():
+                yield stack.enter_context(self.lock)
+
+            run_in_thread(list, enter())
+            self.assertFalse(self.is_free("job"))
+        self.assertTrue(self.is_free("job"))
 
     def test_a_block_that_has_lost_its_lease_leaves_that_of_the_next_holder(self):
         for lock in self.lock, Wrapper(self.lock):

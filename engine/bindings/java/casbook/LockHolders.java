@@ -85,9 +85,10 @@ final class LockHolders {
     if (findCurrent(names).filter(lease -> !lease.hasEnded()).isPresent()) {
       return true;
     }
-    for (Entry entry : listOwn()) {
-      entry.mayBeForgotten |= entry.names.equals(names) && entry.lease.hasEnded();
-      entry.isLossKnown |= entry.mayBeForgotten;
+    List<Entry> lost = listOwn().stream().filter(entry -> entry.names.equals(names)).toList();
+    lost.forEach(entry -> entry.isLossKnown = entry.lease.hasEnded());
+    if (!lost.isEmpty()) {
+      lost.get(lost.size() - 1).mayBeForgotten = true; // Outer code may still unlock its own.
     }
     return false;
   }

@@ -12,6 +12,10 @@ from .values import Account, AccountId, Route
 
 _IDLE_SESSIONS_MAX = 4  # all processes share the book's sessions
 
+# Only for an early error. The library also refuses a child that has run no hook of Python.
+_forks: list[None] = []
+os.register_at_fork(after_in_child=lambda: _forks.append(None))
+
 
 class Attachment:
     """Thread-safe. A call must use one Attachment throughout."""
@@ -22,7 +26,7 @@ class Attachment:
         self._accounts: dict[bytes, _c.Account] = {}
         self._accounts_missed = _c.accounts_missed
         self._scales: dict[bytes, int] = {}  # by the account's handle
-        self._pid = os.getpid()
+        self._fork_count = len(_forks)
         self.is_replaced = False  # its Book has attached another file
 
     @property
@@ -35,7 +39,7 @@ class Attachment:
         self._open, self._sessions = None, []
 
     def raise_if_forked(self) -> None:
-        if self._pid != os.getpid():
+        if self._fork_count != len(_forks):
             raise _c.make_own_error(_c.FORKED, "the book was attached before a fork. Attach it again in this process")
 
     def has_moved(self) -> bool:

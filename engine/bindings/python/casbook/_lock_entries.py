@@ -1,7 +1,8 @@
 """Decides which work holds a lock, and releases the lock when that work has gone.
 
 A thread is not one piece of work: a pool lends it to many, and a generator continues on any. So an entry belongs to
-the code that runs within the generator that has made it, or else on its thread or task and in its context.
+the code within any generator that was running when it was made, or else on its thread or task and in its
+context.
 """
 from __future__ import annotations
 
@@ -21,7 +22,6 @@ from .held_lease import HeldLease
 
 T = TypeVar("T")
 _GENERATOR_FLAGS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
-_ENTERING_METHODS = "__enter__", "__aenter__", "enter_context", "enter_async_context"
 
 _granted: dict[Entry, None] = {}  # the open entries that have a lease, oldest first
 # A copy of a context has its entries too, so each entry also names its thread or task.
@@ -46,15 +46,15 @@ class Caller:
     def __init__(self) -> None:
         self.task = find_running_task()
         self.worker = self.task or threading.current_thread()
-        self.generators: set[int] = set()  # the IDs of their frames
+        self.generators: list[FrameType] = []  # innermost first
         # A ThreadPoolExecutor runs all jobs of a thread in one context, so only the stack tells them apart.
         self.job: Future[Any] | None = None
         # A task that starts eagerly runs on its parent's stack.
         task_start = getattr(self.task.get_coro(), "cr_frame", None) if self.task else None
         frame = sys._getframe(1).f_back
         while frame is not None and frame is not task_start:
-            if _is_generator(frame):
-                self.generators.add(id(frame))
+            if frame.f_code.co_flags & _GENERATOR_FLAGS and frame.f_code.co_name != "<genexpr>":
+                self.generators.append(frame)
             elif frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == "concurrent.futures.thread":
                 self.job = getattr(frame.f_locals.get("self"), "future", None)
             frame = frame.f_back
@@ -63,25 +63,9 @@ class Caller:
         """Returns its entries, oldest first."""
         entries = [entry for entry in _of_context.get()
                    if entry.worker is self.worker and entry.is_of_job(self.job) and entry in _granted]
-        if self.generators:
-            entries = [entry for entry in _granted.copy() if entry in entries or entry.generators & self.generators]
+        if running := {id(frame) for frame in self.generators}:
+            entries = [entry for entry in _granted.copy() if entry in entries or entry.generators & running]
         return [entry for entry in entries if entry.client is client and entry.is_current()]
-
-
-def _list_generators(frame: FrameType | None) -> list[FrameType]:
-    """Returns the generator that takes a lock in this frame, and those that are entering it as a context manager."""
-    generators = []
-    while frame is not None:
-        if _is_generator(frame):
-            generators.append(frame)
-        is_entering = frame.f_code.co_name in _ENTERING_METHODS
-        is_entered = _is_generator(frame) and frame.f_back and frame.f_back.f_code.co_name in _ENTERING_METHODS
-        frame = frame.f_back if is_entering or is_entered else None
-    return generators
-
-
-def _is_generator(frame: FrameType) -> bool:
-    return bool(frame.f_code.co_flags & _GENERATOR_FLAGS) and frame.f_code.co_name != "<genexpr>"
 
 
 class Entry:
@@ -90,7 +74,7 @@ class Entry:
     lease: HeldLease
 
     def __init__(self, native: Extension, client: object, lock: object, names: frozenset[str], caller: Caller,
-                 frame: FrameType, is_block: bool) -> None:
+                 is_block: bool) -> None:
         self.client = client
         self.names = names
         self.worker: object = caller.worker
@@ -100,7 +84,7 @@ class Entry:
         self.is_loss_known = False
         self.may_be_forgotten = False  # Its holder has seen that `held` is False, and so will not release it.
         self.may_be_mistaken = False  # It may be ended by the holder of another entry, which was lost.
-        self._frames = _list_generators(frame)
+        self._frames = caller.generators
         self.generators = {id(one) for one in self._frames}  # It is closed before any of these IDs is used again.
         self._lock = weakref.ref(lock)
         self._has_own_exit = False
@@ -111,7 +95,7 @@ class Entry:
         self._keeper: weakref.ref[Any] | None = None
         self._task: asyncio.Task[Any] | None = None
         for earlier in _of_context.get():
-            if earlier.is_loss_known and earlier._is_left_by_job():
+            if earlier._is_left_by_job() and earlier._is_given_up():
                 earlier.close()
         _of_context.set((*(entry for entry in _of_context.get() if not entry._is_closed), self))
 
@@ -150,16 +134,17 @@ class Entry:
         self._frames = []
         self.worker = self._task = self._keeper = None
 
-    def _note_end_of_worker(self, _: object) -> None:
-        """A pool ends its idle threads, so the work may go on elsewhere: in its generator, or until __exit__()."""
-        frames, self._frames = self._frames, []
-        if frames:
-            # A frame has no weak references, but frees its variables when its generator has ended.
-            frames[-1].f_locals[f"<casbook lock {id(self)}>"] = keeper = _Keeper()
-            self._frames = frames[:-1]
-            self.close_with(keeper)
-        elif self.is_block and (lock := self._lock()) is not None:
+    def _note_end_of_worker(self, _: object, is_exiting: Callable[[], bool] = sys.is_finalizing) -> None:
+        """A pool ends its idle threads, so the work may go on elsewhere: until __exit__(), or in its generator."""
+        if is_exiting():  # The module's variables may be gone.
+            return
+        if self.is_block and (lock := self._lock()) is not None:
             self.close_with(lock)
+        elif self._frames:
+            # A frame has no weak references, but its variables are freed with it.
+            self._frames[-1].f_locals[f"<casbook lock {id(self)}>"] = keeper = _Keeper()
+            self.close_with(keeper)
+            self._frames = self._frames[:-1]
         else:
             self.close()
 
@@ -168,8 +153,11 @@ class Entry:
             return False
         return (job := self._job()) is None or job.done()
 
+    def _is_given_up(self) -> bool:
+        return self.is_loss_known or self.may_be_mistaken and self.lease._has_ended()
+
     def _is_unclaimed(self) -> bool:
-        return not self._has_own_exit if self.is_block else self._is_left_by_job() and not self.is_loss_known
+        return not self._has_own_exit if self.is_block else self._is_left_by_job() and not self._is_given_up()
 
 
 def find_unclaimed_entry(lock: object, is_block: bool) -> Entry | None:

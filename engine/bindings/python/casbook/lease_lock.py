@@ -46,8 +46,10 @@ class _Lock:
         entry = self._find_own_entry()
         if entry is not None and not entry.lease._has_ended():
             return True
+        if entry is not None:
+            entry.may_be_forgotten = True
         for entry in self._list_own_entries():
-            entry.is_loss_known = entry.may_be_forgotten = entry.lease._has_ended()
+            entry.is_loss_known = entry.lease._has_ended()
         return False
 
     def _list_own_entries(self) -> list[Entry]:
@@ -74,7 +76,7 @@ class _Lock:
                 entry.close()
             elif overlaps and not is_given_up:
                 outer.append(entry)
-        entry = Entry(self._native, self._client, self, self._names, caller, frame, is_block)
+        entry = Entry(self._native, self._client, self, self._names, caller, is_block)
         if not (is_block and BlockExit.attach(entry, frame)):
             entry.watch_worker(caller)
         held = [fence for one in outer for fence in one.lease.fences]
@@ -93,12 +95,11 @@ class _Lock:
             raise error
         return False
 
-    def _leave(self, block: list[Entry] | None) -> tuple[Entry, bool]:
+    def _find_ending(self, block: list[Entry] | None) -> tuple[Entry, bool]:
         """Returns the entry that a block or release() ends, and whether its lease had ended."""
         entry = block.pop() if block else None
         if entry is None or not entry.is_current():
             entry = self._expect(self._find_own_entry() or find_unclaimed_entry(self, block is not None))
-        entry.has_left = True
         return entry, entry.may_be_mistaken or entry.lease._has_ended()
 
 
@@ -118,7 +119,7 @@ class LeaseLock(_Lock):
 
     It takes several names in sorted order, so locks with names in common cannot deadlock. A `with` block releases
     its own acquisition, in whichever thread it ends. What acquire() has taken is released when its thread ends, and
-    not before the generator that has called it.
+    not while a generator that was running at the call still exists.
 
     A holder re-enters a name through any lock of the same client. That needs the same generator, or else the same
     thread, context and job of a pool. So a function that runs through asyncio.to_thread() waits like any other.
@@ -141,7 +142,7 @@ class LeaseLock(_Lock):
         The last one waits up to a second for the book, and the client then keeps trying. It raises RuntimeError if
         the caller has not acquired the lock.
         """
-        self._release(*self._leave(None))
+        self._release(*self._find_ending(None))
 
     def __enter__(self) -> HeldLease:
         lease = self._acquire(sys._getframe(1), math.inf, True)
@@ -149,8 +150,8 @@ class LeaseLock(_Lock):
         return lease
 
     def _end_block(self, kind: type[BaseException] | None, *_: object, block: list[Entry]) -> None:
-        with suppress(LeaseLost) if kind else suppress():  # The block's own exception goes first.
-            self._release(*self._leave(block))
+        with suppress(LeaseLost, RuntimeError) if kind else suppress():  # The block's own exception goes first.
+            self._release(*self._find_ending(block))
 
     __exit__ = BlockExit(_end_block)
 
@@ -169,6 +170,7 @@ class LeaseLock(_Lock):
 
     def _release(self, entry: Entry, had_ended: bool) -> None:
         try:
+            entry.has_left = True
             with suppress(Error):
                 self._send(("ReleaseLease", entry.lease._handle), _RELEASE_S)
         finally:
@@ -212,7 +214,8 @@ class AsyncLeaseLock(_Lock):
         return entry.lease
 
     def _start_release(self, block: list[Entry] | None, reports_loss: bool) -> Coroutine[Any, Any, None]:
-        entry, had_ended = self._leave(block)
+        entry, had_ended = self._find_ending(block)
+        entry.has_left = True
         release = self._release(entry, had_ended, reports_loss)
         entry.close_with(release)  # It may never be awaited.
         return release

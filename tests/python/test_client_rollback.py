@@ -1,5 +1,6 @@
 """A running client refuses a book that has lost what it was told, unless a restore has dropped that."""
 import shutil
+import time
 
 from client_scene import ClientScene, top_up
 from forking import run_in_child
@@ -17,6 +18,7 @@ class ByName(ClientScene):
 
     def roll_back(self):
         cut_power(self.host)
+        time.sleep(0.12)  # No machine restarts within kNameLookMs, for which the client trusts the file that it has mapped.
         shutil.rmtree(self.host.journal)
         shutil.copytree(self.snapshot, self.host.folder, dirs_exist_ok=True)
         self.host.start()

@@ -5,7 +5,7 @@ import signal
 import time
 
 from recorded_metrics import scrape
-from scene import BUILD, ROOT, Host, Process, Scene, main, need, open_accounts, payment, run, until
+from scene import BUILD, PATIENCE, ROOT, Host, Process, Scene, main, need, open_accounts, payment, run, until
 from small_table import SmallHost
 
 UNIT = ROOT / "scripts/package/casbook-backup@.service.in"
@@ -59,6 +59,15 @@ class BackupAge(Scene):
         max(self.backup.glob("checkpoint-*")).unlink()
         self.await_backed_up(host, self.backup)
         until(lambda: read_age(host) is not None)
+
+    def test_a_following_backup_ends_if_its_directory_is_replaced(self):
+        host = self.served_host()
+        following = host.spawn(f"backup till {self.backup} --follow --interval 50ms")
+        following.await_words("position")
+        self.backup.rename(self.folder / "hidden")
+        self.backup.mkdir()
+        host.run(payment("late"))
+        self.assertNotEqual(following.wait(PATIENCE), 0)
 
     def test_a_target_in_memory_or_in_the_journal_is_refused(self):
         memory, self.folder = self.folder, self.make_folder(BUILD)

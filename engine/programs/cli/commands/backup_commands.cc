@@ -1,8 +1,10 @@
 // checkpoint, backup.
 #include <csignal>
+#include <filesystem>
 #include <thread>
 
 #include "backup/book_backup.h"
+#include "backup/manifest.h"
 #include "backup/verification.h"
 #include "base/atomic.h"
 #include "base/error.h"
@@ -175,7 +177,13 @@ bool rest_between_updates(milliseconds rest) {
   return must_stop_following.load_relaxed() != 0;
 }
 
-// Outlasts restarts, resizes and full disks, but not a target that no longer fits the book.
+bool has_lost_manifest(const std::string& target) {
+  std::error_code unknown;
+  return !std::filesystem::exists(std::filesystem::path(target) / backup::kManifestName, unknown);
+}
+
+// Outlasts restarts, resizes and full disks, but not a target that no longer fits the book, or that
+// a mount has replaced. Only a new process can begin a backup there.
 ExitCode follow_journal(backup::BackupWriter& writer, const BackupArguments& arguments,
                         const Common& common) {
   bool was_behind = false;
@@ -183,7 +191,8 @@ ExitCode follow_journal(backup::BackupWriter& writer, const BackupArguments& arg
     const bool is_last = rest_between_updates(arguments.interval);
     const auto book = Book::observe(arguments.book, common.directory);
     const auto report = book ? writer.update(*book) : book.error();
-    if (!report && (is_last || report.error().code == Code::bad_argument))
+    if (!report && (is_last || report.error().code == Code::bad_argument ||
+                    has_lost_manifest(arguments.target)))
       return refuse(common, report.error());
     if (is_last) return ExitCode::done;
     const std::string now =

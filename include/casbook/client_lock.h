@@ -23,7 +23,7 @@ struct LockOptions {
 //
 // A wait continues through outages. The functions that lock throw BadResultAccess if a retry cannot
 // help, as after Client::close(). Its code is lease_expired if the thread would re-enter a lease
-// that has ended. The thread has then lost that lock, and its next call takes the lock anew.
+// that has ended. The thread has then lost that lock, and its next call asks for a new lease.
 class CASBOOK_EXPORT LeaseLock {
  public:
   // The client must stay in its place while this object is used. Up to 16 names are taken in sorted

@@ -7,7 +7,7 @@ namespace casbook::client {
 
 // Returns the only member, or a lease that shows the worst state of its members. When one of them
 // ends, the others are released, because a holder that has lost its lock may never unlock it.
-// Precondition: the members are of one client, and there is at least one.
+// Precondition: there is at least one member, and all belong to the same client.
 HeldLease join_leases(std::vector<HeldLease> members);
 
 }  // namespace casbook::client

@@ -46,8 +46,8 @@ NameWatch::Found NameWatch::find(int directory) const {
 bool NameWatch::is_there() const {
   if (directory_ >= 0 && find(directory_) == Found::it) return true;
   if (is_own_directory(directory_)) return find(directory_) != Found::another;
-  const OsFile anew(open_descriptor(directory_path_.c_str(), kDirectoryFlags));
-  return !is_own_directory(anew.fd()) || find(anew.fd()) != Found::another;
+  const OsFile reopened(open_descriptor(directory_path_.c_str(), kDirectoryFlags));
+  return !is_own_directory(reopened.fd()) || find(reopened.fd()) != Found::another;
 }
 
 // A negative result is not cached, because the file may get its name back.

@@ -25,7 +25,7 @@ int move_above_standard_streams(int fd);
 // Works like open(2), but never returns the number of a standard stream.
 int open_descriptor(const char* path, int flags, mode_t mode = 0);
 
-// Its descriptor is above those of the standard streams.
+// Its descriptor is never 0, 1 or 2, which belong to the standard streams.
 class OsFile {
  public:
   OsFile() = default;

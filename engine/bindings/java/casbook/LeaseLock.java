@@ -30,7 +30,7 @@ import java.util.concurrent.locks.Lock;
  * <p>A wait continues through outages. The methods that lock throw {@link CasbookException} if a
  * retry cannot help, as after the client was closed. They throw {@link LeaseLostException} if the
  * thread would re-enter a lease that has ended. Once that or {@link #isHeldByCurrentThread} has
- * reported the loss, the next call takes the lock anew. A call that throws needs no {@code unlock}.
+ * reported the loss, the next call takes a new lease. A call that throws needs no {@code unlock}.
  */
 public final class LeaseLock implements Lock {
   private static final long FOREVER_MS = Long.MAX_VALUE / 2;

@@ -135,7 +135,7 @@ class Entry:
         self.worker = self._task = self._keeper = None
 
     def _note_end_of_worker(self, _: object, is_exiting: Callable[[], bool] = sys.is_finalizing) -> None:
-        """A pool ends its idle threads, so the work may go on elsewhere: until __exit__(), or in its generator."""
+        """A pool ends its idle threads, so the work may continue elsewhere until __exit__(), or in a generator."""
         if is_exiting():  # The module's variables may be gone.
             return
         if self.is_block and (lock := self._lock()) is not None:
@@ -164,7 +164,7 @@ def find_unclaimed_entry(lock: object, is_block: bool) -> Entry | None:
     """Returns an entry of this very object that code in any place may end.
 
     That is one from an explicit call of __enter__(), or from a pool's job that has ended, as after
-    asyncio.to_thread(lock.acquire). Of several, only the newest can still have its lease, so it ends last.
+    asyncio.to_thread(lock.acquire). If there are several, only the newest can have a lease, so it ends last.
     """
     entries = [entry for entry in _granted.copy()
                if entry._lock() is lock and entry.is_block == is_block and entry.is_current() and entry._is_unclaimed()]

@@ -34,7 +34,7 @@ class Client(Operations, BlockingCalls):
         return partial(self._native.call, self._handle)
 
     def lock(self, name: Id, *more_names: Id, ttl: Duration | None = None, value: str = "") -> LeaseLock:
-        """Returns a lock on up to 16 names, without acquiring it. The other arguments are those of lease()."""
+        """Returns a lock on up to 16 names, without acquiring it. The other arguments work as in lease()."""
         return LeaseLock(self._native, self._call, self._identity, (name, *more_names), ttl, value)
 
     def close(self) -> None:
@@ -64,7 +64,7 @@ class AsyncClient(Operations, AsyncCalls):
         return Completions(self._native, self._handle).call
 
     def lock(self, name: Id, *more_names: Id, ttl: Duration | None = None, value: str = "") -> AsyncLeaseLock:
-        """Returns a lock on up to 16 names, without acquiring it. The other arguments are those of lease()."""
+        """Returns a lock on up to 16 names, without acquiring it. The other arguments work as in lease()."""
         return AsyncLeaseLock(self._native, self._call, self._identity, (name, *more_names), ttl, value)
 
     async def close(self) -> None:

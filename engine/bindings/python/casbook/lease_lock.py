@@ -132,7 +132,7 @@ class LeaseLock(_Lock):
         event loop, and Declined or Unresolved if a retry cannot help.
 
         It raises LeaseLost if it would re-enter a lease that has ended. Once that or `held` has reported the loss of
-        what acquire() had taken, the next call takes the lock anew.
+        what acquire() had taken, the next call takes a new lease.
         """
         return self._acquire(sys._getframe(1), _choose_wait(blocking, timeout), False) is not None
 

@@ -127,6 +127,21 @@ class Holders(ClientScene):
         run_in_thread(list, by_hand())
         self.await_free()
 
+    def test_a_generator_keeps_its_lock_beyond_the_generator_that_started_it(self):
+        def by_hand():
+            self.lock.acquire()
+            yield
+            yield self.lock.held
+
+        def start(generator):
+            yield next(generator)
+
+        inner = by_hand()
+        run_in_thread(list, start(inner))
+        self.assertTrue(next(inner) and not self.is_free("job"))
+        del inner
+        self.await_free()
+
     def test_an_entry_outlasts_its_thread_only_while_code_can_end_it(self):
         run_in_thread(self.lock.__enter__)
         self.assertFalse(self.is_free("job"))

@@ -85,7 +85,7 @@ class Entry:
         self.may_be_forgotten = False  # Its holder has seen that `held` is False, and so will not release it.
         self.may_be_mistaken = False  # It may be ended by the holder of another entry, which was lost.
         self._frames = caller.generators
-        self.generators = {id(one) for one in self._frames}  # It is closed before any of these IDs is used again.
+        self.generators = {id(one) for one in self._frames}  # Each ID is removed before it can be used again.
         self._lock = weakref.ref(lock)
         self._has_own_exit = False
         self._is_closed = False
@@ -93,6 +93,7 @@ class Entry:
         self._fork_count = native.count_forks()
         self._job = weakref.ref(caller.job) if caller.job else None
         self._keeper: weakref.ref[Any] | None = None
+        self._frame_keepers: list[weakref.ref[_Keeper]] = []
         self._task: asyncio.Task[Any] | None = None
         for earlier in _of_context.get():
             if earlier._is_left_by_job() and earlier._is_given_up():
@@ -131,7 +132,7 @@ class Entry:
         _granted.pop(self, None)
         if self._task:
             self._task.remove_done_callback(self._note_end_of_worker)
-        self._frames = []
+        self._frames, self._frame_keepers = [], []
         self.worker = self._task = self._keeper = None
 
     def _note_end_of_worker(self, _: object, is_exiting: Callable[[], bool] = sys.is_finalizing) -> None:
@@ -141,11 +142,18 @@ class Entry:
         if self.is_block and (lock := self._lock()) is not None:
             self.close_with(lock)
         elif self._frames:
-            # A frame has no weak references, but its variables are freed with it.
-            self._frames[-1].f_locals[f"<casbook lock {id(self)}>"] = keeper = _Keeper()
-            self.close_with(keeper)
-            self._frames = self._frames[:-1]
+            # A frame has no weak references, but its variables are freed with it. The entry can keep none of the
+            # frames, because one that has returned keeps its callers.
+            for frame in self._frames:
+                frame.f_locals[f"<casbook lock {id(self)}>"] = keeper = _Keeper()
+                self._frame_keepers.append(weakref.ref(keeper, partial(self._forget_generator, id(frame))))
+            self._frames = []
         else:
+            self.close()
+
+    def _forget_generator(self, frame_id: int, _: object) -> None:
+        self.generators.discard(frame_id)
+        if not self.generators:
             self.close()
 
     def _is_left_by_job(self) -> bool:

@@ -142,6 +142,64 @@ class Holders(ClientScene):
         del inner
         self.await_free()
 
+    def test_a_generator_that_another_one_abandons_releases_its_lock(self):
+        def by_hand():
+            self.lock.acquire()
+            try:
+                yield
+            finally:
+                self.lock.release()
+
+        def take_first(rows):
+            yield next(rows)
+
+        for rows in self.hold_in_generator, by_hand:
+            list(take_first(rows()))
+            self.assertTrue(self.is_free("job"))
+
+        async def test(lock):
+            async def read_rows():
+                async with lock:
+                    yield
+
+            async def fail():
+                rows = read_rows()
+                await anext(rows)
+                raise Interrupt
+
+            task = asyncio.create_task(fail())
+            await asyncio.wait([task])
+            self.assertIsInstance(task.exception(), Interrupt)
+            del task  # Its exception has the generator.
+            gc.collect()
+            await asyncio.to_thread(self.await_free)
+
+        self.run_async(test)
+
+    def test_a_generator_in_a_cycle_cleans_up_under_its_lock(self):
+        def in_block(cycle):
+            with self.lock as lease:
+                try:
+                    yield
+                finally:
+                    seen.append(lease.held)
+
+        def by_hand(cycle):
+            self.lock.acquire()
+            try:
+                yield
+            finally:
+                seen.append(self.lock.held)
+                self.lock.release()
+
+        for make in in_block, by_hand:
+            seen, cycle = [], []
+            cycle.append(make(cycle))
+            run_in_thread(next, cycle[0])
+            del cycle
+            gc.collect()
+            self.assertEqual((seen, self.is_free("job")), ([True], True))
+
     def test_an_entry_outlasts_its_thread_only_while_code_can_end_it(self):
         run_in_thread(self.lock.__enter__)
         self.assertFalse(self.is_free("job"))
@@ -241,6 +299,34 @@ class Holders(ClientScene):
             self.assertEqual(failures, [])
 
         self.run_async(test)
+
+    def test_tasks_do_not_share_a_generator_that_runs_their_event_loop(self):
+        async def test(lock):
+            async def read_rows():
+                try:
+                    await asyncio.Event().wait()
+                    yield
+                finally:
+                    granted.append(await lock.acquire(blocking=False))
+                    await may_end.wait()
+
+            async def consume():
+                await anext(read_rows())
+
+            granted, may_end = [], asyncio.Event()
+            tasks = [asyncio.ensure_future(work) for work in (consume(), consume(), anext(read_rows()))]
+            await asyncio.sleep(0)
+            for count, task in enumerate(tasks, 1):
+                task.cancel()
+                await asyncio.to_thread(until, lambda: len(granted) == count)
+            may_end.set()
+            await asyncio.gather(*tasks, return_exceptions=True)
+            self.assertEqual(granted, [True, False, False])
+
+        def stream():
+            yield self.run_async(test)
+
+        list(stream())
 
     def test_the_blocking_lock_runs_beside_an_event_loop_but_not_in_it(self):
         async def test(_):

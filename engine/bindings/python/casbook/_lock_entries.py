@@ -18,19 +18,17 @@ from types import FrameType
 from typing import Any, Callable, Generic, Sequence, TypeVar
 
 from ._extension import Extension
+from ._keepers import Keeper, find_generator_keeper, find_worker_keeper, make_keeper
 from .held_lease import HeldLease
 
 T = TypeVar("T")
 _GENERATOR_FLAGS = inspect.CO_GENERATOR | inspect.CO_ASYNC_GENERATOR
+_ASYNC_FLAGS = inspect.CO_COROUTINE | inspect.CO_ASYNC_GENERATOR
 
 _granted: dict[Entry, None] = {}  # the open entries that have a lease, oldest first
 # A copy of a context has its entries too, so each entry also names its thread or task.
 _of_context: ContextVar[tuple[Entry, ...]] = ContextVar("casbook lock entries", default=())
 _of_thread = threading.local()
-
-
-class _Keeper:
-    """Is freed with the thread or the frame that has it."""
 
 
 def find_running_task() -> asyncio.Task[Any] | None:
@@ -44,27 +42,32 @@ class Caller:
     """Where the calling code runs."""
 
     def __init__(self) -> None:
-        self.task = find_running_task()
-        self.worker = self.task or threading.current_thread()
-        self.generators: list[FrameType] = []  # innermost first
+        task = find_running_task()
+        self.worker = find_worker_keeper(task)
+        self.generators: list[Keeper] = []
         # A ThreadPoolExecutor runs all jobs of a thread in one context, so only the stack tells them apart.
         self.job: Future[Any] | None = None
         # A task that starts eagerly runs on its parent's stack.
-        task_start = getattr(self.task.get_coro(), "cr_frame", None) if self.task else None
+        task_start = getattr(task.get_coro(), "cr_frame", None) if task else None
         frame = sys._getframe(1).f_back
+        within_task = 0  # how many of the generators are known to run inside the task
         while frame is not None and frame is not task_start:
             if frame.f_code.co_flags & _GENERATOR_FLAGS and frame.f_code.co_name != "<genexpr>":
-                self.generators.append(frame)
+                self.generators.append(find_generator_keeper(frame))
             elif frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == "concurrent.futures.thread":
                 self.job = getattr(frame.f_locals.get("self"), "future", None)
+            if frame.f_code.co_flags & _ASYNC_FLAGS:
+                within_task = len(self.generators)
             frame = frame.f_back
+        if task and frame is None:  # A cancellation hides the task's start. What runs the event loop is not its work.
+            self.generators, self.job = self.generators[:within_task], None
 
     def list_entries(self, client: object) -> list[Entry]:
         """Returns its entries, oldest first."""
         entries = [entry for entry in _of_context.get()
-                   if entry.worker is self.worker and entry.is_of_job(self.job) and entry in _granted]
-        if running := {id(frame) for frame in self.generators}:
-            entries = [entry for entry in _granted.copy() if entry in entries or entry.generators & running]
+                   if entry.worker() is self.worker and entry.is_of_job(self.job) and entry in _granted]
+        if self.generators:
+            entries = [entry for entry in _granted.copy() if entry in entries or entry.is_within(self.generators)]
         return [entry for entry in entries if entry.client is client and entry.is_current()]
 
 
@@ -77,24 +80,21 @@ class Entry:
                  is_block: bool) -> None:
         self.client = client
         self.names = names
-        self.worker: object = caller.worker
+        self.worker = weakref.ref(caller.worker)
         self.is_block = is_block
         self.answer: Sequence[Any] = ()  # the lease's handle and its fences
         self.has_left = False
         self.is_loss_known = False
         self.may_be_forgotten = False  # Its holder has seen that `held` is False, and so will not release it.
         self.may_be_mistaken = False  # It may be ended by the holder of another entry, which was lost.
-        self._frames = caller.generators
-        self.generators = {id(one) for one in self._frames}  # Each ID is removed before it can be used again.
+        self._generators = [weakref.ref(one) for one in caller.generators]
         self._lock = weakref.ref(lock)
         self._has_own_exit = False
         self._is_closed = False
         self._native = native
         self._fork_count = native.count_forks()
         self._job = weakref.ref(caller.job) if caller.job else None
-        self._keeper: weakref.ref[Any] | None = None
-        self._frame_keepers: list[weakref.ref[_Keeper]] = []
-        self._task: asyncio.Task[Any] | None = None
+        self._keepers: list[weakref.ref[Any]] = []
         for earlier in _of_context.get():
             if earlier._is_left_by_job() and earlier._is_given_up():
                 earlier.close()
@@ -107,16 +107,12 @@ class Entry:
     def is_of_job(self, job: Future[Any] | None) -> bool:
         return self._job is None if job is None else self._job is not None and self._job() is job
 
-    def close_with(self, keeper: object) -> None:
-        """Closes it when `keeper` is freed."""
-        self._keeper = weakref.ref(keeper, self.close)
+    def is_within(self, generators: list[Keeper]) -> bool:
+        return any(own() is one for own in self._generators for one in generators)
 
-    def watch_worker(self, caller: Caller) -> None:
-        self._task = caller.task
-        if self._task:
-            self._task.add_done_callback(self._note_end_of_worker)
-        else:
-            self._keeper = weakref.ref(vars(_of_thread).setdefault("life", _Keeper()), self._note_end_of_worker)
+    def close_with(self, *keepers: object) -> None:
+        """Closes it when the last of these is freed."""
+        self._keepers = [weakref.ref(one, self._note_freed_keeper) for one in keepers]
 
     def open(self, lease: HeldLease) -> None:
         self.lease = lease
@@ -124,40 +120,22 @@ class Entry:
         if self._is_closed:  # Its task has ended, while another ran the request.
             self.close()
 
-    def close(self, _: object = None) -> None:
+    def close(self) -> None:
         """Forgets it, and releases its lease unless that is done. If this is interrupted, the keeper repeats it."""
         self._is_closed = True
         if self.answer:
             self._native.release_soon(self.answer[0])
         _granted.pop(self, None)
-        if self._task:
-            self._task.remove_done_callback(self._note_end_of_worker)
-        self._frames, self._frame_keepers = [], []
-        self.worker = self._task = self._keeper = None
+        self._keepers = []
 
-    def _note_end_of_worker(self, _: object, is_exiting: Callable[[], bool] = sys.is_finalizing) -> None:
-        """A pool ends its idle threads, so the work may continue elsewhere until __exit__(), or in a generator."""
+    def _note_freed_keeper(self, _: object, is_exiting: Callable[[], bool] = sys.is_finalizing) -> None:
         if is_exiting():  # The module's variables may be gone.
             return
-        if self.is_block and (lock := self._lock()) is not None:
-            self.close_with(lock)
-        elif self._frames:
-            # A frame has no weak references, but its variables are freed with it. The entry can keep none of the
-            # frames, because one that has returned keeps its callers.
-            for frame in self._frames:
-                frame.f_locals[f"<casbook lock {id(self)}>"] = keeper = _Keeper()
-                self._frame_keepers.append(weakref.ref(keeper, partial(self._forget_generator, id(frame))))
-            self._frames = []
-        else:
-            self.close()
-
-    def _forget_generator(self, frame_id: int, _: object) -> None:
-        self.generators.discard(frame_id)
-        if not self.generators:
+        if not any(keeper() for keeper in self._keepers):
             self.close()
 
     def _is_left_by_job(self) -> bool:
-        if self._job is None or self.is_block or self.generators:
+        if self._job is None or self.is_block or any(generator() for generator in self._generators):
             return False
         return (job := self._job()) is None or job.done()
 
@@ -209,7 +187,8 @@ class BlockExit(Generic[T]):
         end.keywords["block"].append(entry)
         entry._has_own_exit = True
         if end.args:
-            entry.close_with(end)
+            end.keeper = make_keeper()
+            entry.close_with(end.keeper)
         return bool(end.args)
 
 

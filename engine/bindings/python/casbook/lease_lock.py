@@ -11,6 +11,7 @@ from typing import Any, Coroutine, Sequence
 from ._arguments import Duration, Id
 from ._bridge import to_id
 from ._extension import Extension
+from ._keepers import make_keeper
 from ._lock_entries import BlockExit, Caller, Entry, find_unclaimed_entry
 from .answers import Fence
 from .errors import Error, LeaseLost
@@ -29,6 +30,7 @@ class _Lock:
         self._names = frozenset(to_id(name, "name") for name in names)
         self._ttl = ttl
         self._value = value
+        self._keeper = make_keeper()
 
     @property
     def lease(self) -> HeldLease:
@@ -77,8 +79,11 @@ class _Lock:
             elif overlaps and not is_given_up:
                 outer.append(entry)
         entry = Entry(self._native, self._client, self, self._names, caller, is_block)
-        if not (is_block and BlockExit.attach(entry, frame)):
-            entry.watch_worker(caller)
+        # A pool ends its idle threads, so the work may continue elsewhere in a generator, or until __exit__().
+        if not is_block:
+            entry.close_with(caller.worker, *caller.generators)
+        elif not BlockExit.attach(entry, frame):
+            entry.close_with(caller.worker, *caller.generators, self._keeper)
         held = [fence for one in outer for fence in one.lease.fences]
         return entry, ("AcquireLock", tuple(self._names), self._ttl, wait, self._value, held), outer
 

@@ -1,4 +1,5 @@
 """A lock belongs to the work that took it, also in generators, pools and tasks, and under signals."""
+import _thread
 import asyncio
 import contextlib
 import contextvars
@@ -6,6 +7,7 @@ import gc
 import random
 import signal
 import threading
+import time
 import weakref
 from concurrent.futures import ThreadPoolExecutor
 
@@ -49,6 +51,10 @@ class Holders(ClientScene):
 
     def await_free(self):
         until(lambda: self.is_free("job"))
+
+    def is_kept(self):
+        time.sleep(0.3)  # for a release in the background
+        return not self.is_free("job")
 
     def hold_in_generator(self, lock=None):
         with lock or self.lock as lease:
@@ -178,18 +184,18 @@ class Holders(ClientScene):
 
     def test_a_generator_in_a_cycle_cleans_up_under_its_lock(self):
         def in_block(cycle):
-            with self.lock as lease:
+            with self.lock:
                 try:
                     yield
                 finally:
-                    seen.append(lease.held)
+                    seen.append(self.is_kept())
 
         def by_hand(cycle):
             self.lock.acquire()
             try:
                 yield
             finally:
-                seen.append(self.lock.held)
+                seen.append(self.lock.held and self.is_kept())
                 self.lock.release()
 
         for make in in_block, by_hand:
@@ -199,6 +205,44 @@ class Holders(ClientScene):
             del cycle
             gc.collect()
             self.assertEqual((seen, self.is_free("job")), ([True], True))
+
+    def test_a_failed_job_needs_no_collection_to_release_its_lock(self):
+        def fail():
+            rows = self.hold_in_generator()
+            next(rows)
+            raise Interrupt
+
+        gc.disable()
+        self.addCleanup(gc.enable)
+        with ThreadPoolExecutor(1) as pool:
+            pool.submit(fail)
+        self.assertTrue(self.is_free("job"))
+
+    def test_a_task_that_is_destroyed_cleans_up_under_its_lock(self):
+        async def test(lock):
+            async def wait_for_ever():
+                await lock.acquire()
+                try:
+                    has_lock.set()
+                    await asyncio.Future()
+                finally:
+                    seen.append(self.is_kept())
+
+            seen, has_lock = [], asyncio.Event()
+            asyncio.get_running_loop().set_exception_handler(lambda *_: None)
+            asyncio.create_task(wait_for_ever())
+            await has_lock.wait()
+            gc.collect()
+            self.assertEqual(seen, [True])
+            await asyncio.to_thread(self.await_free)
+
+        self.run_async(test)
+
+    def test_acquire_can_be_all_that_a_thread_runs(self):
+        results = []
+        _thread.start_new_thread(results.extend, (map(self.lock.acquire, [True]),))
+        until(lambda: results == [True])
+        self.await_free()
 
     def test_an_entry_outlasts_its_thread_only_while_code_can_end_it(self):
         run_in_thread(self.lock.__enter__)

@@ -9,9 +9,9 @@ import asyncio
 import ctypes
 import sys
 import threading
+import weakref
 from types import CodeType, FrameType
 from typing import Any
-from weakref import WeakKeyDictionary
 
 # The cycle collector also clears weak references before it runs those blocks, but it does not track code objects.
 Keeper = CodeType
@@ -33,7 +33,7 @@ class _GeneratorName(str):
 
 
 _of_thread = _ThreadState()
-_of_tasks: WeakKeyDictionary[asyncio.Task[Any], Keeper] = WeakKeyDictionary()
+_of_tasks: weakref.WeakKeyDictionary[asyncio.Task[Any], weakref.ref[Keeper]] = weakref.WeakKeyDictionary()
 
 if sys.version_info >= (3, 11):
     _find_generator = ctypes.PYFUNCTYPE(ctypes.py_object, ctypes.py_object)(("PyFrame_GetGenerator", ctypes.pythonapi))
@@ -52,10 +52,12 @@ def find_worker_keeper(task: asyncio.Task[Any] | None) -> Keeper:
     """Returns the keeper of the running task, or else of this thread."""
     if task is None:
         return _of_thread.keeper
-    if task not in _of_tasks:
-        _of_tasks[task] = make_keeper()
-        task.add_done_callback(_of_tasks.pop)
-    return _of_tasks[task]
+    keeper = _of_tasks[task]() if task in _of_tasks else None
+    if keeper is None:
+        keeper = make_keeper()
+        task.add_done_callback(lambda _: keeper)  # A task drops its callbacks when it ends or is destroyed.
+        _of_tasks[task] = weakref.ref(keeper)
+    return keeper
 
 
 def find_generator_keeper(frame: FrameType) -> Keeper:

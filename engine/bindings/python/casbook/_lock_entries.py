@@ -38,6 +38,14 @@ def find_running_task() -> asyncio.Task[Any] | None:
         return None
 
 
+def _read_job(frame: FrameType) -> Future[Any] | None:
+    variables = frame.f_locals
+    job: Future[Any] | None = getattr(variables.get("self"), "future", None)
+    if sys.version_info < (3, 13):  # This copy stays with the frame, and would put a failed job into a cycle.
+        variables.clear()
+    return job
+
+
 class Caller:
     """Where the calling code runs."""
 
@@ -55,7 +63,7 @@ class Caller:
             if frame.f_code.co_flags & _GENERATOR_FLAGS and frame.f_code.co_name != "<genexpr>":
                 self.generators.append(find_generator_keeper(frame))
             elif frame.f_code.co_name == "run" and frame.f_globals.get("__name__") == "concurrent.futures.thread":
-                self.job = getattr(frame.f_locals.get("self"), "future", None)
+                self.job = _read_job(frame)
             if frame.f_code.co_flags & _ASYNC_FLAGS:
                 within_task = len(self.generators)
             frame = frame.f_back

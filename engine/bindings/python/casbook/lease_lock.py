@@ -66,7 +66,7 @@ class _Lock:
                                "To hold a lock across threads or tasks, use a `with` block, and pass its lease")
         return entry
 
-    def _begin(self, frame: FrameType, wait: Duration, is_block: bool) -> tuple[Entry, Sequence[object], list[Entry]]:
+    def _begin(self, wait: Duration, block_frame: FrameType | None) -> tuple[Entry, Sequence[object], list[Entry]]:
         """Returns the new entry, its request, and the entries that it re-enters."""
         caller = Caller()
         entries = caller.list_entries(self._client)
@@ -78,11 +78,11 @@ class _Lock:
                 entry.close()
             elif overlaps and not is_given_up:
                 outer.append(entry)
-        entry = Entry(self._native, self._client, self, self._names, caller, is_block)
+        entry = Entry(self._native, self._client, self, self._names, caller, block_frame is not None)
         # A pool ends its idle threads, so the work may continue elsewhere in a generator, or until __exit__().
-        if not is_block:
+        if block_frame is None:
             entry.close_with(caller.worker, *caller.generators)
-        elif not BlockExit.attach(entry, frame):
+        elif not BlockExit.attach(entry, block_frame):
             entry.close_with(caller.worker, *caller.generators, self._keeper)
         held = [fence for one in outer for fence in one.lease.fences]
         return entry, ("AcquireLock", tuple(self._names), self._ttl, wait, self._value, held), outer
@@ -127,7 +127,7 @@ class LeaseLock(_Lock):
     not while a generator that was running at the call still exists.
 
     A holder re-enters a name through any lock of the same client. That needs the same generator, or else the same
-    thread, context and job of a pool. So a function that runs through asyncio.to_thread() waits like any other.
+    thread, context and ThreadPoolExecutor job. So a function that runs through asyncio.to_thread() has to wait.
     """
 
     def acquire(self, blocking: bool = True, timeout: Duration | None = None) -> bool:
@@ -139,7 +139,7 @@ class LeaseLock(_Lock):
         It raises LeaseLost if it would re-enter a lease that has ended. Once that or `held` has reported the loss of
         what acquire() had taken, the next call takes a new lease.
         """
-        return self._acquire(sys._getframe(1), _choose_wait(blocking, timeout), False) is not None
+        return self._acquire(_choose_wait(blocking, timeout), None) is not None
 
     def release(self) -> None:
         """Undoes one acquisition, and then raises LeaseLost if the lease had ended.
@@ -150,7 +150,7 @@ class LeaseLock(_Lock):
         self._release(*self._find_ending(None))
 
     def __enter__(self) -> HeldLease:
-        lease = self._acquire(sys._getframe(1), math.inf, True)
+        lease = self._acquire(math.inf, sys._getframe(1))
         assert lease is not None
         return lease
 
@@ -160,11 +160,11 @@ class LeaseLock(_Lock):
 
     __exit__ = BlockExit(_end_block)
 
-    def _acquire(self, frame: FrameType, wait: Duration, is_block: bool) -> HeldLease | None:
+    def _acquire(self, wait: Duration, block_frame: FrameType | None) -> HeldLease | None:
         if asyncio._get_running_loop() is not None:
             raise RuntimeError("a lock of Client would block the event loop, and so the task that holds it: "
                                "use AsyncClient, or run the whole block through asyncio.to_thread()")
-        entry, request, outer = self._begin(frame, wait, is_block)
+        entry, request, outer = self._begin(wait, block_frame)
         try:
             entry.answer = self._send(request, None)
             entry.open(HeldLease(self._native, *entry.answer))
@@ -192,14 +192,14 @@ class AsyncLeaseLock(_Lock):
 
     def acquire(self, blocking: bool = True, timeout: Duration | None = None) -> Coroutine[Any, Any, bool]:
         """Works like LeaseLock.acquire(). A cancelled call leaves the line, and leaves no lease behind."""
-        return self._acquire(*self._begin(sys._getframe(1), _choose_wait(blocking, timeout), False))
+        return self._acquire(*self._begin(_choose_wait(blocking, timeout), None))
 
     def release(self) -> asyncio.Future[None]:
         """Works like LeaseLock.release(). Await it to learn of a loss. A cancelled call still releases the lease."""
         return asyncio.shield(self._start_release(None, reports_loss=True))
 
     def __aenter__(self) -> Coroutine[Any, Any, HeldLease]:
-        return self._enter_block(*self._begin(sys._getframe(1), math.inf, True))
+        return self._enter_block(*self._begin(math.inf, sys._getframe(1)))
 
     def _end_block(self, kind: type[BaseException] | None, *_: object, block: list[Entry]) -> Coroutine[Any, Any, None]:
         return self._start_release(block, reports_loss=kind is None)  # The block's own exception goes first.

@@ -1,7 +1,7 @@
 """Keepers are objects that are freed when a thread, a task, a generator or another owner has gone.
 
 A weak reference to the owner itself would be cleared too early, before the `finally` blocks of a generator have run.
-A reference to a generator's frame would keep its variables, and so the other generators that it reads.
+A reference to a generator's frame would keep its variables alive, so a generator among them would never be closed.
 """
 from __future__ import annotations
 
@@ -13,7 +13,8 @@ import weakref
 from types import CodeType, FrameType
 from typing import Any
 
-# The cycle collector also clears weak references before it runs those blocks, but it does not track code objects.
+# The cycle collector clears weak references to the objects that it tracks before it runs those blocks. It does not
+# track code objects.
 Keeper = CodeType
 
 

@@ -41,7 +41,8 @@ def find_running_task() -> asyncio.Task[Any] | None:
 def _read_job(frame: FrameType) -> Future[Any] | None:
     variables = frame.f_locals
     job: Future[Any] | None = getattr(variables.get("self"), "future", None)
-    if sys.version_info < (3, 13):  # This copy stays with the frame, and would put a failed job into a cycle.
+    # Before 3.13, the frame keeps this copy of its variables, which would form a cycle with the job's exception.
+    if sys.version_info < (3, 13):
         variables.clear()
     return job
 
@@ -67,7 +68,9 @@ class Caller:
             if frame.f_code.co_flags & _ASYNC_FLAGS:
                 within_task = len(self.generators)
             frame = frame.f_back
-        if task and frame is None:  # A cancellation hides the task's start. What runs the event loop is not its work.
+        # During a cancellation, the task's first frame is not on the stack. The walk has then passed the event loop,
+        # whose callers do not belong to the task.
+        if task and frame is None:
             self.generators, self.job = self.generators[:within_task], None
 
     def list_entries(self, client: object) -> list[Entry]:

@@ -1,6 +1,11 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(casbook VERSION 0.6.0 LANGUAGES CXX
   DESCRIPTION "Lock-free shared-memory transaction engine for payments")
+# scripts/test-arm64 may get an older cross compiler.
+if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
+  message(FATAL_ERROR "casbook needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "
+                      "Set CXX to a newer compiler, and configure in a new build folder.")
+endif()
 
 # Whoever embeds casbook (FetchContent, add_subdirectory) gets the library and nothing else.
 option(CASBOOK_COMMAND "Build the daemon and the command too" ${PROJECT_IS_TOP_LEVEL})
@@ -37,20 +42,17 @@ if(PROJECT_IS_TOP_LEVEL)
       ${CASBOOK_CCACHE})
   endif()
 endif()
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
-set(CMAKE_C_STANDARD 11)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and the scan would preprocess each source once more.
+set(CMAKE_C_STANDARD 23)
 
 # No -Wmissing-field-initializers: g++ raises it for designated initialisers, whose point is to
 # leave fields out. 128-bit integers are spelled `__extension__ unsigned __int128` under -Wpedantic.
 add_compile_options(-Wall -Wextra -Wpedantic -Wshadow -Wno-missing-field-initializers)
 if(CASBOOK_WERROR)
   add_compile_options(-Werror)
-elseif(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
-  # At -O3, g++ 12 can take any `" " + std::string(...)` for a copy of 2^63 bytes (GCC bug 105329).
-  # Embedders are spared that. The release preset, at -O2, keeps these warnings as errors.
-  add_compile_options(-Wno-array-bounds -Wno-restrict -Wno-stringop-overflow)
 endif()
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
   # The 16-byte CAS inline, without libatomic; CRC-32C. Both are part of x86-64-v2.

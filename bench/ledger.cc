@@ -56,6 +56,5 @@ void register_benchmarks(const Sizes& sizes) {
 
 int main(int argc, char** argv) {
   using namespace casbook::bench;
-  return run(
-      argc, argv, [](const Sizes&) {}, register_benchmarks);
+  return run(argc, argv, [](const Sizes&) {}, register_benchmarks);
 }

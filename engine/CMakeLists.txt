@@ -105,7 +105,6 @@ if(CASBOOK_TESTS)
   target_include_directories(casbook_core_instrumented PRIVATE ${engine})
   target_compile_definitions(casbook_core_instrumented PUBLIC CASBOOK_INSTRUMENTED=1)
   casbook_precompile(casbook_core_instrumented)
-  target_compile_features(casbook_core_instrumented PUBLIC cxx_std_20)
   target_include_directories(casbook_core_instrumented PUBLIC ${PROJECT_SOURCE_DIR}/include)
   target_link_libraries(casbook_core_instrumented PUBLIC Boost::headers)
   # As a header set, so that header verification covers the engine's headers too.

@@ -2,6 +2,7 @@
 # Look for an optional package in CMake, and never with __has_include. Neither Ninja nor ccache notices that a header
 # has appeared.
 
+include(CheckCXXSymbolExists)
 include(CheckIncludeFileCXX)
 include(CheckLinkerFlag)
 
@@ -31,6 +32,13 @@ unset(CASBOOK_HAS_SDT CACHE)
 check_include_file_cxx(sys/sdt.h CASBOOK_HAS_SDT)
 if(CASBOOK_HAS_SDT)
   add_compile_definitions(CASBOOK_HAS_SDT=1)
+endif()
+
+# A libstdc++ that was built for an old C library times std::condition_variable by the date, even on a later one.
+# The daemon's threads would then oversleep by as much as someone sets the clock back.
+check_cxx_symbol_exists(pthread_cond_clockwait pthread.h CASBOOK_HAS_CLOCKWAIT)
+if(CASBOOK_HAS_CLOCKWAIT)
+  add_compile_definitions(_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1)
 endif()
 
 # lld links the tests faster. The product always has the system's linker.

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from compile_commands import Commands
 from released_files import ROOT
 
+CLANG_TIDY = "clang-tidy-22"
 FILES_PER_UNIT_MAX = 160  # bounds the memory of one process, and the work that an interruption loses
 FINDING = re.compile(r"^(\S+?):\d+:\d+: (warning|error): .*", re.MULTILINE)
 
@@ -94,7 +95,7 @@ def run_clang_tidy(unit: Unit) -> list[Finding]:
     with tempfile.NamedTemporaryFile("w", suffix=suffix, dir=ROOT / "build/clang") as source:
         source.write(text)
         source.flush()
-        done = subprocess.run(["clang-tidy", "--quiet", "--header-filter=.*", f"--config-file={ROOT}/.clang-tidy",
+        done = subprocess.run([CLANG_TIDY, "--quiet", "--header-filter=.*", f"--config-file={ROOT}/.clang-tidy",
                                source.name, "--", *unit.options, *folders, "-Wno-error", "-ferror-limit=0"],
                               capture_output=True, text=True, errors="replace")
     output = re.sub(re.escape(source.name) + r":(\d+)", lambda place: origins[int(place[1]) - 1], done.stdout)

@@ -41,8 +41,7 @@ endif()
 set(test_headers HEADERS <gmock/gmock.h> <gtest/gtest.h> <nlohmann/json.hpp>
   LIBRARIES GTest::gmock nlohmann_json::nlohmann_json)
 casbook_add_precompiled(test_support ${test_headers} LEVEL ${casbook_twin_options})
-# At this level, g++ 12 takes a new std::stop_source for uninitialised.
-casbook_add_precompiled(test_bodies ${test_headers} LEVEL -Og -g1 $<$<CXX_COMPILER_ID:GNU>:-Wno-maybe-uninitialized>)
+casbook_add_precompiled(test_bodies ${test_headers} LEVEL -Og -g1)
 
 add_library(casbook_test_support STATIC ${places})
 casbook_add_sources(casbook_test_support ${tests} ${support_sources})

@@ -61,7 +61,7 @@ def compile_driver(name: str, build: Path, folder: Path) -> Path:
     """Compiles a driver for another build, because the C++ requests of a later release have more members."""
     cache = dict(re.findall(r"(?m)^(\w+):\w+=(.*)$", (build / "CMakeCache.txt").read_text()))
     sanitizers = [f"-fsanitize={cache['CASBOOK_SANITIZE']}"] if cache.get("CASBOOK_SANITIZE") else []
-    run(cache["CMAKE_CXX_COMPILER"], "-std=c++20", "-O2", "-pthread", *sanitizers, HERE / f"{name}.cc",
+    run(cache["CMAKE_CXX_COMPILER"], "-std=c++23", "-O2", "-pthread", *sanitizers, HERE / f"{name}.cc",
         f"-I{cache['CMAKE_HOME_DIRECTORY']}/include", f"-L{build}/engine", "-lcasbook", "-o", folder / name, timeout=None)
     return folder / name
 

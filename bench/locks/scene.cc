@@ -153,6 +153,7 @@ std::optional<Contention> time_contention(const Service& service, uint32_t proce
   const Scene scene(service);
   Board& board = scene.board();
   std::vector<Child> callers;
+  callers.reserve(processes);
   for (uint32_t i = 0; i < processes; ++i)
     callers.emplace_back([&] {
       contend(*scene.connect(kPatienceMs), board, i);

@@ -2,6 +2,7 @@
 // Each returns nothing if a caller failed, had no answer in time, or held the lock beside another.
 #pragma once
 
+#include <cstdint>
 #include <optional>
 
 #include "locks/service.h"

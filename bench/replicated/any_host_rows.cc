@@ -91,7 +91,7 @@ class AnyHostTurns {
   uint64_t series_ = 1000;
 };
 
-double median_of(const std::vector<HostFigures>& turns, double HostFigures::*figure) {
+double median_of(const std::vector<HostFigures>& turns, double HostFigures::* figure) {
   std::vector<double> values;
   values.reserve(turns.size());
   for (const HostFigures& turn : turns) values.push_back(turn.*figure);

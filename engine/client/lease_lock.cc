@@ -69,7 +69,7 @@ LockEntries& find_own_entries() {
 }
 
 template <class Predicate>
-LockEntries::iterator find_last_entry(LockEntries& entries, Predicate matches) {
+LockEntries::iterator find_last_entry(LockEntries& entries, const Predicate& matches) {
   const auto found = std::find_if(entries.rbegin(), entries.rend(), matches);
   return found == entries.rend() ? entries.end() : std::prev(found.base());
 }

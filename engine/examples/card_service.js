@@ -1,4 +1,4 @@
-// A card service on casbook's gateway, with ioredis.
+// A card service on casbook's gateway, for Node.js 26 with ioredis.
 //
 //   const cards = new CardService("redis://:PASSWORD@127.0.0.1:7379");
 //   await cards.authorize("auth-17", "alice", 2500n);

@@ -28,7 +28,7 @@ constexpr size_t kLogBacklogBytesMax = 1 << 20;
 constexpr std::chrono::seconds kLogExitWait{1};
 
 bool is_log_a_file() {
-  struct stat status {};
+  struct stat status{};
   return fstat(STDERR_FILENO, &status) == 0 && S_ISREG(status.st_mode);
 }
 

@@ -72,11 +72,11 @@ struct Transfer {
 
   Transfer& debit(std::string account, Money money) {
     postings.reserve(2);
-    postings.push_back({Side::debit, std::move(account), std::move(money)});
+    postings.emplace_back(Side::debit, std::move(account), std::move(money));
     return *this;
   }
   Transfer& credit(std::string account, Money money) {
-    postings.push_back({Side::credit, std::move(account), std::move(money)});
+    postings.emplace_back(Side::credit, std::move(account), std::move(money));
     return *this;
   }
   // Lets the transfer commit only while the lease has this holder's token. This replaces an earlier

@@ -293,7 +293,7 @@ TEST_F(ResizeOfAStoppedBook, ByRootLeavesTheJournalToItsUser) {
   const Ended ended = resize();
   ASSERT_EQ(ended.exit_code, 0) << ended.err;
   for (const auto& entry : fs::recursive_directory_iterator(place_.journal)) {
-    struct stat status {};
+    struct stat status{};
     ASSERT_EQ(stat(entry.path().c_str(), &status), 0);
     EXPECT_EQ(status.st_uid, user) << entry.path();
   }

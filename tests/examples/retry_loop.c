@@ -6,13 +6,13 @@
 
 #include <casbook/c.h>
 
-struct payer {
+struct Payer {
   const char *directory, *name;
   casbook_book* book;
   casbook_session* session;
 };
 
-struct transfer {
+struct Transfer {
   char id[129], from[65], to[65];
   int64_t amount;  // minor units
 };
@@ -22,14 +22,14 @@ static int is_refusal(int code) {
   return casbook_code_settles(code) && code != CASBOOK_PAYMENT_CONFLICT;
 }
 
-static void detach(struct payer* payer) {
+static void detach(struct Payer* payer) {
   casbook_session_close(payer->session);
   casbook_detach(payer->book);
   payer->session = NULL;
   payer->book = NULL;
 }
 
-static int attempt(struct payer* payer, const struct transfer* transfer) {
+static int attempt(struct Payer* payer, const struct Transfer* transfer) {
   casbook_posting postings[] = {{.side = CASBOOK_DEBIT, .amount = transfer->amount},
                                 {.side = CASBOOK_CREDIT, .amount = transfer->amount}};
   const casbook_payment payment = {.size = sizeof payment,
@@ -46,7 +46,7 @@ static int attempt(struct payer* payer, const struct transfer* transfer) {
   return code;
 }
 
-static int pay(struct payer* payer, const struct transfer* transfer) {
+static int pay(struct Payer* payer, const struct Transfer* transfer) {
   const time_t deadline = time(NULL) + 30;
   for (int pause_ms = 10;; pause_ms = pause_ms < 250 ? 2 * pause_ms : 500) {
     const int code = attempt(payer, transfer);
@@ -63,8 +63,8 @@ int main(int argc, char** argv) {
     fputs("usage: pay DIRECTORY NAME <PAYMENTS\n", stderr);
     return 2;
   }
-  struct payer payer = {.directory = argv[1], .name = argv[2]};
-  struct transfer next;
+  struct Payer payer = {.directory = argv[1], .name = argv[2]};
+  struct Transfer next;
   while (scanf("%128s %64s %64s %" SCNd64, next.id, next.from, next.to, &next.amount) == 4) {
     const int code = pay(&payer, &next);
     if (code == CASBOOK_OK) {

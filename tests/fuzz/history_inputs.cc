@@ -52,7 +52,7 @@ class HistoryInputs : public testing::Test {
 
   void spoil(std::span<uint64_t> words) {
     uint64_t& word = words[random_() % words.size()];
-    const uint64_t flipped = word ^ uint64_t { 1 } << random_() % 64;
+    const uint64_t flipped = word ^ uint64_t{1} << random_() % 64;
     const uint64_t values[] = {0, word - 1, word + 1, flipped, random_(), UINT64_MAX};
     word = values[random_() % std::size(values)];
   }

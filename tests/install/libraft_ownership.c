@@ -27,7 +27,7 @@ static void require(bool holds, const char* what) {
 }
 
 static void* count_block(void* block) {
-  live_blocks += block != NULL;
+  live_blocks += block != nullptr;
   return block;
 }
 
@@ -48,7 +48,7 @@ static void* counted_realloc(void* heap, void* block, size_t bytes) {
 
 static void counted_free(void* heap, void* block) {
   (void)heap;
-  live_blocks -= block != NULL;
+  live_blocks -= block != nullptr;
   free(block);
 }
 
@@ -113,10 +113,12 @@ static void run_node(struct RaftShim* shim) {
                                  .term = 2,
                                  .is_granted = true,
                                  .is_pre_vote = true};
-  require(raft_shim_receive(shim, &vote, NULL, 1001, &update) == kRaftShimOk, "it gets a pre-vote");
+  require(raft_shim_receive(shim, &vote, nullptr, 1001, &update) == kRaftShimOk,
+          "it gets a pre-vote");
   vote.is_pre_vote = false;
-  require(raft_shim_receive(shim, &vote, NULL, 1002, &update) == kRaftShimOk && update.entries == 1,
-          "it leads, and appends a barrier");
+  require(
+      raft_shim_receive(shim, &vote, nullptr, 1002, &update) == kRaftShimOk && update.entries == 1,
+      "it leads, and appends a barrier");
   const struct RaftShimEntry own = {.term = 2, .type = kRaftShimRecords};
   for (int i = 0; i < 100; ++i)
     require(raft_shim_submit(shim, &own, 1003, &update) == kRaftShimOk && update.entries == 1,
@@ -140,7 +142,7 @@ int main(int count, char** words) {
 
   const struct RaftShimOptions options = {
       .id = 1, .election_timeout_ms = 100, .heartbeat_ms = 10, .inflight_max = 8, .seed = 1};
-  struct RaftShim* shim = NULL;
+  struct RaftShim* shim = nullptr;
   const int status = raft_shim_create(&options, &shim);
   require(status == (keeps_array ? kRaftShimUnknownLibrary : kRaftShimOk),
           "the rule is recognised");

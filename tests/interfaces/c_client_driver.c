@@ -28,7 +28,7 @@ static const char* read_word(void) {
   return word;
 }
 
-static int64_t read_number(void) { return strtoll(read_word(), NULL, 10); }
+static int64_t read_number(void) { return strtoll(read_word(), nullptr, 10); }
 
 static uint32_t read_kind(void) {
   const char* name = read_word();
@@ -57,7 +57,7 @@ static casbook_transfer read_transfer(TransferParts* parts) {
   transfer.code = (uint32_t)read_number();
   transfer.ttl_ms = transfer.kind == CASBOOK_KIND_HOLD ? CASBOOK_FOREVER : 0;
   parts->amount.units = read_number();
-  transfer.amount = parts->amount.units ? &parts->amount : NULL;
+  transfer.amount = parts->amount.units ? &parts->amount : nullptr;
   transfer.original = (uint64_t)read_number();
   parts->guard.lease = read_word();
   parts->guard.token = (uint64_t)read_number();
@@ -180,7 +180,7 @@ static void put_error(const casbook_outcome* outcome) {
 static void run(casbook_client* client, const casbook_client_request* request, uint64_t turn,
                 casbook_outcome* outcome) {
   if (turn % 2 == 0) {
-    casbook_client_call(client, request, NULL, outcome);
+    casbook_client_call(client, request, nullptr, outcome);
   } else if (casbook_client_submit(client, request, turn, outcome) == CASBOOK_PENDING) {
     uint32_t count = 0;
     casbook_client_collect(client, CASBOOK_FOREVER, outcome, 1, &count);
@@ -192,7 +192,7 @@ int main(int argc, char** argv) {
   if (argc != 3) return 2;
   const casbook_client_options options = {
       .size = sizeof options, .timeout_ms = kTimeoutMs, .directory = argv[2]};
-  casbook_client* client = NULL;
+  casbook_client* client = nullptr;
   casbook_outcome outcome = {.size = sizeof outcome};
   if (casbook_client_open(argv[1], &options, &client, &outcome)) {
     fprintf(stderr, "%s\n", outcome.message);

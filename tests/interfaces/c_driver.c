@@ -30,7 +30,7 @@ static char* read_word(char* word) {
 
 static int64_t read_number(void) {
   char word[kWordBytes];
-  return strtoll(read_word(word), NULL, 10);
+  return strtoll(read_word(word), nullptr, 10);
 }
 
 static int read_account(casbook_account* account) {

@@ -17,12 +17,12 @@ static void open_through_client(casbook_client* client, char** call, casbook_out
                                           .type = CASBOOK_OPEN_ACCOUNT,
                                           .account = call[1],
                                           .ledger = "EUR",
-                                          .bounds = call[2] ? &unbounded : NULL};
-  if (casbook_client_call(client, &request, NULL, outcome) == CASBOOK_OK) puts("opened");
+                                          .bounds = call[2] ? &unbounded : nullptr};
+  if (casbook_client_call(client, &request, nullptr, outcome) == CASBOOK_OK) puts("opened");
 }
 
 static void pay_through_client(casbook_client* client, char** call, casbook_outcome* outcome) {
-  const casbook_money amount = {.units = strtoll(call[4], NULL, 10)};
+  const casbook_money amount = {.units = strtoll(call[4], nullptr, 10)};
   const casbook_leg legs[] = {
       {.size = sizeof *legs, .side = CASBOOK_DEBIT, .account = call[2], .amount = amount},
       {.size = sizeof *legs, .side = CASBOOK_CREDIT, .account = call[3], .amount = amount}};
@@ -33,14 +33,14 @@ static void pay_through_client(casbook_client* client, char** call, casbook_outc
                                      .posting_count = 2};
   const casbook_client_request request = {
       .size = sizeof request, .type = CASBOOK_TRANSFER, .transfers = &transfer};
-  if (casbook_client_call(client, &request, NULL, outcome) == CASBOOK_OK)
+  if (casbook_client_call(client, &request, nullptr, outcome) == CASBOOK_OK)
     puts(outcome->replayed ? "replayed" : "paid");
 }
 
 static void call_client(const char* book, const char* directory, char** call) {
   const casbook_client_options place = {.size = sizeof place, .directory = directory};
   casbook_outcome outcome = {.size = sizeof outcome};
-  casbook_client* client = NULL;
+  casbook_client* client = nullptr;
   if (casbook_client_open(book, &place, &client, &outcome) == CASBOOK_OK)
     (strcmp(call[0], "open") == 0 ? open_through_client : pay_through_client)(client, call,
                                                                               &outcome);
@@ -53,13 +53,13 @@ static int open_in_session(casbook_session* session, char** call) {
   const casbook_terms unbounded = {.size = sizeof unbounded, .flags = CASBOOK_NO_MIN};
   casbook_account account;
   const int code =
-      casbook_open_account(session, call[1], "EUR", call[2] ? &unbounded : NULL, &account);
+      casbook_open_account(session, call[1], "EUR", call[2] ? &unbounded : nullptr, &account);
   if (!code) puts("opened");
   return code;
 }
 
 static int pay_in_session(casbook_book* book, casbook_session* session, char** call) {
-  const int64_t amount = strtoll(call[4], NULL, 10);
+  const int64_t amount = strtoll(call[4], nullptr, 10);
   casbook_posting postings[] = {{.side = CASBOOK_DEBIT, .amount = amount},
                                 {.side = CASBOOK_CREDIT, .amount = amount}};
   const casbook_payment payment = {
@@ -73,8 +73,8 @@ static int pay_in_session(casbook_book* book, casbook_session* session, char** c
 }
 
 static void call_session(const char* name, const char* directory, char** call) {
-  casbook_book* book = NULL;
-  casbook_session* session = NULL;
+  casbook_book* book = nullptr;
+  casbook_session* session = nullptr;
   int code = casbook_attach(name, directory, &book);
   if (!code) code = casbook_session_open(book, &session);
   if (!code)

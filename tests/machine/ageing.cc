@@ -1,6 +1,7 @@
 // Ten years of one book with tiny tables. The clock jumps from one business day to the next.
 #include <cmath>
 #include <filesystem>
+#include <utility>
 
 #include <gtest/gtest.h>
 
@@ -110,7 +111,8 @@ class AgeingBook {
     std::printf("%4lu %12lu %6lu %8lu %20lu %19.1f %9.1f\n", year, ids, files, runs,
                 measure_tree(host_.shared_memory()).bytes >> 10, retry, search);
     // At most seven runs remain for each factor of eight in size (book/spill/README.md).
-    require(runs <= 7 * (std::bit_width(ids) / 3), "the ID runs pile up: " + std::to_string(runs));
+    require(std::cmp_less_equal(runs, 7 * (std::bit_width(ids) / 3)),
+            "the ID runs pile up: " + std::to_string(runs));
     // The bounds are logarithmic in the volume so far, which is the same for each business day.
     // Tiers of files fill and empty, so the bounds have some room.
     const double doublings = std::log2(year * business_days_) - std::log2(52);

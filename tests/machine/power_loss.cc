@@ -90,8 +90,7 @@ TEST_P(DroppedSync, IsNoticed) {
 INSTANTIATE_TEST_SUITE_P(In, DroppedSync, testing::ValuesIn(kNeededSyncs), [](const auto& each) {
   std::string name = each.param.activity + "_" + each.param.kind;
   std::erase(name, ':');
-  std::ranges::replace_if(
-      name, [](char letter) { return std::isalnum(letter) == 0; }, '_');
+  std::ranges::replace_if(name, [](char letter) { return std::isalnum(letter) == 0; }, '_');
   return name;
 });
 

@@ -87,9 +87,15 @@ printf %s "$SCP" >/run/bin/scp
 chmod 755 /run/bin/scp
 """
 
+# The compilers and CMake may be in /usr/local, which begins empty here.
 INSTALL = r"""
+mkdir /run/local
+mount --bind -o ro /usr/local /run/local
+for compiler in /run/local/bin/{gcc,g++}; do
+  [[ ! -e $compiler ]] || ln -s "$compiler" /run/bin
+done
 mount -t tmpfs -o mode=755 tmpfs /usr/local
-"$CMAKE" --install "$BUILD" --prefix /usr/local
+"${CMAKE/#\/usr\/local\//\/run\/local\/}" --install "$BUILD" --prefix /usr/local
 ldconfig
 rm /run/bin/casbook*
 modules=$(python3 -c 'import site; print(site.getsitepackages()[0])')

@@ -6,7 +6,7 @@ import subprocess
 
 from scene import ROOT, Scene, main, need, run
 
-PROJECT = f"""cmake_minimum_required(VERSION 3.25)
+PROJECT = f"""cmake_minimum_required(VERSION 4.4)
 project(late LANGUAGES CXX)
 include("{ROOT}/engine/packages.cmake")
 casbook_find_optional_path(FOUND late.h PATHS ${{PROJECT_SOURCE_DIR}} PATH_SUFFIXES first second)
@@ -39,7 +39,7 @@ class LatePackages(Case):
         self.write("CMakeLists.txt", PROJECT)
         self.write("traced.cc", '#include "base/trace.h"\nint main() { CASBOOK_TRACE(commit, 7); }\n')
         self.write("system/cstdint", "using uint32_t = unsigned;\n")
-        run("cmake", "-B", "build", "-G", "Ninja", f"-DCMAKE_CXX_FLAGS=-std=c++20 -nostdinc -isystem {self.folder}/system",
+        run("cmake", "-B", "build", "-G", "Ninja", f"-DCMAKE_CXX_FLAGS=-std=c++23 -nostdinc -isystem {self.folder}/system",
             f"-DCMAKE_CXX_COMPILER_LAUNCHER={need('ccache')}", f"-DCASBOOK_PACKAGE_DATABASE={self.write('packages', '')}",
             cwd=self.folder)
         self.build_after_installation()
@@ -106,7 +106,7 @@ class UnprobedSources(Case):
             AtomicPair pairs[2];
             uint64_t words[4];
             int main() {{ {statement}; }}""")
-        return run(need("g++"), "-std=c++20", "-O2", "-DCASBOOK_UNPROBED=1", f"-I{ROOT}/engine/core", f"-I{ROOT}/include",
+        return run(need("g++"), "-std=c++23", "-O2", "-DCASBOOK_UNPROBED=1", f"-I{ROOT}/engine/core", f"-I{ROOT}/include",
                    source, "-o", self.folder / "program", code=code).stderr
 
     def test_an_unprobed_source_may_include_probes_but_not_call_them(self):

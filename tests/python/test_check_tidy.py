@@ -12,14 +12,14 @@ from scene import ROOT, main
 COPIED = ("scripts/check-tidy", "scripts/tidy_units.py", "scripts/compile_commands.py", "scripts/released_files.py",
           ".clang-tidy")
 PRESET = {"name": "clang", "generator": "Ninja", "binaryDir": "build/clang"}
-PROJECT = """cmake_minimum_required(VERSION 3.25)
+PROJECT = """cmake_minimum_required(VERSION 4.4)
 project(small CXX)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 add_library(small a.cc b.cc)
 """
 
 
-@unittest.skipUnless(shutil.which("clang-tidy"), "clang-tidy is missing (scripts/setup check)")
+@unittest.skipUnless(shutil.which("clang-tidy-22"), "clang-tidy is missing (scripts/setup check)")
 class CheckTidy(unittest.TestCase):
     def setUp(self) -> None:
         self.root = Path(self.enterContext(tempfile.TemporaryDirectory()))

@@ -20,7 +20,7 @@ int main() { CASBOOK_CODES(PRINT) }
 class ErrorsPage(Scene):
     def test_the_table_has_the_codes_of_the_library_and_the_exit_statuses_of_the_source(self) -> None:
         program = self.make_folder("/var/tmp") / "statuses"
-        run(need("g++"), "-std=c++20", f"-I{ROOT}/include", f"-I{ROOT}/engine/programs", "-xc++", "-", "-o", program,
+        run(need("g++"), "-std=c++23", f"-I{ROOT}/include", f"-I{ROOT}/engine/programs", "-xc++", "-", "-o", program,
             input=PRINT_EXIT_STATUSES)
         statuses = dict(line.split() for line in run(program).stdout.splitlines())
         library = ctypes.CDLL(LIBRARY)

@@ -35,6 +35,7 @@ class HandOver : public SimScene, public testing::Test {
 
 TEST_F(HandOver, KeepsEveryArena) {
   std::vector<std::shared_ptr<api::Core>> arenas;
+  arenas.reserve(nodes_.size());
   for (const auto& host : nodes_) arenas.push_back(host->book().core());
   for (int round = 0; round < 7; ++round) {
     pay(*leader(), 1, 100, 0);

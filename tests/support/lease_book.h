@@ -50,10 +50,11 @@ class LeaseBook : public testing::Test {
   // Runs work(Session&) in a thread.
   template <class Work>
   auto beside(Work work) {
-    return std::async(std::launch::async,
-                      [work, session = must(book_.open_session(Level::memory))]() mutable {
-                        return work(session);
-                      });
+    return std::async(
+        std::launch::async,
+        [work = std::move(work), session = must(book_.open_session(Level::memory))]() mutable {
+          return work(session);
+        });
   }
   // Returns once it stands in line.
   Waiting queue(const std::string& name, AcquireOptions options = {}) {

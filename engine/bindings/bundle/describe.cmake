@@ -1,6 +1,6 @@
 # Writes platform.txt, revision.txt and the notices beside a bundle's library. The platform comes from the library
 # itself, so the tag of a wheel cannot promise more than it keeps.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 set(root ${CMAKE_CURRENT_LIST_DIR}/../../..)
 include(${root}/scripts/package/notices.cmake)
 

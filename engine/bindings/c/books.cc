@@ -291,6 +291,7 @@ CASBOOK_EXPORT int casbook_open_accounts(casbook_session* session, const char* c
                                          const casbook_terms* terms) {
   return answer([&]() -> Result<void> {
     std::vector<AccountId> parsed;
+    parsed.reserve(count);
     for (uint32_t i = 0; i < count; ++i) parsed.push_back(account_id_of(given(ids, "ids")[i]));
     const auto answers = session_of(session).open_accounts(
         parsed, account_options_of(ledger, terms), session->change_options);

@@ -62,8 +62,8 @@ T* given(T* pointer, const char* argument) {
 template <class T>
 inline constexpr size_t kFirstSize = sizeof(T);
 template <>
-inline constexpr size_t kFirstSize<casbook_payment_info> = offsetof(casbook_payment_info,
-                                                                    incarnation);
+inline constexpr size_t kFirstSize<casbook_payment_info> =
+    offsetof(casbook_payment_info, incarnation);
 template <>
 inline constexpr size_t kFirstSize<casbook_receipt> = offsetof(casbook_receipt, moved_known);
 template <>
@@ -73,8 +73,8 @@ inline constexpr size_t kFirstSize<casbook_account_info> = offsetof(casbook_acco
 template <>
 inline constexpr size_t kFirstSize<casbook_outcome> = offsetof(casbook_outcome, must_retry);
 template <>
-inline constexpr size_t kFirstSize<casbook_client_request> = offsetof(casbook_client_request,
-                                                                      owner);
+inline constexpr size_t kFirstSize<casbook_client_request> =
+    offsetof(casbook_client_request, owner);
 
 template <class T>
 bool has_valid_size(const T& theirs) {

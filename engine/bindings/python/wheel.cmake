@@ -2,7 +2,7 @@
 #   python  the interpreter, with pip, setuptools and wheel
 #   bundle  the folder of the bundle
 #   output  the folder for the wheel
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 
 set(source ${output}-source)
 file(REMOVE_RECURSE ${source} ${output})

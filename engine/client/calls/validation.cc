@@ -222,7 +222,7 @@ Result<void> check_options(const ClientOptions& options) {
   Checks checks;
   checks.that(options.level <= Level::durable, "level: expected memory, quorum or durable");
   checks.within("queue", options.queue, 1, UINT32_MAX).within("sessions", options.sessions, 1, 64);
-  checks.that(options.directory.find('\0') == std::string::npos, "directory: expected no NUL byte");
+  checks.that(!options.directory.contains('\0'), "directory: expected no NUL byte");
   return checks.also(check_timeout(options.timeout)).result();
 }
 

@@ -24,7 +24,7 @@ Effect read_effect(const std::string& account, const ReplyPart& reply) {
 }
 
 // Returns the account's ID as the book spells it.
-const std::string& find_spelling(const std::string& account, const PaymentView& payment) {
+std::string find_spelling(const std::string& account, const PaymentView& payment) {
   for (const PostingView& posting : payment.postings)
     if (const auto id = AccountId::parse(posting.account); id && *id == checked_account(account))
       return posting.account;
@@ -41,6 +41,7 @@ struct AnswerReader {
   // A list of one transfer is sent as that transfer.
   AnyAnswer operator()(const Linked& list) const {
     std::vector<Paid> all;
+    all.reserve(list.transfers.size());
     for (size_t i = 0; i < list.transfers.size(); ++i)
       all.push_back(read_paid(list.transfers.size() == 1 ? reply : reply.at(i)));
     return all;

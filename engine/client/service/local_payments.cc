@@ -127,9 +127,8 @@ Result<bool> LocalService::end_attempts(const PaymentId& id,
     const auto reached = service::await_level(book_, name_, directory_, made->floor, level_);
     return reached ? made : reached.error();
   };
-  const auto ended = SessionAccess::impl_of(session()).here_or_forwarded(level_.timeout, here, [&] {
-    return api::EndAttemptsCall{id, slot};
-  });
+  const auto ended = SessionAccess::impl_of(session()).here_or_forwarded(
+      level_.timeout, here, [&] { return api::EndAttemptsCall{id, slot}; });
   return ended ? Result(ended->is_id_used) : ended.error();
 }
 

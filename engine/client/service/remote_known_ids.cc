@@ -51,6 +51,7 @@ class RemoteKnownIds final : public service::KnownIds {
                         const std::function<void(const service::KnownId&)>& visit) override {
     // The low half of a hash is enough to make the reply short.
     std::vector<std::string> contents;
+    contents.reserve(wanted.contents.size());
     for (const uint64_t content : wanted.contents)
       contents.push_back(std::to_string(static_cast<uint32_t>(content)));
     found_.clear();

@@ -295,11 +295,11 @@ Result<HoldInfo> RemoteService::hold(const PaymentId& id) {
   if (const auto payer = is_sharded() ? find_payer(id) : std::nullopt)
     return note_failure(read_reply(
         client_.run(make_request(ReadHold{id.value.text(), payer->value.text()})), read));
-  return ask_owning_group(
-      {{"CASBOOK.HOLDINFO", id.value.text(), "HERE"}}, Code::hold_missing, read,
-      [this](const HoldInfo& hold) {
-        return Claim{slot_of(directory_.entry(hold.account).id), true, hold.placed_ms};
-      });
+  return ask_owning_group({{"CASBOOK.HOLDINFO", id.value.text(), "HERE"}}, Code::hold_missing, read,
+                          [this](const HoldInfo& hold) {
+                            return Claim{slot_of(directory_.entry(hold.account).id), true,
+                                         hold.placed_ms};
+                          });
 }
 
 Result<std::vector<HoldInfo>> RemoteService::holds(std::optional<Account> account) {

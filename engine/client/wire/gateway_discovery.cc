@@ -93,9 +93,12 @@ void GatewayRouter::dial(const GroupPtr& group, Lane lane) {
   std::erase_if(gateways, [&](const GatewayPtr& one) {
     if (one->address.empty()) return one->failed_ns != 0 || waited_ns > delay_ns;
     return now_ns < one->failed_ns + (has_failed(one) ? kRedialPauseNs : kRedialPauseNs / 10) ||
-           std::ranges::any_of(connections_, [&](const Connection& other) {
-             return other.gateway() == one && other.lane == lane && other.state == State::dialing;
-           });
+           std::ranges::any_of(
+               connections_,
+               [&](const Connection& other) {
+                 return other.gateway() == one && other.lane == lane &&
+                        other.state == State::dialing;
+               });
   });
   const auto best = std::ranges::min_element(gateways, {}, [&](const GatewayPtr& one) {
     return std::pair(has_failed(one) || one->name != group->preferred, one->failed_ns);

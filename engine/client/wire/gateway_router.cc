@@ -79,7 +79,7 @@ void GatewayRouter::advance(int64_t until_ns, int wake) {
       left_ns <= 0 ? 0 : std::min<int64_t>(left_ns / base::kNsPerMs + 1, INT32_MAX);
   poll(events.data(), events.size(), static_cast<int>(left_ms));
   due_ns_ = kNever;
-  for (auto event = events.begin(); Connection & connection : connections_)
+  for (auto event = events.begin(); Connection& connection : connections_)
     if ((++event)->revents != 0 && connection.state != State::closed) receive(connection);
   if (base::monotonic_ns() >= next_refresh_ns_) refresh_elsewhere();
   for (const Lane lane : {Lane::payments, Lane::reads, Lane::leases}) {

@@ -14,7 +14,7 @@ namespace {
 constexpr size_t kKeptSocketsMax = 4;
 
 arena::FileIdentity read_socket_identity(const arena::OsFile& file) {
-  struct stat status {};
+  struct stat status{};
   return fstat(file.fd(), &status) == 0 ? arena::identity_of(status) : arena::FileIdentity{};
 }
 

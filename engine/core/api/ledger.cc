@@ -238,9 +238,8 @@ Result<HoldInfo> Session::Impl::void_hold(const PaymentId& hold, Until until, st
                                   Payment(hold), [&] { return commit(work); });
     });
   };
-  return here_or_forwarded(until.timeout, void_here, [&] {
-    return api::VoidCall{hold, std::string(by)};
-  });
+  return here_or_forwarded(until.timeout, void_here,
+                           [&] { return api::VoidCall{hold, std::string(by)}; });
 }
 
 Result<HoldInfo> Session::void_hold(const PaymentId& hold, Until until, std::string_view user) {
@@ -272,9 +271,8 @@ Result<void> Session::Impl::write_file_blocks(book::FileBlockKey first, std::str
     const auto written = at_level(until, &Receipt::position, [&] { return commit(work); });
     return written ? Result<void>() : written.error();
   };
-  return here_or_forwarded(until.timeout, here, [&] {
-    return api::FileBlocksCall{first, std::string(bytes)};
-  });
+  return here_or_forwarded(until.timeout, here,
+                           [&] { return api::FileBlocksCall{first, std::string(bytes)}; });
 }
 
 Result<HoldInfo> Book::hold(const PaymentId& id) const {

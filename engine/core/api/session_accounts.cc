@@ -78,8 +78,7 @@ Result<void> change_anywhere(SessionImpl& impl, const Call& call, const ChangeOp
     options.unchanged_since = how.unchanged_since;
     return impl.forward(call, options);
   };
-  return impl.anywhere(
-      how.timeout, [&] { return change_here(impl, how, checked_work); }, forward);
+  return impl.anywhere(how.timeout, [&] { return change_here(impl, how, checked_work); }, forward);
 }
 
 template <class Call>
@@ -215,18 +214,14 @@ Result<LedgerInfo> Session::open_ledger(std::string_view name, uint32_t scale,
   };
   return impl_->here_or_forwarded(
       how.timeout, [&] { return change_here(*impl_, how, open); },
-      [&] {
-        return api::OpenLedgerCall{std::string(name), scale};
-      });
+      [&] { return api::OpenLedgerCall{std::string(name), scale}; });
 }
 
 Result<Account> Session::open_account(const AccountId& id, const AccountOptions& options,
                                       const ChangeOptions& how) {
   return impl_->here_or_forwarded(
       how.timeout, [&] { return change_here(*impl_, how, make_opening(id, options)); },
-      [&] {
-        return api::OpenAccountCall{id, options};
-      });
+      [&] { return api::OpenAccountCall{id, options}; });
 }
 
 std::vector<Result<Account>> Session::open_accounts(std::span<const AccountId> ids,

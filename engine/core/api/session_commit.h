@@ -45,7 +45,7 @@ inline Result<void> Session::Impl::expect_level(Level level) {
 }
 
 template <class Answer, class Work>
-Result<Answer> Session::Impl::at_level(Until until, Position Answer::*shown, Work work) {
+Result<Answer> Session::Impl::at_level(Until until, Position Answer::* shown, Work work) {
   const Level level = level_of(until);
   const std::chrono::milliseconds timeout = until.timeout;
   const ResizeWait patience(*this, timeout);

@@ -305,9 +305,7 @@ Result<Position> Session::set_permits(std::string_view lease, uint32_t permits) 
   return api::change_lease_at_level(*impl_, [&] {
     return impl_->here_or_forwarded(
         api::kForwardTimeout, [&] { return impl_->commit(work); },
-        [&] {
-          return api::PermitsCall{std::string(lease), permits};
-        });
+        [&] { return api::PermitsCall{std::string(lease), permits}; });
   });
 }
 

@@ -78,7 +78,7 @@ Result<uint64_t> find_journal_of_stale(const OsFile& file, const std::string& pa
 }
 
 bool survives_reboot(const std::string& path) {
-  struct statfs file_system {};
+  struct statfs file_system{};
   if (statfs(path.c_str(), &file_system) != 0) return true;
   const auto type = file_system.f_type;
   return type != TMPFS_MAGIC && type != RAMFS_MAGIC && type != HUGETLBFS_MAGIC;

@@ -46,7 +46,7 @@ Result<void> provide_holders_file(const std::string& book_path) {
   const std::string path = holders_file_path(book_path);
   // Without the book, nobody can tell whether the file's user is trusted.
   if (access(book_path.c_str(), F_OK) != 0) return {};
-  struct stat status {};
+  struct stat status{};
   if (const auto there = open_holders_file(book_path, status); !there) {
     if (there.error().code != Code::book_missing) return there.error();
     unlink(path.c_str());
@@ -59,7 +59,7 @@ Result<void> provide_holders_file(const std::string& book_path) {
 
 Result<void> HostHolder::open(const Mapping& mapping) {
   const ForkPause no_fork;
-  struct stat status {};
+  struct stat status{};
   auto file = open_holders_file(mapping.path(), status);
   if (!file) return file.error();
   const uint64_t random = base::random_word() >> (64 - kHolderRandomBits);
@@ -74,7 +74,7 @@ Result<void> HostHolder::open(const Mapping& mapping) {
 }
 
 HolderProbe::HolderProbe(const Mapping& mapping) {
-  struct stat status {};
+  struct stat status{};
   auto file = open_holders_file(mapping.path(), status);
   if (!file) return;
   file_ = std::move(*file);

@@ -16,7 +16,7 @@ constexpr uint32_t kHugeRefusalsMax = 8;
 }  // namespace
 
 std::byte* reserve_aligned_addresses(const OsFile& file, uint64_t bytes) {
-  struct statfs file_system {};
+  struct statfs file_system{};
   if (bytes < kHugeFileBytesMin || fstatfs(file.fd(), &file_system) != 0 ||
       file_system.f_type != TMPFS_MAGIC)
     return nullptr;

@@ -10,7 +10,7 @@ constexpr int kWatchMark = O_APPEND;
 
 bool shows_life_lock(int fd, uint32_t slot) {
   const auto offset = static_cast<off_t>(kLifeLockOffset + slot);
-  struct flock range {};
+  struct flock range{};
   range.l_type = F_WRLCK;
   range.l_whence = SEEK_SET;
   range.l_start = offset;
@@ -26,7 +26,7 @@ LifeWatch::~LifeWatch() {
 }
 
 bool LifeWatch::is_own(int fd) const {
-  struct stat status {};
+  struct stat status{};
   return fd >= 0 && fstat(fd, &status) == 0 && identity_of(status) == mapping_.identity() &&
          (fcntl(fd, F_GETFL) & kWatchMark) != 0;
 }

@@ -50,7 +50,7 @@ std::vector<size_t> find_listed_headings(std::span<const std::string> headings,
 // Returns whether the heading is `word` with one of `qualifiers` before or after it.
 bool is_qualified(std::string_view heading, std::string_view word, HeadingWords qualifiers) {
   const auto is_qualifier = [&](std::string_view text) {
-    return std::ranges::find(qualifiers, text) != qualifiers.end();
+    return std::ranges::contains(qualifiers, text);
   };
   if (heading.ends_with(word) && is_qualifier(heading.substr(0, heading.size() - word.size())))
     return true;

@@ -34,7 +34,7 @@ bool is_open_for_writing(int fd) {
 
 // Returns the time from the file's creation to its last write, or 0 if that is unknown.
 std::chrono::nanoseconds time_of_writing(int fd) {
-  struct statx times {};
+  struct statx times{};
   if (statx(fd, "", AT_EMPTY_PATH, STATX_BTIME | STATX_MTIME, &times) != 0 ||
       !(times.stx_mask & STATX_BTIME))
     return {};
@@ -177,7 +177,7 @@ Result<void> InputFile::read_piece() {
 Result<void> InputFile::expect_unchanged() const {
   if (!S_ISREG(at_first_.st_mode)) return {};
   if (is_at_end_) wait_for_writer(bytes_.fd(), at_first_.st_mtim);
-  struct stat now {};
+  struct stat now{};
   if (fstat(bytes_.fd(), &now) != 0) return cannot_read(path_, std::strerror(errno));
   if (now.st_size == at_first_.st_size && now.st_mtim.tv_sec == at_first_.st_mtim.tv_sec &&
       now.st_mtim.tv_nsec == at_first_.st_mtim.tv_nsec)

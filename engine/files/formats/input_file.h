@@ -72,7 +72,7 @@ class InputFile {
 
   std::string path_, encoding_, raw_, text_;
   ByteReader bytes_;
-  struct stat at_first_ {};
+  struct stat at_first_{};
   std::optional<Converter> converter_;
   size_t taken_ = 0;
   bool is_at_end_ = false;

@@ -253,7 +253,7 @@ class PainReader {
                              transfer_.currency, "", batch_.date, own.empty() ? id : own,
                              batch_.agent.code(), transfer_.agent.code(), ""},
                   .has_line_end = true};
-    if (transfer_.amount.find(',') != std::string::npos)
+    if (transfer_.amount.contains(','))
       return fail("InstdAmt: expected a decimal point, not a comma");
     if (auto filled = fill_reference_and_key(own, row); !filled) return stop(filled.error());
     check_currencies(row);

@@ -150,6 +150,7 @@ class PaidRows {
     constexpr uint64_t kOverlappingEntries = 256;
     constexpr uint64_t kCatalog = FileRecords::kCatalog;
     std::vector<uint64_t> lsns;
+    lsns.reserve(used_.size());
     for (const auto& [id, use] : used_) lsns.push_back(use.lsn);
     std::ranges::sort(lsns);
     const auto before = records_.count_entries(kCatalog, lsns.front());

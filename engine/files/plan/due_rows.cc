@@ -28,7 +28,7 @@ constexpr std::string_view kUnpayableStatuses[] = {
     "refunded", "expired", "blocked", "onhold",    "draft",    "deleted"};
 
 bool is_among(std::span<const std::string_view> statuses, std::string_view status) {
-  return std::ranges::find(statuses, simplify_heading(status)) != statuses.end();
+  return std::ranges::contains(statuses, simplify_heading(status));
 }
 
 // Returns whether the text has a year, and it is an earlier one than the present year.

@@ -29,11 +29,11 @@ bool try_rename_to_unused(const std::string& from, const std::string& to) {
 
 // Another user could keep a descriptor, so the file must never have the wrong group and its access.
 Result<arena::OsFile> create_like(const std::string& path, const std::string& source) {
-  struct stat model {};
+  struct stat model{};
   if (source == "-" || stat(source.c_str(), &model) != 0 || !S_ISREG(model.st_mode))
     return journal::create_new_file(path);
   auto file = journal::create_new_file(path, (model.st_mode & 0066) | 0600);
-  struct stat made {};
+  struct stat made{};
   if (!file || (model.st_mode & S_IROTH) != 0 || fstat(file->fd(), &made) != 0 ||
       made.st_gid == model.st_gid || (made.st_mode & S_IRWXG) == 0)
     return file;

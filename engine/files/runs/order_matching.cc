@@ -44,6 +44,7 @@ std::vector<uint64_t> list_marks(const FileHeader& header, const PlannedRow& row
 PlannedRow move_columns(PlannedRow row, const FileHeader& from, const FileHeader& to) {
   const OrderText text = from.text_of(row.fields);
   std::vector<std::string> fields;
+  fields.reserve(to.columns.size());
   for (const FileColumn& column : to.columns)
     fields.emplace_back(column.part && from.has(column.part)
                             ? text.*column.part
@@ -183,7 +184,7 @@ class OrderMatcher {
 
   // Among equal orders, the paid ones are matched first. An order whose ID belongs to another
   // payment needs a new one, and is not matched.
-  void match_by(uint64_t OrderKeys::*key) {
+  void match_by(uint64_t OrderKeys::* key) {
     std::multimap<uint64_t, size_t> candidates;
     for (const bool is_paid : {true, false})
       for (size_t i = 0; i < keys_.size(); ++i) {
@@ -271,6 +272,7 @@ class OrderMatcher {
         reported.insert(mark);
     }
     std::vector<bool> has_free_id;
+    has_free_id.reserve(places_.size());
     for (size_t row = 0; row < places_.size(); ++row)
       has_free_id.push_back(places_[row] == OrderMatch::kNoOrder &&
                             held_ids_.insert(row_keys_[row].id).second);

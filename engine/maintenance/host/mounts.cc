@@ -63,7 +63,7 @@ std::vector<std::string> list_mount_points(const char* table) {
 }  // namespace
 
 std::optional<Mount> find_mount(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   return stat(path.c_str(), &status) == 0 ? mount_of(status) : std::nullopt;
 }
 

@@ -57,8 +57,8 @@ void make_printable(Trouble& trouble) {
 // that belongs to a stranger does not count.
 std::optional<int64_t> read_refresh_time_ms(const std::string& directory, const std::string& book) {
   const auto book_path = arena::book_path(directory, book);
-  struct stat own {};
-  struct stat of_book {};
+  struct stat own{};
+  struct stat of_book{};
   if (!book_path || lstat(book_path->c_str(), &of_book) != 0 ||
       lstat((directory + "/.casbook-troubles." + book).c_str(), &own) != 0)
     return std::nullopt;

@@ -41,7 +41,7 @@ Result<void> begin_incarnation_if_due(log::LogWriter& writer, const journal::Boo
   for (;;) {
     const commit::Outcome outcome = writer.commit(set).outcome;  // LINEARIZATION POINT
     if (outcome == commit::Outcome::committed) break;
-    const Error failure = book::failure_of(store, outcome);
+    Error failure = book::failure_of(store, outcome);
     if (failure.code != Code::backpressure) return failure;
     if (auto made = make_room(); !made) return made;
   }

@@ -67,6 +67,7 @@ void ScrubPass::check_index_run(const HistoryFile& file) {
 
 void ScrubPass::report_archive(const ArchiveProgress& progress) {
   std::vector<history::Range> ranges{};
+  ranges.reserve(progress.damaged.size());
   for (const auto& file : progress.damaged) ranges.push_back(file.first.records());
   if (plan_.repairs.note_damaged_history)
     plan_.repairs.note_damaged_history(history::join_ranges(std::move(ranges)));

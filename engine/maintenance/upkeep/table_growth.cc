@@ -41,7 +41,7 @@ Result<GrowthPlan> plan_growth_by_resize(const Config& config, const api::Core& 
     return base::error_of(Code::backpressure,
                           "a subscriber that is not running has unread records. Start it, or "
                           "remove it with `casbook unfollow`");
-  constexpr std::optional<uint64_t> NewLimits::*kLimits[] = {
+  constexpr std::optional<uint64_t> NewLimits::* kLimits[] = {
       &NewLimits::accounts, &NewLimits::ledgers, &NewLimits::holds, &NewLimits::leases};
   NewLimits limits{.grows_in_place = may_convert};
   // The hashed tables hold more than their capacity.

@@ -138,9 +138,8 @@ Result<void> FormerHistory::open(backup::RestoreSource& from, bool is_continued)
                    }) != 0;
   for (auto& [remains, is_added] : parts_) {
     const std::string path = daemon::resolve_path(remains->directory());
-    const auto last = remains->last;  // clang 14 cannot capture a structured binding.
     is_added = std::ranges::any_of(from.parts(), [&](const backup::RestoreSource* part) {
-      return part->own_last == last && daemon::resolve_path(part->directory()) == path;
+      return part->own_last == remains->last && daemon::resolve_path(part->directory()) == path;
     });
     if (is_added || !is_continued ||
         find_shared_lsn(*remains, from) != std::min(from.last.lsn(), remains->last.lsn()))

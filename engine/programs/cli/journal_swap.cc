@@ -42,7 +42,7 @@ Result<void> expect_stopped_book_of(const daemon::Config& config, const std::str
 }
 
 Result<void> expect_movable(const std::string& directory) {
-  struct statx status {};
+  struct statx status{};
   if (statx(AT_FDCWD, directory.c_str(), 0, 0, &status) != 0 ||
       (status.stx_attributes & STATX_ATTR_MOUNT_ROOT) == 0)
     return {};

@@ -94,7 +94,7 @@ std::string explain_unknown_word(const CLI::App& command, const std::string& wor
     return base::quoted(option) + ": no such option" + nearest.hint();
   }
   // A URL may contain a password, so it is not repeated.
-  if (word.find("://") != std::string::npos)
+  if (word.contains("://"))
     return "unexpected URL. A URL must follow the option that takes it, such as --to";
   if (list_subcommands(command).empty()) return base::quoted(word) + ": unexpected extra argument";
   if (!command.get_parent() && word == "restart")

@@ -19,7 +19,7 @@ constexpr uint64_t kBytesPerPayment = 200;  // in the journal, the archive and t
 
 // Returns the free space, or 0 if the directory is missing or in memory.
 uint64_t find_free_disk_bytes(const fs::path& directory) {
-  struct statfs about {};
+  struct statfs about{};
   if (statfs(directory.c_str(), &about) != 0) return 0;
   if (about.f_type == TMPFS_MAGIC || about.f_type == RAMFS_MAGIC) return 0;
   return about.f_bavail * static_cast<uint64_t>(about.f_bsize);

@@ -90,7 +90,7 @@ void ServedBook::lose_memory() {
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator(directory_, ignored)) {
     const std::string file = entry.path().filename();
-    if (file.find("." + name_) != std::string::npos) std::filesystem::remove(entry, ignored);
+    if (file.contains("." + name_)) std::filesystem::remove(entry, ignored);
   }
 }
 

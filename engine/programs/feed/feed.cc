@@ -56,7 +56,7 @@ Result<void> Feed::advance() {
   const bool is_over = api::is_over(*core_);  // read first, so that no record can follow last_lsn
   for (const uint64_t last_lsn = last_sendable_lsn(*core_); next_lsn() <= last_lsn;) {
     auto taken = log::fetch(core_->store, next_lsn(), *record_) == log::Fetch::got ? take(*record_)
-                 : target_.is_cache()                                              ? refill_cache()
+                 : target_.is_cache() ? refill_cache()
                                       : take_from_journal(last_lsn);
     if (!taken) return taken;
   }

@@ -217,7 +217,7 @@ class Runner {
 Result<void> run_feed(std::span<const char* const> words) {
   const auto options = FeedOptions::of_words(words);
   if (!options) return base::bad_argument("do not start this program directly: run casbook feed");
-  if (options->book.find("://") != std::string::npos)  // the usual message would quote a password
+  if (options->book.contains("://"))  // the usual message would quote a password
     return base::bad_argument("BOOK: expected the name of a book, got a URL. Pass the URL as --to");
   const auto settings = read_settings();
   if (!settings) return settings.error();

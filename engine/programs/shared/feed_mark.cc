@@ -23,14 +23,14 @@ constexpr size_t kShownFeedsMax = 16;
 arena::OsFile open_marked_file(const arena::Mapping& mapping) {
   arena::OsFile file(
       open(mapping.path().c_str(), O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
-  struct stat status {};
+  struct stat status{};
   if (!file.is_open() || fstat(file.fd(), &status) != 0) return {};
   if (arena::identity_of(status) != mapping.identity()) return {};
   return file;
 }
 
 struct flock make_mark_range(short type, uint64_t begin, uint64_t end) {
-  struct flock range {};
+  struct flock range{};
   range.l_type = type;
   range.l_whence = SEEK_SET;
   range.l_start = static_cast<off_t>(begin);

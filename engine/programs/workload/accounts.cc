@@ -15,6 +15,7 @@ std::vector<AccountId> named_accounts(const std::string& prefix, uint32_t count)
 
 std::vector<AccountId> numbered_accounts(uint64_t first, uint32_t count) {
   std::vector<AccountId> ids;
+  ids.reserve(count);
   for (uint32_t i = 0; i < count; ++i) ids.push_back({ExternalId::of_number(first + i)});
   return ids;
 }

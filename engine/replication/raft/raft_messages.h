@@ -8,11 +8,7 @@ namespace casbook::raft {
 
 // Returns whether libraft has a counterpart of this message.
 inline bool is_of_raft(const Rpc& message) {
-  return std::visit(
-      [](const auto& m) {
-        return requires { m.version; };
-      },
-      message);
+  return std::visit([](const auto& m) { return requires { m.version; }; }, message);
 }
 // Omits the entries of an AppendEntries. Precondition: is_of_raft().
 RaftShimMessage to_raft(uint64_t from, const Rpc& message);

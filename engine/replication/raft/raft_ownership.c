@@ -40,7 +40,7 @@ static int probe_entries(struct raft* raft, struct RaftOwnership* ownership) {
   struct raft_entry entry = {
       .term = raft_current_term(raft), .type = RAFT_COMMAND, .batch = &batch};
   struct raft_event event = {.type = RAFT_SUBMIT, .submit = {.entries = &entry, .n = 1}};
-  struct raft_entry* arrays[2] = {NULL, NULL};
+  struct raft_entry* arrays[2] = {nullptr, nullptr};
   for (int i = 0; i < 2; ++i) {
     struct raft_update update = {0};
     const int code = raft_step(raft, &event, &update);
@@ -67,12 +67,12 @@ static int probe_change(struct raft* raft, struct RaftOwnership* ownership) {
 int raft_probe_ownership(struct RaftOwnership* ownership) {
   struct raft raft;
   memset(&raft, 0, sizeof raft);
-  if (raft_init(&raft, NULL, NULL, 1, "-") != 0) return kRaftShimNoMemory;
-  raft.tracer = NULL;
+  if (raft_init(&raft, nullptr, nullptr, 1, "-") != 0) return kRaftShimNoMemory;
+  raft.tracer = nullptr;
   int code = probe_start(&raft, ownership);
   if (code == 0) code = probe_entries(&raft, ownership);
   if (code == 0) code = probe_change(&raft, ownership);
-  raft_close(&raft, NULL);
+  raft_close(&raft, nullptr);
   if (code == 0) return kRaftShimOk;
   return code == RAFT_NOMEM ? kRaftShimNoMemory : kRaftShimUnknownLibrary;
 }

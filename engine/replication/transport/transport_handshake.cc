@@ -102,7 +102,7 @@ void Transport::Impl::take_introduction(uint32_t peer, const DatagramHeader& hea
     if (is_heard(session, now_ns) && !session.is_of_accepted_boot(header)) return;
     const auto& named = session.addresses_named;
     const bool is_pinned = options.disks && options.disks->known(session.node()) != 0;
-    if (!is_pinned && !named.empty() && std::ranges::find(named, address) == named.end())
+    if (!is_pinned && !named.empty() && !std::ranges::contains(named, address))
       return session.refusal.note({Refusal::Reason::address, now_ns, 0, std::string(address)});
     session.address = address;
     network.set_peer(session.node(), address);
@@ -112,7 +112,7 @@ void Transport::Impl::take_introduction(uint32_t peer, const DatagramHeader& hea
 
 void Transport::Impl::locate(PeerSession& session, const std::string& address, int64_t now_ns) {
   auto& named = session.addresses_named;
-  if (std::ranges::find(named, address) != named.end()) return;
+  if (std::ranges::contains(named, address)) return;
   named.push_back(address);
   if (address == session.address || is_heard(session, now_ns)) return;
   session.address = address, session.address_boot = 0;

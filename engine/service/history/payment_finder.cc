@@ -15,7 +15,8 @@ namespace {
 // Without a daemon either, the cause to report is the one that keeps the files from being read.
 template <class T>
 Result<T> unless_unserved(Result<T> of_daemon, const Error& of_files) {
-  return of_daemon || of_daemon.error().code != Code::not_served ? of_daemon : of_files;
+  if (!of_daemon && of_daemon.error().code == Code::not_served) return of_files;
+  return of_daemon;
 }
 
 }  // namespace
@@ -46,8 +47,8 @@ Result<api::FoundPayment> PaymentFinder::search(const PaymentId& id) {
   if (auto opened = open_history(true); !opened)
     return unless_unserved(
         api::DaemonHistory(*core_, std::min(timeout_, Until{}.timeout)).search(id), opened.error());
-  auto found = history_->find_payment(
-      id, [until_ns] { return base::monotonic_ns() > until_ns; }, slot_);
+  auto found =
+      history_->find_payment(id, [until_ns] { return base::monotonic_ns() > until_ns; }, slot_);
   if (found || found.error().code != Code::past_missing) return found;
   return base::error_of(Code::past_missing,
                         "payment " + base::quoted(id.value.text()) +

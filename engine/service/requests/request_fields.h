@@ -34,13 +34,13 @@ struct RequestField {
   const char* help = nullptr;
   const char* column = nullptr;
   const char* other_headings = "";
-  std::string_view RequestText::*cell = nullptr;
+  std::string_view RequestText::* cell = nullptr;
   Result<void> (*parse)(NamedRequest&, std::string_view text) = nullptr;
   bool (*is_set)(const PaymentTerms&) = nullptr;
 
   // A flag in the details of a recorded payment, at the gateway.
   const char* reply_name = nullptr;
-  bool PaymentInfo::*recorded = nullptr;
+  bool PaymentInfo::* recorded = nullptr;
 
   bool is_of(PaymentKind kind) const { return kinds >> static_cast<int>(kind) & 1; }
 };

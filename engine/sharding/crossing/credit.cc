@@ -117,9 +117,9 @@ bool Credit::is_sound() const {
   for (const auto* const other : {&payer, &refunded, &hold})
     if (*other && !is_id(**other)) return false;
   if (!is_id(id) || !is_id(payee)) return false;
-  if (amount < 0 || reference.size() > kReferenceBytesMax ||
-      reference.find('\0') != std::string::npos || book::defect_of_user(user) ||
-      (payer && payer->size() > kAccountIdBytesMax) || payee.size() > kAccountIdBytesMax)
+  if (amount < 0 || reference.size() > kReferenceBytesMax || reference.contains('\0') ||
+      book::defect_of_user(user) || (payer && payer->size() > kAccountIdBytesMax) ||
+      payee.size() > kAccountIdBytesMax)
     return false;
   if (!is_whole()) return lines.empty() && !hold;
   const size_t count = lines.empty() ? 2 : lines.size();

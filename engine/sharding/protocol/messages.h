@@ -266,6 +266,7 @@ inline bool is_history_request(const Request& request) {
 }
 
 template <class Value>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): only a void has nothing to move
 Result<Answer> as_answer(Result<Value> result) {
   if (!result) return result.error();
   if constexpr (std::is_void_v<Value>)

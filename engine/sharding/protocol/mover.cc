@@ -24,7 +24,7 @@ constexpr size_t kFewChanges = 200, kCopiesMax = 8;
 std::vector<SlotContents> split_contents(const SlotContents& contents) {
   std::vector<SlotContents> pages(1);
   size_t bytes = 0;
-  const auto add = [&](auto SlotContents::*items, size_t item_bytes_max) {
+  const auto add = [&](auto SlotContents::* items, size_t item_bytes_max) {
     for (const auto& item : contents.*items) {
       if ((bytes += item_bytes_max) > kContentBytesPerMessage)
         pages.emplace_back(), bytes = item_bytes_max;

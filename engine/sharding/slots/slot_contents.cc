@@ -19,7 +19,7 @@ size_t SlotContents::count_items() const {
 }
 
 void SlotContents::append(const SlotContents& later) {
-  const auto add = [&](auto SlotContents::*items) {
+  const auto add = [&](auto SlotContents::* items) {
     (this->*items).insert((this->*items).end(), (later.*items).begin(), (later.*items).end());
   };
   add(&SlotContents::accounts);

@@ -50,7 +50,7 @@ uint64_t find_device(const std::string& path) {
   const std::string missing = journal::find_missing_parent(path + "/" + kManifestName);
   const std::string existing =
       missing.empty() ? path : std::filesystem::path(missing).parent_path().string();
-  struct stat status {};
+  struct stat status{};
   return stat(existing.c_str(), &status) == 0 ? status.st_dev : 0;
 }
 

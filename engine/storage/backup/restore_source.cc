@@ -253,6 +253,7 @@ Result<std::unique_ptr<RestoreSource>> inspect_source(
 
 std::vector<const RestoreSource*> RestoreSource::parts() const {
   std::vector<const RestoreSource*> all;
+  all.reserve(journals.size() + 1);
   for (const auto& journal : journals) all.push_back(journal.get());
   all.push_back(this);
   return all;

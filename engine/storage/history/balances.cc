@@ -60,6 +60,7 @@ class BalanceSearch {
     const Range ahead{lsn_ + 1, std::min(run_.last, newest_lsn_)};
     for (const IndexPart& part : index_.split(ahead)) {
       std::vector<IndexKey> keys;
+      keys.reserve(wanted_.size());
       for (const auto& [where, word] : wanted_) keys.push_back(word.index_key);
       if (keys.empty()) break;
       if (auto read = take_old_values(index_.select_first(keys, part)); !read) return read;

@@ -151,9 +151,9 @@ Result<void> StoredRecords::expect_one_history(std::span<const LayoutPoint> chec
 void StoredRecords::add_resized_journal(Position last, std::vector<LayoutPoint> layout_points,
                                         ListingCache& cache) {
   const Range rest{find_unarchived(segments_.front().header.next_lsn), UINT64_MAX};
-  if (cache.layouts && cache.layouts->searched.first > rest.first) cache.layouts.reset();
+  const bool is_cached = cache.layouts && cache.layouts->searched.first <= rest.first;
   bool may_be_kept = true;
-  if (!cache.layouts) {
+  if (!is_cached) {
     const auto is_ahead = [&](const LayoutPoint& mark) { return mark.position.lsn() > last.lsn(); };
     for (const Extent& extent : files())
       layout_points.push_back({extent.file->last, extent.layout});

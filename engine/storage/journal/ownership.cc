@@ -60,7 +60,7 @@ std::optional<Owner> find_user(const std::string& name) {
 }
 
 std::optional<Owner> find_owner(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (stat(path.c_str(), &status) != 0) return std::nullopt;
   return Owner{.user = status.st_uid, .group = status.st_gid};
 }

@@ -19,13 +19,13 @@ bool may_restrict(const struct stat& status) {
 }  // namespace
 
 Readers find_readers(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (stat(path.c_str(), &status) != 0) return {};
   return {status.st_mode, status.st_gid};
 }
 
 Result<void> restrict_directory(const std::string& path, Readers readers) {
-  struct stat status {};
+  struct stat status{};
   if ((readers.mode & S_IROTH) != 0 || stat(path.c_str(), &status) != 0 || !may_restrict(status))
     return {};
   const bool admits_group = (readers.mode & S_IRGRP) != 0 && readers.group == status.st_gid;
@@ -39,7 +39,7 @@ Result<void> restrict_directory(const std::string& path, Readers readers) {
 }
 
 mode_t choose_file_mode(const std::string& directory) {
-  struct stat status {};
+  struct stat status{};
   const bool is_shared = stat(directory.c_str(), &status) == 0 && may_restrict(status) &&
                          (status.st_mode & S_IRGRP) != 0;
   return is_shared ? 0640 : 0600;

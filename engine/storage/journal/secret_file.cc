@@ -34,7 +34,7 @@ Result<void> guard_secret(const struct stat& file, const std::string& name) {
 }
 
 Result<void> guard_secret_file(const std::string& key, const std::string& path) {
-  struct stat file {};
+  struct stat file{};
   if (stat(path.c_str(), &file) != 0) return {};
   return guard_secret(file, key + ": " + path);
 }

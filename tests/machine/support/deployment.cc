@@ -106,6 +106,7 @@ void Deployment::serve(Mailbox& mailbox, Gateway& gateway) {
   while (!gateway.pinned.core().has_moved()) {
     scheduler().wait([&] { return !mailbox.empty(); });
     const auto next = std::ranges::min_element(mailbox, {}, &Letter::due_ns);
+    // NOLINTNEXTLINE(performance-unnecessary-copy-initialization): the mailbox changes below
     const std::shared_ptr<Letter> letter = *next;
     if (const size_t count = mailbox.size(); letter->due_ns > scheduler().now_ns()) {
       scheduler().wait([&] { return mailbox.size() != count; }, letter->due_ns);

@@ -33,10 +33,10 @@ class Disk {
 
   // Called before each operation, with the path below the root. It may wait, and returns 0 or the
   // errno with which the operation fails.
-  std::function<int(Operation, const std::string& path)> before = [](auto...) { return 0; };
+  std::function<int(Operation, const std::string& path)> before = [](const auto&...) { return 0; };
   // Called before each sync that has something to sync, with a name for that kind of sync, such as
   // "ids: rename spill.new". If it returns false, the sync succeeds but has no effect.
-  std::function<bool(const std::string& kind)> honours_sync = [](auto...) { return true; };
+  std::function<bool(const std::string& kind)> honours_sync = [](const auto&...) { return true; };
 
   // Replaces the real files by what has survived. Precondition: no living process has one open.
   void lose_power();

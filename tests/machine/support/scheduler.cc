@@ -165,7 +165,7 @@ void Scheduler::kill(Process& process) {
   const int nothing = open("/dev/null", O_RDWR);
   for (const auto& [fd, owner] : owners_) {
     if (owner != &process) continue;
-    const struct flock all { .l_type = F_UNLCK };
+    const struct flock all{.l_type = F_UNLCK};
     CASBOOK_REAL(fcntl)(fd, F_OFD_SETLK, &all);
     dup2(nothing, fd);
   }

@@ -88,7 +88,8 @@ Outcome simulate(uint64_t seed, const std::function<void(const std::string&)>& s
   const pid_t child = fork();
   CASBOOK_ASSERT(child >= 0);
   if (child == 0) {
-    if (!is_traced() && std::freopen(log_path.c_str(), "w", stderr)) std::setbuf(stderr, nullptr);
+    if (!is_traced() && std::freopen(log_path.c_str(), "w", stderr))
+      std::setvbuf(stderr, nullptr, _IONBF, 0);
     prepare_child(seed);
     const bool had_failure = testing::Test::HasFailure();
     try {

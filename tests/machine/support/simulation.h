@@ -34,6 +34,7 @@ inline void require(bool holds, const std::string& violation) {
 
 // Returns the value of a call that must succeed.
 template <class Value>
+// NOLINTNEXTLINE(performance-unnecessary-value-param): only a void has nothing to move
 Value must(Result<Value> result, const std::string& call) {
   if (!result) fail(call + ": " + result.error().message());
   if constexpr (!std::is_void_v<Value>) return std::move(*result);

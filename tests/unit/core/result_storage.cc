@@ -50,7 +50,7 @@ struct Fragile {
 };
 
 template <class... T>
-constexpr bool kHaveReleasedTraits = ((kTraits<Result<T>> == kTraits<Released<T>>)&&...);
+constexpr bool kHaveReleasedTraits = ((kTraits<Result<T>> == kTraits<Released<T>>) && ...);
 
 static_assert(kHaveReleasedTraits<bool, const int, std::string, std::unique_ptr<int>, Large,
                                   Fragile, Receipt, Book, Session, Result<int>>);

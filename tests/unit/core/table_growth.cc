@@ -54,7 +54,7 @@ class GrowthInPlace : public testing::Test, protected GrowingBook {
   }
 
   uint64_t count_allocated_bytes() const {
-    struct stat status {};
+    struct stat status{};
     EXPECT_EQ(stat(core->mapping->path().c_str(), &status), 0);
     return static_cast<uint64_t>(status.st_blocks) * 512;
   }

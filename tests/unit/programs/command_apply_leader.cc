@@ -82,8 +82,8 @@ TEST_F(ApplyInACluster, ReportsTheNewLeaderWhenAnotherHostWins) {
   const Ended ended = running_->wait();
   EXPECT_EQ(ended.exit_code, 4);
   EXPECT_EQ(ended.object().at("refused"), 0);
-  EXPECT_EQ(ended.object().at("executed").dump() + ".00",
-            run({"balance", "b", "bob", "--memory", "--json"}).object().at("available"));
+  EXPECT_EQ(run({"balance", "b", "bob", "--memory", "--json"}).object().at("available"),
+            ended.object().at("executed").dump() + ".00");
   EXPECT_THAT(ended.err, HasSubstr("node 2 at 10.0.0.2:7400 is the leader: apply the same file"));
 }
 

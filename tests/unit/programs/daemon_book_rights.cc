@@ -56,7 +56,7 @@ class BookPermissions : public testing::Test {
   }
   // Serves and stops again; the file of the book as it was meanwhile, and the events.
   struct Served {
-    struct stat file {};
+    struct stat file{};
     std::string events;
   };
   Served serve(uid_t user, const std::string& arena) const {

@@ -4,6 +4,7 @@
 
 #include "base/error.h"
 #include "base/hash.h"
+#include "base/quote.h"
 #include "book/ids/long_ids.h"
 #include "book/remote_handle.h"
 

@@ -20,7 +20,7 @@ constexpr int64_t kRunCheckPeriodNs = 900 * base::kNsPerMs;
 constexpr int64_t kIdleRunsNs = 60'000 * base::kNsPerMs;
 
 std::optional<arena::FileIdentity> find_identity(const std::string& path) {
-  struct stat status {};
+  struct stat status{};
   if (stat(path.c_str(), &status) != 0) return std::nullopt;
   return arena::identity_of(status);
 }
@@ -62,8 +62,7 @@ Result<OpenRuns::RunPtr> OpenRuns::open(const std::string& directory, const Key&
   if (reader->header().summary.salt != key.salt) return Code::book_missing;
   auto run = std::make_shared<const Run>(Run{key, std::move(path), *identity, std::move(*reader)});
   const auto lock = try_lock();
-  if (lock && runs_.size() < run_count_max_ &&
-      std::ranges::find(runs_, key, &Run::key) == runs_.end())
+  if (lock && runs_.size() < run_count_max_ && !std::ranges::contains(runs_, key, &Run::key))
     runs_.push_back(run);
   return run;
 }

@@ -16,8 +16,8 @@ using files::FileOptions;
 
 struct TemplateKey {
   std::string_view name;
-  std::string FileOptions::*text = nullptr;
-  std::vector<std::string> FileOptions::*list = nullptr;
+  std::string FileOptions::* text = nullptr;
+  std::vector<std::string> FileOptions::* list = nullptr;
   std::array<std::string_view, 2> choices{};
 };
 

@@ -68,8 +68,7 @@ void add_feed_command(Menu& menu) {
                        "Resume JSON lines after the commit line with this position");
   add_incarnation(command, options->history)->needs(after);
   const auto add_gaps = [&](const char* name, Gaps gaps, const char* purpose) {
-    return command.add_flag_callback(
-        name, [options, gaps] { options->gaps = gaps; }, purpose);
+    return command.add_flag_callback(name, [options, gaps] { options->gaps = gaps; }, purpose);
   };
   add_gaps("--accept-gaps", Gaps::accepted, "Skip payments that this host no longer has")
       ->excludes(add_gaps("--refuse-gaps", Gaps::refused,

@@ -106,7 +106,7 @@ Result<bool> knows_lease_waiters(service::LedgerService& book) {
   }
   const auto info = dynamic_cast<client::RemoteService&>(book).client().call({{"INFO"}});
   if (!info) return info.error();
-  return info->text.find("\ncasbook_leads:0") == std::string::npos;
+  return !info->text.contains("\ncasbook_leads:0");
 }
 
 Result<std::vector<ListedHolder>> read_lease_rows(service::LedgerService& book, bool shows_stored) {

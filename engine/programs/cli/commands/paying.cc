@@ -128,8 +128,7 @@ void add_payment_options(CLI::App& command, PayArguments& arguments, PaymentKind
       command.add_option_function<std::string>(field.option, store, field.help)
           ->type_name(field.value_name);
     else
-      command.add_flag_callback(
-          field.option, [store] { store(""); }, field.help);
+      command.add_flag_callback(field.option, [store] { store(""); }, field.help);
   }
   command.get_option("--user-data")->excludes("--time");
   add_guard_options(command, arguments);

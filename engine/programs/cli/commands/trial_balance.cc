@@ -79,7 +79,7 @@ class TrialBalance {
   }
 
  private:
-  Result<void> read_balances(int64_t before_ms, Sum Turnover::*balance) {
+  Result<void> read_balances(int64_t before_ms, Sum Turnover::* balance) {
     const auto add = [&](const service::AccountReading& account) {
       const AccountInfo& info = account.info;
       Turnover& line = lines_[info.account.index];

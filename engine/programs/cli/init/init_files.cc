@@ -55,7 +55,7 @@ std::vector<std::string> read_local_host_configs(const std::filesystem::path& fo
     if (!trial.path().native().ends_with("-hosts")) continue;
     for (const auto& host : std::filesystem::directory_iterator(trial, ignored))
       for (const std::string& config : read_configs(host))
-        if (config.find(host.path().native()) != std::string::npos) configs.push_back(config);
+        if (config.contains(host.path().native())) configs.push_back(config);
   }
   return configs;
 }
@@ -85,14 +85,13 @@ uint16_t choose_port(uint16_t usual, const std::filesystem::path& folder) {
   for (const std::string& config : read_local_host_configs(folder)) others += config;
   for (uint16_t port = usual; port < usual + kPortsTried; ++port) {
     const std::string end = ":" + std::to_string(port);
-    if (others.find(end + '"') == std::string::npos && daemon::listen_at("127.0.0.1" + end))
-      return port;
+    if (!others.contains(end + '"') && daemon::listen_at("127.0.0.1" + end)) return port;
   }
   return usual;
 }
 
 Result<void> check_path_text(const std::string& option, const std::string& path) {
-  if (Json::accept('"' + path + '"') && path.find('\\') == std::string::npos) return {};
+  if (Json::accept('"' + path + '"') && !path.contains('\\')) return {};
   return base::bad_argument(option +
                             ": expected a path in UTF-8 without quotes or backslashes, got " +
                             base::quoted(path));

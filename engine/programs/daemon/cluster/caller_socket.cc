@@ -50,7 +50,7 @@ CallerSocket::~CallerSocket() {
 }
 
 bool CallerSocket::has_name() const {
-  struct stat named {};
+  struct stat named{};
   return listener_.is_open() && lstat(path_.c_str(), &named) == 0 &&
          arena::identity_of(named) == identity_;
 }
@@ -65,7 +65,7 @@ Result<void> CallerSocket::listen() {
   listener_.close();
   auto listener = arena::listen_at(path_, kCallerBacklog);
   if (!listener) return listener.error();
-  struct stat named {};
+  struct stat named{};
   // Edge-triggered, so that a caller that cannot be accepted yet does not keep the thread busy.
   if (lstat(path_.c_str(), &named) != 0 ||
       !watch(EPOLL_CTL_ADD, *listener, kCallListenerId, EPOLLIN | EPOLLET))

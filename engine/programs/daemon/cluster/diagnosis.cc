@@ -23,8 +23,7 @@ std::string settings_beyond(const std::string& some, const std::string& other) {
   std::string beyond;
   std::istringstream list(some);
   for (std::string setting; std::getline(list, setting, ',');)
-    if (all.find("," + setting + ",") == std::string::npos)
-      beyond += (beyond.empty() ? "" : ", ") + setting;
+    if (!all.contains("," + setting + ",")) beyond += (beyond.empty() ? "" : ", ") + setting;
   return beyond;
 }
 

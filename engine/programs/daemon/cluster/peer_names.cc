@@ -91,7 +91,7 @@ std::string PeerNames::choose(uint64_t node, Name& name,
                 [&](const auto& each) { return !explain_unreachable(cluster_, each).empty(); });
   if (usable.empty()) return explain_unreachable(cluster_, found.front());
   name.usable = std::move(usable);
-  if (name.in_use && std::ranges::find(name.usable, *name.in_use) != name.usable.end()) return {};
+  if (name.in_use && std::ranges::contains(name.usable, *name.in_use)) return {};
   name.in_use = name.usable.front();
   name.next_trial_ns = 0;
   log_address(node, name);

@@ -48,7 +48,9 @@ class Figures {
     (is_counter ? metric.counter.value : metric.gauge.value) = static_cast<double>(value);
   }
   void count(uint64_t value, const char* name, const char* help, const char* reason = nullptr) {
-    add(name, help, value, reason ? Labels{{"reason", reason}} : Labels{});
+    Labels labels;
+    if (reason) labels.push_back({"reason", reason});
+    add(name, help, value, labels);
   }
   void add_durations(const char* name, const char* help, const arena::Durations& durations) {
     ClientMetric& metric = begin(name, help, MetricType::Histogram, {});

@@ -34,7 +34,7 @@ void remove_status_if_stale(const std::string& path) {
 
 // Any user can create a file in /dev/shm.
 bool is_trusted_status(const arena::OsFile& file, const std::string& book_path) {
-  struct stat status {};
+  struct stat status{};
   if (fstat(file.fd(), &status) != 0 || !S_ISREG(status.st_mode)) return false;
   return status.st_uid == geteuid() ||
          arena::may_write_book(status.st_uid, status.st_gid, book_path);
@@ -94,8 +94,8 @@ void GatewayStatusFile::write(std::string_view name, std::string_view fields) {
 }
 
 bool GatewayStatusFile::has_name() const {
-  struct stat own {};
-  struct stat named {};
+  struct stat own{};
+  struct stat named{};
   return file_.is_open() && fstat(file_.fd(), &own) == 0 && lstat(path_.c_str(), &named) == 0 &&
          arena::identity_of(own) == arena::identity_of(named);
 }

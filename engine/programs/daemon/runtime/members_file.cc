@@ -51,7 +51,7 @@ Result<void> write_members_file(const std::string& directory, const std::string&
     arena::share_like_book(temporary, *book_path);
     if (rename(temporary.c_str(), path.c_str()) == 0) return {};
   }
-  const Error error = arena::os_error(errno, "cannot write", path);
+  Error error = arena::os_error(errno, "cannot write", path);
   unlink(temporary.c_str());
   return error;
 }
@@ -62,7 +62,7 @@ std::optional<MemberAddresses> read_members_file(const std::string& directory,
   if (!book_path) return std::nullopt;
   const arena::OsFile file(open(arena::members_path(directory, book).c_str(),
                                 O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY));
-  struct stat status {};
+  struct stat status{};
   if (!file.is_open() || fstat(file.fd(), &status) != 0) return std::nullopt;
   if (!S_ISREG(status.st_mode) || status.st_size > kMembersFileBytesMax) return std::nullopt;
   if (status.st_uid != geteuid() &&

@@ -13,7 +13,7 @@ void keep_free(Call& call, std::string_view key) {
   if (!call.request) return;
   std::vector<std::string>& leases = call.request->free_leases;
   std::string lease = call.client.lease_of(key);
-  if (std::ranges::find(leases, lease) == leases.end()) leases.push_back(std::move(lease));
+  if (!std::ranges::contains(leases, lease)) leases.push_back(std::move(lease));
 }
 
 // The second form is for a lock whose whole name is a hash tag.

@@ -177,7 +177,7 @@ std::optional<Endpoint> Endpoint::parse(std::string_view text) {
 }
 
 bool Endpoint::is_loopback() const {
-  const bool is_v6 = host.find(':') != std::string::npos;
+  const bool is_v6 = host.contains(':');
   const auto address = daemon::parse_listen_address(is_v6 ? "[" + host + "]:0" : host + ":0");
   return address && address->is_loopback;
 }
@@ -185,7 +185,7 @@ bool Endpoint::is_loopback() const {
 bool needs_protection(const GatewayConfig& config, const std::string& etcd_url) {
   const size_t start = etcd_url.find("//") + 2;
   const std::string server = etcd_url.substr(start, etcd_url.find('/', start) - start);
-  const bool has_port = server.find(':') != std::string::npos && !server.ends_with(']');
+  const bool has_port = server.contains(':') && !server.ends_with(']');
   const auto endpoint = Endpoint::parse(has_port ? server : server + ":80");
   return !config.trusts_network && !(endpoint && endpoint->is_loopback());
 }

@@ -32,12 +32,14 @@ install(FILES ${PROJECT_SOURCE_DIR}/LICENSE DESTINATION ${CMAKE_INSTALL_DOCDIR})
 if(NOT TARGET casbook_cli)
   return()
 endif()
-# The archive has its libraries in lib/casbook. In other installations the loader finds none there, and uses
+# The packages have their own libraries in lib/casbook. In other installations the loader finds none there, and uses
 # those of the system. Unlike a RUNPATH, an RPATH also applies to the libraries that a library needs.
 set(started_programs casbook_gateway casbook_groups casbook_demo casbook_feed casbook_tls)
 set_target_properties(casbook_cli PROPERTIES INSTALL_RPATH $ORIGIN/../lib/casbook)
 set_target_properties(${started_programs} PROPERTIES INSTALL_RPATH $ORIGIN/../../lib/casbook)
 set_property(TARGET casbook_cli ${started_programs} APPEND PROPERTY LINK_OPTIONS LINKER:--disable-new-dtags)
+file(RELATIVE_PATH own_libraries ${CMAKE_INSTALL_FULL_LIBDIR} ${CMAKE_INSTALL_PREFIX}/lib/casbook)
+set_target_properties(casbook_shared PROPERTIES INSTALL_RPATH $ORIGIN/${own_libraries} BUILD_WITH_INSTALL_RPATH ON)
 install(TARGETS casbook_cli)
 install(TARGETS ${started_programs} DESTINATION ${CMAKE_INSTALL_LIBEXECDIR}/casbook)
 install(FILES monitoring/feed-alerts.yml DESTINATION ${CMAKE_INSTALL_DATADIR}/casbook)
@@ -88,6 +90,9 @@ if(NOT raft_FOUND)
 endif()
 set(CPACK_CASBOOK_HAS_LIBRAFT ${raft_FOUND})
 set(CPACK_CASBOOK_LIBRAFT_FOLDER ${raft_LIBDIR})
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libstdc++.so.6
+  OUTPUT_VARIABLE CPACK_CASBOOK_RUNTIME OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+set(CPACK_CASBOOK_COMPILER_VERSION ${CMAKE_CXX_COMPILER_VERSION})
 set(CPACK_CASBOOK_LICENSES ${CASBOOK_LICENSES})
 # The programs contain code from the headers of these libraries, so each package needs their notices. Boost's licence
 # asks for none in a compiled program.

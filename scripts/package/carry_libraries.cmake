@@ -1,8 +1,9 @@
-# Adds to the archive each shared library that its programs load, except for the C and C++ runtimes.
+# Adds to the archive each shared library that its programs load, except for the C runtime and libgcc.
 #
 #   lib/casbook/                  the libraries, which only casbook's programs look for
 #   share/doc/casbook/libraries/  their notices, and those of the libraries that are compiled in
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
+include(${CMAKE_CURRENT_LIST_DIR}/carry_runtime.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/notices.cmake)
 
 # Sets `libraries` to the paths of the libraries that these programs load, directly or through another library.
@@ -30,4 +31,5 @@ function(carry_libraries root)
     file(COPY_FILE ${library} ${root}/lib/casbook/${name})
   endforeach()
   write_notices(${root}/share/doc/casbook/libraries "${CPACK_CASBOOK_LICENSES}" ${libraries} ${CPACK_CASBOOK_COMPILED_IN})
+  carry_runtime(${root} ${root}/share/doc/casbook/libraries)
 endfunction()

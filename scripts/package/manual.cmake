@@ -3,7 +3,7 @@
 #   source  the root of the source tree
 #   manual  where the manual is installed, below the prefix
 
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 
 # Sets `result` to the installed place of a path of the source tree, or to nothing if the manual lacks that file.
 function(find_installed_path path result)

@@ -5,7 +5,7 @@
 #   SOURCES           the source package and the version of each
 #
 # A library is given as the path of one of its files. `own_licenses` is a folder of files NAME.txt, or empty.
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 
 # Sets `package` to the Debian package that contains the file, or to nothing.
 function(find_owning_package package path)

@@ -27,6 +27,11 @@ def record_docker_calls(block_number: int) -> list[list[str]]:
     return [line.split() for line in printed.splitlines()]
 
 
+def find_runtime() -> str:
+    """Returns the C++ runtime, which the package carries beside the command."""
+    return run(need("c++"), "-print-file-name=libstdc++.so.6").stdout.strip()
+
+
 class Container(Host):
     """Its /dev/shm is shared with the test's commands, as by --ipc."""
 
@@ -42,7 +47,8 @@ class Container(Host):
         words: list[object] = [need("bwrap"), "--unshare-user", "--uid", uid, "--gid", gid, "--cap-drop", "ALL",
                                "--unshare-pid", "--as-pid-1", "--die-with-parent", "--seccomp", 0,
                                "--proc", "/proc", "--dev", "/dev", "--bind", self.shm, "/dev/shm",
-                               "--ro-bind", BUILD / "casbook", "/opt/casbook",
+                               "--ro-bind", BUILD / "casbook", "/opt/bin/casbook",
+                               "--ro-bind", find_runtime(), "/opt/lib/casbook/libstdc++.so.6",
                                "--ro-bind", FOLDER / "till.toml", "/etc/casbook/till.toml"]
         for folder in "/usr", "/bin", "/lib", "/lib64":
             words += ["--ro-bind-try", folder, folder]
@@ -55,7 +61,7 @@ class Container(Host):
         (self.folder / "filter").write_bytes(NO_IO_URING)
         with (self.folder / "filter").open() as rules:
             self.daemon = Process(self.scene, *words, "--remount-ro", "/", *command, stdin=rules,
-                                  env={"PATH": "/opt:/usr/bin:/bin", **self.service.get("environment", {})})
+                                  env={"PATH": "/opt/bin:/usr/bin:/bin", **self.service.get("environment", {})})
         return self
 
     def run_once(self, command: list[str]) -> None:

@@ -61,8 +61,8 @@ class InstallPage(Scene):
 
     def test_the_packages_are_built_as_in_the_dockerfile(self):
         recipe = (ROOT / "scripts/package/container/Dockerfile").read_text()
-        first_stage = " && ".join(re.findall(r"^RUN (.*)", recipe.split("\nFROM ")[1], re.M))
-        expected = first_stage.replace("cd build && cpack -G DEB", "cpack").split(" && ")
+        build_stage = " && ".join(re.findall(r"^RUN (.*)", recipe.split("\nFROM ")[2], re.M))
+        expected = build_stage.replace("cd build && cpack -G DEB", "cpack").split(" && ")
         self.assertEqual(self.follow("Building the packages"), expected)
 
     def test_debian_packages(self):

@@ -35,7 +35,7 @@ target_link_libraries(casbook_jni PRIVATE casbook_jni_objects casbook_shared)
 target_link_options(casbook_jni PRIVATE LINKER:--no-undefined,-z,now)
 set_target_properties(casbook_jni PROPERTIES
   LIBRARY_OUTPUT_DIRECTORY ${tree}/lib/casbook
-  INSTALL_RPATH $ORIGIN/${libraries})
+  INSTALL_RPATH "$ORIGIN/${libraries};$ORIGIN")  # A package has its C++ runtime beside this module.
 if(NOT CASBOOK_JAVA)
   # clang-tidy still needs their options.
   set_target_properties(casbook_jni casbook_jni_objects PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -1,5 +1,9 @@
 # From the root of the clone: docker build -f scripts/package/container/Dockerfile -t casbook .
-FROM debian:13-slim AS build
+FROM gcc:16-trixie AS toolchain
+RUN apt-get update && apt-get install -y --no-install-recommends python3-pip && \
+    pip install --break-system-packages 'cmake==4.4.*'
+
+FROM toolchain AS build
 WORKDIR /source
 COPY scripts/setup scripts/setup
 RUN scripts/setup build package

@@ -20,6 +20,12 @@ file(REMOVE ${root}/usr/share/doc/casbook/LICENSE)
 include(${CMAKE_CURRENT_LIST_DIR}/../notices.cmake)
 write_notices(${root}/usr/share/casbook/notices "${CPACK_CASBOOK_LICENSES}" ${CPACK_CASBOOK_COMPILED_IN})
 file(REMOVE_RECURSE ${root}/usr/share/casbook/notices/common-licenses)  # Every Debian system has them.
+# If Debian has the compiler's runtime, the package depends on it instead.
+find_owning_package(runtime_package ${CPACK_CASBOOK_RUNTIME})
+if(NOT runtime_package)
+  include(${CMAKE_CURRENT_LIST_DIR}/../carry_runtime.cmake)
+  carry_runtime(${root}/usr ${root}/usr/share/casbook/notices)
+endif()
 file(MAKE_DIRECTORY ${root}/etc/casbook ${root}/usr/share/zsh/vendor-completions)
 file(RENAME ${root}/usr/share/doc/casbook/casbook.toml ${root}/etc/casbook/casbook.toml)
 file(RENAME ${root}/usr/share/zsh/site-functions/_casbook

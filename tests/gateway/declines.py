@@ -126,6 +126,24 @@ class OneHost(BookCase):
         idle.send_bytes(b"".join(encode(payment(n)) for n in range(1000)))
         self.assertEqual([fields(idle.read())["replayed"] for _ in range(1000)], [0] * 1000)
 
+    def test_many_declines_in_a_pipeline_cancel_no_payment_of_another_id(self):
+        pairs = range(3000)
+        self.redis.send_bytes(b"".join(encode(payment(f"lost-{n}", payee="nobody")) + encode(payment(n)) for n in pairs))
+        for _ in pairs:
+            self.assert_refused(self.redis.read(), "account_missing")
+            self.assertEqual(fields(self.redis.read())["replayed"], 0)
+
+    def test_a_late_request_within_a_pipeline_must_be_sent_again(self):
+        slow, late = self.another_gateway().connect(), [payment(f"late-{n}", payee="carol") for n in range(10)]
+        self.assertEqual(slow("PING"), "PONG")
+        for request in late:
+            self.assert_refused(self.redis(request), "account_missing")
+        self.host.casbook("account open b carol --ledger EUR")
+        slow.send_bytes(b"".join(map(encode, ["PING", *late])))
+        self.assertEqual(slow.read(), "PONG")
+        for _ in late:
+            self.assert_refused(slow.read(), LATE)
+
     def test_a_decline_waits_until_the_end_of_attempts_is_durable(self):
         self.assertEqual(self.available("bank"), "0.00")
         self.host.daemon.pause()

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <span>
 
 #include "base/clock.h"
 #include "base/error.h"
@@ -29,18 +30,29 @@ class FloorBuckets {
   }
 
   Unit home() const { return tables_.payments(key_.home); }
-  // The buckets are distinct, because all steps together are shorter than the table.
+  // Each of the others is in its own third of the table after the home, so all are distinct. Each
+  // also has its own hash, because IDs with a common step would often share several buckets.
   Unit at(uint32_t index) const {
+    if (index == 0) return home();
     const uint64_t buckets = tables_.payment_buckets();
-    const uint64_t step =
-        1 + base::reduce(base::hash_bytes(&key_.hash, sizeof key_.hash), buckets / kCount);
-    return tables_.payments((key_.home + index * step) % buckets);
+    const uint64_t third = (buckets - 1) / (kCount - 1);
+    const uint64_t hash = base::hash_bytes(&key_.hash, sizeof key_.hash, index);
+    const uint64_t distance = 1 + (index - 1) * third + base::reduce(hash, third);
+    return tables_.payments((key_.home + distance) % buckets);
+  }
+  uint64_t version_at(uint32_t index) const {
+    return commit::peek_word(store_, at(index), kOver).version;
   }
   bool is_floor_above(Position position) const {
     for (uint32_t i = 0; i < kCount; ++i)
-      if (commit::peek_word(store_, i == 0 ? home() : at(i), kOver).version <= position.value)
-        return false;
+      if (version_at(i) <= position.value) return false;
     return true;
+  }
+  bool are_all_written_by(const log::Record& record) const {
+    const std::span changes(record.changes, record.change_count);
+    for (uint32_t i = 0; i < kCount; ++i)
+      if (!std::ranges::contains(changes, at(i), &log::Change::unit)) return false;
+    return record.kind == commit::Kind::move_horizon;
   }
 
  private:
@@ -75,16 +87,20 @@ bool may_have_ended_attempts(const commit::Store& store, const Tables& tables, c
   return FloorBuckets(store, tables, id).is_floor_above(after);
 }
 
-// Two words with one version were written by one commit.
+// A word's version names the commit that wrote it last. If the ring has lost that commit, only a
+// second word with the same version tells that it wrote several.
 bool shows_ended_attempts(const commit::Store& store, const Tables& tables, const PaymentId& id,
                           Position after) {
   const FloorBuckets buckets(store, tables, id);
   if (!buckets.is_floor_above(after)) return false;
   std::array<uint64_t, FloorBuckets::kCount> versions{};
-  for (uint32_t i = 0; i < versions.size(); ++i)
-    versions[i] = commit::peek_word(store, buckets.at(i), kOver).version;
-  std::ranges::sort(versions);
-  return std::ranges::adjacent_find(versions) != versions.end();
+  for (uint32_t i = 0; i < versions.size(); ++i) versions[i] = buckets.version_at(i);
+  log::Record record;
+  return std::ranges::any_of(versions, [&](uint64_t version) {
+    const bool is_in_ring = log::fetch(store, Position{version}.lsn(), record) == log::Fetch::got;
+    return is_in_ring ? buckets.are_all_written_by(record)
+                      : std::ranges::count(versions, version) > 1;
+  });
 }
 
 Error stale_stamp_error(const commit::Store& store) {

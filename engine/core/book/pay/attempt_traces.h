@@ -6,8 +6,9 @@
 
 namespace casbook::book {
 
-// Returns whether the ID's attempts were ended after that position. It hardly ever invents an end,
-// but overlooks one if later commits have written three of the ID's four buckets.
+// Returns whether the ID's attempts were ended after that position. While the ring has the commits
+// since then, it invents no end, and overlooks one only if all four of the ID's buckets were
+// written again. After that, it rarely invents one, and three buckets are enough to hide one.
 bool shows_ended_attempts(const commit::Store& store, const Tables& tables, const PaymentId& id,
                           Position after);
 

@@ -127,7 +127,7 @@ three or five hosts.
 This package contains the casbook command, the systemd services of the daemon,
 the gateway and the feed, the shared library and the manual.")
 set(CPACK_DEBIAN_CASBOOK_PACKAGE_CONTROL_EXTRA)
-foreach(file conffiles postinst postrm prerm triggers)
+foreach(file conffiles postinst postrm prerm)
   list(APPEND CPACK_DEBIAN_CASBOOK_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/${file})
 endforeach()
 

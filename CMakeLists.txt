@@ -1,11 +1,16 @@
 cmake_minimum_required(VERSION 4.4)
 project(casbook VERSION 0.6.0 LANGUAGES CXX
   DESCRIPTION "Lock-free shared-memory transaction engine for payments")
-# scripts/test-arm64 may get an older cross compiler.
-if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
-  message(FATAL_ERROR "casbook needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}. "
-                      "Set CXX to a newer compiler, and configure in a new build folder.")
-endif()
+
+# `variable` is the one with which a user chooses that compiler. scripts/test-arm64 may get an older cross compiler.
+function(casbook_check_compiler language variable)
+  set(compiler CMAKE_${language}_COMPILER)
+  if(${compiler}_ID STREQUAL "GNU" AND ${compiler}_VERSION VERSION_LESS 16 AND NOT CMAKE_CROSSCOMPILING)
+    message(FATAL_ERROR "casbook needs GCC 16 or later, but ${${compiler}} is ${${compiler}_VERSION}. "
+                        "Set ${variable} to a newer compiler, and configure in a new build folder.")
+  endif()
+endfunction()
+casbook_check_compiler(CXX CXX)
 
 # Whoever embeds casbook (FetchContent, add_subdirectory) gets the library and nothing else.
 option(CASBOOK_COMMAND "Build the daemon and the command too" ${PROJECT_IS_TOP_LEVEL})

@@ -122,6 +122,7 @@ endif()
 
 if(CASBOOK_COMMAND)
   enable_language(C)  # the shim to libraft
+  casbook_check_compiler(C CC)
 
   add_compile_options(${casbook_quick_options})
 

@@ -56,6 +56,7 @@ class CASBOOK_EXPORT LeaseLock {
 
   // Undoes one call that has locked. The last one waits up to a second for the release, and the
   // client then keeps trying. It runs in destructors, and so does not report a lost lease.
+  // NOLINTNEXTLINE(bugprone-exception-escape): a release has no list that could grow too long
   void unlock() noexcept { (void)unlock_and_check(); }
 
   // Works like unlock(), and then reports whether other work may have overlapped with this

@@ -7,6 +7,7 @@ function(carry_runtime prefix notices)
   set(copy ${prefix}/lib/casbook/libstdc++.so.6)
   file(MAKE_DIRECTORY ${prefix}/lib/casbook)
   execute_process(COMMAND strip --strip-unneeded -o ${copy} ${CPACK_CASBOOK_RUNTIME} COMMAND_ERROR_IS_FATAL ANY)
+  file(RPATH_REMOVE FILE ${copy})  # It would lead out of the package.
   file(CHMOD ${copy} PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
   file(WRITE ${notices}/libstdc++.txt
     "libstdc++ is the C++ library of GCC. Copyright (C) Free Software Foundation, Inc.\n\n"

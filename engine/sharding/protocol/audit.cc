@@ -17,6 +17,7 @@ class Auditor {
  public:
   Auditor(Link& link, const Layout& layout, std::chrono::milliseconds timeout)
       : link_(link), layout_(layout), timeout_(timeout) {}
+  // NOLINTNEXTLINE(bugprone-exception-escape): encode() gives JSON no foreign iterator
   ~Auditor() {
     for (const auto& [group, hosts] : layout_.groups)
       (void)link_.ask(layout_.cluster, group, Pause{}, std::chrono::seconds(1));

@@ -61,7 +61,7 @@ TEST_F(LeaseListing, StatusAndMetricsTellHeldFromExpired) {
   for (int i = 0; i < 18; ++i) take(std::to_string(i));
   step_boot_clock(kLong.count());
   const Lease lease = must(session_.try_acquire("a", {.ttl = kLong, .value = "job\xff"})).lease;
-  Waiting waiter = queue("a");
+  [[maybe_unused]] const Waiting waiter = queue("a");
   const BookStatus status = book_.status();
   EXPECT_EQ(status.leases_held, 1u);
   EXPECT_EQ(status.leases_expired, 18u);

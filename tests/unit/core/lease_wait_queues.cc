@@ -91,6 +91,7 @@ TEST_F(LeaseWaitQueues, KeepTheOrderOfThousands) {
   constexpr uint64_t kCount = 3000;
   const auto keeper_of = [&](uint64_t id) -> KeptWaiters& { return id % 7 < 3 ? one_ : other_; };
   std::vector<lease::Arrival> arrivals;
+  arrivals.reserve(kCount);
   for (uint64_t id = 0; id < kCount; ++id) arrivals.push_back(keeper_of(id).queues.join(id, {"a"}));
   EXPECT_EQ(must(book_.lease("a")).waiters, kCount);
   for (uint64_t id = 0; id < kCount; ++id) {

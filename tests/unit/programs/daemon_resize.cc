@@ -256,6 +256,7 @@ TEST(StoredBook, IsUpgradedWhole) {
   const auto balances = [&] {
     const BookSnapshot all = must(must(Book::observe("older", directory.path())).snapshot());
     std::vector<std::pair<uint32_t, Amount>> list;
+    list.reserve(all.accounts.size());
     for (const auto& line : all.accounts) list.emplace_back(line.account.index, line.available);
     return list;
   };

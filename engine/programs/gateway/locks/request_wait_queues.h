@@ -4,6 +4,7 @@
 // with the gateway.
 #pragma once
 
+#include <cstdint>
 #include <list>
 #include <map>
 #include <memory>

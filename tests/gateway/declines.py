@@ -126,12 +126,17 @@ class OneHost(BookCase):
         idle.send_bytes(b"".join(encode(payment(n)) for n in range(1000)))
         self.assertEqual([fields(idle.read())["replayed"] for _ in range(1000)], [0] * 1000)
 
-    def test_many_declines_in_a_pipeline_cancel_no_payment_of_another_id(self):
-        pairs = range(3000)
-        self.redis.send_bytes(b"".join(encode(payment(f"lost-{n}", payee="nobody")) + encode(payment(n)) for n in pairs))
-        for _ in pairs:
+    def test_many_declines_of_other_ids_cancel_no_payment_within_a_pipeline(self):
+        """The declines write nearly every bucket, and the ring keeps all of their records."""
+        idle = [self.gateway.connect() for _ in range(30)]
+        self.assertEqual([wire("PING") for wire in idle], ["PONG"] * 30)
+        self.redis.send_bytes(b"".join(encode(payment(f"lost-{n}", payee="nobody")) for n in range(4500)))
+        for _ in range(4500):
             self.assert_refused(self.redis.read(), "account_missing")
-            self.assertEqual(fields(self.redis.read())["replayed"], 0)
+        for number, wire in enumerate(idle):
+            wire.send_bytes(encode("PING") + b"".join(encode(payment(f"{number}-{n}")) for n in range(100)))
+            self.assertEqual(wire.read(), "PONG")
+            self.assertEqual([fields(wire.read())["replayed"] for _ in range(100)], [0] * 100)
 
     def test_a_late_request_within_a_pipeline_must_be_sent_again(self):
         slow, late = self.another_gateway().connect(), [payment(f"late-{n}", payee="carol") for n in range(10)]

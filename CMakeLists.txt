@@ -50,7 +50,7 @@ endif()
 set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
-set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # There are none, and the scan would preprocess each source once more.
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF)  # casbook has no modules, and the scan would slow the build.
 set(CMAKE_C_STANDARD 23)
 
 # No -Wmissing-field-initializers: g++ raises it for designated initialisers, whose point is to

@@ -1,7 +1,8 @@
 // Maps the columns of a file to the fields of an order.
 #pragma once
 
-#include "files/formats/order.h"
+#include "files/formats/file_options.h"
+#include "files/formats/headings.h"
 
 namespace casbook::files {
 
@@ -10,8 +11,6 @@ using OrderPart = std::string_view OrderText::*;
 // The first columns of a rejects file.
 constexpr std::string_view kRejectColumns[] = {"line", "payment_id", "reason", "detail", "final"};
 
-// Ends the heading of a column that the caller chose not to read.
-constexpr std::string_view kNotRead = " (not read)";
 // The column in which a pain.001 and its rejects have the user data: pain.h.
 constexpr std::string_view kTransferKeyColumn = "transfer_key";
 // The column by which a row of such a rejects file names its order, even after it is edited.
@@ -26,6 +25,7 @@ OrderPart find_part(std::string_view name);
 struct FileColumn {
   std::string name;          // under which it is read the same way without --column
   OrderPart part = nullptr;  // null: not read
+  CellFormat format{};
 
   template <class Self>
   static void members(auto& io, Self& of) {
@@ -37,10 +37,7 @@ struct FileColumn {
 
 struct FileHeader {
   std::vector<FileColumn> columns;
-  std::optional<size_t> date_beside_time;  // read where the time is one of day
-  // Columns that may say that a row is not to be paid now, though their headings leave it open.
-  std::vector<size_t> possible_due_dates, possible_statuses;
-  size_t supplied = 0;  // the first columns come from options: supplied_columns.h
+  size_t supplied = 0;  // The first columns come from options.
   bool is_of_rejects = false;
   bool is_export = false;   // or the rejects of one
   bool is_escaped = false;  // casbook wrote it: support/csv_cell.h
@@ -57,8 +54,8 @@ struct FileHeader {
     return has(&OrderText::link_id) || has(&OrderText::postings) || has(&OrderText::payment_kind) ||
            has(&OrderText::payment_options);
   }
-  // Returns the number of columns without those at the end that have no name.
-  size_t count_named() const;
+  // The book records only what is read, and what casbook needs to recognise an order.
+  bool is_recorded(size_t place) const;
   OrderText text_of(std::span<const std::string> fields) const;
   // Returns the field under this heading, whether or not it is read, or "".
   std::string_view find_cell(std::string_view heading, std::span<const std::string> fields) const;
@@ -66,18 +63,17 @@ struct FileHeader {
   static void members(auto& io, auto& of) { io(of.columns, of.is_of_rejects, of.is_escaped); }
 };
 
-// `chosen` has the values of --column. Errors: bad_argument for a missing or ambiguous column.
+// Returns the columns that a payment file with these headings and options may have.
+std::vector<KnownColumn> list_payment_columns(std::span<const std::string> headings,
+                                              const FileOptions& options);
+FileHeader make_header(std::span<const TableColumn> columns);
+// Maps headings that casbook itself has made. Errors: bad_argument for a value of --column.
 Result<FileHeader> parse_header(std::span<const std::string> headings,
                                 std::span<const std::string> chosen);
-// Counts the needed columns that these headings name.
-size_t count_needed_columns(std::span<const std::string> headings,
-                            std::span<const std::string> chosen);
-// Returns the heading that would be read as `column`, which is a standard name such as "ledger".
-std::optional<std::string> find_heading(std::span<const std::string> headings,
-                                        std::span<const std::string> chosen,
-                                        std::string_view column);
 bool begins_as_rejects(std::span<const std::string> headings);
-constexpr size_t kNeededColumns = 5;
+bool begins_as_export(std::span<const std::string> headings);
+// Returns whether the heading is a usual one for the day on which a row is to be paid.
+bool is_due_heading(std::string_view heading);
 // Returns help text that lists each column with its aliases.
 std::string describe_columns();
 

@@ -1,6 +1,7 @@
 // Reads CSV as in RFC 4180. Quoted fields may contain separators, line ends and doubled quotes.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -8,6 +9,9 @@
 #include <vector>
 
 namespace casbook::files {
+
+// Begins the header of a rejects file.
+constexpr std::string_view kRejectsHeader = "line,payment_id,reason,detail,final";
 
 // The content under which another release may have paid a transfer of a pain.001: remittance.h.
 struct OtherForm {
@@ -50,5 +54,9 @@ CsvRecord split_line(std::string_view line, char separator);
 
 // Leaves out the blanks, tabs and no-break spaces around a field.
 std::string_view trim_blanks(std::string_view text);
+
+inline bool is_ascii(std::string_view text) {
+  return std::ranges::all_of(text, [](unsigned char c) { return c < 0x80; });
+}
 
 }  // namespace casbook::files

@@ -14,10 +14,10 @@ struct CurrencySign {
 };
 
 constexpr CurrencySign kCurrencySigns[] = {
-    {"€", "EUR"},  {"£", "GBP"},  {"$", "USD"},  {"$", "CAD"}, {"$", "AUD"},
-    {"$", "NZD"},  {"$", "SGD"},  {"$", "HKD"},  {"$", "MXN"}, {"US$", "USD"},
-    {"R$", "BRL"}, {"¥", "JPY"},  {"¥", "CNY"},  {"₹", "INR"}, {"Kč", "CZK"},
-    {"zł", "PLN"}, {"kr", "SEK"}, {"kr", "NOK"}, {"kr", "DKK"}};
+    {"€", "EUR"},  {"£", "GBP"},  {"$", "USD"},  {"$", "CAD"},  {"$", "AUD"},
+    {"$", "NZD"},  {"$", "SGD"},  {"$", "HKD"},  {"$", "MXN"},  {"US$", "USD"},
+    {"R$", "BRL"}, {"¥", "JPY"},  {"¥", "CNY"},  {"₹", "INR"},  {"Kč", "CZK"},
+    {"zł", "PLN"}, {"kr", "SEK"}, {"kr", "NOK"}, {"kr", "DKK"}, {"Fr.", "CHF"}};
 
 bool is_currency(std::string_view text) {
   const auto is_letter = [](unsigned char c) { return c < 0x80 && std::isalpha(c); };
@@ -37,6 +37,17 @@ MarkedAmount split_currency(std::string_view amount) {
   const std::string_view currency = before.empty() ? after : before;
   if ((!before.empty() && !after.empty()) || !is_currency(currency)) return {amount, {}};
   return {{first, last}, currency};
+}
+
+MarkedAmount split_heading_currency(std::string_view heading) {
+  heading = trim_blanks(heading.substr(0, heading.find_last_not_of(" )]") + 1));
+  const size_t gap = heading.find_last_of(" ([_");
+  const std::string_view last = heading.substr(gap + 1);
+  const bool is_known = std::ranges::any_of(kCurrencySigns, [&](const CurrencySign& known) {
+    return known.sign == last || is_same_code(known.code, last);
+  });
+  if (!is_known) return {heading, {}};
+  return {heading.substr(0, gap + 1), last};
 }
 
 bool is_currency_of(std::string_view currency, std::string_view ledger) {

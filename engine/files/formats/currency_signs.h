@@ -11,6 +11,8 @@ struct MarkedAmount {
 };
 
 MarkedAmount split_currency(std::string_view amount);
+// Does the same for a heading such as "Amount ($)", but only with the codes that have a sign.
+MarkedAmount split_heading_currency(std::string_view heading);
 // Returns whether a sign or a code can stand for the ledger.
 bool is_currency_of(std::string_view currency, std::string_view ledger);
 // Compares ASCII letters without regard to their case.

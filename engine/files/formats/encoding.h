@@ -1,4 +1,4 @@
-// Detects and converts the character encodings of input files.
+// Converts the text of input files to UTF-8. An encoding is stated, or it is a form of Unicode.
 #pragma once
 
 #include <memory>
@@ -27,27 +27,20 @@ class Converter {
   std::unique_ptr<void, Closer> state_;
 };
 
-// Detects UTF-16 or UTF-32 from a file's first bytes. Returns the encoding's name, or "".
-std::string find_wide_encoding(std::string_view head);
+// Returns the encoding that the file's first bytes show or declare, or else `stated`, or UTF-8.
+std::string find_encoding(std::string_view head, const std::string& stated);
 
-// The code page of a text that is not UTF-8.
-class CodePage {
+// Releases up to 0.5 guessed a file's code page, so books have IDs that were read in a wrong one.
+class Misreadings {
  public:
-  explicit CodePage(const std::string& name);
-  // Chooses the code page in which the most words use the letters of a single language.
-  // Windows-1252 wins a tie.
-  static CodePage guess(std::string_view sample);
-
-  const std::string& name() const { return name_; }
-  std::optional<std::string> decode(std::string_view bytes) { return decoder_.convert(bytes); }
-  // Returns the other forms in which a decoded text may have been stored: its raw bytes, as in
-  // release 0.1, and its decoding in each code page that guess() considers.
-  std::vector<std::string> list_other_readings(std::string_view text);
+  // `encoding` is the file's. It may have been saved in any usual code page before.
+  explicit Misreadings(const std::string& encoding);
+  // Returns what each guess made of the text, or the text itself. The places are always the same.
+  std::vector<std::string> list(std::string_view text);
 
  private:
-  std::string name_;
-  Converter decoder_, encoder_;
-  std::vector<Converter> others_;
+  std::vector<Converter> encoders_;
+  std::vector<Converter> decoders_;
 };
 
 }  // namespace casbook::files

@@ -3,75 +3,54 @@
 #include <algorithm>
 #include <cctype>
 
-#include "files/formats/csv.h"
+#include "base/error.h"
+#include "base/quote.h"
+#include "files/formats/currency_signs.h"
 
 namespace casbook::files {
 
 namespace {
 
-using HeadingWords = std::span<const std::string_view>;
+std::optional<std::string> find_choice(std::span<const std::string> chosen,
+                                       const KnownColumn& column) {
+  const std::string prefix = column.name + "=";
+  for (const std::string& choice : chosen)
+    if (choice.starts_with(prefix)) return choice.substr(prefix.size());
+  return {};
+}
 
-constexpr std::string_view kPayerWords[] = {"debit", "debtor", "payer",     "sender",
-                                            "from",  "source", "originator"};
-constexpr std::string_view kPayeeWords[] = {"credit",      "creditor",    "beneficiary", "payee",
-                                            "recipient",   "receiver",    "to",          "target",
-                                            "destination", "counterparty"};
-constexpr std::string_view kAccountWords[] = {
-    "iban",        "account",           "accountnumber", "accountno", "accountid",
-    "accountiban", "bankaccountnumber", "bankaccount",   "acct",      "acctno"};
-constexpr std::string_view kBankWords[] = {
-    "sortcode", "routingnumber", "routing", "aba",   "bsb",       "clearingnumber", "blz",
-    "bankcode", "bankid",        "bic",     "swift", "swiftcode", "swiftbic",       "bicswift"};
-constexpr std::string_view kPaymentDateWords[] = {
-    "payment",     "pay",        "value",      "due",      "requested", "requestedexecution",
-    "scheduled",   "schedule",   "effective",  "transfer", "payout",    "send",
-    "transaction", "settlement", "processing", "booking",  "posting"};
-constexpr std::string_view kDueWords[] = {"due",     "execute",     "execution",  "scheduled",
-                                          "pay",     "fällig",      "fälligkeit", "ausführung",
-                                          "faellig", "faelligkeit", "ausfuehrung"};
-constexpr std::string_view kDueEndings[] = {
-    "", "on", "for", "at", "by", "date", "time", "am", "sdatum", "stag", "stermin", "paymentdate"};
-constexpr std::string_view kRowNumberHeadings[] = {"no",    "nr",     "row", "line",
-                                                   "rowno", "lineno", "sno", "srno"};
-constexpr std::string_view kPayoutPayeeHeadings[] = {"emailphone", "recipientemail", "recipientid",
-                                                     "recipient", "destination"};
-constexpr std::string_view kPayoutTextHeadings[] = {"paymentreference", "notetorecipient"};
-constexpr std::string_view kCurrencyWords[] = {
-    "currency", "ccy", "währung", "waehrung", "devise", "moneda", "valuta", "waluta", "měna"};
+// A heading such as "#" has nothing to simplify, and an amount's may end in its currency.
+std::string to_heading_key(std::string_view heading) {
+  const auto [name, currency] = split_heading_currency(heading);
+  const std::string key = simplify_heading(name);
+  if (key.empty()) return std::string(trim_blanks(heading));
+  return currency.empty() ? key : key + '\n' + simplify_heading(currency);
+}
 
-std::vector<size_t> find_listed_headings(std::span<const std::string> headings,
-                                         HeadingWords listed) {
+std::vector<size_t> find_keys(std::span<const std::string> headings,
+                              std::span<const std::string> keys, bool may_name_currency = false) {
   std::vector<size_t> places;
-  for (size_t i = 0; i < headings.size(); ++i)
-    if (std::ranges::count(listed, simplify_heading(headings[i])) > 0) places.push_back(i);
+  for (const std::string& key : keys)
+    for (size_t i = 0; i < headings.size() && !key.empty(); ++i)
+      if (headings[i] == key || (may_name_currency && headings[i].starts_with(key + '\n')))
+        if (!std::ranges::contains(places, i)) places.push_back(i);
   return places;
 }
 
-// Returns whether the heading is `word` with one of `qualifiers` before or after it.
-bool is_qualified(std::string_view heading, std::string_view word, HeadingWords qualifiers) {
-  const auto is_qualifier = [&](std::string_view text) {
-    return std::ranges::contains(qualifiers, text);
-  };
-  if (heading.ends_with(word) && is_qualifier(heading.substr(0, heading.size() - word.size())))
-    return true;
-  if (!heading.starts_with(word)) return false;
-  heading.remove_prefix(word.size());
-  return is_qualifier(heading) || (heading.starts_with("of") && is_qualifier(heading.substr(2)));
-}
-
-// Returns the places in the order of `words`.
-std::vector<size_t> find_party_headings(std::span<const std::string> headings, HeadingWords words,
-                                        Side side, bool takes_bare) {
-  const HeadingWords parties = side == Side::debit ? HeadingWords(kPayerWords) : kPayeeWords;
-  std::vector<size_t> places;
-  for (const std::string_view word : words)
-    for (size_t i = 0; i < headings.size(); ++i) {
-      const std::string heading = simplify_heading(headings[i]);
-      // "Account" alone is usually the account of an expense in the sender's own books.
-      const bool is_bare = takes_bare && heading == word && word != "account";
-      if (is_bare || is_qualified(heading, word, parties)) places.push_back(i);
-    }
-  return places;
+Error refuse_header(const KnownColumn& column, const std::string& wanted,
+                    std::span<const size_t> places, std::span<const TableColumn> columns) {
+  std::string others;
+  for (size_t i = 0; i < columns.size() && others.size() < 200; ++i) {
+    const bool is_free = !columns[i].known && !columns[i].is_ignored;
+    if (places.empty() ? is_free : std::ranges::contains(places, i))
+      others += (others.empty() ? "" : ", ") + columns[i].heading.substr(0, base::kQuoteBytesMax);
+  }
+  std::string text = "header: column " + base::quoted(wanted);
+  text += places.empty() ? " is missing" : " occurs twice";
+  if (!others.empty()) text += ". Pass --column " + column.name + "=HEADING with one of: " + others;
+  if (places.empty() && column.option)
+    text += std::string(". If the file has no such column, pass ") + column.option;
+  return base::bad_argument(text);
 }
 
 }  // namespace
@@ -79,71 +58,76 @@ std::vector<size_t> find_party_headings(std::span<const std::string> headings, H
 std::string simplify_heading(std::string_view heading) {
   std::string simple;
   for (const unsigned char c : trim_blanks(heading))
-    if (c >= 0x80 || std::isalnum(c)) simple += static_cast<char>(std::tolower(c));
+    if (c >= 0x80 || std::isalnum(c) || c == '$' || c == '%')
+      simple += static_cast<char>(std::tolower(c));
   return simple;
 }
 
-std::vector<size_t> find_account_headings(std::span<const std::string> headings, Side side,
-                                          bool takes_bare) {
-  return find_party_headings(headings, kAccountWords, side, takes_bare);
+std::vector<std::string> simplify_headings(std::span<const std::string> headings) {
+  std::vector<std::string> keys(headings.size());
+  std::ranges::transform(headings, keys.begin(), to_heading_key);
+  return keys;
 }
 
-std::vector<size_t> find_bank_headings(std::span<const std::string> headings, Side side) {
-  return find_party_headings(headings, kBankWords, side, side == Side::credit);
+std::vector<std::string> list_spellings(std::string_view list) {
+  return simplify_headings(split_line(list, ',').fields);
 }
 
-std::vector<size_t> find_payout_payee_headings(std::span<const std::string> headings) {
-  const auto accounts = find_account_headings(headings, Side::credit, true);
-  return accounts.empty() ? find_listed_headings(headings, kPayoutPayeeHeadings) : accounts;
+std::vector<size_t> find_column(std::span<const std::string> headings, const KnownColumn& column,
+                                std::span<const std::string> chosen) {
+  const auto choice = find_choice(chosen, column);
+  const bool is_amount = column.cells == Cells::amount && !choice;
+  auto places = find_keys(headings, {{to_heading_key(choice.value_or(column.name))}}, is_amount);
+  if (places.empty() && !choice) places = find_keys(headings, column.spellings, is_amount);
+  if (column.cells == Cells::bank && places.size() > 1 &&
+      headings[places[0]] != headings[places[1]])
+    places.resize(1);
+  return places;
 }
 
-std::vector<size_t> find_payout_text_headings(std::span<const std::string> headings) {
-  return find_listed_headings(headings, kPayoutTextHeadings);
-}
-
-bool is_currency_heading(std::string_view heading) {
-  const std::string simple = simplify_heading(heading);
-  return std::ranges::any_of(
-      kCurrencyWords, [&](std::string_view word) { return simple.find(word) != simple.npos; });
-}
-
-bool is_payment_date_heading(std::string_view heading) {
-  const std::string simple = simplify_heading(heading);
-  return simple == "date" || simple == "timestamp" ||
-         is_qualified(simple, "date", kPaymentDateWords);
-}
-
-bool is_state_heading(std::string_view heading) {
-  const std::string simple = simplify_heading(heading);
-  return simple == "state" || simple == "result" || simple == "outcome" ||
-         simple.ends_with("status");
-}
-
-bool is_row_number_heading(std::string_view heading) {
-  return std::ranges::count(kRowNumberHeadings, simplify_heading(heading)) > 0;
-}
-
-bool is_due_heading(std::string_view heading) {
-  const std::string simple = simplify_heading(heading);
-  return simple != "pay" && std::ranges::any_of(kDueWords, [&](std::string_view word) {
-           return is_qualified(simple, word, kDueEndings);
-         });
-}
-
-bool mentions_bank(std::string_view heading) {
-  const std::string simple = simplify_heading(heading);
-  std::string words = " ";
-  for (const unsigned char c : heading)
-    words += std::isalnum(c) ? static_cast<char>(std::tolower(c)) : ' ';
-  words += ' ';
-  const auto is_named = [&](std::string_view word) {
-    if (word == "swift") return simple.ends_with(word);  // SWIFT also names messages.
-    // A word of three letters may be a part of any other.
-    return word.size() > 3 ? simple.find(word) != simple.npos
-                           : words.find(" " + std::string(word) + " ") != words.npos;
+Result<std::vector<TableColumn>> map_columns(std::span<const std::string> headings,
+                                             std::span<const KnownColumn> known,
+                                             std::span<const std::string> chosen,
+                                             std::span<const std::string> ignored) {
+  for (const std::string& choice : chosen) {
+    const std::string name = choice.substr(0, choice.find('='));
+    const auto column = std::ranges::find(known, name, &KnownColumn::name);
+    if (column == known.end() || name + "=" + find_choice(chosen, *column).value_or("") != choice)
+      return base::bad_argument(
+          "--column: expected COLUMN=HEADING with a COLUMN from --help, at most once for each, "
+          "got " +
+          base::quoted(choice));
+  }
+  std::vector<TableColumn> columns(headings.size());
+  std::vector<std::string> free = simplify_headings(headings);  // A heading is emptied when taken.
+  const auto ignore = [&](size_t place) {
+    columns[place].is_ignored = true;
+    free[place].clear();
   };
-  return simple.ends_with("bank") || simple.ends_with("bankname") ||
-         std::ranges::any_of(kBankWords, is_named);
+  for (size_t i = 0; i < headings.size(); ++i) {
+    columns[i].heading = headings[i];
+    if (headings[i].ends_with(kNotRead)) ignore(i);
+  }
+  for (const size_t place : find_keys(free, simplify_headings(ignored))) ignore(place);
+  // The headings that the user has chosen are taken first.
+  for (const bool is_chosen : {true, false})
+    for (const KnownColumn& column : known) {
+      const auto choice = find_choice(chosen, column);
+      if (!choice.value_or("").empty() != is_chosen) continue;
+      if (choice == "" && !column.is_needed) {
+        for (const size_t place : find_column(free, column, {})) ignore(place);
+        for (const size_t place : find_keys(free, column.spellings)) ignore(place);
+        continue;
+      }
+      const auto places = find_column(free, column, chosen);
+      if (places.empty() && !is_chosen && !column.is_needed) continue;
+      if (places.size() != 1)
+        return refuse_header(column, is_chosen ? *choice : column.name, places, columns);
+      columns[places[0]].known = &column;
+      columns[places[0]].format.currency = split_heading_currency(headings[places[0]]).currency;
+      free[places[0]].clear();
+    }
+  return columns;
 }
 
 }  // namespace casbook::files

@@ -1,4 +1,4 @@
-// Headings that say where a row's money goes, or whether it is to be paid today.
+// Maps the headings of a table to the columns that a command knows.
 #pragma once
 
 #include <span>
@@ -6,37 +6,49 @@
 #include <string_view>
 #include <vector>
 
-#include <casbook/payment.h>
+#include "files/formats/regional_formats.h"
 
 namespace casbook::files {
 
-// Returns the letters and digits of a heading in lower case, so "Payment ID" equals "payment_id".
+// Ends the heading of an ignored column in a rejects file.
+constexpr std::string_view kNotRead = " (not read)";
+
+// Returns a heading in lower case without punctuation, so "Payment ID" equals "payment_id".
 std::string simplify_heading(std::string_view heading);
+// Simplifies each heading of a list such as "id, payment id".
+std::vector<std::string> list_spellings(std::string_view list);
 
-// Returns the places of headings like "Beneficiary IBAN". With `takes_bare`, also those that name
-// no party, like "IBAN".
-std::vector<size_t> find_account_headings(std::span<const std::string> headings, Side side,
-                                          bool takes_bare);
-// Returns the places of headings like "Payee sort code", national codes before BICs. A heading that
-// names no party is the payee's.
-std::vector<size_t> find_bank_headings(std::span<const std::string> headings, Side side);
+// Of a column of banks, the first spelling that a table has is read. Any other kind must be unique.
+enum class Cells : uint8_t { name, bank, text, amount, date, status };
 
-// Returns the places of the headings under which payout templates have the payee's account, and the
-// text for the payee.
-std::vector<size_t> find_payout_payee_headings(std::span<const std::string> headings);
-std::vector<size_t> find_payout_text_headings(std::span<const std::string> headings);
+struct KnownColumn {
+  std::string name;
+  std::vector<std::string> spellings{};  // They count unless a heading is the name itself.
+  Cells cells = Cells::name;
+  bool is_needed = false;
+  const char* option = nullptr;  // that stands in for the column
+};
 
-// Returns whether the column may hold a currency, like "sourceCurrency".
-bool is_currency_heading(std::string_view heading);
-// Returns whether the column may hold the day on which the row is to be paid, like "Value date".
-bool is_payment_date_heading(std::string_view heading);
-// Returns whether the column may hold a status or something else, like "State".
-bool is_state_heading(std::string_view heading);
+struct TableColumn {
+  std::string heading;
+  const KnownColumn* known = nullptr;
+  bool is_ignored = false;
+  CellFormat format{};
 
-bool is_row_number_heading(std::string_view heading);
-// Returns whether a column of dates with this heading says when to pay, like "Scheduled for".
-bool is_due_heading(std::string_view heading);
-// Returns whether the heading has a word for a bank or its code.
-bool mentions_bank(std::string_view heading);
+  bool has(Cells cells) const { return known && known->cells == cells; }
+};
+
+// Returns the places of the headings that would be read as the column. `chosen` has the values of
+// --column, and the headings are simplified.
+std::vector<size_t> find_column(std::span<const std::string> headings, const KnownColumn& column,
+                                std::span<const std::string> chosen);
+// Simplifies them for find_column().
+std::vector<std::string> simplify_headings(std::span<const std::string> headings);
+
+// The result points into `known`. Errors: bad_argument for a missing or ambiguous column.
+Result<std::vector<TableColumn>> map_columns(std::span<const std::string> headings,
+                                             std::span<const KnownColumn> known,
+                                             std::span<const std::string> chosen,
+                                             std::span<const std::string> ignored);
 
 }  // namespace casbook::files

@@ -14,6 +14,8 @@
 
 #include "base/error.h"
 #include "base/quote.h"
+#include "base/visible_text.h"
+#include "files/formats/foreign_formats.h"
 
 namespace casbook::files {
 namespace {
@@ -151,15 +153,28 @@ Result<InputFile> InputFile::open(const std::string& path, const std::string& en
   if (S_ISDIR(input.at_first_.st_mode))
     return cannot_read(input.path_, "it is a directory, not a file");
   if (auto read = input.read_piece(); !read) return read.error();
-  input.encoding_ = encoding.empty() ? find_wide_encoding(input.raw_) : encoding;
-  if (!input.encoding_.empty() && !input.converter_.emplace(input.encoding_, "UTF-8").is_known())
-    return base::bad_argument(
-        "--encoding: expected a name from iconv --list, such as "
-        "windows-1250, got " +
-        base::quoted(encoding));
+  if (auto chosen = input.choose_encoding(encoding); !chosen) return chosen.error();
   if (auto converted = input.convert(); !converted) return converted.error();
   while (input.text().starts_with(kByteOrderMark)) input.take(kByteOrderMark.size());
   return input;
+}
+
+Result<void> InputFile::choose_encoding(const std::string& stated) {
+  encoding_ = find_encoding(raw_, stated);
+  if (!converter_.emplace(encoding_, "UTF-8").is_known())
+    return base::bad_argument(
+        "--encoding: expected a name from iconv --list, such as windows-1250, got " +
+        base::quoted(encoding_));
+  // A template's code page would garble a file that was saved again as UTF-8, and so its IDs.
+  const std::string_view lines = std::string_view(raw_).substr(0, raw_.rfind('\n'));
+  if (encoding_ != stated || !base::is_utf8(lines) || is_ascii(lines) ||
+      Converter(stated, "UTF-8").convert(lines) == lines)
+    return {};
+  if (!lines.starts_with(kRejectsHeader))
+    return base::bad_argument("--encoding: expected " + stated +
+                              ", but the file is UTF-8. Pass --encoding UTF-8");
+  converter_.emplace(encoding_ = "UTF-8", "UTF-8");
+  return {};
 }
 
 Result<void> InputFile::read_piece() {
@@ -190,12 +205,18 @@ Result<void> InputFile::expect_unchanged() const {
 Result<void> InputFile::convert() {
   constexpr size_t kCharacterBytesMax = 4;  // fewer may be the beginning of one
   text_.erase(0, std::exchange(taken_, 0));
-  if (!converter_) text_ += raw_;
-  raw_.erase(0, converter_ ? converter_->append(raw_, text_) : raw_.size());
-  if (raw_.empty() || (!is_at_end_ && raw_.size() < kCharacterBytesMax)) return {};
+  const size_t bytes = converter_->append(raw_, text_);
+  const size_t left = raw_.size() - bytes;
+  if (left == 0 || (!is_at_end_ && left < kCharacterBytesMax)) {
+    raw_.erase(0, bytes);
+    return {};
+  }
+  if (const std::string what = explain_foreign_file(raw_); !what.empty())
+    return base::bad_argument("FILE: " + what);
   return base::bad_argument("FILE: the text is truncated or is not valid " + encoding_ +
-                            " at the bytes " + base::quoted(raw_.substr(0, 16)) +
-                            ". This run paid nothing");
+                            " at the bytes " + base::quoted(raw_.substr(bytes, 16)) +
+                            ". This run paid nothing. Name its encoding, such as with --encoding "
+                            "windows-1252, or save it as UTF-8");
 }
 
 Result<void> InputFile::read_more() {

@@ -11,6 +11,7 @@
 #include <casbook/result.h>
 
 #include "arena/os_file.h"
+#include "files/formats/csv.h"
 #include "files/formats/encoding.h"
 
 struct z_stream_s;
@@ -49,8 +50,7 @@ class ByteReader {
   bool is_started_ = false, is_at_end_ = false, is_in_member_ = false;
 };
 
-// Reads a file or pipe in pieces. It unpacks gzip, and converts UTF-16, UTF-32 or a named encoding
-// to UTF-8.
+// Reads a file or pipe in pieces. It unpacks gzip, and converts the text to UTF-8.
 class InputFile {
  public:
   // Reads the first piece. "-" is standard input. Errors: io_error; bad_argument for the encoding.
@@ -60,12 +60,13 @@ class InputFile {
   std::string_view text() const { return std::string_view(text_).substr(taken_); }
   void take(size_t bytes) { taken_ += bytes; }
   bool is_at_end() const { return is_at_end_; }
-  bool is_converted() const { return converter_.has_value(); }
+  const std::string& encoding() const { return encoding_; }
   // Errors: io_error; bad_argument: gzip or encoding are broken, or the file is being written.
   Result<void> read_more();
 
  private:
   explicit InputFile(arena::OsFile file) : bytes_(std::move(file)) {}
+  Result<void> choose_encoding(const std::string& stated);
   Result<void> read_piece();
   Result<void> convert();
   Result<void> expect_unchanged() const;

@@ -10,6 +10,7 @@ struct OrderText : service::RequestText {
   std::string_view payment_id, debit_account, credit_account, amount, ledger;
   std::string_view payment_kind, link_id, postings, execution_date;
   std::string_view debit_bank, credit_bank, status, asked_amount;
+  std::string_view debit_branch, credit_branch, date;
 };
 
 // The book makes the posting of a change or a void.

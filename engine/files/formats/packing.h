@@ -17,6 +17,8 @@ struct Packer {
 
   void operator()(const auto&... values) { (put(values), ...); }
 
+  void appended(const auto& value) { put(value); }
+
   template <class T>
   void put(const T& value) {
     if constexpr (std::is_class_v<T>) {
@@ -50,6 +52,12 @@ struct Unpacker {
   bool is_sound = true;
 
   void operator()(auto&... values) { (get(values), ...); }
+
+  // Reads the last member of the outermost struct, which earlier releases did not write.
+  void appended(auto& value) {
+    value = {};
+    if (!rest.empty()) get(value);
+  }
 
   uint64_t take_number(uint64_t max = UINT64_MAX) {
     uint64_t number = rest.empty() ? 0x80 : static_cast<unsigned char>(rest[0]);
@@ -85,9 +93,9 @@ struct Unpacker {
   }
 };
 
-std::string pack(const auto& value) {
+std::string pack(const auto&... values) {
   std::string bytes;
-  Packer{bytes}(value);
+  Packer{bytes}(values...);
   return bytes;
 }
 

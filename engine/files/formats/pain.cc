@@ -1,7 +1,7 @@
 #include "files/formats/pain.h"
 
 #include <algorithm>
-#include <charconv>
+#include <set>
 #include <unordered_map>
 
 #include <expat.h>
@@ -11,6 +11,7 @@
 #include "base/quote.h"
 #include "files/formats/currency_signs.h"
 #include "files/formats/foreign_formats.h"
+#include "files/formats/pain_elements.h"
 #include "files/formats/remittance.h"
 #include "support/amount_text.h"
 
@@ -23,39 +24,39 @@ constexpr uint64_t kXmlTagBytesMax = 1 << 20;
 constexpr uint64_t kXmlBytesWithoutTransferMax = 16 << 20;
 constexpr size_t kXmlPathBytesMax = 512;  // bounds the depth
 constexpr size_t kXmlTextBytesMax = 64 << 10;
+constexpr size_t kPainNameBytesMax = 140;  // ISO 20022 allows 35 characters, of up to four bytes
 constexpr uint32_t kPainScale = 5;  // the most decimals that an amount of ISO 20022 has
 
-// The bank of a payer or payee.
-struct PainAgent {
-  std::string member_id, bic, other_id;
+// The account of a payer or payee, and its bank.
+struct PainParty {
+  std::string account, currency, scheme, member_id, bic, other_id, branch;
+  std::string type, clearing_system, bank_name;
 
-  const std::string& code() const {
+  const std::string& bank() const {
     if (!member_id.empty()) return member_id;
     return bic.empty() ? other_id : bic;
   }
-  // `path` begins below the agent's element.
-  std::string* find_field(std::string_view path) {
-    if (path == "/FinInstnId/ClrSysMmbId/MmbId" || path == "/FinInstnId/ClrSysMmbId/Id")
-      return &member_id;
-    if (path == "/FinInstnId/BIC" || path == "/FinInstnId/BICFI") return &bic;
-    return path == "/FinInstnId/Othr/Id" ? &other_id : nullptr;
+  // A scheme such as Bankgiro has its own numbers, like a branch. BBAN means an ordinary number.
+  std::string qualifier() const {
+    if (scheme.empty() || scheme == "BBAN") return branch;
+    return branch.empty() ? scheme : branch + "/" + scheme;
   }
 };
 
 // The declared and the actual contents of a message or batch.
 struct PainPart {
-  std::string id, said_count, said_sum, debtor, date;
-  PainAgent agent;
+  std::string id, said_count, said_sum, date;
+  PainParty debtor;
   uint64_t count = 0;
   Sum sum = 0;
 };
 
 struct PainTransfer {
   uint64_t line = 0;
-  std::string instruction_id, end_to_end_id, amount, currency, creditor;
+  std::string instruction_id, end_to_end_id, amount, currency;
   std::string transfer_currency;  // of an EqvtAmt
   Remittance remittance;
-  PainAgent agent;
+  PainParty creditor;
 };
 
 // A sum may have 18 digits, and an amount of that scale only 13 before its point.
@@ -69,23 +70,15 @@ std::optional<Sum> parse_pain_sum(const std::string& text) {
   return Sum{*whole} * 100'000 + *part;
 }
 
-std::optional<Remittance::Part> find_remittance_part(std::string_view path) {
-  using Part = Remittance::Part;
-  if (path == "/RmtInf/Ustrd") return Part::text;
-  if (path == "/RmtInf/Strd/AddtlRmtInf") return Part::structured_text;
-  if (path == "/RmtInf/Strd/CdtrRefInf/Ref") return Part::creditor_reference;
-  if (path == "/RmtInf/Strd/RfrdDocInf/Nb") return Part::document_number;
-  return {};
-}
-
 class PainReader {
  public:
-  PainReader(InputFile& input, FileForm& form, const RowSink& sink)
+  PainReader(InputFile& input, const FileOptions& options, FileForm& form, const RowSink& sink)
       : input_(input),
+        options_(options),
         form_(form),
         sink_(sink),
         foreign_(explain_foreign_xml(input.text())),
-        parser_(XML_ParserCreate(input.is_converted() ? "UTF-8" : nullptr), XML_ParserFree) {
+        parser_(XML_ParserCreate("UTF-8"), XML_ParserFree) {
     XML_SetUserData(parser_.get(), this);
     XML_SetElementHandler(
         parser_.get(),
@@ -110,7 +103,8 @@ class PainReader {
       bytes_since_transfer_ += text.size();
       if (XML_Parse(parser_.get(), text.data(), static_cast<int>(text.size()),
                     input_.is_at_end()) != XML_STATUS_OK)
-        fail(explain_syntax());
+        fail(std::string("the XML is truncated or malformed: ") +
+             XML_ErrorString(XML_GetErrorCode(parser_.get())));
       if (bytes > kXmlBytesMax || bytes_since_tag_ > kXmlTagBytesMax)
         fail("expected at most 4 GiB of XML, and 1 MiB in one tag or comment");
       if (bytes_since_transfer_ > kXmlBytesWithoutTransferMax)
@@ -121,18 +115,18 @@ class PainReader {
     }
     form_.warnings = losses_.list_warnings();
     if (result_ && !has_message_) return base::bad_argument("FILE: " + foreign_);
-    return result_;
+    if (!result_ || unknown_.empty()) return result_;
+    MoreOptions more;
+    for (const std::string& path : unknown_) more.emplace_back("ignore-column", path);
+    return base::bad_argument(first_unknown_ +
+                              " may change a transfer, but is not read. This run paid nothing. If "
+                              "no such element matters, ignore them. " +
+                              options_.propose(more));
   }
 
  private:
   static PainReader& of(void* self) { return *static_cast<PainReader*>(self); }
 
-  std::string explain_syntax() const {
-    const XML_Error error = XML_GetErrorCode(parser_.get());
-    if (error == XML_ERROR_UNKNOWN_ENCODING)
-      return "the XML declares an unknown encoding. Pass the file's encoding with --encoding";
-    return std::string("the XML is truncated or malformed: ") + XML_ErrorString(error);
-  }
   void stop(const Error& error) {
     if (result_) result_ = error;
     XML_StopParser(parser_.get(), XML_FALSE);
@@ -170,8 +164,8 @@ class PainReader {
       if (path_ != kTransfer) fail("expected CdtTrfTxInf in PmtInf");
       transfer_ = {.line = current_line()};
     }
-    for (; *attributes && find_field() == &transfer_.amount; attributes += 2)
-      if (std::string_view(attributes[0]) == "Ccy") transfer_.currency = attributes[1];
+    for (; *attributes && classify() == PainElement::amount; attributes += 2)
+      if (std::string_view(attributes[0]) == "Ccy") store(transfer_.currency, attributes[1]);
   }
 
   void note_version(const char** attributes) {
@@ -183,49 +177,69 @@ class PainReader {
     }
   }
 
-  std::string* find_field() {
-    const auto is_account = [](std::string_view path, std::string_view name) {
-      if (!path.starts_with(name)) return false;
-      path.remove_prefix(name.size());
-      return path == "/Id/IBAN" || path == "/Id/Othr/Id" || path == "/Id/PrtryAcct/Id";
-    };
-    std::string_view path = path_;
-    if (path.starts_with(kTransfer)) {
-      path.remove_prefix(kTransfer.size());
-      if (path == "/PmtId/InstrId") return &transfer_.instruction_id;
-      if (path == "/PmtId/EndToEndId") return &transfer_.end_to_end_id;
-      if (path == "/Amt/InstdAmt" || path == "/Amt/EqvtAmt/Amt") return &transfer_.amount;
-      if (path == "/Amt/EqvtAmt/CcyOfTrf") return &transfer_.transfer_currency;
-      if (path.starts_with(kCreditorAgent))
-        return transfer_.agent.find_field(path.substr(kCreditorAgent.size()));
-      return is_account(path, "/CdtrAcct") ? &transfer_.creditor : nullptr;
-    }
-    if (path == "/M/GrpHdr/MsgId") return &message_.id;
-    if (path == "/M/GrpHdr/NbOfTxs") return &message_.said_count;
-    if (path == "/M/GrpHdr/CtrlSum") return &message_.said_sum;
-    if (path == "/M/PmtInf/PmtInfId") return &batch_.id;
-    if (path == "/M/PmtInf/NbOfTxs") return &batch_.said_count;
-    if (path == "/M/PmtInf/CtrlSum") return &batch_.said_sum;
-    if (path.starts_with("/M/PmtInf/ReqdExctnDt")) return &batch_.date;
-    if (path.starts_with(kDebtorAgent))
-      return batch_.agent.find_field(path.substr(kDebtorAgent.size()));
-    return is_account(path, "/M/PmtInf/DbtrAcct") ? &batch_.debtor : nullptr;
+  PainElement classify() const { return classify_element(std::string_view(path_).substr(2)); }
+
+  void store(std::string& field, std::string_view value) {
+    const bool is_of_batch = path_.starts_with("/M/PmtInf/") && !path_.starts_with(kTransfer);
+    const bool is_total = &field == &batch_.said_count || &field == &batch_.said_sum;
+    if (!field.empty() || (is_of_batch && !is_total && batch_.count > 0))
+      return fail(path_.substr(3) + " occurs twice, or after the transfers of its batch");
+    if (value.size() > kPainNameBytesMax)
+      return fail(path_.substr(3) + ": expected at most 140 bytes");
+    field = value;
   }
 
-  void store(std::string& field) {
-    if (!field.empty() || (batch_.count > 0 && (&field == &batch_.date || &field == &batch_.id)))
-      fail(path_.substr(3) + " occurs twice, or after the transfers of its batch");
-    else
-      field = text_;
+  void note_unknown() {
+    constexpr size_t kUnknownMax = 20;
+    const std::string path = path_.substr(3);
+    if (std::ranges::contains(options_.ignored_columns, path)) return;
+    if (unknown_.empty())
+      first_unknown_ = "line " + std::to_string(current_line()) + ": the element " +
+                       base::quoted(path) + " with " + base::quoted(text_);
+    if (unknown_.size() < kUnknownMax) unknown_.insert(path);
   }
 
   void store_text() {
+    using enum PainElement;
+    using Part = Remittance::Part;
     text_.erase(text_.find_last_not_of(" \t\r\n") + 1).erase(0, text_.find_first_not_of(" \t\r\n"));
-    if (text_.empty()) return;
-    if (std::string* const field = find_field()) return store(*field);
-    if (!path_.starts_with(kTransfer)) return;
-    if (const auto part = find_remittance_part(std::string_view(path_).substr(kTransfer.size())))
-      transfer_.remittance.add(*part, text_);
+    if (text_.empty() || path_ == "/M") return;
+    PainPart& part = path_.starts_with("/M/GrpHdr") ? message_ : batch_;
+    PainParty& party = path_.starts_with(kTransfer) ? transfer_.creditor : batch_.debtor;
+    // clang-format off
+    switch (classify()) {
+      case harmless: return;
+      case unknown: return note_unknown();
+      case id: return store(part.id, text_);
+      case count: return store(part.said_count, text_);
+      case sum: return store(part.said_sum, text_);
+      case date: return store(part.date, text_);
+      case instruction_id: return store(transfer_.instruction_id, text_);
+      case end_to_end_id: return store(transfer_.end_to_end_id, text_);
+      case amount: return store(transfer_.amount, text_);
+      case transfer_currency: return store(transfer_.transfer_currency, text_);
+      case text: return transfer_.remittance.add(Part::text, text_);
+      case structured_text: return transfer_.remittance.add(Part::structured_text, text_);
+      case creditor_reference: return transfer_.remittance.add(Part::creditor_reference, text_);
+      case document_number: return transfer_.remittance.add(Part::document_number, text_);
+      case account: return store(party.account, text_);
+      case account_currency: return store(party.currency, text_);
+      case scheme: return store(party.scheme, text_);
+      case member_id: return store(party.member_id, text_);
+      case bic: return store(party.bic, text_);
+      case other_bank_id: return store(party.other_id, text_);
+      case branch: return store(party.branch, text_);
+      case account_type: return store(party.type, text_);
+      case clearing_system: return store(party.clearing_system, text_);
+      case bank_name: party.bank_name = text_.substr(0, kPainNameBytesMax); return;
+      case approval:
+        if (text_ == "AUTH") return;
+        return fail("Authstn is " + base::quoted(text_) + ", so the message awaits an approval");
+      case method:
+        if (text_ == "TRF" || text_ == "TRA") return;
+        return fail("PmtMtd: expected a credit transfer (TRF), got " + base::quoted(text_));
+    }
+    // clang-format on
   }
 
   void end() {
@@ -248,31 +262,37 @@ class PainReader {
     form_.batches.back().transfers = batch_.count;
     const std::string id = make_transfer_id(form_.batches.back(), batch_.count);
     const std::string own = transfer_.end_to_end_id == "NOTPROVIDED" ? "" : transfer_.end_to_end_id;
-    CsvRecord row{.line = transfer_.line,
-                  .fields = {id, batch_.debtor, transfer_.creditor, transfer_.amount,
-                             transfer_.currency, "", batch_.date, own.empty() ? id : own,
-                             batch_.agent.code(), transfer_.agent.code(), ""},
-                  .has_line_end = true};
+    const PainParty& debtor = batch_.debtor;
+    const PainParty& creditor = transfer_.creditor;
+    CsvRecord row{
+        .line = transfer_.line,
+        .fields = {id, debtor.account, creditor.account, transfer_.amount, transfer_.currency, "",
+                   batch_.date, own.empty() ? id : own, debtor.bank(), creditor.bank(), ""},
+        .has_line_end = true};
     if (transfer_.amount.contains(','))
       return fail("InstdAmt: expected a decimal point, not a comma");
     if (auto filled = fill_reference_and_key(own, row); !filled) return stop(filled.error());
-    check_currencies(row);
+    check_currencies();
+    expect_one_account(debtor);
+    expect_one_account(creditor);
+    if (!result_) return;
     uint64_t hash = 0;
     for (size_t i = 1; i < row.fields.size(); ++i)
       if (i != kEndToEndField)
         hash = base::hash_bytes(row.fields[i].data(), row.fields[i].size(), hash);
     row.fields.push_back("k" + std::to_string(hash));  // A spreadsheet would round a plain number.
+    row.fields.insert(row.fields.end(), {debtor.qualifier(), creditor.qualifier()});
     row.names = {message_.id, batch_.id, transfer_.instruction_id, transfer_.end_to_end_id};
     if (auto taken = sink_(row); !taken) stop(taken.error());
   }
 
   Result<void> fill_reference_and_key(const std::string& end_to_end_id, CsvRecord& row) {
     const Remittance& remittance = transfer_.remittance;
-    OrderText transfer{.debit_account = batch_.debtor,
-                       .credit_account = transfer_.creditor,
+    OrderText transfer{.debit_account = batch_.debtor.account,
+                       .credit_account = transfer_.creditor.account,
                        .amount = transfer_.amount,
                        .execution_date = batch_.date,
-                       .credit_bank = transfer_.agent.code()};
+                       .credit_bank = transfer_.creditor.bank()};
     transfer.reference = remittance.older_text();
     auto key = keys_.take(message_.id, end_to_end_id, transfer);
     if (!key) return key.error();
@@ -296,30 +316,38 @@ class PainReader {
     return {};
   }
 
-  void object(const std::string& why) {
-    if (form_.objection.empty())
-      form_.objection = "line " + std::to_string(transfer_.line) + ": " + why;
+  void check_currencies() {
+    const std::string& currency = transfer_.currency;
+    const PainParty& debtor = batch_.debtor;
+    const std::string& first =
+        debtor_currencies_.try_emplace(name_party(debtor), currency).first->second;
+    for (const std::string_view other : std::array<std::string_view, 4>{
+             transfer_.transfer_currency, debtor.currency, transfer_.creditor.currency, first})
+      if (!other.empty() && !currency.empty() && !is_same_code(other, currency))
+        return fail("the transfer is in " + base::quoted(currency) +
+                    ", but its CcyOfTrf, one of its accounts or another transfer of its debtor is "
+                    "in " +
+                    base::quoted(other) + ". casbook does not convert currencies");
   }
 
-  void check_currencies(CsvRecord& row) {
-    const std::string& currency = transfer_.currency;
-    if (!transfer_.transfer_currency.empty() &&
-        !is_same_code(transfer_.transfer_currency, currency)) {
-      row.problem = "EqvtAmt asks for a conversion, but casbook does not convert currencies";
-      row.fields[kAmountField].clear();  // or the rejects file would pay it without a conversion
-      return object("EqvtAmt asks to convert " + base::quoted(currency) + " to " +
-                    base::quoted(transfer_.transfer_currency) +
-                    ", but casbook does not convert currencies. Remove the transfer, or give its "
-                    "InstdAmt in the currency of both accounts");
+  static std::string name_party(const PainParty& party) {
+    return party.bank() + '\0' + party.qualifier() + '\0' + party.account;
+  }
+
+  // These elements are not part of an account's name, so they must not tell two numbers apart.
+  void expect_one_account(const PainParty& party) {
+    const std::array<std::string_view, 3> traits{
+        party.type, party.clearing_system,
+        party.bank().empty() ? std::string_view(party.bank_name) : ""};
+    for (size_t i = 0; i < traits.size(); ++i) {
+      if (traits[i].empty() || party.account.find_first_of("0123456789") != 0) continue;
+      const std::string& first =
+          traits_.try_emplace(std::to_string(i) + name_party(party), traits[i]).first->second;
+      if (first != traits[i])
+        return fail("the account " + base::quoted(party.account) + " has both " +
+                    base::quoted(first) + " and " + base::quoted(traits[i]) +
+                    ", so two accounts would have one name in the book");
     }
-    if (currency.empty()) return;
-    const std::string debtor = batch_.agent.code() + '\0' + batch_.debtor;
-    const std::string& first = debtor_currencies_.try_emplace(debtor, currency).first->second;
-    if (!is_same_code(first, currency))
-      object("the debtor account " + base::quoted(batch_.debtor) + " pays in both " +
-             base::quoted(first) + " and " + base::quoted(currency) +
-             ", but an account has one ledger, and casbook does not convert currencies. Use a "
-             "batch with its own debtor account for each currency");
   }
 
   void end_batch() {
@@ -341,11 +369,11 @@ class PainReader {
            format_sum(part.sum, kPainScale));
   }
 
-  static constexpr size_t kAmountField = 3, kReferenceField = 5, kEndToEndField = 7;
+  static constexpr size_t kReferenceField = 5, kEndToEndField = 7;
   static constexpr std::string_view kTransfer = "/M/PmtInf/CdtTrfTxInf";
-  static constexpr std::string_view kDebtorAgent = "/M/PmtInf/DbtrAgt", kCreditorAgent = "/CdtrAgt";
 
   InputFile& input_;
+  const FileOptions& options_;
   FileForm& form_;
   const RowSink& sink_;
   const std::string foreign_;
@@ -359,7 +387,10 @@ class PainReader {
   SpoolMap batches_;
   TransferKeys keys_, structured_keys_;
   ReferenceLosses losses_;
-  std::unordered_map<std::string, std::string> debtor_currencies_;  // by bank and account
+  std::unordered_map<std::string, std::string> debtor_currencies_;  // by name_party()
+  std::unordered_map<std::string, std::string> traits_;
+  std::set<std::string> unknown_;  // the paths of such elements
+  std::string first_unknown_;
 };
 
 }  // namespace
@@ -376,15 +407,19 @@ Result<void> read_pain(InputFile& input, const FileOptions& options, FileForm& f
                                   "end_to_end_id",
                                   "debit_bank",
                                   "credit_bank",
-                                  std::string(kTransferKeyColumn)};
+                                  std::string(kTransferKeyColumn),
+                                  std::string(kOrderKeyColumn),
+                                  "debit_branch",
+                                  "credit_branch"};
   auto header = parse_header(headings, options.columns);
   if (!header) return header.error();
   // A payment has room for a time or for a key.
   if (header->has(&OrderText::time) && header->has_transfer_keys())
-    header->columns.back() = {header->columns.back().name.append(kNotRead)};
-  header->columns.push_back({std::string(kOrderKeyColumn)});
-  form.header = std::move(*header), form.decimal_mark = '.', form.separator = 0;
-  return PainReader(input, form, sink).read();
+    header->columns[header->find(&OrderText::user_data)] = {
+        std::string(kTransferKeyColumn).append(kNotRead)};
+  form.header = std::move(*header);
+  form.separator = 0;
+  return PainReader(input, options, form, sink).read();
 }
 
 }  // namespace casbook::files

@@ -43,7 +43,8 @@ Result<void> add_key_fields(const FileHeader& header, TransferKeys& keys, CsvRec
 void add_other_form(const FileHeader& header, CsvRecord& row);
 
 // Fails with bad_argument for other XML, a DOCTYPE (and so any entity), excessive size or depth, a
-// wrong NbOfTxs or CtrlSum, or two batches with the same ID.
+// wrong NbOfTxs or CtrlSum, two batches with the same ID, or an element that may change a transfer
+// and is not read.
 Result<void> read_pain(InputFile& input, const FileOptions& options, FileForm& form,
                        const RowSink& sink);
 

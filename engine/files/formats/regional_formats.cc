@@ -1,12 +1,13 @@
 #include "files/formats/regional_formats.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <ctime>
+#include <format>
 
 #include "base/error.h"
 #include "base/quote.h"
 #include "files/formats/currency_signs.h"
+#include "support/time_text.h"
 
 namespace casbook::files {
 namespace {
@@ -61,32 +62,61 @@ std::string to_iso_clock(std::string_view text) {
   return "T" + hours.append(text);
 }
 
-// Returns "" unless the text is a date with the English name of its month.
-std::string read_named_month(std::string_view text) {
-  if (text.size() > std::size("September 30, 2027")) return "";
-  const std::string date(text);
-  for (const char* form : {"%d %b %Y", "%d-%b-%Y", "%b %d, %Y", "%b %d %Y"}) {
+std::string join_date(std::string_view year, std::string_view month, std::string_view day) {
+  return std::string(year) + "-" + two_digits(month) + "-" + two_digits(day);
+}
+
+// Reads a date with the English name of its month, or with a year of two digits.
+std::string read_other_date(std::string_view text, std::string_view order) {
+  constexpr std::pair<std::string_view, const char*> kForms[] = {
+      {"", "%d %b %Y"},     {"", "%d-%b-%Y"},      {"", "%b %d, %Y"},   {"", "%b %d %Y"},
+      {"", "%a, %d %b %Y"}, {"", "%a, %b %d, %Y"}, {"dmy", "%d-%b-%y"}, {"dmy", "%d %b %y"},
+      {"ymd", "%y-%b-%d"},  {"dmy", "%d/%m/%y"},   {"mdy", "%m/%d/%y"}, {"ymd", "%y/%m/%d"}};
+  std::string date(text);
+  // The forms of three numbers also stand for those with dots and hyphens.
+  for (size_t i = 0; i < std::min(date.size(), std::size("31.12")); ++i)
+    if ((date[i] == '.' || date[i] == '-') && date.find_first_not_of("0123456789.-") > 5)
+      date[i] = '/';
+  for (const auto& [own_order, form] : kForms) {
     tm day{};
-    const char* const end = strptime(date.c_str(), form, &day);
-    if (!end || *end != '\0') continue;
-    const int year = day.tm_year + 1900;
-    return std::to_string(year < 100 ? year + 2000 : year) + "-" +
-           two_digits(std::to_string(day.tm_mon + 1)) + "-" +
-           two_digits(std::to_string(day.tm_mday));
+    const char* const end =
+        own_order.empty() || own_order == order ? strptime(date.c_str(), form, &day) : nullptr;
+    if (!end || day.tm_year < 0 || (*end != '\0' && *end != ' ' && *end != ',')) continue;
+    return std::format("{}-{:02}-{:02}{}", day.tm_year + 1900, day.tm_mon + 1, day.tm_mday,
+                       to_iso_clock(end));
   }
   return "";
 }
 
-// Returns the decimal mark that an amount with one reading implies, as 1,50 and 1.250.000 imply a
-// comma. Returns 0 if it implies none, or is not an amount.
-char find_implied_mark(std::string_view amount) {
-  const char found = find_decimal_mark(amount);
-  const size_t last = amount.find_last_of(".,");
-  const std::string plain = to_plain_amount(amount, found, 0);
-  if (last == amount.npos || plain.find_first_not_of(".0123456789") != plain.npos ||
-      std::ranges::count(plain, '.') > 1)
-    return 0;
-  return found ? found : amount[last] == '.' ? ',' : '.';
+// Removes the sign of -5, 5-, €-5 or (5), and returns whether the amount had one.
+bool take_minus(std::string& amount) {
+  if (amount.starts_with('(') && amount.ends_with(')')) {
+    amount = amount.substr(1, amount.size() - 2);
+    return true;
+  }
+  for (const std::string_view minus : {"-", "\u2212"}) {
+    const size_t at = amount.find(minus);
+    if (at == amount.npos) continue;
+    const bool is_inside =
+        amount.find_first_of("0123456789") < at && at + minus.size() != amount.size();
+    if (is_inside) return false;
+    amount.erase(at, minus.size());
+    return true;
+  }
+  return false;
+}
+
+// Returns the amount with its sign and a decimal point. `currency` gets what stands beside it.
+std::optional<std::string> read_number(std::string_view cell, std::string_view format,
+                                       uint32_t scale, std::string& currency) {
+  const char mark = format == "comma" ? ',' : '.';
+  if (auto plain = to_plain_amount(cell, mark, scale)) return plain;
+  std::string text(cell);
+  const bool is_negative = take_minus(text);
+  const MarkedAmount marked = split_currency(trim_blanks(text));
+  currency = marked.currency;
+  const auto plain = to_plain_amount(marked.number, mark, scale);
+  return plain && is_negative ? "-" + *plain : plain;
 }
 
 }  // namespace
@@ -99,117 +129,110 @@ bool has_two_readings(std::string_view amount) {
          take_number(amount).size() == 3 && amount.empty();
 }
 
-std::string explain_two_readings(std::string_view amount) {
-  const char mark = find_decimal_mark(amount);
-  const auto option = [](bool is_point) {
-    return is_point ? " (--decimal point)" : " (--decimal comma)";
-  };
-  return "amount " + base::quoted(amount) + " is ambiguous: " + to_plain_amount(amount, 0, 3) +
-         " with a thousands separator" + option(mark != '.') + ", or " +
-         to_plain_amount(amount, mark, 3) + " with three decimals" + option(mark == '.');
-}
-
 char find_decimal_mark(std::string_view amount) {
   const size_t last = amount.find_last_of(".,");
   return last == amount.npos || amount.find(amount[last]) != last ? '\0' : amount[last];
 }
 
-std::string to_plain_amount(std::string_view amount, char mark, uint32_t scale) {
-  std::string_view rest = amount;
-  try_take_prefix(rest, "+");
-  std::string plain(take_number(rest));
-  if (plain.empty() || !try_take_groups(rest, mark, plain)) return std::string(amount);
-  if (rest.empty()) return plain;
-  std::string_view decimals = mark && try_take_prefix(rest, {&mark, 1}) ? take_number(rest) : "";
-  if (decimals.empty() || !rest.empty()) return std::string(amount);
+std::optional<std::string> to_plain_amount(std::string_view amount, char mark, uint32_t scale) {
+  try_take_prefix(amount, "+");
+  std::string plain(take_number(amount));
+  if (plain.empty() || !try_take_groups(amount, mark, plain)) return {};
+  if (amount.empty()) return plain;
+  std::string_view decimals =
+      mark && try_take_prefix(amount, {&mark, 1}) ? take_number(amount) : "";
+  if (decimals.empty() || !amount.empty()) return {};
   while (decimals.size() > scale && decimals.ends_with('0')) decimals.remove_suffix(1);
   if (!decimals.empty()) plain.append(".").append(decimals);
   return plain;
 }
 
-Result<std::string> to_iso_time(std::string_view time, std::string_view order, DateForms forms) {
-  if (forms == DateForms::all)
-    if (std::string named = read_named_month(time); !named.empty()) return named;
+Result<std::string> read_amount(std::string_view cell, const CellFormat& format,
+                                const LedgerInfo& ledger) {
+  std::string own;
+  const auto plain = read_number(cell, format.name, ledger.scale, own);
+  if (!plain) return bad_word("amount", "a number such as 1480.25", cell);
+  for (const std::string_view currency : {std::string_view(own), std::string_view(format.currency)})
+    if (!currency.empty() && !is_currency_of(currency, ledger.name))
+      return base::bad_argument("amount " + base::quoted(cell) + " has the currency " +
+                                base::quoted(currency) + ", but the row's ledger is " +
+                                base::quoted(ledger.name));
+  if (!format.is_in_minor_units) return *plain;
+  const auto units = plain->contains('.') ? std::nullopt : parse_integer<Amount>(*plain);
+  if (!units) return bad_word("amount", "a whole number of minor units", cell);
+  return format_amount(*units, ledger.scale);
+}
+
+std::string to_iso_time(std::string_view time, std::string_view order) {
   std::string_view rest = time;
-  const auto date = [](std::string_view year, std::string_view month, std::string_view day) {
-    return std::string(year) + "-" + two_digits(month) + "-" + two_digits(day);
-  };
-  const std::string_view first = take_number(rest), gap = rest.substr(0, 1);
+  const std::string_view first = take_number(rest);
+  const std::string_view gap = rest.substr(0, 1);
   if (first.size() == 8)
-    return date(first.substr(0, 4), first.substr(4, 2), first.substr(6)) + to_iso_clock(rest);
+    return join_date(first.substr(0, 4), first.substr(4, 2), first.substr(6)) + to_iso_clock(rest);
   if (first.empty() || (gap != "." && gap != "/" && gap != "-")) return std::string(time);
   const std::string_view second = try_take_prefix(rest, gap) ? take_number(rest) : "";
   const std::string_view third = try_take_prefix(rest, gap) ? take_number(rest) : "";
-  if (first.size() == 4) return date(first, second, third) + to_iso_clock(rest);
-  const bool is_short = forms == DateForms::all && third.size() == 2 && gap != "-";
-  if (third.size() != 4 && !is_short) return std::string(time);
-  const std::string year = (is_short ? "20" : "") + std::string(third);
-  const std::string day_first = date(year, second, first);
-  const std::string month_first = date(year, first, second);
-  if (order.empty() && (gap == "." || two_digits(first) > "12" || day_first == month_first))
-    order = "dmy";
-  if (order.empty() && two_digits(second) <= "12")
-    return base::bad_argument("date " + base::quoted(time) + " is ambiguous: " + day_first +
-                              " with the day first (--dates dmy), or " + month_first +
-                              " with the month first (--dates mdy)");
-  return (order == "dmy" ? day_first : month_first) + to_iso_clock(rest);
+  if (first.size() == 4) return join_date(first, second, third) + to_iso_clock(rest);
+  if (order.empty() && (gap == "." || two_digits(first) > "12")) order = "dmy";
+  if (order.empty() && (two_digits(second) > "12" || two_digits(first) == two_digits(second)))
+    order = "mdy";
+  if (third.size() != 4 || (order != "dmy" && order != "mdy")) return std::string(time);
+  return (order == "dmy" ? join_date(third, second, first) : join_date(third, first, second)) +
+         to_iso_clock(rest);
 }
 
-char DecimalMarks::find_known_mark() const {
-  if (form_.decimal_mark) return form_.decimal_mark;
-  if (!first_with_comma_.empty()) return first_with_point_.empty() ? ',' : '\0';
-  return form_.separator == ',' || !first_with_point_.empty() ? '.' : '\0';
+std::optional<std::string> read_date(std::string_view cell, std::string_view order) {
+  if (std::string time = to_iso_time(cell, order); parse_time(time)) return time;
+  if (std::string time = read_other_date(cell, order); parse_time(time)) return time;
+  return {};
 }
 
-void DecimalMarks::settle(std::string& field, std::string_view ledger, uint64_t line) {
-  if (const auto [number, currency] = split_currency(field);
-      !currency.empty() && is_currency_of(currency, ledger))
-    field = std::string(number);
-  const std::string_view amount = trim_blanks(field);
-  const char said = form_.decimal_mark;
-  const char found = find_decimal_mark(amount);
-  const auto note_first = [&](std::string& first) {
-    if (first.empty()) first = base::quoted(amount) + " in line " + std::to_string(line);
-  };
-  if (!has_two_readings(amount)) {
-    if (const char implied = find_implied_mark(amount))
-      note_first(implied == ',' ? first_with_comma_ : first_with_point_);
-  } else if (said) {
-    if (!options_.decimal.empty() && form_.separator != 0) note_first(first_decided_);
-    field = found == said ? std::string(amount) + "0" : to_plain_amount(amount, said, 0);
-  } else if (first_ambiguous_.empty() && (found == '.' || form_.separator != ',')) {
-    first_ambiguous_ = "line " + std::to_string(line) + ": " + explain_two_readings(amount);
+FormatSurvey::FormatSurvey(bool has_dates, std::string_view stated)
+    : has_dates_(has_dates), is_stated_(!stated.empty()) {
+  formats_ = has_dates ? Formats{"dmy", "mdy", "ymd"} : Formats{"point", "comma"};
+  if (is_stated_) formats_ = {stated};
+  fitting_ = formats_;
+}
+
+std::optional<std::string> FormatSurvey::read(std::string_view cell,
+                                              std::string_view format) const {
+  std::string currency;
+  if (!has_dates_) return read_number(cell, format, 0, currency);
+  // No country writes the month first and then a dot.
+  const bool is_dotted = cell.substr(0, 3).contains('.');
+  return is_dotted && format == "mdy" && !is_stated_ ? std::nullopt : read_date(cell, format);
+}
+
+Result<void> FormatSurvey::add(std::string_view cell, uint64_t line) {
+  const auto cite = [&] { return base::quoted(cell) + " in line " + std::to_string(line); };
+  std::array<std::optional<std::string>, kFormatsMax> values;
+  for (size_t i = 0; i < kFormatsMax; ++i)
+    if (!fitting_[i].empty()) values[i] = read(cell, fitting_[i]);
+  if (values == decltype(values){}) {
+    const auto fits = [&](std::string_view format) {
+      return !format.empty() && read(cell, format);
+    };
+    if (is_stated_ || std::ranges::none_of(formats_, fits)) return {};  // Its row is refused.
+    return base::bad_argument("the values " + deciding_ + " and " + cite() +
+                              " have different formats. Write all of them in one");
   }
+  for (size_t i = 0; i < kFormatsMax; ++i) {
+    if (!values[i] && !std::exchange(fitting_[i], {}).empty()) deciding_ = cite();
+    const size_t next = (i + 1) % kFormatsMax;
+    if (!values[i] || !values[next] || values[i] == values[next] || !conflicts_[i].empty())
+      continue;
+    const char* const option = has_dates_ ? " with --dates " : " with --decimal ";
+    conflicts_[i] = std::format("{} is ambiguous: it is {}{}{}, and {}{}{}", cite(), *values[i],
+                                option, fitting_[i], *values[next], option, fitting_[next]);
+  }
+  return {};
 }
 
-// A comma-separated file is assumed to use decimal points, unless an amount contradicts that.
-Result<void> DecimalMarks::check() const {
-  const bool is_point = form_.decimal_mark == '.';
-  const std::string& contrary = is_point ? first_with_comma_ : first_with_point_;
-  if (!first_decided_.empty() && !contrary.empty())
-    return base::bad_argument(
-        "--decimal " + options_.decimal + " decides the ambiguous amount " + first_decided_ +
-        ", but the amount " + contrary + " implies a decimal " + (is_point ? "comma" : "point") +
-        ". The ambiguous amount could be wrong by a factor of 1000. Correct the option or the "
-        "file. This run paid nothing");
-  if (first_ambiguous_.empty()) return {};
-  if (form_.separator != ',')
-    return base::bad_argument(first_ambiguous_ + ". This run paid nothing");
-  if (first_with_comma_.empty()) return {};
-  return base::bad_argument(first_ambiguous_ + ". The amount " + first_with_comma_ +
-                            " implies a decimal comma. This run paid nothing");
-}
-
-Result<std::string> read_settled_amount(std::string_view amount, std::string_view named,
-                                        uint32_t scale) {
-  const char mark = find_decimal_mark(amount);
-  if (const std::string_view currency = split_currency(amount).currency; !currency.empty())
-    return base::bad_argument("amount " + base::quoted(amount) + " has the currency " +
-                              base::quoted(currency) + ", but the row's ledger is " +
-                              base::quoted(named));
-  if ((mark == ',' || scale == 0) && has_two_readings(amount))
-    return base::bad_argument(explain_two_readings(amount));
-  return to_plain_amount(amount, mark, scale);
+Result<std::string_view> FormatSurvey::settle() const {
+  for (size_t i = 0; i < kFormatsMax; ++i)
+    if (!conflicts_[i].empty() && !fitting_[i].empty() && !fitting_[(i + 1) % kFormatsMax].empty())
+      return base::bad_argument(conflicts_[i]);
+  return *std::ranges::find_if_not(fitting_, &std::string_view::empty);
 }
 
 }  // namespace casbook::files

@@ -62,8 +62,26 @@ StoredReference Remittance::make_reference(const std::string& end_to_end_id) con
   return reference;
 }
 
-bool has_end_to_end_id(std::string_view reference) {
-  return reference.find(kEndToEndTag) != reference.npos;
+std::string_view find_end_to_end_id(std::string_view reference) {
+  const size_t tag = reference.find(kEndToEndTag);
+  if (tag == reference.npos) return {};
+  reference.remove_prefix(tag + kEndToEndTag.size());
+  return reference.substr(0, reference.find(" /"));
+}
+
+std::string drop_end_to_end_id(std::string_view reference) {
+  constexpr size_t kTextBytesMax = 64;  // An EndToEndId may displace the rest.
+  std::string kept;
+  for (size_t end = 0; !reference.empty(); reference.remove_prefix(end)) {
+    end = std::min({reference.find("/EREF/", 1), reference.find("/CREF/", 1),
+                    reference.find("/INV/", 1), reference.size()});
+    const std::string_view part = reference.substr(0, end);
+    if (part.starts_with("/CREF/") || part.starts_with("/INV/"))
+      kept += part.substr(part.find('/', 1));
+    else if (!part.starts_with(kEndToEndTag))
+      kept += part.substr(0, kTextBytesMax);
+  }
+  return kept;
 }
 
 void ReferenceLosses::add(uint64_t line, const StoredReference& reference) {

@@ -40,8 +40,11 @@ class Remittance {
   bool is_structured_ = false;
 };
 
-// Returns whether make_reference() has put an EndToEndId after the text.
-bool has_end_to_end_id(std::string_view reference);
+// Returns the EndToEndId that make_reference() has put after the text, or "".
+std::string_view find_end_to_end_id(std::string_view reference);
+// Returns what a reference has with any EndToEndId: the start of its text, and its other
+// identifiers.
+std::string drop_end_to_end_id(std::string_view reference);
 
 // Collects what the references of a file have lost.
 class ReferenceLosses {

@@ -12,6 +12,10 @@
 
 namespace casbook::files {
 
+// Gets the stage of a long run, and how much of it is done. The total is 0 if it is unknown.
+inline void (*show_progress)(const char* stage, uint64_t done,
+                             uint64_t total) = [](const char*, uint64_t, uint64_t) {};
+
 // Forked processes share the file.
 class ScratchFile {
  public:

@@ -58,11 +58,6 @@ bool try_add_key_columns(FileHeader& header) {
 }
 
 Result<void> add_key_fields(const FileHeader& header, TransferKeys& keys, CsvRecord& row) {
-  constexpr size_t kAddedColumns = 3;
-  if (row.fields.size() + kAddedColumns != header.columns.size()) {
-    row.problem = "expected as many fields as the header has";
-    return {};
-  }
   const OrderText text = header.text_of(row.fields);
   const std::string_view own = row.fields.back();
   Result<std::string> key = std::string();
@@ -82,7 +77,8 @@ void add_other_form(const FileHeader& header, CsvRecord& row) {
   const std::string& own = row.fields[column - header.columns.begin()];
   const OrderText text = header.text_of(row.fields);
   if (own == text.payment_id || text.reference.empty() || own == text.reference ||
-      has_end_to_end_id(text.reference) || text.user_data.find('_') == text.user_data.npos)
+      !find_end_to_end_id(text.reference).empty() ||
+      text.user_data.find('_') == text.user_data.npos)
     return;
   Remittance remittance;
   remittance.add(Remittance::Part::text, std::string(text.reference));

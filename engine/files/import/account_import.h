@@ -20,17 +20,35 @@ struct ImportedAccount {
 };
 
 struct AccountsFile {
-  FileForm form;
   std::vector<LedgerInfo> ledgers;
   std::vector<ImportedAccount> accounts;
   std::unordered_map<std::string, size_t> places;  // in `accounts`, by key_of() their IDs
-  std::vector<std::string> unread_headings;
+  std::vector<uint64_t> totals_lines;
+  Doubts doubts;  // of balances outside their limits
 };
 
-// Of the options it takes the encoding, the decimal mark, the ledger, the choice of columns and
-// `ids_as_written`. Errors: io_error; bad_argument for the first bad line.
+// Of the options it takes those that say how any table is read. With `is_debit_positive`, a
+// positive balance is one that the account owes. Errors: io_error; bad_argument for the first bad
+// line.
 Result<AccountsFile> read_accounts_file(const std::string& path, const PlanOptions& options,
-                                        service::LedgerService& book);
+                                        bool is_debit_positive, service::LedgerService& book);
+
+// The refusal of a file whose amounts may be in minor units.
+Error refuse_whole_numbers();
+
+struct ImportDifference {
+  uint64_t line = 0;  // 0 if only the book has the account
+  std::string name;   // of the account or the payment
+  std::string column;
+  std::string in_file;
+  std::string in_book;
+};
+
+// Compares every column of every account, and each payment. Unless `is_partial`, the book may have
+// no other account in the file's ledgers.
+Result<void> compare_with_book(const AccountsFile& file, const Plan& payments, bool is_partial,
+                               service::LedgerService& book,
+                               const std::function<void(const ImportDifference&)>& report);
 
 // The ordinary payments that give imported accounts their balances.
 //
@@ -50,7 +68,7 @@ struct ImportPlan {
   bool is_partial = false;
 };
 
-bool is_counter_account(const ImportedAccount& account);
+bool is_counter_account(std::string_view id);
 std::string make_opening_id(const ImportedAccount& account);
 
 // `payments` may have no rows. Unless `is_partial`, the balances of each ledger must add up to

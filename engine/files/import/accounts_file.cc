@@ -1,209 +1,159 @@
 // Reads a table of accounts with their balances, such as the output of `account list --csv`.
 #include "files/import/account_import.h"
 
+#include <format>
+
 #include "base/error.h"
 #include "base/quote.h"
-#include "files/formats/currency_signs.h"
-#include "files/formats/foreign_formats.h"
-#include "files/formats/headings.h"
-#include "files/formats/regional_formats.h"
 #include "files/formats/table_reader.h"
+#include "files/plan/account_names.h"
 #include "files/plan/changed_ids.h"
+#include "files/plan/totals_rows.h"
 #include "support/csv_cell.h"
 
 namespace casbook::files {
 
 namespace {
 
+// The amounts come last.
 enum Field : size_t {
   kId,
   kLedger,
+  kCode,
+  kState,
+  kSide,
+  kPosition,
   kBalance,
   kAvailable,
+  kDebit,
+  kCredit,
   kHeld,
   kMin,
   kMax,
-  kCode,
-  kState,
   kFields
 };
 
-// The first name of each column is the standard one.
-constexpr std::array<std::string_view, 4> kFieldNames[kFields] = {
-    {"account", "account id", "id", "account number"},
-    {"ledger", "currency", "currency code", "ccy"},
-    {"balance", "opening balance"},
+constexpr std::pair<const char*, const char*> kFieldNames[kFields] = {
+    {"account", "account id, id, account number"},
+    {"ledger", "currency, currency code, ccy"},
+    {"code", ""},
+    {"state", "status"},
+    {"side", "dr cr, d c, debit credit"},
+    {"position", ""},  // of casbook's own list
+    {"balance", "opening balance, closing balance, closing"},
     {"available", "available balance"},
-    {"held"},
-    {"min_available"},
-    {"max_available"},
-    {"code"},
-    {"state", "status"}};
+    {"debit", "debits, dr, debit balance"},
+    {"credit", "credits, cr, credit balance"},
+    {"held", ""},
+    {"min_available", ""},
+    {"max_available", ""}};
 
-// Removes the sign of -5, 5-, €-5 or (5), and returns whether the amount had one.
-bool take_minus(std::string& amount) {
-  if (amount.starts_with('(') && amount.ends_with(')')) {
-    amount = amount.substr(1, amount.size() - 2);
-    return true;
-  }
-  for (const std::string_view minus : {"-", "\u2212"}) {
-    const size_t at = amount.find(minus);
-    if (at == amount.npos ||
-        (amount.find_first_of("0123456789") < at && at + minus.size() != amount.size()))
-      continue;
-    amount.erase(at, minus.size());
-    return true;
-  }
-  return false;
-}
+using Amounts = std::array<std::optional<Amount>, kFields>;
 
-Error refuse_rivals(const std::string& column, const std::string& one, const std::string& other) {
-  return base::bad_argument("header: both " + base::quoted(one) + " and " + base::quoted(other) +
-                            " may be the column " + column + ". Choose one with --column " +
-                            column + "=HEADING");
-}
+// Whether some amounts could be in minor units.
+struct UnitEvidence {
+  bool has_money = false;
+  bool has_decimals = false;
+};
 
-size_t count_decimals(std::string_view amount) {
-  const size_t mark = amount.find_last_of(".,");
-  return mark == amount.npos ? 0 : amount.size() - mark - 1;
-}
+// What the totals rows of one ledger are compared with.
+struct LedgerSums {
+  uint64_t rows = 0;
+  std::array<Sum, kFields> sums{};
+  std::array<Subtotals, kFields> subtotals{};
+};
 
 class AccountsReader {
  public:
-  AccountsReader(AccountsFile& file, const PlanOptions& options, service::LedgerService& book)
-      : file_(file), options_(options), marks_(file.form, options.file), changed_ids_(book) {}
+  AccountsReader(AccountsFile& file, const PlanOptions& options, bool is_debit_positive,
+                 service::LedgerService& book)
+      : file_(file),
+        options_(options),
+        is_debit_positive_(is_debit_positive),
+        book_(book),
+        changed_ids_(book),
+        in_ledger_(file.ledgers.size()) {}
 
   Result<void> read(InputFile& input) {
-    TableReader table(input, options_.file, file_.form);
-    const auto count_named = [this](std::span<const std::string> headings) {
-      const auto has = [&](Field field) { return find_places(headings, field).empty() ? 0U : 1U; };
-      return has(kId) == 0 ? 0 : 1 + has(kLedger) + (has(kBalance) | has(kAvailable));
-    };
-    if (table.find_header(count_named, 3) == 0) {
-      const std::string foreign = explain_foreign_file(input.text());
-      return base::bad_argument(
-          !foreign.empty() ? "FILE: " + foreign
-                           : "header: the first 50 lines have no column account. If it has another "
-                             "heading, pass --column account=HEADING");
-    }
-    auto done = take_header(table.header().fields);
-    if (done) done = table.read_titles([this](CsvRecord& title) { return expect_title(title); });
+    for (const auto& [name, spellings] : kFieldNames)
+      known_.push_back({name, list_spellings(spellings),
+                        known_.size() < kBalance ? Cells::name : Cells::amount});
+    known_[kId].is_needed = true;
+    known_[kLedger].is_needed = options_.file.ledger.empty();
+    known_[kLedger].option = "--ledger NAME";
+    TableReader table(input, options_.file);
+    const auto headings = table.find_header(known_);
+    if (!headings) return headings.error();
+    is_own_ = std::ranges::all_of(
+        std::array{"available", "held", "position"},
+        [&](const char* name) { return std::ranges::contains(*headings, name); });
+    if (!is_own_) known_[kPosition].name.clear();
+    auto columns = table.survey(
+        map_columns(*headings, known_, options_.file.columns, options_.file.ignored_columns),
+        is_own_);
+    if (!columns) return columns.error();
+    columns_ = std::move(*columns);
+    for (size_t i = 0; i < columns_.size(); ++i)
+      if (columns_[i].known) places_[columns_[i].known - known_.data()] = i;
+    auto done = expect_one_kind_of_balance();
     if (done) done = table.read_rows([this](CsvRecord& record) { return take_row(record); });
-    return done ? changed_ids_.check() : done;
+    if (done) done = changed_ids_.check();
+    const bool lacks_unit = !balances_.has_decimals &&
+                            (balances_.has_money || (limits_.has_money && !limits_.has_decimals));
+    return done && lacks_unit && options_.file.units.empty() ? refuse_whole_numbers() : done;
   }
 
  private:
-  std::vector<size_t> find_places(std::span<const std::string> headings, Field field) const {
-    std::vector<std::string_view> names(kFieldNames[field].begin(), kFieldNames[field].end());
-    const std::string prefix = std::string(names[0]) + "=";
-    for (const std::string& choice : options_.file.columns)
-      if (choice.starts_with(prefix)) names = {std::string_view(choice).substr(prefix.size())};
-    std::vector<size_t> places;
-    for (const std::string_view name : names) {
-      for (size_t i = 0; i < headings.size() && !name.empty(); ++i)
-        if (simplify_heading(headings[i]) == simplify_heading(name)) places.push_back(i);
-      if (!places.empty() && name == names[0]) break;
-    }
-    return places;
-  }
-
-  bool is_balance_chosen() const {
-    return std::ranges::any_of(options_.file.columns, [](const std::string& choice) {
-      return choice.starts_with("balance=") || choice.starts_with("available=");
-    });
-  }
-
-  Result<void> take_header(const std::vector<std::string>& headings) {
-    size_t chosen = 0;
-    std::vector<std::string> unread = headings;
-    for (size_t field = 0; field < kFields; ++field) {
-      const std::string name(kFieldNames[field][0]);
-      const auto choice = std::ranges::find_if(options_.file.columns, [&](const std::string& one) {
-        return one.starts_with(name + "=");
-      });
-      const bool is_chosen = choice != options_.file.columns.end();
-      chosen += is_chosen;
-      const std::vector<size_t> places = find_places(headings, static_cast<Field>(field));
-      if (places.size() > 1) return refuse_rivals(name, headings[places[0]], headings[places[1]]);
-      if (places.empty() && is_chosen && !choice->ends_with('='))
-        return base::bad_argument("--column: the file has no column for " + base::quoted(*choice));
-      if (places.empty()) continue;
-      places_[field] = places[0];
-      unread[places[0]].clear();
-    }
-    if (chosen < options_.file.columns.size())
-      return base::bad_argument(
-          "--column: expected COLUMN=HEADING, at most once for each COLUMN. See casbook account "
-          "import --help for the columns");
-    if (!places_[kLedger] && options_.file.ledger.empty())
-      return base::bad_argument("header: expected a column ledger, or else --ledger NAME");
-    is_escaped_ = places_[kAvailable] && places_[kHeld] && std::erase(unread, "position") > 0;
-    std::erase(unread, "");
+  Result<void> expect_one_kind_of_balance() const {
     const bool has_balance = places_[kBalance] || places_[kAvailable];
-    for (const std::string& heading : unread)
-      if (!is_balance_chosen() && (!has_balance || simplify_heading(heading).ends_with("balance")))
-        return base::bad_argument(
-            "header: the column " + base::quoted(heading) +
-            " may have the balances. Choose them with --column balance=HEADING, or none with "
-            "--column balance=");
-    file_.unread_headings = std::move(unread);
-    for (width_ = headings.size(); trim_blanks(headings[width_ - 1]).empty();) --width_;
-    return {};
+    const bool has_pair = places_[kDebit] || places_[kCredit];
+    if (has_pair && has_balance)
+      return base::bad_argument(
+          "header: both a balance and the columns debit and credit may be meant. Ignore the "
+          "turnover with --column debit= --column credit=, or the balance with --column balance=");
+    if (has_pair && !(places_[kDebit] && places_[kCredit]))
+      return base::bad_argument("header: expected both columns debit and credit, or neither");
+    if (has_pair + places_[kSide].has_value() + is_debit_positive_ <= 1) return {};
+    return base::bad_argument(
+        "header: expected only one of --debit-positive, a column side, and the columns debit and "
+        "credit");
   }
 
   std::string_view find_cell(const CsvRecord& record, Field field) const {
-    const size_t place = places_[field].value_or(SIZE_MAX);
-    return place < record.fields.size() ? trim_blanks(record.fields[place]) : "";
-  }
-
-  // A spreadsheet that was sorted with its header has accounts above it.
-  Result<void> expect_title(const CsvRecord& record) const {
-    const auto is_number = [&](Field field) {
-      return find_cell(record, field).find_first_of("0123456789") != std::string_view::npos;
-    };
-    const bool has_ledger = find_ledger(file_.ledgers, find_cell(record, kLedger)).has_value();
-    if (record.fields.size() < std::max<size_t>(width_, 2) || find_cell(record, kId).empty() ||
-        !(has_ledger || is_number(kBalance) || is_number(kAvailable)))
-      return {};
-    return refuse_line(record.line,
-                       "this account is above the header. Move the header to the top of the file");
+    return places_[field] ? trim_blanks(record.fields[*places_[field]]) : "";
   }
 
   Result<void> take_row(CsvRecord& record) {
-    show_progress("reading", file_.accounts.size(), 0);
-    ImportedAccount account{.line = record.line};
-    auto done = check_fields(record);
-    if (done) done = read_id(record, account);
-    if (done) done = read_money(record, account);
-    if (done) done = read_state(record, account);
-    if (auto sound = marks_.check(); !sound) return sound;
-    if (!done) return refuse_line(record.line, done.error().detail);
-    file_.accounts.push_back(std::move(account));
-    return {};
+    const auto taken = read_row(record);
+    return taken ? taken : refuse_line(record.line, taken.error().detail);
   }
 
-  Result<void> check_fields(const CsvRecord& record) {
+  Result<void> read_row(const CsvRecord& record) {
+    ImportedAccount account{.line = record.line};
+    const std::string_view cell = find_cell(record, kId);
+    account.id = is_own_ ? unescape_cell(cell) : std::string(cell);
+    const auto id = AccountId::parse(account.id);
+    const bool is_checked = !options_.ids_as_written && !is_own_;
+    const bool is_total =
+        cell.empty() || (is_checked && is_total_label(cell) && !(id && book_.find_account(*id)));
+    const auto amounts = read_amounts(record, is_total, account);
+    if (!amounts) return amounts.error();
+    if (is_total) return check_total(record, *amounts, account);
     if (record.problem) return base::bad_argument(record.problem);
-    for (const size_t place : record.stray_quotes)
-      if (std::ranges::count(places_, place) > 0)
-        return base::bad_argument("an unquoted field contains a quotation mark");
-    if (first_width_ == 0) first_width_ = record.fields.size();
-    const auto is_empty = [](const std::string& field) { return trim_blanks(field).empty(); };
-    if (record.fields.size() < width_ ||
-        (record.fields.size() > width_ && record.fields.size() != first_width_) ||
-        !std::all_of(record.fields.begin() + static_cast<ptrdiff_t>(width_), record.fields.end(),
-                     is_empty))
-      return base::bad_argument("expected " + std::to_string(width_) + " fields, got " +
-                                std::to_string(record.fields.size()));
-    return expect_whole_end(record);
+    auto done = expect_whole_end(record);
+    if (done) done = add_id(account, is_checked);
+    if (done) done = take_money(*amounts, account);
+    if (done) done = read_state(record, account);
+    if (done) file_.accounts.push_back(std::move(account));
+    return done;
   }
 
   // An amount at the very end of the file must not be shorter than all those above it.
   Result<void> expect_whole_end(const CsvRecord& record) {
-    const auto last = std::ranges::find(places_, record.fields.size() - 1) - places_.begin();
-    if (last < static_cast<ptrdiff_t>(kBalance) || last > static_cast<ptrdiff_t>(kMax)) return {};
+    if (!columns_.back().has(Cells::amount)) return {};
     const std::string_view amount = trim_blanks(record.fields.back());
-    const size_t length = amount.empty() ? 0 : 1 + count_decimals(amount);
+    const size_t length =
+        amount.empty() ? 0 : amount.size() - std::min(amount.find_last_of(".,"), amount.size() - 1);
     if (!record.has_line_end && !record.is_last_field_quoted && length < least_end_.value_or(0))
       return base::bad_argument("the file ends without a newline, so " + base::quoted(amount) +
                                 " may be truncated. If it is complete, add a newline after it");
@@ -211,12 +161,13 @@ class AccountsReader {
     return {};
   }
 
-  Result<void> read_id(const CsvRecord& record, ImportedAccount& account) {
-    const std::string_view cell = find_cell(record, kId);
-    account.id = is_escaped_ ? unescape_cell(cell) : std::string(cell);
+  Result<void> add_id(const ImportedAccount& account, bool is_checked) {
     AccountId id;
     if (auto parsed = parse_id("account", account.id, id); !parsed) return parsed;
-    if (!options_.ids_as_written) changed_ids_.add_account(record.line, "account", id);
+    if (!options_.ids_as_written) changed_ids_.add_account(account.line, "account", id);
+    if (auto sound = expect_check_digits(account.id);
+        !sound && is_checked && !book_.find_account(id))
+      return sound;
     const auto [first, is_new] =
         file_.places.try_emplace(key_of(account.id), file_.accounts.size());
     if (is_new) return {};
@@ -224,47 +175,118 @@ class AccountsReader {
                               std::to_string(file_.accounts[first->second].line));
   }
 
-  Result<std::optional<Amount>> read_amount(const CsvRecord& record, Field field,
-                                            const LedgerInfo& ledger) {
-    std::string text(find_cell(record, field));
-    if (text.empty() && field == kMin) return AccountLimits{}.min_available;
-    if (text.empty() || (field >= kMin && text == "none")) return std::optional<Amount>();
-    const char* const sign = take_minus(text) ? "-" : "";
-    marks_.settle(text, ledger.name, record.line);
-    const auto plain = read_settled_amount(trim_blanks(text), ledger.name, ledger.scale);
-    const auto amount = plain ? parse_signed_amount(sign + *plain, ledger.scale) : plain.error();
-    if (amount) return std::optional(*amount);
-    return base::bad_argument(std::string(kFieldNames[field][0]) + ": " + amount.error().detail);
+  Result<std::optional<Amount>> read_cell(const CsvRecord& record, Field field,
+                                          const LedgerInfo& ledger) {
+    const std::string_view cell = find_cell(record, field);
+    if (cell.empty() && field == kMin) return AccountLimits{}.min_available;
+    if (cell.empty() || (field >= kMin && cell == "none")) return std::optional<Amount>();
+    // The accounting format of a spreadsheet shows zero as a dash.
+    if (cell == "-" || cell == "\u2013") return std::optional<Amount>(0);
+    const CellFormat& format = columns_[*places_[field]].format;
+    const auto plain = read_amount(cell, format, ledger);
+    const auto amount = plain ? parse_signed_amount(*plain, ledger.scale) : plain.error();
+    if (!amount) return base::bad_argument(known_[field].name + ": " + amount.error().detail);
+    UnitEvidence& evidence = field < kHeld ? balances_ : limits_;
+    evidence.has_money |= *amount != 0 && ledger.scale > 0;
+    evidence.has_decimals |= *amount != 0 && cell.contains(format.name == "comma" ? ',' : '.');
+    return std::optional(*amount);
   }
 
-  Result<void> read_money(const CsvRecord& record, ImportedAccount& account) {
+  // Returns 1 if the row's balance is what the account has, and -1 if it is what it owes.
+  Result<Amount> read_sign(const CsvRecord& record, const Amounts& amounts) const {
+    if (!places_[kSide]) return is_debit_positive_ ? -1 : 1;
+    const std::string side = simplify_heading(find_cell(record, kSide));
+    const Amount balance = amounts[kBalance].value_or(amounts[kAvailable].value_or(0));
+    if (balance < 0)
+      return base::bad_argument("balance: expected no sign beside a column of sides");
+    if (side == "dr" || side == "d" || side == "debit") return -1;
+    if (side == "cr" || side == "c" || side == "credit" || (side.empty() && balance == 0)) return 1;
+    return bad_word("side", "Dr or Cr", find_cell(record, kSide));
+  }
+
+  // A totals row need not name the ledger of the row above it.
+  Result<Amounts> read_amounts(const CsvRecord& record, bool is_total, ImportedAccount& account) {
     std::string name = unescape_cell(find_cell(record, kLedger));
     if (name.empty()) name = options_.file.ledger;
-    const auto ledger = find_ledger(file_.ledgers, name);
+    auto ledger = find_ledger(file_.ledgers, name);
+    if (is_total && name.empty() && !file_.accounts.empty()) ledger = file_.accounts.back().ledger;
     if (!ledger)
       return base::bad_argument("ledger: the book has no ledger " + base::quoted(name) +
                                 ". Open it with casbook ledger open");
     account.ledger = *ledger;
-    std::array<std::optional<Amount>, kFields> amounts;
-    for (const Field field : {kBalance, kAvailable, kHeld, kMin, kMax}) {
-      const auto amount = read_amount(record, field, file_.ledgers[*ledger]);
+    Amounts amounts;
+    for (size_t field = kBalance; field < kFields; ++field) {
+      const auto amount = read_cell(record, static_cast<Field>(field), file_.ledgers[*ledger]);
       if (!amount) return amount.error();
+      if (*amount == INT64_MIN && field < kHeld) return refuse_size();
       amounts[field] = *amount;
     }
+    const auto sign = read_sign(record, amounts);
+    if (!sign) return sign.error();
+    for (const Field field : {kBalance, kAvailable})
+      if (amounts[field]) *amounts[field] *= *sign;
+    return amounts;
+  }
+
+  static Error refuse_size() {
+    return base::bad_argument("balance: expected less than 2^63 minor units");
+  }
+
+  Result<void> check_total(const CsvRecord& record, const Amounts& amounts,
+                           const ImportedAccount& row) {
+    LedgerSums& above = in_ledger_[row.ledger];
+    const auto has_amount = [](const std::optional<Amount>& one) { return one.has_value(); };
+    if (std::none_of(&amounts[kBalance], &amounts[kMin], has_amount))
+      return bad_word("account", "an ID, or a totals row with an amount", row.id);
+    for (size_t field = kBalance; field < kMin; ++field) {
+      const auto rows =
+          above.subtotals[field].match(amounts[field].value_or(0), above.sums[field], above.rows);
+      if (!amounts[field] || (rows && above.rows > 0)) continue;
+      return base::bad_argument(std::format(
+          "this totals row has {}, which is not a sum of the rows above. If {} is an account, pass "
+          "--ids-as-written",
+          base::quoted(find_cell(record, static_cast<Field>(field))), base::quoted(row.id)));
+    }
+    file_.totals_lines.push_back(record.line);
+    return {};
+  }
+
+  Result<void> take_money(const Amounts& amounts, ImportedAccount& account) {
+    LedgerSums& above = in_ledger_[account.ledger];
+    ++above.rows;
+    for (size_t field = kBalance; field < kMin; ++field)
+      above.sums[field] += amounts[field].value_or(0);
     account.held = amounts[kHeld].value_or(0);
     account.limits = {amounts[kMin], amounts[kMax]};
-    const Sum total = amounts[kBalance] ? Sum{*amounts[kBalance]}
-                                        : Sum{amounts[kAvailable].value_or(0)} + account.held;
+    Sum total = Sum{amounts[kCredit].value_or(0)} - amounts[kDebit].value_or(0);
+    if (!places_[kDebit])
+      total = amounts[kBalance] ? Sum{*amounts[kBalance]}
+                                : Sum{amounts[kAvailable].value_or(0)} + account.held;
     const Sum available = total - account.held;
     if (account.held < 0) return base::bad_argument("held: expected no negative amount");
-    if (total > INT64_MAX || available < -INT64_MAX)
-      return base::bad_argument("balance: expected less than 2^63 minor units");
+    if (total > INT64_MAX || available < -INT64_MAX) return refuse_size();
     account.available = static_cast<Amount>(available);
     if (amounts[kAvailable].value_or(account.available) != account.available)
       return base::bad_argument("balance: expected the sum of available and held");
     if (amounts[kMin].value_or(INT64_MIN) > amounts[kMax].value_or(INT64_MAX))
       return base::bad_argument("max_available: expected at least min_available");
+    doubt_limits(account);
     return {};
+  }
+
+  // Reversed signs keep the sum of a ledger, but put its customers below their minimum.
+  void doubt_limits(const ImportedAccount& account) {
+    const uint32_t scale = file_.ledgers[account.ledger].scale;
+    const AccountLimits& limits = account.limits;
+    file_.doubts.cover(pack(account.id, account.ledger, account.available, account.held));
+    const bool is_low = account.available < limits.min_available.value_or(INT64_MIN);
+    if (!is_low && account.available <= limits.max_available.value_or(INT64_MAX)) return;
+    file_.doubts.add(
+        account.line,
+        std::format("the account {} would have {} available, which is {} its limit of {}",
+                    base::quoted(account.id), format_amount(account.available, scale),
+                    is_low ? "below" : "above",
+                    format_limit(is_low ? limits.min_available : limits.max_available, scale)));
   }
 
   Result<void> read_state(const CsvRecord& record, ImportedAccount& account) const {
@@ -288,25 +310,36 @@ class AccountsReader {
 
   AccountsFile& file_;
   const PlanOptions& options_;
-  DecimalMarks marks_;
+  const bool is_debit_positive_;
+  service::LedgerService& book_;
   ChangedIds changed_ids_;
+  std::vector<KnownColumn> known_;  // by field
+  std::vector<TableColumn> columns_;
   std::array<std::optional<size_t>, kFields> places_;
-  size_t width_ = 0;  // without the last columns that have no heading
-  size_t first_width_ = 0;
+  std::vector<LedgerSums> in_ledger_;
+  UnitEvidence balances_;
+  UnitEvidence limits_;  // and what is held
   std::optional<size_t> least_end_;
-  bool is_escaped_ = false;  // casbook wrote the file
+  bool is_own_ = false;  // casbook wrote the file
 };
 
 }  // namespace
 
+Error refuse_whole_numbers() {
+  return base::bad_argument(
+      "all amounts are whole numbers, so their unit is unknown. Pass --units minor if 100 means "
+      "1.00 EUR, or --units major if it means 100.00 EUR");
+}
+
 Result<AccountsFile> read_accounts_file(const std::string& path, const PlanOptions& options,
-                                        service::LedgerService& book) {
+                                        bool is_debit_positive, service::LedgerService& book) {
   auto input = InputFile::open(path, options.file.encoding);
   if (!input) return input.error();
   AccountsFile file;
   file.ledgers = book.ledgers();
-  auto read = AccountsReader(file, options, book).read(*input);
-  if (read) read = book.check_answered();
+  if (options.only_checks) file.doubts.shown_max = UINT64_MAX;
+  auto read = AccountsReader(file, options, is_debit_positive, book).read(*input);
+  if (auto answered = book.check_answered(); !answered) return answered.error();
   return read ? Result(std::move(file)) : read.error();
 }
 

@@ -5,7 +5,6 @@
 #include "base/older_ids.h"
 #include "base/quote.h"
 #include "files/formats/table_reader.h"
-#include "files/plan/due_rows.h"
 #include "files/plan/repeated_ids.h"
 
 namespace casbook::files {
@@ -82,13 +81,7 @@ class ImportPlanner {
 
   Result<void> follow_step(const Plan& payments, const Step& step) {
     const FileHeader& header = payments.form.header;
-    for (const PlannedRow& row : step.rows) {
-      if (row.reject != Code{}) return base::bad_argument(row.detail);
-      if (const std::string_view status = find_waiting_status(header, row);
-          !status.empty() && !payments.has_chosen_statuses)
-        return base::bad_argument("expected a payment that was made, but its status is " +
-                                  base::quoted(status));
-    }
+    if (step.is_rejected()) return base::bad_argument(step.rows[0].detail);
     auto done = make_requests(step, header, payments.ledgers, requests_);
     for (const service::NamedRequest& request : requests_)
       if (done) done = follow_request(request);
@@ -120,7 +113,8 @@ class ImportPlanner {
             "FILE: expected the balances of each ledger to add up to zero, but those of " +
             file_.ledgers[i].name + " add up to " +
             format_sum(-plan_.remainders[i], file_.ledgers[i].scale) +
-            ". The file may be truncated. If it has only a part of the ledger, pass --partial");
+            ". The file may be truncated, or lack the signs. If it has only a part of the ledger, "
+            "pass --partial");
     return {};
   }
 
@@ -208,9 +202,7 @@ class ImportPlanner {
 
 }  // namespace
 
-bool is_counter_account(const ImportedAccount& account) {
-  return account.id.starts_with(kCounterPrefix);
-}
+bool is_counter_account(std::string_view id) { return id.starts_with(kCounterPrefix); }
 
 std::string make_opening_id(const ImportedAccount& account) {
   return make_id(kOpeningPrefix, account);

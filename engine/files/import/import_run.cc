@@ -142,7 +142,7 @@ Result<void> ImportRun::expect_no_other_openings(service::LedgerService& book) c
 Result<void> ImportRun::expect_no_other_import(service::LedgerService& book) const {
   std::set<std::string> ledgers;  // that have had an import, and get further opening balances
   for (size_t i = 0; i < accounts_.size(); ++i)
-    if (is_counter_account(accounts_[i]) && progress_[i].exists && progress_[i].has_unpaid_step)
+    if (is_counter_account(accounts_[i].id) && progress_[i].exists && progress_[i].has_unpaid_step)
       ledgers.insert(plan_.file.ledgers[accounts_[i].ledger].name);
   if (plan_.is_partial || ledgers.empty()) return {};
   std::vector<ImportedAccount> others;
@@ -181,15 +181,15 @@ Result<void> ImportRun::expect_right_outcome(size_t place) const {
   const Progress& progress = progress_[place];
   const Sum wanted = Sum{account.available} + account.held;
   const uint32_t scale = plan_.file.ledgers[account.ledger].scale;
-  const bool is_free = plan_.is_partial && is_counter_account(account);
+  const bool is_free = plan_.is_partial && is_counter_account(account.id);
   if (!progress.has_unpaid_step || is_free || progress.expected == wanted) return {};
-  return refuse_account(
-      account,
-      "would have " + format_sum(progress.expected, scale) + " instead of " +
-          format_sum(wanted, scale) +
-          ". Another form of these files was imported, or other "
-          "payments have changed its balance" +
-          (is_counter_account(account) ? ". To add another part of a ledger, pass --partial" : ""));
+  return refuse_account(account, "would have " + format_sum(progress.expected, scale) +
+                                     " instead of " + format_sum(wanted, scale) +
+                                     ". Another form of these files was imported, or other "
+                                     "payments have changed its balance" +
+                                     (is_counter_account(account.id)
+                                          ? ". To add another part of a ledger, pass --partial"
+                                          : ""));
 }
 
 Result<uint64_t> ImportRun::compare(service::LedgerService& book) {

@@ -1,40 +1,82 @@
 #include "files/matching/equal_orders.h"
 
-#include <set>
+#include <format>
+#include <map>
+#include <ranges>
 
 #include "base/clock.h"
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
-#include "files/matching/order_cells.h"
+#include "files/formats/remittance.h"
 #include "files/plan/id_uses.h"
+#include "files/plan/money_keys.h"
 #include "files/record/file_records.h"
+#include "service/history/file_payment_ids.h"
 #include "support/time_text.h"
 
 namespace casbook::files {
 
 namespace {
 
-constexpr uint64_t kComparedLinksMax = 1000;  // A run has two.
-constexpr uint64_t kComparedRowsMax = 100'000;
-constexpr int64_t kStrictPeriodMs = 90 * kDayMs;
+constexpr int64_t kComparedPeriodMs = 90 * kDayMs;
+constexpr uint64_t kComparedLinksMin = 1000;  // A run has two.
+constexpr int64_t kNearDays = 6;              // Wages may be paid every week.
+constexpr int64_t kAnyDay = -kDayMs;
 
-struct NewOrder {
-  uint64_t cells = 0;
+// An order under one of its money keys.
+struct KeyedOrder {
+  uint64_t key = 0;
   uint64_t id = 0;
-  uint64_t line = 0;  // It need not be unique in a pain.001.
+  int64_t day = kAnyDay;  // when it is due, if that counts with this key
+  size_t place = 0;       // among the plan's steps
+  uint64_t line = 0;
+
+  std::pair<uint64_t, uint64_t> name() const { return {key, id}; }
 };
 
-// What one recorded file has of the orders with the same cells.
+struct PaidOrder {
+  uint64_t lsn = 0;
+  int64_t time_ms = 0;
+  std::string id{};
+  std::string file{};       // as --repeats names it
+  bool is_its_own = false;  // That file was applied itself, and made the payment.
+};
+
+// What the book has of the orders that equal a new one.
+struct Finding {
+  uint64_t line = 0;
+  PaidOrder latest{};
+  uint64_t admitted_lsn = 0;  // of the last run that passed this check with this very order
+  std::string rival{};        // another table that has it unpaid
+};
+
+// The orders of one file that have the same key.
 struct EqualOrders {
-  std::map<uint64_t, bool> ids;  // with whether that order is still in force
-  std::string paid_id;
-  uint64_t paid_line = 0;
+  std::unordered_set<uint64_t> ids;
+  std::map<int64_t, PaidOrder> paid;  // the latest for each due day
 };
 
-NewOrder identify(const FileHeader& header, const OrderCells& cells, const Step& step,
-                  std::span<const std::string> headings) {
-  return {cells.hash(step, headings), hash_texts({key_of(step.rows[0].own_id(header))}),
-          step.rows[0].line};
+void keep_later(PaidOrder& kept, const PaidOrder& other) {
+  if (std::pair(other.lsn, other.is_its_own) > std::pair(kept.lsn, kept.is_its_own)) kept = other;
+}
+
+void add_keyed_orders(const FileHeader& header, const Step& step, size_t place,
+                      std::vector<KeyedOrder>& into) {
+  const PlannedRow& row = step.rows[0];
+  const MoneyKeys keys = make_money_keys(header, step);
+  // Earlier releases stored both readings of an ambiguous date.
+  const auto due_ms = row.due_days.size() > 1 ? std::nullopt
+                      : row.due_days.empty()  ? parse_time(row.time)
+                                              : parse_time(row.due_days[0]);
+  const uint64_t id = hash_texts({key_of(row.own_id(header))});
+  into.push_back({keys.by_text, id, due_ms ? *due_ms / kDayMs : kAnyDay, place, row.line});
+  if (keys.by_end_to_end != 0) into.push_back({keys.by_end_to_end, id, kAnyDay, place, row.line});
+}
+
+// A table's name may be used every month, so it stands only for the first version.
+std::string name_version(const FileEntry& file) {
+  if (file.kind != FileKind::table || file.version <= 1) return file.name;
+  return file.name + "@" + std::to_string(file.version);
 }
 
 class EqualOrderFinder {
@@ -43,148 +85,227 @@ class EqualOrderFinder {
       : plan_(plan), book_(book), search_(search) {}
 
   Result<void> run() {
-    const auto count = records_.count_entries(FileRecords::kCatalog);
-    auto done = count ? compare_latest(*count) : count.error();
-    for (const FileEntry* const own : search_.files) {
-      const auto same = done ? records_.find_content(own->content) : done.error();
-      if (!same) return same.error();
-      if (!same->empty() && is_candidate(same->front())) done = compare(same->front());
-    }
-    for (const auto& [order, text] : found_) plan_.doubt_row(order.first, text);
+    auto done = search_.has_record ? compare_files() : compare_payments();
+    for (const Finding& found : std::views::values(findings_)) report(found);
     return done;
   }
 
  private:
-  // A file that is too large for the rest of the budget does not hide the smaller ones before it.
-  Result<void> compare_latest(uint64_t count) {
+  Result<void> list_own_orders() {
+    if (!orders_.empty()) return {};
+    size_t place = 0;
+    auto read = read_steps(plan_, [&](const Step& step) {
+      add_keyed_orders(plan_.form.header, step, place++, orders_);
+      return Result<void>();
+    });
+    std::ranges::sort(orders_, {}, &KeyedOrder::name);
+    for (const KeyedOrder& order : orders_)
+      if (plan_.is_new[order.place]) new_keys_.push_back(order.key);
+    return read;
+  }
+
+  // A file that has both of two equal orders has meant both.
+  bool is_in_plan(const KeyedOrder& order) const {
+    return std::ranges::binary_search(orders_, order.name(), {}, &KeyedOrder::name);
+  }
+
+  Result<void> compare_files() {
     constexpr uint64_t kLinksInPage = 64;
-    uint64_t rows_left = kComparedRowsMax + 2 * plan_.rows;
+    const auto count = records_.count_entries(FileRecords::kCatalog);
+    if (!count) return count.error();
     std::set<uint64_t> runs;
-    for (uint64_t end = count; end > 0; end -= std::min(end, kLinksInPage)) {
+    bool is_old = false;
+    for (uint64_t end = *count; end > 0 && !(is_old && *count - end >= kComparedLinksMin);) {
       const uint64_t size = std::min(end, kLinksInPage);
-      const auto links = records_.read_links(FileRecords::kCatalog, end - size, size);
+      const auto links = records_.read_links(FileRecords::kCatalog, end -= size, size);
       if (!links) return links.error();
-      for (auto link = links->rbegin(); link != links->rend(); ++link) {
-        if (link->run != 0 && !runs.insert(link->run).second) continue;
-        const auto read = records_.read_entry(*link);
-        if (!read) return read.error();
-        if (!*read) continue;
-        const FileEntry& file = **read;
-        const bool is_required =
-            search_.is_strict && file.time_ms > base::wall_clock_ms() - kStrictPeriodMs;
-        if (!is_required && count - end >= kComparedLinksMax) return {};
-        if ((!is_required && file.rows > rows_left) || !is_candidate(file)) continue;
-        rows_left -= std::min(rows_left, file.rows);
-        if (auto compared = compare(file); !compared) return compared;
+      for (const EntryLink& link : std::views::reverse(*links)) {
+        if (link.run != 0 && !runs.insert(link.run).second) continue;
+        const auto file = records_.read_entry(link);
+        if (!file) return file.error();
+        if (!*file) continue;
+        is_old = (*file)->time_ms < base::wall_clock_ms() - kComparedPeriodMs;
+        if (auto compared = compare(**file, link.lsn); !compared) return compared;
       }
+    }
+    for (const FileEntry* const own : search_.files) {
+      const auto same = records_.find_content(own->content);
+      if (!same) return same.error();
+      if (auto compared = same->empty() ? Result<void>() : compare(same->front(), 0); !compared)
+        return compared;
     }
     return {};
   }
 
   // A file that is applied again has the same steps, and its latest states say most.
-  bool is_candidate(const FileEntry& file) {
-    const auto may_share_payer = [&](const FileEntry* own) {
-      return !own->has_all_senders() || !file.has_all_senders() || own->shares_sender(file);
-    };
+  Result<bool> is_candidate(const FileEntry& file) {
     uint64_t steps = file.tag;
     for (const Blob& blob : file.steps) steps += blob.series;
-    return std::ranges::any_of(search_.files, may_share_payer) && seen_.insert(steps).second;
+    if (!seen_.insert(steps).second) return false;
+    if (auto listed = list_own_orders(); !listed) return listed.error();
+    return records_.may_have_keys(file, new_keys_);
   }
 
-  Result<const std::vector<NewOrder>*> list_new_orders(const std::vector<std::string>& headings) {
-    std::vector<NewOrder>& orders = new_orders_[headings];
-    if (!orders.empty()) return &orders;
-    size_t place = 0;
-    const auto read = read_steps(plan_, [&](const Step& step) {
-      if (search_.is_new[place++])
-        orders.push_back(identify(plan_.form.header, cells_, step, headings));
-      return Result<void>();
-    });
-    std::ranges::sort(orders, {}, &NewOrder::cells);
-    return read ? Result<const std::vector<NewOrder>*>(&orders) : read.error();
+  Result<void> compare(const FileEntry& file, uint64_t lsn) {
+    // A later version may have withdrawn what an earlier one has as rejected.
+    const bool is_latest = compared_names_.insert(file.tag + file.number).second;
+    auto is_equal = is_candidate(file);
+    auto done = is_equal ? Result<void>() : is_equal.error();
+    if (done && *is_equal) done = compare_orders(file, is_latest, lsn);
+    if (done || done.error().code != Code::damaged) return done;
+    plan_.doubts.add("the record of the file " + base::quoted(file.name) +
+                     " is incomplete, so its orders cannot be compared");
+    return {};
   }
 
-  // An order that the entry has as open may have been paid since.
-  Result<std::string> find_paid_id(const FileHeader& header, const Step& step,
-                                   const OrderState& state) {
-    const auto id = PaymentId::parse(step.rows[0].own_id(header));
-    if (id && state.status == Status::paid) return id->value.text();
-    if (!id || !state.is_open() || state.reason == Code::payment_conflict) return std::string();
-    const auto uses = find_id_uses(book_, std::array{*id, book::make_retry_id(*id)});
-    if (!uses) return uses.error();
-    return std::ranges::count(*uses, IdUse::taken) > 0 ? id->value.text() : "";
-  }
-
-  // A file that also has this very order has meant both. But two tables cannot both own an ID.
-  std::string describe(const FileEntry& file, const EqualOrders& same, uint64_t id) const {
-    const std::string name = "the file " + base::quoted(file.name);
+  void note_own_order(const FileEntry& file, const KeyedOrder& order, bool was_sent,
+                      bool is_in_force, uint64_t lsn) {
     const FileEntry& own = *search_.files.front();
     const auto is_table = [](const FileEntry& entry) {
       return entry.kind == FileKind::table && !entry.header.is_of_rejects;
     };
-    if (same.ids.contains(id))
-      return is_table(own) && is_table(file) && own.tag != file.tag && same.ids.at(id)
-                 ? name + " has an unpaid order with the same ID. Only one of the two can be paid"
-                 : "";
-    if (same.paid_id.empty()) return "";
-    return "this order equals line " + std::to_string(same.paid_line) + " of " + name +
-           ", which was paid as " + base::quoted(same.paid_id) + " on " +
-           format_time(file.time_ms).substr(0, 10) + ". It is a new payment";
+    const auto mine = std::ranges::lower_bound(orders_, order.name(), {}, &KeyedOrder::name);
+    if (!plan_.is_new[mine->place]) return;
+    Finding& found = findings_[mine->place];
+    found.line = mine->line;
+    if (was_sent) found.admitted_lsn = std::max(found.admitted_lsn, lsn);
+    // Two tables cannot both own an ID.
+    if (is_in_force && is_table(own) && is_table(file) && own.tag != file.tag)
+      found.rival = file.name;
   }
 
-  Result<void> compare(const FileEntry& file) {
-    const OrderCells cells(file.header);
-    const std::vector<std::string> headings = cells_.list_shared_headings(cells);
-    const auto listed = list_new_orders(headings);
-    if (!listed) return listed.error();
-    const std::vector<NewOrder>& orders = **listed;
-    // A later version may have withdrawn what an earlier one has as rejected.
-    const bool is_latest = compared_names_.insert(file.tag + file.number).second;
-    std::map<uint64_t, EqualOrders> equal;
-    Result<std::string> paid_id = std::string();
-    auto read = records_.visit_orders(file, [&](const Step& step, const OrderState& state) {
-      const NewOrder order = identify(file.header, cells, step, headings);
-      if (!paid_id || !std::ranges::binary_search(orders, order.cells, {}, &NewOrder::cells))
-        return;
-      EqualOrders& same = equal[order.cells];
-      const bool is_in_force = is_latest || state.status != Status::rejected;
-      same.ids[order.id] = is_in_force;
-      if (!is_in_force) return;
-      if (!same.paid_id.empty() || !(paid_id = find_paid_id(file.header, step, state))) return;
-      same.paid_id = *paid_id;
-      same.paid_line = order.line;
-    });
-    if (!read && read.error().code == Code::damaged) {
-      plan_.warnings.push_back("the record of the file " + base::quoted(file.name) +
-                               " is incomplete, so its orders are not compared");
+  Result<void> compare_orders(const FileEntry& file, bool is_latest, uint64_t lsn) {
+    std::unordered_map<uint64_t, EqualOrders> equal;
+    std::vector<std::pair<KeyedOrder, OrderState>> others;
+    std::vector<PaymentId> ids;  // of each of those, and its retry ID
+    const auto look_up = [&]() -> Result<void> {
+      const auto answers = book_.find_answers(ids);
+      if (!answers) return answers.error();
+      for (size_t i = 0; i < ids.size(); ++i) {
+        const auto& [order, state] = others[i / 2];
+        const auto& answer = (*answers)[i];
+        const bool is_taken = answer && use_of_answer(*answer) == IdUse::taken;
+        const bool is_forgotten = state.status == Status::paid && i % 2 == 0 && !answer;
+        if (!is_taken && !is_forgotten) continue;
+        keep_later(equal[order.key].paid[order.day],
+                   {is_taken ? answer->position.lsn() : 1,
+                    is_taken ? answer->time_ms : file.time_ms, ids[i].value.text(),
+                    name_version(file), !state.is_paid_elsewhere() && !file.header.is_of_rejects});
+      }
+      ids.clear();
+      others.clear();
       return {};
-    }
-    if (!read || !paid_id) return read ? paid_id.error() : read;
-    for (const auto& [hash, same] : equal) {
-      auto order = std::ranges::lower_bound(orders, hash, {}, &NewOrder::cells);
-      for (; order != orders.end() && order->cells == hash; ++order)
-        if (const std::string text = describe(file, same, order->id); !text.empty())
-          found_.try_emplace({order->line, order->id}, text);
-    }
-    return {};
+    };
+    Result<void> done;
+    std::vector<KeyedOrder> keyed;
+    auto read = records_.visit_orders(file, [&](const Step& step, const OrderState& state) {
+      keyed.clear();
+      add_keyed_orders(file.header, step, 0, keyed);
+      const bool is_in_force = is_latest || state.status != Status::rejected;
+      const bool may_be_paid =
+          state.status == Status::paid ||
+          (state.is_open() && is_in_force && state.reason != Code::payment_conflict);
+      for (const KeyedOrder& order : keyed) {
+        if (!done || !std::ranges::binary_search(new_keys_, order.key)) continue;
+        equal[order.key].ids.insert(order.id);
+        const auto id = PaymentId::parse(step.rows[0].own_id(file.header));
+        if (is_in_plan(order)) {
+          note_own_order(file, order, !step.is_rejected(), is_in_force, lsn);
+        } else if (id && may_be_paid) {
+          others.emplace_back(order, state);
+          ids.insert(ids.end(), {*id, book::make_retry_id(*id)});
+        }
+        if (ids.size() >= kIdsInQuery) done = look_up();
+      }
+    });
+    if (read) read = done ? look_up() : done;
+    note_paid_orders(equal);
+    return read;
+  }
+
+  void note_paid_orders(const std::unordered_map<uint64_t, EqualOrders>& equal) {
+    for (const auto& [key, same] : equal)
+      for (const KeyedOrder& order : std::ranges::equal_range(orders_, key, {}, &KeyedOrder::key)) {
+        if (!plan_.is_new[order.place] || same.ids.contains(order.id)) continue;
+        for (const auto& [day, paid] : same.paid) {
+          if (day != kAnyDay && order.day != kAnyDay && std::abs(day - order.day) > kNearDays)
+            continue;
+          findings_[order.place].line = order.line;
+          keep_later(findings_[order.place].latest, paid);
+        }
+      }
+  }
+
+  // Without a record, the payments of other messages and batches are known, but not their dates.
+  Result<void> compare_payments() {
+    if (auto listed = list_own_orders(); !listed) return listed;
+    std::unordered_map<uint64_t, EqualOrders> equal;
+    service::Names names = book_.names();
+    const auto add = [&](const PaymentInfo& payment) {
+      std::string file = service::find_file_in_id(payment.id).value_or("");
+      const auto is_own = [&](const FileEntry* own) {
+        return own->tag == payment.user_data[0] || own->tag == service::tag_of_file(file);
+      };
+      if ((file.empty() && !service::may_be_hashed_id(payment.id)) || !payment.executed ||
+          payment.posting_count != 2 || std::ranges::any_of(search_.files, is_own))
+        return true;
+      const std::array cells{names.party(payment, 0), names.party(payment, 1),
+                             names.amount(payment.postings[1].account, payment.postings[1].amount)};
+      OrderText text{.debit_account = cells[0], .credit_account = cells[1], .amount = cells[2]};
+      text.reference = payment.reference();
+      if (file.ends_with('/')) file.pop_back();
+      // A reference without a tag may be a text or an EndToEndId.
+      for (const std::string_view own : {find_end_to_end_id(text.reference), text.reference})
+        for (const uint64_t key : make_money_keys(text, own).all())
+          if (std::ranges::binary_search(new_keys_, key))
+            equal[key].paid[kAnyDay] = {payment.position.lsn(), payment.time_ms,
+                                        payment.id.value.text(), file};
+      return true;
+    };
+    const auto searched = book_.search_payments({}, {[] {}, add, [](const PaymentInfo&) {}});
+    note_paid_orders(equal);
+    if (!searched)
+      plan_.doubts.add(
+          "this book keeps no record of files and lacks a part of its history, so new orders "
+          "cannot "
+          "be compared with paid ones");
+    return book_.check_answered();
+  }
+
+  void report(const Finding& found) {
+    const PaidOrder& paid = found.latest;
+    if (!found.rival.empty())
+      plan_.doubts.add(found.line, "the file " + base::quoted(found.rival) +
+                                       " has an unpaid order with the same ID. Only one of the "
+                                       "two can be paid");
+    if (paid.lsn <= found.admitted_lsn || std::ranges::contains(search_.repeated, paid.file))
+      return;
+    plan_.doubts.add(found.line,
+                     std::format("this order moves the same money as {} of the file {}, which was "
+                                 "paid on {}. It would be a new payment",
+                                 base::quoted(paid.id), base::quoted(paid.file),
+                                 format_time(paid.time_ms).substr(0, 10)));
+    plan_.doubts.repeated_files.insert(paid.file);
+    plan_.doubts.repeated_orders += !paid.file.empty();
   }
 
   Plan& plan_;
   service::LedgerService& book_;
   const EqualOrderSearch& search_;
-  const OrderCells cells_{plan_.form.header};
   FileRecords records_{book_};
-  std::map<std::vector<std::string>, std::vector<NewOrder>> new_orders_;  // by compared headings
+  std::vector<KeyedOrder> orders_;  // of the plan, sorted by key and ID
+  std::vector<uint64_t> new_keys_;  // sorted
   std::set<uint64_t> seen_;
   std::set<uint64_t> compared_names_;
-  std::map<std::pair<uint64_t, uint64_t>, std::string> found_;  // by line and ID
+  std::map<size_t, Finding> findings_;  // by the place of the step
 };
 
 }  // namespace
 
 Result<void> find_equal_orders(Plan& plan, service::LedgerService& book,
                                const EqualOrderSearch& search) {
-  if (std::ranges::count(search.is_new, true) == 0) return {};
+  // The IDs of an export are a book's, which never exports a payment under another.
+  if (plan.form.header.is_export || !std::ranges::contains(plan.is_new, true)) return {};
   return EqualOrderFinder(plan, book, search).run();
 }
 

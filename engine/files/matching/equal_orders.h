@@ -1,8 +1,8 @@
-// Finds new orders that equal an order which a recorded file has paid under another ID, as in a
-// message that was corrected and exported again.
+// Finds new orders that move the same money as one that was paid under another ID, as in a message
+// that was corrected and exported again.
 //
-// An index of all orders would cost a commit for each. So this reads the latest files instead, as
-// many as keep the cost of a run independent of the book's age.
+// Of the equal orders, only the one that was paid last counts. So --repeats must name the latest
+// payroll, and a name that stays in a script does not admit a second export of this month's.
 #pragma once
 
 #include "files/record/recorded_file.h"
@@ -10,12 +10,12 @@
 namespace casbook::files {
 
 struct EqualOrderSearch {
-  std::vector<const FileEntry*> files;  // of the plan
-  const std::vector<bool>& is_new;      // for each step
-  bool is_strict = false;               // It also reads all files of the last 90 days.
+  std::vector<const FileEntry*> files;      // of the plan
+  std::span<const std::string> repeated{};  // the values of --repeats
+  bool has_record = true;                   // Otherwise the book's payments are searched.
 };
 
-// Doubts each such row.
+// Doubts each such row. Precondition: the plan has Plan::is_new.
 Result<void> find_equal_orders(Plan& plan, service::LedgerService& book,
                                const EqualOrderSearch& search);
 

@@ -259,7 +259,8 @@ class OlderMatcher {
                                               std::string_view reference) {
     const std::string account = std::to_string(payee.index);
     std::vector<std::string> traits{account + "#" + std::to_string(key)};
-    if (has_end_to_end_id(reference)) traits.push_back(account + ":" + std::string(reference));
+    if (!find_end_to_end_id(reference).empty())
+      traits.push_back(account + ":" + std::string(reference));
     return traits;
   }
 

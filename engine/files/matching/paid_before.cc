@@ -115,7 +115,7 @@ class PaidBeforeCheck {
     // To refuse a book without an archive would refuse every new file.
     if (read && *read == service::PaidHistory::Coverage::partial &&
         !std::exchange(plan_.lacks_history, true))
-      plan_.doubt(
+      plan_.doubts.add(
           "the book has no archive and has forgotten old payments, so a row that was paid "
           "before the window would be paid again");
     if (read) return failure_;

@@ -1,9 +1,10 @@
 #include "files/matching/reused_ids.h"
 
+#include <ranges>
+
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
-#include "files/matching/order_cells.h"
 #include "files/plan/due_rows.h"
 #include "files/plan/id_uses.h"
 #include "files/plan/repeated_ids.h"
@@ -14,20 +15,50 @@ namespace casbook::files {
 
 namespace {
 
-struct PayingFile {
-  explicit PayingFile(FileEntry read) : entry(std::move(read)) {}
+constexpr OrderPart kComparedParts[] = {&OrderText::debit_account, &OrderText::credit_account,
+                                        &OrderText::reference};
 
-  const FileEntry entry;
-  const OrderCells cells{entry.header};
-};
+// Covers all that describe_difference() and the due days can tell apart.
+uint64_t hash_order(const FileHeader& header, const Step& step, uint8_t ignored_check) {
+  uint64_t hash = ignored_check;
+  for (const PlannedRow& row : step.rows) {
+    hash = hash_texts({row.due_days.empty() ? std::string_view() : row.due_days[0]},
+                      hash + row.hash_payment(header));
+  }
+  return hash;
+}
+
+// Earlier releases recorded the cells themselves.
+uint8_t find_ignored_check(const FileHeader& own, const Step& step, const FileHeader& reader) {
+  return step.ignored_check != 0 ? step.ignored_check : step.check_ignored_cells(own, reader);
+}
+
+// Returns a text such as `amount is "5" instead of "6"`, or "" if the two may be one order.
+std::string describe_difference(const FileHeader& header, const Step& step,
+                                const FileHeader& paid_header, const Step& paid) {
+  const auto contrast = [](const std::string& name, std::string_view was, std::string_view is) {
+    return name + " is " + base::quoted(was) + " instead of " + base::quoted(is);
+  };
+  for (const auto& [row, other] : std::views::zip(step.rows, paid.rows)) {
+    const OrderText own = header.text_of(row.fields);
+    const OrderText theirs = paid_header.text_of(other.fields);
+    if (row.shortest_amount() != other.shortest_amount())
+      return contrast("amount", other.amount, row.amount);
+    for (const OrderPart part : kComparedParts)
+      if (key_of(own.*part) != key_of(theirs.*part))
+        return contrast(name_of_part(part), theirs.*part, own.*part);
+  }
+  const uint8_t check = find_ignored_check(paid_header, paid, header);
+  const bool differs = check != 0 && step.ignored_check != 0 && check != step.ignored_check;
+  return differs ? "an ignored column differs" : "";
+}
 
 // The answer under the ID of a row, and the recorded order for which it was given.
 struct UsedId {
   uint64_t lsn = 0;
   int64_t time_ms = 0;
-  bool is_refused = false;
   uint64_t cells = 0;  // of the row
-  std::shared_ptr<const PayingFile> file{};
+  std::shared_ptr<const FileEntry> file{};
   std::string order{};      // It is packed, and is kept only if its cells differ.
   uint64_t origin = 0;      // the tag of `file`, or of the table whose rejects it has
   bool is_certain = false;  // The run of `file` has recorded that it made the payment.
@@ -84,9 +115,9 @@ class PaidRows {
         const auto& answer = (*answers)[i];
         const bool is_refused = answer && use_of_answer(*answer) == IdUse::refused;
         plan_.is_new[asked[i].place] = !answer || is_refused;
-        if (answer && (!is_refused || plan_.has_numbered_rows))
-          used_.try_emplace(asked[i].id, UsedId{answer->position.lsn(), answer->time_ms, is_refused,
-                                                asked[i].cells});
+        if (answer && !is_refused)
+          used_.try_emplace(asked[i].id,
+                            UsedId{answer->position.lsn(), answer->time_ms, asked[i].cells});
       }
       ids.clear();
       asked.clear();
@@ -99,13 +130,15 @@ class PaidRows {
       const PlannedRow& row = step.rows[0];
       repeated.add(header_, step);
       ids.push_back(*PaymentId::parse(row.retry_id.empty() ? row.own_id(header_) : row.retry_id));
-      asked.push_back({plan_.is_new.size() - 1, hash_id(header_, row), cells_.hash(step)});
+      asked.push_back({plan_.is_new.size() - 1, hash_id(header_, row),
+                       hash_order(header_, step, step.ignored_check)});
       return ids.size() < kIdsInQuery ? Result<void>() : look_up();
     });
     for (const auto& [earlier, later, is_same] : repeated.list()) {
       if (is_same) earlier_lines_[later] = earlier;
-      plan_.doubt_row(later, "line " + std::to_string(earlier) +
-                                 " has the same payment ID, so at most one of them is paid");
+      if (is_same && header_.is_export) continue;  // Two exports may overlap.
+      plan_.doubts.add(later, "line " + std::to_string(earlier) +
+                                  " has the same payment ID, so at most one of them is paid");
     }
     return read ? look_up() : read;
   }
@@ -114,11 +147,11 @@ class PaidRows {
   Result<void> add_run(const EntryLink& last, uint64_t begun, uint64_t ended) {
     auto entry = records_.read_entry(last);
     if (!entry || !*entry) return entry ? Result<void>() : entry.error();
-    const auto file = std::make_shared<const PayingFile>(std::move(**entry));
-    const auto origin = find_origin(file->entry);
+    const auto file = std::make_shared<const FileEntry>(std::move(**entry));
+    const auto origin = find_origin(*file);
     if (!origin) return origin.error();
     const auto read =
-        records_.visit_orders(file->entry, [&](const Step& step, const OrderState& state) {
+        records_.visit_orders(*file, [&](const Step& step, const OrderState& state) {
           // An order that was reported as rejected keeps that reason while it is sent again.
           const bool is_resent = state.is_reported && state.status == Status::waiting;
           const bool has_no_answer = !is_resent && state.reason != Code{} &&
@@ -128,9 +161,9 @@ class PaidRows {
           const bool has_replayed =
               state.is_paid_elsewhere() || (!step.is_rejected() && !row.detail.empty());
           if (state.status == Status::superseded || has_no_answer || has_replayed ||
-              is_void(file->entry.header, row))
+              is_void(file->header, row))
             return;
-          const auto found = used_.find(hash_id(file->entry.header, row));
+          const auto found = used_.find(hash_id(file->header, row));
           if (found == used_.end() || found->second.lsn < begun || found->second.lsn > ended)
             return;
           UsedId& use = found->second;
@@ -139,7 +172,10 @@ class PaidRows {
           use.has_rivals |= use.origin != 0 && *origin != 0 && use.origin != *origin;
           if (*origin != 0) use.origin = *origin;
           use.file = file;
-          use.order = file->cells.hash(step) == use.cells ? "" : pack(step);
+          use.order = hash_order(file->header, step,
+                                 find_ignored_check(file->header, step, header_)) == use.cells
+                          ? ""
+                          : pack(step);
         });
     // The rows then count as paid without a record.
     return read || read.error().code == Code::damaged ? Result<void>() : read;
@@ -155,6 +191,7 @@ class PaidRows {
     std::ranges::sort(lsns);
     const auto before = records_.count_entries(kCatalog, lsns.front());
     const auto until = before ? records_.count_entries(kCatalog, lsns.back()) : before;
+    has_record_ = until && !is_sharded(book_);
     if (!until) return is_without_records(until.error()) ? Result<void>() : until.error();
     const uint64_t first = *before - std::min(*before, kOverlappingEntries);
     const auto links = records_.read_links(kCatalog, first, *until - first + kOverlappingEntries);
@@ -193,7 +230,7 @@ class PaidRows {
 
   // Rejects under another name may belong to any table that was applied before them.
   Result<bool> is_own_file(const UsedId& use) {
-    const FileEntry& file = use.file->entry;
+    const FileEntry& file = *use.file;
     if (own_tags_.contains(file.tag)) return true;
     if (file.kind != FileKind::table) return false;
     const auto own = header_.is_of_rejects ? find_origin(name_) : tag_of_table(name_);
@@ -210,6 +247,7 @@ class PaidRows {
   }
 
   void reject_as_other_day(Step& step, const std::string& use) const {
+    plan_.doubts.add(step.rows[0].line, use + ", which was due on another day");
     step.reject(base::error_of(
         Code::payment_conflict,
         use + ", which was due on another day. If this is a new order, " +
@@ -219,7 +257,7 @@ class PaidRows {
 
   void judge_unrecorded(Step& step, const UsedId& use) {
     PlannedRow& row = step.rows[0];
-    if (use.is_refused || (header_.has_transfer_keys() && !row.omits_key)) return;
+    if (header_.has_transfer_keys() && !row.omits_key) return;
     const std::string paid = "the ID " + base::quoted(row.own_id(header_)) + " has paid an order" +
                              (use.time_ms == 0 ? "" : " at " + format_time(use.time_ms));
     // One that is still not due may have been paid early. From a rejects file, it could be paid
@@ -228,7 +266,13 @@ class PaidRows {
         !is_due_after(row, base::wall_clock_ms()))
       return reject_as_other_day(step, paid);
     row.detail = "a payment without a recorded file";
-    plan_.doubt_row(row.line, paid + ", and no recorded file shows which. This row moves no money");
+    // Without a record, only its age tells the next file from a run that is repeated.
+    constexpr int64_t kRepetitionMsMax = kDayMs / 2;
+    const bool is_recent =
+        use.time_ms == 0 || use.time_ms > base::wall_clock_ms() - kRepetitionMsMax;
+    if (header_.is_export || (!has_record_ && is_recent)) return;
+    plan_.doubts.add(row.line,
+                     paid + ", and no recorded file shows which. This row moves no money");
   }
 
   Result<void> judge(Step& step) {
@@ -247,34 +291,26 @@ class PaidRows {
     const auto is_own = is_own_file(use);
     if (!is_own) return is_own.error();
     // The versions of a message have been matched by the whole content of their transfers.
-    if (*is_own && use.file->entry.kind == FileKind::message) return {};
+    if (*is_own && use.file->kind == FileKind::message) return {};
     Step paid;
     const bool is_same = use.order.empty() || !try_unpack(use.order, paid);
     const std::string differences =
-        is_same ? "" : cells_.describe_differences(step, use.file->cells, paid);
+        is_same ? "" : describe_difference(header_, step, use.file->header, paid);
     // Other options may read more or fewer of the same dates.
     const bool is_other_day = !is_same &&
                               !std::ranges::includes(row.due_days, paid.rows[0].due_days) &&
                               !std::ranges::includes(paid.rows[0].due_days, row.due_days);
-    if (*is_own && (use.is_refused || (differences.empty() && !is_other_day))) return {};
+    if ((*is_own || header_.is_export) && differences.empty() && !is_other_day) return {};
     const std::string file =
-        "the file " + base::quoted(use.file->entry.name) + " at " + format_time(use.time_ms);
-    const std::string used = "the ID " + base::quoted(row.own_id(header_)) +
-                             (use.is_refused ? " was used by " : " has paid an order of ") + file;
+        "the file " + base::quoted(use.file->name) + " at " + format_time(use.time_ms);
+    const std::string used =
+        "the ID " + base::quoted(row.own_id(header_)) + " has paid an order of " + file;
     const std::string where = differences.empty() ? "" : ", where " + differences;
-    if (plan_.has_numbered_rows && (is_other_day || !where.empty() || plan_.is_numbered_from_one))
-      return base::error_of(
-          Code::payment_conflict,
-          "line " + std::to_string(row.line) + ": " + used + where +
-              ". This run paid nothing. The IDs seem only to number the rows. If these are new "
-              "orders, pass --column payment_id= and --batch with a new name. If they are the same "
-              "orders, pass --column payment_id=ID");
-    if (use.is_refused) return {};
     if (is_other_day) {
       reject_as_other_day(step, used);
     } else {
       row.detail = file + where;
-      plan_.doubt_row(row.line, used + where + ". This row moves no money");
+      plan_.doubts.add(row.line, used + where + ". This row moves no money");
     }
     return {};
   }
@@ -284,12 +320,12 @@ class PaidRows {
   service::LedgerService& book_;
   const std::set<uint64_t>& own_tags_;
   const std::string& name_;
-  const OrderCells cells_{header_};
   FileRecords records_{book_};
   std::unordered_map<uint64_t, UsedId> used_;             // by the hash of the row's own ID
   std::unordered_map<uint64_t, uint64_t> earlier_lines_;  // of the rows that repeat an ID
   std::unordered_map<uint64_t, bool> are_recorded_;       // by a table's tag
   std::optional<uint64_t> first_lsn_;                     // of the plan's table in the record
+  bool has_record_ = false;
   Result<void> failure_;
 };
 

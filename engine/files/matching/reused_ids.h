@@ -1,6 +1,6 @@
 // Compares each row whose payment ID has paid with the recorded order that was paid under it. The
-// book would replay last month's salary, because neither a due date nor a file's name nor an unread
-// column is part of a payment.
+// book would replay last month's salary, because neither a due date nor a file's name nor an
+// ignored column is part of a payment.
 #pragma once
 
 #include <set>
@@ -9,11 +9,9 @@
 
 namespace casbook::files {
 
-// Rejects a row that is due on another day with payment_conflict. It doubts any other row that is
-// not evidently its own file's order, and puts the file that has paid it into the row's detail.
+// Doubts each row that is not evidently its own file's order, and puts the file that has paid it
+// into the row's detail. It also rejects a row that is due on another day, and sets Plan::is_new.
 // `own_tags` identify the plan's files, and `name` identifies its table.
-// It also sets Plan::is_new.
-// Errors: payment_conflict for a table with Plan::has_numbered_rows, as release 0.4 has promised.
 Result<void> compare_paid_rows(Plan& plan, service::LedgerService& book,
                                const std::set<uint64_t>& own_tags, const std::string& name);
 

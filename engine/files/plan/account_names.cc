@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cctype>
+#include <format>
 
 #include "base/error.h"
 #include "base/older_ids.h"
@@ -10,6 +11,8 @@
 namespace casbook::files {
 
 namespace {
+
+constexpr size_t kIbanBytesMin = 15;
 
 // Returns the text in upper case, without spaces and no-break spaces.
 std::string compact_code(std::string_view text) {
@@ -22,7 +25,7 @@ std::string compact_code(std::string_view text) {
 bool has_iban_shape(std::string_view compact) {
   const auto is_letter = [](char c) { return c >= 'A' && c <= 'Z'; };
   const auto is_digit = [](char c) { return c >= '0' && c <= '9'; };
-  return compact.size() >= 15 && compact.size() <= 34 && is_letter(compact[0]) &&
+  return compact.size() >= kIbanBytesMin && compact.size() <= 34 && is_letter(compact[0]) &&
          is_letter(compact[1]) && is_digit(compact[2]) && is_digit(compact[3]) &&
          std::ranges::all_of(compact, [&](char c) { return is_letter(c) || is_digit(c); });
 }
@@ -69,21 +72,15 @@ bool is_valid_iban(std::string_view text) {
   return has_iban_shape(compact) && has_iban_checksum(compact);
 }
 
-Certainty compare_with_bank_codes(std::string_view text) {
-  if (text.size() < 3 || text.size() > 11) return Certainty::none;
-  std::string shape;
-  for (const unsigned char c : text)
-    shape += std::isdigit(c) ? '9' : std::isupper(c) ? 'A' : static_cast<char>(c);
-  int sum = 0;
-  for (size_t i = 0; i < text.size(); ++i) sum += (text[i] - '0') * std::array{3, 7, 1}[i % 3];
-  if (shape == "99-99-99" || (shape == "999999999" && sum % 10 == 0)) return Certainty::certain;
-  if (shape.find_first_not_of("9- ") == shape.npos) return Certainty::possible;
-  if (shape.find_first_not_of("A9") != shape.npos) return Certainty::none;
-  if (shape.size() == 11 && shape.starts_with("AAAA") && text[4] == '0') return Certainty::certain;
-  if ((shape.size() != 8 && shape.size() != 11) || !shape.starts_with("AAAAAA"))
-    return Certainty::none;
-  return shape.find('9') != shape.npos || text.ends_with("XXX") ? Certainty::certain
-                                                                : Certainty::possible;
+Result<void> expect_check_digits(std::string_view account) {
+  const std::string compact = compact_code(account);
+  if (!has_iban_shape(compact) || has_iban_checksum(compact)) return {};
+  const bool is_hash = account.find_first_not_of("0123456789abcdef") == account.npos &&
+                       account.find_first_of("abcdef", 4) != account.npos;
+  if (is_hash) return {};
+  return base::bad_argument("the new account " + base::quoted(account) +
+                            " has the form of an IBAN, but wrong check digits. If it is no IBAN, "
+                            "pass --ids-as-written");
 }
 
 bool AccountNames::is_open(std::string_view account) const {
@@ -110,52 +107,44 @@ std::string AccountNames::resolve_iban(const std::string& written,
 }
 
 Result<std::string> AccountNames::resolve_number(const std::string& written,
-                                                 const std::string& bank, uint64_t line) {
-  const std::string number(trim_blanks(written));
-  // A rejects file already has the bank in the account.
-  if (bank.empty() || number.starts_with(bank + "/")) return written;
-  std::string with_bank = bank + "/" + number;
-  if (options_.file.bank_codes == "use" || is_open(with_bank)) return with_bank;
-  if (is_unseen(with_bank) || (!is_open(written) && is_unseen(written)))
-    return base::bad_argument(
-        "line " + std::to_string(line) + ": this user cannot see whether the account is " +
-        base::quoted(with_bank) + " or " + base::quoted(number) +
-        ". This run paid nothing. Pass --bank-codes use for the first, or --bank-codes ignore for "
-        "the second");
-  if (!is_open(written)) return options_.opens_accounts ? with_bank : written;
-  const auto [first, is_new] = banks_.try_emplace(number, FirstBank{bank, line});
-  const std::string choices =
-      "Pass --bank-codes use to take the account " + base::quoted(with_bank) +
-      " instead, or --bank-codes ignore if the number alone identifies an account";
-  if (first->second.bank != bank)
-    return base::bad_argument(
-        "line " + std::to_string(line) + ": account " + base::quoted(number) + " is at bank " +
-        base::quoted(bank) + ", but at bank " + base::quoted(first->second.bank) + " in line " +
-        std::to_string(first->second.line) +
-        ", and the book has only one account with that number. This run paid nothing. " + choices);
-  if (is_new && banks_.size() == 1)
-    plan_.doubt("line " + std::to_string(line) + ": the book has account " + base::quoted(number) +
-                " without a bank, so its bank is not checked. " + choices);
-  return written;
+                                                 const std::string& bank, const std::string& branch,
+                                                 const char* side) const {
+  std::string number(trim_blanks(written));
+  const std::string prefix =
+      bank + (bank.empty() ? "" : "/") + branch + (branch.empty() ? "" : "/");
+  // A rejects file already has them in the account.
+  if (number.starts_with(prefix)) return written;
+  if (number.starts_with(bank + "/")) number.erase(0, bank.size() + 1);
+  std::string full = prefix + number;
+  if (options_.file.bank_codes == "use" || is_open(full)) return full;
+  const std::string at_bank = bank + "/" + number;
+  const bool lacks_branch = !bank.empty() && !branch.empty() && is_open(at_bank);
+  if (!lacks_branch && !is_open(written) && !is_unseen(full) && !is_unseen(written))
+    return options_.opens_accounts ? full : written;
+  const std::string ignored =
+      lacks_branch ? std::format("--column {}_branch=", side) : "--bank-codes ignore";
+  return base::bad_argument(std::format(
+      "the account is {}, but the book {} {}. This run paid nothing. Pass --bank-codes use for "
+      "the first, or {} if the second alone identifies an account",
+      base::quoted(full), lacks_branch || is_open(written) ? "has" : "may have",
+      base::quoted(lacks_branch ? at_bank : number), ignored));
 }
 
 Result<void> AccountNames::resolve(PlannedRow& row) {
   const FileHeader& header = plan_.form.header;
   if (header.is_export || options_.keeps_account_names) return {};  // it has the ids of a book
   const OrderText text = header.text_of(row.fields);
-  const std::pair<OrderPart, std::string_view> sides[] = {
-      {&OrderText::debit_account, text.debit_bank}, {&OrderText::credit_account, text.credit_bank}};
-  for (const auto& [part, bank] : sides) {
-    const size_t place = header.find(part);
-    if (place >= std::min(row.fields.size(), header.columns.size())) continue;
-    std::string& account = row.fields[place];
-    if (const std::string compact = compact_code(account); has_iban_shape(compact)) {
-      account = resolve_iban(account, compact);
-    } else if (!bank.empty() && needs_bank(account)) {
-      auto resolved = resolve_number(account, normalise_bank(bank), row.line);
-      if (!resolved) return resolved.error();
-      account = std::move(*resolved);
-    }
+  for (const auto& [part, bank, branch, side] :
+       {std::tuple(&OrderText::debit_account, text.debit_bank, text.debit_branch, "debit"),
+        std::tuple(&OrderText::credit_account, text.credit_bank, text.credit_branch, "credit")}) {
+    std::string& account = row.fields[header.find(part)];
+    if (account.size() >= kIbanBytesMin)
+      if (const std::string compact = compact_code(account); has_iban_shape(compact))
+        account = resolve_iban(account, compact);
+    if ((bank.empty() && branch.empty()) || !needs_bank(account)) continue;
+    auto resolved = resolve_number(account, normalise_bank(bank), compact_code(branch), side);
+    if (!resolved) return resolved.error();
+    account = std::move(*resolved);
   }
   return {};
 }

@@ -4,10 +4,8 @@
 // earlier releases opened keep working. Otherwise:
 //
 //  an IBAN                  is the same account with or without spaces, and is opened without them
-//  a number with its bank   is the account BANK/NUMBER. If the book has only NUMBER, it is that one
+//  a number with its bank   is the account BANK/NUMBER, or BANK/BRANCH/NUMBER
 #pragma once
-
-#include <unordered_map>
 
 #include "files/plan/apply_plan.h"
 
@@ -20,38 +18,29 @@ std::string strip_account_form(const AccountId& id);
 bool needs_bank(std::string_view account);
 // Returns whether the text has the shape and the checksum of an IBAN, with or without spaces.
 bool is_valid_iban(std::string_view text);
-
-// A value is certainly a bank's code if it is a sort code, an IFSC, a routing number with
-// its check digit, or a BIC that cannot be a name. It possibly is one if it is a short number.
-enum class Certainty { none, possible, certain };
-Certainty compare_with_bank_codes(std::string_view text);
+// Returns bad_argument if the name of a new account has only the shape of an IBAN.
+Result<void> expect_check_digits(std::string_view account);
 
 class AccountNames {
  public:
-  AccountNames(Plan& plan, const PlanOptions& options, service::LedgerService& book)
+  AccountNames(const Plan& plan, const PlanOptions& options, service::LedgerService& book)
       : plan_(plan), options_(options), book_(book) {}
 
   // Replaces the accounts in the row's fields by their ids in the book. bad_argument, which refuses
-  // the whole file: two banks' accounts would be one account of the book.
+  // the whole file: the book has an account only under a shorter name.
   Result<void> resolve(PlannedRow& row);
 
  private:
-  struct FirstBank {
-    std::string bank;
-    uint64_t line = 0;
-  };
-
   bool is_open(std::string_view account) const;
   // Returns whether a gateway withholds that.
   bool is_unseen(std::string_view account) const;
   std::string resolve_iban(const std::string& written, const std::string& compact) const;
   Result<std::string> resolve_number(const std::string& written, const std::string& bank,
-                                     uint64_t line);
+                                     const std::string& branch, const char* side) const;
 
-  Plan& plan_;
+  const Plan& plan_;
   const PlanOptions& options_;
   service::LedgerService& book_;
-  std::unordered_map<std::string, FirstBank> banks_;  // by bare number, of accounts that are open
 };
 
 }  // namespace casbook::files

@@ -5,12 +5,12 @@
 #include "base/limits.h"
 #include "base/quote.h"
 #include "files/formats/currency_signs.h"
-#include "files/formats/pain.h"
+#include "files/formats/table_reader.h"
 #include "files/plan/account_names.h"
 #include "files/plan/apply_rows.h"
 #include "files/plan/changed_ids.h"
+#include "files/plan/last_row.h"
 #include "files/plan/totals_rows.h"
-#include "files/formats/headings.h"
 
 namespace casbook::files {
 
@@ -26,108 +26,83 @@ class Planner {
         judge_(plan, options.file, book),
         account_names_(plan, options, book),
         changed_ids_(book),
-        totals_rows_(plan, book) {}
+        totals_rows_(plan, options, book),
+        last_row_(plan, options.file),
+        has_steps_(header_.has_steps()) {}
 
   Result<void> take(const CsvRecord& record) {
-    show_progress("reading", plan_.rows, 0);
-    if (plan_.rows == 0) has_steps_ = header_.has_steps();
-    const auto is_total = has_steps_ ? Result(false) : totals_rows_.take(record);
+    if (plan_.form.separator == 0) show_progress("reading", plan_.rows, 0);
+    const auto is_total = totals_rows_.take(record);
     if (is_total && *is_total) return {};
+    if (!is_total) return at_line(record.line, is_total.error());
+    if (record.problem) return refuse_line(record.line, record.problem);
     ++plan_.rows;
-    const auto fields = is_total ? judge_.check_fields(record) : is_total.error();
     if (has_steps_)
-      if (auto begun = find_step(record, !fields); !begun) return begun;
-    PlannedRow& row = step_.rows.emplace_back(PlannedRow{record.line, record.fields});
-    row.other_form = record.other_form;
-    row.names = record.names;
-    judge_.settle_amount(row);
-    if (fields) {
-      judge_.take_stored_readings(row);
-      if (auto resolved = account_names_.resolve(row); !resolved) return resolved;
-    }
-    service::NamedRequest order;
-    const auto postings = fields ? judge_.read(row, order) : fields.error();
-    if (!postings && postings.error().code == Code::io_error) return postings.error();
-    if (postings) {
-      if (auto single = expect_one_use(order, row); !single) return single;
-      note(order, row);
-    } else {
-      row.reject = postings.error().code, row.detail = postings.error().detail;
-      if (auto counted = count_junk(row, !fields); !counted) return counted;
-      spoil(row.reject, "this row must be paid together with line " + std::to_string(row.line) +
-                            ", which is rejected");
-    }
+      if (auto begun = find_step(record); !begun) return begun;
+    const auto postings = add_row(record);
     if (auto answered = book_.check_answered(); !answered) return answered;
-    if (auto sound = judge_.check_file(); !sound) return sound;
+    if (!postings) return at_line(record.line, postings.error());
     if (step_.rows.size() > kLinkedPostingsMax)
-      spoil(Code::bad_argument,
-            "link_id: expected at most 64 postings in one list of linked payments");
-    const bool is_complete = !is_list_ && postings && *postings == step_.rows.size();
-    if (is_complete) key_.clear();
-    return key_.empty() || fault_ ? put_step() : Result<void>();
+      return refuse_line(record.line,
+                         "link_id: expected at most 64 postings in one list of linked payments");
+    if (!is_list_ && *postings == step_.rows.size()) key_.clear();
+    return key_.empty() ? put_step() : Result<void>();
   }
 
   Result<void> finish() {
     if (auto put = put_step(); !put) return put;
     if (auto answered = book_.check_answered(); !answered) return answered;
-    for (const std::string& warning : plan_.form.warnings) plan_.warnings.push_back(warning);
-    // Deleted rows leave gaps. Any other heading says that the numbers are meant as IDs.
-    plan_.has_numbered_rows = greatest_id_ != UINT64_MAX && greatest_id_ - least_id_ <= 2 * plan_.rows + 10 && header_.has(&OrderText::payment_id) &&
-        simplify_heading(header_.columns[header_.find(&OrderText::payment_id)].name) == "id";
-    plan_.is_numbered_from_one = plan_.has_numbered_rows && least_id_ <= 10;
     if (auto unchanged = changed_ids_.check(); !unchanged) return unchanged;
-    if (is_book_full_ && options_.opens_accounts)
-      return base::error_of(Code::book_full,
-                            "the file names more new accounts than the " + std::to_string(*room_) +
-                                " that the book has space for. Enlarge it with casbook resize "
-                                "--accounts. This run paid nothing");
-    return plan_.steps.flush();
+    if (!is_book_full_ || !options_.opens_accounts) return {};
+    return base::error_of(Code::book_full,
+                          "the file names more new accounts than the " + std::to_string(*room_) +
+                              " that the book has space for. Enlarge it with casbook resize "
+                              "--accounts. This run paid nothing");
   }
 
  private:
-  void spoil(Code code, std::string why) {
-    if (!fault_) fault_ = base::error_of(code, std::move(why));
+  static Error at_line(uint64_t line, const Error& error) {
+    return error.code == Code::bad_argument ? refuse_line(line, error.detail) : error;
   }
 
-  // A rejected row is junk if its fields cannot be told apart, or if it has no amount.
-  Result<void> count_junk(const PlannedRow& row, bool is_broken) {
-    constexpr uint64_t kJunkRowsMax = 10'000;
-    const std::string_view amount = header_.text_of(row.fields).amount;
-    if (!is_broken && amount.find_first_of("0123456789") != amount.npos) return {};
-    if (junk_rows_++ == 0) first_junk_ = "line " + std::to_string(row.line) + ": " + row.detail;
-    if (junk_rows_ <= kJunkRowsMax || 2 * junk_rows_ <= plan_.rows) return {};
-    return base::bad_argument(
-        "FILE: more than 10,000 rows, and more than half of the rows up to line " +
-        std::to_string(row.line) + ", are not payments. This run paid nothing. The first is " +
-        first_junk_);
-  }
-
-  // Ends the step unless the row belongs to it. A row whose fields cannot be told apart may belong
-  // to the list before it, or to the one behind: neither is sent.
-  Result<void> find_step(const CsvRecord& record, bool is_broken) {
-    if (is_broken) {
-      broken_line_ = record.line;
-      return {};
+  // Returns the number of postings as parse_order() does.
+  Result<uint32_t> add_row(const CsvRecord& record) {
+    PlannedRow& row = step_.rows.emplace_back(PlannedRow{record.line, record.fields});
+    row.other_form = record.other_form;
+    row.names = record.names;
+    if (auto resolved = account_names_.resolve(row); !resolved) return resolved.error();
+    service::NamedRequest order;
+    auto postings = judge_.read(row, order);
+    if (!postings) return postings;
+    plan_.doubtful_end = last_row_.judge(record);
+    // Sending a row whose ID has paid moves no money, so a file that was applied needs no option.
+    if (plan_.doubtful_end && !plan_.doubtful_end->is_short_id) {
+      const auto is_paid = judge_.is_paid(order);
+      if (!is_paid) return is_paid.error();
+      if (*is_paid) plan_.doubtful_end.reset();
     }
-    const uint64_t broken_line = std::exchange(broken_line_, 0);
+    if (auto single = expect_one_use(order, row); !single) return single.error();
+    if (row.reject == Code{}) note(order, row);
+    return postings;
+  }
+
+  // Ends the step unless the row belongs to it.
+  Result<void> find_step(const CsvRecord& record) {
     const OrderText text = header_.text_of(record.fields);
     const bool is_list = !text.link_id.empty();
     const std::string_view key = is_list                 ? text.link_id
                                  : text.postings.empty() ? ""
                                                          : text.payment_id;
     if (key == key_ && is_list == is_list_) return {};
-    if (auto put = put_step(); !put) return put;
-    key_ = key, is_list_ = is_list, fault_.reset();
-    if (!is_list) return {};
-    if (broken_line != 0)
-      spoil(Code::bad_argument, "this row may be linked to line " + std::to_string(broken_line) +
-                                    ", which is rejected");
-    const auto is_new = lists_.insert(key);
+    const auto is_new = is_list ? lists_.insert(key) : true;
     if (!is_new) return is_new.error();
-    if (*is_new) return {};
-    return base::bad_argument("line " + std::to_string(record.line) +
-                              ": expected the rows with link_id " + base::quoted(key) +
-                              " to be consecutive. This run paid nothing");
+    if (!*is_new)
+      return refuse_line(record.line, "expected the rows with link_id " + base::quoted(key) +
+                                          " to be consecutive. This run paid nothing");
+    if (auto put = put_step(); !put) return put;
+    key_ = key;
+    is_list_ = is_list;
+    return {};
   }
 
   // A book pays an id again after its window, and exports both payments. This book would replay
@@ -145,16 +120,13 @@ class Planner {
     const auto [first_commit, first_line, unused] = **first;
     if (first_commit == commit) return {};
     return base::bad_argument(
-        "line " + std::to_string(row.line) + ": the payment in line " + std::to_string(first_line) +
+        "the payment in line " + std::to_string(first_line) +
         " also has the ID " + base::quoted(id) +
         ", but was booked at another position. This run paid nothing. Give one of "
         "the two a different ID, and update any related_id that refers to it");
   }
 
   void note(const service::NamedRequest& order, const PlannedRow& row) {
-    const uint64_t number = parse_integer<uint64_t>(trim_blanks(row.own_id(header_))).value_or(UINT64_MAX);
-    least_id_ = std::min(least_id_, number);
-    greatest_id_ = std::max(greatest_id_, number);
     if (!order.has_own_id()) plan_.bare_void_line = row.line;
     if (!options_.ids_as_written) changed_ids_.add(row.line, order);
     if (!options_.opens_accounts && !options_.only_checks) return;
@@ -162,10 +134,12 @@ class Planner {
       if (posting.side == Side::credit) named_.push_back({posting.account, row.ledger});
   }
 
-  void note_new_accounts() {
+  Result<void> note_new_accounts() {
     for (const PlannedAccount& account : named_) {
       if (plan_.new_account_places.contains(account.id.value) || book_.find_account(account.id))
         continue;
+      if (options_.opens_accounts && !options_.ids_as_written && !header_.is_export)
+        if (auto sound = expect_check_digits(account.id.value.text()); !sound) return sound;
       if (!room_) {
         room_ = count_account_room(book_, options_.may_book_grow);
         if (book_.find_account(account.id)) continue;  // by another run, and counted in the status
@@ -175,24 +149,35 @@ class Planner {
       plan_.new_account_places[account.id.value] = static_cast<uint32_t>(plan_.new_accounts.size());
       plan_.new_accounts.push_back(account);
     }
+    return {};
   }
 
-  // A fault stays for the rows of the step that are still to come.
+  Result<void> check_step() {
+    if (has_steps_)
+      if (auto made = make_requests(step_, header_, plan_.ledgers, requests_); !made) return made;
+    if (is_list_ && requests_.size() == 1)
+      return base::bad_argument(
+          "link_id: expected at least two payments in a list. The file may be truncated");
+    const auto waiting = std::ranges::find_if(
+        step_.rows, [](const PlannedRow& row) { return row.reject != Code{}; });
+    if (waiting == step_.rows.end()) return note_new_accounts();
+    for (PlannedRow& row : step_.rows) {
+      if (row.reject != Code{}) continue;
+      row.reject = waiting->reject;
+      row.detail = "this row must be paid together with line " + std::to_string(waiting->line) +
+                   ", which is not due";
+    }
+    return {};
+  }
+
   Result<void> put_step() {
     if (step_.rows.empty()) return {};
-    if (has_steps_ && !fault_) {
-      const auto made = make_requests(step_, header_, plan_.ledgers, requests_);
-      if (!made) fault_ = made.error();
-    }
-    if (fault_) {
-      for (PlannedRow& row : step_.rows)
-        if (row.reject == Code{}) row.reject = fault_->code, row.detail = fault_->detail;
-    } else {
-      note_new_accounts();
-    }
+    if (auto sound = check_step(); !sound) return refuse_line(step_.rows[0].line, sound.error().detail);
+    if (plan_.form.separator != 0) step_.ignored_check = step_.check_ignored_cells(header_, header_);
     step_.encode(bytes_);
-    step_.rows.clear(), named_.clear();
-    if (key_.empty()) fault_.reset();
+    step_.rows.clear();
+    named_.clear();
+    plan_.doubts.cover(bytes_);
     return plan_.steps.add(bytes_);
   }
 
@@ -204,20 +189,16 @@ class Planner {
   AccountNames account_names_;
   ChangedIds changed_ids_;
   TotalsRows totals_rows_;
-  uint64_t least_id_ = UINT64_MAX;
-  uint64_t greatest_id_ = 0;
+  LastRow last_row_;
+  const bool has_steps_;
   SpoolMap lists_, exported_ids_;
-  bool has_steps_ = false, is_book_full_ = false;
+  bool is_book_full_ = false;
   std::optional<uint64_t> room_;  // for accounts
-  uint64_t broken_line_ = 0;
-  uint64_t junk_rows_ = 0;
-  std::string first_junk_;
 
   // The step in the making.
   Step step_;
   std::string key_;  // its link id, or the payment id of its postings; empty: it has one row
   bool is_list_ = false;
-  std::optional<Error> fault_;
   std::vector<PlannedAccount> named_;
   std::vector<service::NamedRequest> requests_;
   std::string bytes_;
@@ -229,17 +210,6 @@ size_t HashOfId::operator()(const ExternalId& id) const {
   const ExternalId form = id.canonical();
   return base::hash_bytes(form.words().data(), sizeof(form.words()),
                           static_cast<uint64_t>(form.kind()));
-}
-
-void Plan::doubt(std::string warning) {
-  ++doubts;
-  warnings.push_back(std::move(warning));
-}
-
-void Plan::doubt_row(uint64_t line, const std::string& warning) {
-  ++doubts;
-  if (++row_doubts <= row_doubts_shown_max)
-    warnings.push_back("line " + std::to_string(line) + ": " + warning);
 }
 
 uint64_t count_account_room(const service::LedgerService& book, bool may_book_grow) {
@@ -262,17 +232,18 @@ std::optional<uint32_t> find_ledger(std::span<const LedgerInfo> ledgers, std::st
 }
 
 Result<Plan> make_plan(const std::string& path, const PlanOptions& options, service::LedgerService& book) {
-  constexpr uint64_t kRowDoubtsShown = 100;
   Plan plan;
-  plan.row_doubts_shown_max = options.only_checks ? UINT64_MAX : kRowDoubtsShown;
-  plan.has_chosen_statuses = !options.file.payable_statuses.empty();
+  if (options.only_checks) plan.doubts.shown_max = UINT64_MAX;
   plan.ledgers = book.ledgers();
   plan.in_ledger.resize(plan.ledgers.size());
-  Planner planner(plan, options, book);
-  const auto read = read_payment_file(
-      path, options.file, plan.form, [&](const CsvRecord& record) { return planner.take(record); });
-  if (!read) return read.error();
-  if (auto finished = planner.finish(); !finished) return finished.error();
+  std::optional<Planner> planner;  // It needs the header.
+  auto done = read_payment_file(path, options.file, plan.form, [&](const CsvRecord& record) {
+    return (planner ? *planner : planner.emplace(plan, options, book)).take(record);
+  });
+  if (done && planner) done = planner->finish();
+  if (done) done = plan.steps.flush();
+  if (!done) return done.error();
+  plan.warnings.append_range(plan.form.warnings);
   return plan;
 }
 

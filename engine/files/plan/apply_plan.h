@@ -7,6 +7,7 @@
 #include "files/formats/payment_file.h"
 #include "files/formats/spool.h"
 #include "files/plan/apply_step.h"
+#include "files/plan/doubts.h"
 #include "service/ledger_service.h"
 
 namespace casbook::files {
@@ -44,10 +45,7 @@ struct Plan {
   std::unordered_map<ExternalId, uint32_t, HashOfId> new_account_places;
   Spool steps;                   // in file order
   uint64_t rows = 0;
-  uint64_t cut_line = 0;                      // of the last row, where the file breaks off in it
-  bool has_numbered_rows = false;  // The payment IDs may only number the rows.
-  bool is_numbered_from_one = false;
-  bool has_chosen_statuses = false;  // by --pay-status
+  bool has_decimals = false;  // in any amount
   bool lacks_history = false;
   uint64_t bare_void_line = 0;  // of a void that has no ID of its own
   std::vector<bool> is_new;  // for each step: it was unpaid when compare_paid_rows() looked
@@ -55,13 +53,8 @@ struct Plan {
   std::string first_paid_before;
   std::vector<std::string> warnings;          // a few, for stderr
   std::optional<DoubtfulEnd> doubtful_end;
-  // The warnings that an order may be paid twice, early, to another payee or not at all.
-  uint64_t doubts = 0;
-  uint64_t row_doubts = 0;
-  uint64_t row_doubts_shown_max = 0;
+  Doubts doubts;
 
-  void doubt(std::string warning);
-  void doubt_row(uint64_t line, const std::string& warning);
   std::optional<uint32_t> find_ledger(std::string_view name) const;
 };
 
@@ -77,12 +70,8 @@ struct PlanOptions {
   bool may_book_grow = false;  // an opening waits for a full table of accounts to grow
 };
 
-// Gets the stage of a long run, and how much of it is done. The total is 0 if it is unknown.
-inline void (*show_progress)(const char* stage, uint64_t done, uint64_t total) = [](const char*, uint64_t, uint64_t) {};
-
-// Anything wrong with a single row makes its step a reject. Errors: those of read_payment_file(),
-// RowJudge, AccountNames and ChangedIds; bad_argument: the rows of a list stand apart, or an export
-// has two payments with one id, or most rows are junk; book_full.
+// Only a row that is not due makes its step a reject. Errors: those of read_payment_file(); book_full;
+// bad_argument for the first row or step that cannot be read.
 Result<Plan> make_plan(const std::string& path, const PlanOptions& options, service::LedgerService& book);
 
 // Calls `visit` for each step in file order, until it fails. Errors: also io_error.

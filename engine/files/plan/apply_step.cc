@@ -96,10 +96,10 @@ std::string_view PlannedRow::own_id(const FileHeader& header) const {
   return place < fields.size() ? fields[place] : std::string_view();
 }
 
-std::string_view PlannedRow::shortest_amount() const {
+std::string_view shorten_amount(std::string_view amount) {
   if (amount.find('.') == amount.npos) return amount;
   const size_t last = amount.find_last_not_of('0');
-  return std::string_view(amount).substr(0, amount[last] == '.' ? last : last + 1);
+  return amount.substr(0, amount[last] == '.' ? last : last + 1);
 }
 
 uint64_t PlannedRow::hash_payment(const FileHeader& header) const {
@@ -126,6 +126,18 @@ void Step::reject(const Error& why) {
     row.reject = why.code;
     row.detail = why.detail;
   }
+}
+
+// One byte tells next month's order from this month's, and is too little to recover a cell.
+uint8_t Step::check_ignored_cells(const FileHeader& own, const FileHeader& reader) const {
+  uint64_t sum = 0;
+  for (const FileColumn& column : reader.columns) {
+    if (column.part || !column.name.ends_with(kNotRead)) continue;
+    for (const PlannedRow& row : rows)
+      if (const auto cell = trim_blanks(own.find_cell(column.name, row.fields)); !cell.empty())
+        sum += hash_texts({row.own_id(own), cell});
+  }
+  return sum == 0 ? 0 : static_cast<uint8_t>(1 + sum % 255);
 }
 
 void Step::encode(std::string& bytes) const {

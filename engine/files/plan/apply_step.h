@@ -16,6 +16,9 @@ std::string key_of(std::string_view id);
 
 uint64_t hash_texts(std::initializer_list<std::string_view> texts, uint64_t seed = 0);
 
+// Drops the zeros at the end of a plain amount's decimals.
+std::string_view shorten_amount(std::string_view amount);
+
 // The book's record of files stores these members.
 struct PlannedRow {
   uint64_t line = 0;
@@ -25,7 +28,7 @@ struct PlannedRow {
   Code reject{};                    // why it is not sent, if so
   std::string detail;
   std::string retry_id;  // replaces the ID in `fields` when the row is sent: retry_ids.h
-  std::vector<std::string> due_days;  // all that its dates can mean, sorted
+  std::vector<std::string> due_days;  // Earlier releases stored several readings, sorted.
   TransferNames names;
   std::optional<OtherForm> other_form;
   bool uses_other_form = false;
@@ -34,7 +37,7 @@ struct PlannedRow {
   // Returns what is sent.
   OrderText text(const FileHeader& header) const;
   std::string_view own_id(const FileHeader& header) const;
-  std::string_view shortest_amount() const;
+  std::string_view shortest_amount() const { return shorten_amount(amount); }
   // Covers what the row pays, but not its ID, dates or transfer key.
   uint64_t hash_payment(const FileHeader& header) const;
 
@@ -46,17 +49,23 @@ struct PlannedRow {
 
 struct Step {
   std::vector<PlannedRow> rows;
-  // It was new, and yet replayed: it was sent twice, or another run has used its ID. Not stored.
-  bool is_contested = false;
+  // Stands for the cells of ignored columns, which the book does not record. It is 0 without any.
+  uint8_t ignored_check = 0;
 
   // Keeps all its rows from being sent.
   void reject(const Error& why);
   bool is_rejected() const { return rows[0].reject != Code{}; }
 
+  // Returns that check of the cells under the headings that `reader` ignores.
+  uint8_t check_ignored_cells(const FileHeader& own, const FileHeader& reader) const;
+
   void encode(std::string& bytes) const;
   // Precondition: the bytes are a packed step.
   void decode(std::string_view bytes);
-  static void members(auto& io, auto& of) { io(of.rows); }
+  static void members(auto& io, auto& of) {
+    io(of.rows);
+    io.appended(of.ignored_check);
+  }
 };
 
 // Builds the requests of a step. Fails with bad_argument if postings are missing, inconsistent,

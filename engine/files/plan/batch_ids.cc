@@ -9,8 +9,6 @@
 #include "base/error.h"
 #include "base/hash.h"
 #include "base/quote.h"
-#include "files/formats/headings.h"
-#include "files/formats/regional_formats.h"
 #include "service/history/file_payment_ids.h"
 #include "support/shell_word.h"
 
@@ -34,10 +32,8 @@ size_t find_batch_column(const FileHeader& header) {
 
 // A date counts even if --column execution_date= ignores it, so that this option changes no ID.
 bool is_due_date_column(const FileColumn& column) {
-  if (column.part) return column.part == &OrderText::execution_date;
-  std::string_view name = column.name;
-  if (name.ends_with(kNotRead)) name.remove_suffix(kNotRead.size());
-  return is_payment_date_heading(name) || simplify_heading(name) == "executiondate";
+  if (!column.part) return is_due_heading(column.name);
+  return column.part == &OrderText::execution_date || column.part == &OrderText::date;
 }
 
 }  // namespace
@@ -54,8 +50,7 @@ std::string BatchIds::hash_row(const PlannedRow& row, const service::NamedReques
   std::vector<std::string> dates;
   for (const size_t place : date_places_) {
     const std::string_view date = trim_blanks(row.fields[place]);
-    const auto iso = to_iso_time(date, "");
-    if (!date.empty()) dates.push_back(iso ? *iso : std::string(date));
+    if (!date.empty()) dates.push_back(to_iso_time(date, ""));
   }
   std::ranges::sort(dates);
   std::string content;

@@ -2,9 +2,7 @@
 
 #include <algorithm>
 
-#include "base/assert.h"
 #include "files/formats/currency_signs.h"
-#include "files/formats/regional_formats.h"
 #include "files/plan/account_names.h"
 
 namespace casbook::files {
@@ -26,19 +24,19 @@ bool is_complete_date(std::string_view date) {
 
 void LastRow::learn(const CsvRecord& record) {
   const FileHeader& header = plan_.form.header;
-  if (record.fields.size() < header.columns.size()) return;
-  previous_ = trim_blanks(record.fields[header.columns.size() - 1]);
+  previous_ = trim_blanks(record.fields.back());
   has_last_values_ |= !previous_->empty();
   if (header.columns.back().part != &OrderText::amount) return;
   const OrderText text = header.text_of(record.fields);
   const auto ledger = plan_.find_ledger(text.ledger);
   if (!ledger) return;
   const Decimals found = find_decimals(text.amount);
+  is_mark_known_ |= found.second != 0 && !has_two_readings(text.amount);
   std::optional<Decimals>& above = decimals_[*ledger];
   above = above.value_or(found) == found ? found : Decimals{};
 }
 
-bool LastRow::is_complete_amount(const OrderText& text, char decimal_mark) const {
+bool LastRow::is_complete_amount(const OrderText& text) const {
   const auto ledger = plan_.find_ledger(text.ledger);
   if (!ledger) return false;
   const auto [mark, count] = find_decimals(text.amount);
@@ -46,50 +44,36 @@ bool LastRow::is_complete_amount(const OrderText& text, char decimal_mark) const
   // A spreadsheet drops trailing zeros, so one decimal above says nothing about this amount.
   if (count >= 2 && decimals_[*ledger] == Decimals(mark, count)) return true;
   const uint32_t scale = plan_.ledgers[*ledger].scale;
-  return mark == decimal_mark && scale > 0 && count >= scale;
+  return is_mark_known_ && scale > 0 && count >= scale;
 }
 
-RowEnd LastRow::judge_ledger(std::string_view name) const {
-  const auto is_longer = [&](const LedgerInfo& other) {
-    return other.name.size() > name.size() && is_same_code(other.name.substr(0, name.size()), name);
-  };
-  if (std::ranges::none_of(plan_.ledgers, is_longer)) return RowEnd::complete;
-  return plan_.find_ledger(name) ? RowEnd::doubtful : RowEnd::cut;
-}
-
-bool LastRow::is_complete_field(const CsvRecord& record, char decimal_mark) const {
+bool LastRow::is_complete_field(const CsvRecord& record) const {
   const FileHeader& header = plan_.form.header;
-  const size_t place = header.columns.size() - 1;
-  const OrderPart part = header.columns[place].part;
-  const std::string_view field = trim_blanks(record.fields[place]);
+  const OrderPart part = header.columns.back().part;
+  const std::string_view field = trim_blanks(record.fields.back());
   const OrderText text = header.text_of(record.fields);
-  if (part == &OrderText::amount) return is_complete_amount(text, decimal_mark);
+  const auto is_longer = [&](const LedgerInfo& other) {
+    return other.name.size() > field.size() &&
+           is_same_code(other.name.substr(0, field.size()), field);
+  };
+  if (part == &OrderText::amount) return is_complete_amount(text);
+  if (part == &OrderText::ledger) return std::ranges::none_of(plan_.ledgers, is_longer);
   if (field.empty() && previous_ && !has_last_values_) return true;
-  if (part == &OrderText::execution_date || std::ranges::count(header.possible_due_dates, place))
-    return is_complete_date(field);
+  if (part == &OrderText::execution_date || part == &OrderText::time || part == &OrderText::date)
+    return is_complete_date(field) || field.contains(':');
   if (part == &OrderText::status) return !field.empty();  // a part of one is not payable
-  if (std::ranges::count(header.possible_statuses, place) != 0) return field == previous_;
-  if (part == &OrderText::debit_bank) return !needs_bank(text.debit_account);
-  if (part == &OrderText::credit_bank) return !needs_bank(text.credit_account);
+  if (part == &OrderText::debit_bank || part == &OrderText::debit_branch)
+    return !needs_bank(text.debit_account);
+  if (part == &OrderText::credit_bank || part == &OrderText::credit_branch)
+    return !needs_bank(text.credit_account);
   if (part == &OrderText::debit_account || part == &OrderText::credit_account)
     return is_valid_iban(field);
-  return !part || part == &OrderText::reference || part == &OrderText::time ||
-         part == &OrderText::code;
+  return !part || part == &OrderText::reference || part == &OrderText::code;
 }
 
-RowEnd LastRow::judge(const CsvRecord& record, char decimal_mark) const {
-  CASBOOK_ASSERT(!record.has_line_end);
-  const FileHeader& header = plan_.form.header;
-  if (record.fields.size() < header.count_named()) return RowEnd::cut;
-  if (record.fields.size() != header.columns.size()) return RowEnd::complete;
-  if (record.is_last_field_quoted && !record.problem) return RowEnd::complete;
-  const OrderPart part = header.columns.back().part;
-  if (part && (record.problem || record.fields.back().ends_with('\r'))) return RowEnd::cut;
-  if (part == &OrderText::ledger) return judge_ledger(trim_blanks(record.fields.back()));
-  return is_complete_field(record, decimal_mark) ? RowEnd::complete : RowEnd::doubtful;
-}
-
-DoubtfulEnd LastRow::describe(const CsvRecord& record) const {
+std::optional<DoubtfulEnd> LastRow::judge(const CsvRecord& record) {
+  if (record.has_line_end) learn(record);
+  if (record.has_line_end || record.is_last_field_quoted || is_complete_field(record)) return {};
   const FileColumn& column = plan_.form.header.columns.back();
   const std::string_view field = trim_blanks(record.fields.back());
   const std::string above = previous_.value_or("");
@@ -98,7 +82,7 @@ DoubtfulEnd LastRow::describe(const CsvRecord& record) const {
   const std::string_view stem = field.substr(0, field.find_last_not_of("0123456789") + 1);
   const bool is_short_id = field.size() < above.size() && (column.part == &OrderText::payment_id ||
                                                            (is_account && above.starts_with(stem)));
-  return {record.line, column.name, std::string(field), is_short_id};
+  return DoubtfulEnd{record.line, column.name, std::string(field), is_short_id};
 }
 
 }  // namespace casbook::files

@@ -4,53 +4,34 @@
 
 #include "base/error.h"
 #include "base/quote.h"
-#include "files/formats/currency_signs.h"
-#include "files/formats/headings.h"
-#include "files/formats/regional_formats.h"
 
 namespace casbook::files {
 
-namespace {
-
-constexpr std::string_view kTotalLabels[] = {
-    "total",  "totals", "subtotal",    "grandtotal",    "totalamount", "sum",    "summe",
-    "gesamt", "summa",  "gesamtsumme", "zwischensumme", "totale",      "totaal", "celkem"};
-
-constexpr std::string_view kWordsAfterLabel[] = {"", "due", "topay", "payable", "payments", "paid"};
-
-// A word, a ledger's name or a count may follow, as in "Total EUR" and "Total (2 payments)".
-bool is_total_label(std::string_view text, std::span<const LedgerInfo> ledgers) {
-  const std::string simple = simplify_heading(text);
-  return std::ranges::any_of(kTotalLabels, [&](std::string_view label) {
-    if (!simple.starts_with(label)) return false;
-    const std::string_view rest = std::string_view(simple).substr(label.size());
-    const bool is_count =
-        !rest.empty() && rest[0] >= '0' && rest[0] <= '9' && text.find_first_of(" (:") != text.npos;
-    return is_count || std::ranges::count(kWordsAfterLabel, rest) != 0 ||
-           std::ranges::any_of(
-               ledgers, [&](const LedgerInfo& ledger) { return is_same_code(ledger.name, rest); });
-  });
+bool is_total_label(std::string_view text) {
+  constexpr std::string_view kLabels[] = {
+      "total",  "totals", "subtotal",    "grandtotal",    "totalamount", "sum",    "summe",
+      "gesamt", "summa",  "gesamtsumme", "zwischensumme", "totale",      "totaal", "celkem"};
+  text = trim_blanks(text);
+  return std::ranges::contains(kLabels, simplify_heading(text.substr(0, text.find(' ')))) ||
+         std::ranges::contains(kLabels, simplify_heading(text.substr(text.rfind(' ') + 1)));
 }
 
-}  // namespace
+std::optional<uint64_t> Subtotals::match(Sum amount, Sum total, uint64_t rows) {
+  const auto begin = rows_at_.find(static_cast<uint64_t>(total - amount));
+  if (begin == rows_at_.end()) return {};
+  const uint64_t count = rows - begin->second;
+  rows_at_.try_emplace(static_cast<uint64_t>(total), rows);
+  return count;
+}
 
 bool TotalsRows::is_label_or_empty(const CsvRecord& record, OrderPart part) const {
   const size_t place = plan_.form.header.find(part);
-  if (place < plan_.form.header.supplied || place >= record.fields.size()) return true;
   const std::string_view field = trim_blanks(record.fields[place]);
-  if (field.empty()) return true;
-  if (!is_total_label(field, plan_.ledgers)) return false;
+  if (place < plan_.form.header.supplied || field.empty()) return true;
+  if (!is_total_label(field)) return false;
   const auto id = AccountId::parse(field);
-  return part == &OrderText::payment_id || !id || !book_.find_account(*id);
-}
-
-bool TotalsRows::has_only_amount(const CsvRecord& record) const {
-  const FileHeader& header = plan_.form.header;
-  for (size_t place = header.supplied; place < record.fields.size(); ++place)
-    if (place != header.find(&OrderText::amount) && place != header.find(&OrderText::ledger) &&
-        !trim_blanks(record.fields[place]).empty())
-      return false;
-  return true;
+  return part == &OrderText::payment_id || !id ||
+         (!options_.ids_as_written && !book_.find_account(*id));
 }
 
 // A totals row need not name the ledger if the rows above have only one.
@@ -62,48 +43,41 @@ std::optional<uint32_t> TotalsRows::find_summed_ledger(std::string_view name) co
                                plan_.in_ledger.begin());
 }
 
-bool TotalsRows::is_sum(std::string_view amount, uint32_t ledger) const {
-  const uint32_t scale = plan_.ledgers[ledger].scale;
-  const Amount total = plan_.in_ledger[ledger].total;
-  return std::ranges::any_of(std::string_view(".,"), [&](char mark) {
-    const auto read =
-        parse_amount(to_plain_amount(split_currency(amount).number, mark, scale), scale);
-    return read && (*read == total || *read == total - earlier_totals_[ledger]);
-  });
-}
-
 Result<bool> TotalsRows::take(const CsvRecord& record) {
   const FileHeader& header = plan_.form.header;
-  if (header.is_of_rejects || record.problem) return false;
+  if (header.is_of_rejects || plan_.form.separator == 0) return false;
   for (const OrderPart part :
        {&OrderText::payment_id, &OrderText::credit_account, &OrderText::debit_account})
     if (!is_label_or_empty(record, part)) return false;
   const OrderText text = header.text_of(record.fields);
-  if (text.amount.find_first_of("0123456789") == text.amount.npos) return false;
-  const bool has_label = std::any_of(
-      record.fields.begin() + static_cast<ptrdiff_t>(header.supplied), record.fields.end(),
-      [&](const std::string& field) { return is_total_label(field, plan_.ledgers); });
-  // Below a single row, a bare amount may as well be a second payment that lacks its payee.
-  if (!has_label && (plan_.rows < 2 || !has_only_amount(record))) return false;
-  const std::string line = "line " + std::to_string(record.line);
-  const auto ledger = find_summed_ledger(text.ledger);
-  if (ledger && is_sum(text.amount, *ledger)) {
-    earlier_totals_[*ledger] = plan_.in_ledger[*ledger].total;
-    plan_.cut_line = 0;
+  const auto own = std::span(record.fields).subspan(header.supplied);
+  const bool has_label = std::ranges::any_of(own, is_total_label);
+  const auto place = find_summed_ledger(text.ledger);
+  if (!place)
+    return has_label ? base::bad_argument("this totals row needs a ledger") : Result(false);
+  const LedgerInfo& ledger = plan_.ledgers[*place];
+  const LedgerRows& above = plan_.in_ledger[*place];
+  const auto plain =
+      read_amount(text.amount, header.columns[header.find(&OrderText::amount)].format, ledger);
+  const auto amount = plain ? parse_signed_amount(*plain, ledger.scale) : plain.error();
+  if (!amount) return false;
+  const auto rows = subtotals_[*place].match(*amount, above.total, above.rows);
+  // Below a single row, this may as well be a second payment, to "Total Energies" or to no payee.
+  const bool is_clear = has_label && !trim_blanks(text.credit_account).contains(' ');
+  if (rows && (is_clear || *rows > 1)) {
     if (!std::exchange(has_warned_, true))
-      plan_.warnings.push_back(line +
+      plan_.warnings.push_back("line " + std::to_string(record.line) +
                                " is a totals row. It matches the rows above, and is not paid");
     return true;
   }
   if (!has_label) return false;
-  const std::string why =
-      "this totals row has " + base::quoted(text.amount) + ", but the rows above " +
-      (ledger ? "add up to " +
-                    format_amount(plan_.in_ledger[*ledger].total, plan_.ledgers[*ledger].scale)
-              : "do not have exactly one ledger") +
-      ". Correct the file, or delete the row";
-  if (plan_.form.objection.empty()) plan_.form.objection = line + ": " + why;
-  return base::bad_argument(why);
+  if (rows)
+    return base::bad_argument(
+        "this may be a totals row. Delete it, or pass --ids-as-written if it is a payment");
+  return base::bad_argument("this totals row has " + base::quoted(text.amount) +
+                            ", but the rows above add up to " +
+                            format_amount(above.total, ledger.scale) +
+                            ". Correct the file, or pass --ids-as-written if it is a payment");
 }
 
 }  // namespace casbook::files

@@ -1,32 +1,45 @@
-// Rows in which a spreadsheet adds up the payments above them.
-//
-// Such a row has an amount, but no payment ID and no account, except that any cell may hold a label
-// such as "Total". An account that the book has is never a label.
+// Rows in which a spreadsheet adds up the rows above them. They are checked, and are not booked.
 #pragma once
 
+#include <unordered_map>
+
 #include "files/plan/apply_plan.h"
+#include "support/amount_text.h"
 
 namespace casbook::files {
 
+// Returns whether the text begins or ends with a word such as "Total".
+bool is_total_label(std::string_view text);
+
+// The sums that a totals row may have: of all rows above it, or of those since any earlier one.
+class Subtotals {
+ public:
+  // `total` and `rows` are of all rows so far. Returns how many rows the amount adds up.
+  std::optional<uint64_t> match(Sum amount, Sum total, uint64_t rows);
+
+ private:
+  std::unordered_map<uint64_t, uint64_t> rows_at_{{0, 0}};  // by the low word of an earlier total
+};
+
+// A totals row of payments has an amount, and only labels in place of the ID and the accounts. An
+// account that the book has is never a label.
 class TotalsRows {
  public:
-  TotalsRows(Plan& plan, service::LedgerService& book)
-      : plan_(plan), book_(book), earlier_totals_(plan.ledgers.size()) {}
+  TotalsRows(Plan& plan, const PlanOptions& options, service::LedgerService& book)
+      : plan_(plan), options_(options), book_(book), subtotals_(plan.ledgers.size()) {}
 
-  // Returns true for a row that has the sum of all rows above, or of the rows since the last totals
-  // row. Returns bad_argument for a labelled row with another amount, and notes that as the file's
-  // objection. Precondition: the plan has counted exactly the rows above.
+  // Returns true for such a row, and bad_argument if it has a label and a wrong sum.
+  // Precondition: the plan has counted exactly the rows above.
   Result<bool> take(const CsvRecord& record);
 
  private:
   bool is_label_or_empty(const CsvRecord& record, OrderPart part) const;
-  bool has_only_amount(const CsvRecord& record) const;
   std::optional<uint32_t> find_summed_ledger(std::string_view name) const;
-  bool is_sum(std::string_view amount, uint32_t ledger) const;
 
   Plan& plan_;
+  const PlanOptions& options_;
   service::LedgerService& book_;
-  std::vector<Amount> earlier_totals_;  // of each ledger, at its last totals row
+  std::vector<Subtotals> subtotals_;  // of each ledger
   bool has_warned_ = false;
 };
 

@@ -4,7 +4,6 @@
 #include <optional>
 
 #include "base/quote.h"
-#include "files/plan/repeated_ids.h"
 #include "support/shell_word.h"
 
 namespace casbook::files {
@@ -87,21 +86,6 @@ class Totals {
   std::vector<std::optional<Amount>> expected_;  // by place in Plan::ledgers
 };
 
-// A row that repeats an ID counts towards the total, but is not paid.
-Result<void> expect_distinct_ids(const Plan& plan) {
-  RepeatedIds ids;
-  auto read = read_steps(plan, [&](const Step& step) {
-    ids.add(plan.form.header, step);
-    return Result<void>();
-  });
-  const auto repeated = ids.list();
-  if (!read || repeated.empty()) return read;
-  return bad_expectation(
-      "--expect-total",
-      "lines " + std::to_string(repeated[0].earlier) + " and " + std::to_string(repeated[0].later) +
-          " have the same payment ID, so only one of them would be paid. This run paid nothing");
-}
-
 Result<void> check_last_row(const Plan& plan, const ExpectedFile& expected) {
   if (!plan.doubtful_end || expected.is_last_row_complete) return {};
   const DoubtfulEnd& end = *plan.doubtful_end;
@@ -119,25 +103,15 @@ Result<void> check_last_row(const Plan& plan, const ExpectedFile& expected) {
 
 Result<void> check_whole(const Plan& plan, const ExpectedFile& expected) {
   if (auto complete = check_last_row(plan, expected); !complete) return complete;
-  if (expected.rows == kAnyRows && expected.totals.empty()) return {};
   if (expected.rows != kAnyRows && expected.rows != plan.rows)
     return bad_expectation("--expect-rows", "expected " + plural(expected.rows) +
                                                 ", but the file has " + std::to_string(plan.rows) +
                                                 kNothingPaid);
-  if (plan.cut_line != 0)
-    return Error{.code = Code::bad_argument,
-                 .detail = explain_cut(plan) + ". This run paid nothing"};
   if (expected.totals.empty()) return {};
   Totals totals(plan);
   for (const std::string& text : expected.totals)
     if (auto taken = totals.take(text); !taken) return taken;
-  const auto compared = totals.compare();
-  return compared ? expect_distinct_ids(plan) : compared;
-}
-
-std::string explain_cut(const Plan& plan) {
-  return "line " + std::to_string(plan.cut_line) +
-         ": the file seems to be truncated in this row, so later rows may be missing";
+  return totals.compare();
 }
 
 }  // namespace casbook::files

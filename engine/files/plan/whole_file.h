@@ -19,12 +19,8 @@ struct ExpectedFile {
 };
 
 // Call this before paying. Fails with bad_argument, naming the option, if the row count or a total
-// differs, a ledger lacks a total, a total covers a repeated ID, or figures are expected and the
-// last row is truncated. Rejected rows count too. A doubtful last row needs a total or
-// `is_last_row_complete`.
+// differs, or a ledger lacks a total. Rows that are not due count too. A doubtful last row needs a
+// total or `is_last_row_complete`.
 Result<void> check_whole(const Plan& plan, const ExpectedFile& expected);
-
-// Returns the message for a file whose last row may be truncated.
-std::string explain_cut(const Plan& plan);
 
 }  // namespace casbook::files

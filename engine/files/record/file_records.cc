@@ -9,6 +9,7 @@
 #include "base/hash.h"
 #include "base/quote.h"
 #include "book/accounts/slot_table.h"
+#include "files/plan/money_keys.h"
 #include "service/history/file_payment_ids.h"
 #include "service/message_lock.h"
 
@@ -17,6 +18,8 @@ namespace casbook::files {
 namespace {
 
 constexpr uint64_t kBlobPieceBytes = 1 << 20;
+constexpr size_t kKeysInBlob = 2048;
+constexpr int kDroppedKeyBits = 16;
 
 Error damaged_record() {
   return base::error_of(Code::damaged, "the book's record of payment files is malformed");
@@ -88,18 +91,80 @@ Result<void> FileRecords::store(const Spool& items, std::vector<Blob>& into) {
   return {};
 }
 
+Result<void> FileRecords::store_keys(std::vector<uint64_t> keys, std::vector<Blob>& into) {
+  std::ranges::sort(keys);
+  std::vector<std::string> pieces(keys.size() / kKeysInBlob + 1);
+  uint64_t last = 0;
+  for (const uint64_t key : keys) {
+    std::string& piece = pieces[base::reduce(key, pieces.size())];
+    Packer{piece}((key >> kDroppedKeyBits) - (piece.empty() ? 0 : last));
+    last = key >> kDroppedKeyBits;
+  }
+  into.clear();
+  for (const std::string& piece : pieces) {
+    const auto blob = write_blob(piece);
+    if (!blob) return blob.error();
+    into.push_back(*blob);
+  }
+  return {};
+}
+
+Result<bool> FileRecords::may_have_keys(const FileEntry& entry, std::span<const uint64_t> keys) {
+  const size_t count = entry.money_keys.size();
+  const auto find_piece = [count](uint64_t key) { return base::reduce(key, count); };
+  const auto shorten = [](uint64_t key) { return key >> kDroppedKeyBits; };
+  for (size_t place = 0; place < count; ++place) {
+    const auto wanted = std::ranges::equal_range(keys, place, {}, find_piece);
+    if (wanted.empty()) continue;
+    const auto piece = read_blob(entry.money_keys[place]);
+    if (!piece) return piece.error();
+    if (!*piece) return true;
+    uint64_t key = 0;
+    for (Unpacker read{**piece}; !read.rest.empty();)
+      if (key += read.take_number();
+          !read.is_sound || std::ranges::binary_search(wanted, key, {}, shorten))
+        return true;
+  }
+  return count == 0;
+}
+
+Result<void> FileRecords::store_steps(FileEntry& entry, const StepSource& read) {
+  std::vector<size_t> unread;
+  for (size_t place = 0; place < entry.header.columns.size(); ++place)
+    if (!entry.header.is_recorded(place)) unread.push_back(place);
+  Spool items;
+  std::string bytes;
+  std::vector<uint64_t> keys;
+  auto done = read([&](Step& step) {
+    for (const uint64_t key : make_money_keys(entry.header, step).all())
+      if (key != 0) keys.push_back(key);
+    for (PlannedRow& row : step.rows)
+      for (const size_t place : unread)
+        if (place < row.fields.size()) row.fields[place].clear();
+    step.encode(bytes);
+    return items.add(bytes);
+  });
+  if (done) done = items.flush();
+  if (done) done = store(items, entry.steps);
+  return done ? store_keys(std::move(keys), entry.money_keys) : done;
+}
+
 Result<void> FileRecords::store_orders(RecordedFile& file) {
-  const auto store_each = [&](std::vector<Blob>& into, const auto& bytes_of) {
-    Spool items;
-    for (const Order& order : file.orders)
-      if (auto added = items.add(bytes_of(order)); !added) return added;
-    const auto flushed = items.flush();
-    return flushed ? store(items, into) : flushed;
+  const auto read = [&](const auto& visit) {
+    Result<void> done;
+    Step step;
+    for (size_t i = 0; i < file.orders.size() && done; ++i) {
+      step.decode(file.orders[i].packed);
+      done = visit(step);
+    }
+    return done;
   };
-  if (file.entry.steps.empty())
-    if (auto stored = store_each(file.entry.steps, std::mem_fn(&Order::packed)); !stored)
-      return stored;
-  return store_each(file.entry.states, [](const Order& order) { return pack(order.state); });
+  auto done = file.entry.steps.empty() ? store_steps(file.entry, read) : Result<void>();
+  Spool states;
+  for (const Order& order : file.orders)
+    if (done) done = states.add(pack(order.state));
+  if (done) done = states.flush();
+  return done ? store(states, file.entry.states) : done;
 }
 
 Result<void> FileRecords::visit_items(std::span<const Blob> blobs,

@@ -40,6 +40,8 @@ struct OlderFiles {
   bool is_stored = false;
 };
 
+using StepSource = std::function<Result<void>(const std::function<Result<void>(Step&)>&)>;
+
 class FileRecords {
  public:
   static constexpr uint64_t kCatalog =
@@ -68,6 +70,8 @@ class FileRecords {
                            const std::function<bool(size_t, const Step&)>& visit);
   Result<void> visit_orders(const FileEntry& entry,
                             const std::function<void(const Step&, const OrderState&)>& visit);
+  // Returns false if no order of the file has one of these sorted keys of plan/money_keys.h.
+  Result<bool> may_have_keys(const FileEntry& entry, std::span<const uint64_t> keys);
   // Returns the first file with this content, if there is one.
   Result<std::vector<FileEntry>> find_content(uint64_t content) { return read_entries(content); }
   // Scans the book, unless store_older_files() has been called for it and that result will do.
@@ -79,6 +83,8 @@ class FileRecords {
   Result<void> store_older_files(const OlderFiles& older);
   // Precondition: the spool is flushed.
   Result<void> store(const Spool& items, std::vector<Blob>& into);
+  // Stores the steps without the cells that are not read, and their money keys.
+  Result<void> store_steps(FileEntry& entry, const StepSource& read);
   // Stores the states of the file, and its steps unless the entry already refers to them.
   Result<void> store_orders(RecordedFile& file);
   // `count` is from count_entries(). With it, the call fails with payment_conflict if the tag has
@@ -86,6 +92,7 @@ class FileRecords {
   Result<uint64_t> append(const FileEntry& entry, std::optional<uint64_t> count, EntryLink link);
 
  private:
+  Result<void> store_keys(std::vector<uint64_t> keys, std::vector<Blob>& into);
   Result<Blob> write_blob(std::string_view bytes);
   // Returns nothing if the book has no such blob.
   Result<std::optional<std::string>> read_blob(const Blob& blob);

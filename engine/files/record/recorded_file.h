@@ -32,6 +32,7 @@ struct FileEntry {
   FileHeader header{};
   std::vector<Blob> steps{};
   std::vector<Blob> states{};
+  std::vector<Blob> money_keys{};  // Each has an equal range of them. Earlier releases wrote none.
 
   // Only a message is identified by its senders, so other files keep no more than this many.
   static constexpr size_t kShownSendersMax = 4;
@@ -47,6 +48,7 @@ struct FileEntry {
   static void members(auto& io, auto& of) {
     io(of.kind, of.tag, of.name, of.number, of.senders, of.version, of.content, of.rows);
     io(of.time_ms, of.seen_lsn, of.message_version, of.header, of.steps, of.states);
+    io.appended(of.money_keys);
   }
 };
 
@@ -60,7 +62,7 @@ struct OrderState {
   bool is_reported = false;  // A pain.002 has called it rejected.
 
   bool is_paid_elsewhere() const { return status == Status::paid && !detail.empty(); }
-  // Its step was contested, so only the other runs show whose payment it is.
+  // A run of release 0.5 had no turn, and only the other runs show whose payment it is.
   bool is_contested() const { return status == Status::paid && reason == Code::outcome_unknown; }
   bool is_open() const { return status == Status::waiting || status == Status::rejected; }
   static void members(auto& io, auto& of) {

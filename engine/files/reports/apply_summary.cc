@@ -74,10 +74,7 @@ Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std
       if (!bytes) return bytes.error();
       try_unpack(*bytes, refusal);
     }
-    const bool is_noted = refusal.steps == place + 1;
-    const bool is_refused = is_noted && refusal.code != Code{};
-    // A row with a detail repeats an earlier line, which was reported.
-    step.is_contested = is_noted && !is_refused && step.rows[0].detail.empty();
+    const bool is_refused = refusal.steps == place + 1;
     if (step.is_rejected() || is_refused || place >= progress.steps) {
       const Error why = why_unpaid(step.rows[0], is_refused ? Error{.code = refusal.code, .detail = refusal.detail} : left);
       summary.add_unpaid(plan, step, why, rejects);

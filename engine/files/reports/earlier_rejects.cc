@@ -37,7 +37,7 @@ Result<void> note_plan_rows(const Plan& plan, SpoolMap& rows) {
 
 Result<void> note_listed_rows(const std::string& path, SpoolMap& rows) {
   FileForm form;
-  return read_payment_file(path, {}, form, [&](const CsvRecord& record) {
+  return read_payment_file(path, {.only_lists = true}, form, [&](const CsvRecord& record) {
     return rows.put(identify_row(form.header, record.fields), {});
   });
 }
@@ -45,7 +45,7 @@ Result<void> note_listed_rows(const std::string& path, SpoolMap& rows) {
 // Returns whether some of its rows can be written without the others, and mean the same. Half of a
 // list must never be paid, and amounts are read by the file's separator.
 bool can_be_shortened(const FileForm& form) {
-  return form.separator == ',' && !form.code_page && !form.header.has(&OrderText::link_id) &&
+  return form.separator == ',' && !form.header.has(&OrderText::link_id) &&
          !form.header.has(&OrderText::postings);
 }
 
@@ -79,19 +79,20 @@ bool drop_repeated_rows(const std::string& path, const Plan& plan, const std::st
   if (!noted || !shorter.open(path)) return true;
   FileForm form;
   uint64_t kept = 0, dropped = 0;
-  const auto read = read_payment_file(path, {}, form, [&](const CsvRecord& record) -> Result<void> {
-    if (!form.header.is_of_rejects || record.problem || !record.has_line_end)
-      return Code::foreign_file;
-    const auto found = repeated.find(identify_row(form.header, record.fields));
-    if (!found) return found.error();
-    if (found->has_value()) {
-      ++dropped;
-    } else {
-      ++kept;
-      shorter.copy_row(form.header, record.fields);
-    }
-    return {};
-  });
+  const auto read = read_payment_file(
+      path, {.only_lists = true}, form, [&](const CsvRecord& record) -> Result<void> {
+        if (!form.header.is_of_rejects || record.problem || !record.has_line_end)
+          return Code::foreign_file;
+        const auto found = repeated.find(identify_row(form.header, record.fields));
+        if (!found) return found.error();
+        if (found->has_value()) {
+          ++dropped;
+        } else {
+          ++kept;
+          shorter.copy_row(form.header, record.fields);
+        }
+        return {};
+      });
   if (!read || !form.header.is_of_rejects) return true;
   if (kept == 0) return std::remove(path.c_str()) != 0;
   if (dropped > 0 && can_be_shortened(form)) (void)!shorter.overwrite();  // else it stays whole

@@ -33,6 +33,10 @@ std::vector<std::string> advise_on_rejects(const Plan& plan, const ApplySummary&
   // The command has its own message for these.
   take(Code::outcome_unknown);
   take(Code::not_leader);
+  if (header.has(&OrderText::status))
+    advice.emplace_back("the rejects file has the status column, so it needs --pay-status too");
+  // Only a row's status is a reason of this kind that needs no correction.
+  if (header.has(&OrderText::status) && !header.has_steps()) take(Code::bad_argument);
   if (others.empty()) return advice;
   const std::string rows = advice.empty() ? "" : "for the other rows, ";
   advice.push_back(rows + (has_batch_ids(header)

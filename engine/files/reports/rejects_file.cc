@@ -16,12 +16,6 @@
 
 namespace casbook::files {
 
-namespace {
-
-constexpr const char* kRejectsHeader = "line,payment_id,reason,detail,final";
-
-}  // namespace
-
 RejectedFields split_row(const FileHeader& header, std::span<const std::string> fields) {
   const size_t first = header.is_of_rejects ? std::size(kRejectColumns) : 0;
   const size_t id = header.is_of_rejects ? 1 : header.find(&OrderText::payment_id);
@@ -35,7 +29,7 @@ RejectedFields split_row(const FileHeader& header, std::span<const std::string> 
 bool is_without_rows(const std::string& path) {
   std::ifstream file(path, std::ios::binary);
   if (!file) return false;
-  std::string head(std::strlen(kRejectsHeader) + 2, '\0');
+  std::string head(kRejectsHeader.size() + 2, '\0');
   file.read(head.data(), std::ssize(head));
   head.resize(static_cast<size_t>(file.gcount()));
   return !file.bad() && (head.empty() || head == std::string(kRejectsHeader) + "\n");

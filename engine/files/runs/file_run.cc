@@ -14,7 +14,6 @@
 #include "files/runs/order_states.h"
 #include "files/runs/table_corrections.h"
 #include "service/history/file_payment_ids.h"
-#include "support/time_text.h"
 
 namespace casbook::files {
 
@@ -183,17 +182,6 @@ Result<void> FileRun::find_version(service::LedgerService& book, Part& part, boo
   return {};
 }
 
-Result<void> FileRun::warn_of_same_content(service::LedgerService& book, const FileEntry& entry) {
-  const auto same = FileRecords(book).find_content(entry.content);
-  if (!same) return same.error();
-  if (!same->empty() && same->front().tag != entry.tag && !entry.header.is_of_rejects)
-    plan_.warnings.push_back("this file has the same orders as " +
-                             base::quoted(same->front().name) + ", which was applied at " +
-                             format_time(same->front().time_ms) +
-                             (is_table_ ? "" : ". Under generated IDs, they are new payments"));
-  return {};
-}
-
 Result<void> FileRun::match(service::LedgerService& book,
                             const std::optional<MatchOptions>& options) {
   FileRecords records(book);
@@ -229,7 +217,6 @@ Result<void> FileRun::match(service::LedgerService& book,
   older_ = std::move(*older);
   for (Part& part : parts_) {
     auto done = is_recorded_ ? find_version(book, part, options->is_new_message) : Result<void>();
-    if (done && is_recorded_) done = warn_of_same_content(book, part.input.entry);
     if (done && is_matched) done = match_orders(plan_, book, older_, *options, part);
     if (!done) return done;
     if (is_matched) continue;
@@ -258,27 +245,22 @@ Result<void> FileRun::check_table(service::LedgerService& book) {
   return {};
 }
 
-std::set<uint64_t> FileRun::list_tags() const {
+Result<void> FileRun::compare_orders(service::LedgerService& book,
+                                     std::span<const std::string> repeated) {
   std::set<uint64_t> tags;
   if (is_table_) tags.insert(tag_of_table(name_));
   for (const Part& part : parts_) tags.insert(part.input.entry.tag);
-  return tags;
-}
-
-Result<void> FileRun::compare_orders(service::LedgerService& book, bool is_strict) {
-  if (auto compared = compare_paid_rows(plan_, book, list_tags(), name_); !compared)
-    return compared;
-  if (is_strict && !is_recorded_ && plan_.rows > 0) {
-    const std::string why =
-        "without the record of files, new orders cannot be compared with paid ones";
-    // The sender of a table vouches for its IDs.
-    is_table_ ? plan_.warnings.push_back(why) : plan_.doubt(why);
-  }
-  if (!is_recorded_) return {};
-  std::vector<const FileEntry*> files;
-  files.reserve(parts_.size());
-  for (const Part& part : parts_) files.push_back(&part.input.entry);
-  return find_equal_orders(plan_, book, {files, plan_.is_new, is_strict});
+  if (auto compared = compare_paid_rows(plan_, book, tags, name_); !compared) return compared;
+  // Without a record, a table relies on its own IDs, as the payments of any client do.
+  if ((is_table_ && !is_recorded_) || !std::ranges::contains(plan_.is_new, true)) return {};
+  if (is_unchecked_ || is_sharded(book))
+    plan_.doubts.add(std::string(book.is_sharded() ? "a sharded book keeps no record of files"
+                                                   : "this user cannot use the record of files") +
+                     ", so another version or export of these orders may have been paid");
+  if (is_unchecked_ || (is_sharded(book) && !is_recorded_)) return {};
+  EqualOrderSearch search{.repeated = repeated, .has_record = is_recorded_};
+  for (const Part& part : parts_) search.files.push_back(&part.input.entry);
+  return find_equal_orders(plan_, book, search);
 }
 
 // Takes the place of a missing history, for the rows that the last table of this name has paid.
@@ -302,8 +284,6 @@ Result<void> FileRun::reject_forgotten_rows(service::LedgerService& book) {
 }
 
 void FileRun::note_step(uint64_t place, const Step& step, const Error* why) {
-  contested_.rows += step.is_contested ? step.rows.size() : 0;
-  if (step.is_contested && noted_) noted_ = contested_.steps.add(pack(step));
   if (is_table_) {
     OrderState state;
     note_answer(state, step, why);
@@ -332,7 +312,8 @@ Result<void> FileRun::append(service::LedgerService& book, bool is_end) {
     FileEntry& entry = part.file.entry;
     entry.time_ms = base::wall_clock_ms();
     auto done = noted_ ? table_states_.flush() : noted_;
-    if (done && is_table_ && !is_end) done = records.store(plan_.steps, entry.steps);
+    if (done && is_table_ && !is_end)
+      done = records.store_steps(entry, std::bind_front(read_steps, std::cref(plan_)));
     if (done)
       done =
           is_table_ ? records.store(table_states_, entry.states) : records.store_orders(part.file);
@@ -368,31 +349,13 @@ Result<void> FileRun::begin(const Result<std::shared_ptr<service::LedgerService>
   if (done) done = append(**book, false);
   is_recorded_ = static_cast<bool>(done);
   // A cluster that refuses the record for its format has never had one.
-  const bool is_dispensable =
-      !done && (is_table_ ? may_pay_unrecorded() && is_without_records(done.error())
-                          : done.error().code == Code::format_older);
-  return is_dispensable ? Result<void>() : done;
+  const bool has_no_record = !done && done.error().code == Code::format_older;
+  return has_no_record && withdrawn_keys_.empty() ? Result<void>() : done;
 }
 
 Result<void> FileRun::end(service::LedgerService& book) {
   const auto reinstated = Withdrawals(book).reinstate(unpaid_keys_);
   return reinstated ? append(book, true) : reinstated;
-}
-
-Result<std::vector<uint64_t>> FileRun::list_lines_paid_elsewhere(service::LedgerService& book) {
-  std::vector<uint64_t> lines;
-  // Without the record, a second sending cannot be told from another run.
-  if (!is_recorded_) return Code::past_missing;
-  contested_.form.header = plan_.form.header;
-  contested_.ledgers = plan_.ledgers;
-  auto done = noted_ ? contested_.steps.flush() : noted_;
-  if (done) done = compare_paid_rows(contested_, book, list_tags(), name_);
-  if (done)
-    done = read_steps(contested_, [&](const Step& step) {
-      if (!step.rows[0].detail.empty()) lines.push_back(step.rows[0].line);
-      return Result<void>();
-    });
-  return done ? Result(std::move(lines)) : done.error();
 }
 
 }  // namespace casbook::files

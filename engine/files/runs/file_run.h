@@ -1,10 +1,8 @@
 // What one run of `casbook apply` reads from the record of files, and adds to it.
 //
-// The calls are made in this order. A run with a message or a batch must hold the turn of
-// service/message_lock.h throughout, unless it only calls match().
+// The calls are made in this order. A run that is recorded must hold the turn of
+// service/message_lock.h throughout.
 #pragma once
-
-#include <set>
 
 #include "files/reports/apply_summary.h"
 #include "files/runs/order_matching.h"
@@ -23,24 +21,19 @@ class FileRun {
   Result<void> match(service::LedgerService& book, const std::optional<MatchOptions>& options);
   // Rejects the rows of a table that the record has as withdrawn, or as paid before the window.
   Result<void> check_table(service::LedgerService& book);
-  // Doubts the rows that may be skipped or paid twice.
+  // Doubts the rows that may be skipped or paid twice. `repeated` has the values of --repeats.
   // Precondition: the steps have their retry IDs.
-  Result<void> compare_orders(service::LedgerService& book, bool is_strict);
+  Result<void> compare_orders(service::LedgerService& book, std::span<const std::string> repeated);
   // Records the orders before any of them is sent.
   Result<void> begin(const Result<std::shared_ptr<service::LedgerService>>& book);
   // Returns the sink for what became of the steps.
   StepSink note_answers();
   // Precondition: is_recorded(), and no crash can undo those answers.
   Result<void> end(service::LedgerService& book);
-  // Returns the lines of the contested steps that another file has paid, or may have.
-  Result<std::vector<uint64_t>> list_lines_paid_elsewhere(service::LedgerService& book);
 
   // Returns whether begin() has anything to write.
   bool needs_begin() const { return is_recorded_ || is_unchecked_; }
-  // A table's own IDs protect it, unless it withdraws earlier orders.
-  bool may_pay_unrecorded() const { return is_table_ && withdrawn_keys_.empty(); }
   uint64_t count_message_entries() const { return parts_.front().index.value_or(0); }
-  bool has_contested_steps() const { return contested_.rows > 0; }
   bool is_recorded() const { return is_recorded_; }
   // Precondition: the file has one message.
   RecordedFile& message() { return parts_.front().file; }
@@ -53,9 +46,7 @@ class FileRun {
   };
 
   Result<void> split();
-  std::set<uint64_t> list_tags() const;
   Result<void> find_version(service::LedgerService& book, Part& part, bool is_new_message);
-  Result<void> warn_of_same_content(service::LedgerService& book, const FileEntry& entry);
   Result<void> reject_forgotten_rows(service::LedgerService& book);
   void note_step(uint64_t place, const Step& step, const Error* why);
   Result<void> append(service::LedgerService& book, bool is_end);
@@ -66,7 +57,6 @@ class FileRun {
   std::vector<Part> parts_;
   std::vector<std::optional<std::pair<size_t, size_t>>> places_;  // of each step: part and row
   OlderFiles older_;
-  Plan contested_;
   Spool table_states_;  // A table is never held in memory.
   std::vector<uint64_t> withdrawn_keys_;
   std::vector<uint64_t> unpaid_keys_;  // The rejects file of this run must be able to pay them.

@@ -369,7 +369,7 @@ class OrderMatcher {
     std::string earlier = std::exchange(order.packed, pack(Step{{row}}));
     // The content also changes if the row's ledger or account has been opened since.
     const FileHeader& header = file_.entry.header;
-    if (is_edited && RowKeys(header, row).form != RowKeys(header, known).form)
+    if (is_edited && RowKeys(header, row).read_form != RowKeys(header, known).read_form)
       file_.orders.push_back({std::move(earlier), {Status::superseded}});
   }
 

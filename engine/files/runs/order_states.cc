@@ -43,7 +43,6 @@ void note_answer(OrderState& state, const Step& step, const Error* why) {
   if (state.is_open() && (!why || is_paid_before(step)))
     state = {.status = Status::paid, .is_retried = !step.rows[0].retry_id.empty()};
   if (state.status == Status::paid && !step.is_rejected()) state.detail = step.rows[0].detail;
-  if (state.status == Status::paid && step.is_contested) state.reason = Code::outcome_unknown;
   if (!state.is_open()) return;
   const bool is_verdict = is_verdict_on_row(why->code);
   state.status =

@@ -3,7 +3,6 @@
 #include "base/error.h"
 #include "base/quote.h"
 #include "book/ids/retry_id.h"
-#include "files/formats/regional_formats.h"
 #include "files/plan/account_names.h"
 #include "files/plan/id_uses.h"
 #include "files/record/file_records.h"
@@ -15,7 +14,8 @@ namespace {
 // A row must have the same key in its rejects file, whichever accounts have been opened since.
 uint64_t hash_stable_cell(OrderPart part, std::string_view cell, const OrderText& row) {
   if (part == &OrderText::amount)
-    return hash_texts({to_plain_amount(cell, find_decimal_mark(cell), 0)}, 1);
+    return hash_texts(
+        {to_plain_amount(cell, find_decimal_mark(cell), 0).value_or(std::string(cell))}, 1);
   const bool is_debit = part == &OrderText::debit_account;
   if (!is_debit && part != &OrderText::credit_account) return hash_texts({cell});
   const auto account = AccountId::parse(cell);
@@ -132,7 +132,10 @@ Result<Withdrawal> find_withdrawal(Withdrawals& withdrawals, const FileHeader& h
 }  // namespace
 
 RowKeys::RowKeys(const FileHeader& header, const PlannedRow& row)
-    : id(book::hash_row_id(key_of(row.own_id(header)))), movement(id + 1), form(id + 2) {
+    : id(book::hash_row_id(key_of(row.own_id(header)))),
+      movement(id + 1),
+      form(id + 2),
+      read_form(form) {
   const OrderText text = header.text_of(row.fields);
   const size_t end = std::min(row.fields.size(), header.columns.size());
   for (size_t i = header.is_of_rejects ? std::size(kRejectColumns) : 0; i < end; ++i) {
@@ -141,6 +144,7 @@ RowKeys::RowKeys(const FileHeader& header, const PlannedRow& row)
     if (part == &OrderText::payment_id || cell.empty()) continue;
     const uint64_t hash = hash_stable_cell(part, cell, text);
     form += hash;
+    if (part) read_form += hash;
     if (part == &OrderText::debit_account || part == &OrderText::credit_account ||
         part == &OrderText::amount)
       movement += hash;

@@ -13,11 +13,12 @@ namespace casbook::files {
 struct RowKeys {
   RowKeys(const FileHeader& header, const PlannedRow& row);
 
-  std::array<uint64_t, 3> all() const { return {form, movement, id}; }
+  std::array<uint64_t, 4> all() const { return {form, read_form, movement, id}; }
 
   uint64_t id;
   uint64_t movement;  // It adds the accounts and the amount, which survive a spreadsheet.
   uint64_t form;      // It covers all cells.
+  uint64_t read_form;  // It covers those that the book records, and equals `form` without others.
 };
 
 // Returns the keys that the plan withdraws, and warns of them. `table` is the plan's entry.

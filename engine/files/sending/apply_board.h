@@ -21,7 +21,6 @@ struct AnsweredStep {
   uint64_t rows = 0;
   Position position{};  // {} if there is nothing to wait for
   bool is_replayed = false;
-  bool is_contested = false;  // It is noted like a refusal without a code.
   Code code{};  // of a refusal
   std::string detail{};
   static void members(auto& io, auto& of) { io(of.steps, of.code, of.detail); }
@@ -58,7 +57,7 @@ class ApplyBoard {
     after.offset = step.end;
     after.position = std::max(after.position, step.position);
     if (step.code == Code{}) (step.is_replayed ? after.replayed : after.executed) += step.rows;
-    if (step.code != Code{} || step.is_contested) {
+    if (step.code != Code{}) {
       std::string item;
       Spool::frame(pack(step), item);
       if (auto written = refusals_.write(after.refusal_bytes, std::as_bytes(std::span(item))); !written) return written;

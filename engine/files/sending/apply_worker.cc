@@ -108,7 +108,6 @@ class Worker {
       AnsweredStep& step = unconfirmed_.emplace_back(steps[i].answered);
       step.position = answer ? answer->position : Position{answer.error().position};
       step.is_replayed = answer && answer->replayed;
-      step.is_contested = step.is_replayed && !plan_.is_new.empty() && plan_.is_new[step.steps - 1];
       if (answer) continue;
       const bool is_open =
           service::is_refusal_code(answer.error().code) && !service::is_declined(answer.error());

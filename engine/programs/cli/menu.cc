@@ -222,6 +222,7 @@ ExitCode Menu::run(int argc, const char* const* argv) {
   tell_of_former_format(*innermost(&app_), common_);
   const auto* const dashes = std::find(argv, argv + argc, std::string_view("--"));
   if (dashes != argv + argc) common_.after_dashes.assign(dashes + 1, argv + argc);
+  common_.words.assign(argv, argv + argc);
   common_.bracketed_words = std::count_if(argv, argv + argc, is_bracketed);
   std::optional<ProgressTicker> ticker;
   if (may_take_long(command)) ticker.emplace(full_name(command));

@@ -19,6 +19,7 @@ struct Common {
   std::string directory = "/dev/shm";
   bool json = false;
   std::vector<std::string> after_dashes{};  // as given: CLI11 takes "[a,b]" for two words
+  std::vector<std::string> words{};         // of the whole command line
   size_t bracketed_words = 0;               // how many arguments have that form
 };
 

@@ -6,6 +6,7 @@
 #include "cli/apply/worker_process.h"
 #include "cli/apply/apply_leader.h"
 #include "cli/apply/apply_options.h"
+#include "cli/apply/confirmation.h"
 #include "cli/apply/file_template.h"
 #include "cli/apply/dry_run.h"
 #include "cli/apply/progress_bar.h"
@@ -14,13 +15,10 @@
 #include "cli/book_options.h"
 #include "cli/gateway_urls.h"
 #include "cli/job_guards.h"
-#include "files/matching/objection.h"
 #include "files/matching/other_payers.h"
 #include "files/matching/paid_before.h"
-#include "files/plan/batch_ids.h"
 #include "files/plan/hold_rows.h"
 #include "files/plan/retry_ids.h"
-#include "files/plan/unread_columns.h"
 #include "files/plan/whole_file.h"
 #include "files/reports/apply_summary.h"
 #include "files/reports/earlier_rejects.h"
@@ -43,30 +41,17 @@ Result<void> expect_dry_run_possible(const ApplyArguments& arguments, const Appl
 
 // Compares the file with the book's record. The turn must be kept until the run has ended.
 Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const ApplyTarget& target, files::Plan& plan, files::FileRun& run) {
-  Result<FileTurn> turn = FileTurn{};
-  if (files::has_generated_ids(plan)) {
-    const std::string what = files::has_batch_ids(plan.form.header) ? "a --batch" : "a pain.001";
-    const auto whole = target.expect_whole_view("comparing " + what + " with earlier files");
-    if (!whole) turn = whole.error();
-    if (whole && !arguments.plan.only_checks) turn = take_file_turn(target, PaymentIds::generated);
-  }
-  // Two strict runs must not both find an order unpaid.
-  if (!files::has_generated_ids(plan) && arguments.is_strict() && !arguments.plan.only_checks &&
-      target.expect_whole_view("--strict")) {
-    const auto taken = take_file_turn(target, PaymentIds::own);
-    if (!taken && taken.error().code != Code::no_permission) return taken;
-    if (taken)
-      turn = taken;
-    else
-      plan.warnings.push_back("this file is not recorded, so later files cannot be compared with it: " + base::cause_of(taken.error()));
-  }
+  const auto whole = target.expect_whole_view("the record of files");
+  Result<FileTurn> turn = whole ? Result(FileTurn{}) : whole.error();
+  // Two runs must not both find an order unpaid.
+  if (whole && !arguments.plan.only_checks)
+    turn = take_file_turn(target, files::has_generated_ids(plan) ? PaymentIds::generated : PaymentIds::own);
+  const bool lacks_rights = !whole || (!turn && target.remote() && turn.error().code == Code::no_permission);
+  if (!turn && !lacks_rights) return turn;
   std::optional<files::MatchOptions> options;
-  if (turn)
-    options = {arguments.retries_refused, arguments.is_new_message, arguments.paid_before == "pay"};
-  else if (!target.remote() || (turn.error().code != Code::bad_argument && turn.error().code != Code::no_permission))
-    return turn;
-  else if (!arguments.skips_message_check)
-    return base::error_of(turn.error().code, turn.error().detail + ". This run paid nothing. If no other version of this file was or is being applied, pass --skip-message-check");
+  if (turn) options = {arguments.retries_refused, arguments.is_new_message, arguments.paid_before == "pay"};
+  if (whole && lacks_rights && !files::has_generated_ids(plan))
+    plan.doubts.add("this user may not take the lease " + std::string(book::kMessageLease) + ", so the file can be neither compared nor recorded");
   const auto book = target.observe();
   if (!book) return book.error();
   const auto matched = run.match(**book, options);
@@ -76,7 +61,7 @@ Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const Appl
 }
 
 // Decides with the book's earlier answers which rows are sent, and under which IDs.
-Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& target, files::Plan& plan, files::FileRun& run) {
+Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& target, files::Plan& plan, files::FileRun& run, const Common& common) {
   const auto book = target.observe();
   if (!book) return book.error();
   if (arguments.paid_before != "pay")
@@ -87,9 +72,11 @@ Result<void> settle_plan(const ApplyArguments& arguments, const ApplyTarget& tar
   if (auto checked = files::reject_ids_of_other_payers(plan, **book); !checked) return checked;
   const auto retries = files::assign_retry_ids(plan, **book, arguments.retries_refused);
   if (!retries) return retries.error();
-  if (auto compared = run.compare_orders(**book, arguments.is_strict()); !compared) return compared;
-  if (auto judged = files::judge_columns(plan, arguments.plan, plan.is_new); !judged) return judged;
-  if (auto checked = files::check_objection(plan, **book); !checked) return checked;
+  if (auto compared = run.compare_orders(**book, arguments.repeated); !compared) return compared;
+  for (const std::string& warning : plan.warnings) print_error("warning: " + warning);
+  plan.doubts.cover(name_table(arguments.file));
+  if (auto confirmed = expect_confirmed(plan.doubts, arguments.accepted, "Correct the file or the options. If it is right as it is", common); !confirmed)
+    return confirmed;
   if (auto held = hold_back_failing_retries(arguments, target, plan, *retries); !held) return held;
   return arguments.checks_first ? expect_all_payable(arguments, target, plan) : Result<void>();
 }
@@ -113,7 +100,6 @@ Result<files::Plan> make_checked_plan(const ApplyArguments& arguments, const App
   if (auto checked = files::check_hold_rows(*plan, **book); !checked) return checked.error();
   if (!arguments.status_report.empty())
     if (auto reportable = files::expect_reportable(*plan); !reportable) return reportable.error();
-  warn_of_code_page(plan->form);
   return plan;
 }
 
@@ -145,9 +131,9 @@ bool report_rows(const files::Plan& plan, const files::ApplySummary& summary, Js
                  const Common& common) {
   const files::FileHeader& header = plan.form.header;
   for (const files::FileColumn& column : std::span(header.columns).subspan(header.supplied))
-    if (!column.part && !column.name.empty() && !header.is_escaped && plan.form.separator != 0)
-      object["columns_not_read"].push_back(column.name);
-  if (plan.doubts > 0) object["doubts"] = plan.doubts;
+    if (column.name.ends_with(files::kNotRead) && !header.is_escaped && plan.form.separator != 0)
+      object["columns_not_read"].push_back(column.name.substr(0, column.name.size() - files::kNotRead.size()));
+  if (plan.doubts.count > 0) object["doubts"] = plan.doubts.count;
   const auto written = rejects.finish();
   std::vector<std::string> kept = written ? *written : std::vector<std::string>();
   const std::string listed_only = object.contains("check") ? rejects.path() : "";
@@ -175,10 +161,6 @@ bool report_rows(const files::Plan& plan, const files::ApplySummary& summary, Js
   if (!written)
     print_error(written.error().detail +
                 ". Apply the same file again to get the list of unpaid rows");
-  if (plan.cut_line != 0)
-    print_error(
-        files::explain_cut(plan) +
-        ". Get the complete file and apply it. Rows that were already paid are not paid again");
   return static_cast<bool>(written);
 }
 
@@ -202,7 +184,7 @@ ExitCode check_plan(const ApplyArguments& arguments, const ApplyTarget& target, 
                  {"rejected", summary.rejected},
                  {"duplicates", would->duplicates},
                  {"not_compared", 0},  // kept for scripts: every known id is compared
-                 {"cut", plan.cut_line != 0},
+                 {"cut", false},
                  {"reasons", summary.reasons},
                  {"new_accounts", plan.new_accounts.size()},
                  {"first_new_accounts", first_accounts_json(plan.new_accounts)},
@@ -248,15 +230,10 @@ bool is_best_level(const ApplyTarget& target, const std::string& level) {
   return book && level == level_name(book->best_level());
 }
 
-Result<void> record_orders(const ApplyTarget& target, files::FileRun& run, bool is_strict) {
-  if (!run.needs_begin()) return {};
-  auto begun = run.begin(target.observe(service::Access::write));
+Result<void> record_orders(const ApplyTarget& target, files::FileRun& run) {
+  const auto begun = run.needs_begin() ? run.begin(target.observe(service::Access::write)) : Result<void>();
   if (begun) return {};
-  if (is_strict || !run.may_pay_unrecorded())
-    return base::error_of(begun.error().code, "cannot record the file, so this run paid nothing: " + base::cause_of(begun.error()));
-  if (begun.error().code != Code::not_leader)
-    print_error("warning: casbook file will not show this run, because it could not be recorded: " + begun.error().message());
-  return {};
+  return base::error_of(begun.error().code, "cannot record the file, so this run paid nothing: " + base::cause_of(begun.error()));
 }
 
 // Records the answers, and writes the status report if there is one.
@@ -273,21 +250,6 @@ Result<void> conclude_run(const ApplyTarget& target, files::FileRun& run, bool i
     is_settled = ended || !has_rejections;
   }
   return report ? report->write(run.message(), is_settled) : Result<void>();
-}
-
-// Returns false, with a warning, if another file may have paid the IDs of some of these steps.
-bool check_contested_steps(const ApplyTarget& target, files::FileRun& run) {
-  const auto book = target.observe();
-  const auto lines = book ? run.list_lines_paid_elsewhere(**book) : book.error();
-  if (!lines)
-    print_error("warning: some replayed rows were unpaid when this run began. They were sent twice, or "
-                "another run has used their IDs. --check compares them with the record");
-  else if (!lines->empty())
-    print_error("warning: while this file was applied, another run used the payment ID of line " + std::to_string(lines->front()) +
-                (lines->size() > 1 ? " and of " + std::to_string(lines->size() - 1) + " more" : "") +
-                ". Such a row may have moved no money, and casbook file show marks it");
-  // Without the record, nothing speaks against a second sending, and the run has warned of that.
-  return lines ? lines->empty() : !run.is_recorded();
 }
 
 Result<void> expect_guardable(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan) {
@@ -314,7 +276,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
     opened = book ? files::open_missing_accounts(**book, plan, arguments.limits) : book.error();
   }
   if (!opened) return refuse_payment(common, opened.error());
-  if (auto recorded = record_orders(target, run, arguments.is_strict()); !recorded) return refuse_payment(common, recorded.error());
+  if (auto recorded = record_orders(target, run); !recorded) return refuse_payment(common, recorded.error());
   const WorkerReport worker = run_worker_process({[&] { return target.open_again(); }, plan, board,
                              arguments.level.timeout, *guards, target.remote() != nullptr});
   const std::string leader =
@@ -327,7 +289,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   const auto level = finish_level(target, *summary);
   Json object = {{"rows", plan.rows},           {"executed", summary->executed}, {"replayed", summary->replayed},
                  {"refused", summary->refused}, {"rejected", summary->rejected}, {"unanswered", summary->unanswered},
-                 {"cut", plan.cut_line != 0},   {"reasons", summary->reasons}};
+                 {"cut", false}, {"reasons", summary->reasons}};
   object["level"] = level ? *level : "none";
   if (summary->position != Position{}) object["position"] = std::to_string(summary->position.value);
   object["workers_killed"] = worker.killed;
@@ -341,12 +303,11 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   if (!reported) print_error(reported.error().detail + ". Get it with casbook file report");
   const bool is_listed = report_rows(plan, *summary, object, rejects, common);
   report_worker(worker, *summary, leader);
-  const bool is_doubted = run.has_contested_steps() && !check_contested_steps(target, run);
   if (!level)
     print_error("a recovery or failover may have undone some of these payments: apply the same file again");
   const ExitCode code = level ? exit_code_after(*summary) : ExitCode::outcome_unknown;
   if (code != ExitCode::outcome_unknown && (worker.failure != Code{} || !is_listed || !reported)) return ExitCode::environment;
-  return code == ExitCode::done && is_doubted && arguments.is_strict() ? ExitCode::refused : code;
+  return code;
 }
 
 // Before its turn a run cannot give the rows their IDs, so it writes no rejects file.
@@ -357,18 +318,6 @@ ExitCode report_stopped_book(const files::Plan& plan, const Error& error, const 
   return ExitCode::outcome_unknown;
 }
 
-Result<void> report_warnings(const files::Plan& plan, bool is_strict) {
-  for (const std::string& warning : plan.warnings) print_error("warning: " + warning);
-  if (plan.row_doubts > plan.row_doubts_shown_max)
-    print_error("warning: and " + std::to_string(plan.row_doubts - plan.row_doubts_shown_max) +
-                " more about single rows, which --check lists");
-  if (!is_strict || plan.doubts == 0) return {};
-  return base::bad_argument("--strict: the file has " + std::to_string(plan.doubts) +
-                            (plan.doubts == 1 ? " doubt" : " doubts") +
-                            ", so this run paid nothing. Correct the file or the options. To pay "
-                            "it as it is, pass --strict=false");
-}
-
 ExitCode apply(const ApplyArguments& given, const Common& common) {
   ApplyArguments arguments = given;
   if (auto sound = check_apply_arguments(arguments); !sound)
@@ -376,6 +325,7 @@ ExitCode apply(const ApplyArguments& given, const Common& common) {
   if (!arguments.template_path.empty())
     if (auto loaded = load_template(arguments.template_path, arguments.plan.file); !loaded)
       return refuse_payment(common, loaded.error());
+  arguments.plan.file.propose = std::bind_front(propose_command, std::cref(common));
   files::RejectsFile rejects(find_rejects_path(arguments));
   if (!rejects.path().empty())
     if (auto opened = rejects.open(arguments.file); !opened) return refuse(common, opened.error());
@@ -397,12 +347,7 @@ ExitCode apply(const ApplyArguments& given, const Common& common) {
   if (!turn && turn.error().code == Code::book_closed)
     return report_stopped_book(*plan, turn.error(), common);
   if (!turn) return refuse_payment(common, turn.error());
-  if (auto settled = settle_plan(arguments, *target, *plan, run); !settled) {
-    const ExitCode code = refuse_payment(common, settled.error());
-    return settled.error().code == Code::payment_conflict ? ExitCode::usage : code;
-  }
-  if (auto sound = report_warnings(*plan, arguments.is_strict()); !sound)
-    return refuse_payment(common, sound.error());
+  if (auto settled = settle_plan(arguments, *target, *plan, run, common); !settled) return refuse_payment(common, settled.error());
   if (arguments.plan.only_checks) return check_plan(arguments, *target, *plan, rejects, common);
   return send_plan(arguments, *target, *plan, run, *turn, rejects, common);
 }

@@ -4,7 +4,7 @@
 
 #include <unistd.h>
 #include "base/error.h"
-#include "cli/gateway_urls.h"
+#include "cli/apply/confirmation.h"
 #include "cli/job_guards.h"
 #include "shared/output.h"
 
@@ -17,7 +17,8 @@ constexpr const char* kApplyForms =
     "Rows are paid in order, and applying a file again pays no row twice. Unpaid rows go to\n"
     "the rejects file. To ask what became of a file's orders, use casbook file.\n"
     "\n"
-    "A table needs the first five of these columns. reference/file-formats.md has the others.\n";
+    "A table needs the first five of these columns. reference/file-formats.md has the others.\n"
+    "Any further column must be ignored by name.\n";
 
 constexpr const char* kApplyRules =
     "\n"
@@ -27,7 +28,7 @@ constexpr const char* kApplyRules =
     "\n"
     "Examples:\n"
     "  casbook apply demo payments.csv --check\n"
-    "  casbook apply demo payments.csv --strict --expect-rows 5 --expect-total 7166.40\n"
+    "  casbook apply demo payments.csv --expect-rows 5 --expect-total 7166.40\n"
     "  casbook apply demo payouts.csv --debit bank --ledger EUR --batch 2026-03";
 
 // Moves these options of the help under a heading of their own.
@@ -37,11 +38,6 @@ void group_options(CLI::App& command, const char* heading,
 }
 
 void add_form_options(CLI::App& command, files::FileOptions& file) {
-  command
-      .add_option("--ignore-column", file.ignored_columns,
-                  "Neither read nor judge the column HEADING")
-      ->type_name("HEADING")
-      ->allow_extra_args(false);
   command
       .add_option("--header", file.header,
                   "For a file without a header, its headings in order, such as payee,,amount")
@@ -78,10 +74,11 @@ void add_overruling_options(CLI::App& command, ApplyArguments& arguments) {
   command.add_flag("--new-message", arguments.is_new_message,
                    "Confirm that this pain.001 is not a version of a similar one that was applied");
   command
-      .add_flag(
-          "--skip-message-check", arguments.skips_message_check,
-          "Pay a pain.001 or a batch even if the gateway cannot compare it with earlier versions")
-      ->excludes("--new-message");
+      .add_option("--repeats", arguments.repeated,
+                  "Confirm that the orders of this earlier file are due once more")
+      ->type_name("NAME")
+      ->allow_extra_args(false);
+  add_accept_option(command, arguments.accepted);
   command
       .add_option("--paid-before", arguments.paid_before,
                   "What to do with paid rows whose IDs a book with a finite window has forgotten")
@@ -113,27 +110,27 @@ void add_table_options(CLI::App& command, files::PlanOptions& options) {
                   "Read the file's column HEADING as COLUMN. With an empty HEADING, ignore COLUMN")
       ->type_name("COLUMN=HEADING")
       ->allow_extra_args(false);
+  command.add_option("--ignore-column", file.ignored_columns, "Do not read the column HEADING")
+      ->type_name("HEADING")
+      ->allow_extra_args(false);
+  command
+      .add_option("--units", file.units, "Whether the amount 100 is 100.00 (major) or 1.00 (minor)")
+      ->check(CLI::IsMember({"major", "minor"}));
   command
       .add_option("--decimal", file.decimal,
                   "Decimal separator, for amounts such as 1.234 or 1,234")
       ->check(CLI::IsMember({"point", "comma"}));
   command.add_option("--dates", file.dates, "Order of day and month, for dates such as 03/04/2026")
-      ->check(CLI::IsMember({"dmy", "mdy"}));
+      ->check(CLI::IsMember({"dmy", "mdy", "ymd"}));
   command
       .add_option("--encoding", file.encoding,
-                  "Encoding of FILE, such as windows-1250 (default: detected)")
+                  "Encoding of FILE, such as windows-1250 (default: Unicode)")
       ->type_name("NAME");
   command.add_option("--ledger", file.ledger, "Ledger of the rows that name none")
       ->type_name("NAME")
       ->check(expect_name());
   command.add_flag("--ids-as-written", options.ids_as_written,
-                   "Accept IDs that look as if a spreadsheet had damaged them");
-}
-
-void warn_of_code_page(const files::FileForm& form) {
-  if (!form.first_decoded.empty())
-    print_error("the file is not valid UTF-8, so it is read as " + form.code_page->name() +
-                ", which gives \"" + form.first_decoded + "\". If that is wrong, pass --encoding");
+                   "Accept IDs that look damaged, or like the label of a totals row");
 }
 
 void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
@@ -147,8 +144,13 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
                 "Pay nothing if --check would find a row that is not paid")
       ->excludes("--check");
   command.add_flag_function(
-      "--strict", [&arguments](int64_t count) { arguments.plan.file.is_strict = count > 0; },
-      "Pay nothing if an order may be skipped, or be paid twice, early or to another payee");
+      "--strict",
+      [](int64_t count) {
+        if (count <= 0)
+          throw CLI::ValidationError(
+              "--strict", "every run is strict. Confirm one file with --accept or --repeats");
+      },
+      "Has no effect: every run refuses a file with a doubt");
   command.add_flag("--retry-refused", arguments.retries_refused,
                    "Try again the rows that the book has refused, or has reported as rejected");
   add_table_options(command, arguments.plan);
@@ -196,13 +198,14 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
   add_unguarded_flag(command, arguments.is_unguarded);
   add_overruling_options(command, arguments);
   group_options(command, "Options for files in other forms",
-                {"--column", "--ignore-column", "--header", "--decimal", "--dates", "--encoding",
-                 "--bank-codes", "--pay-status", "--debit", "--ledger", "--batch", "--template",
-                 "--save-template"});
+                {"--column", "--ignore-column", "--header", "--decimal", "--units", "--dates",
+                 "--encoding", "--bank-codes", "--pay-status", "--debit", "--ledger", "--batch",
+                 "--template", "--save-template"});
   group_options(command, "Options that overrule a refusal",
-                {"--last-row-complete", "--new-message", "--skip-message-check", "--paid-before",
+                {"--last-row-complete", "--new-message", "--repeats", "--accept", "--paid-before",
                  "--ids-as-written"});
-  group_options(command, "", {"--processes"});  // It is accepted for scripts of earlier releases.
+  group_options(command, "",
+                {"--processes", "--strict"});  // They are accepted for scripts of earlier releases.
 }
 
 std::string name_table(const std::string& path) {
@@ -228,8 +231,6 @@ Result<void> check_apply_arguments(const ApplyArguments& arguments) {
   const std::chrono::milliseconds wait = arguments.level.timeout;
   if (wait < std::chrono::milliseconds(100) || wait > std::chrono::hours(24))
     return base::bad_argument("--wait: expected 100ms to 24h");
-  if (arguments.skips_message_check && !is_url(arguments.book))
-    return base::bad_argument("--skip-message-check works only with a gateway's URL");
   std::error_code is_missing;
   if (std::filesystem::equivalent(arguments.file, arguments.rejects, is_missing))
     return base::bad_argument("--rejects: expected a path other than FILE");

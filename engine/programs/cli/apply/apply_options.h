@@ -19,18 +19,15 @@ struct ApplyArguments {
   bool checks_first = false;
   bool retries_refused = false;
   bool is_new_message = false;
-  bool skips_message_check = false;
+  std::vector<std::string> repeated;
+  std::vector<std::string> accepted;
   std::string paid_before = "refuse";
-
-  bool is_strict() const { return plan.file.is_strict.value_or(false); }
 };
 
 // Returns the text that the help has after the options.
 std::string describe_apply();
 // Adds the options that say how any table is read.
 void add_table_options(CLI::App& command, files::PlanOptions& options);
-// Says which code page was guessed, if any.
-void warn_of_code_page(const files::FileForm& form);
 // `arguments` must outlive `command`.
 void add_apply_options(CLI::App& command, ApplyArguments& arguments);
 // Returns the name under which the book records the table at this path.

@@ -18,7 +18,7 @@ struct TemplateKey {
   std::string_view name;
   std::string FileOptions::* text = nullptr;
   std::vector<std::string> FileOptions::* list = nullptr;
-  std::array<std::string_view, 2> choices{};
+  std::array<std::string_view, 3> choices{};
 };
 
 constexpr TemplateKey kTemplateKeys[] = {
@@ -28,23 +28,29 @@ constexpr TemplateKey kTemplateKeys[] = {
     {"pay-status", nullptr, &FileOptions::payable_statuses},
     {"encoding", &FileOptions::encoding},
     {"decimal", &FileOptions::decimal, nullptr, {"point", "comma"}},
-    {"dates", &FileOptions::dates, nullptr, {"dmy", "mdy"}},
+    {"dates", &FileOptions::dates, nullptr, {"dmy", "mdy", "ymd"}},
+    {"units", &FileOptions::units, nullptr, {"major", "minor"}},
     {"bank-codes", &FileOptions::bank_codes, nullptr, {"use", "ignore"}},
     {"debit", &FileOptions::debit_account},
     {"ledger", &FileOptions::ledger},
 };
 
-constexpr const char* kStrictKey = "strict";
+Json to_template(const FileOptions& options) {
+  Json object = Json::object();
+  for (const TemplateKey& key : kTemplateKeys) {
+    if (key.text && !(options.*key.text).empty()) object[std::string(key.name)] = options.*key.text;
+    if (key.list && !(options.*key.list).empty()) object[std::string(key.name)] = options.*key.list;
+  }
+  return object;
+}
 
 Result<void> take_template_value(const std::string& name, const Json& value, FileOptions& options) {
   const auto expected = [&](const std::string& what) {
     return base::bad_argument("--template: " + base::quoted(name) + ": expected " + what);
   };
-  if (name == kStrictKey) {
-    if (!value.is_boolean()) return expected("true or false");
-    if (!options.is_strict) options.is_strict = value.get<bool>();
-    return {};
-  }
+  // Release 0.5 saved this key.
+  if (name == "strict")
+    return value == true ? Result<void>() : expected("true: every run is strict");
   const auto* const key = std::ranges::find(kTemplateKeys, name, &TemplateKey::name);
   if (key == std::end(kTemplateKeys)) return expected("an option that --save-template saves");
   if (key->text) {
@@ -83,16 +89,18 @@ Result<void> load_template(const std::string& path, FileOptions& options) {
   return {};
 }
 
+std::string propose_template(FileOptions options, const files::MoreOptions& more) {
+  for (const auto& [name, value] : more)
+    (options.*std::ranges::find(kTemplateKeys, name, &TemplateKey::name)->list).push_back(value);
+  return "A file with this text, passed as --template, accepts the payments: " +
+         to_template(options).dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
 Result<void> save_template(const std::string& path, const FileOptions& options) {
-  Json object = Json::object();
-  for (const TemplateKey& key : kTemplateKeys) {
-    if (key.text && !(options.*key.text).empty()) object[std::string(key.name)] = options.*key.text;
-    if (key.list && !(options.*key.list).empty()) object[std::string(key.name)] = options.*key.list;
-  }
-  if (options.is_strict.value_or(false)) object[kStrictKey] = true;
   files::NewFile file("--save-template", path);
   const auto opened =
-      file.open(object.dump(2, ' ', false, Json::error_handler_t::replace) + "\n", std::nullopt);
+      file.open(to_template(options).dump(2, ' ', false, Json::error_handler_t::replace) + "\n",
+                std::nullopt);
   const auto published = opened ? file.publish(true) : opened.error();
   return published ? Result<void>() : published.error();
 }

@@ -1,9 +1,13 @@
 // account import: a ledger from another system, with its balances and its old payments.
+#include <format>
+#include <ranges>
+
 #include "base/clock.h"
 #include "base/error.h"
 #include "cli/answers.h"
 #include "cli/apply/apply_leader.h"
 #include "cli/apply/apply_options.h"
+#include "cli/apply/confirmation.h"
 #include "cli/apply/file_template.h"
 #include "cli/apply/file_turn.h"
 #include "cli/apply/progress_bar.h"
@@ -21,7 +25,8 @@ constexpr CommandText kImportText{
     "import", "Open the accounts of a CSV file, with their balances",
     "FILE has the columns account and ledger, and may have balance or available, held,\n"
     "min_available, max_available, code and state. casbook account list --csv writes such a\n"
-    "file. The balances of each ledger must add up to zero.\n"
+    "file. A column side (Dr or Cr), or the columns debit and credit, can give the signs. The\n"
+    "balances of each ledger must add up to zero.\n"
     "\n"
     "The balances include the payments of --payments, which is a table as casbook apply\n"
     "reads it. Nothing changes if a line of either file is bad. If the import is interrupted,\n"
@@ -40,14 +45,10 @@ struct ImportArguments {
   bool is_unguarded = false;
   bool is_partial = false;
   bool only_checks = false;
+  bool only_compares = false;
+  bool is_debit_positive = false;
+  std::vector<std::string> accepted;
 };
-
-void warn_of_unread(const char* file, const std::vector<std::string>& headings) {
-  std::string list;
-  for (const std::string& heading : headings)
-    list += (list.empty() ? "" : ", ") + base::quoted(heading);
-  if (!list.empty()) print_error(std::string("warning: ") + file + ": columns not read: " + list);
-}
 
 // The book judges a UUIDv7 or a ULID by the time in it. A gateway does not tell its window.
 Result<void> expect_usable_ids(const files::Plan& payments, const service::LedgerService& book) {
@@ -70,27 +71,36 @@ Result<files::Plan> plan_old_payments(const ImportArguments& arguments,
   if (arguments.payments.empty()) return files::Plan();
   files::PlanOptions options = arguments.options;
   options.file.columns.clear();
+  options.file.ignored_columns.clear();
+  options.file.units.clear();
   options.keeps_account_names = true;
   if (!arguments.template_path.empty())
     if (auto loaded = load_template(arguments.template_path, options.file); !loaded)
       return loaded.error();
+  options.file.propose = std::bind_front(propose_template, options.file);
+  if (options.file.units.empty()) options.file.units = arguments.options.file.units;
   auto plan = files::make_plan(arguments.payments, options, book);
   auto whole = plan ? files::check_whole(*plan, {}) : plan.error();
   if (whole && plan->form.separator == 0) whole = base::bad_argument("expected a table");
-  if (whole && !plan->form.objection.empty()) whole = base::bad_argument(plan->form.objection);
+  const auto may_be_minor = [](const auto& in) {
+    return std::get<0>(in).rows > 0 && std::get<1>(in).scale > 0;
+  };
+  if (whole && !plan->has_decimals && options.file.units.empty() &&
+      std::ranges::any_of(std::views::zip(plan->in_ledger, plan->ledgers), may_be_minor))
+    whole = files::refuse_whole_numbers();
   if (!whole) return base::error_of(whole.error().code, "--payments: " + whole.error().detail);
-  const files::FileHeader& header = plan->form.header;
-  std::vector<std::string> unread;
-  for (const files::FileColumn& column : header.columns)
-    if (!column.part && !column.name.empty() && !header.is_escaped) unread.push_back(column.name);
-  warn_of_unread("--payments", unread);
-  warn_of_code_page(plan->form);
   for (const std::string& warning : plan->warnings) print_error("warning: --payments: " + warning);
   const auto dated = expect_usable_ids(*plan, book);
   return dated ? std::move(plan) : dated.error();
 }
 
-Result<files::ImportPlan> plan_import(const ImportArguments& arguments, const ApplyTarget& target) {
+struct ImportFiles {
+  files::AccountsFile accounts;
+  files::Plan payments;
+};
+
+Result<ImportFiles> read_import_files(const ImportArguments& arguments, const ApplyTarget& target,
+                                      const Common& common) {
   const auto book = target.observe();
   if (!book) return book.error();
   if ((*book)->is_sharded())
@@ -99,14 +109,64 @@ Result<files::ImportPlan> plan_import(const ImportArguments& arguments, const Ap
   // A host that does not lead may lack accounts that the cluster has.
   if ((*book)->local() && (*book)->local()->activity().cluster.clustered)
     possible = expect_leading(*(*book)->local(), target);
-  auto file = possible ? files::read_accounts_file(arguments.file, arguments.options, **book)
+  files::PlanOptions options = arguments.options;
+  options.file.propose = std::bind_front(propose_command, std::cref(common));
+  options.only_checks = arguments.only_checks;
+  auto file = possible ? files::read_accounts_file(arguments.file, options,
+                                                   arguments.is_debit_positive, **book)
                        : possible.error();
-  if (!file) return file.error();
-  warn_of_unread("FILE", file->unread_headings);
-  warn_of_code_page(file->form);
-  auto payments = plan_old_payments(arguments, **book);
+  auto payments = file ? plan_old_payments(arguments, **book) : file.error();
   if (!payments) return payments.error();
-  return files::make_import_plan(std::move(*file), std::move(*payments), arguments.is_partial);
+  return ImportFiles{std::move(*file), std::move(*payments)};
+}
+
+// A wrong unit or sign keeps the sum of a ledger, but shows in these figures.
+Json describe_ledgers(const files::AccountsFile& file) {
+  Json list = Json::array();
+  for (uint32_t place = 0; place < file.ledgers.size(); ++place) {
+    const uint32_t scale = file.ledgers[place].scale;
+    auto own =
+        std::views::filter(file.accounts, [&](const auto& one) { return one.ledger == place; });
+    if (own.empty()) continue;
+    std::array<Sum, 2> sums{};
+    for (const files::ImportedAccount& account : own)
+      sums[account.available + account.held < 0] += account.available + account.held;
+    const auto describe = [&](const files::ImportedAccount& account) {
+      return format_amount(account.available, scale) + " in " + account.id;
+    };
+    const auto [lowest, highest] =
+        std::ranges::minmax_element(own, {}, &files::ImportedAccount::available);
+    list.push_back({{"ledger", file.ledgers[place].name},
+                    {"positive", format_sum(sums[0], scale)},
+                    {"negative", format_sum(sums[1], scale)},
+                    {"highest", describe(*highest)},
+                    {"lowest", describe(*lowest)}});
+  }
+  return list;
+}
+
+ExitCode compare_files(const ImportArguments& arguments, const ApplyTarget& target,
+                       const ImportFiles& read, const Common& common) {
+  constexpr size_t kDifferencesShown = 100;
+  uint64_t count = 0;
+  const auto report = [&](const files::ImportDifference& found) {
+    if (++count > kDifferencesShown) return;
+    print_error(std::format("{}{}: {}: {} in the file, but {} in the book",
+                            found.line == 0 ? "" : std::format("line {}: ", found.line),
+                            base::quoted(found.name), found.column, found.in_file, found.in_book));
+  };
+  const auto book = target.observe();
+  auto done = book ? files::compare_with_book(read.accounts, read.payments, arguments.is_partial,
+                                              **book, report)
+                   : book.error();
+  if (done) done = target.await_reads();
+  if (!done) return refuse(common, done.error());
+  print_object({{"accounts", read.accounts.accounts.size()},
+                {"payments", read.payments.rows},
+                {"differences", count},
+                {"ledgers", describe_ledgers(read.accounts)}},
+               common.json);
+  return count == 0 ? ExitCode::done : ExitCode::refused;
 }
 
 // Returns how many accounts are new.
@@ -180,13 +240,26 @@ Result<void> carry_out(const ImportArguments& arguments, const ApplyTarget& targ
 }
 
 ExitCode import_accounts(const ImportArguments& arguments, const Common& common) {
-  const auto access = arguments.only_checks ? service::Access::read : service::Access::write;
-  const auto target = ApplyTarget::open(arguments.book, common, access, arguments.level);
+  const bool only_reads = arguments.only_checks || arguments.only_compares;
+  const auto target = ApplyTarget::open(arguments.book, common,
+                                        only_reads ? service::Access::read : service::Access::write,
+                                        arguments.level);
   enable_progress_bar();
-  auto plan = target ? plan_import(arguments, *target) : target.error();
-  if (!plan) return refuse(common, plan.error());
-  if (auto ready = arguments.only_checks ? target->await_reads() : target->check_level(); !ready)
+  auto read = target ? read_import_files(arguments, *target, common) : target.error();
+  if (!read) return refuse(common, read.error());
+  if (auto ready = only_reads ? target->await_reads() : target->check_level(); !ready)
     return refuse(common, ready.error());
+  if (arguments.only_compares) return compare_files(arguments, *target, *read, common);
+  const Json ledgers = describe_ledgers(read->accounts);
+  auto plan = files::make_import_plan(std::move(read->accounts), std::move(read->payments),
+                                      arguments.is_partial);
+  if (!plan) return refuse(common, plan.error());
+  const auto confirmed = expect_confirmed(
+      plan->file.doubts, arguments.accepted,
+      "Give the min_available none to each account through which money enters, and pass "
+      "--debit-positive if the signs are reversed. If the balances are right as they are",
+      common);
+  if (!confirmed) return refuse(common, confirmed.error());
   // What compare_import() finds must stay true, so no other import may pay until this one has
   // ended.
   const auto turn = arguments.only_checks ? FileTurn{} : take_file_turn(*target, PaymentIds::own);
@@ -201,7 +274,9 @@ ExitCode import_accounts(const ImportArguments& arguments, const Common& common)
             {"new_accounts", *missing},
             {"opening_balances", plan->stages[files::ImportPlan::kOpenings].rows},
             {"payments", plan->stages[files::ImportPlan::kPayments].rows},
-            {"holds", plan->stages[files::ImportPlan::kHolds].rows}};
+            {"holds", plan->stages[files::ImportPlan::kHolds].rows},
+            {"ledgers", ledgers}};
+  if (!plan->file.totals_lines.empty()) said["totals_rows_in_lines"] = plan->file.totals_lines;
   for (size_t i = 0; i < plan->remainders.size(); ++i)
     if (const LedgerInfo& ledger = plan->file.ledgers[i]; plan->remainders[i] != 0)
       said["remainders"][ledger.name] = format_sum(plan->remainders[i], ledger.scale);
@@ -237,6 +312,13 @@ void add_account_import(Menu& menu, CLI::App& account_group) {
   command.add_flag("--partial", arguments->is_partial,
                    "Import one part of a ledger, whose balances need not add up to zero");
   command.add_flag("--check", arguments->only_checks, "Check both files, and change nothing");
+  command
+      .add_flag("--compare", arguments->only_compares,
+                "List how the book differs from both files, and change nothing")
+      ->excludes("--check");
+  command.add_flag("--debit-positive", arguments->is_debit_positive,
+                   "A positive balance is one that the account owes, as in a trial balance");
+  add_accept_option(command, arguments->accepted);
   add_unguarded_flag(command, arguments->is_unguarded);
   add_table_options(command, arguments->options);
   add_duration(command, "--timeout", arguments->level.timeout,

@@ -3,7 +3,7 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "files/plan/apply_plan.h"
+#include "files/formats/spool.h"
 #include "shared/output.h"
 
 namespace casbook::cli {

@@ -2,6 +2,7 @@
 import csv
 import io
 import json
+import shlex
 import subprocess
 from pathlib import Path
 from typing import Any, NamedTuple
@@ -9,6 +10,7 @@ from typing import Any, NamedTuple
 from scene import Host, Scene, run
 
 HEADER = "payment_id,debit_account,credit_account,amount,ledger"
+PROPOSAL = "This command accepts the file: "
 
 
 class Transfer(NamedTuple):
@@ -45,6 +47,13 @@ def has_stopped_child(pid: int) -> bool:
         return any(") T " in Path(f"/proc/{child}/stat").read_text() for child in children)
     except OSError:
         return False
+
+
+def proposed_words(stderr: str) -> list[str]:
+    """Returns the command that a refusal proposes, beginning with the program's name."""
+    _, found, rest = stderr.partition(PROPOSAL)
+    assert found, f"no command is proposed: {stderr}"
+    return shlex.split(rest.partition("\n")[0])
 
 
 class Applied(NamedTuple):
@@ -88,6 +97,13 @@ class FileScene(Scene):
         self.file.unlink(missing_ok=True)  # apply waits longer for a file that was rewritten
         self.file.write_bytes(content.encode() if isinstance(content, str) else content)
         return self.apply_path(self.file, *words)
+
+    def confirm(self, content: str | bytes, *words: str) -> Applied:
+        """Expects a refusal, and runs the command that it proposes."""
+        refused = self.apply(content, *words)
+        self.assertEqual(refused.code, 2, refused)
+        done = self.command(*proposed_words(refused.errors)[1:])
+        return Applied(done.returncode, json.loads(done.stdout), done.stderr)
 
     def received(self) -> dict[str, int]:
         """Returns the whole euros of each account that has more than none."""

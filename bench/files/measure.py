@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
 """Times `casbook apply` from start to exit, for each of the programs in turn, in a book from `casbook init`.
+Each large file is applied twice.
 It times `account import` of as many accounts as the largest table has rows.
 Then it measures the disk space of an order, in a book whose tables are so small that nearly everything moves to disk.
 
@@ -7,6 +8,7 @@ Then it measures the disk space of an order, in a book whose tables are so small
 """
 import argparse
 import collections
+import itertools
 import os
 import random
 import statistics
@@ -26,13 +28,16 @@ from harness.workspace import Workspace
 
 ACCOUNTS = 1000
 SMALL_ROWS = 100
+FILE_NUMBERS = itertools.count()
 KINDS = "table", "batch", "pain.001"
 SMALL_TABLES = Row("files", arena={"payments": 10_000, "holds": 10_000})
 
 
 def write_file(path: Path, kind: str, count: int) -> None:
     draw = random.Random(path.name)
-    orders = ((n, f"a{draw.randrange(1, ACCOUNTS)}", f"{draw.randrange(1, 99999) / 100:.2f}") for n in range(count))
+    least = 100_000 * next(FILE_NUMBERS)  # An order that another file has paid would refuse this one.
+    orders = ((n, f"a{draw.randrange(1, ACCOUNTS)}", f"{(least + draw.randrange(1, 99999)) / 100:.2f}")
+              for n in range(count))
     with path.open("w") as file:
         if kind == "table":
             file.write("payment_id,debit_account,credit_account,amount,ledger\n")
@@ -52,9 +57,13 @@ def write_file(path: Path, kind: str, count: int) -> None:
 
 
 def time_apply(host: Host, name: str, kind: str, count: int) -> float:
-    write_file(path := host.folder / name, kind, count)
+    write_file(host.folder / name, kind, count)
+    return time_written_file(host, name, kind)
+
+
+def time_written_file(host: Host, name: str, kind: str) -> float:
     begun = time.monotonic()
-    host.run(f"apply {BOOK} {path}" + (f" --batch {name}" if kind == "batch" else ""), timeout=None)
+    host.run(f"apply {BOOK} {host.folder / name}" + (f" --batch {name}" if kind == "batch" else ""), timeout=None)
     return time.monotonic() - begun
 
 
@@ -63,7 +72,7 @@ def time_import(host: Host, count: int) -> float:
     draw = random.Random(count)
     balances = [draw.randrange(1, 99999) for _ in range(count - 1)]
     with (path := host.folder / "accounts.csv").open("w") as file:
-        file.write(f"account,ledger,balance,min_available\nbank,EUR,{-sum(balances) / 100:.2f},\n")
+        file.write(f"account,ledger,balance,min_available\nbank,EUR,{-sum(balances) / 100:.2f},none\n")
         file.writelines(f"{uuid.UUID(int=draw.getrandbits(128), version=4)},EUR,{balance / 100:.2f},0\n"
                         for balance in balances)
     os.utime(path, (0, 0))
@@ -106,7 +115,9 @@ def measure_times(host: Host, rows: int, age: int) -> Iterator[tuple[str, float]
         yield f"pain.001 of {SMALL_ROWS} rows, new book", time_apply(host, f"young{n}", "pain.001", SMALL_ROWS)
     for kind in KINDS:
         yield f"{kind} of {rows:,} rows", time_apply(host, kind, kind, rows)
+        yield f"{kind} of {rows:,} rows, again", time_written_file(host, kind, kind)
     yield f"table of {age:,} rows", time_apply(host, "age", "table", age)
+    yield f"table of {age:,} rows, again", time_written_file(host, "age", "table")
     host.run(f"checkpoint {BOOK}", timeout=None)
     time.sleep(age / 200_000)  # The daemon finishes its index and its merges.
     for n in range(5):

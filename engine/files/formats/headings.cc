@@ -1,7 +1,6 @@
 #include "files/formats/headings.h"
 
 #include <algorithm>
-#include <cctype>
 
 #include "base/error.h"
 #include "base/quote.h"
@@ -56,10 +55,12 @@ Error refuse_header(const KnownColumn& column, const std::string& wanted,
 }  // namespace
 
 std::string simplify_heading(std::string_view heading) {
-  std::string simple;
-  for (const unsigned char c : trim_blanks(heading))
-    if (c >= 0x80 || std::isalnum(c) || c == '$' || c == '%')
-      simple += static_cast<char>(std::tolower(c));
+  std::string simple(trim_blanks(heading));
+  for (char& c : simple)
+    if (c >= 'A' && c <= 'Z') c += 'a' - 'A';
+  std::erase_if(simple, [](unsigned char c) {
+    return c < 0x80 && (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '$' && c != '%';
+  });
   return simple;
 }
 

@@ -17,8 +17,8 @@ Result<void> parse_kind(std::string_view text, PaymentKind& kind) {
 // The book would refuse these too, but a file is checked before any of it is paid.
 Result<void> check_needed_fields(const OrderText& text, const service::NamedRequest& order) {
   const PaymentKind kind = order.terms.kind;
-  if (kind == PaymentKind::hold && text.hold_ttl.empty())
-    return bad_word("hold ttl", "a time like 7d or 30m, or forever", "");
+  if (kind == PaymentKind::hold && order.terms.ttl.count() == 0)
+    return bad_word("hold ttl", "a time like 7d or 30m, or forever", text.hold_ttl);
   if (order.terms.closes_account && !order.is_balancing())
     return bad_word("payment options", "balancing before close", text.payment_options);
   if (kind != PaymentKind::payment && kind != PaymentKind::hold && order.has_own_id() &&

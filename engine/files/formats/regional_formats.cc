@@ -204,6 +204,10 @@ std::optional<std::string> FormatSurvey::read(std::string_view cell,
 }
 
 Result<void> FormatSurvey::add(std::string_view cell, uint64_t line) {
+  // Once the mark is settled, only an amount with the other one can contradict it.
+  if (!has_dates_ && !cell.contains(fitting_[0].empty() ? '.' : ',') &&
+      (fitting_[0].empty() || fitting_[1].empty()))
+    return {};
   const auto cite = [&] { return base::quoted(cell) + " in line " + std::to_string(line); };
   std::array<std::optional<std::string>, kFormatsMax> values;
   for (size_t i = 0; i < kFormatsMax; ++i)

@@ -162,14 +162,19 @@ Result<void> TableReader::check_fields(const CsvRecord& record) {
     if (place < columns_.size() && columns_[place].known && !columns_[place].has(Cells::text))
       return base::bad_argument("an unquoted field contains a quotation mark");
   const size_t width = record.fields.size();
-  const auto is_padded = [&] {
-    return std::ranges::all_of(std::span(record.fields).subspan(named_width_), is_empty_cell) &&
-           may_have_more_fields();
-  };
-  if (width > columns_.size() ? is_padded() : width >= named_width_ || has_amount(record))
-    return {};
-  return base::bad_argument(std::format("expected {} fields, got {}{}", named_width_, width,
-                                        record.has_line_end ? "" : ". The file may be truncated"));
+  // A value without a heading may be the rest of an amount, as in 1,480.25.
+  bool has_stray_value = false;
+  for (size_t i = named_width_; i < width; ++i)
+    has_stray_value |= !is_empty_cell(record.fields[i]) && (i >= columns_.size() || !columns_[i].is_ignored);
+  const bool is_sound = width > columns_.size() ? !has_stray_value && may_have_more_fields()
+                        : has_stray_value       ? !columns_[named_width_ - 1].has(Cells::amount)
+                                                : width >= named_width_ || has_amount(record);
+  return is_sound ? Result<void>() : base::bad_argument(explain_width(record));
+}
+
+std::string TableReader::explain_width(const CsvRecord& record) const {
+  return std::format("expected {} fields, got {}{}", named_width_, record.fields.size(),
+                     record.has_line_end ? "" : ". The file may be truncated");
 }
 
 Result<void> TableReader::note_values(const CsvRecord& record) {
@@ -304,8 +309,8 @@ Result<void> TableReader::read_rows(const RecordSink& sink) {
     read_record(read.rest, dialect_, record);
     if (!record.has_line_end && read.rest.ends_with('\r'))
       record.problem = "the file ends inside a line end, so it is truncated";
-    if (record.fields.size() < named_width_)
-      record.problem = "the row has fewer fields than the header. The file may be truncated";
+    const std::string shortness = record.fields.size() < named_width_ ? explain_width(record) : "";
+    if (!shortness.empty()) record.problem = shortness.c_str();
     // A last field is complete if a separator follows it.
     record.has_line_end |= record.fields.size() > named_width_;
     record.fields.resize(columns_.size());

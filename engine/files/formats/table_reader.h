@@ -45,6 +45,7 @@ class TableReader {
   bool has_amount(const CsvRecord& record) const;
   bool may_have_more_fields() const;
   Result<void> check_fields(const CsvRecord& record);
+  std::string explain_width(const CsvRecord& record) const;
   Result<void> note_values(const CsvRecord& record);
   Result<void> expect_understood() const;
 

@@ -68,7 +68,7 @@ void add_keyed_orders(const FileHeader& header, const Step& step, size_t place,
   const auto due_ms = row.due_days.size() > 1 ? std::nullopt
                       : row.due_days.empty()  ? parse_time(row.time)
                                               : parse_time(row.due_days[0]);
-  const uint64_t id = hash_texts({key_of(row.own_id(header))});
+  const uint64_t id = hash_id_text(row.own_id(header));
   into.push_back({keys.by_text, id, due_ms ? *due_ms / kDayMs : kAnyDay, place, row.line});
   if (keys.by_end_to_end != 0) into.push_back({keys.by_end_to_end, id, kAnyDay, place, row.line});
 }
@@ -142,8 +142,7 @@ class EqualOrderFinder {
     uint64_t steps = file.tag;
     for (const Blob& blob : file.steps) steps += blob.series;
     if (!seen_.insert(steps).second) return false;
-    if (auto listed = list_own_orders(); !listed) return listed.error();
-    return records_.may_have_keys(file, new_keys_);
+    return records_.may_have_keys(file, orders_.empty() ? search_.keys : new_keys_);
   }
 
   Result<void> compare(const FileEntry& file, uint64_t lsn) {
@@ -175,6 +174,7 @@ class EqualOrderFinder {
   }
 
   Result<void> compare_orders(const FileEntry& file, bool is_latest, uint64_t lsn) {
+    if (auto listed = list_own_orders(); !listed) return listed;
     std::unordered_map<uint64_t, EqualOrders> equal;
     std::vector<std::pair<KeyedOrder, OrderState>> others;
     std::vector<PaymentId> ids;  // of each of those, and its retry ID
@@ -278,12 +278,11 @@ class EqualOrderFinder {
       plan_.doubts.add(found.line, "the file " + base::quoted(found.rival) +
                                        " has an unpaid order with the same ID. Only one of the "
                                        "two can be paid");
-    if (paid.lsn <= found.admitted_lsn || std::ranges::contains(search_.repeated, paid.file))
-      return;
+    const bool is_repeated = !paid.file.empty() && std::ranges::contains(search_.repeated, paid.file);
+    if (paid.lsn <= found.admitted_lsn || is_repeated) return;
     plan_.doubts.add(found.line,
-                     std::format("this order moves the same money as {} of the file {}, which was "
-                                 "paid on {}. It would be a new payment",
-                                 base::quoted(paid.id), base::quoted(paid.file),
+                     std::format("this order moves the same money as {} of {}, which was paid on {}. It would be a new payment",
+                                 base::quoted(paid.id), paid.file.empty() ? "another file" : "the file " + base::quoted(paid.file),
                                  format_time(paid.time_ms).substr(0, 10)));
     plan_.doubts.repeated_files.insert(paid.file);
     plan_.doubts.repeated_orders += !paid.file.empty();

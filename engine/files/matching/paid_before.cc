@@ -87,6 +87,7 @@ class PaidBeforeCheck {
   }
 
   Result<void> collect(const Step& step) {
+    if (plan_.is_known_replay(steps_++)) return {};
     bool has_space = true;
     for (const PlannedRow& row : step.rows) {
       const auto id = PaymentId::parse(row.own_id(plan_.form.header));
@@ -168,6 +169,7 @@ class PaidBeforeCheck {
   service::PaidHistory& history_;
   service::Names names_;
   uint64_t from_lsn_ = 0;
+  uint64_t steps_ = 0;
   std::vector<service::NamedRequest> requests_;
   std::array<PaymentId, 2> ids_;
   std::unordered_map<std::string, PaymentId> exported_own_ids_;  // by their retry IDs

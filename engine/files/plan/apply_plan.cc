@@ -49,6 +49,11 @@ class Planner {
     return key_.empty() ? put_step() : Result<void>();
   }
 
+  void drop_step() {
+    step_.rows.clear();
+    named_.clear();
+  }
+
   Result<void> finish() {
     if (auto put = put_step(); !put) return put;
     if (auto answered = book_.check_answered(); !answered) return answered;
@@ -175,8 +180,7 @@ class Planner {
     if (auto sound = check_step(); !sound) return refuse_line(step_.rows[0].line, sound.error().detail);
     if (plan_.form.separator != 0) step_.ignored_check = step_.check_ignored_cells(header_, header_);
     step_.encode(bytes_);
-    step_.rows.clear();
-    named_.clear();
+    drop_step();
     plan_.doubts.cover(bytes_);
     return plan_.steps.add(bytes_);
   }
@@ -204,13 +208,19 @@ class Planner {
   std::string bytes_;
 };
 
-}  // namespace
-
-size_t HashOfId::operator()(const ExternalId& id) const {
-  const ExternalId form = id.canonical();
-  return base::hash_bytes(form.words().data(), sizeof(form.words()),
-                          static_cast<uint64_t>(form.kind()));
+Result<void> read_spooled_steps(const Spool& spool, const std::function<Result<void>(Step&)>& visit) {
+  Step step;
+  for (SpoolReader steps(spool.file(), 0, spool.bytes()); !steps.is_at_end();) {
+    const auto bytes = steps.next();
+    if (!bytes) return bytes.error();
+    show_progress("checking", steps.offset(), spool.bytes());
+    step.decode(*bytes);
+    if (auto visited = visit(step); !visited) return visited;
+  }
+  return {};
 }
+
+}  // namespace
 
 uint64_t count_account_room(const service::LedgerService& book, bool may_book_grow) {
   if (!book.local()) return kAccountsMax;
@@ -237,9 +247,18 @@ Result<Plan> make_plan(const std::string& path, const PlanOptions& options, serv
   plan.ledgers = book.ledgers();
   plan.in_ledger.resize(plan.ledgers.size());
   std::optional<Planner> planner;  // It needs the header.
+  constexpr size_t kFaultsShown = 10;
+  std::string faults;
+  size_t count = 0;
   auto done = read_payment_file(path, options.file, plan.form, [&](const CsvRecord& record) {
-    return (planner ? *planner : planner.emplace(plan, options, book)).take(record);
+    auto taken = (planner ? *planner : planner.emplace(plan, options, book)).take(record);
+    // A bad row of a step would make the next rows look bad too.
+    if (taken || taken.error().code != Code::bad_argument || plan.form.header.has_steps()) return taken;
+    faults += (faults.empty() ? "" : ". Also ") + taken.error().detail;
+    planner->drop_step();
+    return ++count < kFaultsShown ? Result<void>() : taken;
   });
+  if (!faults.empty()) done = base::bad_argument(faults);
   if (done && planner) done = planner->finish();
   if (done) done = plan.steps.flush();
   if (!done) return done.error();
@@ -248,28 +267,26 @@ Result<Plan> make_plan(const std::string& path, const PlanOptions& options, serv
 }
 
 Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&)>& visit) {
-  Step step;
-  for (SpoolReader steps(plan.steps.file(), 0, plan.steps.bytes()); !steps.is_at_end();) {
-    const auto bytes = steps.next();
-    if (!bytes) return bytes.error();
-    show_progress("checking", steps.offset(), plan.steps.bytes());
-    step.decode(*bytes);
-    if (auto visited = visit(step); !visited) return visited;
-  }
-  return {};
+  return read_spooled_steps(plan.steps, visit);
 }
 
-Result<void> rewrite_steps(Plan& plan, const std::function<void(Step&)>& change) {
+Result<Spool> change_steps(const Spool& steps, const std::function<void(Step&)>& change) {
   Spool changed;
   std::string bytes;
-  auto read = read_steps(plan, [&](Step& step) {
+  auto done = read_spooled_steps(steps, [&](Step& step) {
     change(step);
     step.encode(bytes);
     return changed.add(bytes);
   });
-  if (!read) return read;
-  plan.steps = std::move(changed);
-  return plan.steps.flush();
+  if (done) done = changed.flush();
+  return done ? Result(std::move(changed)) : done.error();
+}
+
+Result<void> rewrite_steps(Plan& plan, const std::function<void(Step&)>& change) {
+  auto changed = change_steps(plan.steps, change);
+  if (!changed) return changed.error();
+  plan.steps = std::move(*changed);
+  return {};
 }
 
 }  // namespace casbook::files

@@ -18,10 +18,6 @@ struct PlannedAccount {
   uint32_t ledger = 0;  // of the first row that credits it: place in Plan::ledgers
 };
 
-struct HashOfId {
-  size_t operator()(const ExternalId& id) const;
-};
-
 // What the file has of one ledger: the rows that name it, those that cannot be sent too.
 struct LedgerRows {
   uint64_t rows = 0;
@@ -49,12 +45,16 @@ struct Plan {
   bool lacks_history = false;
   uint64_t bare_void_line = 0;  // of a void that has no ID of its own
   std::vector<bool> is_new;  // for each step: it was unpaid when compare_paid_rows() looked
+  // For each step: its own file has paid it as it is, so it need not be sent.
+  std::vector<bool> is_replay;
+  Position replayed_until{};
   uint64_t rows_paid_before = 0;  // see matching/paid_before.h
   std::string first_paid_before;
   std::vector<std::string> warnings;          // a few, for stderr
   std::optional<DoubtfulEnd> doubtful_end;
   Doubts doubts;
 
+  bool is_known_replay(uint64_t place) const { return place < is_replay.size() && is_replay[place]; }
   std::optional<uint32_t> find_ledger(std::string_view name) const;
 };
 
@@ -76,6 +76,8 @@ Result<Plan> make_plan(const std::string& path, const PlanOptions& options, serv
 
 // Calls `visit` for each step in file order, until it fails. Errors: also io_error.
 Result<void> read_steps(const Plan& plan, const std::function<Result<void>(Step&)>& visit);
+// Returns what `change` makes of the steps. Errors: io_error.
+Result<Spool> change_steps(const Spool& steps, const std::function<void(Step&)>& change);
 // Replaces each step by what `change` makes of it. Errors: io_error.
 Result<void> rewrite_steps(Plan& plan, const std::function<void(Step&)>& change);
 

@@ -116,6 +116,17 @@ std::string key_of(std::string_view id) {
   return parsed ? key_of(*parsed) : std::string(id);
 }
 
+size_t HashOfId::operator()(const ExternalId& id) const {
+  const ExternalId form = id.canonical();
+  return base::hash_bytes(form.words().data(), sizeof(form.words()),
+                          static_cast<uint64_t>(form.kind()));
+}
+
+uint64_t hash_id_text(std::string_view text) {
+  const auto id = ExternalId::parse(text);
+  return id ? HashOfId()(*id) : 0;
+}
+
 uint64_t hash_texts(std::initializer_list<std::string_view> texts, uint64_t seed) {
   for (const std::string_view text : texts) seed = base::hash_bytes(text.data(), text.size(), seed);
   return seed;

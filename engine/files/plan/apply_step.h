@@ -14,6 +14,12 @@ namespace casbook::files {
 inline std::string key_of(const PaymentId& id) { return id.value.canonical().text(); }
 std::string key_of(std::string_view id);
 
+struct HashOfId {
+  size_t operator()(const ExternalId& id) const;
+};
+// Returns the same hash for all forms of an ID, or 0 for other text. It is not stored.
+uint64_t hash_id_text(std::string_view text);
+
 uint64_t hash_texts(std::initializer_list<std::string_view> texts, uint64_t seed = 0);
 
 // Drops the zeros at the end of a plain amount's decimals.

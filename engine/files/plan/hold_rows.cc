@@ -7,11 +7,6 @@ namespace casbook::files {
 
 namespace {
 
-uint64_t hash_account_text(std::string_view text) {
-  const auto id = AccountId::parse(text);
-  return id ? HashOfId()(id->value) : 0;
-}
-
 class HoldRowCheck {
  public:
   HoldRowCheck(const Plan& plan, service::LedgerService& book) : plan_(plan), book_(book) {}
@@ -25,7 +20,7 @@ class HoldRowCheck {
       service::NamedRequest order;
       if (!parse_order_head(text, order)) continue;
       const Owner named{
-          hash_account_text(text.debit_account.empty() ? text.credit_account : text.debit_account),
+          hash_id_text(text.debit_account.empty() ? text.credit_account : text.debit_account),
           row.ledger};
       if (order.terms.kind == PaymentKind::hold) remember(order.id(), named);
       if (has_postings(order.terms.kind)) continue;
@@ -60,7 +55,7 @@ class HoldRowCheck {
       failure_ = known.error();
     if (known.is_found()) {
       const service::Names::Known account = book_.names().of(known->account);
-      return Owner{hash_account_text(account.id),
+      return Owner{hash_id_text(account.id),
                    plan_.find_ledger(account.ledger).value_or(UINT32_MAX)};
     }
     const auto placed = placed_.find(hold.value.canonical().text());

@@ -13,12 +13,13 @@ class RepeatedIds {
     bool is_same_payment = false;
   };
 
-  void add(const FileHeader& header, const Step& step);
+  // `id` and `payment` are hashes of its first row's ID and of its content.
+  void add(const FileHeader& header, const Step& step, uint64_t id, uint64_t payment);
   // Returns the first lines of such steps, ordered by the later one.
   std::vector<Lines> list();
 
  private:
-  std::vector<std::array<uint64_t, 4>> ids_;  // two hashes, the step's line, and its payment's hash
+  std::vector<std::array<uint64_t, 3>> ids_;  // the ID, the step's line, and its payment
 };
 
 }  // namespace casbook::files

@@ -11,9 +11,13 @@ bool is_total_label(std::string_view text) {
   constexpr std::string_view kLabels[] = {
       "total",  "totals", "subtotal",    "grandtotal",    "totalamount", "sum",    "summe",
       "gesamt", "summa",  "gesamtsumme", "zwischensumme", "totale",      "totaal", "celkem"};
+  const auto is_label = [&](std::string_view word) {
+    return word.size() <= std::size("zwischensumme:") &&
+           std::ranges::contains(kLabels, simplify_heading(word));
+  };
   text = trim_blanks(text);
-  return std::ranges::contains(kLabels, simplify_heading(text.substr(0, text.find(' ')))) ||
-         std::ranges::contains(kLabels, simplify_heading(text.substr(text.rfind(' ') + 1)));
+  const size_t gap = text.find(' ');
+  return is_label(text.substr(0, gap)) || (gap != text.npos && is_label(text.substr(text.rfind(' ') + 1)));
 }
 
 std::optional<uint64_t> Subtotals::match(Sum amount, Sum total, uint64_t rows) {

@@ -9,7 +9,6 @@
 #include "base/hash.h"
 #include "base/quote.h"
 #include "book/accounts/slot_table.h"
-#include "files/plan/money_keys.h"
 #include "service/history/file_payment_ids.h"
 #include "service/message_lock.h"
 
@@ -91,8 +90,8 @@ Result<void> FileRecords::store(const Spool& items, std::vector<Blob>& into) {
   return {};
 }
 
-Result<void> FileRecords::store_keys(std::vector<uint64_t> keys, std::vector<Blob>& into) {
-  std::ranges::sort(keys);
+Result<void> FileRecords::store_keys(std::span<const uint64_t> keys, std::vector<Blob>& into) {
+  CASBOOK_ASSERT(std::ranges::is_sorted(keys));
   std::vector<std::string> pieces(keys.size() / kKeysInBlob + 1);
   uint64_t last = 0;
   for (const uint64_t key : keys) {
@@ -128,41 +127,29 @@ Result<bool> FileRecords::may_have_keys(const FileEntry& entry, std::span<const 
   return count == 0;
 }
 
-Result<void> FileRecords::store_steps(FileEntry& entry, const StepSource& read) {
+Result<void> FileRecords::store_steps(const Spool& steps, FileEntry& entry) {
   std::vector<size_t> unread;
   for (size_t place = 0; place < entry.header.columns.size(); ++place)
     if (!entry.header.is_recorded(place)) unread.push_back(place);
-  Spool items;
-  std::string bytes;
-  std::vector<uint64_t> keys;
-  auto done = read([&](Step& step) {
-    for (const uint64_t key : make_money_keys(entry.header, step).all())
-      if (key != 0) keys.push_back(key);
+  if (unread.empty()) return store(steps, entry.steps);
+  const auto stripped = change_steps(steps, [&](Step& step) {
     for (PlannedRow& row : step.rows)
       for (const size_t place : unread)
         if (place < row.fields.size()) row.fields[place].clear();
-    step.encode(bytes);
-    return items.add(bytes);
   });
-  if (done) done = items.flush();
-  if (done) done = store(items, entry.steps);
-  return done ? store_keys(std::move(keys), entry.money_keys) : done;
+  return stripped ? store(*stripped, entry.steps) : stripped.error();
 }
 
 Result<void> FileRecords::store_orders(RecordedFile& file) {
-  const auto read = [&](const auto& visit) {
-    Result<void> done;
-    Step step;
-    for (size_t i = 0; i < file.orders.size() && done; ++i) {
-      step.decode(file.orders[i].packed);
-      done = visit(step);
-    }
-    return done;
-  };
-  auto done = file.entry.steps.empty() ? store_steps(file.entry, read) : Result<void>();
+  Spool steps;
   Spool states;
-  for (const Order& order : file.orders)
+  Result<void> done;
+  for (const Order& order : file.orders) {
+    if (done && file.entry.steps.empty()) done = steps.add(order.packed);
     if (done) done = states.add(pack(order.state));
+  }
+  if (done) done = steps.flush();
+  if (done && file.entry.steps.empty()) done = store_steps(steps, file.entry);
   if (done) done = states.flush();
   return done ? store(states, file.entry.states) : done;
 }

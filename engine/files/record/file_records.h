@@ -40,8 +40,6 @@ struct OlderFiles {
   bool is_stored = false;
 };
 
-using StepSource = std::function<Result<void>(const std::function<Result<void>(Step&)>&)>;
-
 class FileRecords {
  public:
   static constexpr uint64_t kCatalog =
@@ -83,8 +81,10 @@ class FileRecords {
   Result<void> store_older_files(const OlderFiles& older);
   // Precondition: the spool is flushed.
   Result<void> store(const Spool& items, std::vector<Blob>& into);
-  // Stores the steps without the cells that are not read, and their money keys.
-  Result<void> store_steps(FileEntry& entry, const StepSource& read);
+  // Stores the steps without the cells that are not read. Precondition: the spool is flushed.
+  Result<void> store_steps(const Spool& steps, FileEntry& entry);
+  // Precondition: the keys are sorted.
+  Result<void> store_keys(std::span<const uint64_t> keys, std::vector<Blob>& into);
   // Stores the states of the file, and its steps unless the entry already refers to them.
   Result<void> store_orders(RecordedFile& file);
   // `count` is from count_entries(). With it, the call fails with payment_conflict if the tag has
@@ -92,7 +92,6 @@ class FileRecords {
   Result<uint64_t> append(const FileEntry& entry, std::optional<uint64_t> count, EntryLink link);
 
  private:
-  Result<void> store_keys(std::vector<uint64_t> keys, std::vector<Blob>& into);
   Result<Blob> write_blob(std::string_view bytes);
   // Returns nothing if the book has no such blob.
   Result<std::optional<std::string>> read_blob(const Blob& blob);

@@ -32,7 +32,7 @@ struct FileEntry {
   FileHeader header{};
   std::vector<Blob> steps{};
   std::vector<Blob> states{};
-  std::vector<Blob> money_keys{};  // Each has an equal range of them. Earlier releases wrote none.
+  std::vector<Blob> money_keys{};  // Each has an equal range. Without any, the steps are read.
 
   // Only a message is identified by its senders, so other files keep no more than this many.
   static constexpr size_t kShownSendersMax = 4;
@@ -74,6 +74,11 @@ struct Order {
   std::string packed;  // its step, which takes a quarter of the memory in this form
   OrderState state{};
 
+  // It reuses the memory of `into`.
+  PlannedRow& read_row(Step& into) const {
+    into.decode(packed);
+    return into.rows[0];
+  }
   Step step() const {
     Step unpacked;
     unpacked.decode(packed);

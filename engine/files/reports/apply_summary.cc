@@ -64,7 +64,7 @@ Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std
                             RejectsFile& rejects, const StepSink& sink) {
   const Error left = why_left(board, leader);
   const SendingProgress progress = board.progress();
-  ApplySummary summary{.executed = progress.executed, .replayed = progress.replayed, .position = progress.position};
+  ApplySummary summary{.executed = progress.executed, .replayed = progress.replayed, .position = std::max(progress.position, plan.replayed_until)};
   SpoolReader refusals(board.refusals(), 0, progress.refusal_bytes);
   AnsweredStep refusal;
   uint64_t place = 0;
@@ -75,7 +75,10 @@ Result<ApplySummary> sum_up(const Plan& plan, const ApplyBoard& board, const std
       try_unpack(*bytes, refusal);
     }
     const bool is_refused = refusal.steps == place + 1;
-    if (step.is_rejected() || is_refused || place >= progress.steps) {
+    if (plan.is_known_replay(place)) {
+      summary.replayed += step.rows.size();
+      sink(place++, step, nullptr);
+    } else if (step.is_rejected() || is_refused || place >= progress.steps) {
       const Error why = why_unpaid(step.rows[0], is_refused ? Error{.code = refusal.code, .detail = refusal.detail} : left);
       summary.add_unpaid(plan, step, why, rejects);
       sink(place++, step, &why);

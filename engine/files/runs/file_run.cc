@@ -10,6 +10,7 @@
 #include "files/matching/reused_ids.h"
 #include "files/plan/account_names.h"
 #include "files/plan/batch_ids.h"
+#include "files/plan/money_keys.h"
 #include "files/reports/status_report.h"
 #include "files/runs/order_states.h"
 #include "files/runs/table_corrections.h"
@@ -104,7 +105,10 @@ Result<void> FileRun::split() {
   };
   if (is_table_) add_part({FileKind::table, tag_of_table(name_), name_});
   std::unordered_map<uint64_t, size_t> parts_by_tag;
+  std::string bytes;
   return read_steps(plan_, [&](Step& step) -> Result<void> {
+    for (const uint64_t key : make_money_keys(header, step).all())
+      if (key != 0) money_keys_.push_back(key);
     if (is_table_) {
       for (const PlannedRow& row : step.rows) add_row(parts_[0].input.entry, row);
       return {};
@@ -122,7 +126,8 @@ Result<void> FileRun::split() {
     row.omits_key = file.kind == FileKind::message &&
                     (!header.has_transfer_keys() || has_chosen_id(header, row.fields));
     add_row(input.entry, row);
-    input.orders.push_back({pack(step)});
+    step.encode(bytes);
+    input.orders.push_back({bytes});
     return {};
   });
 }
@@ -201,6 +206,7 @@ Result<void> FileRun::match(service::LedgerService& book,
       last && options && plan_.rows > 0 && (!is_sharded(book) || (!is_table_ && *count > 0));
   if (is_table_ && !is_recorded_) return {};
   if (auto read = split(); !read) return read;
+  std::ranges::sort(money_keys_);
   const bool is_matched = options && !is_table_;
   for (Part& part : parts_) {
     const auto is_marked = is_recorded_ && !is_sharded(book)
@@ -226,8 +232,10 @@ Result<void> FileRun::match(service::LedgerService& book,
   if (!is_matched) return {};
   auto place = places_.begin();
   return rewrite_steps(plan_, [&](Step& step) {
-    if (const auto& at = *place++)
-      step.decode(std::exchange(parts_[at->first].input.orders[at->second].packed, {}));
+    const auto& at = *place++;
+    Part* const part = at ? &parts_[at->first] : nullptr;
+    plan_.is_replay.push_back(part && !part->is_replay.empty() && part->is_replay[at->second]);
+    if (part) step.decode(std::exchange(part->input.orders[at->second].packed, {}));
   });
 }
 
@@ -251,14 +259,24 @@ Result<void> FileRun::compare_orders(service::LedgerService& book,
   if (is_table_) tags.insert(tag_of_table(name_));
   for (const Part& part : parts_) tags.insert(part.input.entry.tag);
   if (auto compared = compare_paid_rows(plan_, book, tags, name_); !compared) return compared;
+  const auto is_unchanged = [](const Part& part) {
+    return part.input.entry.content == part.previous.content && part.previous.version != 0;
+  };
+  // A file that is wholly paid, and is applied again, adds nothing to the record.
+  if (!std::ranges::contains(plan_.is_replay, false) && std::ranges::all_of(parts_, is_unchanged)) {
+    is_recorded_ = false;
+    return {};
+  }
   // Without a record, a table relies on its own IDs, as the payments of any client do.
   if ((is_table_ && !is_recorded_) || !std::ranges::contains(plan_.is_new, true)) return {};
   if (is_unchecked_ || is_sharded(book))
     plan_.doubts.add(std::string(book.is_sharded() ? "a sharded book keeps no record of files"
                                                    : "this user cannot use the record of files") +
                      ", so another version or export of these orders may have been paid");
-  if (is_unchecked_ || (is_sharded(book) && !is_recorded_)) return {};
-  EqualOrderSearch search{.repeated = repeated, .has_record = is_recorded_};
+  const bool has_other_files = std::ranges::any_of(
+      older_.tags, [&](const auto& file) { return !tags.contains(file.first); });
+  if (!is_recorded_ && (is_unchecked_ || is_sharded(book) || !has_other_files)) return {};
+  EqualOrderSearch search{.keys = money_keys_, .repeated = repeated, .has_record = is_recorded_};
   for (const Part& part : parts_) search.files.push_back(&part.input.entry);
   return find_equal_orders(plan_, book, search);
 }
@@ -313,7 +331,10 @@ Result<void> FileRun::append(service::LedgerService& book, bool is_end) {
     entry.time_ms = base::wall_clock_ms();
     auto done = noted_ ? table_states_.flush() : noted_;
     if (done && is_table_ && !is_end)
-      done = records.store_steps(entry, std::bind_front(read_steps, std::cref(plan_)));
+      done = records.store_steps(plan_.steps, entry);
+    // Rejects have only some orders of their message. Several messages would share all the keys.
+    const bool has_all_keys = is_table_ || (parts_.size() == 1 && !plan_.form.header.is_of_rejects);
+    if (done && has_all_keys && !is_end) done = records.store_keys(money_keys_, entry.money_keys);
     if (done)
       done =
           is_table_ ? records.store(table_states_, entry.states) : records.store_orders(part.file);

@@ -63,6 +63,7 @@ class OrderMatcher {
         input_(match.input),
         file_(match.file),
         places_(match.places),
+        is_replay_(match.is_replay),
         header_(input_.entry.header),
         ids_(book.open_known_ids()) {}
 
@@ -94,7 +95,7 @@ class OrderMatcher {
 
  private:
   void add_keys(const Order& order) {
-    keys_.push_back(make_keys(file_.entry, order.step().rows[0]));
+    keys_.push_back(make_keys(file_.entry, order.read_row(scratch_)));
     if (header_.is_of_rejects) held_ids_.insert(keys_.back().id);
   }
 
@@ -103,6 +104,7 @@ class OrderMatcher {
     const auto parsed = PaymentId::parse(id);
     const auto position = parsed && lookups_ ? ids_->find_position(*parsed) : Position{};
     if (!position) lookups_ = position.error();
+    if (position) last_found_ = *position;
     return position ? position->lsn() : 0;
   }
 
@@ -136,10 +138,11 @@ class OrderMatcher {
       if (file_.orders[i].state.reason != Code::payment_conflict) recorded.insert(keys_[i].id);
       if (file_.orders[i].state.is_retried) recorded.insert(retry_of(keys_[i].id));
     }
+    row_keys_.reserve(input_.orders.size());
     std::vector<std::pair<std::string, uint64_t>> signs;  // IDs that count if used before that LSN
     std::unordered_map<std::string, uint64_t> numbers;
     for (const Order& order : input_.orders) {
-      const PlannedRow row = std::move(order.step().rows[0]);
+      const PlannedRow& row = order.read_row(scratch_);
       OrderKeys& keys = row_keys_.emplace_back(make_keys(input_.entry, row));
       const uint64_t number = ++numbers[row.names.batch];
       if (input_.entry.number != 0 && has_counted_id(row)) keys.id = make_id(row, number);
@@ -185,6 +188,7 @@ class OrderMatcher {
   // Among equal orders, the paid ones are matched first. An order whose ID belongs to another
   // payment needs a new one, and is not matched.
   void match_by(uint64_t OrderKeys::* key) {
+    if (keys_.empty()) return;
     std::multimap<uint64_t, size_t> candidates;
     for (const bool is_paid : {true, false})
       for (size_t i = 0; i < keys_.size(); ++i) {
@@ -221,7 +225,7 @@ class OrderMatcher {
     if (has_other_id && state.is_open() && header_.is_of_rejects && find_lsn(id) == 0 &&
         held_ids_.insert(id).second)
       return;
-    const PlannedRow known = std::move(file_.orders[order].step().rows[0]);
+    const PlannedRow& known = file_.orders[order].read_row(scratch_);
     set_id(step, keys_[order].id);
     row.omits_key = known.omits_key || (input_.entry.kind == FileKind::message && state.is_open() &&
                                         !header_.has_transfer_keys());
@@ -235,8 +239,8 @@ class OrderMatcher {
   // Keeps the step from being sent if that could pay against the order's state.
   void guard(Step& step, const OrderState& state) {
     const std::string id(step.rows[0].own_id(header_));
-    if (state.status == Status::paid && find_lsn(retry_of(id)) == 0 &&
-        (state.is_retried || find_lsn(id) == 0))
+    if (state.status == Status::paid && (state.is_retried || find_lsn(id) == 0) &&
+        find_lsn(retry_of(id)) == 0)
       note_paid_before(plan_, step, "payment " + base::quoted(id) + " was paid");
     if (!state.is_open() || !state.is_reported) return;
     ++reported_;
@@ -244,6 +248,13 @@ class OrderMatcher {
       step.reject(
           base::error_of(state.reason == Code{} ? Code::bad_argument : state.reason,
                          "this transfer was reported as rejected, and needs --retry-refused"));
+  }
+
+  // A chosen ID may have paid another file's order. Precondition: guard() has seen the step.
+  bool is_own_payment(const Step& step, const OrderState& state) const {
+    return state.status == Status::paid && !state.is_retried && !state.is_paid_elsewhere() &&
+           !step.is_rejected() && step.ignored_check == scratch_.ignored_check &&
+           (input_.entry.kind == FileKind::batch || has_counted_id(step.rows[0]));
   }
 
   // Returns the first ID of the row's batch that neither the book nor another order uses.
@@ -277,9 +288,9 @@ class OrderMatcher {
       has_free_id.push_back(places_[row] == OrderMatch::kNoOrder &&
                             held_ids_.insert(row_keys_[row].id).second);
     std::vector<Order> orders;
+    Step step;
     for (size_t i = 0; i < places_.size(); ++i) {
-      Step step = input_.orders[i].step();
-      PlannedRow& row = step.rows[0];
+      PlannedRow& row = input_.orders[i].read_row(step);
       OrderState state;
       if (places_[i] != OrderMatch::kNoOrder) {
         state = file_.orders[places_[i]].state;
@@ -293,12 +304,15 @@ class OrderMatcher {
             base::quoted(row_keys_[i].id) +
             ". This run paid nothing. Apply the file without --column payment_id");
       }
-      for (const uint64_t mark : list_marks(header_, row))
-        if (places_[i] == OrderMatch::kNoOrder && reported.contains(mark))
-          state = {Status::rejected, Code::bad_argument, "", false, true};
+      const auto is_reported = [&](uint64_t mark) { return reported.contains(mark); };
+      if (places_[i] == OrderMatch::kNoOrder && !reported.empty() &&
+          std::ranges::any_of(list_marks(header_, row), is_reported))
+        state = {Status::rejected, Code::bad_argument, "", false, true};
       if (!row.uses_other_form) row.other_form.reset();
       guard(step, state);
-      input_.orders[i].packed = pack(step);
+      is_replay_.push_back(is_own_payment(step, state));
+      if (is_replay_.back()) plan_.replayed_until = std::max(plan_.replayed_until, last_found_);
+      step.encode(input_.orders[i].packed);
       orders.push_back({input_.orders[i].packed, state});
       places_[i] = i;
     }
@@ -353,6 +367,7 @@ class OrderMatcher {
       input_.orders[i].packed = pack(step);
     }
     file_.entry.steps.clear();
+    file_.entry.money_keys.clear();  // An edited row has other ones.
     file_.entry.senders = input_.entry.senders;
     file_.entry.seen_lsn = input_.entry.seen_lsn;
     return {};
@@ -379,9 +394,12 @@ class OrderMatcher {
   RecordedFile& input_;
   RecordedFile& file_;
   std::vector<size_t>& places_;
+  std::vector<bool>& is_replay_;
   const FileHeader& header_;
   const std::unique_ptr<service::KnownIds> ids_;
   Result<void> lookups_;
+  Position last_found_;
+  Step scratch_;  // After bind(), it has the recorded step.
   std::vector<OrderKeys> row_keys_;
   std::vector<OrderKeys> keys_;  // of the recorded orders, like the next one
   std::vector<bool> is_taken_;

@@ -23,6 +23,7 @@ struct OrderMatch {
   RecordedFile input;              // Its steps become the ones to send.
   RecordedFile file{};             // It is the recorded version, and becomes the next one.
   std::vector<size_t> places{};    // in `file`, for each order of `input`
+  std::vector<bool> is_replay{};   // for each order of a whole `input`: see Plan::is_replay
   bool may_be_unrecorded = false;  // The file may have been paid without a record.
 };
 

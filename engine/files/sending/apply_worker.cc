@@ -65,14 +65,17 @@ class Worker {
     while (count < prepared_.size() && !steps.is_at_end() && !is_stopping()) {
       const auto bytes = steps.next();
       if (!bytes) return bytes.error();
+      if (plan_.is_known_replay(steps_read_++)) continue;
       PreparedStep& next = prepared_[count];
       next.step.decode(*bytes);
-      next.answered = {++steps_read_, steps.offset(), next.step.rows.size()};
+      next.answered = {steps_read_, steps.offset(), next.step.rows.size()};
       if (next.step.is_rejected()) continue;
       ++count;
       const auto made = make_requests(next.step, plan_.form.header, plan_.ledgers, next.requests);
       if (!made) return made.error();
-      next.requests[0].guards.assign(setting_.guards.begin(), setting_.guards.end());
+      // A void without an ID of its own takes no guard.
+      if (next.requests[0].has_own_id())
+        next.requests[0].guards.assign(setting_.guards.begin(), setting_.guards.end());
     }
     return count;
   }

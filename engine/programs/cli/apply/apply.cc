@@ -51,7 +51,7 @@ Result<FileTurn> match_earlier_files(const ApplyArguments& arguments, const Appl
   std::optional<files::MatchOptions> options;
   if (turn) options = {arguments.retries_refused, arguments.is_new_message, arguments.paid_before == "pay"};
   if (whole && lacks_rights && !files::has_generated_ids(plan))
-    plan.doubts.add("this user may not take the lease " + std::string(book::kMessageLease) + ", so the file can be neither compared nor recorded");
+    plan.doubts.add("this user lacks the permission lease for " + std::string(book::kMessageLease) + ", so the file can be neither compared nor recorded");
   const auto book = target.observe();
   if (!book) return book.error();
   const auto matched = run.match(**book, options);
@@ -260,10 +260,24 @@ Result<void> expect_guardable(const ApplyArguments& arguments, const ApplyTarget
                                  "Name the hold of line " + std::to_string(plan.bare_void_line) + " in related_id");
 }
 
+// Before its turn a run cannot give the rows their IDs, so it writes no rejects file.
+ExitCode report_stopped_book(const files::Plan& plan, const Error& error, const Common& common) {
+  refuse_payment(common, error,
+         {{"rows", plan.rows}, {"executed", 0}, {"replayed", 0}, {"refused", 0}, {"rejected", 0}, {"unanswered", plan.rows}});
+  print_error("all rows are unanswered: apply the same file again");
+  return ExitCode::outcome_unknown;
+}
+
 ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, const files::Plan& plan, files::FileRun& run,
                    const FileTurn& turn, files::RejectsFile& rejects, const Common& common) {
   const auto guards = list_run_guards(target, turn, arguments.is_unguarded);
   if (!guards) return refuse_payment(common, guards.error());
+  // The payments of earlier runs precede the turn. So they are safe if it is, and is still valid.
+  if (plan.replayed_until != Position{}) {
+    auto safe = target.await_reads();
+    if (safe && turn.confirm) safe = turn.confirm();
+    if (!safe) return report_stopped_book(plan, safe.error(), common);
+  }
   files::ApplyBoard board;
   if (auto made = board.open(plan.steps.is_small()); !made) return refuse_payment(common, made.error());
   std::optional<files::StatusReport> status_report;
@@ -308,14 +322,6 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   const ExitCode code = level ? exit_code_after(*summary) : ExitCode::outcome_unknown;
   if (code != ExitCode::outcome_unknown && (worker.failure != Code{} || !is_listed || !reported)) return ExitCode::environment;
   return code;
-}
-
-// Before its turn a run cannot give the rows their IDs, so it writes no rejects file.
-ExitCode report_stopped_book(const files::Plan& plan, const Error& error, const Common& common) {
-  refuse_payment(common, error,
-         {{"rows", plan.rows}, {"executed", 0}, {"replayed", 0}, {"refused", 0}, {"rejected", 0}, {"unanswered", plan.rows}});
-  print_error("all rows are unanswered: apply the same file again");
-  return ExitCode::outcome_unknown;
 }
 
 ExitCode apply(const ApplyArguments& given, const Common& common) {

@@ -20,8 +20,12 @@ std::string propose_command(const Common& common, const files::MoreOptions& more
   std::vector<std::string> words = common.words;
   words.insert_range(std::ranges::find(words, "--"), added);
   std::string line = "This command accepts the file:";
+  const auto has_password = [](const std::string& word) {
+    const size_t at = word.rfind('@');
+    return is_url(word) && at != word.npos && word.find(':', word.find(':') + 1) < at;
+  };
   for (const std::string& word : words)
-    line += " " + shell_word(word.contains('@') ? hide_credentials(word) : word);
+    line += " " + shell_word(has_password(word) ? hide_credentials(word) : word);
   return line;
 }
 

@@ -105,6 +105,9 @@ bool FileHeader::is_recorded(size_t place) const {
     return one.name.starts_with(kTransferKeyColumn);
   };
   const FileColumn& column = columns[place];
+  // The IDs of a batch are made from its dates, even from ignored ones.
+  if (std::ranges::contains(columns, kBatchColumn, &FileColumn::name) && is_due_heading(column.name))
+    return true;
   // A transfer's generated ID and key are needed even if an option has replaced them.
   return column.part || std::ranges::contains(kKeyColumns, column.name) ||
          column.name == "retry_of" || is_key(column) ||

@@ -211,7 +211,7 @@ Result<void> InputFile::convert() {
     raw_.erase(0, bytes);
     return {};
   }
-  if (const std::string what = explain_foreign_file(raw_); !what.empty())
+  if (const std::string what = explain_foreign_file(raw_); !what.empty() && encoding_ == "UTF-8")
     return base::bad_argument("FILE: " + what);
   return base::bad_argument("FILE: the text is truncated or is not valid " + encoding_ +
                             " at the bytes " + base::quoted(raw_.substr(bytes, 16)) +

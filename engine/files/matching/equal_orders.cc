@@ -46,7 +46,7 @@ struct PaidOrder {
 struct Finding {
   uint64_t line = 0;
   PaidOrder latest{};
-  uint64_t admitted_lsn = 0;  // of the last run that passed this check with this very order
+  uint64_t admitted_lsn = 0;  // up to which a run has compared this very order, and accepted it
   std::string rival{};        // another table that has it unpaid
 };
 
@@ -125,13 +125,13 @@ class EqualOrderFinder {
         if (!file) return file.error();
         if (!*file) continue;
         is_old = (*file)->time_ms < base::wall_clock_ms() - kComparedPeriodMs;
-        if (auto compared = compare(**file, link.lsn); !compared) return compared;
+        if (auto compared = compare(**file); !compared) return compared;
       }
     }
     for (const FileEntry* const own : search_.files) {
       const auto same = records_.find_content(own->content);
       if (!same) return same.error();
-      if (auto compared = same->empty() ? Result<void>() : compare(same->front(), 0); !compared)
+      if (auto compared = same->empty() ? Result<void>() : compare(same->front()); !compared)
         return compared;
     }
     return {};
@@ -139,26 +139,26 @@ class EqualOrderFinder {
 
   // A file that is applied again has the same steps, and its latest states say most.
   Result<bool> is_candidate(const FileEntry& file) {
-    uint64_t steps = file.tag;
+    uint64_t steps = file.tag + file.money_keys.size();
     for (const Blob& blob : file.steps) steps += blob.series;
     if (!seen_.insert(steps).second) return false;
     return records_.may_have_keys(file, orders_.empty() ? search_.keys : new_keys_);
   }
 
-  Result<void> compare(const FileEntry& file, uint64_t lsn) {
+  Result<void> compare(const FileEntry& file) {
     // A later version may have withdrawn what an earlier one has as rejected.
     const bool is_latest = compared_names_.insert(file.tag + file.number).second;
     auto is_equal = is_candidate(file);
     auto done = is_equal ? Result<void>() : is_equal.error();
-    if (done && *is_equal) done = compare_orders(file, is_latest, lsn);
+    if (done && *is_equal) done = compare_orders(file, is_latest);
     if (done || done.error().code != Code::damaged) return done;
-    plan_.doubts.add("the record of the file " + base::quoted(file.name) +
+    plan_.warnings.push_back("the record of the file " + base::quoted(file.name) +
                      " is incomplete, so its orders cannot be compared");
     return {};
   }
 
   void note_own_order(const FileEntry& file, const KeyedOrder& order, bool was_sent,
-                      bool is_in_force, uint64_t lsn) {
+                      bool is_in_force) {
     const FileEntry& own = *search_.files.front();
     const auto is_table = [](const FileEntry& entry) {
       return entry.kind == FileKind::table && !entry.header.is_of_rejects;
@@ -167,13 +167,15 @@ class EqualOrderFinder {
     if (!plan_.is_new[mine->place]) return;
     Finding& found = findings_[mine->place];
     found.line = mine->line;
-    if (was_sent) found.admitted_lsn = std::max(found.admitted_lsn, lsn);
+    // Only a run that has recorded the keys has compared all of its file's orders.
+    if (was_sent && !file.money_keys.empty())
+      found.admitted_lsn = std::max(found.admitted_lsn, file.seen_lsn);
     // Two tables cannot both own an ID.
     if (is_in_force && is_table(own) && is_table(file) && own.tag != file.tag)
       found.rival = file.name;
   }
 
-  Result<void> compare_orders(const FileEntry& file, bool is_latest, uint64_t lsn) {
+  Result<void> compare_orders(const FileEntry& file, bool is_latest) {
     if (auto listed = list_own_orders(); !listed) return listed;
     std::unordered_map<uint64_t, EqualOrders> equal;
     std::vector<std::pair<KeyedOrder, OrderState>> others;
@@ -210,7 +212,7 @@ class EqualOrderFinder {
         equal[order.key].ids.insert(order.id);
         const auto id = PaymentId::parse(step.rows[0].own_id(file.header));
         if (is_in_plan(order)) {
-          note_own_order(file, order, !step.is_rejected(), is_in_force, lsn);
+          note_own_order(file, order, !step.is_rejected(), is_in_force);
         } else if (id && may_be_paid) {
           others.emplace_back(order, state);
           ids.insert(ids.end(), {*id, book::make_retry_id(*id)});
@@ -265,7 +267,7 @@ class EqualOrderFinder {
     const auto searched = book_.search_payments({}, {[] {}, add, [](const PaymentInfo&) {}});
     note_paid_orders(equal);
     if (!searched)
-      plan_.doubts.add(
+      plan_.doubts.add_of_unpaid(
           "this book keeps no record of files and lacks a part of its history, so new orders "
           "cannot "
           "be compared with paid ones");
@@ -275,13 +277,11 @@ class EqualOrderFinder {
   void report(const Finding& found) {
     const PaidOrder& paid = found.latest;
     if (!found.rival.empty())
-      plan_.doubts.add(found.line, "the file " + base::quoted(found.rival) +
-                                       " has an unpaid order with the same ID. Only one of the "
-                                       "two can be paid");
+      plan_.doubts.add_of_unpaid(std::format("line {}: the file {} has an unpaid order with the same ID. Only one of the two can be paid", found.line, base::quoted(found.rival)));
     const bool is_repeated = !paid.file.empty() && std::ranges::contains(search_.repeated, paid.file);
     if (paid.lsn <= found.admitted_lsn || is_repeated) return;
-    plan_.doubts.add(found.line,
-                     std::format("this order moves the same money as {} of {}, which was paid on {}. It would be a new payment",
+    plan_.doubts.add_of_unpaid(
+                     std::format("line {}: this order moves the same money as {} of {}, which was paid on {}. It would be a new payment", found.line,
                                  base::quoted(paid.id), paid.file.empty() ? "another file" : "the file " + base::quoted(paid.file),
                                  format_time(paid.time_ms).substr(0, 10)));
     plan_.doubts.repeated_files.insert(paid.file);

@@ -260,7 +260,8 @@ Result<void> FileRun::compare_orders(service::LedgerService& book,
   for (const Part& part : parts_) tags.insert(part.input.entry.tag);
   if (auto compared = compare_paid_rows(plan_, book, tags, name_); !compared) return compared;
   const auto is_unchanged = [](const Part& part) {
-    return part.input.entry.content == part.previous.content && part.previous.version != 0;
+    return part.input.entry.content == part.previous.content && part.previous.version != 0 &&
+           !part.previous.header.has_ignored_columns();
   };
   // A file that is wholly paid, and is applied again, adds nothing to the record.
   if (!std::ranges::contains(plan_.is_replay, false) && std::ranges::all_of(parts_, is_unchanged)) {
@@ -270,7 +271,7 @@ Result<void> FileRun::compare_orders(service::LedgerService& book,
   // Without a record, a table relies on its own IDs, as the payments of any client do.
   if ((is_table_ && !is_recorded_) || !std::ranges::contains(plan_.is_new, true)) return {};
   if (is_unchecked_ || is_sharded(book))
-    plan_.doubts.add(std::string(book.is_sharded() ? "a sharded book keeps no record of files"
+    plan_.doubts.add_of_unpaid(std::string(book.is_sharded() ? "a sharded book keeps no record of files"
                                                    : "this user cannot use the record of files") +
                      ", so another version or export of these orders may have been paid");
   const bool has_other_files = std::ranges::any_of(

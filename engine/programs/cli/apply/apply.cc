@@ -300,7 +300,9 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
     return refuse_payment(common, {.code = Code::outcome_unknown, .detail = summary.error().detail});
   const double seconds = worker.duration.count();
   const auto sent = static_cast<double>(summary->executed + summary->replayed + summary->refused);
-  const auto level = finish_level(target, *summary);
+  auto level = finish_level(target, *summary);
+  // A replay passes any guard, so a later run may have paid the ID for an order of its own.
+  if (level && worker.progress.replayed > 0 && turn.confirm && !turn.confirm()) level = Code::undone;
   Json object = {{"rows", plan.rows},           {"executed", summary->executed}, {"replayed", summary->replayed},
                  {"refused", summary->refused}, {"rejected", summary->rejected}, {"unanswered", summary->unanswered},
                  {"cut", false}, {"reasons", summary->reasons}};
@@ -318,7 +320,7 @@ ExitCode send_plan(const ApplyArguments& arguments, const ApplyTarget& target, c
   const bool is_listed = report_rows(plan, *summary, object, rejects, common);
   report_worker(worker, *summary, leader);
   if (!level)
-    print_error("a recovery or failover may have undone some of these payments: apply the same file again");
+    print_error("a recovery or failover may have undone some of these payments, or the run has lost its turn: apply the same file again");
   const ExitCode code = level ? exit_code_after(*summary) : ExitCode::outcome_unknown;
   if (code != ExitCode::outcome_unknown && (worker.failure != Code{} || !is_listed || !reported)) return ExitCode::environment;
   return code;

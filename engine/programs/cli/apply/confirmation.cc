@@ -39,8 +39,8 @@ void add_accept_option(CLI::App& command, std::vector<std::string>& accepted) {
 Result<void> expect_confirmed(const files::Doubts& doubts, std::span<const std::string> accepted,
                               const char* advice, const Common& common) {
   constexpr size_t kRepeatedFilesMax = 3;
-  const std::string digest = std::format("{:016x}", doubts.digest);
-  if (doubts.count == 0 || std::ranges::contains(accepted, digest)) return {};
+  const auto confirms = [&](const std::string& digest) { return doubts.is_confirmed_by(digest); };
+  if (doubts.count == 0 || std::ranges::any_of(accepted, confirms)) return {};
   for (const std::string& doubt : doubts.shown) print_error("doubt: " + doubt);
   if (doubts.count > doubts.shown.size())
     print_error(
@@ -49,7 +49,7 @@ Result<void> expect_confirmed(const files::Doubts& doubts, std::span<const std::
       doubts.repeated_orders == doubts.count && doubts.repeated_files.size() <= kRepeatedFilesMax;
   files::MoreOptions more;
   for (const std::string& name : doubts.repeated_files) more.emplace_back("repeats", name);
-  if (!is_repetition) more = {{"accept", digest}};
+  if (!is_repetition) more = {{"accept", doubts.digest()}};
   return base::bad_argument(std::format(
       "the file has {} doubt{}, so this run changed nothing. {}, confirm that. {}", doubts.count,
       doubts.count == 1 ? "" : "s",

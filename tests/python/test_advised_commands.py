@@ -1,8 +1,7 @@
 """A command or an option that a message offers can be pasted into a shell, whatever the names in it."""
-import datetime
 import re
 
-from payment_files import HEADER, FileScene
+from payment_files import HEADER, PROPOSAL, FileScene, Transfer, batch, message
 from scene import Group, Host, main, run
 from stored_samples import take_stored_address, unpack
 
@@ -18,13 +17,24 @@ class Pasting(FileScene):
 
 class Files(Pasting):
     def test_the_heading_of_an_unread_column(self):
-        soon = datetime.date.today() + datetime.timedelta(30)
-        for number, heading in enumerate(("Fällig", "Fällig $HOME's `x`", "Fällig\tam")):
-            errors = self.apply(f'{HEADER},"{heading}"\nrow-{number},bank,bob,1,EUR,{soon}\n', "--strict").errors
-            self.assertEqual(self.read_words(re.search("pass (--column .*)\\. Otherwise", errors)[1]),
-                             ["--column", f"execution_date={heading}"])
-            self.paste(f"casbook apply till orders --strict {re.search('--ignore-column .*', errors)[0]}")
-        self.assertEqual(self.received(), {"bob": 3})
+        for number, heading in enumerate(("Fällig", "Fällig $HOME's `x`", "Fällig\tam", "Two\nlines", "-x", "a,b", "[a]",
+                                          "a=b", "*", "e-mail @work", "x" * 200)):
+            errors = self.apply(f'{HEADER},"{heading}"\nrow-{number},bank,bob,1,EUR,x\n').errors
+            self.paste(errors.partition(PROPOSAL)[2])
+        self.assertEqual(self.received(), {"bob": 11})
+
+    def test_statuses_and_doubts_of_a_file_with_an_awkward_name(self):
+        self.file = self.folder / "it's $May"
+        errors = self.apply(f'{HEADER},Status\n' + 'a,bank,bob,1,EUR,"-OK, it\'s $1"\n' * 2).errors
+        self.paste(self.paste(errors.partition(PROPOSAL)[2], 2).stderr.partition(PROPOSAL)[2])
+        self.assertEqual(self.received(), {"bob": 1})
+
+    def test_the_name_of_a_repeated_file(self):
+        self.apply(message("März's $1", batch([Transfer("bob", 1)])))
+        command = self.apply(message("April", batch([Transfer("bob", 1)]))).errors.partition(PROPOSAL)[2]
+        self.assertEqual(self.read_words(command)[-2:], ["--repeats", "März's $1"])
+        self.paste(command)
+        self.assertEqual(self.received(), {"bob": 2})
 
     def test_the_name_of_a_batch(self):
         self.apply("Payee,Amount\nnobody,1\n", "--debit", "bank", "--ledger", "EUR", "--batch", "März $1")

@@ -2,6 +2,7 @@
 import csv
 import random
 
+from payment_files import proposed_words
 from scene import Host, Scene, main, until
 
 from casbook import Book, Payment
@@ -40,7 +41,9 @@ class Rows:
         id, kind = f"p{len(self.steps)}", self.random.choice(self.kinds)
         if kind == "repeat" and self.steps:
             rows = self.random.choice(self.steps)
-            return [row.replace(",L", f",L{id}-") for row in self.random.choice([rows, rows, rows[:2], rows[-1:]])]
+            if ",L" in rows[0]:
+                rows = self.random.choice([rows, rows, rows[:2], rows[-2:]])
+            return [row.replace(",L", f",L{id}-") for row in rows]
         if self.random.random() < 0.08:
             id = self.random.choice(self.payments)[0]
         payer, payee = self.pair()
@@ -52,6 +55,8 @@ class Rows:
             payee = payee if self.random.random() < 0.9 else self.account()
         if kind == "capture" and self.random.random() < 0.9:
             payer = holder
+        while payee == payer:
+            payee = self.account()
         self.payments.append((id, payer, payee))
         if kind == "hold":
             self.holds.append((id, payer))
@@ -100,9 +105,11 @@ class Check(Scene):
         """Returns the reason of each line that was not paid."""
         (self.folder / "rows.csv").write_text("\n".join([HEADER, *rows]) + "\n")
         position = self.book.position
-        said, said_counts = self.outcome("--check", ["would_execute", "would_replay", "would_refuse", "rejected"])
+        unconfirmed = self.host.run(f"apply till {self.folder}/rows.csv --check", None)
+        accept = " ".join(proposed_words(unconfirmed.stderr)[-2:]) if unconfirmed.returncode == 2 else ""
+        said, said_counts = self.outcome(f"--check {accept}", ["would_execute", "would_replay", "would_refuse", "rejected"])
         self.assertEqual(self.book.position, position)
-        did, did_counts = self.outcome("", ["executed", "replayed", "refused", "rejected"])
+        did, did_counts = self.outcome(accept, ["executed", "replayed", "refused", "rejected"])
         for line, row in enumerate(rows, 2):
             self.assertEqual(said.get(str(line)), did.get(str(line)), f"line {line}: {row}")
         self.assertEqual(said_counts, did_counts)

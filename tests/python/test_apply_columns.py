@@ -1,88 +1,152 @@
-"""Columns that are not read are judged by their values, and a mapping can be saved."""
-import datetime
+"""Every column with values is read or ignored by name, an ignored one is not stored, and a mapping can be saved."""
+import json
 import os
 import pty
 import select
 import subprocess
 
-from payment_files import HEADER, FileScene
-from scene import BUILD, PATIENCE, main, run
+from payment_files import HEADER, FileScene, proposed_words
+from scene import PATIENCE, main, run
+from small_table import SmallHost
+
+UNREAD = "neither read nor ignored"
 
 
-class UnreadColumns(FileScene):
-    def rows(self, heading, *values, payee="alice"):
-        return f"{HEADER},{heading}\n" + "".join(f'{heading}{v},bank,{payee},1,EUR,"{v}"\n'.replace(", ", " ", 1) for v in values)
+def rows(heading, *cells):
+    """Row n pays 2^n euros, so that a balance shows which rows are paid."""
+    return f"{HEADER},{heading}\n" + "".join(f"p{n},bank,alice,{2**n},EUR,{each}\n" for n, each in enumerate(cells))
 
-    def test_future_dates_need_a_decision(self):
-        for date in "2099-01-31", "31.01.2099", "01/02/2099", "1.2.49", "31 Jan 2099", "January 31, 2099", "2099-01-31T09:00:00Z":
-            self.expect_refused(self.rows("Fällig", "2020-01-01", date), "--ignore-column")
-        content = self.rows("Scheduled for", "2020-01-01", "2099-01-31")
-        self.assertEqual(self.apply(content, "--column", "execution_date=Scheduled for").counts("executed rejected"), (1, 1))
-        self.assertEqual(self.apply(content, "--ignore-column", "scheduled for").counts(), (1, 1))
-        self.assertEqual(self.apply(content).counts(), (0, 2))
-        self.expect_refused(content, 'has no column "Other"', "--ignore-column", "Other")
 
-    def expect_doubt(self, content, text, *options):
-        self.expect_refused(content, text, "--strict", *options)
-        applied = self.apply(content, *options)
-        self.assertEqual((applied.code, text in applied.errors, applied.counts("doubts")), (0, True, (1,)), applied)
+def list_values(words, option):
+    return [value for word, value in zip(words, words[1:]) if word == option]
 
-    def test_a_column_of_dates_is_judged_as_a_whole(self):
-        soon = datetime.date.today() + datetime.timedelta(40)
-        self.expect_refused(self.rows("Ausführungsdatum", f"{soon:%Y%m%d}"), "--column execution_date=")
-        for number, form in enumerate(("%Y-%m-%d", "%Y%m%d", "%d-%b-%y", "%d.%m.%y")):
-            self.expect_doubt(self.rows(f"Period end {number}", soon.strftime(form)), "the future date")
-        self.expect_doubt(self.rows("Pay on", "30. April 2099"), "the unreadable date")
-        for column in (("Date of birth", "12-Mar-85", "03-Jul-91"), ("Cost centre", "1.10.45", "1.20.45"),
-                       ("Scheduled end of contract", "2099-01-31"), ("Payoneer ID", "41230512"),
-                       ("Executive DOB", "12-Mar-55"), ("Due", "12500.00", "2027.50", "Net 30 days"), ("Note", f"{soon}", "one", "two")):
-            applied = self.apply(self.rows(*column))
-            self.assertEqual((applied.code, applied.errors), (0, ""))
 
-    def test_one_date_settles_the_order_of_day_and_month_for_all(self):
-        year = datetime.date.today().year + 1
-        ahead = datetime.datetime(year, 3, 15, 12) - datetime.datetime.now()
-        self.program = BUILD / "tests/casbook-instrumented"
-        self.host.env["CASBOOK_CLOCK_AHEAD"] = str(int(ahead.total_seconds() * 1000))
-        self.assertEqual(self.apply(self.rows("Scheduled", f"05/02/{year}", f"28/01/{year}"), "--strict").code, 0)
-        self.expect_refused(self.rows("Due on", f"05/02/{year}", f"01/28/{year}"), "--column execution_date=")
-        self.expect_doubt(self.rows("Execute on", f"05/02/{year}"), "the future date")
+class UnknownColumns(FileScene):
+    def test_any_column_with_a_value_refuses_the_file(self):
+        for heading, *cells in (("Approval status", "Approved", "Not approved"), ("Zahlungsstatus", "offen", "storniert"),
+                                ("Approved,On hold,Paid", "Yes,No,No", "No,Yes,Yes"), ("Type", "payment", "refund"),
+                                ("Date d'échéance", "25 janv. 2099"), ("State", "Texas"), ("Name", "Ann Lee"),
+                                ("Note", *[""] * 30, "only the last row has one")):
+            content = rows(heading, *cells)
+            self.expect_refused(content, UNREAD)
+            self.assertEqual(list_values(proposed_words(self.apply(content).errors), "--ignore-column"),
+                             heading.split(","))
 
-    def test_numbers_that_may_be_banks_are_a_doubt(self):
-        self.expect_doubt(self.rows("Clearing", "200000", "204784", payee="1234"), "credit_bank=", "--open-accounts")
-        self.expect_doubt(self.rows("x", "20-00-00", "40-47-84", payee="1234"), 'the account "1234"')
-        self.assertEqual(self.apply(self.rows("Invoice", "483920", "771204", payee="1234"), "--strict").code, 0)
+    def test_a_column_without_values_needs_no_option(self):
+        applied = self.apply(rows("Note,,Status", ",,", " , , "))
+        self.assertEqual((applied.code, applied.errors, self.received()), (0, "", {"alice": 3}))
 
-    def test_a_part_of_a_word_is_no_bank(self):
-        for number, column in enumerate((("Name Arabic", "a", "b"), ("Swift message ref", "a", "b"), ("x", "101-234", "205-871"))):
-            self.assertEqual(self.apply(self.rows(*column, payee=f"123{number}"), "--open-accounts").code, 0)
+    def test_the_proposal_accepts_the_file(self):
+        applied = self.confirm(rows("Name,,#,--check", "Ann,x,1,y", "Bo,,2,"), "--expect-total", "3")
+        self.assertEqual((applied.code, applied.summary["columns_not_read"]), (0, ["Name", "column 7", "#", "--check"]))
+        self.assertEqual(self.received(), {"alice": 3})
 
-    def test_a_new_payment_whose_status_says_paid_is_a_doubt(self):
-        self.expect_doubt(self.rows("Status", "Pending", "Paid"), 'line 3: column "Status" has "Paid"')
-        self.assertEqual(self.apply(self.rows("Status", "Settled"), "--strict", "--pay-status", "settled").code, 0)
+    def test_one_ignored_column_does_not_excuse_another(self):
+        content = rows("Name,On hold", "Ann,Yes")
+        self.expect_refused(content, '"On hold" ("Yes")', "--ignore-column", "Name")
+        self.assertEqual(self.apply(content, *(f"--ignore-column={each}" for each in ("NAME", "on_hold", "Absent"))).code, 0)
 
-    def test_a_template_can_be_strict(self):
-        content = self.rows("Status", "Paid")
-        self.apply(content, "--strict", "--save-template", "saved")
-        self.expect_refused(content, "--strict=false", "--template", "saved")
-        self.assertEqual(self.apply(content, "--template", "saved", "--strict=false").counts(), (1, 0))
+    def test_a_column_that_is_mapped_is_obeyed(self):
+        content = rows("Fällig,Type", "2020-01-01,", "2099-01-31,", ",refund")
+        options = "--column", "execution_date=Fällig", "--column", "payment_kind=Type"
+        self.expect_refused(content, "line 4: ", *options)
+        applied = self.apply(content.replace("refund", "payment"), *options)
+        self.assertEqual((applied.summary["reasons"], self.received()), ({"payment_from_future": 1}, {"alice": 5}))
 
-    def test_two_banks_for_one_new_account_need_a_decision(self):
-        for heading, *codes in (("x", "HDFC0001234", "ICIC0004321"), ("x", "021000021", "121000248"),
-                                ("x", "20-00-00", "40-47-84"), ("x", "BARCGB22", "NWBKGB2L"),
-                                ("Employee BSB", "062-000", "083-004"), ("Sort code (6 digits)", "200000", "204784"),
-                                ("Bank sort code", "200000", "204784"), ("Payee's bank", "Alpha", "Beta")):
-            self.expect_refused(self.rows(heading, *codes, payee="1234"), "--column credit_bank=", "--open-accounts")
-        self.apply(self.rows("x", "20-00-00", "40-47-84", payee="1234"), "--open-accounts", "--column", "credit_bank=x")
-        self.assertEqual(self.received(), {"200000/1234": 1, "404784/1234": 1})
+    def test_a_displaced_heading_must_be_ignored_too(self):
+        content = "ID,From,To,Value,Discount,Net to pay,Currency\np,bank,alice,100.00,2.00,98.00,EUR\n"
+        self.expect_refused(content, '"Discount" ("2.00"), "Net to pay" ("98.00")')
+        self.expect_refused(content, '"Value" ("100.00")', "--column", "amount=Net to pay", "--ignore-column", "Discount")
+        self.confirm(content, "--column", "amount=Net to pay")
+        self.assertEqual(self.balances(), {"alice": "98.00"})
 
-    def test_names_notes_and_invoice_numbers_are_harmless(self):
-        for number, values in enumerate((("Ann Lee", "A. Lee"), ("JOHANSEN", "PETERSEN"), ("INV-1001", "INV-1002"),
-                                         ("483920", "771204"), ("20990131", "20990201"), ("2099-0001", "2099/17"),
-                                         ("INVC0000001", "INVC0000002"), ("Rent until 2099-01-31", "May"),
-                                         ("2099-01-31", "for the rent", "thank you"))):
-            applied = self.apply(self.rows("x", *values, payee=f"100{number}"), "--open-accounts", "--ids-as-written")
-            self.assertEqual(applied.code, 0, applied)
+    def test_two_candidates_for_a_column_need_a_decision(self):
+        for headings in "Payment date,Due date", "Reference,reference", "Status,Status":
+            self.expect_refused(rows(headings, "2020-01-01,2099-01-01"), "occurs twice")
+        self.expect_refused("ID,From,To,Sum,Value,Currency\np,bank,alice,1,2,EUR\n", "--column amount=HEADING")
+
+    def test_a_currency_in_the_heading_must_fit_the_ledger(self):
+        for heading in "Amount ($)", "Amount (USD)":
+            self.expect_refused(f"ID,From,To,{heading}\np,bank,alice,12.50\n", 'ledger is "EUR"', "--ledger", "EUR")
+        for heading in "Amount (€)", "Amount (eur)":
+            self.apply(f"ID,From,To,{heading}\n{heading},bank,alice,12.50\n", "--ledger", "EUR")
+        self.assertEqual(self.balances(), {"alice": "25.00"})
+
+    def test_the_rejects_need_no_option_for_an_ignored_column(self):
+        self.confirm(rows("Name", "Ann", "Bo").replace("p1,bank,alice", "p1,bank,late"))
+        header, row = self.rejects.read_text().splitlines()
+        self.assertEqual((header.split(",")[-1], row.split(",")[-1]), ("Name (not read)", "Bo"))
+        self.apply(self.rejects.read_text(), "--open-accounts")
+        self.assertEqual(self.received(), {"alice": 1, "late": 2})
+
+
+class Statuses(FileScene):
+    def test_only_the_listed_statuses_are_paid(self):
+        content = rows("Status", "Approved", "Not approved", "", " APPROVED ", "Paid", "Approved?")
+        self.expect_refused(content, "--pay-status")
+        applied = self.apply(content, "--pay-status", "approved")
+        self.assertEqual((applied.summary["reasons"], self.received()), ({"bad_argument": 4}, {"alice": 9}))
+        self.assertIn('line 3: bad_argument: the status is "Not approved"', applied.errors)
+        rejects = self.rejects.read_text()
+        self.expect_refused(rejects, "--pay-status")
+        self.apply(rejects, "--pay-status", "Approved", "--pay-status", "Paid")
+        self.assertEqual(self.received(), {"alice": 25})
+
+    def test_a_status_under_another_heading(self):
+        content = rows("Zahlungsstatus", "offen", "storniert", "bezahlt")
+        self.expect_refused(content, "--pay-status", "--column", "status=Zahlungsstatus")
+        self.apply(content, "--column", "status=Zahlungsstatus", "--pay-status", "offen")
+        self.assertEqual(self.received(), {"alice": 1})
+        self.assertEqual(self.apply(self.rejects.read_text(), "--pay-status", "offen").counts("executed rejected"), (0, 2))
+
+    def test_a_list_of_statuses_needs_its_column(self):
+        self.expect_refused(rows("State", "Failed"), "no status column", "--pay-status", "OK", "--ignore-column", "State")
+
+    def test_the_proposal_lists_the_statuses_of_the_file(self):
+        content = rows("Status,Name", "Open,Ann", "Due today,Bo", "Open,Cy")
+        self.assertEqual(list_values(proposed_words(self.apply(content).errors), "--pay-status"), ["Open", "Due today"])
+        self.assertEqual((self.confirm(content).code, self.received()), (0, {"alice": 7}))
+
+    def test_an_ignored_status_holds_nothing_back(self):
+        self.assertEqual(self.apply(rows("Payment status", "Failed", ""), "--column", "status=").counts(), (2, 0))
+
+
+class Records(FileScene):
+    def start_book(self):
+        self.host = SmallHost(self).start()
+
+    def test_the_book_does_not_keep_an_ignored_cell(self):
+        table = ("Payee,Amount,Date of birth,Reference,Sort code\n"
+                 "alice,1,secret-1985,Kept text,secret-20\nlate,2,secret-1991,Kept too,secret-40\n")
+        with_ids = "ID," + table.replace("\na", "\np1,a").replace("\nl", "\np2,l").replace("Kept", "Kept other")
+        options = "--debit", "bank", "--ledger", "EUR", "--ignore-column", "Date of birth", "--column", "credit_bank="
+        for name, content, *more in ("orders", with_ids), ("march", table, "--batch", "march"):
+            self.assertEqual(self.apply(content, *options, *more).counts("executed refused"), (1, 1))
+            rejects = self.rejects.read_text()
+            self.assertIn("secret-1991", rejects)
+            self.assertEqual(self.apply_path(self.rejects).counts("executed refused"), (0, 1))
+            shown = self.host.run(f"file show till {name} --json").stdout
+            report = self.folder / f"{name}.report"
+            self.host.run(f"file report till {name} --rejects {report}", None)
+            for text in shown, report.read_text():
+                self.assertEqual(("late" in text, "secret" in text), (True, False), text)
+        self.open("late")
+        for name in "orders", "march":
+            self.assertEqual(self.apply_path(f"{name}.report").counts(), (1, 0))
+        self.assertEqual(self.apply(table, *options, "--batch", "march").counts(), (0, 2))
+        self.assertEqual(self.received(), {"alice": 2, "late": 4})
+        stored = b"".join(path.read_bytes() for path in (self.host.shm / "casbook.till", *self.host.journal.rglob("*"))
+                          if path.is_file())
+        self.assertEqual((b"Kept too" in stored, b"secret" in stored), (True, False))
+
+    def test_an_ignored_date_does_not_change_the_ids_of_a_batch(self):
+        content = "Payee,Amount,Due date\nlate,2,2099-01-31\n"
+        options = "--debit", "bank", "--ledger", "EUR", "--batch", "march"
+        self.apply(content, *options, "--column", "execution_date=")
+        self.host.run(f"file report till march --rejects {self.folder}/report", None)
+        self.open("late")
+        self.assertEqual(self.apply_path("report").counts(), (1, 0))
+        self.assertEqual((self.apply(content, *options).counts(), self.received()), ((0, 1), {"late": 2}))
 
 
 class Templates(FileScene):
@@ -95,10 +159,26 @@ class Templates(FileScene):
         self.assertEqual(self.received(), {"alice": 1000, "late": 2})
         self.expect_refused("alice,1\n", "it names 4 columns", "--template", "saved", "--batch", "b")
 
+    def test_a_template_ignores_only_its_own_columns(self):
+        self.confirm(rows("Name,Status", "Ann,Open"), "--check", "--save-template", "saved")
+        self.assertEqual(json.loads((self.folder / "saved").read_text()),
+                         {"ignore-column": ["Name"], "pay-status": ["Open"]})
+        self.expect_refused(rows("Name,Status,On hold", "Ann,Open,Yes"), '"On hold"', "--template", "saved")
+        self.apply(rows("Status", "Cancelled", "Open"), "--template", "saved")
+        self.assertEqual(self.received(), {"alice": 2})
+
+    def test_nothing_switches_the_rules_off(self):
+        content = rows("Name", "Ann")
+        (self.folder / "saved").write_text('{"strict": true}')
+        self.expect_refused(content, UNREAD, "--strict", "--template", "saved")
+        for option in "--strict=false", "--skip-message-check":
+            self.assertEqual(self.command("apply", "till", self.file, "--ignore-column", "Name", option).returncode, 2)
+        self.assertEqual(self.confirm(content, "--strict", "--template", "saved").counts(), (1, 0))
+
     def test_a_wrong_template_names_its_fault(self):
-        for text, reason in (("[1]", "a JSON object"), ('{"batch": "a"}', '"batch"'), ('{"dates": "ymd"}', "dmy or mdy"),
+        for text, reason in (("[1]", "a JSON object"), ('{"batch": "a"}', '"batch"'), ('{"dates": "ydm"}', "dmy or mdy"),
                              ('{"column": "a=b"}', "a list of texts"), ('{"debit": 1}', "a text"),
-                             ('{"strict": "yes"}', "true or false")):
+                             ('{"strict": false}', "every run is strict")):
             (self.folder / "saved").write_text(text)
             self.expect_refused(HEADER + "\n", reason, "--template", "saved")
 

@@ -9,12 +9,14 @@ from scene import BUILD, Process, main, until
 ALICE, BOB = Transfer("alice", 100, "E1"), Transfer("bob", 300, "E3")
 BAD, CAROL = Transfer("nobody", 200, "E2"), Transfer("carol", 7, "E4")
 CHANGED = "is changed or missing in this file"
+NO_HISTORY = "lacks a part of its history"
 LONG = "a-message-id-that-has-35-characters"  # with this batch name, ids are hashes
 LONG_BATCH = "the-first-batch"
 
 
 class Corrections(FileScene):
     name, batch_name = "M", "B"
+    resizes = 0
 
     def setUp(self):
         super().setUp()
@@ -24,7 +26,7 @@ class Corrections(FileScene):
         return message(self.name, batch(list(transfers), **{"name": self.batch_name, **options}))
 
     def apply_first(self, content):
-        applied = self.apply(content)
+        applied = self.apply_correction(content)
         self.age_book()
         return applied
 
@@ -34,10 +36,22 @@ class Corrections(FileScene):
     def age_book_with_history(self):
         self.age_book()
 
+    def apply_correction(self, content, *words):
+        """Confirms no doubt but that of a book whose history a resize has deleted."""
+        applied = self.apply(content, *words)
+        if not self.resizes or NO_HISTORY not in applied.errors:
+            return applied
+        self.assertIn("the file has 1 doubt", applied.errors)
+        return self.confirm(content, *words)
+
+    def resize(self):
+        self.resizes += 1
+        self.host.run(f"resize till --accounts {64 + self.resizes}")
+
     def expect_paid(self, content, executed, replayed):
-        checked = self.apply(content, "--check")
+        checked = self.apply_correction(content, "--check")
         self.assertEqual(checked.counts("would_execute would_replay"), (executed, replayed), checked)
-        applied = self.apply(content)
+        applied = self.apply_correction(content)
         self.assertEqual((applied.code, *applied.counts()), (0, executed, replayed), applied)
         self.assertEqual(self.apply(content).counts(), (0, executed + replayed))
         return applied
@@ -61,7 +75,7 @@ class Corrections(FileScene):
     def test_an_unpaid_transfer_is_changed(self):
         self.host.run("account set till carol --max-available 5")
         self.assertEqual(self.apply_first(self.pain(CAROL, BAD, BOB)).counts("executed refused"), (1, 2))
-        moved = self.apply(self.pain(BOB, CAROL))  # the book has recorded this refusal, and it stays
+        moved = self.apply_correction(self.pain(BOB, CAROL))  # the book has recorded this refusal, and it stays
         self.assertEqual(moved.counts("executed replayed reasons"), (0, 1, {"ceiling_exceeded": 1}))
         self.expect_paid(self.pain(CAROL._replace(amount=5), BAD._replace(payee="alice"), BOB), 2, 1)
         self.assertEqual(self.received(), {"alice": 200, "bob": 300, "carol": 5})
@@ -77,8 +91,8 @@ class Corrections(FileScene):
         self.expect_refused(self.pain(ALICE, BOB, day="2999-01-01"), CHANGED)
 
     def test_identical_transfers_are_counted(self):
-        for end_to_end_id in None, "NOTPROVIDED", "SAME":
-            self.name = self.name[:-1] + str(end_to_end_id)[1]
+        for number, end_to_end_id in enumerate((None, "NOTPROVIDED", "SAME")):
+            self.name = self.name[:-1] + str(number)
             twin = Transfer("alice", 1, end_to_end_id, text=self.name)
             self.apply_first(self.pain(BAD, twin, twin))
             self.expect_paid(self.pain(twin, twin), 0, 2)
@@ -99,7 +113,7 @@ class Corrections(FileScene):
                 edited.pop(chance.randrange(len(edited)))
             edited += chance.choices(pool, k=chance.randrange(3))
             chance.shuffle(edited)
-            applied = self.apply(self.pain(*edited))
+            applied = self.apply_correction(self.pain(*edited))
             codes.add(applied.code)
             self.assertEqual(applied.code == 2, bool(paid - payable(edited)), (edited, applied))
             if applied.code != 2:
@@ -124,10 +138,12 @@ class CorrectionsWithKeys(Corrections):
         self.expect_paid(message(self.name, batch([BOB], "one-new-batch"), batch([CAROL, ALICE], "another-batch")), 1, 2)
         self.assertEqual(self.received(), {"alice": 100, "bob": 300, "carol": 7})
 
-    def test_another_message_has_new_payments(self):
+    def test_another_message_pays_the_same_transfer_only_if_that_is_confirmed(self):
         self.apply_first(self.pain(ALICE))
         self.name = self.name[:-1] + "2"
-        self.expect_paid(self.pain(ALICE), 1, 0)
+        self.expect_refused(self.pain(ALICE), "the file has 1 doubt")
+        self.assertEqual(self.confirm(self.pain(ALICE)).counts(), (1, 0))
+        self.assertEqual((self.apply(self.pain(ALICE)).counts(), self.received()), ((0, 1), {"alice": 200}))
 
     def test_old_rejects_do_not_pay_what_a_correction_paid(self):
         late = Transfer("dora", 50, "E5")
@@ -195,8 +211,7 @@ class AfterAReboot(CorrectionsWithKeys):
 
 class HashedIdsAfterAResize(HashedIds):
     def age_book(self):
-        self.resizes = getattr(self, "resizes", 0) + 1
-        self.host.run(f"resize till --accounts {64 + self.resizes}")
+        self.resize()
 
     def age_book_with_history(self):
         """A book without a journal has no history after a resize."""
@@ -213,9 +228,8 @@ class PaidByRelease02(Corrections):
 
     def apply_first(self, content):
         content = re.sub("<EndToEndId>.*?</EndToEndId>", "", content)  # it stored the text alone
-        applied = self.apply(content, "--column", "user_data=")
-        self.resizes = getattr(self, "resizes", 0) + 1
-        self.host.run(f"resize till --accounts {64 + self.resizes}")
+        applied = self.apply_correction(content, "--column", "user_data=")
+        self.resize()
         return applied
 
     def test_the_same_file_is_recognised_and_completed(self):
@@ -233,7 +247,7 @@ class HashedIdsPaidByRelease02(PaidByRelease02):
         self.apply_first(self.pain(ALICE))
         self.expect_refused(self.pain(ALICE, name="a-renamed-batch"), "--new-message")
         self.name = self.name[:-1] + "2"
-        self.assertEqual(self.apply(self.pain(ALICE), "--new-message").counts(), (1, 0))
+        self.assertEqual(self.apply_correction(self.pain(ALICE), "--new-message").counts(), (1, 0))
         self.assertEqual(self.apply(self.pain(ALICE)).counts(), (0, 1))
 
 
@@ -248,9 +262,9 @@ class Messages(FileScene):
                          ["17765714161803213859", "6393746288336508775"])
 
     def test_a_changed_transfer_in_a_renamed_batch_is_refused(self):
-        for name in "M", LONG:
-            self.apply(message(name, batch([ALICE], LONG_BATCH)))
-            self.expect_refused(message(name, batch([ALICE._replace(amount=101)], "a-renamed-batch")), CHANGED)
+        for name, transfer in ("M", ALICE), (LONG, BOB):
+            self.apply(message(name, batch([transfer], LONG_BATCH)))
+            self.expect_refused(message(name, batch([transfer._replace(amount=101)], "a-renamed-batch")), CHANGED)
 
     def test_rejects_of_release_02_do_not_pay_what_a_correction_paid(self):
         self.apply(message("M", batch([BOB])))

@@ -21,15 +21,17 @@ class Currencies(FileScene):
         arena = self.host.shm / "casbook.till"
         arena.write_bytes(arena.read_bytes().replace(b"eux" + bytes(5), b"eur" + bytes(5)))
         self.host.run("ledger open till eur --scale 2")
-        applied = self.apply(f"{HEADER}\nb,bank,alice,1,Eur\nc,bank,alice,1,eur\nd,bank,alice,1,EUR\n")
-        self.assertEqual(applied.counts("executed reasons"), (1, {"ledger_missing": 1, "ledger_mismatch": 1}))
+        self.assertIn('line 2: the book has no ledger "Eur"', self.apply(f"{HEADER}\nb,bank,alice,1,Eur\n").errors)
+        applied = self.apply(f"{HEADER}\nc,bank,alice,1,eur\nd,bank,alice,1,EUR\n")
+        self.assertEqual(applied.counts("executed reasons"), (1, {"ledger_mismatch": 1}))
 
     def test_only_a_sign_of_the_rows_ledger_is_accepted(self):
-        amounts = "€1,00", "2,00\u00a0€", "EUR 1.004,00", "8 eur", "$16", "32 USD", "-€64", "€128-"
-        rows = "".join(f"{i};bank;alice;{amount};EUR\n" for i, amount in enumerate(amounts))
-        applied = self.apply(f"id;from;to;amount;currency\n{rows}")
-        self.assertEqual((applied.counts("executed rejected"), self.received()), ((4, 4), {"alice": 1015}))
-        self.assertIn('amount "$16" has the currency "$", but the row\'s ledger is "EUR"', applied.errors)
+        amounts = "€1,00", "2,00\u00a0€", "EUR 1.004,00", "8 eur"
+        content = "id;from;to;amount;currency\n" + "".join(f"{i};bank;alice;{each};EUR\n" for i, each in enumerate(amounts))
+        for amount, reason in (("$16", 'amount "$16" has the currency "$", but the row\'s ledger is "EUR"'),
+                               ("32 USD", 'amount "32 USD" has'), ("-€64", "amount"), ("€128-", "amount")):
+            self.expect_refused(f"{content}x;bank;alice;{amount};EUR\n", f"line 6: {reason}")
+        self.assertEqual((self.apply(content).code, self.received()), (0, {"alice": 1015}))
         self.expect_refused("id;from;to;amount;currency\nx;bank;alice;€1.000;EUR\n", "ambiguous")
 
 
@@ -45,22 +47,23 @@ class Totals(FileScene):
             self.assertIn("line 4 is a totals row", applied.errors)
         self.assertEqual(self.received(), {"alice": 1, "bob": 3})
 
-    def test_a_wrong_total_refuses_a_file_that_is_not_begun(self):
+    def test_a_wrong_total_refuses_the_file_even_if_its_rows_are_paid(self):
         content = self.ROWS + "Total,,,5,\n"
         self.expect_refused(content, 'line 4: this totals row has "5", but the rows above add up to 4.00')
         self.apply(self.ROWS)
-        self.assertEqual(self.apply(content).counts("replayed rejected"), (2, 1))
+        self.expect_refused(content, "line 4: this totals row")
 
 
 class Templates(FileScene):
     def test_templates_need_no_editing(self):
         self.open(IBAN)
-        for name, content in enumerate((
+        for name, (content, ignored) in enumerate(zip((
                 f"Name,Recipient type,IBAN,BIC,Currency,Amount,Payment reference\nAnn,INDIVIDUAL,{PRINTED},,EUR,1,Pay",
                 "Email/Phone,Amount,Currency code,Reference ID (optional),Note to recipient\nalice,2,EUR,,Pay\n",
                 "name,recipientEmail,amount,sourceCurrency,targetCurrency,amountCurrency\nB,bob,4,EUR,EUR,source\n",
-                "Payouts 2026\n\namount,currency,destination\n8,eur,bob\n16,,bob\n")):
-            applied = self.apply(content, *PAYOUT[:5], str(name))
+                "Payouts 2026\n\namount,currency,destination\n8,eur,bob\n16,,bob\n"),
+                (["Name", "Recipient type"], [], ["name", "sourceCurrency", "targetCurrency", "amountCurrency"], []))):
+            applied = self.apply(content, *PAYOUT[:5], str(name), *(f"--ignore-column={each}" for each in ignored))
             self.assertEqual(applied.code, 0, applied)
         self.assertEqual(self.received(), {IBAN: 1, "alice": 2, "bob": 28})
         self.assertEqual(len(self.host.ask("payment search till --reference Pay")), 2)
@@ -69,18 +72,18 @@ class Templates(FileScene):
         for content, reason in (
                 ("ID,Payee,Amount\n1,alice,1\n", '--batch: the file has its own payment_id in the column "ID"'),
                 ("Payer,Payee,Amount\nbob,alice,1\n", "--debit: the file has its own debit_account"),
-                ("Payee,Amount,targetCurrency\nalice,1,PHP\n", 'the column "targetCurrency" has "PHP"'),
+                ("Payee,Amount,targetCurrency\nalice,1,PHP\n", '"targetCurrency" ("PHP")'),
                 ("Payee,Amount,link_id\nalice,1,L\n", "needs its own payment IDs"),
                 ("recipientId,recipientEmail,Amount\nbob,alice,1\n", "--column credit_account=HEADING"),
                 ("alice,1\nPayee,Amount\nbob,1\n", "above the header"),
-                ("Payee,Amount\nbob,1\nAmount,Payee\n1,bob\n", "this header differs"),
+                ("Payee,Amount\nbob,1\nAmount,Payee\n1,bob\n", "line 3: "),
                 (message("M", batch([Transfer("alice", 1)])), "work only with a table")):
             self.expect_refused(content, reason, *PAYOUT)
         self.expect_refused("Payer,Payee,Amount,Currency\n", "If the file has no such column, pass --batch NAME")
         ignored = "--column", "payment_id=", "--column", "debit_account="
-        applied = self.apply("ID,Payer,Payee,Amount\n1,bob,alice,1\n1,bob,alice,1\n1,bob\n", *PAYOUT, *ignored)
+        applied = self.apply("ID,Payer,Payee,Amount\n1,bob,alice,1\n1,bob,alice,1\n", *PAYOUT, *ignored)
         self.assertEqual((self.received(), applied.summary["columns_not_read"]), ({"alice": 2}, ["ID", "Payer"]))
-        self.assertIn("expected 4 fields, got 2", applied.errors)
+        self.expect_refused("ID,Payer,Payee,Amount\n1,bob\n", "expected 4 fields, got 2", *PAYOUT, *ignored)
 
     def test_a_totals_row_opens_no_account_but_an_account_may_be_called_total(self):
         self.apply(payouts("alice,1,", "Total,1,"), *PAYOUT, "--open-accounts")
@@ -97,10 +100,11 @@ class LastFields(FileScene):
         self.expect_refused(content + "acct-1", "may be truncated", *PAYOUT, "--expect-total", "15")
         self.assertEqual(self.apply(content + "bob", *PAYOUT, "--expect-total", "15").counts(), (2, 0))
 
-    def test_a_truncated_status_in_the_last_field_refuses_the_file(self):
-        content = "Payee,Amount,State\nalice,1,Completed\nbob,2,"
-        self.expect_refused(content + "Decl", "may be truncated", *PAYOUT)
-        self.assertEqual(self.apply(content + "Completed", *PAYOUT).counts(), (2, 0))
+    def test_a_truncated_status_in_the_last_field_is_not_paid(self):
+        content, options = "Payee,Amount,Status\nalice,1,Completed\nbob,2,", (*PAYOUT, "--pay-status", "Completed")
+        self.expect_refused(content, "may be truncated", *options)
+        self.assertEqual(self.apply(content + "Compl", *options).counts("executed rejected"), (1, 1))
+        self.assertEqual(self.apply(content + "Completed", *options).counts(), (1, 1))
 
 
 class HoldRows(FileScene):
@@ -119,14 +123,14 @@ class HoldRows(FileScene):
 class Batches(FileScene):
     def test_ids_never_change(self):
         self.apply(payouts("alice,1,Rent", "alice,1,Rent"), *PAYOUT, "--processes", "1")
-        self.apply(payouts("alice,1,Rent"), *PAYOUT[:5], "a name that is long")
+        self.confirm(payouts("alice,1,Rent"), *PAYOUT[:5], "a name that is long")
         self.assertEqual([payment["id"] for payment in self.host.ask("payment search till")],
                          ["march/e1d812e95b6896ef-1", "march/e1d812e95b6896ef-2",
                           "e561a89d73ecde40/e1d812e95b6896ef-1"])
 
     def test_the_same_orders_in_another_form_are_replayed(self):
         self.apply(payouts("alice,1,Rent", "bob,2,"), *PAYOUT)
-        again = self.apply("Note;Reference;Sum;Currency;To\nx;;2,00 €;eur;bob\ny; Rent ;1,0;EUR;alice\n", *PAYOUT)
+        again = self.confirm("Note;Reference;Sum;Currency;To\nx;;2,00 €;eur;bob\ny; Rent ;1,0;EUR;alice\n", *PAYOUT)
         self.assertEqual((again.code, again.counts()), (0, (0, 2)))
 
     def test_a_changed_or_missing_paid_row_refuses_the_file(self):
@@ -137,7 +141,7 @@ class Batches(FileScene):
 
     def test_random_corrections_pay_each_row_once(self):
         chance = random.Random(43)
-        pool = "alice,1,", "alice,1,x", "bob,1,", "missing,1,", "bob,x,"
+        pool = "alice,1,", "alice,1,x", "bob,1,", "missing,1,", "missing,2,"
         rows, codes = chance.choices(pool, k=5), set()
         for _ in range(15):
             edited = chance.sample(rows, len(rows) - chance.randrange(2)) + chance.choices(pool, k=chance.randrange(3))
@@ -151,21 +155,21 @@ class Batches(FileScene):
     def test_a_failed_or_future_duplicate_is_not_confused_with_a_paid_row(self):
         heading = "Payee,Amount,Status,Due date"
         rows = ["alice,1,Failed,2020-01-01", "alice,1,Approved,2999-01-01", "alice,1,Approved,2020-01-01"]
-        self.assertEqual(self.apply(payouts(*rows, heading=heading), *PAYOUT).counts(), (1, 0))
+        options = *PAYOUT, "--pay-status", "Approved", "--pay-status", "Paid"
+        self.assertEqual(self.apply(payouts(*rows, heading=heading), *options).counts(), (1, 0))
         content = payouts(*reversed(rows), heading=heading).replace("Approved", "Paid")
-        self.assertEqual(self.apply(content, *PAYOUT).counts(), (0, 1))
-        self.assertEqual(self.apply(content, *PAYOUT, "--column", "execution_date=").counts(), (1, 1))
+        self.assertEqual(self.apply(content, *options).counts(), (0, 1))
+        self.assertEqual(self.apply(content, *options, "--column", "execution_date=").counts(), (1, 1))
 
     def test_rejects_are_paid_as_they_are_but_not_after_an_edit(self):
-        content = payouts("alice,1,", "carol,2, Rent ", "bob,x,")
+        content = payouts("alice,1,", "carol,2, Rent ")
         self.apply(content, *PAYOUT)
         rejects = self.rejects.read_text()
-        edited = self.apply(rejects.replace(",carol,", ",bob,").replace(",x,", ",4,"))
-        self.assertEqual(edited.counts("executed rejected"), (0, 2))
-        self.assertIn('apply that file again with --batch march', edited.errors)
+        for old, new in (",carol,", ",bob,"), (",carol,2,", ",carol,3,"):
+            self.expect_refused(rejects.replace(old, new), "apply that file again with --batch march")
         self.assertEqual(self.apply(rejects, "--open-accounts").counts(), (1, 0))
         self.assertEqual(self.apply(rejects, *PAYOUT).counts(), (0, 1))
-        self.assertEqual(self.apply(content.replace(",x,", ",4,"), *PAYOUT).counts(), (1, 2))
+        self.assertEqual(self.apply(content + "bob,4,\n", *PAYOUT).counts(), (1, 2))
         self.assertEqual(self.received(), {"alice": 1, "carol": 2, "bob": 4})
 
 

@@ -8,6 +8,7 @@ from scene import main, need, run
 
 ALICE, BOB = Transfer("alice", 100, "E1"), Transfer("bob", 300, "E3")
 INSTRUCTED = "<InstdAmt Ccy='EUR'>300</InstdAmt>"
+NO_CONVERSION = "does not convert currencies"
 
 
 def pain(*transfers):
@@ -70,17 +71,21 @@ class Currencies(FileScene):
         return pain(ALICE, BOB).replace(INSTRUCTED, amount).replace("</MsgId>", "</MsgId><CtrlSum>400</CtrlSum>")
 
     def test_an_equivalent_amount_is_paid_only_without_a_conversion(self):
-        self.expect_refused(self.equivalent("USD"), 'line 3: EqvtAmt asks to convert "EUR" to "USD"')
+        self.expect_refused(self.equivalent("USD"), 'line 3: the transfer is in "EUR"')
         self.apply(pain(ALICE))
-        self.assertEqual(self.apply(self.equivalent("USD")).counts("replayed rejected"), (1, 1))
-        self.assertEqual(self.apply(self.rejects.read_text()).counts("executed rejected"), (0, 1))
+        self.expect_refused(self.equivalent("USD"), NO_CONVERSION)
         self.assertEqual(self.apply(self.equivalent("EUR")).counts(), (1, 1))
+
+    def test_an_account_must_have_the_currency_of_the_transfer(self):
+        for end in "</DbtrAcct>", "</CdtrAcct>":
+            self.expect_refused(pain(ALICE).replace(end, f"<Ccy>USD</Ccy>{end}"), NO_CONVERSION)
+        self.apply(pain(ALICE).replace("</Id></DbtrAcct>", "</Id><Ccy>EUR</Ccy></DbtrAcct>"))
+        self.assertEqual(self.received(), {"alice": 100})
 
     def test_a_debtor_pays_in_one_currency(self):
         self.host.run("ledger open till USD --scale 2")
         dollars = batch([Transfer("cid", 2)], "C").replace("EUR", "USD")
-        self.expect_refused(message("M", batch([ALICE]), dollars),
-                            'the debtor account "bank" pays in both "EUR" and "USD"', "--open-accounts")
+        self.expect_refused(message("M", batch([ALICE]), dollars), NO_CONVERSION, "--open-accounts")
         separate = message("M", batch([ALICE]), dollars.replace("bank", "bank-usd"))
         self.host.run("account open till bank-usd --ledger USD --min-available none")
         self.assertEqual(self.apply(separate, "--open-accounts").counts(), (2, 0))
@@ -91,8 +96,8 @@ class StatusReports(FileScene):
 
     def report_on_mixed_file(self):
         self.host.run("account open till firm --ledger EUR --min-available 0")
-        invalid = Transfer("bob", 0, "é" * 36)
-        content = message("M&amp;1", batch([ALICE, Transfer("&lt;" + "ö" * 19, 1, None), invalid]),
+        overlong = Transfer("nobody", 1, "é" * 36)
+        content = message("M&amp;1", batch([ALICE, Transfer("&lt;" + "ö" * 19, 1, None), overlong]),
                           batch([BOB], "later", day="2999-01-01"), batch([BOB], "", payer="firm"))
         content = content.replace("<PmtId>", "<PmtId><InstrId>I1</InstrId>", 1).replace("\n", "")
         content = content.replace("<Document>", "<Document xmlns='urn:iso:std:iso:20022:tech:xsd:pain.001.001.03'>")
@@ -110,7 +115,7 @@ class StatusReports(FileScene):
         self.assertEqual(self.texts(path, "OrgnlPmtInfId", "PmtInfSts"),
                          [["B", "later", "NOTPROVIDED"], ["PART", "PDNG", "RJCT"]])
         self.assertEqual(self.texts(path, "TxSts", "Rsn/Cd"),
-                         [["ACSC", "RJCT", "RJCT", "PDNG", "RJCT"], ["AC01", "NARR", "NARR", "AM04"]])
+                         [["ACSC", "RJCT", "RJCT", "PDNG", "RJCT"], ["AC01", "AC01", "NARR", "AM04"]])
         self.assertEqual(self.texts(path, "OrgnlInstrId", "OrgnlEndToEndId", "AcctSvcrRef"),
                          [["I1"], ["E1", "é" * 35, "E3", "E3"], ["M&1/B/1"]])
 

@@ -95,9 +95,9 @@ class Retries(PoorPayer):
         self.apply(*file)
         self.fund(10)
         self.apply(*file, RETRY)
-        export = self.host.run("payment search till --csv").stdout.replace("retry_of", "other")  # as from release 0.3
+        export = self.host.run("payment search till --csv").stdout
         self.setUp()
-        self.apply(export)
+        self.apply(export, "--ignore-column", "retry_of")  # Release 0.3 did not export it.
         self.assertEqual(self.apply(*file).counts(), (0, 1))
         self.assertEqual(self.received(), {"alice": 4, "firm": 6})
 
@@ -131,13 +131,14 @@ class Retries(PoorPayer):
         self.assertIn("A refused hold, capture or refund needs a new ID", applied.errors)
 
     def test_a_retried_row_of_a_batch_may_not_be_changed(self):
-        for name in "short", "a-name-of-16-byt":
+        for name, payee in ("short", "alice"), ("a-name-of-16-byt", "bob"):
             options = "--debit", "firm", "--ledger", "EUR", "--batch", name, RETRY
-            self.apply("Payee,Amount\nalice,5\n", *options)
+            content = f"Payee,Amount\n{payee},5\n"
+            self.apply(content, *options)
             self.fund(5)
-            self.assertEqual(self.apply("Payee,Amount\nalice,5\n", *options).counts(), (1, 0))
-            self.assertEqual(self.apply("Payee,Amount\nalice,5\n", *options).counts(), (0, 1))
-            self.expect_refused("Payee,Amount\nalice,4\n", "is changed or missing", *options)
+            self.assertEqual(self.apply(content, *options).counts(), (1, 0))
+            self.assertEqual(self.apply(content, *options).counts(), (0, 1))
+            self.expect_refused(content.replace("5", "4"), "is changed or missing", *options)
 
     def test_a_transfer_is_paid_by_its_retry_or_by_a_correction_but_not_by_both(self):
         def pain(*transfers):
@@ -157,13 +158,11 @@ class Retries(PoorPayer):
 class CheckFirst(PoorPayer):
     def test_one_failing_row_refuses_the_file_and_uses_up_no_id(self):
         content = f"{HEADER}\na,bank,new,1,EUR\nb,bank,firm,2,EUR\nc,firm,alice,3,EUR\n"
-        before = self.host.ask("status till")[0]["position"]
-        for text, reason in (content, "line 4: insufficient_available"), (content.replace(",3,", ",x,"), "line 4: bad"):
-            applied = self.apply(text, "--check-first", "--open-accounts")
-            self.assertEqual(applied.code, 2)
-            self.assertIn(f"1 of the 3 rows would not be paid, so this run paid nothing. The first is {reason}",
-                          applied.errors)
-        self.assertEqual(self.host.ask("status till")[0]["position"], before)
+        applied = self.apply(content, "--check-first", "--open-accounts")
+        self.assertEqual((applied.code, self.received()), (2, {}))
+        self.assertIn("1 of the 3 rows would not be paid, so this run paid nothing. The first is line 4: "
+                      "insufficient_available", applied.errors)
+        self.assertNotIn("new", self.host.run("account list till").stdout)
         self.fund(1)
         for counts in (3, 0), (0, 3):
             self.assertEqual(self.apply(content, "--check-first", "--open-accounts").counts(), counts)

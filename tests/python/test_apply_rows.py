@@ -87,18 +87,57 @@ class Rejects(FileScene):
             self.assertIn('linked payment "d" was refused: credit account "carol" does not exist', errors)
             self.assertEqual("insufficient_available is recorded under its payment ID" in errors, not options)
 
-    def test_a_truncated_row_is_paid_only_after_its_detail_is_cleared(self):
-        self.apply(f"{HEADER}\na,bank,alice,12,EU")
-        header, row = self.rejects.read_text().replace(",EU\n", ",EUR\n").splitlines()
-        before, _, after = row.split('"')
-        of_earlier_releases = ("the file ends in this row and may be cut; if the row is whole, put a line end behind "
-                               "it (in the rejects file: empty this cell)")
-        for kept in row, f'{before}"{of_earlier_releases}"{after}':
-            self.assertEqual(self.apply(f"{header}\n{kept}\n").counts("executed rejected"), (0, 1))
-        self.assertEqual(self.apply(f"{header}\n{before}{after}\n").counts("executed rejected"), (1, 0))
+    def test_a_truncated_row_in_older_rejects_is_paid_only_after_its_detail_is_cleared(self):
+        rejects = ("line,payment_id,reason,detail,final,debit_account,credit_account,amount,ledger\n"
+                   '2,a,bad_argument,"{}",true,bank,alice,12,EUR\n')
+        detail = ("the file ends in this row and may be cut; if the row is whole, put a line end behind it (in the "
+                  "rejects file: empty this cell)")
+        self.expect_refused(rejects.format(detail), "line 2: this row may be truncated")
+        self.assertEqual((self.apply(rejects.format("")).code, self.received()), (0, {"alice": 12}))
 
 
 class WholeFiles(FileScene):
+    def test_an_unreadable_row_refuses_the_file(self):
+        start = f"{HEADER},payment_kind,time\na,bank,alice,1,EUR,,\n"
+        for row in ("b,bank,bob", "b,bank,bob,1,480.25,EUR,,", "b,bank,bob,x,EUR,,", "b,bank,bob,,EUR,,",
+                    "b,bank,bob,0,EUR,,", "b,bank,bob,-1,EUR,,", "b,bank,bob,1.2345,EUR,,", "b,bank,bob,1,USD,,",
+                    "b,bank,bob,1,,,", ",bank,bob,1,EUR,,", f"{'b' * 300},bank,bob,1,EUR,,", "b,bank,,1,EUR,,",
+                    "b,bank,bank,1,EUR,,", "b,bank,bob,1,EUR,gift,", "b,bank,bob,1,EUR,,2020-02-30",
+                    'b,bank,"bob,1,EUR,,', 'b,bank,b"ob,1,EUR,,'):
+            with self.subTest(row=row):
+                self.expect_refused(f"{start}{row}\nc,bank,alice,1,EUR,,\n", "line 3: ", "--open-accounts")
+
+    def test_one_run_names_several_unreadable_rows(self):
+        self.expect_refused(f"{HEADER}\na,bank,alice,x,EUR\nb,bank,bob,1,EUR\nc,bank,bob,1,USD\n", "Also line 4: ")
+
+    def test_a_row_is_read_even_if_it_is_not_due(self):
+        self.expect_refused(later("a").replace(",1,", ",x,"), "line 2: amount")
+        self.expect_refused(f"{HEADER},status\na,bank,alice,x,EUR,Failed\n", "line 2: amount", "--pay-status", "Open")
+
+    def test_a_file_that_ends_inside_a_row_or_a_list_is_refused(self):
+        first = "payment_id,link_id,postings,debit_account,credit_account,amount,ledger\na,,,bank,alice,1.00,EUR\n"
+        for rest in ("b,,,bank,bob,2.00,EUR", "c,L,,bank,bob,4.00,EUR\nd,L,,bank,bob,8.00,EUR",
+                     "e,,3,bank,,48.00,EUR\ne,,3,,alice,16.00,EUR\ne,,3,,bob,32.00,EUR"):
+            self.assertEqual(self.apply(first + rest, "--check").code, 0)
+            for end in range(1, len(rest)):
+                cut = self.apply_path("-", input=first + rest[:end])
+                self.assertEqual(cut.code, 2, (rest[:end], cut))
+        self.assertEqual(self.received(), {})
+
+    def test_postings_that_do_not_balance_refuse_the_file(self):
+        self.expect_refused(f"{HEADER},postings\na,bank,alice,1,EUR,\nb,bank,,3,EUR,2\nb,,bob,2,EUR,2\n", "line 3: postings")
+
+    def test_saved_variants_read_like_the_clean_file(self):
+        clean = f"{HEADER},reference\na,bank,alice,1480.25,EUR,Rent\nb,bank,bob,30.00,EUR,Tea\n"
+        self.apply(clean)
+        for variant in (*(clean.replace(",", separator) for separator in ";\t|"), clean.replace("\n", "\r\n"),
+                        clean.replace("\n", "\r"), clean.rstrip(), "\ufeff" + clean, clean.replace(HEADER, HEADER.upper()),
+                        clean.replace("\n", "\n\n,,,,,\n"), clean.replace("\n", ",\n"), f"Payments of March 2026\n\n{clean}",
+                        f"Printed on,2026-03-01\n{clean}", "sep=;\n" + clean.replace(",", ";").replace(".", ",")):
+            applied = self.apply(variant)
+            self.assertEqual((applied.code, applied.counts()), (0, (0, 2)), variant)
+        self.assertEqual(self.balances(), {"alice": "1480.25", "bob": "30.00"})
+
     def test_every_byte_of_a_gzip_file_counts(self):
         first = gzip.compress(f"{HEADER}\na,bank,alice,1,EUR\n".encode())
         rows = "".join(f"{i},bank,bob,1,EUR,{' ' * 300}\n" for i in range(2000)).encode()
@@ -110,13 +149,12 @@ class WholeFiles(FileScene):
     def test_junk_is_refused_early(self):
         start = f"{HEADER}\na,bank,alice,1,EUR\n"
         for row in "x\n", "a,b,c,d,e\n":
-            self.expect_refused(start + row * 10_001, "are not payments. This run paid nothing. The first is line 3")
+            self.expect_refused(start + row * 10_001, "line 3: ")
         self.expect_refused(start + "\n" * 2_000_002, "empty rows")
         wide = gzip.compress(f"a,bank,alice,1,EUR{' ' * 500_000}\n".encode())
         self.expect_refused(gzip.compress(start.encode()) + wide * 1000, "200 times its size")
         self.expect_refused(message("M", ("<a/>" + " " * 1000) * 17_000), "every 16 MiB")
-        self.expect_refused(message("M", batch([]).replace("\n", "<CdtTrfTxInf/>" * 10_001)), "are not payments")
-        self.assertEqual(self.apply(start + "x\n" * 10_000).counts("executed rejected"), (1, 10_000))
+        self.expect_refused(message("M", batch([]).replace("\n", "<CdtTrfTxInf/>" * 10_001)), "line 1: ")
 
     def test_an_export_with_two_payments_under_one_id_is_refused(self):
         self.host.run("pay till --id rent --debit bank=500 --credit alice=500")
@@ -136,7 +174,9 @@ class Accounts(FileScene):
     def test_one_number_at_two_banks_is_two_accounts(self):
         self.assertEqual(self.apply(self.TWO_BANKS, "--open-accounts").code, 0)
         self.apply(message("N", batch([Transfer("12345678", 4, bank="333333")])), "--open-accounts")
-        self.apply(f"{HEADER},BIC,Sort code\nc,bank,12345678,10,EUR,ABCDGB2L,111111\n")
+        both = f"{HEADER},BIC,Sort code\nc,bank,12345678,10,EUR,ABCDGB2L,111111\n"
+        self.expect_refused(both, "--ignore-column BIC")
+        self.confirm(both)
         self.assertEqual(self.received(), {"111111/12345678": 11, "222222/12345678": 2, "333333/12345678": 4})
         self.assertEqual(self.apply(self.TWO_BANKS).counts(), (0, 2))
 
@@ -147,18 +187,51 @@ class Accounts(FileScene):
         self.assertEqual(self.apply(content, "--open-accounts").counts(), (1, 0))
         self.assertEqual(self.host.ask("balance till ABCDGB2L/777")[0]["available"], "-1.00")
 
-    def test_an_account_under_its_bare_number_keeps_working(self):
+    def test_an_account_under_its_bare_number_needs_an_option(self):
         self.open("12345678")
-        applied = self.apply(message("N", batch([Transfer("12345678", 4, bank="111111")])), "--open-accounts")
-        self.assertEqual((applied.code, self.received()), (0, {"12345678": 4}))
-        self.assertIn("its bank is not checked", applied.errors)
+        content = message("N", batch([Transfer("12345678", 4, bank="111111")]))
+        self.expect_refused(content, "--bank-codes ignore", "--open-accounts")
+        self.assertEqual((self.apply(content, "--bank-codes", "ignore").code, self.received()), (0, {"12345678": 4}))
+
+    def test_one_number_at_two_branches_is_two_accounts(self):
+        content = (f"{HEADER},Bank code,Branch code,Payer branch\n"
+                   "a,bank,777,1,EUR,0005,001,\nb,bank,777,2,EUR,0005,002,\nc,bank,777,4,EUR,0005,,\n")
+        self.apply(content, "--bank-codes", "use", "--open-accounts")
+        self.assertEqual(self.received(), {"0005/001/777": 1, "0005/002/777": 2, "0005/777": 4})
+        self.assertEqual(self.apply(content).counts(), (0, 3))
+        self.open("9/555")
+        self.apply(f"{HEADER},debit_branch\nd,555,bob,8,EUR,9\n")
+        self.assertEqual(self.host.ask("balance till 9/555")[0]["available"], "-8.00")
+
+    def test_the_rejects_keep_the_branch(self):
+        self.apply(f"{HEADER},Bank code,Branch\na,bank,777,1,EUR,5,1\nb,bank,777,2,EUR,5,2\n")
+        self.apply(self.rejects.read_text(), "--open-accounts")
+        self.assertEqual(self.received(), {"5/1/777": 1, "5/2/777": 2})
+
+    def test_an_account_without_its_branch_needs_an_option(self):
+        self.open("5/777")
+        content = f"{HEADER},Bank code,Branch\na,bank,777,1,EUR,5,1\n"
+        self.expect_refused(content, "--column credit_branch=", "--open-accounts")
+        self.apply(content, "--column", "credit_branch=")
+        self.apply(content.replace("a,bank,777,1", "b,bank,777,2"), "--bank-codes", "use", "--open-accounts")
+        self.assertEqual(self.received(), {"5/777": 1, "5/1/777": 2})
+
+    def test_a_new_iban_needs_its_check_digits(self):
+        wrong = IBAN[:-1] + "1"
+        for form in wrong, PRINTED[:-1] + "1":
+            self.expect_refused(f"{HEADER}\na,bank,alice,1,EUR\nb,bank,{form},2,EUR\n", "line 3: the new account",
+                                "--open-accounts")
+        self.expect_refused(message("M", batch([Transfer(wrong, 1)])), "wrong check digits", "--open-accounts")
+        self.apply(f"{HEADER}\na,bank,{wrong},1,EUR\n", "--open-accounts", "--ids-as-written")
+        self.apply(f"{HEADER}\nb,bank,{wrong},2,EUR\n", "--open-accounts")
+        self.assertEqual(self.received(), {wrong: 3})
 
     def test_two_banks_for_a_bare_number_need_an_option(self):
         self.open("12345678")
         self.expect_refused(self.TWO_BANKS, "--bank-codes use", "--open-accounts")
         self.assertEqual(self.apply(self.TWO_BANKS, "--bank-codes", "use").summary["reasons"], {"account_missing": 2})
         self.apply(self.rejects.read_text(), "--open-accounts")
-        self.assertEqual(self.apply(self.TWO_BANKS.replace(">M<", ">N<"), "--bank-codes", "ignore").code, 0)
+        self.assertEqual(self.confirm(self.TWO_BANKS.replace(">M<", ">N<"), "--bank-codes", "ignore").code, 0)
         self.assertEqual(self.received(), {"111111/12345678": 1, "222222/12345678": 2, "12345678": 3})
 
     def test_an_iban_is_one_account_in_all_its_forms(self):
@@ -175,17 +248,19 @@ class Accounts(FileScene):
 
     def test_a_name_does_not_win_over_an_account(self):
         row = f"\n1,bank,Ann Lee,1,EUR,{IBAN}\n"
-        for heading in "Beneficiary IBAN", "IBAN", "Account number", "payee_account", "IBAN of recipient":
+        for heading in "Beneficiary IBAN", "payee_account", "IBAN of recipient":
             self.expect_refused(f"ID,Payer,Beneficiary,Amount,Currency,{heading}{row}", "--column credit_account=")
+        for heading in "IBAN", "Account number":
+            self.expect_refused(f"ID,Payer,Beneficiary,Amount,Currency,{heading}{row}", f'"{heading}" ("{IBAN}")')
         self.expect_refused(f"ID,Payer,Payee,Amount,Currency,Payer IBAN{row}", "--column debit_account=")
-        self.apply(f"ID,Payer,Payee,Amount,Currency,IBAN{row}", "--column", "credit_account=IBAN")
+        self.confirm(f"ID,Payer,Payee,Amount,Currency,IBAN{row}", "--column", "credit_account=IBAN")
         self.assertEqual(self.apply(self.rejects.read_text(), "--open-accounts").code, 0)
         self.assertEqual(self.received(), {IBAN: 1})
 
     def test_older_rejects_with_two_account_columns_take_the_option(self):
         older = "line,payment_id,reason,detail,final,Payer,Payee,Amount,Currency,IBAN\n2,1,,,false,bank,Ann,1,EUR,bob\n"
-        self.expect_refused(older, "--column credit_account=")
-        self.apply(older, "--column", "credit_account=IBAN")
+        self.expect_refused(older, '"IBAN" ("bob")')
+        self.confirm(older, "--column", "credit_account=IBAN")
         self.assertEqual(self.received(), {"bob": 1})
 
 
@@ -195,7 +270,7 @@ class Days(FileScene):
 
     def test_a_later_day_is_not_paid_today(self):
         today = datetime.date.today()
-        for heading in "Date", "Payment date", "Value Date", "Timestamp":
+        for heading in "Date", "Payment date", "Value Date", "Due date", "Timestamp", "time":
             content = self.rows(heading, "2020-01-01", today, today + datetime.timedelta(2), "31.01.2099")
             self.assertEqual(self.apply(content, "--check").counts("would_execute rejected"), (2, 2))
             applied = self.apply(content)
@@ -205,27 +280,11 @@ class Days(FileScene):
             self.assertEqual(self.apply(content, "--column", "execution_date=").counts(), (2, 2))
             self.assertEqual(self.apply(content).counts("replayed rejected"), (4, 0))  # paid rows are not listed
 
-    def test_a_date_that_may_be_later_is_not_paid(self):
-        applied = self.apply(self.rows("Due date", "03/04/2020", "1 May 2020", "", "ASAP", "03/04/2099", "1 May 2099"))
-        self.assertEqual(applied.counts("executed reasons"), (4, {"bad_argument": 1, "payment_from_future": 1}))
-
-    def test_a_future_time_column_only_causes_a_warning(self):
-        applied = self.apply(self.rows("time", "2099-01-01"))
-        self.assertEqual(applied.counts(), (1, 0))
-        self.assertIn("is on a later day", applied.errors)
-
-    def test_only_a_payable_status_is_paid(self):
-        content = self.rows("Status", "Approved", "COMPLETED", "", "Failed", "Storniert")
-        applied = self.apply(content)
-        self.assertEqual(applied.counts("executed rejected"), (3, 2))
-        self.assertIn('"Status" has "Failed"', applied.errors)
-        self.assertEqual(self.apply(self.rejects.read_text()).counts("executed rejected"), (0, 2))
-        self.assertEqual(self.apply(content, "--column", "status=").counts(), (2, 3))
-        chosen = self.apply(self.rows("Payment status", "Frei", "Approved", ""), "--pay-status", "frei")
-        self.assertEqual(chosen.counts("executed rejected"), (1, 2))
-
-    def test_a_state_column_may_hold_places_or_statuses(self):
-        self.assertEqual(self.apply(self.rows("State", "Texas", "DECLINED")).counts("executed rejected"), (1, 1))
+    def test_the_execution_date_decides_if_there_is_one(self):
+        content = self.rows("time,execution_date", "2099-01-01,2020-01-01", "2020-01-01,2099-01-01", "2099-01-01,")
+        applied = self.apply(content.replace("\ntime,execution_date", "\np"))
+        self.assertEqual(applied.counts("executed reasons"), (1, {"payment_from_future": 2}))
+        self.assertEqual([payment["id"] for payment in self.host.ask("payment search till")], ["p0"])
 
 
 class KilledWorker(FileScene):

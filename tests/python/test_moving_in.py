@@ -14,7 +14,7 @@ CREATE TABLE public.accounts (id text PRIMARY KEY, currency char(3), balance num
 CREATE TABLE public.transfers (id text PRIMARY KEY, payer text, payee text, amount numeric(19, 4), currency char(3),
                                created_at timestamptz);
 INSERT INTO public.accounts VALUES ('bank', 'EUR', -1180.25, NULL, 'active'), ('alice', 'EUR', 1230.25, 0, 'active'),
-    ('bob', 'EUR', -50, 20, 'frozen'), ('gone', 'EUR', 0, 0, 'closed'), ('+420, "J"', 'EUR', 0, 0, 'active');
+    ('bob', 'EUR', -50, 80, 'frozen'), ('gone', 'EUR', 0, 0, 'closed'), ('+420, "J"', 'EUR', 0, 0, 'active');
 INSERT INTO public.transfers VALUES ('t1', 'gone', 'alice', 30, 'EUR', '2025-11-05 10:00:00.123456+01'),
     ('t2', 'bob', 'alice', 70, 'EUR', '2025-11-06 10:00:00+00');
 """
@@ -40,9 +40,11 @@ class Page(Scene):
                 self.assertTrue(is_shown_by(printed, block.text), f"{block.place}\n{printed}")
         self.assertIn("\naccount,bob,EUR,0.00,70.00,20.00,-50.00,", next(self.folder.glob("closing-*")).read_text())
         self.assertEqual(host.ask("payment show firm t1")[0]["ordered_at"], "2025-11-05T09:00:00.123Z")
-        for change in "UPDATE public.accounts SET balance = 1 WHERE id = 'gone'", "INSERT INTO public.accounts VALUES ('x')":
-            database.sql(change)
-        self.assertEqual(type_in(blocks[1]), "2\n")
+        database.sql("UPDATE public.accounts SET balance = 1230.26 WHERE id = 'alice';"
+                     "INSERT INTO public.accounts VALUES ('x', 'EUR', 0, 0, 'active')")
+        export = blocks[0].text.partition("casbook ledger open")[0]
+        compared = run("bash", "-ec", export + blocks[1].text, code=1, env=env, cwd=self.folder)
+        self.assertRegex(compared.stdout, r"differences +2\n")
 
 
 if __name__ == "__main__":

@@ -107,16 +107,22 @@ class FileScene(Scene):
 
     def received(self) -> dict[str, int]:
         """Returns the whole euros of each account that has more than none."""
+        return {account: int(float(amount)) for account, amount in self.balances().items()}
+
+    def balances(self) -> dict[str, str]:
+        """Returns the exact amount of each account that has more than none."""
         accounts = csv.DictReader(io.StringIO(self.host.run("account list till --csv --memory").stdout))
-        return {each["account"]: int(float(each["available"])) for each in accounts if float(each["available"]) > 0}
+        return {each["account"]: each["available"] for each in accounts if float(each["available"]) > 0}
 
     def expect_refused(self, content: str | bytes, reason: str, *words: str) -> None:
-        """Both --check and the run itself refuse the whole file, and commit nothing but their turn."""
+        """Both --check and the run itself refuse the whole file, write no rejects, and commit only their turn."""
+        rejects = self.rejects.read_bytes() if self.rejects.exists() else None
         before = self.host.ask("status till")[0]["position"]
         for more in ("--check",), ():
             applied = self.apply(content, *words, *more)
             self.assertEqual(applied.code, 2, applied)
             self.assertIn(reason, applied.errors)
+        self.assertEqual(self.rejects.read_bytes() if self.rejects.exists() else None, rejects)
         later = {record["kind"] for record in self.host.ask("log till") if int(record["position"]) > int(before)}
         self.assertLessEqual(later, {"lease_acquire", "lease_renew", "lease_release", "move_horizon"})
 

@@ -242,6 +242,7 @@ class AccountsReader {
       const auto rows =
           above.subtotals[field].match(amounts[field].value_or(0), above.sums[field], above.rows);
       if (!amounts[field] || (rows && above.rows > 0)) continue;
+      if (row.id.empty()) return bad_word("account", "an ID, or the sum of the rows above", "");
       return base::bad_argument(std::format(
           "this totals row has {}, which is not a sum of the rows above. If {} is an account, pass "
           "--ids-as-written",

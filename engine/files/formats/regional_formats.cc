@@ -69,14 +69,14 @@ std::string join_date(std::string_view year, std::string_view month, std::string
 // Reads a date with the English name of its month, or with a year of two digits.
 std::string read_other_date(std::string_view text, std::string_view order) {
   constexpr std::pair<std::string_view, const char*> kForms[] = {
-      {"", "%d %b %Y"},     {"", "%d-%b-%Y"},      {"", "%b %d, %Y"},   {"", "%b %d %Y"},
-      {"", "%a, %d %b %Y"}, {"", "%a, %b %d, %Y"}, {"dmy", "%d-%b-%y"}, {"dmy", "%d %b %y"},
-      {"ymd", "%y-%b-%d"},  {"dmy", "%d/%m/%y"},   {"mdy", "%m/%d/%y"}, {"ymd", "%y/%m/%d"}};
+      {"", "%d %b %Y"},     {"", "%d-%b-%Y"},      {"", "%b %d, %Y"}, {"", "%b %d %Y"},
+      {"", "%a, %d %b %Y"}, {"", "%a, %b %d, %Y"}, {"", "%d-%b-%y"},  {"", "%d %b %y"},
+      {"dmy", "%d/%m/%y"},  {"mdy", "%m/%d/%y"},   {"ymd", "%y/%m/%d"}};
   std::string date(text);
   // The forms of three numbers also stand for those with dots and hyphens.
-  for (size_t i = 0; i < std::min(date.size(), std::size("31.12")); ++i)
-    if ((date[i] == '.' || date[i] == '-') && date.find_first_not_of("0123456789.-") > 5)
-      date[i] = '/';
+  const std::span numbers(date.data(), std::min(date.find_first_not_of("0123456789.-"), date.size()));
+  if (numbers.size() >= std::size("1.1.2"))
+    std::ranges::replace_if(numbers, [](char c) { return c == '.' || c == '-'; }, '/');
   for (const auto& [own_order, form] : kForms) {
     tm day{};
     const char* const end =

@@ -148,17 +148,17 @@ class AccountsReader {
     return done;
   }
 
-  // An amount at the very end of the file must not be shorter than all those above it.
+  // At the very end of the file, an amount must not be shorter than all those above it, and only an
+  // IBAN shows that an account is complete.
   Result<void> expect_whole_end(const CsvRecord& record) {
-    if (!columns_.back().has(Cells::amount)) return {};
-    const std::string_view amount = trim_blanks(record.fields.back());
-    const size_t length =
-        amount.empty() ? 0 : amount.size() - std::min(amount.find_last_of(".,"), amount.size() - 1);
-    if (!record.has_line_end && !record.is_last_field_quoted && length < least_end_.value_or(0))
-      return base::bad_argument("the file ends without a newline, so " + base::quoted(amount) +
-                                " may be truncated. If it is complete, add a newline after it");
+    const std::string_view last = trim_blanks(record.fields.back());
+    const size_t length = last.empty() ? 0 : last.size() - std::min(last.find_last_of(".,"), last.size() - 1);
+    const bool is_short = columns_.back().has(Cells::amount) && length < least_end_.value_or(0);
     least_end_ = std::min(least_end_.value_or(length), length);
-    return {};
+    if (record.has_line_end || record.is_last_field_quoted) return {};
+    if (!is_short && (places_[kId] != columns_.size() - 1 || is_valid_iban(last))) return {};
+    return base::bad_argument("the file ends without a newline, so " + base::quoted(last) +
+                              " may be truncated. If it is complete, add a newline after it");
   }
 
   Result<void> add_id(const ImportedAccount& account, bool is_checked) {
@@ -181,9 +181,11 @@ class AccountsReader {
     if (cell.empty() && field == kMin) return AccountLimits{}.min_available;
     if (cell.empty() || (field >= kMin && cell == "none")) return std::optional<Amount>();
     // The accounting format of a spreadsheet shows zero as a dash.
-    if (cell == "-" || cell == "\u2013") return std::optional<Amount>(0);
+    std::string zero(cell);
+    std::ranges::replace(zero, '-', '0');
+    const bool is_dash = cell.find_first_of("0123456789") == cell.npos && cell.contains('-');
     const CellFormat& format = columns_[*places_[field]].format;
-    const auto plain = read_amount(cell, format, ledger);
+    const auto plain = read_amount(is_dash ? zero : cell, format, ledger);
     const auto amount = plain ? parse_signed_amount(*plain, ledger.scale) : plain.error();
     if (!amount) return base::bad_argument(known_[field].name + ": " + amount.error().detail);
     UnitEvidence& evidence = field < kHeld ? balances_ : limits_;
@@ -241,7 +243,7 @@ class AccountsReader {
     for (size_t field = kBalance; field < kMin; ++field) {
       const auto rows =
           above.subtotals[field].match(amounts[field].value_or(0), above.sums[field], above.rows);
-      if (!amounts[field] || (rows && above.rows > 0)) continue;
+      if (!amounts[field] || (rows && above.rows > 0 && (*rows > 1 || !row.id.empty()))) continue;
       if (row.id.empty()) return bad_word("account", "an ID, or the sum of the rows above", "");
       return base::bad_argument(std::format(
           "this totals row has {}, which is not a sum of the rows above. If {} is an account, pass "

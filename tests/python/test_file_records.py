@@ -13,6 +13,7 @@ from casbook import Book, Level, Payment
 RETRY = "--retry-refused"
 CHOSEN = "--column", "payment_id=end_to_end_id"
 PAYOUT = "--debit", "bank", "--ledger", "EUR"
+MONTHLY = *PAYOUT, "--ignore-column", "Month"
 ALICE, BOB, LATE = Transfer("alice", 1, "E1"), Transfer("bob", 2, "E2"), Transfer("late", 4, "E3")
 LONG = "PAYROLL-2025-01-31-000001"
 
@@ -49,15 +50,15 @@ class Orders(Served):
 
     def test_a_reported_rejection_is_paid_only_on_request(self):
         for number, name in enumerate(("M", "N")):
-            late = LATE._replace(payee=f"late{name}")
-            self.apply(pain(ALICE, late, name=name), *["--status-report", "first"] * number)
+            alice, late = ALICE._replace(amount=number + 1), LATE._replace(payee=f"late{name}")
+            self.apply(pain(alice, late, name=name), *["--status-report", "first"] * number)
             rejects = self.rejects.read_text()
             self.open(late.payee)
             if number == 0:
                 self.assertEqual(self.report(name), ["ACSC", "RJCT"])
             self.host.reboot()
-            corrected = pain(ALICE, late._replace(amount=5), name=name)
-            for content in pain(ALICE, late, name=name), rejects, corrected:
+            corrected = pain(alice, late._replace(amount=5), name=name)
+            for content in pain(alice, late, name=name), rejects, corrected:
                 applied = self.apply(content)
                 self.assertEqual((applied.counts("executed"), RETRY in applied.errors), ((0,), True))
             self.assertEqual(self.apply(corrected, RETRY).counts(), (1, 1))
@@ -98,10 +99,12 @@ class Orders(Served):
 
     def test_neither_a_reboot_nor_other_options_pay_a_message_again(self):
         for name, first, second in (LONG, (), CHOSEN), ("N", CHOSEN, ()):
-            self.apply(pain(ALICE, name=name, part="BATCH-20250131-090000"), *first)
+            alice = ALICE._replace(amount=len(name))
+            self.apply(pain(alice, name=name, part="BATCH-20250131-090000"), *first)
             self.host.reboot()
-            self.assertEqual(self.apply(pain(ALICE, name=name, part="BATCH-20250201-090000"), *second).counts(), (0, 1))
-            self.expect_refused(pain(ALICE, name=name, part="another-long-name", day="2020-02-01"), "changed or missing")
+            self.host.run("lease revoke till casbook.apply.pain.001 --grace 0s", None)  # if its release was lost
+            self.assertEqual(self.apply(pain(alice, name=name, part="BATCH-20250201-090000"), *second).counts(), (0, 1))
+            self.expect_refused(pain(alice, name=name, part="another-long-name", day="2020-02-01"), "changed or missing")
 
     def test_two_debtors_may_use_one_message_id(self):
         self.open("firm")
@@ -119,11 +122,12 @@ class Orders(Served):
         self.assertEqual(self.apply(pain(ALICE)).counts(), (1, 0))
         self.assertIn("superseded", self.apply(rejects, "--open-accounts").errors)
         self.expect_refused(pain(ALICE, payer="bob"), "--new-message")
-        self.assertEqual(self.apply(pain(ALICE, payer="bob"), "--new-message").counts(), (1, 0))
+        self.expect_refused(pain(ALICE, payer="bob"), "moves the same money", "--new-message")
+        self.assertEqual(self.apply(pain(ALICE, payer="bob"), "--new-message", "--repeats", "M").counts(), (1, 0))
 
     def test_an_edited_row_of_a_rejects_file_remains_its_order(self):
         self.limit_firm(-10)
-        self.apply(pain(Transfer("alice", 10), Transfer("late", 10), Transfer("bob", 7), payer="firm"))
+        self.apply(pain(Transfer("alice", 10), Transfer("late", 10, text="Rent"), Transfer("bob", 7), payer="firm"))
         rejects = self.rejects.read_text()
         self.limit_firm(-100)
         edited = rejects.replace(",late,", ",alice,").replace(",7,", ",6,").replace("M/B/3", "M/B/103", 1)
@@ -174,13 +178,13 @@ class Orders(Served):
     def test_an_orders_own_id_leads_to_its_retry(self):
         for id in "order-1", "x" * 40:
             self.limit_firm(0)
-            self.apply(f"{HEADER}\n{id},firm,alice,5,EUR\n")
+            self.apply(f"{HEADER},reference\n{id},firm,alice,5,EUR,{id}\n")
             self.limit_firm(-100)
             self.apply_path(self.rejects, RETRY)
             (shown,) = self.host.ask(f"payment show till {id}")
             self.assertEqual(shown["outcome"], "executed")
             self.assertEqual(self.host.ask("file show till orders")[0]["payment_id"], shown["id"])
-            again = self.host.run(f"pay till --id {id} --debit firm=5 --credit alice=5", 1).stderr
+            again = self.host.run(f"pay till --id {id} --debit firm=5 --credit alice=5 --reference {id}", 1).stderr
             self.assertEqual((shown["id"] in again, "new payment ID" in again), (True, False))
             row = f"{HEADER},payment_kind,related_id\nrow-{id},alice,firm,1,EUR,refund,{id}\n"
             for replayed in False, True:
@@ -205,13 +209,13 @@ class Tables(Served):
         current = self.apply_rows("a,alice,1 new,bob,2 changed,late,32 kept,late,16")
         self.assertIn("removes 3 of the rows", self.applied.errors)
         self.assertEqual(self.states("orders", "--table-version 1"), ["paid"] + ["superseded"] * 3 + ["rejected"])
-        self.apply_rows("tomorrow,alice,1")
+        self.apply_rows("tomorrow,alice,64")
         self.host.reboot()
         self.open("late")
         self.assertEqual(self.apply(rejects, "--check").counts("would_execute rejected"), (1, 3))
         self.assertEqual(self.apply(rejects.replace(",8", ",9"), RETRY).errors.count('version 3 of "orders"'), 3)
         self.assertEqual(self.apply(current).counts(), (1, 1))
-        self.assertEqual(self.received(), {"alice": 2, "bob": 2, "late": 48})
+        self.assertEqual(self.received(), {"alice": 65, "bob": 2, "late": 48})
 
     def test_a_run_that_has_not_recorded_its_answers_can_be_corrected(self):
         rejects = self.apply_rows(" ".join(f"a{n},late,1" for n in range(700)) + " paid,bob,1", "--memory")
@@ -219,15 +223,14 @@ class Tables(Served):
         self.assertEqual((self.apply(rejects).counts("rejected"), self.received()), ((700,), {"late": 700, "bob": 1}))
 
     def test_any_changed_cell_withdraws_a_row_whatever_is_opened_later(self):
+        options = "--dates", "dmy", "--pay-status", "Approved"
         for n, change in enumerate([("5.00", "6"), ("Approved", "Cancelled"), ("200000", "300000"), ("03/04", "04/04")]):
-            table = f"{HEADER},credit_bank,Status,Due_date\nr{n},b{n},4234{n},5.00,USD,200000,Approved,03/04/2020\n"
-            self.apply(table, "--dates", "dmy")
+            table = f"{HEADER},credit_bank,Status,Due_date\nr{n},b{n},4234{n},5.00,EUR,200000,Approved,03/04/2020\n"
+            self.apply(table, *options)
             rejects = self.rejects.read_text().replace("5.00", "5")
-            if n == 0:
-                self.host.run("ledger open till USD --scale 2")
-            self.assertNotIn("changes", self.apply(table, "--dates", "dmy").errors)
-            self.assertIn(f'beginning with "r{n}"', self.apply(table.replace(*change), "--dates", "dmy").errors)
-            self.assertIn("superseded", self.apply(rejects, "--open-accounts").errors)
+            self.assertNotIn("changes", self.apply(table, *options).errors)
+            self.assertIn(f'beginning with "r{n}"', self.apply(table.replace(*change), *options).errors)
+            self.assertIn("superseded", self.apply(rejects, "--open-accounts", *options).errors)
         self.assertEqual(self.received(), {})
 
     def test_old_rejects_from_a_spreadsheet_do_not_pay_a_withdrawn_amount(self):
@@ -237,10 +240,10 @@ class Tables(Served):
         self.assertIn("superseded", self.apply(saved, "--open-accounts").errors)
 
     def test_other_orders_under_the_same_name_withdraw_nothing(self):
-        days = "a,alice,1 b,bob,1 c,late,1 d,late,2", "b,bob,1 d,late,2 e,late,1", "f,late,4", "g,late,4 h,late,4", "h,late,4"
+        days = "a,alice,1 b,bob,1 c,late,1 d,late,2", "b,bob,1 d,late,2 e,late,4", "f,late,8", "g,late,16 h,late,32", "h,late,32"
         for rejects in [self.apply_rows(rows) for rows in days]:
             self.assertEqual(self.apply(rejects, "--open-accounts").code, 0)
-        self.assertEqual(self.received()["late"], 16)
+        self.assertEqual(self.received()["late"], 63)
 
     def test_a_check_withdraws_nothing_and_a_paid_row_remains_a_replay(self):
         rejects = self.apply_rows("a,alice,1 b,late,2")
@@ -261,14 +264,15 @@ class Tables(Served):
         Process(self, BUILD / "tests/casbook-instrumented", "apply", "till", self.file,
                 env={**self.host.env, "CASBOOK_FAULT": "payment_committed:1:stop"})
         until(lambda: "bob" in self.received())
+        self.host.run("lease revoke till casbook.apply.pain.001 --grace 0s")
         self.assertEqual(self.apply_path(old, "--open-accounts").counts("executed rejected"), (0, 1))
 
     def test_no_row_overtakes_its_funding(self):
         self.limit_firm(0)
         gateway = self.host.start_gateway("--listen", "127.0.0.1:0")
         for name, book, options in ("a", "till", ""), ("b", "till", "--processes 8"), ("c", f"redis://{gateway.endpoint}", ""):
-            self.file.write_text(HEADER + "\n" + "".join(
-                f"{name}-in{n},bank,firm,1,EUR\n{name}-out{n},firm,bob,1,EUR\n" for n in range(1500)))
+            self.file.write_text(HEADER + ",reference\n" + "".join(
+                f"{name}-in{n},bank,firm,1,EUR,{name}\n{name}-out{n},firm,bob,1,EUR,{name}\n" for n in range(1500)))
             self.assertEqual(self.host.ask(f"apply {book} {self.file} --wait 60s {options}")[0]["executed"], 3000)
 
 
@@ -296,23 +300,21 @@ class ShardedLater(Served):
 class OtherOrders(Served):
     def test_row_numbers_do_not_make_next_months_salaries_a_replay(self):
         january = "ID,Payee,Amount,Month\n1,alice,10,Jan\n2,late,20,Jan\n"
-        self.apply(january, *PAYOUT)
+        self.apply(january, *MONTHLY)
         self.apply_path(self.rejects, "--open-accounts")
-        self.assertEqual(self.apply(january, *PAYOUT).counts(), (0, 2))
-        self.expect_refused(january.replace("Jan", "Feb"), "--batch", *PAYOUT)
+        self.assertEqual(self.apply(january, *MONTHLY).counts(), (0, 2))
+        self.expect_refused(january.replace("Jan", "Feb"), "2 doubts", *MONTHLY)
         self.file = self.folder / "february"
-        self.expect_refused(january + "3,bob,5,Jan\n", '"orders"', *PAYOUT)
-        self.assertEqual(self.apply(january, *PAYOUT, "--column", "payment_id=ID").counts(), (0, 2))
-        self.assertEqual(self.apply(january, *PAYOUT, "--column", "payment_id=", "--batch", "feb").counts(), (2, 0))
+        self.expect_refused(january + "3,bob,5,Jan\n", '"orders"', *MONTHLY)
+        as_batch = "--column", "payment_id=", "--batch", "feb", "--repeats", "orders"
+        self.assertEqual(self.apply(january, *MONTHLY, *as_batch).counts(), (2, 0))
 
-    def test_higher_row_numbers_and_refused_rows_are_protected_too(self):
+    def test_the_id_of_a_refused_row_is_protected_too(self):
         self.limit_firm(0)
-        for row in "1001,bank", "1,firm":
-            content = f"ID,From,To,Amount,Currency,Month\n{row},alice,1,EUR,Jan\n"
-            self.file = self.folder / "january"
-            self.apply(content)
-            self.file = self.folder / "february"
-            self.expect_refused(content.replace("Jan", "Feb"), '"january"')
+        content = "ID,From,To,Amount,Currency,Month\n1,firm,alice,1,EUR,Jan\n"
+        self.assertEqual(self.apply(content, "--ignore-column", "Month").code, 1)
+        self.file = self.folder / "february"
+        self.expect_refused(content.replace("Jan", "Feb"), '"orders"', "--ignore-column", "Month")
 
     def test_a_batch_does_not_withdraw_the_orders_of_another_payer(self):
         self.apply("Payee,Amount\nlate,1\n", *PAYOUT, "--batch", "b")
@@ -324,69 +326,65 @@ class OtherOrders(Served):
             day = f"2020-{month}-25"
             for content, options in ((f"{HEADER},Value date\nrent,bank,bob,1,EUR,{day}\n", ()),
                                      (pain(ALICE, name=month, day=day), CHOSEN)):
-                self.assertEqual(self.apply(content, *options).counts("executed replayed reasons"), counts)
+                apply = self.confirm if month == "02" else self.apply
+                self.assertEqual(apply(content, *options).counts("executed replayed reasons"), counts)
         self.assertEqual(self.states("02"), ["rejected"])
-        self.assertEqual(self.apply(pain(ALICE, name="02", day="2020-02-25")).counts(), (1, 0))
+        self.assertEqual(self.apply(pain(ALICE, name="02", day="2020-02-25"), "--repeats", "01").counts(), (1, 0))
 
     def test_a_repeated_id_does_not_satisfy_a_total(self):
-        self.expect_refused(HEADER + "\na,bank,bob,1,EUR" * 2 + "\n", "lines 2 and 3", "--expect-total", "2")
-
-    def test_the_same_orders_under_another_name_get_a_warning(self):
-        for name, rows, is_same in ("one", "alice,1\nbob,2", False), ("two", "bob,2.00\nalice,1", True), ("3", "bob,2", False):
-            for check in ("--check",), ():
-                errors = self.apply(f"Payee,Amount\n{rows}\n", *PAYOUT, "--batch", name, *check).errors
-                self.assertEqual('the same orders as "one"' in errors, is_same)
+        self.expect_refused(HEADER + "\na,bank,bob,1,EUR" * 2 + "\n", "line 2 has the same payment ID", "--expect-total", "2")
 
 
 class Doubts(Served):
     NOVEMBER = "ID,Payee,Amount,Month\n1041,alice,10,November\n2277,late,20,November\n"
 
     def test_rows_that_another_file_has_paid_are_reported_as_that(self):
-        self.apply(self.NOVEMBER, *PAYOUT)
-        self.assertEqual(self.apply_path(self.rejects, "--open-accounts", "--strict").code, 0)
-        self.assertEqual(self.apply(self.NOVEMBER, *PAYOUT, "--strict").errors, "")
+        self.apply(self.NOVEMBER, *MONTHLY)
+        self.assertEqual(self.apply_path(self.rejects, "--open-accounts").code, 0)
+        self.assertEqual(self.apply(self.NOVEMBER, *MONTHLY).errors, "")
         self.file = self.folder / "december"
         december = self.NOVEMBER.replace("November", "December") + "3090,bob,5,December\n"
-        self.expect_refused(december, "2 doubts", *PAYOUT, "--strict")
+        self.expect_refused(december, "2 doubts", *MONTHLY)
         for options in ("--check",), ("--memory",), ():
-            self.assertRegex(self.apply(december, *PAYOUT, *options).errors,
-                             'line 2: .* the file "orders" at .*, where Month is "November" instead of "December"')
+            self.assertRegex(self.apply(december, *MONTHLY, *options).errors,
+                             'line 2: .* the file "orders" at .*, where an ignored column differs')
+            self.assertEqual(self.confirm(december, *MONTHLY, *options).code, 0)
             if options != ("--check",):
                 self.assertEqual(self.states("december"), ["paid_elsewhere", "paid_elsewhere", "paid"])
         self.assertIn('"orders"', self.host.ask("file show till december")[0]["paid_by"])
         self.assertEqual(self.states("orders"), ["paid", "paid"])
         self.file = self.folder / "without-a-month"
-        self.expect_refused(self.NOVEMBER, "2 doubts", *PAYOUT, "--strict")
+        self.expect_refused(self.NOVEMBER, "2 doubts", *MONTHLY)
 
-    def test_a_reused_batch_name_is_reported_each_time(self):
-        options = *PAYOUT, "--column", "payment_id=", "--batch", "pay", "--open-accounts"
+    def test_a_reused_batch_name_is_a_doubt_each_time(self):
+        options = *MONTHLY, "--column", "payment_id=", "--batch", "pay", "--open-accounts"
         self.apply(self.NOVEMBER, *options)
-        for month, doubts, state in ("December", 2, "paid_elsewhere"), ("December", 2, "paid_elsewhere"), ("November", None, "paid"):
-            self.assertEqual(self.apply(self.NOVEMBER.replace("November", month), *options).counts("replayed doubts"), (2, doubts))
+        for month, apply, state in [("December", self.confirm, "paid_elsewhere")] * 2 + [("November", self.apply, "paid")]:
+            self.assertEqual(apply(self.NOVEMBER.replace("November", month), *options).counts(), (0, 2))
             self.assertEqual(self.states("pay"), [state] * 2)
 
     def test_an_id_that_is_repeated_or_paid_without_a_file_is_reported(self):
         self.host.run("pay till --id a --debit bank=1 --credit alice=1")
-        self.expect_refused(f"{HEADER}\na,bank,alice,1,EUR\n", "no recorded file", "--strict")
-        self.expect_refused(HEADER + "\nb,bank,alice,1,EUR" * 2 + "\n", "line 3: line 2 has the same", "--strict")
-        self.apply(HEADER + "\na,bank,alice,1,EUR" + "\nb,bank,alice,1,EUR" * 2 + "\n")
+        self.expect_refused(f"{HEADER}\na,bank,alice,1,EUR\n", "no recorded file")
+        self.expect_refused(HEADER + "\nb,bank,alice,1,EUR" * 2 + "\n", "line 3: line 2 has the same")
+        self.confirm(HEADER + "\na,bank,alice,1,EUR" + "\nb,bank,alice,1,EUR" * 2 + "\n")
         self.assertEqual(self.states("orders"), ["paid_elsewhere", "paid", "paid_elsewhere"])
 
     def test_a_regenerated_message_names_each_transfer_that_it_pays_again(self):
         self.apply(pain(ALICE, BOB, LATE), "--memory")
         self.apply(pain(Transfer("bob", 7, "E9"), name="between"))
         corrected = pain(ALICE, BOB, LATE._replace(payee="bob"), name="N")
-        self.expect_refused(corrected, "2 doubts", "--strict")
+        self.expect_refused(corrected, "2 doubts")
         self.assertRegex(self.apply(corrected, "--check").errors, 'line 2: .*"M/B/1".*\n.*line 3: .*"M/B/2"')
-        self.assertEqual(self.apply(pain(ALICE, BOB, name="N", day="2020-02-06"), "--strict").counts(), (2, 0))
 
     def test_equal_orders_of_one_file_are_no_doubt(self):
         self.limit_firm(-1)
         content = f"{HEADER}\na,firm,bob,1,EUR\nb,firm,bob,1,EUR\n"
-        self.assertEqual(self.apply(content, "--strict").counts("executed refused"), (1, 1))
+        self.assertEqual(self.apply(content).counts("executed refused"), (1, 1))
         self.limit_firm(-9)
-        self.assertEqual(self.apply_path(self.rejects, "--strict", RETRY).counts(), (1, 0))
-        self.expect_refused(content + "c,firm,bob,1,EUR\n", "line 4: this order equals", "--strict")
+        self.assertEqual(self.apply_path(self.rejects, RETRY).counts(), (1, 0))
+        self.assertEqual(self.apply(content + "c,firm,bob,1,EUR\n").counts(), (1, 2))
+        self.expect_refused(f"{HEADER}\nd,firm,bob,1,EUR\n", "line 2: this order moves the same money")
 
     def test_a_batch_that_its_unfinished_rejects_have_paid_is_compared(self):
         content = "Payee,Amount,Value date\nalice,1,2999-01-01\n"
@@ -394,60 +392,62 @@ class Doubts(Served):
         self.program = BUILD / "tests/casbook-instrumented"
         self.host.env["CASBOOK_CLOCK_AHEAD"] = str(1000 * 366 * 86_400_000)
         self.assertEqual(self.apply_path(self.rejects, "--memory").counts(), (1, 0))
-        self.expect_refused(content, "this order equals", *PAYOUT, "--batch", "b", "--strict")
+        self.expect_refused(content, "moves the same money", *PAYOUT, "--batch", "b")
 
     def test_two_tables_do_not_share_their_unpaid_ids(self):
         content = "ID,Payee,Amount\n1041,late,10\n2277,late,20\n"
         self.apply(content, *PAYOUT)
         self.file = self.folder / "december"
-        self.expect_refused(content, "Only one of the two", *PAYOUT, "--strict")
-        self.apply(content, *PAYOUT)
-        self.assertEqual(self.apply_path(self.rejects, "--strict", "--open-accounts").counts(), (2, 0))
-        self.assertEqual(self.apply_path(f"{self.file}.rejects.csv", "--strict").code, 2)
+        self.expect_refused(content, "Only one of the two", *PAYOUT)
+        self.confirm(content, *PAYOUT)
+        self.assertEqual(self.apply_path(self.rejects, "--open-accounts").counts(), (2, 0))
+        self.assertEqual(self.apply_path(f"{self.file}.rejects.csv").code, 2)
         self.assertEqual((self.states("orders"), self.states("december")), (["paid"] * 2, ["paid_elsewhere"] * 2))
 
     def test_any_cell_but_a_status_tells_orders_apart(self):
-        for number, (heading, first, second, doubts) in enumerate((
-                ("State", "NY", "CA", 1), ("execution_date", "", "2020-01-01", 1), ("State", "New", "Done", None),
-                ("Nr", "INV-11", "INV-12", 1), ("Grade", "007", "7.0", None))):
-            for cell in first, second:
-                applied = self.apply(f"{HEADER},{heading}\nr{number},bank,bob,1{number},EUR,{cell}\n")
-            self.assertEqual(applied.counts("replayed doubts"), (1, doubts), applied)
+        options = "--ignore-column", "State", "--ignore-column", "Month"
+        for number, (heading, first, second, code, more) in enumerate((
+                ("State", "NY", "CA", 2, ()), ("reference", "11", "12", 2, ()),
+                ("execution_date", "2020-01-01", "2020-02-01", 2, ()),
+                ("Status", "New", "Done", 0, ("--pay-status", "New", "--pay-status", "Done")))):
+            applied = [self.apply(f"{HEADER},{heading}\nr{number},bank,bob,1{number},EUR,{cell}\n", *options, *more)
+                       for cell in (first, second)]
+            self.assertEqual([each.code for each in applied], [0, code], applied)
         for month in "May", "June":
-            applied = self.apply(f"{HEADER},link_id,Month\nx,bank,bob,1,EUR,l,\ny,bank,bob,2,EUR,l,{month}\n")
-        self.assertIn('Month is "May"', applied.errors)
+            applied = self.apply(f"{HEADER},link_id,Month\nx,bank,bob,1,EUR,l,\ny,bank,bob,2,EUR,l,{month}\n", *options)
+        self.assertIn("an ignored column differs", applied.errors)
 
     def test_withdrawn_rows_and_rejects_of_rejects_are_no_doubt(self):
         self.apply(first := f"{HEADER}\na,bank,alice,1,EUR\nb,bank,late,2,EUR\n", "--rejects", "unpaid.csv")
         self.apply_path(self.folder / "unpaid.csv")
         self.apply_path(self.folder / "unpaid.csv.rejects.csv", "--open-accounts")
-        self.assertEqual(self.apply(first, "--strict").counts(), (0, 2))
+        self.assertEqual(self.apply(first).counts(), (0, 2))
         for content in first + "c,bank,later,3,EUR\n", first:
             self.apply(content)
         self.file = self.folder / "other"
-        self.assertEqual(self.apply(f"{HEADER}\nc,bank,later,3,EUR\n", "--strict", "--open-accounts").counts(), (1, 0))
+        self.assertEqual(self.apply(f"{HEADER}\nc,bank,later,3,EUR\n", "--open-accounts").counts(), (1, 0))
 
     def test_a_repeated_id_pays_if_its_first_row_does_not(self):
-        self.apply(f"{HEADER}\na,bank,late,1,EUR\na,bank,bob,1,EUR\n")
+        self.confirm(f"{HEADER}\na,bank,late,1,EUR\na,bank,bob,1,EUR\n")
         self.assertEqual(self.states("orders"), ["superseded", "paid"])
 
     def test_a_reported_transfer_stays_its_own_after_an_unfinished_retry(self):
         self.apply(pain(LATE), *CHOSEN, "--status-report", "status")
         self.assertEqual(self.apply(pain(LATE), *CHOSEN, RETRY, "--open-accounts", "--memory").counts(), (1, 0))
-        self.assertEqual((self.apply(pain(LATE), *CHOSEN, "--strict").counts(), self.states("M")), ((0, 1), ["paid"]))
+        self.assertEqual((self.apply(pain(LATE), *CHOSEN).counts(), self.states("M")), ((0, 1), ["paid"]))
 
     def test_only_a_check_lists_all_rows(self):
         rows = "Payee,Amount\n" + "".join(f"bob,{amount}\n" for amount in range(1, 131))
         self.apply(rows, *PAYOUT, "--batch", "a")
         for options, listed in (("--check",), 130), ((), 100):
             applied = self.apply(rows, *PAYOUT, "--batch", "b", *options)
-            self.assertEqual((applied.errors.count("equals line"), applied.counts("doubts")), (listed, (130,)))
+            self.assertEqual((applied.errors.count("doubt: "), "130 doubts" in applied.errors), (listed, True))
         self.assertIn("and 30 more", applied.errors)
 
-    def test_a_strict_table_waits_for_its_turn(self):
+    def test_a_table_waits_for_its_turn(self):
         self.host.run("lease acquire till casbook.apply.pain.001 --ttl 1h")
         self.file.write_text(self.NOVEMBER)
-        waiting = self.host.spawn(f"apply till {self.file} --strict --open-accounts {' '.join(PAYOUT)}")
+        waiting = self.host.spawn(f"apply till {self.file} --open-accounts {' '.join(MONTHLY)}")
         waiting.await_words("waiting for another")
         self.assertEqual(self.received(), {})
         self.host.run("lease revoke till casbook.apply.pain.001 --grace 0s")

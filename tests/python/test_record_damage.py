@@ -110,11 +110,9 @@ class StoppedBook(Recorded):
     def test_its_rows_are_unanswered(self):
         self.apply(content := f"{HEADER}\na,bank,alice,1,EUR\n")
         self.host.daemon.stop()
-        applied = self.apply(content + "b,bank,alice,2,EUR\n")
-        self.assertEqual((applied.code, applied.counts("refused unanswered")), (4, (0, 2)), applied)
-        for other, options in (content, ["--strict"]), (pain(ALICE), []):
-            applied = self.apply(other, *options)
-            self.assertEqual((applied.code, applied.counts("refused unanswered")), (4, (0, 1)), applied)
+        for other, rows in (content + "b,bank,alice,2,EUR\n", 2), (pain(ALICE), 1):
+            applied = self.apply(other)
+            self.assertEqual((applied.code, applied.counts("refused unanswered")), (4, (0, rows)), applied)
         self.host.start()
         self.assertEqual(self.apply(content + "b,bank,alice,2,EUR\n").counts(), (1, 1))
 
@@ -126,6 +124,7 @@ class DamagedUnderRelease04(Recorded):
         Scene.setUp(self)
         unpack(self, "stray-blocks-0.4")
         self.host, self.file = SmallHost(self), self.folder / "orders"
+        self.rejects = self.folder / "orders.rejects.csv"
         (self.folder / "journal").rename(self.host.journal)
         self.host.start()
 

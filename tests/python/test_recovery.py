@@ -59,7 +59,7 @@ class RecoveryScene(Scene):
 
     def expect_work_as(self, before):
         self.assertEqual(self.describe_book(), before)
-        self.assertEqual([self.apply(name).returncode for name in "AB"], [1, 0])
+        self.assertEqual([self.apply(name).returncode for name in "AB"], [2, 0])  # B has paid A's invoice.
         self.assertEqual(self.available("supplier"), "500.00")
         self.assertTrue(self.host.ask("hold capture till auth --id sale --credit bank --amount 40")[0]["replayed"])
 
@@ -266,6 +266,7 @@ class CarryingOver(RecoveryScene):
         self.apply("M", Order("bank", 9, "MISTAKE"), Order("alice", 500, "INV-7"))
         position = host.ask("payment show till M/B/2")[0]["position"]
         self.assertIn("M/B/2", host.run(f"journal carry-over till {self.go_back()} --from {position}", 1).stdout)
+        self.assertEqual(self.apply("unrelated", Order("bank", 2, "INV-2")).returncode, 0)
         self.apply("M", Order("alice", 500, "INV-7"))
         self.assertEqual(self.available("alice"), "500.00")
 

@@ -1,11 +1,12 @@
 """After the window an ID can be paid again. The history still tells its payments apart."""
 import itertools
 import re
+import shlex
 import shutil
 import signal
 import time
 
-from payment_files import Transfer, batch, message
+from payment_files import Transfer, batch, message, proposed_words
 from scene import Group, Host, Scene, main, open_accounts, until
 
 import casbook
@@ -152,7 +153,7 @@ class RepeatedIds(Scene):
         path.write_text(HEADER.rstrip() + ",credit_bank\ni,bank,NL91ABNA0417164300,1,EUR,\nn,bank,555,1,EUR,200000\n")
         for account in "'NL91 ABNA 0417 1643 00'", "555":
             host.run(f"account open till {account} --ledger EUR --min-available none")
-        host.run(f"apply till {path}")
+        host.run(f"apply till {path} --bank-codes ignore")
         for account in "NL91ABNA0417164300", "200000/555":
             host.run(f"account open till {account} --ledger EUR --min-available none")
         pay_until_forgotten(host, "i", "n")
@@ -229,7 +230,8 @@ class RepeatedIds(Scene):
         host.daemon.stop()
         host.journal.rename(host.journal.with_name("moved"))
         # Which of the two is found first depends on whether the record of the file has moved to disk.
-        self.assertRegex(host.run(f"apply till {path} --memory", None).stderr, "could not be searched|on disk cannot be read")
+        self.assertRegex(host.run(f"apply till {path} --check", None).stderr, "could not be searched|on disk cannot be read")
+        self.assertIn("book_closed", host.run(f"apply till {path} --memory", 4).stderr)
         self.assertEqual(host.ask("balance till alice")[0]["available"], "1.00")
 
     def test_a_shorter_window_counts_although_no_daemon_has_served_it(self):
@@ -242,7 +244,7 @@ class RepeatedIds(Scene):
         host.run("resize till --window 1s --drop-history")
         time.sleep(1.1)
         host.run("resize till --window forever --drop-history")
-        self.assertIn("no archive", host.start().run(f"apply till {self.write_file(('b', 1))} --check").stderr)
+        self.assertIn("no archive", host.start().run(f"apply till {self.write_file(('b', 2))} --check", 2).stderr)
 
     def test_the_first_payment_of_an_id_is_refunded_after_the_window_was_lengthened(self):
         host = self.serve()
@@ -269,7 +271,7 @@ class RepeatedIds(Scene):
             self.assertEqual(answer["outcome"], "executed" if made == asked else "payment_conflict")
         self.assertEqual(host.ask("balance till alice")[0]["available"], "12.00")
 
-    def test_apply_warns_if_a_book_without_an_archive_has_forgotten_payments(self):
+    def test_apply_needs_consent_if_a_book_without_an_archive_has_forgotten_payments(self):
         host = ForgetfulHost(self)
         host.config.write_text(host.config.read_text().replace("archive = true", "archive = false"))
         open_accounts(host.start())
@@ -279,7 +281,9 @@ class RepeatedIds(Scene):
         self.assertNotIn("no archive", host.run(f"apply till {path} --check").stderr)
         host.run("resize till --accounts 3000 --drop-history")
         for book in "till", "redis://%s:%d" % host.start_gateway("--listen", "127.0.0.1:0").address:
-            self.assertEqual(host.run(f"apply {book} {path} --check").stderr.count("no archive"), 1)
+            self.assertEqual(host.run(f"apply {book} {path} --check", 2).stderr.count("no archive"), 1)
+        host.run(shlex.join(proposed_words(host.run(f"apply till {path}", 2).stderr)[1:]))
+        self.assertEqual(host.ask("balance till alice")[0]["available"], "3.00")
 
     def test_the_record_of_a_table_stands_in_for_a_missing_archive(self):
         host = ForgetfulHost(self)

@@ -17,6 +17,7 @@ class StoredFiles(FileScene):
         (self.folder / self.journal).rename(self.host.journal)
         self.host.start().run("upgrade till")
         self.file = self.folder / "orders"
+        self.rejects = self.folder / "orders.rejects.csv"
 
     def read(self, name):
         return (self.folder / name).read_text()
@@ -72,12 +73,33 @@ class PaidByRelease03(StoredFiles):
         self.expect_refused("Payee,Amount\nbob,9\n", CHANGED, *options)
         self.assertEqual(self.apply(self.read("batch.csv"), *options).counts(), (0, 1))
         self.expect_refused(self.read("chosen.xml"), "--new-message")
-        self.assertEqual(self.apply(self.read("chosen.xml"), "--column", "payment_id=end_to_end_id").counts(), (0, 1))
+        chosen = self.read("chosen.xml"), "--column", "payment_id=end_to_end_id"
+        self.assertIn("no recorded file", self.apply(*chosen).errors)  # The ID "E2" does not tell its message.
+        self.assertEqual(self.confirm(*chosen).counts(), (0, 1))
         self.expect_refused(message(payroll, batch([alice], "BATCH-20250201-090000", "2020-02-01")), CHANGED)
         self.assertEqual(self.apply(self.read("payroll.xml.rejects.csv"), "--open-accounts").counts(), (1, 0))
         self.assertEqual(self.apply(message(payroll, batch([late, alice]))).counts(), (0, 2))
         self.assertEqual([order["state"] for order in self.host.ask(f"file show till {payroll}")], ["paid", "paid"])
         self.assertEqual(self.received(), {"alice": 1, "bob": 26, "late": 4})
+
+
+class RecordedByRelease04(StoredFiles):
+    """It paid the row "row-1" of orders.csv, 1.00 from bank to bob. Its record has no keys of the orders' money."""
+
+    sample, journal = "0.4", "stopped"
+
+    def test_its_orders_are_compared_with_new_ones(self):
+        before, again = self.received(), self.read("orders.csv").replace("row-", "again-")
+        self.expect_refused(again, 'line 2: this order moves the same money as "row-1" of the file "orders.csv"')
+        self.expect_refused(message("M", batch([Transfer("bob", 1, text="")])), '"row-1"')
+        self.expect_refused(self.read("orders.csv"), 'the ID "row-1" has paid an order of the file "orders.csv"')
+        self.assertEqual(self.apply_path(self.folder / "orders.csv").counts(), (0, 1))
+        self.assertEqual(self.received(), before)
+        self.assertEqual(self.apply(again, "--repeats", "orders.csv").counts("executed refused"), (1, 1))
+
+
+class RecordedByRelease05(RecordedByRelease04):
+    sample = "0.5"
 
 
 if __name__ == "__main__":

@@ -23,13 +23,14 @@ ACCOUNTS = 1000
 TABLES_FILLED = 30
 
 
-def pay(host: Host, name: str, count: int) -> None:
+def pay(host: Host, name: str, count: int, cents: int = 0) -> None:
+    """Each file needs its own `cents`, because apply refuses an order that equals one of an earlier file."""
     file = host.folder / f"{name}.csv"
     draw = random.Random(name)
     with file.open("w") as rows:
         rows.write("payment_id,debit_account,credit_account,amount,ledger\n")
         rows.writelines(f"p{draw.getrandbits(60):x},a{draw.randrange(ACCOUNTS)},b{draw.randrange(ACCOUNTS)},"
-                        f"{draw.randrange(1, 10000)},EUR\n" for _ in range(count))
+                        f"{draw.randrange(1, 10000)}.{cents:02},EUR\n" for _ in range(count))
     payers = " ".join(f"a{number}" for number in range(ACCOUNTS))
     host.run(f"account open b {payers} --ledger EUR --min-available none")
     host.run(f"apply b {file} --open-accounts --paid-before pay", timeout=None)
@@ -70,7 +71,7 @@ def measure(host: Host, payments: int, rounds: int) -> None:
     first = sum(list_sizes(backup).values())
     for number in range(rounds):
         before = list_sizes(backup)
-        pay(host, f"later-{number}", payments // 100)
+        pay(host, f"later-{number}", payments // 100, number + 1)
         host.run(f"backup b {backup}", timeout=None)
         added.append(sum(size for key, size in list_sizes(backup).items() if key not in before))
     host.run(f"backup --verify {backup}", timeout=None)

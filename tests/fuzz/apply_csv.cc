@@ -74,7 +74,9 @@ TEST_F(ApplyFuzz, AnswersEveryFileByItsExitCode) {
   for (; tried < count; ++seed, ++tried) {
     Random random(seed);
     std::ofstream(path, std::ios::binary | std::ios::trunc) << (random.one_in(4) ? sound_file(seed) : mutated(sound_file(seed), random));
+    const std::string before = available("bob");
     const Ended ended = run({"apply", "b", path, "--processes", "1", "--json"});
+    ASSERT_TRUE(ended.exit_code != 2 || available("bob") == before) << "seed " << seed;
     ASSERT_TRUE(ended.exit_code >= 0 && ended.exit_code <= 2)
         << "seed " << seed << ": " << ended.exit_code << " " << ended.err;
     refused += ended.exit_code != 0;

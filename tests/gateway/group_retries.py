@@ -4,6 +4,7 @@ import json
 from typing import Any
 
 from cases import payment
+from doubts import confirming_options
 from groups import ALICE, BANK, BOB, SHOP, ClusterCase, casbook
 from harness.wire import fields
 from scene import until
@@ -85,16 +86,17 @@ class AfterMove(PartedCase):
             self.assertEqual((summary["executed"], summary["replayed"]), (0, 2), summary)
 
     def test_a_reordered_pain_001_is_replayed(self) -> None:
-        def apply(host: Any, *amounts: int) -> tuple[int, int]:
+        def apply(host: Any, *amounts: int, is_new: bool = False) -> tuple[int, int]:
             transfers = "".join(f"<CdtTrfTxInf><Amt><InstdAmt Ccy='EUR'>{amount}</InstdAmt></Amt><CdtrAcct><Id>"
                                 f"<Othr><Id>{ALICE}</Id></Othr></Id></CdtrAcct></CdtTrfTxInf>" for amount in amounts)
             file = self.folder / "wages.xml"
             file.write_text("<CstmrCdtTrfInitn><GrpHdr><MsgId>M</MsgId></GrpHdr><PmtInf><PmtInfId>B</PmtInfId><DbtrAcct>"
                             f"<Id><Othr><Id>{BANK}</Id></Othr></Id></DbtrAcct>{transfers}</PmtInf></CstmrCdtTrfInitn>")
-            summary = host.ask_one(f"apply b {file}")
+            options = confirming_options(host.run(f"apply b {file}", 2).stderr) if is_new else ""
+            summary = host.ask_one(f"apply b {file} {options}")
             return summary["executed"], summary["replayed"]
 
-        self.assertEqual(apply(self.one, 30, 5), (2, 0))
+        self.assertEqual(apply(self.one, 30, 5, is_new=True), (2, 0))
         self.part()
         self.assertEqual(apply(self.two, 5, 30), (0, 2))
 

@@ -7,7 +7,7 @@ from group_sales import SaleCase
 from groups import ALICE, BOB, SHOP
 from harness.wire import Refusal
 from payment_files import HEADER
-from remote_apply import ApplyCase
+from remote_apply import ApplyCase, confirm
 from remote_commands import ask
 
 
@@ -51,7 +51,7 @@ class OneBook(ApplyCase):
             self.assertEqual(answer["detail"], "differs in: ledger of the first posting")
             path = self.write(f"{HEADER}\nold,bank,alice,1,USD\nn{new},bank,alice,1,EUR\nn{new},bank,alice,1,USD\n")
             for options in "--check", "":
-                self.assertEqual(ask(f"apply B {path} {options}", book, 4)["reasons"], {"payment_conflict": 2})
+                self.assertEqual(confirm(f"apply B {path} {options}", book, 4)["reasons"], {"payment_conflict": 2})
 
 
 class TwoGroups(SaleCase):

@@ -2,14 +2,16 @@
 import fcntl
 import itertools
 import json
+import re
 import shutil
 import signal
 from typing import Any
 
 from cases import CASBOOK, BookCase, Case, Gateway, Host
+from doubts import confirming_options, has_doubts
 from groups import ClusterCase
 from payment_files import HEADER, Transfer, batch, message
-from remote_commands import USERS, ask, casbook, start_with_users, url_of
+from remote_commands import TIME_OR_POSITION, USERS, ask, casbook, start_with_users, url_of
 from scene import Process, until
 
 MIXED = HEADER + """\
@@ -18,7 +20,6 @@ p1,bank,alice,100,EUR,7,2026-03-01,Salary,,,,,
 p2,alice,shop,500,EUR,,,,,,,,
 p3,alice,new,1,EUR,,,,,,,,
 p1,bank,alice,101,EUR,,,,,,,,
-bad,bank,alice,1.001,EUR,,,,,,,,
 m,,shop,9,EUR,,,,,,,,3
 m,alice,,10,EUR,,,,,,,,3
 m,,bank,1,EUR,,,,,,,,3
@@ -39,6 +40,13 @@ p5,alice,shop,5,EUR,,,,,,,,
 MANY = HEADER + "".join(f"\np{n},bank,alice,1,EUR" for n in range(9000)) + "\n"
 ALICE, BAD, SHOP = Transfer("alice", 100, "E1"), Transfer("nobody", 200, "E2"), Transfer("shop", 300, "E3")
 LEASE = "casbook.apply.pain.001"
+
+
+def confirm(line: str, book: Any, status: int = 0, doubt: str = "") -> Any:
+    """Expects a refusal for that doubt, and returns the summary of the run that confirms it."""
+    errors = casbook(line, book, 2).stderr
+    assert doubt in errors, errors
+    return ask(f"{line} {confirming_options(errors)}", book, status)
 
 
 class ApplyCase(BookCase):
@@ -65,20 +73,27 @@ class Files(ApplyCase):
     def outcome(self, content: str, options: str, book: Any) -> Any:
         (path := self.folder / "orders").write_text(content)
         path.with_suffix(".out").unlink(missing_ok=True)
-        done = casbook(f"apply B {path} --json --rejects {path}.out {options}", book)
+        line = f"apply B {path} --json --rejects {path}.out {options}"
+        done = casbook(line, book)
+        doubts = re.findall("doubt: .*", re.sub(TIME_OR_POSITION, "", done.stderr))
+        if has_doubts(done.stderr):
+            done = casbook(f"{line} {confirming_options(done.stderr)}", book)
         summary = {name: value for name, value in json.loads(done.stdout).items()
                    if name not in ("seconds", "payments_per_second", "position", "rejects_file")}
         rejects = path.with_suffix(".out")
-        return done.returncode, summary, done.stderr.replace(str(path), ""), rejects.exists() and rejects.read_text()
+        return done.returncode, doubts, summary, done.stderr.replace(str(path), ""), rejects.exists() and rejects.read_text()
 
     def test_summary_and_rejects_are_those_of_a_run_on_the_host(self) -> None:
         twin = Host(self).start()
         twin.open_accounts()
-        for content, options in ((MIXED, "--check"), (MIXED, "--expect-rows 3"), (MIXED, ""),
-                                 (LATER, "--check --open-accounts"),
-                                 (LATER, "--open-accounts --min-available 0 --durable"), (LATER, "--check")):
+        for content, options, status in ((MIXED + "bad,bank,alice,1.001,EUR,,,,,,,,\n", "--decimal point", 2),
+                                         (MIXED, "--check", 4), (MIXED, "--expect-rows 3", 2), (MIXED, "", 4),
+                                         (LATER, "--check --open-accounts", 4),
+                                         (LATER, "--open-accounts --min-available 0 --durable", 4), (LATER, "--check", 4)):
             with self.subTest(options):
-                self.assertEqual(self.outcome(content, options, twin), self.outcome(content, options, self.url))
+                on_host = self.outcome(content, options, twin)
+                self.assertEqual(on_host[0], status, on_host)
+                self.assertEqual(on_host, self.outcome(content, options, self.url))
         # Each book has got its payments in one way, and replays them in the other.
         self.assertEqual(self.outcome(LATER, "", url_of(start_with_users(twin))), self.outcome(LATER, "", self.host))
 
@@ -91,13 +106,12 @@ class Files(ApplyCase):
         path = self.write(HEADER + ",credit_bank\nd,shop,12345678,1,EUR,20-00-00\n")
         self.assertIn("--bank-codes", casbook(f"apply B {path}", till, 2).stderr)
         path = self.write(message("M", batch([ALICE], payer="shop")))
-        self.assertIn("--skip-message-check", casbook(f"apply B {path}", till, 2).stderr)
-        self.assertEqual(self.counts(path, till, options="--skip-message-check"), (1, 0))
+        self.assertEqual(confirm(f"apply B {path}", till, 0, "cannot use the record")["executed"], 1)
         self.assertEqual(self.counts(path, self.host), (0, 1))
 
     def test_a_message_replays_a_transfer_with_the_older_reference(self) -> None:
-        older = "M/B/1,bank,alice,100,EUR,Invoice,17765714161803213859_6393746288336508775"
-        self.counts(self.write(f"{HEADER},reference,user_data\n{older}\n"), self.host)
+        casbook("pay B --id M/B/1 --debit bank=100 --credit alice=100 --reference Invoice "
+                "--user-data 17765714161803213859_6393746288336508775", self.host, 0)
         path = self.write(message("M", batch([ALICE, SHOP])))
         self.assertEqual(self.counts(path, self.url), (1, 1))
         self.assertEqual(self.counts(path, self.url, 0, f"--status-report {path}.status"), (0, 2))
@@ -114,7 +128,7 @@ class Files(ApplyCase):
             self.assertEqual(self.counts(path, book, 1, options), (0, 1))
         changed = self.write(rows.replace("2", "1"))
         self.assertIn("is changed or missing", casbook(f"apply B {changed} {options}", self.url, 2).stderr)
-        for more, reason in (("", "--skip-message-check"), ("--check-first", "--check-first needs"),
+        for more, reason in (("", "cannot use the record"), ("--check-first", "--check-first needs"),
                              ("--retry-refused", "--retry-refused needs")):
             refused = casbook(f"apply B {path} {options} {more}", url_of(self.gateway, user="till"), 2)
             self.assertIn(reason, refused.stderr)
@@ -138,7 +152,7 @@ class Files(ApplyCase):
         slow.end()
         self.assertEqual(run.wait(60), 4, run.said())
         self.assertRegex(run.said(), '"refused":0,"rejected":0,"unanswered":[1-9]')
-        self.assertEqual((sum(self.counts(self.write(MANY), self.host)), self.available("alice")), (9000, "9000.00"))
+        self.assertEqual((sum(self.counts(self.folder / "orders-1", self.host)), self.available("alice")), (9000, "9000.00"))
 
     def test_a_gateway_of_another_book_gets_no_row(self) -> None:
         other = Host(self).start()
@@ -174,7 +188,8 @@ class Messages(ApplyCase):
         new = Transfer("shop", 7, "E4")
         for name, first in ("M", self.host), ("a-message-id-that-has-35-characters", self.url):
             def write(*transfers: Transfer, batch_name: str = "the-first-batch") -> Any:
-                return self.write(message(name, batch(list(transfers), batch_name)))
+                own = [each._replace(end_to_end_id=f"{each.end_to_end_id}{name[0]}", text=name) for each in transfers]
+                return self.write(message(name, batch(own, batch_name)))
 
             self.assertEqual(self.counts(write(ALICE, BAD, SHOP), first, 1), (2, 0))
             for transfers in (ALICE,), (ALICE, SHOP._replace(amount=301)):
@@ -207,7 +222,7 @@ class Messages(ApplyCase):
     def test_files_that_were_paid_without_a_record_are_recognised(self) -> None:
         self.counts(self.write(message("first", batch([SHOP]))), self.host)
         blind = url_of(self.gateway, user="blind")
-        self.counts(self.write(message("M", batch([ALICE]))), blind, 0, "--skip-message-check")
+        confirm(f"apply B {self.write(message('M', batch([ALICE])))}", blind, 0, "cannot use the record")
         self.assertEqual(self.counts(self.write(message("M", batch([ALICE], "C"))), self.url), (0, 1))
         self.assertEqual(self.redis("CASBOOK.APPLYING LEVEL best"), 0)  # as a command of release 0.3 asks
         casbook("pay B --id N/B/1 --debit bank=100 --credit alice=100 --reference Invoice", self.url, 0)
@@ -228,7 +243,7 @@ class Messages(ApplyCase):
         self.counts(path, self.url, 1, f"--rejects {path}.old")
         path.write_text(path.read_text().replace("\nb,", "\nc,"))
         limited = start_with_users(self.host, "default nopass read pay\n", "--socket", "none")
-        self.assertIn("this run paid nothing", casbook(f"apply B {path}", f"redis://{limited.endpoint}").stderr)
+        self.assertIn("lacks the permission lease", casbook(f"apply B {path}", f"redis://{limited.endpoint}", 2).stderr)
         self.assertIn("cannot see", casbook(f"apply B {path}.old", url_of(self.gateway, user="till")).stderr)
         self.assertEqual(self.counts(path, self.url, 0, "--open-accounts"), (1, 1))
         self.assertEqual(self.counts(f"{path}.old", self.url, 1), (0, 0))
@@ -313,6 +328,57 @@ class AcrossGroups(ClusterCase):
         self.assertEqual(self.apply(rows, url), (0, 2))
         self.assert_refused(self.ask("CASBOOK.PAYLINKED EUR PAYMENT l1 DEBIT bank 1 CREDIT alice 1 "
                                      "PAYMENT new DEBIT bank 1 CREDIT alice 1"), "^CROSSSLOT|payment_conflict")
+
+
+class WithoutRecord(ClusterCase):
+    """A sharded book keeps no record of files, so it cannot tell a new order from one of a renamed file."""
+
+    def setUp(self) -> None:
+        super().setUp()
+        self.found()
+        self.books = self.one, url_of(self.one.gateway)
+
+    def write(self, name: str, content: str) -> Any:
+        (path := self.folder / name).write_text(content)
+        return path
+
+    def expect_confirmation(self, line: str, book: Any, earlier: str = "") -> str:
+        """The file's only new order pays alice 1.00. `earlier` has confirmed another file. Returns this one's option."""
+        before = self.funds("alice")
+        refused = casbook(f"apply B {line}", book, 2).stderr
+        self.assertIn("a sharded book keeps no record of files", refused)
+        option = confirming_options(refused)
+        self.assertRegex(option, "^--accept [0-9a-f]+$")
+        self.assertIn("keeps no record", casbook(f"apply B {line} {earlier}", book, 2).stderr)
+        self.assertEqual(self.funds("alice"), before)
+        self.assertEqual(ask(f"apply B {line} {option}", book)["executed"], 1)
+        for each in self.books:
+            self.assertEqual(ask(f"apply B {line}", each)["executed"], 0)
+        return option
+
+    def test_each_batch_with_new_orders_needs_its_own_confirmation(self) -> None:
+        option = ""
+        for number, book in enumerate(self.books):
+            rows = f"Payee,Amount,Reference\nalice,1,Wage {number}\n"
+            for name, content in ("may", rows), ("may", rows + "alice,1,Bonus\n"), ("may-renamed", rows):
+                line = f"{self.write('wages.csv', content)} --debit shop --ledger EUR --batch {name}{number}"
+                option = self.expect_confirmation(line, book, option)
+        self.assertEqual(self.funds("alice"), "6.00/0.00")
+
+    def test_each_message_with_new_orders_needs_its_own_confirmation(self) -> None:
+        option = ""
+        for number, book in enumerate(self.books):
+            wage, bonus = Transfer("alice", 1, f"W{number}"), Transfer("alice", 1, f"B{number}", "Bonus")
+            for name, transfers in ("M", [wage]), ("M", [wage, bonus]), ("regenerated", [wage]):
+                path = self.write("wages.xml", message(f"{name}{number}", batch(transfers, payer="shop")))
+                option = self.expect_confirmation(str(path), book, option)
+        self.assertEqual(self.funds("alice"), "6.00/0.00")
+
+    def test_a_table_with_its_own_ids_needs_none(self) -> None:
+        for number, book in enumerate(self.books):
+            path = self.write(f"{number}.csv", f"{HEADER}\np{number},shop,alice,1,EUR\n")
+            self.assertEqual([ask(f"apply B {path}", each)["executed"] for each in (book, *self.books)], [1, 0, 0])
+        self.assertEqual(self.funds("alice"), "2.00/0.00")
 
 
 class RecentCrossings(ClusterCase):

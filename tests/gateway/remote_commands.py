@@ -276,7 +276,7 @@ class Tls(BookCase):
         for names in ("ca",), ("other",), ("server", "DNS:localhost"), ("ops", "DNS:ops"):
             self.issue(*names)
         at = self.folder
-        gateway = start_with_users(self.host, "ops certificate read pay\n", "--socket", "none",
+        gateway = start_with_users(self.host, "ops certificate read pay lease\n", "--socket", "none",
                                    "--tls-client-ca", at / "ca.pem",
                                    "--tls-certificate", at / "server.pem", "--tls-key", at / "server.key",
                                    ip="127.0.0.1")

@@ -8,6 +8,7 @@ import shlex
 from datetime import datetime, timezone
 from typing import Any
 
+from doubts import confirming_options, has_doubts
 from harness.wire import Refusal
 from scene import PATIENCE
 
@@ -124,6 +125,8 @@ class Program(Client):
     def run(self, command: str, arguments: str) -> tuple[int, list[Any]]:
         line = f"{command} {self.host.gateway_url if self.name.endswith('-url') else self.host.book} {arguments} --json"
         done = self.host.run(line, None)
+        if has_doubts(done.stderr):  # Each request has its own file, so apply asks about every retry.
+            done = self.host.run(line := f"{line} {confirming_options(done.stderr)}", None)
         self.last = line, done.stdout, done.stderr
         if done.returncode == 2 and not done.stdout:  # from the parser of options
             return 2, [{"outcome": "bad_argument"}]

@@ -2,7 +2,8 @@
 
 In a request, @ID is the position of that payment, @token is the token of the lease "lock", and {TEXT*N} repeats a text.
 After "clerk:", the user of that name sends it. "each: OPTIONS" adds the options to each of FORMS, "linked: OPTIONS"
-does the same in a linked list, and the reply is the list of their codes.
+does the same in a linked list, and the reply is the list of their codes. CONFIRM stands for the options that confirm the
+doubts of a file.
 """
 import csv
 import itertools
@@ -12,6 +13,7 @@ import re
 import shlex
 from typing import Any
 
+from doubts import confirming_options
 from harness.wire import Refusal
 from scene import Scene
 
@@ -111,7 +113,10 @@ class CommandWay(Way):
         book = self.host.gateway_url if self.name == "url" else self.host.book
         if user != "default":
             book = f"redis://{user}:none@{self.host.gateway_endpoint}"
-        done = self.host.run(line.replace("BOOK", f"{book} --json"), None)
+        line = line.replace("BOOK", f"{book} --json")
+        if "CONFIRM" in line:
+            line = line.replace("CONFIRM", confirming_options(self.host.run(line.replace("CONFIRM", ""), 2).stderr))
+        done = self.host.run(line, None)
         self.last = done.stdout, done.stderr
         reply = [done.returncode, *map(json.loads, done.stdout.splitlines())]
         if recorded == [2]:

@@ -6,12 +6,14 @@ that has the method it needs, such as `funds` or `hold`.
 import contextlib
 import csv
 import itertools
+import json
 import math
 import shlex
 from datetime import datetime
 from decimal import Decimal
 from typing import Any, Iterator, NamedTuple
 
+from doubts import confirming_options, has_doubts
 from harness.wire import Refusal, Wire, fields
 from scene import PATIENCE, until
 
@@ -208,7 +210,11 @@ class Apply(Interface):
         rejects = file.with_suffix(".rejects.csv")
         with file.open("w") as out:
             csv.writer(out).writerows([self.COLUMNS.split(), *(row for call in calls for row in self.rows_of(call))])
-        (summary,) = host.ask(f"apply {host.book} {file} --rejects {rejects} --processes 1 --wait {PATIENCE}s", None)
+        line = f"apply {host.book} {file} --rejects {rejects} --processes 1 --wait {PATIENCE}s --json"
+        done = host.run(line, None)
+        if has_doubts(done.stderr):  # The retries are of other files, or of other interfaces.
+            done = host.run(f"{line} {confirming_options(done.stderr)}", None)
+        summary = json.loads(done.stdout)
         assert "rows" in summary, summary
         rows = csv.DictReader(rejects.read_text().splitlines() if rejects.exists() else [])
         refusals = {row["payment_id"]: Answer(row["reason"]) for row in rows}

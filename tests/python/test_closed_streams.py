@@ -57,10 +57,10 @@ class ClosedStreams(Deployment):
         self.assertEqual(self.available(), "15.00")
         self.host.run("fsck till")
 
-    def test_the_command_pays_a_file_with_a_warning(self):
+    def test_the_command_pays_a_file_while_it_reports_a_rejected_row(self):
         payments = self.folder / "payments.csv"
-        payments.write_text("id,debit,credit,amount,remark\n1,bank,alice,2.00,x\n2,bank,alice,3.00,y\n")
-        run("sh", "-c", f"exec {BUILD}/casbook apply till {payments} --ledger EUR <&- >&- 2>&-", env=self.host.env)
+        payments.write_text("id,debit,credit,amount\n1,bank,alice,2.00\n2,bank,alice,3.00\n3,bank,nobody,1.00\n")
+        run("sh", "-c", f"exec {BUILD}/casbook apply till {payments} --ledger EUR <&- >&- 2>&-", env=self.host.env, code=1)
         self.assertEqual(self.available(), "5.00")
 
     def test_the_daemon_and_the_gateway_open_dev_null(self):

@@ -1,6 +1,7 @@
 """A payment exits with status 1 exactly if the client declines it, and such a decline is final."""
 from client_scene import ClientScene, top_up
 from harness.wire import Wire
+from doubts import confirming_options
 from payment_files import HEADER
 from scene import main
 
@@ -21,8 +22,10 @@ class ByName(ClientScene):
             for line in (f"pay {self.book} --id {id} --debit {payer} --credit {payee} --amount 1",
                          f"payment link {self.book} --pay {id},{payer},{payee},1"):
                 self.assertEqual(self.host.ask(line, status)[0]["outcome"], code, line)
-            summary = self.host.ask(f"apply {self.book} {self.write_row(f'{id},{payer},{payee},1,EUR')}", status)[0]
-            self.assertEqual(summary["reasons"], {code: 1})
+            line = f"apply {self.book} {self.write_row(f'{id},{payer},{payee},1,EUR')}"
+            if code == "payment_conflict":
+                line += " " + confirming_options(self.host.run(line, 2).stderr)
+            self.assertEqual(self.host.ask(line, status)[0]["reasons"], {code: 1})
             with self.raises(Declined if status == 1 else Unresolved, code):
                 self.client.pay(Transfer(id, "EUR").debit(payer, 100).credit(payee, 100))
         for line, status in (("hold place {} --id paid --debit bank --amount 1 --ttl 1h", 4),

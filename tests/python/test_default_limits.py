@@ -37,7 +37,7 @@ class DefaultLimits(Scene):
     def test_an_import_needs_the_word_none_and_a_listing_writes_it(self):
         host = Host(self).start()
         host.run("ledger open till EUR --scale 2")
-        accounts = self.write("account,ledger,balance,min_available\nbank,EUR,-5,none\nalice,EUR,5,\n")
+        accounts = self.write("account,ledger,balance,min_available\nbank,EUR,-5.00,none\nalice,EUR,5.00,\n")
         host.run(f"account import till {accounts}")
         copy = Host(self).start()
         copy.run("ledger open till EUR --scale 2")

@@ -48,8 +48,8 @@ class ByName(ClientScene):
         for payer in *self.payers(1), self.client_payer("client1"):
             run(*self.under("night"), *payer, env=self.host.env)
         self.assertEqual((self.available(), self.available("new1")), (1000, 100))
-        for id in "p1", "f1", "client1":
-            self.assertEqual(self.host.ask(f"payment show till {id}")[0]["leases"][0]["lease"], "night")
+        for id, leases in ("p1", ["night"]), ("f1", ["casbook.apply.pain.001", "night"]), ("client1", ["night"]):
+            self.assertEqual([each["lease"] for each in self.host.ask(f"payment show till {id}")[0]["leases"]], leases)
         late, payers = self.ended_job("night"), self.payers(2)
         for payer, status in zip([*payers, self.client_payer("client2")], (1, 1, 1, 1, 4, 4, 1), strict=True):
             self.assertIn("lease_missing", run(*payer, env=late, code=status).stderr, payer)

@@ -52,16 +52,23 @@ class Levels(Scene):
     def test_the_command_waits_while_the_daemon_lives(self):
         host = self.served_host()
         host.daemon.send_signal(signal.SIGSTOP)
-        lines = self.commands()
-        waiting = [host.spawn(f"{line} --timeout 10m --json") for line in (lines[0], lines[-1])]
-        until(lambda: host.ask("balance till alice --memory")[0]["available"] == "8.00")
-        waiting.append(host.spawn("hold expire till --timeout 10m --json"))
-        reading = host.spawn("balance till alice --timeout 10m --json")
         self.expect_level(host, "--memory --timeout 10m", "memory")
         for line in self.commands():
             host.run(line + " --timeout 100ms", 4)
         required = host.ask(self.commands()[-1] + " --timeout 100ms", 4)[0]
         self.assertEqual((required["executed"], required["unanswered"], required["level"]), (0, 2, "none"))
+
+        def balance():
+            return float(host.ask("balance till alice --memory")[0]["available"])
+
+        # The file that waits comes last, because it keeps its turn.
+        lines, before = self.commands(), balance()
+        waiting = [host.spawn(f"{line} --timeout 10m --json") for line in (lines[0], lines[-1])]
+        until(lambda: balance() == before + 8)
+        waiting.append(host.spawn("hold expire till --timeout 10m --json"))
+        reading = host.spawn("balance till alice --timeout 10m --json")
+        for line in self.commands()[:-1]:
+            host.run(line + " --timeout 100ms", 4)
         self.assertEqual([each.poll() for each in (*waiting, reading)], [None] * 4)
         host.daemon.send_signal(signal.SIGCONT)
         for each in waiting:

@@ -16,31 +16,27 @@ def list_sockets(folder, names):
 
 
 class Files(FileScene):
-    def test_an_amount_that_contradicts_the_option_refuses_a_file_with_an_ambiguous_one(self):
-        for option, ambiguous, contrary in [("point", "1,000", "1,50"), ("point", "1.000", "1.250.000"),
-                                            ("comma", "1.000", "1.25"), ("comma", "1,000", "1,480.25")]:
-            for amounts, lines in ((ambiguous, contrary), (2, 3)), ((contrary, ambiguous), (3, 2)):
+    def test_an_amount_that_contradicts_the_option_refuses_the_file(self):
+        for option, other, contrary in [("point", "1,000", "1,50"), ("point", "1.000", "1.250.000"), ("point", "2.50", "1,50"),
+                                        ("comma", "1.000", "1.25"), ("comma", "1,000", "1,480.25")]:
+            for amounts, line in ((other, contrary), 3), ((contrary, other), 2):
                 with self.subTest(option=option, amounts=amounts):
-                    reason = f'"{ambiguous}" in line {lines[0]}, but the amount "{contrary}" in line {lines[1]}'
+                    reason = f'line {line}: amount: expected a number such as 1480.25, got "{contrary}"'
                     self.expect_refused(rows(*amounts), reason, "--decimal", option)
 
-    def test_an_amount_that_contradicts_the_inferred_separator_is_named(self):
-        self.expect_refused(rows("1.000", "1,50", separator=","), '"1,50" in line 3 implies a decimal comma')
-
-    def test_a_file_without_an_ambiguous_amount_may_contradict_the_option(self):
-        self.assertEqual(self.apply(rows("1,50", "2.50"), "--decimal", "point").counts(), (2, 0))
-        self.assertEqual(self.received(), {"alice": 4})
+    def test_two_amounts_of_different_formats_are_both_named(self):
+        self.expect_refused(rows("1.000", "2.50", "1,50", separator=","), '"2.50" in line 3 and "1,50" in line 4')
 
     def test_a_file_that_agrees_with_the_option_is_paid(self):
         self.assertEqual(self.apply(rows("1,000", "2.00", "1,000,000", "3"), "--decimal", "point").counts(), (4, 0))
         self.assertEqual(self.received(), {"alice": 1001005})
 
     def test_rows_that_are_not_shown_are_counted(self):
-        self.assertIn("casbook: and 4 more\n", self.apply(rows(*["x"] * 9)).errors)
-        self.assertNotRegex(self.apply(rows(*["x"] * 5)).errors, r"and \d+ more")
+        self.assertIn("casbook: and 4 more\n", self.apply(rows(*[1] * 9).replace("alice", "nobody")).errors)
+        self.assertNotRegex(self.apply(rows(*[1] * 5).replace("alice", "nobody")).errors, r"and \d+ more")
 
     def test_a_missing_id_is_named_once(self):
-        self.assertIn('bad_argument: payment id "": expected', self.apply(f"{HEADER}\n,bank,alice,1,EUR\n").errors)
+        self.expect_refused(f"{HEADER}\n,bank,alice,1,EUR\n", 'line 2: payment id "": expected')
 
 
 class Commands(FileScene):

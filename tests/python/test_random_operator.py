@@ -156,7 +156,10 @@ class RandomOperator(RunbookScene):
         if not file.exists():
             file.write_text(message(file.stem, batch(orders, payer=payer)))
             os.utime(file, (0, 0))  # apply waits for a file that may still be written
-        self.host.run(f"apply till {file} --durable --timeout 30s", 1 - step)
+        done = self.host.run(f"apply till {file} --durable --timeout 30s", None)
+        # Once the second file has paid the order, the first one is refused for that doubt.
+        is_doubted = step == 0 and f'of the file "{invoice.name}-1", which was paid' in done.stderr
+        self.assertEqual(done.returncode, 2 if is_doubted else 1 - step, done.stderr)
 
     # The checks
 

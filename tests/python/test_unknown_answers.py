@@ -4,6 +4,7 @@ import json
 import re
 import signal
 
+from doubts import confirming_options
 from payment_files import HEADER, FileScene, Transfer, batch, message
 from scene import BUILD, Gateway, Scene, main, need, open_accounts, payment, run
 from small_table import TABLE, SmallHost, patiently, sale
@@ -62,14 +63,18 @@ class ServedScene(FileScene):
 
 
 class Files(ServedScene):
+    def apply_unchecked(self, url, content, *options):
+        refused = self.command("apply", url, "-", *options, input=content)
+        self.command("apply", url, "-", *options, *confirming_options(refused.stderr).split(), input=content)
+
     def pay_corrected_file(self):
         """Leaves the first version of the transfer in the rejects file, and no record of the file."""
         self.host.run("account open till firm --ledger EUR --min-available 0")
         (self.folder / "users").write_text("default nopass pay\n")
         _, url = self.start_gateway("--users", self.folder / "users", "--socket", "none")
-        self.command("apply", url, "-", "--skip-message-check", "--rejects", self.rejects, input=invoices(100))
+        self.apply_unchecked(url, invoices(100), "--rejects", self.rejects)
         self.host.run("pay till --id funds --debit bank --credit firm --amount 500")
-        self.command("apply", url, "-", "--skip-message-check", input=invoices(98).replace(">B<", ">C<"))
+        self.apply_unchecked(url, invoices(98).replace(">B<", ">C<"))
         self.file.write_text(invoices(98, 1))
 
     def expect_files_refused(self, url, code):

@@ -1,4 +1,5 @@
-// apply: every row once, whatever becomes of the processes; wrong rows are rejects, not a stop.
+// apply: every row once, whatever becomes of the processes. A row that the book refuses is a
+// reject, and one that cannot be read refuses the file.
 #include <dirent.h>
 #include <signal.h>
 
@@ -59,48 +60,57 @@ TEST_F(CommandApply, PaysEachRowOnceHoweverOftenItIsApplied) {
   expect_each_row_paid_once();
 }
 
-TEST_F(CommandApply, WrongRowsAreRejectsAndTheOthersArePaid) {
-  const Ended ended = apply(std::string(kHeader) +
-                            "good,alice,bob,10,CZK\n"     // line 2
-                            "fine,alice,bob,0.005,CZK\n"  // 3: too many decimals
-                            "self,alice,alice,1,CZK\n"    // 4
-                            "none,alice,carol,1,CZK\n"    // 5: no such account
-                            "gold,alice,bob,1,XAU\n"      // 6: no such ledger
-                            "poor,alice,bob,1000,CZK\n"   // 7
-                            "less,alice,bob,1\n"          // 8: a field is missing
-                            "good,alice,bob,11,CZK\n"     // 9: the id of another payment
-                            "st\"ay,alice,bob,1,CZK\n"    // 10: a stray quote
-                            ",alice,bob,1,CZK\n"          // 11: no id
-                            "last,alice,bob,1,CZK");      // 12: no line end
-  EXPECT_EQ(ended.exit_code, 4) << "the ID of line 9 has moved money";
+TEST_F(CommandApply, RefusedRowsAreRejectsAndTheOthersArePaid) {
+  const Ended ended = confirm(std::string(kHeader) +
+                              "good,alice,bob,10,CZK\n"    // line 2
+                              "none,alice,carol,1,CZK\n"   // 3: no such account
+                              "poor,alice,bob,1000,CZK\n"  // 4
+                              "good,alice,bob,11,CZK\n"    // 5: the id of another payment
+                              "last,alice,bob,1,CZK");     // 6: no line end
+  EXPECT_EQ(ended.exit_code, 4) << "the ID of line 5 has moved money";
   EXPECT_EQ(ended.object().at("executed"), 2);
   EXPECT_EQ(ended.object().at("refused"), 3);
-  EXPECT_EQ(ended.object().at("rejected"), 6);
-  EXPECT_EQ(ended.object().at("reasons"), json({{"account_missing", 1},
-                                                {"bad_argument", 5},
-                                                {"insufficient_available", 1},
-                                                {"ledger_missing", 1},
-                                                {"payment_conflict", 1}}));
+  EXPECT_EQ(ended.object().at("rejected"), 0);
+  EXPECT_EQ(ended.object().at("reasons"),
+            json({{"account_missing", 1}, {"insufficient_available", 1}, {"payment_conflict", 1}}));
   EXPECT_EQ(
       rejects(),
       "line,payment_id,reason,detail,final,debit_account,credit_account,amount,ledger\n"
-      "3,fine,bad_argument,\"amount \"\"0.005\"\": expected at most 2 "
-      "decimals\",true,alice,bob,0.005,CZK\n"
-      "4,self,bad_argument,credit account: expected a different account from the debit "
-      "account,true,alice,alice,1,CZK\n"
-      "5,none,account_missing,\"credit account \"\"carol\"\" does not exist\","
+      "3,none,account_missing,\"credit account \"\"carol\"\" does not exist\","
       "false,alice,carol,1,CZK\n"
-      "6,gold,ledger_missing,\"the book has no ledger \"\"XAU\"\"\","
-      "false,alice,bob,1,XAU\n"
-      "7,poor,insufficient_available,\"debit account \"\"alice\"\" has insufficient "
+      "4,poor,insufficient_available,\"debit account \"\"alice\"\" has insufficient "
       "funds\",true,alice,bob,1000,CZK\n"
-      "8,less,bad_argument,\"expected 5 fields, got 4\",true,alice,bob,1\n"
-      "9,good,payment_conflict,differs in: amount of the first posting,true,alice,bob,11,CZK\n"
-      "10,\"st\"\"ay\",bad_argument,an unquoted field contains a quotation "
-      "mark,true,alice,bob,1,CZK\n"
-      "11,,bad_argument,\"payment id \"\"\"\": expected 1 to 128 bytes without control "
-      "characters\",true,alice,bob,1,CZK\n");
+      "5,good,payment_conflict,differs in: amount of the first posting,true,alice,bob,11,CZK\n");
   EXPECT_EQ(available("bob"), "11.00");
+}
+
+TEST_F(CommandApply, AnUnreadableRowRefusesTheFile) {
+  const std::pair<std::string, std::string> rows[] = {
+      {"fine,alice,bob,0.005,CZK", "amount \"0.005\": expected at most 2 decimals"},
+      {"zero,alice,bob,0,CZK", "amount \"0\": expected more than zero"},
+      {"self,alice,alice,1,CZK", "credit account: expected a different account"},
+      {"gold,alice,bob,1,XAU", "the book has no ledger \"XAU\""},
+      {"less,alice,bob,1", "expected 5 fields, got 4"},
+      {"more,alice,bob,1,50,CZK", "expected 5 fields, got 6"},
+      {"st\"ay,alice,bob,1,CZK", "an unquoted field contains a quotation mark"},
+      {",alice,bob,1,CZK", "payment id \"\": expected 1 to 128 bytes without control characters"},
+      {"\"two\nlines\",alice,bob,1,CZK", "payment id \"two\\x0alines\": expected"}};
+  for (const auto& [row, message] : rows) {
+    const Ended ended =
+        apply(std::string(kHeader) + "good,alice,bob,10,CZK\n" + row + "\nlast,alice,bob,1,CZK\n");
+    EXPECT_EQ(ended.exit_code, 2) << row;
+    EXPECT_TRUE(ended.err.contains("line 3: " + message)) << ended.err;
+  }
+  EXPECT_EQ(available("bob"), "0.00");
+  EXPECT_FALSE(std::filesystem::exists(file() + ".rejects.csv"));
+}
+
+TEST_F(CommandApply, SeveralUnreadableRowsAreNamedAtOnce) {
+  const Ended ended =
+      apply(std::string(kHeader) + "a,alice,bob,x,CZK\nb,alice,bob,1,CZK\nc,alice,bob,1,XAU\n");
+  EXPECT_EQ(ended.exit_code, 2);
+  EXPECT_TRUE(ended.err.contains("line 2: amount")) << ended.err;
+  EXPECT_TRUE(ended.err.contains("line 4: the book has no ledger")) << ended.err;
 }
 
 TEST_F(CommandApply, ReadsTheFileAsRfc4180HasIt) {
@@ -120,8 +130,9 @@ TEST_F(CommandApply, ReadsTheFileAsRfc4180HasIt) {
 }
 
 TEST_F(CommandApply, LinesAreCountedThroughQuotedLineEnds) {
-  apply(std::string(kHeader) + "\"two\nlines\",alice,bob,1,CZK\nnext,alice,nobody,1,CZK\n");
-  EXPECT_NE(rejects().find("\n2,\"two\nlines\",bad_argument"), std::string::npos) << rejects();
+  const std::string text = "id,from,to,amount,ledger,reference\na,alice,bob,1,CZK,\"two\nlines\"\n";
+  EXPECT_TRUE(apply(text + "next,alice,bob,x,CZK,\n").err.contains("line 4: amount"));
+  apply(text + "next,alice,nobody,1,CZK,\n");
   EXPECT_NE(rejects().find("\n4,next,account_missing"), std::string::npos) << rejects();
 }
 
@@ -188,7 +199,7 @@ TEST_F(CommandApply, RejectsGoWhereTheyAreAskedTo) {
 }
 
 TEST_F(CommandApply, WithoutRoomForASessionItSaysSoAndLosesNothing) {
-  expect_done({"create", "one", "--accounts", "8", "--payments", "100", "--sessions", "1",
+  expect_done({"create", "one", "--accounts", "8", "--payments", "100", "--sessions", "2",
                "--records", "64"});
   auto book = Book::attach("one", bench_.directory());
   ASSERT_TRUE(book);
@@ -199,6 +210,14 @@ TEST_F(CommandApply, WithoutRoomForASessionItSaysSoAndLosesNothing) {
     ASSERT_TRUE(session->open_ledger("CZK", 2));
     for (const char* id : {"alice", "bob"})
       ASSERT_TRUE(session->open_account({*ExternalId::parse(id)}, {.ledger = "CZK", .limits = kNoLimits}));
+    // A run needs one session for its turn, and one to pay.
+    {
+      const auto last = book->open_session(Level::memory);
+      ASSERT_TRUE(last);
+      const Ended early = run({"apply", "one", file(), "--json"});
+      EXPECT_EQ(early.exit_code, 3);
+      EXPECT_NE(early.err.find("sessions_full"), early.err.npos) << early.err;
+    }
     const Ended ended = run({"apply", "one", file(), "--json"});
     EXPECT_EQ(ended.exit_code, 4);
     EXPECT_NE(ended.err.find("sessions_full"), ended.err.npos) << ended.err;

@@ -28,51 +28,45 @@ TEST_F(CommandApplyTruncation, TheLastFieldDecidesWhetherAnUnterminatedRowIsTrun
   const std::string accounts = "payment_id,debit_account,amount,ledger,credit_account\n";
   const std::string texts = "payment_id,debit_account,credit_account,amount,ledger,reference\n";
   const std::string days = "payment_id,debit_account,credit_account,amount,ledger,Due date\n";
-  enum Outcome { kPaid, kRowRejected, kFileRefused };  // these are the exit codes
-  const std::pair<std::string, Outcome> cases[] = {
-      {amounts + "a1,bank,bob,CZK,10.25\na2,bank,bob,CZK,52", kFileRefused},
-      {amounts + "b1,bank,bob,CZK,10.25\nb2,bank,bob,CZK,52.", kFileRefused},
-      {amounts + "c1,bank,bob,CZK,10.2\nc2,bank,bob,CZK,52.1", kFileRefused},
+  // What the refusal says.
+  const std::string_view kPaid, kDoubtful = "--last-row-complete", kCut = "truncated";
+  const std::pair<std::string, std::string_view> cases[] = {
+      {amounts + "a1,bank,bob,CZK,10.25\na2,bank,bob,CZK,52", kDoubtful},
+      {amounts + "b1,bank,bob,CZK,10.25\nb2,bank,bob,CZK,52.", "line 3: amount"},
+      {amounts + "c1,bank,bob,CZK,10.2\nc2,bank,bob,CZK,52.1", kDoubtful},
       {amounts + "d1,bank,bob,CZK,10.25\nd2,bank,bob,CZK,52.10", kPaid},
       {amounts + "e1,bank,bob,CZK,10.2\ne2,bank,bob,CZK,10.25\ne3,bank,bob,CZK,52.10", kPaid},
       {amounts + "f1,bank,bob,CZK,10\nf2,bank,bob,CZK,\"52\"", kPaid},
       {amounts + "g1,bank,bob,CZK,10.25", kPaid},
-      {"id;from;to;ledger;amount\ng2;bank;bob;CZK;1.23", kFileRefused},  // of 1.234,50, perhaps
-      {amounts + "h1,from JPY,to JPY,JPY,10\nh2,from JPY,to JPY,JPY,10", kFileRefused},
+      {"id;from;to;ledger;amount\ng2;bank;bob;CZK;1.23", kDoubtful},  // of 1.234,50, perhaps
+      {amounts + "h1,from JPY,to JPY,JPY,10\nh2,from JPY,to JPY,JPY,10", kDoubtful},
       {ledgers + "i1,bank,bob,1,CZK\ni2,bank,bob,1,CZK", kPaid},
-      {ledgers + "j1,from CZ,to CZ,1,CZ\nj2,from CZ,to CZ,1,CZ", kFileRefused},  // of CZK, perhaps
+      {ledgers + "j1,from CZ,to CZ,1,CZ\nj2,from CZ,to CZ,1,CZ", kDoubtful},  // of CZK, perhaps
       {ledgers + "k1,bank,bob,1,CZK\nk2,from JPY,to JPY,1,JPY", kPaid},
-      {ledgers + "k3,bank,bob,1,CZK\nk4,from JPY,to JPY,1,JP", kRowRejected},
-      {ledgers + "l1,bank,bob,1,CZK\nl2,bank,bob,1", kRowRejected},
-      {ledgers + "m1,bank,bob,1,CZK\nm2,bank,bob,1\n", kRowRejected},
-      {ledgers + "n1,bank,bob,1,CZK\r\nn2,bank,bob,1,CZK\r", kRowRejected},
-      {ledgers + "o1,bank,bob,1,CZK\no2,bank,b\xc3", kRowRejected},
+      {ledgers + "k3,bank,bob,1,CZK\nk4,from JPY,to JPY,1,JP", "line 3: the book has no ledger"},
+      {ledgers + "l1,bank,bob,1,CZK\nl2,bank,bob,1", kCut},
+      {ledgers + "m1,bank,bob,1,CZK\nm2,bank,bob,1\n", "fields"},
+      {ledgers + "n1,bank,bob,1,CZK\r\nn2,bank,bob,1,CZK\r", kCut},
+      {ledgers + "o1,bank,bob,1,CZK\no2,bank,b\xc3", kCut},
       {times + "p1,bank,bob,1,CZK,2026-03-01\np2,bank,bob,1,CZK,2026-03-01", kPaid},
       {days + "q1,bank,bob,1,CZK,\nq2,bank,bob,1,CZK,", kPaid},
-      {days + "q3,bank,bob,1,CZK,2020-01-31\nq4,bank,bob,1,CZK,", kFileRefused},
-      {days + "q5,bank,bob,1,CZK,2020-01-3", kFileRefused},
+      {days + "q3,bank,bob,1,CZK,2020-01-31\nq4,bank,bob,1,CZK,", kDoubtful},
+      {days + "q5,bank,bob,1,CZK,2020-01-3", kDoubtful},
       {days + "q6,bank,bob,1,CZK,1.1.2020", kPaid},
-      {accounts + "r1,bank,1,CZK,bob\nr2,bank,1,CZK,bob", kFileRefused},
+      {accounts + "r1,bank,1,CZK,bob\nr2,bank,1,CZK,bob", kDoubtful},
       {texts + "s1,bank,bob,1,CZK,Rent", kPaid},
   };
-  for (const auto& [text, outcome] : cases) {
+  for (const auto& [text, refusal] : cases) {
     const std::string before = available("bob");
     const Ended ended = apply(text);
-    ASSERT_EQ(ended.exit_code, outcome) << text << ended.err;
-    if (outcome == kFileRefused) {
-      EXPECT_NE(ended.err.find("--last-row-complete"), ended.err.npos) << ended.err;
+    ASSERT_EQ(ended.exit_code, refusal.empty() ? 0 : 2) << text << ended.err;
+    if (refusal.empty()) {
+      EXPECT_EQ(ended.object().at("executed"), ended.object().at("rows")) << text;
+      EXPECT_EQ(ended.err, "") << text;
+    } else {
+      EXPECT_TRUE(ended.err.contains(refusal)) << text << ended.err;
       EXPECT_EQ(available("bob"), before) << text;
-      continue;
     }
-    const bool is_cut = outcome == kRowRejected;
-    EXPECT_EQ(ended.object().at("cut"), is_cut) << text;
-    const auto rows = ended.object().at("rows").get<int>();
-    EXPECT_EQ(ended.object().at("executed"), rows - (is_cut ? 1 : 0)) << text;
-    const std::string line = std::to_string(rows + 1);
-    EXPECT_EQ(ended.err.find("line " + line + ": the file seems to be truncated") != ended.err.npos,
-              is_cut)
-        << text << ended.err;
-    EXPECT_EQ(rejects().find("\n" + line + ",") != std::string::npos, is_cut) << text << rejects();
   }
 }
 
@@ -145,7 +139,7 @@ TEST_F(CommandApplyTruncation, UnexpectedRowCountsOrTotalsPayNothing) {
       {one, {"--expect-total", "3.25", "--expect-rows", "1"}, "--expect-rows"},
       {two, {"--expect-total", "3.25"}, "--expect-total CZK=AMOUNT --expect-total JPY=AMOUNT"},
       {two, {"--expect-total", "CZK=3.25"}, "--expect-total CZK=AMOUNT --expect-total JPY=AMOUNT"},
-      {one + "d,bank,bob,1", {"--expect-rows", "3"}, "line 4: the file seems to be truncated"},
+      {one + "d,bank,bob,1", {"--expect-rows", "3"}, "The file may be truncated"},
       {kApplyHeader, {"--expect-total", "1"}, "expected 1.00 CZK, but the file has 0.00 CZK"}};
   for (const auto& [text, options, message] : refused) {
     Words all = options;
@@ -161,8 +155,8 @@ TEST_F(CommandApplyTruncation, UnexpectedRowCountsOrTotalsPayNothing) {
   expect_done({"account", "open", "b", "from", "--ledger", "JPY", "--min-available", "none"});
   const Words both{"--expect-total", "JPY=500", "--expect-total", "CZK=3.25", "--open-accounts"};
   EXPECT_EQ(apply(two, both).object().at("executed"), 1);
-  // A row that cannot be sent is in the file all the same.
-  const std::string wrong = std::string(kApplyHeader) + "e,bank,bank,1,CZK\nf,bank,bob,1,CZK\n";
+  // A row that the book refuses is in the file all the same.
+  const std::string wrong = std::string(kApplyHeader) + "e,bank,none,1,CZK\nf,bank,bob,1,CZK\n";
   EXPECT_EQ(apply(wrong, {"--expect-total", "2", "--expect-rows", "2"}).object().at("executed"), 1);
 }
 

@@ -40,9 +40,9 @@ std::string pain(const std::string& message, const std::string& date) {
 class ApplyForms : public ApplyBook {
  protected:
   ApplyForms() : ApplyBook(command_path()) {}
-  void expect_refused(const std::string& text, const std::string& message, int exit_code = 2) {
+  void expect_refused(const std::string& text, const std::string& message) {
     const Ended ended = apply(text);
-    EXPECT_EQ(ended.exit_code, exit_code) << text.substr(0, 200);
+    EXPECT_EQ(ended.exit_code, 2) << text.substr(0, 200);
     EXPECT_THAT(ended.err, HasSubstr(message));
   }
   // "$0" is the command.
@@ -54,24 +54,32 @@ class ApplyForms : public ApplyBook {
 };
 
 TEST_F(ApplyForms, InconsistentNumberFormatsOrHeadersRefuseTheFile) {
-  expect_refused(kCommas + "p,bank,bob,1.500,CZK\nq,bank,bob,1.250.000,CZK\n", "ambiguous");
+  expect_refused(kCommas + "p,bank,bob,1.250.000,CZK\nq,bank,bob,1.50,CZK\n", "different formats");
+  expect_refused(kCommas + "p,bank,bob,1.50,CZK\nq,bank,bob,1.250.000,CZK\n", "line 3: amount");
   expect_refused(
       kCommas + "p,bank,bob,1,CZK\n\xef\xbb\xbfid,to,from,amount,ledger\nq,bob,bank,9,CZK\n",
-      "line 3: this header differs");
+      "line 3: ");
   EXPECT_EQ(available("bob"), "0.00");
   run({"ledger", "open", "b", "CLP", "--scale", "0"});
-  expect_refused(kCommas + "p,x,y,15.000,CLP\n", "ambiguous", 1);
+  expect_refused(kCommas + "p,x,y,15.000,CLP\n", "ambiguous");
 }
 
-TEST_F(ApplyForms, TextAfterAClosingQuoteIsRefusedAlsoInTheRejects) {
-  expect_refused(kCommas + "p,bank,bob,\"12\"34.00,CZK\nq,bank,\"bob\" Ltd,5,CZK\n", "quote", 1);
-  EXPECT_THAT(rejects(), HasSubstr("\"\"\"12\"\"34.00\""));
-  EXPECT_EQ(fields_of(apply(rejects()), "executed"), "0");
+TEST_F(ApplyForms, OneCellSettlesTheFormatOfItsColumn) {
+  EXPECT_EQ(apply(kCommas + "p,bank,bob,1.500,CZK\nq,bank,bob,1.250.000,CZK\n").exit_code, 0);
+  EXPECT_EQ(available("bob"), "1251500.00");
+  EXPECT_EQ(apply(kSemicolons + "r;bank;alice;1.500;CZK\ns;bank;alice;2.25;CZK\n").exit_code, 0);
+  EXPECT_EQ(available("alice"), "103.75");
+}
+
+TEST_F(ApplyForms, TextAfterAClosingQuoteRefusesTheFile) {
+  for (const char* row : {"p,bank,bob,\"12\"34.00,CZK\n", "q,bank,\"bob\" Ltd,5,CZK\n"})
+    expect_refused(kCommas + row, "line 2: a field has text after its closing quote");
 }
 
 TEST_F(ApplyForms, InchMarksAndSeparateDateAndTimeColumnsAreAccepted) {
   EXPECT_EQ(fields_of(apply("id,from,to,amount,ledger,Date,Time,Item\np,bank,bob,1,CZK,31.01.2026,"
-                            "12:30,Monitor 27\" black\n"),
+                            "12:30,Monitor 27\" black\n",
+                            {"--ignore-column", "Item"}),
                       "executed"),
             "1");
   EXPECT_EQ(
@@ -99,53 +107,54 @@ TEST_F(ApplyForms, CommonFileFormatsYieldTheSamePayment) {
     utf16 += {c, '\0'};
   const Words forms = {
       utf16,
-      kSemicolons + "p;bank;G\xe4rtner;1.480,25;CZK\r\n",
+      kSemicolons + "p;bank;Gärtner;1.480,25;CZK\r\n",
       "\xef\xbb\xbfsep=;\n" + kSemicolons + "p;bank;Gärtner; 1 480,2500 ;CZK;;\n;;;;\n",
       "Costs, \"January\n,,,,\n" + kCommas + "\np,bank,Gärtner,\"1,480.25\",CZK\n" + kCommas,
-      "Payment ID,Debit account,CREDIT-ACCOUNT,Amount,Ledger,Note,\n" + row + ",\"a\nb\",",
+      "Payment ID,Debit account,CREDIT-ACCOUNT,Amount,Ledger,Note,\n" + row + ",,",
       replaced(kCommas, "\n", "\r") + row + "\r"};
   for (const std::string& text : forms)
     EXPECT_EQ(fields_of(apply(text), "rows replayed"), "1 1") << text;
-  const Ended chosen = apply("Reference,from,to,amount,ledger,id\n" + row + ",7\n",
-                             {"--column", "payment_id=Reference"});
-  EXPECT_EQ(fields_of(chosen, "replayed"), "1");
+  const std::pair<std::string, const char*> with_options[] = {
+      {kSemicolons + "p;bank;G\xe4rtner;1.480,25;CZK\r\n", "--encoding windows-1252"},
+      {"id,from,to,amount,ledger,Note,\n" + row + ",\"a\nb\",", "--ignore-column Note"},
+      {"Reference,from,to,amount,ledger,id\n" + row + ",7\n",
+       "--column payment_id=Reference --ignore-column id"}};
+  for (const auto& [text, options] : with_options)
+    EXPECT_EQ(fields_of(apply(text, split_words(options)), "rows replayed"), "1 1") << text;
   EXPECT_THAT(run({"apply", "--help"}).out, HasSubstr("beneficiary"));
-  std::string times = "id;from;to;amount;ledger;time\n";
-  for (const char* time :
-       {"2027-01-31 21:15:00+00", "2027-02-01T02:45+0530", "2027-01-31 21:15 UTC",
-        "31.1.2027 21:15", "1/31/2027 9:15 PM", "20270131T211500Z"})
-    times += "t;bank;bob;1;CZK;"s + time + "\n";
-  EXPECT_EQ(fields_of(apply(times), "executed replayed"), "1 5");
+  const std::string dated = "id;from;to;amount;ledger;time\nt;bank;bob;1;CZK;";
+  EXPECT_EQ(fields_of(apply(dated + "2026-01-31 21:15:00+00\n"), "executed"), "1");
+  for (const char* time : {"2026-02-01T02:45+0530", "2026-01-31 21:15 UTC", "31.1.2026 21:15",
+                           "1/31/2026 9:15 PM", "20260131T211500Z"})
+    EXPECT_EQ(fields_of(apply(dated + time + "\n"), "replayed"), "1") << time;
 }
 
-TEST_F(ApplyForms, CodePagesAreDecodedAndNoIdIsPaidUnderTwoEncodings) {
-  const auto read_as = [&](const std::string& name, const std::string& more = {}) {
-    return fields_of(apply(kCommas + "p,bank," + name + ",1,CZK\n", split_words("--check " + more)),
-                     "first_new_accounts/0");
+TEST_F(ApplyForms, AStatedCodePageIsDecodedAndNoIdIsPaidUnderTwoEncodings) {
+  const auto read_as = [&](const std::string& name, const std::string& encoding) {
+    const std::string text = kCommas + "p,bank," + name + ",1,CZK\n";
+    expect_refused(text, "--encoding");
+    return fields_of(apply(text, {"--check", "--encoding", encoding}), "first_new_accounts/0");
   };
-  EXPECT_EQ(read_as("S\xf8ren Pe\xf1on"), "Søren Peñon");
-  EXPECT_EQ(read_as("Dvo\xf8\xe1k"), "Dvořák");
-  EXPECT_EQ(read_as("\xc8\xe2\xe0\xed"), "Иван");
-  EXPECT_EQ(read_as("M\x81ller"), "Müller");
-  EXPECT_EQ(read_as("Ko\xe8ka", "--encoding windows-1250"), "Kočka");
+  EXPECT_EQ(read_as("S\xf8ren Pe\xf1on", "windows-1252"), "Søren Peñon");
+  EXPECT_EQ(read_as("Dvo\xf8\xe1k", "windows-1250"), "Dvořák");
+  EXPECT_EQ(read_as("\xc8\xe2\xe0\xed", "windows-1251"), "Иван");
+  EXPECT_EQ(read_as("M\x81ller", "cp850"), "Müller");
   ASSERT_EQ(pay("M\xe4rz", "bank", "bob", "1").exit_code, 0);  // as release 0.1 applied it
   const std::string text = kCommas + "M\xe4rz,bank,bob,1,CZK\nKo\xe8ka,bank,bob,1,CZK\n";
-  EXPECT_EQ(fields_of(apply(text), "executed replayed"), "1 1");
+  EXPECT_EQ(fields_of(apply(text, {"--encoding", "windows-1252"}), "executed replayed"), "1 1");
   EXPECT_EQ(fields_of(apply(text, {"--encoding", "windows-1250"}), "executed replayed"), "0 2");
 }
 
 TEST_F(ApplyForms, AmbiguousInputIsNotPaid) {
   expect_refused(kSemicolons + "a;bank;bob;1;CZK\nb;bank;bob;1.230;CZK\n",
-                 "1230 with a thousands separator (--decimal comma), or 1.230 with");
-  expect_refused(kCommas + "a,bank,bob,1.000,CZK\nb,bank,bob,\"1,50\",CZK\n", "line 2: amount");
-  expect_refused(kCommas + "a,bank,bob,\"1,000\",CZK\n", "ambiguous", 1);
+                 "it is 1.23 with --decimal point, and 1230 with --decimal comma");
+  expect_refused(kCommas + "a,bank,bob,\"1,000\",CZK\n", "ambiguous");
   expect_refused("id,from,to,amount,ledger,date\na,bank,bob,1,CZK,03/04/2026\n",
-                 "2026-04-03 with the day first (--dates dmy), or 2026-03-04", 1);
-  expect_refused("id,from,to,ledger,amount,note\na,bank,bob,CZK,1,480.25,\n", "expected 6 fields",
-                 1);
-  expect_refused("id,from,to,ledger,amount,\na,bank,bob,CZK,1,480.25\n", "expected 5 fields", 1);
+                 "it is 2026-04-03 with --dates dmy, and 2026-03-04 with --dates mdy");
+  expect_refused("id,from,to,ledger,amount,note\na,bank,bob,CZK,1,480.25,\n", "expected 6 fields");
+  expect_refused("id,from,to,ledger,amount,\na,bank,bob,CZK,1,480.25\n", "expected 5 fields");
   expect_refused("id;from;to;ledger;amount\na;bank;none;CZK;2,50\nb;bank;bob;CZK;1.48",
-                 "truncated");
+                 "different formats");
   expect_refused("id,from,payer,to,amount,ledger\n", "one of: from, payer");
   expect_refused("a,bank,bob,1,CZK\n" + kCommas, "above the header");
   EXPECT_EQ(available("bob"), "0.00");
@@ -153,28 +162,26 @@ TEST_F(ApplyForms, AmbiguousInputIsNotPaid) {
 
 TEST_F(ApplyForms, RejectsAreCorrectedAndAppliedAsTheyAre) {
   const Ended first = apply(
-      "Nr;from;to;ledger;date;Clerk;Betrag\n=a;bank;bob;XXX;03/04/2026;@x;1.230\n"
-      "b;bank;bob;CZK;;;2,50\nc;bank;bob;CZK;;;52\r",
-      split_words("--column payment_id=Nr --column amount=Betrag --decimal comma --dates dmy"));
-  EXPECT_THAT(first.err, testing::AllOf(HasSubstr("line 2: ledger_missing"),
+      "Nr;from;to;ledger;date;Clerk;Betrag\n=a;bank;bop;CZK;03/04/2026;@x;1.230\n"
+      "b;bank;bob;CZK;;;2,50\n",
+      split_words("--column payment_id=Nr --column amount=Betrag --decimal comma --dates dmy "
+                  "--ignore-column Clerk"));
+  EXPECT_THAT(first.err, testing::AllOf(HasSubstr("line 2: account_missing"),
                                         HasSubstr(file() + ".rejects.csv")));
-  EXPECT_THAT(rejects(),
-              testing::StartsWith(
-                  "line,payment_id,reason,detail,final,from,to,ledger,date,Clerk,amount\n2,'=a,"));
-  EXPECT_THAT(rejects(), HasSubstr("false,bank,bob,XXX,2026-04-03,'@x,1230\n"));
-  // The row that may be cut is not paid unless a person says so.
-  EXPECT_EQ(fields_of(apply(replaced(rejects(), ",XXX,", ",CZK,")), "executed rejected"), "1 1");
+  EXPECT_THAT(rejects(), testing::StartsWith("line,payment_id,reason,detail,final,from,to,ledger,"
+                                             "date,Clerk (not read),amount\n2,'=a,"));
+  EXPECT_THAT(rejects(), HasSubstr("false,bank,bop,CZK,2026-04-03,'@x,1230\n"));
+  EXPECT_EQ(fields_of(apply(replaced(rejects(), ",bop,", ",bob,")), "rows executed"), "1 1");
   EXPECT_EQ(fields_of(type_in(bench_, "payment show b =a"), "postings/0/amount"), "1230.00");
   EXPECT_EQ(apply("line,payment_id,reason,detail,final\n").exit_code, 0);
 }
 
 TEST_F(ApplyForms, ReasonsQuoteNonAsciiFieldsReadably) {
-  const Ended ended =
-      apply(kCommas + "a,bank,bob,1,Kč\nb,bank,bob,1 €,CZK\nc,bank,bob,1,\\xc4\\x8d\n");
-  EXPECT_THAT(ended.err, testing::AllOf(HasSubstr(R"(ledger "Kč")"), HasSubstr(R"(amount "1 €")"),
-                                        HasSubstr(R"(ledger "\\xc4\\x8d")")));
-  EXPECT_THAT(rejects(),
-              testing::AllOf(HasSubstr(R"(ledger ""Kč"")"), HasSubstr(R"(amount ""1 €"")")));
+  expect_refused(kCommas + "a,bank,bob,1,Kč\n", R"(ledger "Kč")");
+  expect_refused(kCommas + "b,bank,bob,1 €,CZK\n", R"(amount "1 €")");
+  expect_refused(kCommas + "c,bank,bob,1,\\xc4\\x8d\n", R"(ledger "\\xc4\\x8d")");
+  EXPECT_THAT(apply(kCommas + "d,bank,Dvořák,1,CZK\n").err, HasSubstr(R"(account "Dvořák")"));
+  EXPECT_THAT(rejects(), HasSubstr(R"(account ""Dvořák"")"));
 }
 
 TEST_F(ApplyForms, Pain001IsPaidOnceAndNotBeforeItsDay) {
@@ -184,7 +191,7 @@ TEST_F(ApplyForms, Pain001IsPaidOnceAndNotBeforeItsDay) {
   EXPECT_EQ(fields_of(apply(pain("M", "2020-01-02")), "executed replayed"), "2 2");
   EXPECT_EQ(fields_of(type_in(bench_, "payment show b M/B2/2"), "reference postings/0/amount"),
             "A & B 1.50");
-  EXPECT_EQ(fields_of(apply(pain("2026/1", "2020-01-02")), "executed"), "4");
+  EXPECT_EQ(fields_of(confirm(pain("2026/1", "2020-01-02")), "executed"), "4");
   // Were it another in a later release, the file would be paid again.
   EXPECT_EQ(type_in(bench_, "history b bob").objects().back()["payment"],
             "b53b404b-c882-8b0f-a3da-089fd25f7bf7");
@@ -231,17 +238,19 @@ TEST_F(ApplyForms, ALargeFileIsKeptOnDisk) {
   for (int i = 0; i < 600; ++i)
     text += std::to_string(i) + (i % 100 ? ",bank" : ",none") + ",bob,1,CZK,\"" +
             std::string(4000, '\n') + "\"\n";
-  EXPECT_THAT(apply(text, {}, {"TMPDIR=" + file()}).err, HasSubstr("TMPDIR"));
+  const Words options{"--ignore-column", "note"};
+  EXPECT_THAT(apply(text, options, {"TMPDIR=" + file()}).err, HasSubstr("TMPDIR"));
   const DiskDirectory disk;
-  EXPECT_EQ(fields_of(apply(text, {}, {"TMPDIR=" + disk.path()}), "executed refused"), "594 6");
+  EXPECT_EQ(fields_of(apply(text, options, {"TMPDIR=" + disk.path()}), "executed refused"),
+            "594 6");
   EXPECT_THAT(rejects(), HasSubstr("\n2000502,500,account_missing"));
   EXPECT_TRUE(std::filesystem::is_empty(disk.path()));
 }
 
 TEST_F(ApplyForms, CheckCountsAndWritesNothing) {
   const Ended ended =
-      apply(kCommas + "a,alice,bob,60,CZK\na,alice,bob,60,CZK\nb,alice,new,60,CZK\n",
-            {"--check", "--open-accounts"});
+      confirm(kCommas + "a,alice,bob,60,CZK\na,alice,bob,60,CZK\nb,alice,new,60,CZK\n",
+              {"--check", "--open-accounts"});
   EXPECT_EQ(ended.exit_code, 1);
   EXPECT_EQ(fields_of(ended,
                       "rows duplicates would_refuse new_accounts ledgers/0/total ledgers/0/to_pay"),
@@ -251,10 +260,12 @@ TEST_F(ApplyForms, CheckCountsAndWritesNothing) {
 
 TEST_F(ApplyForms, OutputEscapesControlAndBidiCharacters) {
   const std::string turn{'\xe2', '\x80', '\xae'};
-  std::string all = apply("id,from,to,amount,ledger,reference\na,bank,x" + turn +
-                              ",1,CZK,\x1b[2J\nb,bank,\x1b" + turn + ",1,CZK,\n",
-                          {"--open-accounts"})
-                        .err;
+  const std::string text =
+      "id,from,to,amount,ledger,reference\na,bank,x" + turn + ",1,CZK,\x1b[2J\n";
+  std::string all = apply(text + "b,bank,\x1b" + turn + ",1,CZK,\n", {"--open-accounts"}).err;
+  EXPECT_THAT(all, HasSubstr("line 3: credit account"));
+  all += apply(text + "b,y" + turn + ",bob,1,CZK,\x1b\n", {"--open-accounts"}).err;
+  EXPECT_THAT(rejects(), HasSubstr("y\\u202e"));
   all += rejects();
   for (const char* line :
        {"account list b", "account list b --json", "account list b --csv", "log b", "log b --csv",

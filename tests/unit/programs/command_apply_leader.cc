@@ -94,12 +94,13 @@ TEST_F(ApplyInACluster, ReportsNoRowAsExecutedWithoutAQuorum) {
   EXPECT_THAT(apply(rows(3), {"--wait", "0s"}).err, HasSubstr("--wait: expected"));
 }
 
-TEST_F(ApplyInACluster, RefusesEveryRowOnAFollower) {
+TEST_F(ApplyInACluster, AFollowerNamesTheLeaderAndSendsNothing) {
   announce_following(*store_, 2);
   const Ended ended = apply(rows(3), {"--wait", "1h"});
   EXPECT_EQ(ended.exit_code, 4);
-  EXPECT_EQ(ended.object().at("reasons").at("not_leader"), 3);
-  EXPECT_THAT(rejects(), HasSubstr("node 2 at 10.0.0.2:7400 is the leader"));
+  EXPECT_EQ(ended.object().at("outcome"), "not_leader");
+  EXPECT_THAT(ended.err, HasSubstr("node 2 at 10.0.0.2:7400 is the leader"));
+  EXPECT_EQ(rejects(), "");
   replicate::announce_leader(*store_, {0, 0, ""});
   EXPECT_THAT(apply(rows(3), {"--wait", "100ms"}).err, HasSubstr("knows of no leader"));
 }

@@ -107,12 +107,13 @@ TEST_F(CommandLedger, NoPartOfAListInAFileIsPaidAlone) {
   const std::string good = "a,bank,bob,1,CZK,,,,L\n";
   std::string many;
   for (int i = 0; i < 70; ++i) many += "m" + std::to_string(i) + ",bank,bob,1,CZK,,,,L\n";
+  EXPECT_EQ(fields_of(apply(kWideHeader + good + "b,bank,carol,1,CZK,,,,L\n"), "executed"), "0");
   for (const std::string& rows :
        {good + "b,bank,bob,x,CZK,,,,L\n", "b,bank,bob,x,CZK,,,,L\n" + good, good + "b,bank,bo",
-        "b,bank,bob,1,5,CZK,,,,L\n" + good, many, good + "b,bank,carol,1,CZK,,,,L\n"})
-    EXPECT_EQ(fields_of(apply(kWideHeader + rows), "executed"), "0") << rows;
-  EXPECT_EQ(apply(kWideHeader + good + "b,bank,bob,1,CZK,,,,\nc,bank,bob,1,CZK,,,,L\n").exit_code,
-            2);
+        "b,bank,bob,1,5,CZK,,,,L\n" + good, many, good,
+        good + "b,bank,bob,1,CZK,,,,\nc,bank,bob,1,CZK,,,,L\n"})
+    EXPECT_EQ(apply(kWideHeader + rows).exit_code, 2) << rows;
+  EXPECT_EQ(available("bob"), "0.00");
   EXPECT_EQ(ask("apply b " + file() + ".rejects.csv --open-accounts", "executed"), "2");
 }
 
@@ -177,9 +178,10 @@ TEST_F(CommandLedger, CheckPredictsTheResultsOfApply) {
   for (const uint64_t seed : {1, 2, 1}) {
     const std::string before = ask("status b", "position");
     const Ended checked =
-        apply(make_rows(seed), split_words("--open-accounts --min-available 0 --check"));
+        confirm(make_rows(seed), split_words("--open-accounts --min-available 0 --check"));
     EXPECT_EQ(ask("status b", "position"), before);
-    const Ended applied = apply(make_rows(seed), split_words("--open-accounts --min-available 0"));
+    const Ended applied =
+        confirm(make_rows(seed), split_words("--open-accounts --min-available 0"));
     EXPECT_EQ(fields_of(checked, "would_execute would_replay would_refuse reasons new_accounts"),
               fields_of(applied, "executed replayed refused reasons accounts_opened"));
     EXPECT_GE(applied.object()["reasons"].size(), 6u);

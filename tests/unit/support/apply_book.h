@@ -31,6 +31,15 @@ class ApplyBook : public CommandBook {
   Ended apply(const std::string& text, const Words& more = {}, const Words& settings = {}) const {
     return Started(bench_.program(), words(text, more), settings).wait();
   }
+  // Expects doubts, and applies the file again with the option that the refusal proposes.
+  Ended confirm(const std::string& text, Words more = {}) const {
+    const Ended refused = apply(text, more);
+    EXPECT_EQ(refused.exit_code, 2) << refused.err;
+    EXPECT_TRUE(refused.err.contains("doubt: ")) << refused.err;
+    std::istringstream option(refused.err.substr(refused.err.rfind(" --") + 1));
+    for (std::string word; option >> word;) more.push_back(word);
+    return apply(text, more);
+  }
 };
 
 }  // namespace casbook::test_support

@@ -281,7 +281,7 @@ class EqualOrderFinder {
     const bool is_repeated = !paid.file.empty() && std::ranges::contains(search_.repeated, paid.file);
     if (paid.lsn <= found.admitted_lsn || is_repeated) return;
     plan_.doubts.add_of_unpaid(
-                     std::format("line {}: this order moves the same money as {} of {}, which was paid on {}. It would be a new payment", found.line,
+                     std::format("line {}: this order moves the same money as {} of {}, which was paid on {}. It could be paid again", found.line,
                                  base::quoted(paid.id), paid.file.empty() ? "another file" : "the file " + base::quoted(paid.file),
                                  format_time(paid.time_ms).substr(0, 10)));
     plan_.doubts.repeated_files.insert(paid.file);

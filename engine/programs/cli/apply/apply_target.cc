@@ -2,6 +2,7 @@
 
 #include "api/book_impl.h"
 #include "api/live_resize.h"
+#include "api/open_runs_owner.h"
 #include "base/error.h"
 #include "book/spill/spill_state.h"
 #include "cli/gateway_urls.h"
@@ -25,7 +26,17 @@ Result<ApplyTarget> ApplyTarget::open(const std::string& book, const Common& com
 
 Result<std::shared_ptr<service::LedgerService>> ApplyTarget::observe(service::Access access) const {
   if (remote_) return {remote_};
-  return open_book(book_, common_, access, level_);
+  auto book = open_book(book_, common_, access, level_);
+  if (!book) return book;
+  // A stage looks up many IDs. It is short, so it may keep an ID run open after its removal.
+  struct Stage {
+    std::shared_ptr<service::LedgerService> book;
+    std::shared_ptr<const api::Core> core;
+    api::OpenRunsOwner runs{};
+  };
+  const auto stage = std::make_shared<Stage>(*book, BookAccess::core_of(*(*book)->local()));
+  stage->runs.tend(stage->core.get());
+  return std::shared_ptr<service::LedgerService>(stage, book->get());
 }
 
 Result<std::shared_ptr<service::LedgerService>> ApplyTarget::open_again() const {

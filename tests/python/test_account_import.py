@@ -358,6 +358,18 @@ class UnitsAndSigns(ImportScene):
         self.assertEqual(self.take_confirmed(content)["totals_rows_in_lines"], [4, 7, 8])
         self.assertEqual(self.balances(), {"bank": "-300.00", "cash": "-200.00", "alice": "350.00", "bob": "150.00"})
 
+    def test_an_account_that_happens_to_equal_a_sum_is_not_dropped(self):
+        self.expect_nothing_changes("account,balance\na,5.00\nTotal Energies,5.00\n", "is taken for a totals row", PART)
+        self.expect_nothing_changes("account,balance,min_available\na,5.00,\nb,-5.00,none\nLump Sum,0.00,\n",
+                                    'line 4: "Lump Sum" is taken for a totals row', "--ledger EUR")
+
+    def test_cents_that_a_script_wrote_as_floats_need_a_unit(self):
+        self.host.run("ledger open till USD --scale 2")
+        self.expect_nothing_changes("account,ledger,balance\na,EUR,5.25\nb,USD,50025\n", "--units minor", "--partial")
+        self.expect_nothing_changes("account,balance\na,50025.0\n", "--units minor", PART)
+        self.take("account,balance\na,50025.0\n", f"{PART} --units minor")
+        self.assertEqual(self.balances(), {"a": "500.25"})
+
     def test_an_account_may_be_called_total(self):
         content = "account,balance\na,1.00\nTotal Energies,2.00\n"
         self.expect_nothing_changes(content, "--ids-as-written", PART)

@@ -102,10 +102,12 @@ class Statuses(FileScene):
     def test_a_list_of_statuses_needs_its_column(self):
         self.expect_refused(rows("State", "Failed"), "no status column", "--pay-status", "OK", "--ignore-column", "State")
 
-    def test_the_proposal_lists_the_statuses_of_the_file(self):
-        content = rows("Status,Name", "Open,Ann", "Due today,Bo", "Open,Cy")
-        self.assertEqual(list_values(proposed_words(self.apply(content).errors), "--pay-status"), ["Open", "Due today"])
-        self.assertEqual((self.confirm(content).code, self.received()), (0, {"alice": 7}))
+    def test_the_refusal_lists_the_statuses_and_proposes_none_of_them(self):
+        content = rows("Status,Name", "Open,Ann", "Not approved,Bo", "Open,Cy")
+        errors = self.apply(content).errors
+        self.assertIn('has the statuses "Open", "Not approved", and', errors)
+        self.assertEqual(list_values(proposed_words(errors), "--pay-status"), ["STATUS"])
+        self.assertEqual((self.confirm(content).counts("executed rejected"), self.received()), ((0, 3), {}))
 
     def test_an_ignored_status_holds_nothing_back(self):
         self.assertEqual(self.apply(rows("Payment status", "Failed", ""), "--column", "status=").counts(), (2, 0))
@@ -160,7 +162,7 @@ class Templates(FileScene):
         self.expect_refused("alice,1\n", "it names 4 columns", "--template", "saved", "--batch", "b")
 
     def test_a_template_ignores_only_its_own_columns(self):
-        self.confirm(rows("Name,Status", "Ann,Open"), "--check", "--save-template", "saved")
+        self.confirm(rows("Name,Status", "Ann,Open"), "--pay-status", "Open", "--check", "--save-template", "saved")
         self.assertEqual(json.loads((self.folder / "saved").read_text()),
                          {"ignore-column": ["Name"], "pay-status": ["Open"]})
         self.expect_refused(rows("Name,Status,On hold", "Ann,Open,Yes"), '"On hold"', "--template", "saved")

@@ -47,6 +47,23 @@ class Totals(FileScene):
             self.assertIn("line 4 is a totals row", applied.errors)
         self.assertEqual(self.received(), {"alice": 1, "bob": 3})
 
+    def test_an_order_that_happens_to_equal_the_sum_is_not_skipped(self):
+        content, options = "Payee,Name,Amount\nalice,A,7\nbob,B,3\n", (*PAYOUT, "--ignore-column", "Name", "--open-accounts")
+        self.expect_refused(content + ",Carol Stone,10\n", "line 4: credit account", *options)
+        for row in "Total Energies,,10\n", ",Total Energies,10\n":
+            self.expect_refused(content + row, "line 4: this may be a totals row", *options)
+        self.apply(content + "Total Energies,,10\n", *options, "--ids-as-written")
+        self.assertEqual(self.received(), {"alice": 7, "bob": 3, "Total Energies": 10})
+
+    def test_a_title_of_two_cells_is_no_payment(self):
+        for title in "Company:,ACME", "Payroll,January 2027", "Pay date:,2027-01-05":
+            self.assertEqual(self.apply(f"{title}\nPayee,Amount\nalice,1\n", *PAYOUT).code, 0, title)
+        self.assertEqual(self.received(), {"alice": 1})
+
+    def test_a_date_counts_beside_an_empty_time(self):
+        applied = self.apply(f"{HEADER},Date,Time\na,bank,alice,1,EUR,2020-01-06,\nb,bank,bob,1,EUR,2999-01-06,\n")
+        self.assertEqual((applied.summary["reasons"], self.received()), ({"payment_from_future": 1}, {"alice": 1}))
+
     def test_a_wrong_total_refuses_the_file_even_if_its_rows_are_paid(self):
         content = self.ROWS + "Total,,,5,\n"
         self.expect_refused(content, 'line 4: this totals row has "5", but the rows above add up to 4.00')

@@ -1,4 +1,5 @@
 """A duplicate is judged by its money and refuses the file. A confirmation covers that file, and no later one."""
+import datetime
 import os
 import random
 
@@ -45,6 +46,10 @@ class EqualOrders(Served):
         self.expect_refused("ID,Payee,Amount,Reference\nx,alice,1,Invoice\n", SAME, *PAYOUT)
         self.expect_refused("Payee,Amount,Reference\nalice,1,Invoice\n", SAME, *PAYOUT, "--batch", "b")
         self.assertEqual(self.received(), {"alice": 1})
+
+    def test_a_message_that_was_paid_late_is_not_paid_again_with_the_day_of_its_run(self):
+        self.apply(pain("M"))
+        self.expect_refused(pain("N", day=str(datetime.date.today())), SAME)
 
     def test_other_money_is_no_duplicate(self):
         self.open("firm")

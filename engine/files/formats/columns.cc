@@ -106,7 +106,8 @@ bool FileHeader::is_recorded(size_t place) const {
   };
   const FileColumn& column = columns[place];
   // The IDs of a batch are made from its dates, even from ignored ones.
-  if (std::ranges::contains(columns, kBatchColumn, &FileColumn::name) && is_due_heading(column.name))
+  if (std::ranges::contains(columns, kBatchColumn, &FileColumn::name) &&
+      is_due_heading(column.name))
     return true;
   // A transfer's generated ID and key are needed even if an option has replaced them.
   return column.part || std::ranges::contains(kKeyColumns, column.name) ||

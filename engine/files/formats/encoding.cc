@@ -13,7 +13,8 @@ constexpr const char* kGuessedPages[] = {"windows-1252", "windows-1250", "window
                                          "iso-8859-2",   "windows-1254", "cp850",
                                          "macintosh",    "cp852"};
 constexpr const char* kOtherPages[] = {"windows-1253", "windows-1255", "windows-1256",
-                                       "windows-1257", "iso-8859-15",  "cp932", "UTF-8"};
+                                       "windows-1257", "iso-8859-15",  "cp932",
+                                       "UTF-8"};
 
 std::string_view find_declared_encoding(std::string_view head) {
   head.remove_prefix(std::min(head.find_first_not_of(" \t\r\n"), head.size()));

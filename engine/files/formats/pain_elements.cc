@@ -60,7 +60,7 @@ constexpr ElementPaths kOfAgent[] = {
     {Meaning::clearing_system, "FinInstnId/ClrSysMmbId/ClrSysId"},
     {Meaning::bank_name, "FinInstnId/Nm"},
     {Meaning::harmless,
-     "FinInstnId/PstlAdr FinInstnId/LEI FinInstnId/Othr BrnchId/Nm BrnchId/PstlAdr"}};
+     "FinInstnId/PstlAdr FinInstnId/LEI FinInstnId/Othr BrnchId/Nm BrnchId/PstlAdr BrnchId/LEI"}};
 
 // The first parent that a path has decides.
 constexpr std::pair<std::string_view, std::span<const ElementPaths>> kParents[] = {

@@ -69,12 +69,13 @@ std::string join_date(std::string_view year, std::string_view month, std::string
 // Reads a date with the English name of its month, or with a year of two digits.
 std::string read_other_date(std::string_view text, std::string_view order) {
   constexpr std::pair<std::string_view, const char*> kForms[] = {
-      {"", "%d %b %Y"},     {"", "%d-%b-%Y"},      {"", "%b %d, %Y"}, {"", "%b %d %Y"},
-      {"", "%a, %d %b %Y"}, {"", "%a, %b %d, %Y"}, {"", "%d-%b-%y"},  {"", "%d %b %y"},
+      {"", "%d %b %Y"},     {"", "%d-%b-%Y"},      {"", "%b %d, %Y"},  {"", "%b %d %Y"},
+      {"", "%a, %d %b %Y"}, {"", "%a, %b %d, %Y"}, {"", "%d-%b-%y"},   {"", "%d %b %y"},
       {"dmy", "%d/%m/%y"},  {"mdy", "%m/%d/%y"},   {"ymd", "%y/%m/%d"}};
   std::string date(text);
   // The forms of three numbers also stand for those with dots and hyphens.
-  const std::span numbers(date.data(), std::min(date.find_first_not_of("0123456789.-"), date.size()));
+  const std::span numbers(date.data(),
+                          std::min(date.find_first_not_of("0123456789.-"), date.size()));
   if (numbers.size() >= std::size("1.1.2"))
     std::ranges::replace_if(numbers, [](char c) { return c == '.' || c == '-'; }, '/');
   for (const auto& [own_order, form] : kForms) {
@@ -158,9 +159,18 @@ Result<std::string> read_amount(std::string_view cell, const CellFormat& format,
                                 base::quoted(currency) + ", but the row's ledger is " +
                                 base::quoted(ledger.name));
   if (!format.is_in_minor_units) return *plain;
-  const auto units = plain->contains('.') ? std::nullopt : parse_integer<Amount>(*plain);
+  const bool is_major = ledger.scale > 0 && shows_major_units(cell, format, ledger.scale);
+  const auto units =
+      is_major ? std::nullopt : parse_integer<Amount>(*read_number(cell, format.name, 0, own));
   if (!units) return bad_word("amount", "a whole number of minor units", cell);
   return format_amount(*units, ledger.scale);
+}
+
+bool shows_major_units(std::string_view cell, const CellFormat& format, uint32_t scale) {
+  const size_t mark = cell.rfind(format.name == "comma" ? ',' : '.');
+  std::string_view rest = mark == cell.npos ? "" : cell.substr(mark + 1);
+  const std::string_view decimals = take_number(rest);
+  return decimals.size() == scale || decimals.find_first_not_of('0') != decimals.npos;
 }
 
 std::string to_iso_time(std::string_view time, std::string_view order) {
@@ -203,6 +213,11 @@ std::optional<std::string> FormatSurvey::read(std::string_view cell,
   return is_dotted && format == "mdy" && !is_stated_ ? std::nullopt : read_date(cell, format);
 }
 
+bool FormatSurvey::has_format(std::string_view cell) const {
+  return std::ranges::any_of(
+      formats_, [&](std::string_view format) { return !format.empty() && read(cell, format); });
+}
+
 Result<void> FormatSurvey::add(std::string_view cell, uint64_t line) {
   // Once the mark is settled, only an amount with the other one can contradict it.
   if (!has_dates_ && !cell.contains(fitting_[0].empty() ? '.' : ',') &&
@@ -213,10 +228,7 @@ Result<void> FormatSurvey::add(std::string_view cell, uint64_t line) {
   for (size_t i = 0; i < kFormatsMax; ++i)
     if (!fitting_[i].empty()) values[i] = read(cell, fitting_[i]);
   if (values == decltype(values){}) {
-    const auto fits = [&](std::string_view format) {
-      return !format.empty() && read(cell, format);
-    };
-    if (is_stated_ || std::ranges::none_of(formats_, fits)) return {};  // Its row is refused.
+    if (is_stated_ || !has_format(cell)) return {};  // Its row is refused.
     return base::bad_argument("the values " + deciding_ + " and " + cite() +
                               " have different formats. Write all of them in one");
   }

@@ -24,6 +24,9 @@ std::optional<std::string> to_plain_amount(std::string_view amount, char mark, u
 Result<std::string> read_amount(std::string_view cell, const CellFormat& format,
                                 const LedgerInfo& ledger);
 
+// Returns whether the amount cannot be a number of minor units. Scripts write those as 50025.0 too.
+bool shows_major_units(std::string_view cell, const CellFormat& format, uint32_t scale);
+
 // Rewrites 31.01.2027, 1/31/2027 9:15 AM, 2027/01/31 and 20270131T091500Z as ISO 8601. Other text
 // is returned unchanged, and so is 03/04/2026 without an order. The IDs of batches depend on this.
 std::string to_iso_time(std::string_view time, std::string_view order);
@@ -38,6 +41,7 @@ class FormatSurvey {
 
   // Passes over a cell that has no format. Errors: bad_argument if no format fits all the others.
   Result<void> add(std::string_view cell, uint64_t line);
+  bool has_format(std::string_view cell) const;
   // Returns a format that fits. Errors: bad_argument if another that fits gives other values.
   Result<std::string_view> settle() const;
 

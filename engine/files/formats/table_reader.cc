@@ -21,8 +21,6 @@ constexpr size_t kExamplesMax = 20;
 
 bool is_empty_cell(const std::string& field) { return trim_blanks(field).empty(); }
 
-bool has_digit(std::string_view text) { return text.find_first_of("0123456789") != text.npos; }
-
 }  // namespace
 
 Error refuse_line(uint64_t line, const std::string& why) {
@@ -107,7 +105,9 @@ Result<void> TableReader::assume_header() {
 
 bool TableReader::has_amount(const CsvRecord& record) const {
   for (size_t i = 0; i < std::min(columns_.size(), record.fields.size()); ++i)
-    if (columns_[i].has(Cells::amount) && has_digit(record.fields[i])) return true;
+    if (columns_[i].has(Cells::amount) &&
+        FormatSurvey(false, "").has_format(trim_blanks(record.fields[i])))
+      return true;
   return false;
 }
 
@@ -116,6 +116,8 @@ Result<void> TableReader::skip_titles() {
   if (header_.is_in_quotes || header_end_ == kTitleBytesMax)
     return base::bad_argument(
         "header: the header row has no end. The file is truncated, or a closing quote is missing");
+  const bool has_amounts =
+      std::ranges::any_of(columns_, [](const auto& one) { return one.has(Cells::amount); });
   CsvRecord record;
   for (std::string_view titles = head_.substr(0, header_begin_); !titles.empty();) {
     const size_t bytes = read_record(titles, dialect_, record);
@@ -128,7 +130,7 @@ Result<void> TableReader::skip_titles() {
     }
     // A hold or a posting has one account less.
     const bool is_row = filled + (needed > 4) >= needed &&
-                        (has_amount(record) || (needed > 1 && filled == named_width_));
+                        (has_amounts ? has_amount(record) : needed > 1 && filled == named_width_);
     if (is_row)
       return refuse_line(line_, "this row is above the header. Move the header to the top");
     titles.remove_prefix(bytes);
@@ -165,7 +167,8 @@ Result<void> TableReader::check_fields(const CsvRecord& record) {
   // A value without a heading may be the rest of an amount, as in 1,480.25.
   bool has_stray_value = false;
   for (size_t i = named_width_; i < width; ++i)
-    has_stray_value |= !is_empty_cell(record.fields[i]) && (i >= columns_.size() || !columns_[i].is_ignored);
+    has_stray_value |=
+        !is_empty_cell(record.fields[i]) && (i >= columns_.size() || !columns_[i].is_ignored);
   const bool is_sound = width > columns_.size() ? !has_stray_value && may_have_more_fields()
                         : has_stray_value       ? !columns_[named_width_ - 1].has(Cells::amount)
                                                 : width >= named_width_ || has_amount(record);
@@ -249,10 +252,10 @@ Result<void> TableReader::expect_understood() const {
       unknown += ")";
       more.emplace_back("ignore-column", columns_[i].heading);
     } else if (options_.payable_statuses.empty()) {
-      text = "the column " + heading +
-             " has statuses, and only those that --pay-status lists are paid. Delete the others "
-             "from this proposal. ";
-      for (const std::string& status : examples) more.emplace_back("pay-status", status);
+      text = "the column " + heading + " has the statuses ";
+      for (const std::string& status : examples) text += base::quoted(status) + ", ";
+      text += "and only you know which to pay. Pass --pay-status for each, in place of STATUS. ";
+      more.emplace_back("pay-status", "STATUS");
     }
   }
   if (more.empty()) return {};

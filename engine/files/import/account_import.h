@@ -24,14 +24,18 @@ struct AccountsFile {
   std::vector<ImportedAccount> accounts;
   std::unordered_map<std::string, size_t> places;  // in `accounts`, by key_of() their IDs
   std::vector<uint64_t> totals_lines;
-  Doubts doubts;  // of balances outside their limits
+  Doubts doubts;  // of limits, and of rows that may be totals
 };
 
-// Of the options it takes those that say how any table is read. With `is_debit_positive`, a
-// positive balance is one that the account owes. Errors: io_error; bad_argument for the first bad
-// line.
+struct ImportOptions {
+  bool is_debit_positive = false;  // A positive balance is one that the account owes.
+  bool is_partial = false;         // The balances of a ledger need not add up to zero.
+};
+
+// Of `options` it takes those that say how any table is read. Errors: io_error; bad_argument for
+// the first bad line.
 Result<AccountsFile> read_accounts_file(const std::string& path, const PlanOptions& options,
-                                        bool is_debit_positive, service::LedgerService& book);
+                                        ImportOptions import, service::LedgerService& book);
 
 // The refusal of a file whose amounts may be in minor units.
 Error refuse_whole_numbers();

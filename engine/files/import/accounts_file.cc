@@ -56,20 +56,27 @@ struct UnitEvidence {
   bool has_decimals = false;
 };
 
-// What the totals rows of one ledger are compared with.
+// What the rows of one ledger have shown so far.
 struct LedgerSums {
   uint64_t rows = 0;
   std::array<Sum, kFields> sums{};
   std::array<Subtotals, kFields> subtotals{};
+  UnitEvidence balances;
+  UnitEvidence limits;  // and what is held
+
+  bool lacks_unit() const {
+    return !balances.has_decimals &&
+           (balances.has_money || (limits.has_money && !limits.has_decimals));
+  }
 };
 
 class AccountsReader {
  public:
-  AccountsReader(AccountsFile& file, const PlanOptions& options, bool is_debit_positive,
+  AccountsReader(AccountsFile& file, const PlanOptions& options, ImportOptions import,
                  service::LedgerService& book)
       : file_(file),
         options_(options),
-        is_debit_positive_(is_debit_positive),
+        import_(import),
         book_(book),
         changed_ids_(book),
         in_ledger_(file.ledgers.size()) {}
@@ -98,8 +105,7 @@ class AccountsReader {
     auto done = expect_one_kind_of_balance();
     if (done) done = table.read_rows([this](CsvRecord& record) { return take_row(record); });
     if (done) done = changed_ids_.check();
-    const bool lacks_unit = !balances_.has_decimals &&
-                            (balances_.has_money || (limits_.has_money && !limits_.has_decimals));
+    const bool lacks_unit = std::ranges::any_of(in_ledger_, &LedgerSums::lacks_unit);
     return done && lacks_unit && options_.file.units.empty() ? refuse_whole_numbers() : done;
   }
 
@@ -113,7 +119,7 @@ class AccountsReader {
           "turnover with --column debit= --column credit=, or the balance with --column balance=");
     if (has_pair && !(places_[kDebit] && places_[kCredit]))
       return base::bad_argument("header: expected both columns debit and credit, or neither");
-    if (has_pair + places_[kSide].has_value() + is_debit_positive_ <= 1) return {};
+    if (has_pair + places_[kSide].has_value() + import_.is_debit_positive <= 1) return {};
     return base::bad_argument(
         "header: expected only one of --debit-positive, a column side, and the columns debit and "
         "credit");
@@ -152,7 +158,8 @@ class AccountsReader {
   // IBAN shows that an account is complete.
   Result<void> expect_whole_end(const CsvRecord& record) {
     const std::string_view last = trim_blanks(record.fields.back());
-    const size_t length = last.empty() ? 0 : last.size() - std::min(last.find_last_of(".,"), last.size() - 1);
+    const size_t length =
+        last.empty() ? 0 : last.size() - std::min(last.find_last_of(".,"), last.size() - 1);
     const bool is_short = columns_.back().has(Cells::amount) && length < least_end_.value_or(0);
     least_end_ = std::min(least_end_.value_or(length), length);
     if (record.has_line_end || record.is_last_field_quoted) return {};
@@ -175,8 +182,8 @@ class AccountsReader {
                               std::to_string(file_.accounts[first->second].line));
   }
 
-  Result<std::optional<Amount>> read_cell(const CsvRecord& record, Field field,
-                                          const LedgerInfo& ledger) {
+  Result<std::optional<Amount>> read_cell(const CsvRecord& record, Field field, uint32_t place) {
+    const LedgerInfo& ledger = file_.ledgers[place];
     const std::string_view cell = find_cell(record, field);
     if (cell.empty() && field == kMin) return AccountLimits{}.min_available;
     if (cell.empty() || (field >= kMin && cell == "none")) return std::optional<Amount>();
@@ -188,15 +195,15 @@ class AccountsReader {
     const auto plain = read_amount(is_dash ? zero : cell, format, ledger);
     const auto amount = plain ? parse_signed_amount(*plain, ledger.scale) : plain.error();
     if (!amount) return base::bad_argument(known_[field].name + ": " + amount.error().detail);
-    UnitEvidence& evidence = field < kHeld ? balances_ : limits_;
+    UnitEvidence& evidence = field < kHeld ? in_ledger_[place].balances : in_ledger_[place].limits;
     evidence.has_money |= *amount != 0 && ledger.scale > 0;
-    evidence.has_decimals |= *amount != 0 && cell.contains(format.name == "comma" ? ',' : '.');
+    evidence.has_decimals |= *amount != 0 && shows_major_units(cell, format, ledger.scale);
     return std::optional(*amount);
   }
 
   // Returns 1 if the row's balance is what the account has, and -1 if it is what it owes.
   Result<Amount> read_sign(const CsvRecord& record, const Amounts& amounts) const {
-    if (!places_[kSide]) return is_debit_positive_ ? -1 : 1;
+    if (!places_[kSide]) return import_.is_debit_positive ? -1 : 1;
     const std::string side = simplify_heading(find_cell(record, kSide));
     const Amount balance = amounts[kBalance].value_or(amounts[kAvailable].value_or(0));
     if (balance < 0)
@@ -218,7 +225,7 @@ class AccountsReader {
     account.ledger = *ledger;
     Amounts amounts;
     for (size_t field = kBalance; field < kFields; ++field) {
-      const auto amount = read_cell(record, static_cast<Field>(field), file_.ledgers[*ledger]);
+      const auto amount = read_cell(record, static_cast<Field>(field), *ledger);
       if (!amount) return amount.error();
       if (*amount == INT64_MIN && field < kHeld) return refuse_size();
       amounts[field] = *amount;
@@ -250,6 +257,14 @@ class AccountsReader {
           "--ids-as-written",
           base::quoted(find_cell(record, static_cast<Field>(field))), base::quoted(row.id)));
     }
+    // If such a row were an account, the ledger's sum would show that only if it had money.
+    const auto has_money = [](const std::optional<Amount>& one) { return one.value_or(0) != 0; };
+    const bool is_proven =
+        !import_.is_partial && std::any_of(&amounts[kBalance], &amounts[kHeld], has_money);
+    if (!is_proven && !is_plain_total_label(row.id, file_.ledgers[row.ledger].name))
+      file_.doubts.add(record.line, base::quoted(row.id) +
+                                        " is taken for a totals row, and is not opened. If it is "
+                                        "an account, pass --ids-as-written");
     file_.totals_lines.push_back(record.line);
     return {};
   }
@@ -313,15 +328,13 @@ class AccountsReader {
 
   AccountsFile& file_;
   const PlanOptions& options_;
-  const bool is_debit_positive_;
+  const ImportOptions import_;
   service::LedgerService& book_;
   ChangedIds changed_ids_;
   std::vector<KnownColumn> known_;  // by field
   std::vector<TableColumn> columns_;
   std::array<std::optional<size_t>, kFields> places_;
   std::vector<LedgerSums> in_ledger_;
-  UnitEvidence balances_;
-  UnitEvidence limits_;  // and what is held
   std::optional<size_t> least_end_;
   bool is_own_ = false;  // casbook wrote the file
 };
@@ -330,18 +343,18 @@ class AccountsReader {
 
 Error refuse_whole_numbers() {
   return base::bad_argument(
-      "all amounts are whole numbers, so their unit is unknown. Pass --units minor if 100 means "
-      "1.00 EUR, or --units major if it means 100.00 EUR");
+      "all amounts are whole numbers in a ledger, so their unit is unknown. Pass --units minor if "
+      "100 means 1.00 EUR, or --units major if it means 100.00 EUR");
 }
 
 Result<AccountsFile> read_accounts_file(const std::string& path, const PlanOptions& options,
-                                        bool is_debit_positive, service::LedgerService& book) {
+                                        ImportOptions import, service::LedgerService& book) {
   auto input = InputFile::open(path, options.file.encoding);
   if (!input) return input.error();
   AccountsFile file;
   file.ledgers = book.ledgers();
   if (options.only_checks) file.doubts.shown_max = UINT64_MAX;
-  auto read = AccountsReader(file, options, is_debit_positive, book).read(*input);
+  auto read = AccountsReader(file, options, import, book).read(*input);
   if (auto answered = book.check_answered(); !answered) return answered.error();
   return read ? Result(std::move(file)) : read.error();
 }

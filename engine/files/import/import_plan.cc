@@ -92,7 +92,8 @@ class ImportPlanner {
     const Plan& payments = plan_.stages[ImportPlan::kPayments];
     RepeatedIds ids;
     auto read = read_steps(payments, [&](const Step& step) -> Result<void> {
-      ids.add(payments.form.header, step, hash_id_text(step.rows[0].own_id(payments.form.header)), 0);
+      ids.add(payments.form.header, step, hash_id_text(step.rows[0].own_id(payments.form.header)),
+              0);
       const auto followed = follow_step(payments, step);
       if (followed) return {};
       return refuse_step(ImportPlan::kPayments, step.rows[0].line, followed.error().detail);

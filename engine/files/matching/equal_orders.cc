@@ -153,7 +153,7 @@ class EqualOrderFinder {
     if (done && *is_equal) done = compare_orders(file, is_latest);
     if (done || done.error().code != Code::damaged) return done;
     plan_.warnings.push_back("the record of the file " + base::quoted(file.name) +
-                     " is incomplete, so its orders cannot be compared");
+                             " is incomplete, so its orders cannot be compared");
     return {};
   }
 
@@ -230,8 +230,10 @@ class EqualOrderFinder {
       for (const KeyedOrder& order : std::ranges::equal_range(orders_, key, {}, &KeyedOrder::key)) {
         if (!plan_.is_new[order.place] || same.ids.contains(order.id)) continue;
         for (const auto& [day, paid] : same.paid) {
-          if (day != kAnyDay && order.day != kAnyDay && std::abs(day - order.day) > kNearDays)
-            continue;
+          // A file that is exported again after a late run may have the date of that run.
+          const int64_t days_apart =
+              std::min(std::abs(day - order.day), std::abs(paid.time_ms / kDayMs - order.day));
+          if (day != kAnyDay && order.day != kAnyDay && days_apart > kNearDays) continue;
           findings_[order.place].line = order.line;
           keep_later(findings_[order.place].latest, paid);
         }
@@ -277,13 +279,19 @@ class EqualOrderFinder {
   void report(const Finding& found) {
     const PaidOrder& paid = found.latest;
     if (!found.rival.empty())
-      plan_.doubts.add_of_unpaid(std::format("line {}: the file {} has an unpaid order with the same ID. Only one of the two can be paid", found.line, base::quoted(found.rival)));
-    const bool is_repeated = !paid.file.empty() && std::ranges::contains(search_.repeated, paid.file);
+      plan_.doubts.add_of_unpaid(
+          std::format("line {}: the file {} has an unpaid order with the same ID. Only one of the "
+                      "two can be paid",
+                      found.line, base::quoted(found.rival)));
+    const bool is_repeated =
+        !paid.file.empty() && std::ranges::contains(search_.repeated, paid.file);
     if (paid.lsn <= found.admitted_lsn || is_repeated) return;
     plan_.doubts.add_of_unpaid(
-                     std::format("line {}: this order moves the same money as {} of {}, which was paid on {}. It could be paid again", found.line,
-                                 base::quoted(paid.id), paid.file.empty() ? "another file" : "the file " + base::quoted(paid.file),
-                                 format_time(paid.time_ms).substr(0, 10)));
+        std::format("line {}: this order moves the same money as {} of {}, which was paid on {}. "
+                    "It could be paid again",
+                    found.line, base::quoted(paid.id),
+                    paid.file.empty() ? "another file" : "the file " + base::quoted(paid.file),
+                    format_time(paid.time_ms).substr(0, 10)));
     plan_.doubts.repeated_files.insert(paid.file);
     plan_.doubts.repeated_orders += !paid.file.empty();
   }

@@ -24,9 +24,9 @@ uint64_t hash_order(const FileHeader& header, const Step& step, uint8_t ignored_
   for (const PlannedRow& row : step.rows) {
     const OrderText text = row.text(header);
     for (const std::string_view part :
-         {text.debit_account, text.credit_account, text.amount, text.ledger, text.reference, text.code,
-          text.time, text.user_data, text.payment_kind, text.payment_options, text.related_id,
-          text.hold_ttl, text.asked_amount, text.link_id, text.postings,
+         {text.debit_account, text.credit_account, text.amount, text.ledger, text.reference,
+          text.code, text.time, text.user_data, text.payment_kind, text.payment_options,
+          text.related_id, text.hold_ttl, text.asked_amount, text.link_id, text.postings,
           row.due_days.empty() ? std::string_view() : row.due_days[0]})
       content.append(part).push_back('\0');
     if (&row != step.rows.data()) content += text.payment_id;
@@ -140,8 +140,8 @@ class PaidRows {
         const bool is_refused = answer && use_of_answer(*answer) == IdUse::refused;
         plan_.is_new[asked[i].place] = !answer || is_refused;
         if (answer && !is_refused)
-          used_.try_emplace(asked[i].id,
-                            UsedId{answer->position, asked[i].place, answer->time_ms, asked[i].cells});
+          used_.try_emplace(asked[i].id, UsedId{answer->position, asked[i].place, answer->time_ms,
+                                                asked[i].cells});
       }
       ids.clear();
       asked.clear();
@@ -153,7 +153,8 @@ class PaidRows {
       if (!has_own_answer(step) || plan_.is_known_replay(plan_.is_new.size() - 1)) return {};
       const PlannedRow& row = step.rows[0];
       ids.push_back(*PaymentId::parse(row.own_id(header_)));
-      asked.push_back({plan_.is_new.size() - 1, HashOfId()(ids.back().value), hash_order(header_, step, step.ignored_check)});
+      asked.push_back({plan_.is_new.size() - 1, HashOfId()(ids.back().value),
+                       hash_order(header_, step, step.ignored_check)});
       repeated.add(header_, step, asked.back().id, asked.back().cells);
       if (!row.retry_id.empty()) ids.back() = *PaymentId::parse(row.retry_id);
       return ids.size() < kIdsInQuery ? Result<void>() : look_up();
@@ -188,7 +189,8 @@ class PaidRows {
               is_void(file->header, row))
             return;
           const auto found = used_.find(hash_id(file->header, row));
-          if (found == used_.end() || found->second.position.lsn() < begun || found->second.position.lsn() > ended)
+          if (found == used_.end() || found->second.position.lsn() < begun ||
+              found->second.position.lsn() > ended)
             return;
           UsedId& use = found->second;
           if (use.is_certain) return;

@@ -21,6 +21,7 @@ struct PlannedAccount {
 // What the file has of one ledger: the rows that name it, those that cannot be sent too.
 struct LedgerRows {
   uint64_t rows = 0;
+  bool shows_major_units = false;
   Amount total = 0;  // stays at its largest value when the sum exceeds it
 };
 
@@ -41,7 +42,6 @@ struct Plan {
   std::unordered_map<ExternalId, uint32_t, HashOfId> new_account_places;
   Spool steps;                   // in file order
   uint64_t rows = 0;
-  bool has_decimals = false;  // in any amount
   bool lacks_history = false;
   uint64_t bare_void_line = 0;  // of a void that has no ID of its own
   std::vector<bool> is_new;  // for each step: it was unpaid when compare_paid_rows() looked

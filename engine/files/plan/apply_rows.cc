@@ -77,7 +77,7 @@ Result<void> RowJudge::read_row_amount(PlannedRow& row) {
   auto plain = read_amount(text.amount, format, ledger);
   if (!plain) return plain.error();
   row.amount = std::move(*plain);
-  plan_.has_decimals |= text.amount.contains(format.name == "comma" ? ',' : '.');
+  sums.shows_major_units |= shows_major_units(text.amount, format, ledger.scale);
   const auto amount = parse_amount(row.amount, ledger.scale);
   const bool is_other_side = !text.postings.empty() && text.debit_account.empty();
   if (amount && !is_other_side && __builtin_add_overflow(sums.total, *amount, &sums.total))
@@ -116,10 +116,11 @@ Result<std::string> RowJudge::read_times(PlannedRow& row) const {
   }
   auto time = read_time(&OrderText::time, row);
   if (!time) return time;
-  if (!date->empty() && !time->starts_with(*date))
+  if (!date->empty() && !time->empty() && !time->starts_with(*date))
     return base::bad_argument("expected a time of day beside the date " + *date);
   row.time = std::move(*time);
   auto due = read_time(&OrderText::execution_date, row);
+  if (due && due->empty() && row.time.empty() && !ignores_dates_) due = date;
   if (due && !due->empty()) row.due_days = {due->substr(0, std::size("2026-03-01") - 1)};
   return due;
 }

@@ -1,5 +1,5 @@
-// A doubt is a sign that a file would move money twice, not at all, or to the wrong place. Any doubt
-// refuses the file, unless the user confirms exactly this file with exactly these doubts.
+// A doubt is a sign that a file would move money twice, not at all, or to the wrong place. Any
+// doubt refuses the file, unless the user confirms exactly this file with exactly these doubts.
 #pragma once
 
 #include <cstdint>
@@ -28,7 +28,9 @@ class Doubts {
   // Such a doubt ends once a confirmed run has begun, or has paid the order.
   void add_of_unpaid(std::string text) { note(of_unpaid_, std::move(text)); }
 
-  std::string digest() const { return std::format("{:08x}{:08x}", lasting_ >> 32, of_unpaid_ >> 32); }
+  std::string digest() const {
+    return std::format("{:08x}{:08x}", lasting_ >> 32, of_unpaid_ >> 32);
+  }
   // The command that was confirmed can be repeated after an interruption.
   bool is_confirmed_by(std::string_view accepted) const {
     return accepted == digest() || (of_unpaid_ == 0 && accepted.starts_with(digest().substr(0, 8)));

@@ -7,17 +7,29 @@
 
 namespace casbook::files {
 
-bool is_total_label(std::string_view text) {
+namespace {
+
+bool is_total_word(std::string_view word) {
   constexpr std::string_view kLabels[] = {
       "total",  "totals", "subtotal",    "grandtotal",    "totalamount", "sum",    "summe",
       "gesamt", "summa",  "gesamtsumme", "zwischensumme", "totale",      "totaal", "celkem"};
-  const auto is_label = [&](std::string_view word) {
-    return word.size() <= std::size("zwischensumme:") &&
-           std::ranges::contains(kLabels, simplify_heading(word));
-  };
+  return word.size() <= std::size("zwischensumme:") &&
+         std::ranges::contains(kLabels, simplify_heading(word));
+}
+
+}  // namespace
+
+bool is_total_label(std::string_view text) {
   text = trim_blanks(text);
   const size_t gap = text.find(' ');
-  return is_label(text.substr(0, gap)) || (gap != text.npos && is_label(text.substr(text.rfind(' ') + 1)));
+  return is_total_word(text.substr(0, gap)) ||
+         (gap != text.npos && is_total_word(text.substr(text.rfind(' ') + 1)));
+}
+
+bool is_plain_total_label(std::string_view text, std::string_view ledger) {
+  text = trim_blanks(text.substr(0, text.find('(')));
+  if (text.ends_with(ledger)) text.remove_suffix(ledger.size());
+  return is_total_word(trim_blanks(text));
 }
 
 std::optional<uint64_t> Subtotals::match(Sum amount, Sum total, uint64_t rows) {
@@ -66,9 +78,16 @@ Result<bool> TotalsRows::take(const CsvRecord& record) {
   const auto amount = plain ? parse_signed_amount(*plain, ledger.scale) : plain.error();
   if (!amount) return false;
   const auto rows = subtotals_[*place].match(*amount, above.total, above.rows);
-  // Below a single row, this may as well be a second payment, to "Total Energies" or to no payee.
-  const bool is_clear = has_label && !trim_blanks(text.credit_account).contains(' ');
-  if (rows && (is_clear || *rows > 1)) {
+  // Any other row may be a payment that lacks its payee, or one to "Total Energies".
+  const auto is_plain = [&](const std::string& cell) {
+    return is_plain_total_label(cell, ledger.name);
+  };
+  const auto is_filled = [](const std::string& cell) { return !trim_blanks(cell).empty(); };
+  const bool names_ledger =
+      header.find(&OrderText::ledger) >= header.supplied && !text.ledger.empty();
+  const bool is_bare = std::ranges::count_if(own, is_filled) <= 1 + names_ledger;
+  const bool is_clear = is_total_label(text.payment_id) || std::ranges::any_of(own, is_plain);
+  if (rows && (is_clear || (is_bare && *rows > 1))) {
     if (!std::exchange(has_warned_, true))
       plan_.warnings.push_back("line " + std::to_string(record.line) +
                                " is a totals row. It matches the rows above, and is not paid");

@@ -10,6 +10,8 @@ namespace casbook::files {
 
 // Returns whether the text begins or ends with a word such as "Total".
 bool is_total_label(std::string_view text);
+// Returns whether it can be nothing else, like "Total EUR" and unlike "Total Energies".
+bool is_plain_total_label(std::string_view text, std::string_view ledger);
 
 // The sums that a totals row may have: of all rows above it, or of those since any earlier one.
 class Subtotals {

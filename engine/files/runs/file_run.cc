@@ -271,9 +271,10 @@ Result<void> FileRun::compare_orders(service::LedgerService& book,
   // Without a record, a table relies on its own IDs, as the payments of any client do.
   if ((is_table_ && !is_recorded_) || !std::ranges::contains(plan_.is_new, true)) return {};
   if (is_unchecked_ || is_sharded(book))
-    plan_.doubts.add_of_unpaid(std::string(book.is_sharded() ? "a sharded book keeps no record of files"
-                                                   : "this user cannot use the record of files") +
-                     ", so another version or export of these orders may have been paid");
+    plan_.doubts.add_of_unpaid(std::string(book.is_sharded()
+                                               ? "a sharded book keeps no record of files"
+                                               : "this user cannot use the record of files") +
+                               ", so another version or export of these orders may have been paid");
   const bool has_other_files = std::ranges::any_of(
       older_.tags, [&](const auto& file) { return !tags.contains(file.first); });
   if (!is_recorded_ && (is_unchecked_ || is_sharded(book) || !has_other_files)) return {};
@@ -331,8 +332,7 @@ Result<void> FileRun::append(service::LedgerService& book, bool is_end) {
     FileEntry& entry = part.file.entry;
     entry.time_ms = base::wall_clock_ms();
     auto done = noted_ ? table_states_.flush() : noted_;
-    if (done && is_table_ && !is_end)
-      done = records.store_steps(plan_.steps, entry);
+    if (done && is_table_ && !is_end) done = records.store_steps(plan_.steps, entry);
     // Rejects have only some orders of their message. Several messages would share all the keys.
     const bool has_all_keys = is_table_ || (parts_.size() == 1 && !plan_.form.header.is_of_rejects);
     if (done && has_all_keys && !is_end) done = records.store_keys(money_keys_, entry.money_keys);

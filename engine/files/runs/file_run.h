@@ -56,7 +56,7 @@ class FileRun {
   const bool is_table_ = !has_generated_ids(plan_);
   std::vector<Part> parts_;
   std::vector<std::optional<std::pair<size_t, size_t>>> places_;  // of each step: part and row
-  std::vector<uint64_t> money_keys_;  // of all steps, sorted
+  std::vector<uint64_t> money_keys_;                              // of all steps, sorted
   OlderFiles older_;
   Spool table_states_;  // A table is never held in memory.
   std::vector<uint64_t> withdrawn_keys_;

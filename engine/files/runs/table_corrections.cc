@@ -88,6 +88,7 @@ class TableComparison {
       (has_id ? has_paid_row_ : lacks_paid_row_) = true;
       return;
     }
+    if (std::ranges::binary_search(later_, keys.form)) return;
     std::vector<uint64_t> missing;
     for (const uint64_t key : keys.all())
       if (!std::ranges::binary_search(later_, key)) missing.push_back(key);

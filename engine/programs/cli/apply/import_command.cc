@@ -43,10 +43,9 @@ struct ImportArguments {
   files::PlanOptions options;
   service::LevelOptions level;
   bool is_unguarded = false;
-  bool is_partial = false;
+  files::ImportOptions import;
   bool only_checks = false;
   bool only_compares = false;
-  bool is_debit_positive = false;
   std::vector<std::string> accepted;
 };
 
@@ -82,11 +81,10 @@ Result<files::Plan> plan_old_payments(const ImportArguments& arguments,
   auto plan = files::make_plan(arguments.payments, options, book);
   auto whole = plan ? files::check_whole(*plan, {}) : plan.error();
   if (whole && plan->form.separator == 0) whole = base::bad_argument("expected a table");
-  const auto may_be_minor = [](const auto& in) {
-    return std::get<0>(in).rows > 0 && std::get<1>(in).scale > 0;
+  const auto may_be_minor = [](const files::LedgerRows& in) {
+    return in.rows > 0 && !in.shows_major_units;
   };
-  if (whole && !plan->has_decimals && options.file.units.empty() &&
-      std::ranges::any_of(std::views::zip(plan->in_ledger, plan->ledgers), may_be_minor))
+  if (whole && options.file.units.empty() && std::ranges::any_of(plan->in_ledger, may_be_minor))
     whole = files::refuse_whole_numbers();
   if (!whole) return base::error_of(whole.error().code, "--payments: " + whole.error().detail);
   for (const std::string& warning : plan->warnings) print_error("warning: --payments: " + warning);
@@ -112,9 +110,9 @@ Result<ImportFiles> read_import_files(const ImportArguments& arguments, const Ap
   files::PlanOptions options = arguments.options;
   options.file.propose = std::bind_front(propose_command, std::cref(common));
   options.only_checks = arguments.only_checks;
-  auto file = possible ? files::read_accounts_file(arguments.file, options,
-                                                   arguments.is_debit_positive, **book)
-                       : possible.error();
+  auto file = possible
+                  ? files::read_accounts_file(arguments.file, options, arguments.import, **book)
+                  : possible.error();
   auto payments = file ? plan_old_payments(arguments, **book) : file.error();
   if (!payments) return payments.error();
   return ImportFiles{std::move(*file), std::move(*payments)};
@@ -156,8 +154,8 @@ ExitCode compare_files(const ImportArguments& arguments, const ApplyTarget& targ
                             base::quoted(found.name), found.column, found.in_file, found.in_book));
   };
   const auto book = target.observe();
-  auto done = book ? files::compare_with_book(read.accounts, read.payments, arguments.is_partial,
-                                              **book, report)
+  auto done = book ? files::compare_with_book(read.accounts, read.payments,
+                                              arguments.import.is_partial, **book, report)
                    : book.error();
   if (done) done = target.await_reads();
   if (!done) return refuse(common, done.error());
@@ -252,7 +250,7 @@ ExitCode import_accounts(const ImportArguments& arguments, const Common& common)
   if (arguments.only_compares) return compare_files(arguments, *target, *read, common);
   const Json ledgers = describe_ledgers(read->accounts);
   auto plan = files::make_import_plan(std::move(read->accounts), std::move(read->payments),
-                                      arguments.is_partial);
+                                      arguments.import.is_partial);
   if (!plan) return refuse(common, plan.error());
   const auto confirmed = expect_confirmed(
       plan->file.doubts, arguments.accepted,
@@ -309,14 +307,14 @@ void add_account_import(Menu& menu, CLI::App& account_group) {
                   "Read the payments with the options that casbook apply has saved here")
       ->type_name("PATH")
       ->needs("--payments");
-  command.add_flag("--partial", arguments->is_partial,
+  command.add_flag("--partial", arguments->import.is_partial,
                    "Import one part of a ledger, whose balances need not add up to zero");
   command.add_flag("--check", arguments->only_checks, "Check both files, and change nothing");
   command
       .add_flag("--compare", arguments->only_compares,
                 "List how the book differs from both files, and change nothing")
       ->excludes("--check");
-  command.add_flag("--debit-positive", arguments->is_debit_positive,
+  command.add_flag("--debit-positive", arguments->import.is_debit_positive,
                    "A positive balance is one that the account owes, as in a trial balance");
   add_accept_option(command, arguments->accepted);
   add_unguarded_flag(command, arguments->is_unguarded);

@@ -1,5 +1,5 @@
 // How runs of `casbook apply` take turns with pain.001 messages and batches, so that two versions
-// of a file never both find an order unpaid. Strict runs and imports take the same turns.
+// of a file never both find an order unpaid. Tables and imports take the same turns.
 //
 // A run holds the lease kMessageLease, whose token guards its payments. A run of release 0.3 on the
 // book's host locks a byte of the book's file instead. Each kind of run takes its own lock first

@@ -292,7 +292,8 @@ class Columns(ImportScene):
         self.payments.write_text(f"{HEADER},status,memo\nt,a,b,1.50,EUR,done,x\n")
         content, options = "account,balance\na,0.50\nb,2.00\n", f"{PART} --payments {self.payments}"
         self.take(content, options, 2)
-        (template := self.folder / "template").write_text(self.done.stderr.partition("accepts the payments: ")[2])
+        (template := self.folder / "template").write_text(self.done.stderr.partition("accepts the payments: ")[2]
+                                                          .replace("STATUS", "done"))
         self.take(content, f"{options} --template {template}")
         self.assertEqual(self.balances(), {"a": "0.50", "b": "2.00"})
         self.assertEqual(len(self.host.ask("payment search till --id t")), 1)
@@ -366,8 +367,8 @@ class UnitsAndSigns(ImportScene):
     def test_cents_that_a_script_wrote_as_floats_need_a_unit(self):
         self.host.run("ledger open till USD --scale 2")
         self.expect_nothing_changes("account,ledger,balance\na,EUR,5.25\nb,USD,50025\n", "--units minor", "--partial")
-        self.expect_nothing_changes("account,balance\na,50025.0\n", "--units minor", PART)
-        self.take("account,balance\na,50025.0\n", f"{PART} --units minor")
+        self.expect_nothing_changes("account,balance\na,50025.0\n", "--units minor", "--ledger EUR --partial")
+        self.take("account,balance\na,50025.0\n", "--ledger EUR --partial --units minor")
         self.assertEqual(self.balances(), {"a": "500.25"})
 
     def test_an_account_may_be_called_total(self):

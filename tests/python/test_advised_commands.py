@@ -1,4 +1,6 @@
 """A command or an option that a message offers can be pasted into a shell, whatever the names in it."""
+import shlex
+
 import re
 
 from payment_files import HEADER, PROPOSAL, FileScene, Transfer, batch, message
@@ -26,7 +28,8 @@ class Files(Pasting):
     def test_statuses_and_doubts_of_a_file_with_an_awkward_name(self):
         self.file = self.folder / "it's $May"
         errors = self.apply(f'{HEADER},Status\n' + 'a,bank,bob,1,EUR,"-OK, it\'s $1"\n' * 2).errors
-        self.paste(self.paste(errors.partition(PROPOSAL)[2], 2).stderr.partition(PROPOSAL)[2])
+        command = errors.partition(PROPOSAL)[2].replace(" STATUS", "=" + shlex.quote("-OK, it's $1"))
+        self.paste(self.paste(command, 2).stderr.partition(PROPOSAL)[2])
         self.assertEqual(self.received(), {"bob": 1})
 
     def test_the_name_of_a_repeated_file(self):

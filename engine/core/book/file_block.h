@@ -35,7 +35,7 @@ struct FileBlock {
 
 // A run that gives its orders their IDs holds this lease, whose token guards its payments.
 constexpr std::string_view kMessageLease = "casbook.apply.pain.001";
-// So does a strict table or an import. Its IDs are its own, so the lease's value contains this
+// So does a table or an import. Its IDs are its own, so the lease's value contains this
 // text.
 constexpr std::string_view kOwnIdsMark = "with its own IDs";
 

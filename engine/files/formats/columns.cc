@@ -201,9 +201,9 @@ bool begins_as_export(std::span<const std::string> headings) {
 }
 
 bool is_due_heading(std::string_view heading) {
-  static const std::vector<std::string> kAll =
+  static const std::vector<std::string> all =
       list_spellings(std::string(kDueHeadings) + ", execution date, date, timestamp");
-  return std::ranges::contains(kAll, simplify_heading(heading.substr(0, heading.find(kNotRead))));
+  return std::ranges::contains(all, simplify_heading(heading.substr(0, heading.find(kNotRead))));
 }
 
 std::string describe_columns() {

@@ -170,7 +170,7 @@ bool shows_major_units(std::string_view cell, const CellFormat& format, uint32_t
   const size_t mark = cell.rfind(format.name == "comma" ? ',' : '.');
   std::string_view rest = mark == cell.npos ? "" : cell.substr(mark + 1);
   const std::string_view decimals = take_number(rest);
-  return decimals.size() == scale || decimals.find_first_not_of('0') != decimals.npos;
+  return decimals.size() >= scale || decimals.find_first_not_of('0') != decimals.npos;
 }
 
 std::string to_iso_time(std::string_view time, std::string_view order) {

@@ -29,7 +29,7 @@ TEST_F(CommandApplyTruncation, TheLastFieldDecidesWhetherAnUnterminatedRowIsTrun
   const std::string texts = "payment_id,debit_account,credit_account,amount,ledger,reference\n";
   const std::string days = "payment_id,debit_account,credit_account,amount,ledger,Due date\n";
   // What the refusal says.
-  const std::string_view kPaid, kDoubtful = "--last-row-complete", kCut = "truncated";
+  constexpr std::string_view kPaid, kDoubtful = "--last-row-complete", kCut = "truncated";
   const std::pair<std::string, std::string_view> cases[] = {
       {amounts + "a1,bank,bob,CZK,10.25\na2,bank,bob,CZK,52", kDoubtful},
       {amounts + "b1,bank,bob,CZK,10.25\nb2,bank,bob,CZK,52.", "line 3: amount"},

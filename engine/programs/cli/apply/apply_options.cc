@@ -79,6 +79,14 @@ void add_overruling_options(CLI::App& command, ApplyArguments& arguments) {
       ->type_name("NAME")
       ->allow_extra_args(false);
   add_accept_option(command, arguments.accepted);
+  command.add_flag_function(
+      "--strict",
+      [](int64_t count) {
+        if (count <= 0)
+          throw CLI::ValidationError(
+              "--strict", "every run is strict. Confirm one file with --accept or --repeats");
+      },
+      "Has no effect: every run refuses a file with a doubt");
   command
       .add_option("--paid-before", arguments.paid_before,
                   "What to do with paid rows whose IDs a book with a finite window has forgotten")
@@ -143,14 +151,6 @@ void add_apply_options(CLI::App& command, ApplyArguments& arguments) {
       .add_flag("--check-first", arguments.checks_first,
                 "Pay nothing if --check would find a row that is not paid")
       ->excludes("--check");
-  command.add_flag_function(
-      "--strict",
-      [](int64_t count) {
-        if (count <= 0)
-          throw CLI::ValidationError(
-              "--strict", "every run is strict. Confirm one file with --accept or --repeats");
-      },
-      "Has no effect: every run refuses a file with a doubt");
   command.add_flag("--retry-refused", arguments.retries_refused,
                    "Try again the rows that the book has refused, or has reported as rejected");
   add_table_options(command, arguments.plan);

@@ -14,7 +14,7 @@ std::string propose_command(const Common& common, const files::MoreOptions& more
   for (const auto& [option, value] : more)
     // A value that looks like an option must be joined to its own.
     if (value.starts_with('-'))
-      added.push_back("--" + option + "=" + value);
+      added.push_back(std::format("--{}={}", option, value));
     else
       added.insert(added.end(), {"--" + option, value});
   std::vector<std::string> words = common.words;

@@ -211,14 +211,14 @@ Result<uint64_t> pay_stage(const ImportArguments& arguments, const ApplyTarget& 
   return summary->executed;
 }
 
-Result<void> carry_out(const ImportArguments& arguments, const ApplyTarget& target,
+Result<Json> carry_out(const ImportArguments& arguments, const ApplyTarget& target,
                        const FileTurn& turn, const std::vector<service::NamedGuard>& guards,
-                       const files::ImportPlan& plan, files::ImportRun& run, Json& said) {
+                       const files::ImportPlan& plan, files::ImportRun& run) {
   const auto with_book = [&](auto step, const auto&... more) {
     const auto book = target.observe(service::Access::write);
     return book ? (run.*step)(**book, more...) : book.error();
   };
-  if (auto opened = with_book(&files::ImportRun::open_accounts); !opened) return opened;
+  if (auto opened = with_book(&files::ImportRun::open_accounts); !opened) return opened.error();
   uint64_t executed = 0;
   for (size_t stage = 0; stage < plan.stages.size(); ++stage) {
     const auto paid = pay_stage(arguments, target, guards, plan, stage);
@@ -229,12 +229,10 @@ Result<void> carry_out(const ImportArguments& arguments, const ApplyTarget& targ
   if (done) done = target.await_best_level();
   const auto differences = done ? with_book(&files::ImportRun::verify) : done.error();
   if (!differences) return differences.error();
-  said["executed"] = executed;
-  said["balances_that_differ"] = *differences;
   if (*differences > 0)
     print_error("warning: other payments have changed the balances of " +
                 std::to_string(*differences) + " of the accounts");
-  return {};
+  return Json{{"executed", executed}, {"balances_that_differ", *differences}};
 }
 
 ExitCode import_accounts(const ImportArguments& arguments, const Common& common) {
@@ -280,7 +278,9 @@ ExitCode import_accounts(const ImportArguments& arguments, const Common& common)
       said["remainders"][ledger.name] = format_sum(plan->remainders[i], ledger.scale);
   if (arguments.only_checks) {
     said["check"] = common.json ? Json(true) : Json("nothing was changed");
-  } else if (auto done = carry_out(arguments, *target, *turn, *guards, *plan, run, said); !done) {
+  } else if (auto done = carry_out(arguments, *target, *turn, *guards, *plan, run); done) {
+    said.update(*done);
+  } else {
     const ExitCode code = refuse(common, done.error());
     print_error("the import is incomplete. Remove the cause, and repeat the same command");
     // Those statuses would say that nothing has changed.

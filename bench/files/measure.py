@@ -95,7 +95,8 @@ def serve_book(host: Host, row: Row) -> None:
     host.run(f"init {BOOK} --dir {files}")
     adapt_config(host, files, row)
     host.start().run(f"ledger open {BOOK} EUR --scale 2")
-    host.run(f"account open {BOOK} {' '.join(f'a{n} b{n}' for n in range(ACCOUNTS))} --ledger EUR --min-available none")
+    host.run(f"account open {BOOK} {' '.join(f'a{n} b{n}' for n in range(ACCOUNTS))} --ledger EUR "
+             "--min-available=-1000000000000000")  # Release 0.4 lacks the word "none".
 
 
 def measure_order_bytes(host: Host, kind: str, rows: int) -> list[int]:

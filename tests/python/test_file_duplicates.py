@@ -51,6 +51,13 @@ class EqualOrders(Served):
         self.apply(pain("M"))
         self.expect_refused(pain("N", day=str(datetime.date.today())), SAME)
 
+    def test_a_repeated_id_stays_the_same_doubt_when_its_file_is_applied_again(self):
+        content = "ID,Payee,Amount\nx,alice,1\nx,alice,1\n"
+        confirmation = self.propose(content, *PAYOUT)
+        self.assertEqual(self.apply(content, *PAYOUT, *confirmation).counts(), (1, 1))
+        self.assertEqual(self.propose(content, *PAYOUT), confirmation)
+        self.assertEqual([order["state"] for order in self.host.ask("file show till orders")], ["paid", "paid_elsewhere"])
+
     def test_other_money_is_no_duplicate(self):
         self.open("firm")
         for number, (transfer, options) in enumerate((

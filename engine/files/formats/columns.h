@@ -56,10 +56,6 @@ struct FileHeader {
   }
   // The book records only what is read, and what casbook needs to recognise an order.
   bool is_recorded(size_t place) const;
-  bool has_ignored_columns() const {
-    return std::ranges::any_of(columns,
-                               [](const auto& one) { return one.name.ends_with(kNotRead); });
-  }
   OrderText text_of(std::span<const std::string> fields) const;
   // Returns the field under this heading, whether or not it is read, or "".
   std::string_view find_cell(std::string_view heading, std::span<const std::string> fields) const;

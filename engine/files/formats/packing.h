@@ -53,7 +53,7 @@ struct Unpacker {
 
   void operator()(auto&... values) { (get(values), ...); }
 
-  // Reads the last member of the outermost struct, which earlier releases did not write.
+  // Reads one of the last members of the outermost struct, which earlier releases did not write.
   void appended(auto& value) {
     value = {};
     if (!rest.empty()) get(value);

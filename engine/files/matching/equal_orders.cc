@@ -139,7 +139,7 @@ class EqualOrderFinder {
 
   // A file that is applied again has the same steps, and its latest states say most.
   Result<bool> is_candidate(const FileEntry& file) {
-    uint64_t steps = file.tag + file.money_keys.size();
+    uint64_t steps = file.tag + file.money_filter.bytes;
     for (const Blob& blob : file.steps) steps += blob.series;
     if (!seen_.insert(steps).second) return false;
     return records_.may_have_keys(file, orders_.empty() ? search_.keys : new_keys_);
@@ -168,7 +168,7 @@ class EqualOrderFinder {
     Finding& found = findings_[mine->place];
     found.line = mine->line;
     // Only a run that has recorded the keys has compared all of its file's orders.
-    if (was_sent && !file.money_keys.empty())
+    if (was_sent && file.money_filter.bytes != 0)
       found.admitted_lsn = std::max(found.admitted_lsn, file.seen_lsn);
     // Two tables cannot both own an ID.
     if (is_in_force && is_table(own) && is_table(file) && own.tag != file.tag)

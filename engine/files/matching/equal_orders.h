@@ -11,7 +11,7 @@ namespace casbook::files {
 
 struct EqualOrderSearch {
   std::vector<const FileEntry*> files{};    // of the plan
-  std::span<const uint64_t> keys{};         // the money keys of all its steps, sorted
+  std::span<const uint64_t> keys{};         // the money keys of all its steps
   std::span<const std::string> repeated{};  // the values of --repeats
   bool has_record = true;                   // Otherwise the book's payments are searched.
 };

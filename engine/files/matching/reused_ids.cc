@@ -18,22 +18,6 @@ namespace {
 constexpr OrderPart kComparedParts[] = {&OrderText::debit_account, &OrderText::credit_account,
                                         &OrderText::reference};
 
-// Covers all that the book compares, the due day, and the ignored cells.
-uint64_t hash_order(const FileHeader& header, const Step& step, uint8_t ignored_check) {
-  std::string content;
-  for (const PlannedRow& row : step.rows) {
-    const OrderText text = row.text(header);
-    for (const std::string_view part :
-         {text.debit_account, text.credit_account, text.amount, text.ledger, text.reference,
-          text.code, text.time, text.user_data, text.payment_kind, text.payment_options,
-          text.related_id, text.hold_ttl, text.asked_amount, text.link_id, text.postings,
-          row.due_days.empty() ? std::string_view() : row.due_days[0]})
-      content.append(part).push_back('\0');
-    if (&row != step.rows.data()) content += text.payment_id;
-  }
-  return hash_texts({content}, ignored_check);
-}
-
 // Earlier releases recorded the cells themselves.
 uint8_t find_ignored_check(const FileHeader& own, const Step& step, const FileHeader& reader) {
   return step.ignored_check != 0 ? step.ignored_check : step.check_ignored_cells(own, reader);
@@ -61,8 +45,7 @@ std::string describe_difference(const FileHeader& header, const Step& step,
 
 // The answer under the ID of a row, and the recorded order for which it was given.
 struct UsedId {
-  Position position{};
-  size_t place = 0;  // of the first step with the ID
+  uint64_t lsn = 0;
   int64_t time_ms = 0;
   uint64_t cells = 0;  // of the row
   std::shared_ptr<const FileEntry> file{};
@@ -85,31 +68,16 @@ class PaidRows {
     auto done = find_used_ids();
     if (done && !used_.empty()) done = add_recorded_orders();
     if (!done) return done.error();
-    const auto replays = note_replays();
-    if (!replays) return replays.error();
     size_t place = 0;
-    if (*replays != used_.size() || !earlier_lines_.empty())
+    if (!used_.empty() || !earlier_lines_.empty())
       done = rewrite_steps(plan_, [&](Step& step) {
-        if (!plan_.is_replay[place++] && failure_ && has_own_answer(step)) failure_ = judge(step);
+        if (!plan_.is_known_replay(place++) && failure_ && has_own_answer(step))
+          failure_ = judge(step);
       });
     return done ? failure_ : done;
   }
 
  private:
-  // Returns how many of the used IDs are of such steps.
-  Result<size_t> note_replays() {
-    size_t count = 0;
-    plan_.is_replay.resize(plan_.is_new.size());
-    for (const UsedId& use : std::views::values(used_)) {
-      const auto is_own = use.is_certain && use.order.empty() ? is_own_file(use) : false;
-      if (!is_own) return is_own.error();
-      plan_.is_replay[use.place] = *is_own;
-      if (*is_own) plan_.replayed_until = std::max(plan_.replayed_until, use.position);
-      count += *is_own;
-    }
-    return count;
-  }
-
   static uint64_t hash_id(const FileHeader& header, const PlannedRow& row) {
     return hash_id_text(row.own_id(header));
   }
@@ -140,8 +108,8 @@ class PaidRows {
         const bool is_refused = answer && use_of_answer(*answer) == IdUse::refused;
         plan_.is_new[asked[i].place] = !answer || is_refused;
         if (answer && !is_refused)
-          used_.try_emplace(asked[i].id, UsedId{answer->position, asked[i].place, answer->time_ms,
-                                                asked[i].cells});
+          used_.try_emplace(asked[i].id,
+                            UsedId{answer->position.lsn(), answer->time_ms, asked[i].cells});
       }
       ids.clear();
       asked.clear();
@@ -150,13 +118,15 @@ class PaidRows {
     RepeatedIds repeated;
     auto read = read_steps(plan_, [&](const Step& step) -> Result<void> {
       plan_.is_new.push_back(false);
-      if (!has_own_answer(step) || plan_.is_known_replay(plan_.is_new.size() - 1)) return {};
+      if (!has_own_answer(step)) return {};
       const PlannedRow& row = step.rows[0];
-      ids.push_back(*PaymentId::parse(row.own_id(header_)));
-      asked.push_back({plan_.is_new.size() - 1, HashOfId()(ids.back().value),
-                       hash_order(header_, step, step.ignored_check)});
-      repeated.add(header_, step, asked.back().id, asked.back().cells);
-      if (!row.retry_id.empty()) ids.back() = *PaymentId::parse(row.retry_id);
+      const PaymentId id = *PaymentId::parse(row.own_id(header_));
+      const Asked own{plan_.is_new.size() - 1, HashOfId()(id.value),
+                      hash_order(header_, step, step.ignored_check)};
+      repeated.add(header_, step, own.id, own.cells);
+      if (plan_.is_known_replay(own.place)) return {};
+      ids.push_back(row.retry_id.empty() ? id : *PaymentId::parse(row.retry_id));
+      asked.push_back(own);
       return ids.size() < kIdsInQuery ? Result<void>() : look_up();
     });
     for (const auto& [earlier, later, is_same] : repeated.list()) {
@@ -189,8 +159,7 @@ class PaidRows {
               is_void(file->header, row))
             return;
           const auto found = used_.find(hash_id(file->header, row));
-          if (found == used_.end() || found->second.position.lsn() < begun ||
-              found->second.position.lsn() > ended)
+          if (found == used_.end() || found->second.lsn < begun || found->second.lsn > ended)
             return;
           UsedId& use = found->second;
           if (use.is_certain) return;
@@ -213,7 +182,7 @@ class PaidRows {
     constexpr uint64_t kCatalog = FileRecords::kCatalog;
     std::vector<uint64_t> lsns;
     lsns.reserve(used_.size());
-    for (const auto& [id, use] : used_) lsns.push_back(use.position.lsn());
+    for (const auto& [id, use] : used_) lsns.push_back(use.lsn);
     std::ranges::sort(lsns);
     const auto before = records_.count_entries(kCatalog, lsns.front());
     const auto until = before ? records_.count_entries(kCatalog, lsns.back()) : before;
@@ -269,7 +238,7 @@ class PaidRows {
       if (!first) return first.error();
       first_lsn_ = first->empty() ? UINT64_MAX : first->front().lsn;
     }
-    return *first_lsn_ < use.position.lsn();
+    return *first_lsn_ < use.lsn;
   }
 
   void reject_as_other_day(Step& step, const std::string& use) const {

@@ -151,6 +151,21 @@ uint8_t Step::check_ignored_cells(const FileHeader& own, const FileHeader& reade
   return sum == 0 ? 0 : static_cast<uint8_t>(1 + sum % 255);
 }
 
+uint64_t hash_order(const FileHeader& header, const Step& step, uint8_t ignored_check) {
+  std::string content;
+  for (const PlannedRow& row : step.rows) {
+    const OrderText text = row.text(header);
+    for (const std::string_view part :
+         {text.debit_account, text.credit_account, text.amount, text.ledger, text.reference,
+          text.code, text.time, text.user_data, text.payment_kind, text.payment_options,
+          text.related_id, text.hold_ttl, text.asked_amount, text.link_id, text.postings,
+          row.due_days.empty() ? std::string_view() : row.due_days[0]})
+      content.append(part).push_back('\0');
+    if (&row != step.rows.data()) content += text.payment_id;
+  }
+  return hash_texts({content}, ignored_check);
+}
+
 void Step::encode(std::string& bytes) const {
   bytes.clear();
   Packer{bytes}(*this);

@@ -74,6 +74,9 @@ struct Step {
   }
 };
 
+// Covers all that the book compares except the first ID, the due day, and the ignored cells.
+uint64_t hash_order(const FileHeader& header, const Step& step, uint8_t ignored_check);
+
 // Builds the requests of a step. Fails with bad_argument if postings are missing, inconsistent,
 // unbalanced or too many.
 Result<void> make_requests(const Step& step, const FileHeader& header,

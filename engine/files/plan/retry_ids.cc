@@ -21,13 +21,15 @@ PaymentId id_of_row(const FileHeader& header, const PlannedRow& row) {
 class RetryFinder {
  public:
   RetryFinder(const Plan& plan, service::LedgerService& book, bool retries_refused)
-      : header_(plan.form.header), book_(book), retries_refused_(retries_refused) {}
+      : plan_(plan), header_(plan.form.header), book_(book), retries_refused_(retries_refused) {}
 
   // Precondition: it gets all steps in order.
   Result<void> add(const Step& step) {
     const uint64_t place = steps_++;
     const auto is_of_payment = [this](const PlannedRow& row) { return is_payment(row); };
-    if (step.is_rejected() || !std::ranges::all_of(step.rows, is_of_payment)) return {};
+    if (step.is_rejected() || plan_.is_known_replay(place) ||
+        !std::ranges::all_of(step.rows, is_of_payment))
+      return {};
     for (const PlannedRow& row : step.rows) {
       ids_.push_back(id_of_row(header_, row));
       retry_ids_.push_back(book::make_retry_id(ids_.back()));
@@ -76,6 +78,7 @@ class RetryFinder {
       new_steps_.push_back(place);
   }
 
+  const Plan& plan_;
   const FileHeader& header_;
   service::LedgerService& book_;
   const bool retries_refused_;

@@ -17,11 +17,22 @@ namespace casbook::files {
 namespace {
 
 constexpr uint64_t kBlobPieceBytes = 1 << 20;
-constexpr size_t kKeysInBlob = 2048;
-constexpr int kDroppedKeyBits = 16;
+constexpr size_t kKeysInFilterBlock = 16;
 
 Error damaged_record() {
   return base::error_of(Code::damaged, "the book's record of payment files is malformed");
+}
+
+// The filter of money keys is a Bloom filter with all bits of a key in one block, so a key costs
+// one read. About one in ten million other keys passes it.
+bool visit_filter_bits(uint64_t key, const auto& visit) {
+  constexpr int kBitsOfKey = 16;
+  for (int i = 0; i < kBitsOfKey; ++i) {
+    key = (key ^ key >> 32) * 0x9e3779b97f4a7c15;
+    const uint64_t bit = base::reduce(key, 8 * book::kFileBlockBytes);
+    if (!visit(bit / 8, static_cast<char>(1 << bit % 8))) return false;
+  }
+  return true;
 }
 
 bool belongs_to(uint64_t tag, const FileEntry& entry) {
@@ -45,13 +56,19 @@ Error refuse_superseded(const std::string& name, uint64_t version, const char* r
                             base::quoted(name) + " does not have it. " + remedy);
 }
 
-Result<Blob> FileRecords::write_blob(std::string_view bytes) {
+Result<Blob> FileRecords::write_blob(std::string_view bytes, std::string_view raw_blocks) {
   constexpr std::string_view kSkippableFrame{"\x50\x2a\x4d\x18\0\0\0\0", 8};
   if (bytes.size() > book::kBlobBytesMax) return base::bad_argument("FILE: expected fewer payers");
   std::string small(ZSTD_compressBound(bytes.size()), '\0');
   const size_t size = ZSTD_compress(small.data(), small.size(), bytes.data(), bytes.size(), 1);
   CASBOOK_ASSERT(!ZSTD_isError(size));
   small.resize(size);
+  if (!raw_blocks.empty()) {
+    CASBOOK_ASSERT(size + kSkippableFrame.size() <= book::kFileBlockBytes);
+    std::string skipped(book::kFileBlockBytes - size - kSkippableFrame.size(), '\0');
+    small += kSkippableFrame.substr(0, sizeof(uint32_t));
+    Spool::frame(skipped.append(raw_blocks), small);
+  }
   // Progress: a conflict means that the series has a stray block, and the padding gives another.
   for (;; small += kSkippableFrame) {
     const Blob blob{base::hash_bytes(small.data(), small.size()), small.size()};
@@ -90,41 +107,38 @@ Result<void> FileRecords::store(const Spool& items, std::vector<Blob>& into) {
   return {};
 }
 
-Result<void> FileRecords::store_keys(std::span<const uint64_t> keys, std::vector<Blob>& into) {
-  CASBOOK_ASSERT(std::ranges::is_sorted(keys));
-  std::vector<std::string> pieces(keys.size() / kKeysInBlob + 1);
-  uint64_t last = 0;
+Result<void> FileRecords::store_money_filter(std::span<const uint64_t> keys, FileEntry& entry) {
+  const size_t count = keys.size() / kKeysInFilterBlock + 1;
+  std::string filter(count * book::kFileBlockBytes, '\0');
   for (const uint64_t key : keys) {
-    std::string& piece = pieces[base::reduce(key, pieces.size())];
-    Packer{piece}((key >> kDroppedKeyBits) - (piece.empty() ? 0 : last));
-    last = key >> kDroppedKeyBits;
+    char* const block = &filter[base::reduce(key, count) * book::kFileBlockBytes];
+    visit_filter_bits(key, [&](size_t byte, char mask) { return (block[byte] |= mask) != 0; });
   }
-  into.clear();
-  for (const std::string& piece : pieces) {
-    const auto blob = write_blob(piece);
-    if (!blob) return blob.error();
-    into.push_back(*blob);
-  }
+  const auto blob = write_blob("", filter);
+  if (!blob) return blob.error();
+  entry.money_filter = {blob->series, filter.size()};
   return {};
 }
 
 Result<bool> FileRecords::may_have_keys(const FileEntry& entry, std::span<const uint64_t> keys) {
-  const size_t count = entry.money_keys.size();
-  const auto find_piece = [count](uint64_t key) { return base::reduce(key, count); };
-  const auto shorten = [](uint64_t key) { return key >> kDroppedKeyBits; };
-  for (size_t place = 0; place < count; ++place) {
-    const auto wanted = std::ranges::equal_range(keys, place, {}, find_piece);
-    if (wanted.empty()) continue;
-    const auto piece = read_blob(entry.money_keys[place]);
-    if (!piece) return piece.error();
-    if (!*piece) return true;
-    uint64_t key = 0;
-    for (Unpacker read{**piece}; !read.rest.empty();)
-      if (key += read.take_number();
-          !read.is_sound || std::ranges::binary_search(wanted, key, {}, shorten))
-        return true;
+  constexpr uint64_t kProbesPerOrder = 400;  // Reading an order takes about as long.
+  const uint64_t count = entry.money_filter.bytes / book::kFileBlockBytes;
+  if (count == 0 || keys.size() / kProbesPerOrder > entry.rows) return true;
+  const bool reads_all = count <= 2 * keys.size();
+  Result<std::vector<book::FileBlock>> blocks = std::vector<book::FileBlock>();
+  for (const uint64_t key : keys) {
+    const uint64_t place = base::reduce(key, count);
+    const uint64_t first = reads_all ? 0 : place;
+    if (!reads_all || blocks->empty())
+      blocks =
+          book_.read_file_blocks({entry.money_filter.series, 1 + first}, reads_all ? count : 1);
+    if (!blocks) return blocks.error();
+    if (place - first >= blocks->size()) return true;
+    const std::string& block = (*blocks)[place - first].bytes;
+    if (visit_filter_bits(key, [&](size_t byte, char mask) { return (block[byte] & mask) != 0; }))
+      return true;
   }
-  return count == 0;
+  return false;
 }
 
 Result<void> FileRecords::store_steps(const Spool& steps, FileEntry& entry) {

@@ -68,7 +68,7 @@ class FileRecords {
                            const std::function<bool(size_t, const Step&)>& visit);
   Result<void> visit_orders(const FileEntry& entry,
                             const std::function<void(const Step&, const OrderState&)>& visit);
-  // Returns false if no order of the file has one of these sorted keys of plan/money_keys.h.
+  // Returns false if no order of the file has one of these keys of plan/money_keys.h.
   Result<bool> may_have_keys(const FileEntry& entry, std::span<const uint64_t> keys);
   // Returns the first file with this content, if there is one.
   Result<std::vector<FileEntry>> find_content(uint64_t content) { return read_entries(content); }
@@ -83,8 +83,7 @@ class FileRecords {
   Result<void> store(const Spool& items, std::vector<Blob>& into);
   // Stores the steps without the cells that are not read. Precondition: the spool is flushed.
   Result<void> store_steps(const Spool& steps, FileEntry& entry);
-  // Precondition: the keys are sorted.
-  Result<void> store_keys(std::span<const uint64_t> keys, std::vector<Blob>& into);
+  Result<void> store_money_filter(std::span<const uint64_t> keys, FileEntry& entry);
   // Stores the states of the file, and its steps unless the entry already refers to them.
   Result<void> store_orders(RecordedFile& file);
   // `count` is from count_entries(). With it, the call fails with payment_conflict if the tag has
@@ -92,7 +91,8 @@ class FileRecords {
   Result<uint64_t> append(const FileEntry& entry, std::optional<uint64_t> count, EntryLink link);
 
  private:
-  Result<Blob> write_blob(std::string_view bytes);
+  // `raw_blocks` follow uncompressed, from the second block on.
+  Result<Blob> write_blob(std::string_view bytes, std::string_view raw_blocks = {});
   // Returns nothing if the book has no such blob.
   Result<std::optional<std::string>> read_blob(const Blob& blob);
   Result<bool> is_written_before(uint64_t tag, uint64_t index, uint64_t lsn);

@@ -32,7 +32,9 @@ struct FileEntry {
   FileHeader header{};
   std::vector<Blob> steps{};
   std::vector<Blob> states{};
-  std::vector<Blob> money_keys{};  // Each has an equal range. Without any, the steps are read.
+  // Earlier releases wrote neither of these.
+  Blob money_filter{};    // It is empty unless it has the keys of all orders.
+  uint64_t sequence = 0;  // a hash of the orders in their order
 
   // Only a message is identified by its senders, so other files keep no more than this many.
   static constexpr size_t kShownSendersMax = 4;
@@ -48,7 +50,8 @@ struct FileEntry {
   static void members(auto& io, auto& of) {
     io(of.kind, of.tag, of.name, of.number, of.senders, of.version, of.content, of.rows);
     io(of.time_ms, of.seen_lsn, of.message_version, of.header, of.steps, of.states);
-    io.appended(of.money_keys);
+    io.appended(of.money_filter);
+    io.appended(of.sequence);
   }
 };
 

@@ -1,5 +1,7 @@
 #include "files/runs/file_run.h"
 
+#include <ranges>
+
 #include "base/clock.h"
 #include "base/error.h"
 #include "base/quote.h"
@@ -10,6 +12,7 @@
 #include "files/matching/reused_ids.h"
 #include "files/plan/account_names.h"
 #include "files/plan/batch_ids.h"
+#include "files/plan/id_uses.h"
 #include "files/plan/money_keys.h"
 #include "files/reports/status_report.h"
 #include "files/runs/order_states.h"
@@ -48,6 +51,12 @@ void add_row(FileEntry& entry, const PlannedRow& row) {
   const auto id = AccountId::parse(payer);
   if (id || entry.kind == FileKind::message)
     add_sender(entry, id ? strip_account_form(*id) : std::string(payer));
+}
+
+void add_step(FileEntry& entry, const Step& step) {
+  for (const PlannedRow& row : step.rows) add_row(entry, row);
+  entry.sequence = hash_texts({step.rows[0].own_id(entry.header)},
+                              entry.sequence + hash_order(entry.header, step, step.ignored_check));
 }
 
 // Returns the message of another debtor account that `input` may be a correction of, or null. That
@@ -110,7 +119,7 @@ Result<void> FileRun::split() {
     for (const uint64_t key : make_money_keys(header, step).all())
       if (key != 0) money_keys_.push_back(key);
     if (is_table_) {
-      for (const PlannedRow& row : step.rows) add_row(parts_[0].input.entry, row);
+      add_step(parts_[0].input.entry, step);
       return {};
     }
     if (step.rows.size() != 1)
@@ -125,7 +134,7 @@ Result<void> FileRun::split() {
     places_.back() = {part->second, input.orders.size()};
     row.omits_key = file.kind == FileKind::message &&
                     (!header.has_transfer_keys() || has_chosen_id(header, row.fields));
-    add_row(input.entry, row);
+    add_step(input.entry, step);
     step.encode(bytes);
     input.orders.push_back({bytes});
     return {};
@@ -206,7 +215,6 @@ Result<void> FileRun::match(service::LedgerService& book,
       last && options && plan_.rows > 0 && (!is_sharded(book) || (!is_table_ && *count > 0));
   if (is_table_ && !is_recorded_) return {};
   if (auto read = split(); !read) return read;
-  std::ranges::sort(money_keys_);
   const bool is_matched = options && !is_table_;
   for (Part& part : parts_) {
     const auto is_marked = is_recorded_ && !is_sharded(book)
@@ -229,6 +237,7 @@ Result<void> FileRun::match(service::LedgerService& book,
     part.file = part.input;
     for (size_t i = 0; i < part.file.orders.size(); ++i) part.places.push_back(i);
   }
+  if (is_table_) return find_replays(book);
   if (!is_matched) return {};
   auto place = places_.begin();
   return rewrite_steps(plan_, [&](Step& step) {
@@ -237,6 +246,42 @@ Result<void> FileRun::match(service::LedgerService& book,
     plan_.is_replay.push_back(part && !part->is_replay.empty() && part->is_replay[at->second]);
     if (part) step.decode(std::exchange(part->input.orders[at->second].packed, {}));
   });
+}
+
+// The states of a table with the same sequence are those of this one's steps. Each ID is still
+// looked up, because a restore may have carried the record over without a payment.
+Result<void> FileRun::find_replays(service::LedgerService& book) {
+  if (parts_[0].previous.sequence != parts_[0].input.entry.sequence) return {};
+  std::vector<bool>& is_replay = plan_.is_replay;
+  auto done = FileRecords(book).visit_states(parts_[0].previous, [&](const OrderState& state) {
+    is_replay.push_back(state.status == Status::paid && !state.is_retried &&
+                        !state.is_paid_elsewhere());
+  });
+  std::vector<PaymentId> ids;
+  std::vector<size_t> places;
+  const auto look_up = [&]() -> Result<void> {
+    const auto answers = book.find_answers(std::exchange(ids, {}));
+    if (!answers) return answers.error();
+    for (const auto& [place, answer] : std::views::zip(places, *answers)) {
+      is_replay[place] = answer && answer->executed;
+      if (answer) plan_.replayed_until = std::max(plan_.replayed_until, answer->position);
+    }
+    places.clear();
+    return {};
+  };
+  size_t place = 0;
+  if (done)
+    done = read_steps(plan_, [&](const Step& step) -> Result<void> {
+      if (!plan_.is_known_replay(place++)) return {};
+      is_replay[place - 1] = false;
+      if (step.is_rejected()) return {};
+      places.push_back(place - 1);
+      ids.push_back(*PaymentId::parse(step.rows[0].own_id(plan_.form.header)));
+      return ids.size() < kIdsInQuery ? Result<void>() : look_up();
+    });
+  if (done) return look_up();
+  is_replay.clear();
+  return done.error().code == Code::damaged ? Result<void>() : done;
 }
 
 Result<void> FileRun::check_table(service::LedgerService& book) {
@@ -255,19 +300,19 @@ Result<void> FileRun::check_table(service::LedgerService& book) {
 
 Result<void> FileRun::compare_orders(service::LedgerService& book,
                                      std::span<const std::string> repeated) {
+  const auto is_unchanged = [](const Part& part) {
+    return part.input.entry.sequence == part.previous.sequence;
+  };
+  // A file that is wholly paid, and is applied again, adds nothing to the record.
+  if (!plan_.is_replay.empty() && !std::ranges::contains(plan_.is_replay, false) &&
+      std::ranges::all_of(parts_, is_unchanged)) {
+    is_recorded_ = false;
+    return {};
+  }
   std::set<uint64_t> tags;
   if (is_table_) tags.insert(tag_of_table(name_));
   for (const Part& part : parts_) tags.insert(part.input.entry.tag);
   if (auto compared = compare_paid_rows(plan_, book, tags, name_); !compared) return compared;
-  const auto is_unchanged = [](const Part& part) {
-    return part.input.entry.content == part.previous.content && part.previous.version != 0 &&
-           !part.previous.header.has_ignored_columns();
-  };
-  // A file that is wholly paid, and is applied again, adds nothing to the record.
-  if (!std::ranges::contains(plan_.is_replay, false) && std::ranges::all_of(parts_, is_unchanged)) {
-    is_recorded_ = false;
-    return {};
-  }
   // Without a record, a table relies on its own IDs, as the payments of any client do.
   if ((is_table_ && !is_recorded_) || !std::ranges::contains(plan_.is_new, true)) return {};
   if (is_unchecked_ || is_sharded(book))
@@ -335,7 +380,7 @@ Result<void> FileRun::append(service::LedgerService& book, bool is_end) {
     if (done && is_table_ && !is_end) done = records.store_steps(plan_.steps, entry);
     // Rejects have only some orders of their message. Several messages would share all the keys.
     const bool has_all_keys = is_table_ || (parts_.size() == 1 && !plan_.form.header.is_of_rejects);
-    if (done && has_all_keys && !is_end) done = records.store_keys(money_keys_, entry.money_keys);
+    if (done && has_all_keys && !is_end) done = records.store_money_filter(money_keys_, entry);
     if (done)
       done =
           is_table_ ? records.store(table_states_, entry.states) : records.store_orders(part.file);

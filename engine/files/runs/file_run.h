@@ -47,6 +47,7 @@ class FileRun {
 
   Result<void> split();
   Result<void> find_version(service::LedgerService& book, Part& part, bool is_new_message);
+  Result<void> find_replays(service::LedgerService& book);
   Result<void> reject_forgotten_rows(service::LedgerService& book);
   void note_step(uint64_t place, const Step& step, const Error* why);
   Result<void> append(service::LedgerService& book, bool is_end);
@@ -56,7 +57,7 @@ class FileRun {
   const bool is_table_ = !has_generated_ids(plan_);
   std::vector<Part> parts_;
   std::vector<std::optional<std::pair<size_t, size_t>>> places_;  // of each step: part and row
-  std::vector<uint64_t> money_keys_;                              // of all steps, sorted
+  std::vector<uint64_t> money_keys_;                              // of all steps
   OlderFiles older_;
   Spool table_states_;  // A table is never held in memory.
   std::vector<uint64_t> withdrawn_keys_;

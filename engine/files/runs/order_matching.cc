@@ -367,7 +367,8 @@ class OrderMatcher {
       input_.orders[i].packed = pack(step);
     }
     file_.entry.steps.clear();
-    file_.entry.money_keys.clear();  // An edited row has other ones.
+    file_.entry.money_filter = {};  // An edited row has other keys.
+    file_.entry.sequence = 0;
     file_.entry.senders = input_.entry.senders;
     file_.entry.seen_lsn = input_.entry.seen_lsn;
     return {};

@@ -23,11 +23,13 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT), str(ROOT / "scripts")]
 from bench.speed.init_book import BOOK, adapt_config
 from bench.speed.rows import Row
+from bench.speed.usage import read_usage
 from harness.host import Host
 from harness.workspace import Workspace
 
 ACCOUNTS = 1000
 SMALL_ROWS = 100
+IDLE_SECONDS = 0.05  # An idle daemon uses less processor time than this in half a second.
 FILE_NUMBERS = itertools.count()
 KINDS = "table", "batch", "pain.001"
 SMALL_TABLES = Row("files", arena={"payments": 10_000, "holds": 10_000})
@@ -56,12 +58,23 @@ def write_file(path: Path, kind: str, count: int) -> None:
     os.utime(path, (0, 0))  # The command waits for a file that may still be growing.
 
 
+def settle(host: Host) -> None:
+    """Waits for the daemon's checkpoint, index and merges, so that a run does not pay for the one before it."""
+    host.run(f"checkpoint {BOOK}", timeout=None)
+    busy_seconds = 1.0
+    while busy_seconds > IDLE_SECONDS:
+        before = read_usage(host.daemon.pid).cpu_seconds
+        time.sleep(0.5)
+        busy_seconds = read_usage(host.daemon.pid).cpu_seconds - before
+
+
 def time_apply(host: Host, name: str, kind: str, count: int) -> float:
     write_file(host.folder / name, kind, count)
     return time_written_file(host, name, kind)
 
 
 def time_written_file(host: Host, name: str, kind: str) -> float:
+    settle(host)
     begun = time.monotonic()
     host.run(f"apply {BOOK} {host.folder / name}" + (f" --batch {name}" if kind == "batch" else ""), timeout=None)
     return time.monotonic() - begun
@@ -85,8 +98,7 @@ def measure_import(host: Host, count: int) -> list[float]:
     """Returns the seconds for so many payments, and then for so many accounts."""
     serve_book(host, Row("files"))
     applied = time_apply(host, "age", "table", count)
-    host.run(f"checkpoint {BOOK}", timeout=None)
-    time.sleep(count / 200_000)  # The daemon finishes its index and its merges.
+    settle(host)
     return [applied, time_import(host, count)]
 
 
@@ -103,8 +115,7 @@ def measure_order_bytes(host: Host, kind: str, rows: int) -> list[int]:
     """Returns the bytes of one order and its payment in the ID runs, and in the archive."""
     serve_book(host, SMALL_TABLES)
     time_apply(host, kind, kind, rows)
-    host.run(f"checkpoint {BOOK}", timeout=None)
-    time.sleep(rows / 50_000)  # The daemon finishes its merges.
+    settle(host)
     host.daemon.stop()
     return [sum(path.stat().st_size for path in host.journal.glob(pattern)) // rows
             for pattern in ("ids/*.ids", "archive/records-*")]
@@ -119,8 +130,6 @@ def measure_times(host: Host, rows: int, age: int) -> Iterator[tuple[str, float]
         yield f"{kind} of {rows:,} rows, again", time_written_file(host, kind, kind)
     yield f"table of {age:,} rows", time_apply(host, "age", "table", age)
     yield f"table of {age:,} rows, again", time_written_file(host, "age", "table")
-    host.run(f"checkpoint {BOOK}", timeout=None)
-    time.sleep(age / 200_000)  # The daemon finishes its index and its merges.
     for n in range(5):
         yield f"pain.001 of {SMALL_ROWS} rows, after those", time_apply(host, f"old{n}", "pain.001", SMALL_ROWS)
 

@@ -142,7 +142,12 @@ class EqualOrderFinder {
     uint64_t steps = file.tag + file.money_filter.bytes;
     for (const Blob& blob : file.steps) steps += blob.series;
     if (!seen_.insert(steps).second) return false;
-    return records_.may_have_keys(file, orders_.empty() ? search_.keys : new_keys_);
+    constexpr uint64_t kProbesPerOrder = 400;  // Reading an order takes about as long.
+    constexpr size_t kProbedFilesMin = 32;     // Listing the plan's orders takes about as long.
+    const std::span<const uint64_t> keys = orders_.empty() ? search_.keys : new_keys_;
+    const bool is_quicker_to_read =
+        seen_.size() > kProbedFilesMin && keys.size() / kProbesPerOrder > file.rows;
+    return is_quicker_to_read ? Result(true) : records_.may_have_keys(file, keys);
   }
 
   Result<void> compare(const FileEntry& file) {

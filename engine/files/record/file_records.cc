@@ -121,9 +121,8 @@ Result<void> FileRecords::store_money_filter(std::span<const uint64_t> keys, Fil
 }
 
 Result<bool> FileRecords::may_have_keys(const FileEntry& entry, std::span<const uint64_t> keys) {
-  constexpr uint64_t kProbesPerOrder = 400;  // Reading an order takes about as long.
   const uint64_t count = entry.money_filter.bytes / book::kFileBlockBytes;
-  if (count == 0 || keys.size() / kProbesPerOrder > entry.rows) return true;
+  if (count == 0) return true;
   const bool reads_all = count <= 2 * keys.size();
   Result<std::vector<book::FileBlock>> blocks = std::vector<book::FileBlock>();
   for (const uint64_t key : keys) {
